@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,7 +15,8 @@ import (
 // replace it by a fake, such as the one of NewMemory. A wrapper, for example for metrics, needs a method Unwrap() Client
 // to work with the functions that take a Client. They may bypass its other methods.
 type Client interface {
-	// Publisher creates a publisher, which Close ends with the client. Invalid options are reported by its first use.
+	// Publisher creates a publisher, which Close ends with the client. Invalid options are reported by its first use. Keep it
+	// for all messages, so that they share batches. One that is dropped without Close leaks nothing.
 	Publisher(opts ...PublisherOption) Publisher
 	// Consumer creates a consumer of one topic, which belongs to no group.
 	Consumer(topic string, opts ...ConsumerOption) Consumer
@@ -22,9 +24,9 @@ type Client interface {
 	Group(name string, topics []string, opts ...GroupOption) Group
 	// Admin returns an interface that describes and changes the cluster.
 	Admin() Admin
-	// Close flushes the publishers, lets members leave their groups, ends all loops over messages, and then closes
-	// the connection. It waits for all that, but no longer than the client's timeout (WithTimeout). It must not be
-	// called from a group's handler.
+	// Close ends all loops over messages, waits for running handlers, which can still publish, and lets members leave their groups.
+	// Then it flushes the publishers, and closes the connection. It waits for all that, but no longer than the client's timeout
+	// (WithTimeout). It must not be called from a group's handler.
 	Close() error
 }
 
@@ -33,6 +35,8 @@ type Client interface {
 //	nats://host:4222,host:4222    NATS
 //	ws://host:8222,host:8222      NATS over WebSocket; wss:// with TLS
 //	kafka://host:9092,host:9092   Kafka's protocol, at any cluster that speaks it
+//
+// One address is enough: the client learns those of the other nodes, and fails over to them.
 //
 // WithTLS encrypts the connections, and WithPassword or WithToken log in. ctx bounds only the time for connecting: the
 // client stays open when it ends.
@@ -96,21 +100,39 @@ type closer interface {
 type client struct {
 	cfg      config
 	backend  backend
-	ctx      context.Context // ends with Close
-	cancel   context.CancelFunc
 	stagings stagings
 
 	conditional conditionalState
+	pool        senderPool
+	warnedOfID  atomic.Bool
 
 	mu         sync.Mutex
-	closed     bool
-	publishers []closer
-	loops      sync.WaitGroup // the loops of consumers and groups
+	publishers []closer // those that own their senders
+	// loops are those of consumers and groups. Close ends them before the calls and publishers, which their handlers use.
+	loops, calls operations
+}
+
+// operations are what Close ends at one time, and waits for.
+type operations struct {
+	ctx     context.Context
+	cancel  context.CancelFunc // called with the client's mu
+	running sync.WaitGroup
+}
+
+func (o *operations) ended() bool { return o.ctx.Err() != nil }
+
+// finished returns a channel that is closed when all have returned. They must have been cancelled.
+func (o *operations) finished() <-chan struct{} {
+	done := make(chan struct{})
+	go func() { o.running.Wait(); close(done) }()
+	return done
 }
 
 func newClient(b backend, cfg config) *client {
 	c := &client{cfg: cfg, backend: b}
-	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.pool.client = c
+	c.loops.ctx, c.loops.cancel = context.WithCancel(context.Background())
+	c.calls.ctx, c.calls.cancel = context.WithCancel(context.Background())
 	return c
 }
 
@@ -118,7 +140,7 @@ func newClient(b backend, cfg config) *client {
 func (c *client) addPublisher(p closer, create func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed {
+	if c.calls.ended() {
 		return ErrClosed
 	}
 	if err := create(); err != nil {
@@ -142,15 +164,19 @@ func (c *client) removePublisher(p closer) bool {
 
 // startLoop registers a loop over messages, which Close ends and waits for. The loop must call done when it returns.
 func (c *client) startLoop(ctx context.Context) (_ context.Context, done func(), err error) {
+	return c.startOperation(ctx, &c.loops)
+}
+
+func (c *client) startOperation(ctx context.Context, o *operations) (_ context.Context, done func(), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed {
+	if o.ended() {
 		return nil, nil, ErrClosed
 	}
-	c.loops.Add(1)
+	o.running.Add(1)
 	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(c.ctx, func() { cancel(ErrClosed) })
-	return ctx, func() { stop(); cancel(nil); c.loops.Done() }, nil
+	stop := context.AfterFunc(o.ctx, func() { cancel(ErrClosed) })
+	return ctx, func() { stop(); cancel(nil); o.running.Done() }, nil
 }
 
 // loopError returns the error for a loop whose context has ended: ErrClosed if the client was closed, and nil if the
@@ -166,30 +192,45 @@ func (c *client) Admin() Admin { return c.backend.admin() }
 
 func (c *client) Close() error {
 	c.mu.Lock()
-	if c.closed {
-		c.mu.Unlock()
+	closed := c.loops.ended()
+	c.loops.cancel()
+	c.mu.Unlock()
+	if closed {
 		return nil
 	}
-	c.closed = true
-	publishers := slices.Clone(c.publishers)
-	c.mu.Unlock()
 	ctx, cancel := c.cfg.withTimeout(context.Background())
 	defer cancel()
-	c.cancel()
-	finished := make(chan struct{})
-	go func() { c.loops.Wait(); close(finished) }()
+	loops := c.loops.finished()
+	select {
+	case <-loops:
+	case <-time.After(c.cfg.timeout - c.cfg.timeout/10): // a handler that hangs must leave the publishers some time
+	}
+	c.mu.Lock()
+	c.calls.cancel()
+	publishers := slices.Clone(c.publishers)
+	c.mu.Unlock()
+	calls := c.calls.finished()
 	var errs []error
 	for _, p := range publishers {
 		errs = append(errs, p.Close(ctx))
 	}
-	select {
-	case <-finished:
-	case <-ctx.Done():
-		select {
-		case <-finished: // they ended while the publishers were closed
-		default:
-			errs = append(errs, fmt.Errorf("closing: loops over messages still run after %v", c.cfg.timeout))
-		}
+	errs = append(errs, c.pool.close(ctx))
+	if awaitClosed(ctx, loops) != nil || awaitClosed(ctx, calls) != nil {
+		errs = append(errs, fmt.Errorf("closing: loops over messages still run after %v", c.cfg.timeout))
 	}
 	return errors.Join(append(errs, c.backend.close())...)
+}
+
+// awaitClosed waits for a channel. It returns the error of ctx only if the channel is still open.
+func awaitClosed(ctx context.Context, done <-chan struct{}) error {
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+		return nil
+	default:
+		return ctx.Err()
+	}
 }

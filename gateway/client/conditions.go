@@ -96,6 +96,7 @@ func PublishIf(ctx context.Context, c Client, condition Condition, messages ...M
 	}
 	for i := range w.messages {
 		m := &w.messages[i]
+		inner.warnOfPlainID(m)
 		if m.Time.IsZero() {
 			m.Time = inner.cfg.clock.Now()
 		}
@@ -145,7 +146,7 @@ func (c *client) beginCall(ctx context.Context) (_ context.Context, end func(), 
 	if err := ctx.Err(); err != nil {
 		return nil, nil, err
 	}
-	ctx, done, err := c.startLoop(ctx)
+	ctx, done, err := c.startOperation(ctx, &c.calls)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -217,11 +218,8 @@ func (w *conditionalWrite) partition(n int) (int32, error) {
 // batch returns the messages as a batch, with the condition in a header of the first.
 func (w *conditionalWrite) batch() record.Batch {
 	records := make([]record.Record, len(w.messages))
-	for i, m := range w.messages {
-		records[i] = record.Record{Timestamp: m.Time.UnixMilli(), Key: m.Key, Value: m.Value}
-		for _, h := range m.Headers {
-			records[i].Headers = append(records[i].Headers, record.Header(h))
-		}
+	for i := range w.messages {
+		records[i] = w.messages[i].record()
 	}
 	records[0].Headers = append(records[0].Headers,
 		record.Header{Key: w.condition.header, Value: strconv.AppendInt(nil, w.condition.offset, 10)})

@@ -28,13 +28,15 @@ const (
 	maxSequence = 1 << 30
 )
 
-// conditionalTransport is what conditional writes and lookups need of a protocol. Each method makes one attempt. An error that is a
-// *model.Error is the cluster's response.
+// conditionalTransport is what conditional writes, message ids and lookups need of a protocol. Each method makes one attempt. An error
+// that is a *model.Error is the cluster's response.
 type conditionalTransport interface {
 	findRoute(ctx context.Context, topic string) (TopicDetails, error)
 	newProducerID(ctx context.Context) (model.Producer, error)
 	// sendConditional must fail if the cluster would not evaluate the batch's condition.
 	sendConditional(ctx context.Context, t *TopicDetails, partition int32, b record.Batch) (model.Ack, error)
+	// sendIdentified sends a message to its Partition. It must fail if the cluster would ignore the id, which is the first header.
+	sendIdentified(ctx context.Context, t *TopicDetails, m *Message) (model.Ack, error)
 	// lookUp calls route if it has to know the topic's leaders.
 	lookUp(ctx context.Context, q model.KeyQuery, route func() (*TopicDetails, error)) (model.KeyResult, error)
 }
@@ -108,9 +110,12 @@ func (c *client) putProducer(p *conditionalProducer) {
 
 // retry calls attempt until it succeeds, fails for good, or ctx ends. Errors of this package are final, unless they are timeouts.
 func (c *client) retry(ctx context.Context, operation, topic string, attempt func(context.Context) error) error {
-	for n := 0; ; n++ {
-		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
+	for n, timeout := 0, attemptTimeout; ; n++ {
+		limited, cancel := context.WithTimeout(ctx, timeout)
 		err := attempt(limited)
+		if limited.Err() != nil { // the link may be too slow for the message
+			timeout *= 2
+		}
 		cancel()
 		response, responded := errors.AsType[*model.Error](err)
 		own, isOwn := errors.AsType[*Error](err)

@@ -52,6 +52,7 @@ func (c *client) sendOrStage(ctx context.Context, s sender, m Message, f *Future
 		f.resolve(Ack{}, err)
 		return
 	}
+	c.warnOfPlainID(&m)
 	if m.delayed() {
 		staged := m // only this copy moves to the heap
 		if err := c.stage(ctx, s, &staged); err != nil {

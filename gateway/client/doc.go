@@ -89,6 +89,10 @@
 // PublishIf appends messages only if a partition ends at an offset, or a key was last written at one. Lookup returns the latest message of
 // a key. docs/build/conditional-writes.md has an example.
 //
+// # Message ids
+//
+// PublishOnce stores a message only if its id is new, so that the relay of an outbox table can repeat a row after a crash.
+//
 // # Options
 //
 // A size, a number of messages or a timeout that is zero or negative selects the default, so that an application can
@@ -113,4 +117,7 @@
 // for NATS, kafka_*.go for Kafka's protocol, with franz-go, and memory*.go for the cluster in memory. The package outbox
 // decides what is sent to a partition, and sent again; the package order decides in which order messages are handled
 // and what may be committed. worker.go has the workers of share groups; worker_run.go and worker_acks.go implement them.
+//
+// publisher_pool.go lends senders to short-lived publishers, and publisher_scope.go tells whose failure a Flush returns. kafka_link.go and
+// nats_link.go tell slow connections from dead ones, and nats_discovery.go finds other nodes.
 package client

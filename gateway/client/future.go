@@ -18,6 +18,7 @@ type Future struct {
 	hook   func(Ack, error) // of Hooks.Publish
 	// failures, if set, is told if the message fails.
 	failures *publishFailures
+	scope    *publishScope // or nil
 }
 
 // NewFuture creates a future, and the function that completes it; further calls of the function have no effect. It is
@@ -95,7 +96,7 @@ func (f *Future) resolve(ack Ack, err error) {
 	}
 	f.mu.Unlock()
 	if err != nil && f.failures != nil {
-		f.failures.add(err)
+		f.failures.add(f.scope, err)
 	}
 	if hook != nil {
 		hook(ack, err)

@@ -75,7 +75,7 @@ func (m *member) handleBatch(ctx context.Context, cfg batchConfig, handle BatchH
 		batch[i] = *e.Value
 	}
 	report := m.group.client.cfg.hooks.receiveAll(partitionCtx, batch)
-	err := handle(partitionCtx, batch)
+	err := m.group.client.cfg.inPublishScope(partitionCtx, false, func(ctx context.Context) error { return handle(ctx, batch) })
 	report(err)
 	m.finishMessages(partitionCtx, err, entries...)
 	return true

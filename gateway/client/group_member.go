@@ -181,7 +181,7 @@ func (m *member) handleNext(ctx context.Context, handle func(context.Context, Me
 	if hook := m.group.client.cfg.hooks.Receive; hook != nil {
 		handlerCtx, after = hook(handlerCtx, e.Value)
 	}
-	err := handle(handlerCtx, *e.Value)
+	err := m.group.client.cfg.inPublishScope(handlerCtx, false, func(ctx context.Context) error { return handle(ctx, *e.Value) })
 	if after != nil {
 		after(err)
 	}

@@ -99,6 +99,34 @@ func (b *kafkaBackend) sendConditional(ctx context.Context, t *TopicDetails, par
 	return ack, responseError(p.ErrorCode, p.ErrorMessage)
 }
 
+func (b *kafkaBackend) sendIdentified(ctx context.Context, t *TopicDetails, m *Message) (model.Ack, error) {
+	leader, err := b.leaderOf(t, m.Partition)
+	if err != nil {
+		return model.Ack{}, err
+	}
+	q := kmsg.NewPtrProduceRequest()
+	q.Acks = -1
+	q.Topics = []kmsg.ProduceRequestTopic{{Topic: t.Name, TopicID: t.ID,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: m.Partition, Records: []byte{}}}}}
+	q.UnknownTags.Set(model.IdentifiedTag, record.BuildTimed([]record.Record{m.record()}))
+	r, err := q.RequestWith(ctx, leader)
+	if err != nil {
+		return model.Ack{}, err
+	}
+	var result model.IdentifiedResult
+	err = errorf(kerr.UnsupportedVersion, "publishing to %s: the broker takes no message ids over Kafka's protocol; that needs Troupe "+
+		"0.5 or later, and earlier releases take them over nats://", t.Name)
+	r.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == model.IdentifiedTag {
+			err = json.Unmarshal(value, &result)
+		}
+	})
+	if result.Error != nil {
+		err = result.Error
+	}
+	return result.Ack, err
+}
+
 // checkKnowsConditions makes sure that the cluster would not append a conditional record like any other. It asks until it has seen that
 // once, as a cluster's feature level never falls.
 func (b *kafkaBackend) checkKnowsConditions(ctx context.Context, node *kgo.Broker, operation string) error {

@@ -29,6 +29,7 @@ type kafkaBackend struct {
 }
 
 func connectKafka(ctx context.Context, hosts []string, cfg *config) (backend, error) {
+	cfg.dial = renewingDeadlines(cfg.dial)
 	b := &kafkaBackend{cfg: cfg, seeds: seeds{all: hosts}}
 	// Callers that change a topic often ask for its metadata right after.
 	cl, err := b.connect(ctx, kgo.MetadataMinAge(50*time.Millisecond))

@@ -2,7 +2,7 @@ package client
 
 import (
 	"context"
-	"sync"
+	"slices"
 	"time"
 )
 
@@ -22,17 +22,11 @@ const (
 type kafkaDelivery struct {
 	ctx     context.Context
 	renewAt time.Time // from then on, messages get a new delivery
-
-	mu sync.Mutex
-	// first and last are the ends of the list of its messages.
-	first, last *kafkaMessage
 }
 
-// currentDelivery returns the delivery for messages that are buffered now.
-func (s *kafkaSender) currentDelivery() *kafkaDelivery {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if now := time.Now(); s.delivery == nil || now.After(s.delivery.renewAt) {
+// currentDelivery returns the delivery for messages that are buffered now. The caller holds mu.
+func (s *kafkaSender) currentDelivery(now time.Time) *kafkaDelivery {
+	if s.delivery == nil || now.After(s.delivery.renewAt) {
 		d := &kafkaDelivery{renewAt: now.Add(min(deliveryWindow, s.cfg.deliveryTimeout/8))}
 		ctx, cancel := context.WithDeadline(s.ctx, d.renewAt.Add(s.cfg.deliveryTimeout))
 		d.ctx = ctx
@@ -45,30 +39,71 @@ func (s *kafkaSender) currentDelivery() *kafkaDelivery {
 	return s.delivery
 }
 
-func (d *kafkaDelivery) add(m *kafkaMessage) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.last == nil {
-		d.first = m
-	} else {
-		d.last.next = m
-	}
-	m.delivery, m.previous, d.last = d, d.last, m
+// kafkaBuffer lists the messages that franz-go has not finished with, in the order of publishing.
+type kafkaBuffer struct {
+	first, last *kafkaMessage
+	added       int64
+	flushes     []*kafkaFlush // in the order of their calls
 }
 
-func (d *kafkaDelivery) remove(m *kafkaMessage) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+// kafkaFlush waits for the messages up to a number.
+type kafkaFlush struct {
+	lastNumber int64
+	finish     context.CancelFunc
+}
+
+func (b *kafkaBuffer) add(m *kafkaMessage) {
+	if b.last == nil {
+		b.first = m
+	} else {
+		b.last.next = m
+	}
+	b.added++
+	m.number, m.previous, b.last = b.added, b.last, m
+}
+
+func (b *kafkaBuffer) remove(m *kafkaMessage) {
 	if m.previous == nil {
-		d.first = m.next
+		b.first = m.next
 	} else {
 		m.previous.next = m.next
 	}
 	if m.next == nil {
-		d.last = m.previous
+		b.last = m.previous
 	} else {
 		m.next.previous = m.previous
 	}
+	for len(b.flushes) > 0 && b.finishedUpTo(b.flushes[0].lastNumber) {
+		b.flushes[0].finish()
+		b.flushes = b.flushes[1:]
+	}
+}
+
+func (b *kafkaBuffer) finishedUpTo(number int64) bool {
+	return b.first == nil || b.first.number > number
+}
+
+// flushEarlier waits only for the messages that are buffered now. franz-go's Flush waits until it has none, which may never happen while
+// others publish.
+func (s *kafkaSender) flushEarlier(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.mu.Lock()
+	if s.buffer.first == nil {
+		s.mu.Unlock()
+		return nil
+	}
+	f := &kafkaFlush{s.buffer.added, cancel}
+	s.buffer.flushes = append(s.buffer.flushes, f)
+	s.mu.Unlock()
+	err := s.splitter.flush(ctx, s.cl)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.buffer.finishedUpTo(f.lastNumber) {
+		return nil
+	}
+	s.buffer.flushes = slices.DeleteFunc(s.buffer.flushes, func(other *kafkaFlush) bool { return other == f })
+	return err
 }
 
 // expire fails the messages that franz-go has not failed in time. franz-go no longer sends them, but it may have done
@@ -79,11 +114,13 @@ func (s *kafkaSender) expire(d *kafkaDelivery) {
 		future *Future
 	}
 	var expired []pending // a kafkaMessage is reused if its acknowledgement arrives meanwhile
-	d.mu.Lock()
-	for m := d.first; m != nil; m = m.next {
-		expired = append(expired, pending{m.record.Topic, m.future})
+	s.mu.Lock()
+	for m := s.buffer.first; m != nil && !m.delivery.renewAt.After(d.renewAt); m = m.next {
+		if m.delivery == d {
+			expired = append(expired, pending{m.record.Topic, m.future})
+		}
 	}
-	d.mu.Unlock()
+	s.mu.Unlock()
 	for _, m := range expired {
 		m.future.resolve(Ack{}, s.timeoutError(m.topic, true))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -26,7 +27,11 @@ type kafkaSender struct {
 	ctx             context.Context
 	cancel          context.CancelFunc
 
-	mu       sync.Mutex
+	// shared means that others may publish during a flush, unlike in a transaction.
+	shared bool
+
+	mu       sync.Mutex // also that of the splitter
+	buffer   kafkaBuffer
 	delivery *kafkaDelivery // for messages that are buffered now
 
 	topics kafkaTopics
@@ -40,7 +45,7 @@ type kafkaSender struct {
 
 func (b *kafkaBackend) newSender(c publisherConfig) (sender, error) {
 	s := newKafkaSender(c)
-	s.splitter.splits = isSplittable
+	s.splitter.splits, s.shared = isSplittable, true
 	opts := s.options(b.cfg)
 	switch c.acks {
 	case AcksAll:
@@ -63,7 +68,7 @@ func (b *kafkaBackend) newSender(c publisherConfig) (sender, error) {
 func newKafkaSender(c publisherConfig) *kafkaSender {
 	s := &kafkaSender{cfg: c, budget: budget{maxBytes: c.bufferBytes}}
 	// One invalid message fails a transaction anyway.
-	s.splitter = kafkaSplitter{splits: isTooLarge, resend: s.resend, topics: map[string]*splitTopic{}}
+	s.splitter = kafkaSplitter{mu: &s.mu, splits: isTooLarge, resend: s.resend, topics: map[string]*splitTopic{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -79,7 +84,7 @@ func (s *kafkaSender) options(cfg *config) []kgo.Opt {
 		kgo.ProducerBatchCompression(codecs[s.cfg.compression]),
 		// franz-go rejects larger values.
 		kgo.ProducerBatchMaxBytes(int32(min(s.cfg.batchBytes, 100<<20))), kgo.ProducerLinger(min(max(s.cfg.linger, 0), time.Minute)),
-		kgo.RecordPartitioner(kafkaPartitioner{s.cfg.partitioner}),
+		kgo.RecordPartitioner(kafkaPartitioner{s.cfg.partitioner, s.cfg.byKey}),
 		kgo.MaxBufferedRecords(math.MaxInt32),
 		kgo.UnknownTopicRetries(8), // some seconds: the leader may be the last to learn of a new topic
 		kgo.WithHooks(&s.requestsWritten, &s.splitter), kgo.WithLogger(&s.splitter),
@@ -103,15 +108,24 @@ func (s *kafkaSender) send(ctx context.Context, m Message, f *Future) {
 		f.resolve(Ack{}, err)
 		return
 	}
+	now := time.Now()
+	if m.Time.IsZero() { // or franz-go would read the clock again
+		m.Time = now
+	}
 	p := newKafkaMessage()
-	p.record = kgo.Record{Topic: m.Topic, Partition: m.Partition, Timestamp: m.Time, Key: m.Key, Value: m.Value}
+	r := &p.record
+	r.Topic, r.Partition, r.Timestamp, r.Key, r.Value = m.Topic, m.Partition, m.Time, m.Key, m.Value
 	for _, h := range m.Headers {
-		p.record.Headers = append(p.record.Headers, kgo.RecordHeader(h))
+		r.Headers = append(r.Headers, kgo.RecordHeader(h))
 	}
 	p.sender, p.cl, p.future, p.size, p.written = s, s.cl, f, size, s.requestsWritten.produce.Load()
 	p.aborts = s.aborts.Load()
-	s.currentDelivery().add(p)
-	if s.splitter.admit(p) {
+	s.mu.Lock()
+	p.delivery = s.currentDelivery(now)
+	s.buffer.add(p)
+	admitted := s.splitter.admit(p)
+	s.mu.Unlock()
+	if admitted {
 		s.produce(p)
 	}
 }
@@ -127,10 +141,13 @@ func (s *kafkaSender) resend(round []*kafkaMessage) {
 	s.resending.Lock()
 	defer s.resending.Unlock()
 	for _, m := range round {
-		if m.aborts == s.aborts.Load() {
+		switch {
+		case m.aborts != s.aborts.Load():
+			m.fail(errTransactionEnded)
+		case m.overtaken != nil:
+			m.fail(m.overtaken)
+		default:
 			s.produce(m)
-		} else {
-			m.finish(&m.record, errTransactionEnded)
 		}
 	}
 }
@@ -156,8 +173,12 @@ type kafkaMessage struct {
 	written    int64
 	aborts     int64 // of the sender, at that time
 
-	delivery       *kafkaDelivery
-	previous, next *kafkaMessage // guarded by the delivery's lock
+	delivery *kafkaDelivery
+	// number, previous and next are its place in the sender's buffer.
+	number         int64
+	previous, next *kafkaMessage
+	// overtaken is the rejection of its batch, if a later message was appended before it could be sent again.
+	overtaken error
 }
 
 // acknowledgedKafkaMessages has kafkaMessages for reuse.
@@ -173,23 +194,39 @@ func newKafkaMessage() *kafkaMessage {
 }
 
 func (m *kafkaMessage) finish(r *kgo.Record, err error) {
-	s, cause := m.sender, err
-	if errors.Is(err, kerr.InvalidRecord) && s.linked.reason(s.ctx, m.cl, r) != "" {
-		cause = nil // the topic rejects every record
+	if err != nil {
+		m.fail(err)
+		return
 	}
-	if s.splitter.takeBack(m, cause) {
+	s := m.sender
+	s.budget.release(m.size)
+	m.future.resolve(Ack{Partition: r.Partition, Offset: s.offset(r), Time: millis(r.Timestamp)}, nil)
+	s.mu.Lock()
+	s.splitter.takeBack(m, nil)
+	s.buffer.remove(m)
+	s.mu.Unlock()
+	*m = kafkaMessage{promise: m.promise}
+	acknowledgedKafkaMessages.Put(m)
+}
+
+// fail completes a message with an error, unless the splitter will send it again.
+func (m *kafkaMessage) fail(err error) {
+	s, r, cause := m.sender, &m.record, err
+	if m.overtaken != nil || errors.Is(err, kerr.InvalidRecord) && s.linked.reason(s.ctx, m.cl, r) != "" {
+		cause = errFinal
+	}
+	s.mu.Lock()
+	again := s.splitter.takeBack(m, cause)
+	s.mu.Unlock()
+	if again {
 		return
 	}
 	s.budget.release(m.size)
-	m.delivery.remove(m)
-	if err != nil {
-		s.topics.recordFailure(r.Topic, m.generation, err)
-		m.future.resolve(Ack{}, s.publishError(m.cl, m.delivery, r, err, s.requestsWritten.produce.Load() > m.written))
-		return
-	}
-	m.future.resolve(Ack{Partition: r.Partition, Offset: s.offset(r), Time: millis(r.Timestamp)}, nil)
-	*m = kafkaMessage{promise: m.promise}
-	acknowledgedKafkaMessages.Put(m)
+	s.topics.recordFailure(r.Topic, m.generation, err)
+	m.future.resolve(Ack{}, s.publishError(m.cl, m.delivery, r, err, s.requestsWritten.produce.Load() > m.written))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.buffer.remove(m) // last, so that a flush finds the failure
 }
 
 // offset returns the record's offset, or -1 if there was no acknowledgement.
@@ -246,7 +283,12 @@ func (s *kafkaSender) timeoutError(topic string, sent bool) error {
 	return e
 }
 
-func (s *kafkaSender) flush(ctx context.Context) error { return s.splitter.flush(ctx, s.cl) }
+func (s *kafkaSender) flush(ctx context.Context) error {
+	if s.shared {
+		return s.flushEarlier(ctx)
+	}
+	return s.splitter.flush(ctx, s.cl)
+}
 
 func (s *kafkaSender) close(ctx context.Context) error {
 	s.budget.close()
@@ -257,17 +299,20 @@ func (s *kafkaSender) close(ctx context.Context) error {
 }
 
 // kafkaPartitioner adapts a Partitioner to franz-go.
-type kafkaPartitioner struct{ choose Partitioner }
+type kafkaPartitioner struct {
+	choose Partitioner
+	byKey  bool
+}
 
 func (p kafkaPartitioner) ForTopic(topic string) kgo.TopicPartitioner {
 	sticky := kgo.StickyPartitioner().ForTopic(topic)
-	return &kafkaTopicPartitioner{choose: p.choose, sticky: sticky}
+	return &kafkaTopicPartitioner{kafkaPartitioner: p, sticky: sticky}
 }
 
 // kafkaTopicPartitioner uses franz-go's sticky partitioner for messages for which the Partitioner returns a negative
 // number.
 type kafkaTopicPartitioner struct {
-	choose Partitioner
+	kafkaPartitioner
 	sticky kgo.TopicPartitioner
 	// current saves an allocation for each call of choose. franz-go partitions one record of a topic at a time.
 	current Message
@@ -277,6 +322,9 @@ func (p *kafkaTopicPartitioner) chooseFor(r *kgo.Record, n int) int32 {
 	if _, resent := r.Context.(*splitMark); resent {
 		return r.Partition
 	}
+	if p.byKey && r.Key != nil {
+		return model.PartitionOf(r.Key, n)
+	}
 	p.current = messageFromRecord(r)
 	chosen := p.choose(&p.current, n)
 	p.current = Message{}
@@ -284,7 +332,7 @@ func (p *kafkaTopicPartitioner) chooseFor(r *kgo.Record, n int) int32 {
 }
 
 func (p *kafkaTopicPartitioner) RequiresConsistency(r *kgo.Record) bool {
-	return p.chooseFor(r, 1) >= 0
+	return p.byKey && r.Key != nil || p.chooseFor(r, 1) >= 0
 }
 
 func (p *kafkaTopicPartitioner) Partition(r *kgo.Record, n int) int {

@@ -14,13 +14,16 @@ import (
 // franz-go fails the batch and all that is buffered for its partition, but goes on with later records, which would overtake them. So from
 // the moment of the rejection, records that reach the partition get a cancelled context, for which franz-go returns them unsent, and new
 // ones for the topic wait here. One goroutine per topic then hands them back in rounds.
+//
+// franz-go's API reports a rejection in the promises, shortly after it has happened. If a later record has slipped through meanwhile, the
+// rejected ones fail as a whole, so the order holds. Log closes that gap with the versions of franz-go whose line it knows.
 type kafkaSplitter struct {
 	kafkaLog
 	// splits selects the rejections, and resend hands messages to franz-go.
 	splits func(error) bool
 	resend func([]*kafkaMessage)
 
-	mu     sync.Mutex // also guards the topics and partitions; franz-go calls with its locks held, so it is never called with this one
+	mu     *sync.Mutex // also guards the topics and partitions; franz-go calls with its locks held, so it is never called with this one
 	topics map[string]*splitTopic
 	// started counts the calls of run, and running those that have not returned. idle is closed when the last one does.
 	started, running int
@@ -47,6 +50,7 @@ type splitPartition struct {
 	// rejection is that of this round, and returned has the messages that came back because of it.
 	rejection error
 	returned  []*kafkaMessage
+	overtaken bool // a later message was appended
 	// backlog[next:] has to be sent again, portion messages in a round.
 	backlog       []*kafkaMessage
 	next, portion int
@@ -65,10 +69,8 @@ func cancelledContext() context.Context {
 	return ctx
 }
 
-// admit reports whether the caller hands a new message to franz-go. If not, run will.
+// admit reports whether the caller hands a new message to franz-go. If not, run will. The caller holds mu.
 func (s *kafkaSplitter) admit(m *kafkaMessage) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	t := s.topics[m.record.Topic]
 	if t == nil {
 		t = &splitTopic{Context: context.Background(), partitions: map[int32]*splitPartition{}}
@@ -112,8 +114,7 @@ func (t *splitTopic) countDown(n *int) {
 
 func (s *kafkaSplitter) Level() kgo.LogLevel { return kgo.LogLevelInfo }
 
-// Log notices rejections. This line is all that franz-go reports while it still has the partition's lock; promises run too late. With a
-// version that lacks it, batches fail as a whole.
+// Log notices rejections early. This line is all that franz-go reports while it still has the partition's lock.
 func (s *kafkaSplitter) Log(level kgo.LogLevel, text string, pairs ...any) {
 	s.kafkaLog.Log(level, text, pairs...)
 	if text != "batch in a produce request failed" {
@@ -125,19 +126,16 @@ func (s *kafkaSplitter) Log(level kgo.LogLevel, text string, pairs ...any) {
 	}
 	topic, _ := fields["topic"].(string)
 	partition, named := fields["partition"].(int32)
-	if err, _ := fields["err"].(error); named && s.splits(err) {
-		s.reject(topic, partition, err)
+	err, _ := fields["err"].(error)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.topics[topic]; t != nil && named && t.partitions[partition] != nil && s.splits(err) {
+		s.reject(t, t.partitions[partition], err)
 	}
 }
 
-func (s *kafkaSplitter) reject(topic string, partition int32, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	t := s.topics[topic]
-	if t == nil {
-		return
-	}
-	p := t.partitions[partition]
+// reject holds a partition's further records back, and has the rejected ones sent again. The caller holds mu.
+func (s *kafkaSplitter) reject(t *splitTopic, p *splitPartition, err error) {
 	p.rejection = err
 	if !slices.Contains(t.rejected, p) {
 		t.rejected = append(t.rejected, p)
@@ -145,7 +143,7 @@ func (s *kafkaSplitter) reject(topic string, partition int32, err error) {
 	if t.changed != nil {
 		return
 	}
-	t.changed = sync.NewCond(&s.mu)
+	t.changed = sync.NewCond(s.mu)
 	if s.running == 0 {
 		s.idle = make(chan struct{})
 	}
@@ -154,11 +152,11 @@ func (s *kafkaSplitter) reject(topic string, partition int32, err error) {
 	go s.run(t)
 }
 
-// takeBack is called for each message that franz-go has finished with, and reports whether it will be sent again. err is nil if its
-// outcome is final.
+// errFinal stands for a rejection that no smaller batch would avoid.
+var errFinal = errors.New("rejected for good")
+
+// takeBack is called for each message that franz-go has finished with, and reports whether it will be sent again. The caller holds mu.
 func (s *kafkaSplitter) takeBack(m *kafkaMessage, err error) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	if t, ok := m.record.Context.(*splitTopic); ok {
 		t.countDown(&t.unplaced)
 		return false
@@ -166,11 +164,18 @@ func (s *kafkaSplitter) takeBack(m *kafkaMessage, err error) bool {
 	mark := m.record.Context.(*splitMark)
 	p := mark.partition
 	mark.topic.countDown(&p.buffered)
-	if err == nil || p.rejection == nil {
+	if err == nil {
+		p.overtaken = len(p.returned) > 0
+		return false
+	}
+	if p.rejection == nil && s.splits(err) {
+		s.reject(mark.topic, p, err)
+	}
+	if p.rejection == nil {
 		return false
 	}
 	alone := p.buffered == 0 && len(p.returned) == 0
-	again := errors.Is(err, p.rejection) && !alone || mark == &p.heldBack && errors.Is(err, context.Canceled)
+	again := s.splits(err) && !alone || mark == &p.heldBack && errors.Is(err, context.Canceled)
 	if again {
 		p.returned = append(p.returned, m)
 	}
@@ -213,6 +218,11 @@ func (s *kafkaSplitter) nextRound(t *splitTopic) (round []*kafkaMessage) {
 
 // nextPortion returns half as many messages as were returned, or some more than last time if those were appended.
 func (p *splitPartition) nextPortion() []*kafkaMessage {
+	if p.overtaken {
+		for _, m := range p.returned {
+			m.overtaken = p.rejection
+		}
+	}
 	if p.backlog == nil {
 		p.backlog = p.returned
 	} else {
@@ -229,7 +239,7 @@ func (p *splitPartition) nextPortion() []*kafkaMessage {
 		m.record.Context = &p.admitted
 	}
 	p.next += len(portion)
-	p.buffered, p.rejection, p.returned = len(portion), nil, nil
+	p.buffered, p.rejection, p.returned, p.overtaken = len(portion), nil, nil, false
 	if len(portion) == 0 {
 		p.backlog, p.next = nil, 0
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,7 +13,8 @@ import (
 // of the same name. Messages that were published to the old topic fail. The next message finds the new topic, or has
 // it created.
 type kafkaTopics struct {
-	purgeLock sync.RWMutex // locked while a topic is forgotten, read-locked while a message is buffered
+	purgeLock  sync.RWMutex // locked while a topic is forgotten, read-locked while a message is buffered
+	anyDeleted atomic.Bool  // until then, the maps are empty
 
 	mu          sync.Mutex // guards the fields below
 	deleted     map[string]bool
@@ -37,6 +39,9 @@ func (t *kafkaTopics) beginBuffering(topic string, cl *kgo.Client) (generation i
 func (t *kafkaTopics) endBuffering() { t.purgeLock.RUnlock() }
 
 func (t *kafkaTopics) state(topic string) (generation int, deleted bool) {
+	if !t.anyDeleted.Load() {
+		return 0, false
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.generations[topic], t.deleted[topic]
@@ -70,4 +75,5 @@ func (t *kafkaTopics) recordFailure(topic string, generation int, err error) {
 		t.deleted, t.generations = map[string]bool{}, map[string]int{}
 	}
 	t.deleted[topic] = true
+	t.anyDeleted.Store(true)
 }

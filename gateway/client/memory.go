@@ -21,6 +21,9 @@ import (
 //
 // It is safe for concurrent use. It starts no goroutines, except for a Member and a PartitionReader.
 type Memory struct {
+	// identifying guards the ids of all topics. It is locked before mu.
+	identifying sync.Mutex
+
 	mu           sync.Mutex // guards the fields below
 	topics       map[string]*memoryTopic
 	groups       map[string]*memoryGroup
@@ -37,6 +40,7 @@ type memoryTopic struct {
 	partitions    [][]memoryRecord
 	starts        map[int32]int64 // the messages before them are deleted
 	configs       map[string]string
+	ids           map[memoryID]memoryOriginal
 	nextPartition int32 // next partition for messages without a key
 }
 
@@ -109,7 +113,8 @@ func (m *Memory) lookUpTopic(operation, topic string) (*memoryTopic, error) {
 }
 
 func newMemoryTopic(partitions int32, configs map[string]string) *memoryTopic {
-	t := &memoryTopic{partitions: make([][]memoryRecord, partitions), starts: map[int32]int64{}, configs: configs}
+	t := &memoryTopic{partitions: make([][]memoryRecord, partitions), starts: map[int32]int64{}, configs: configs,
+		ids: map[memoryID]memoryOriginal{}}
 	_, _ = rand.Read(t.id[:]) // never fails
 	return t
 }

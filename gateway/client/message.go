@@ -3,6 +3,8 @@ package client
 import (
 	"fmt"
 	"time"
+
+	"github.com/troupe/troupe/wal/record"
 )
 
 // Message is a record: one that was read, or one to publish.
@@ -41,6 +43,15 @@ func (m *Message) Header(key string) (value []byte, ok bool) {
 		}
 	}
 	return nil, false
+}
+
+// record returns the message as part of a batch.
+func (m *Message) record() record.Record {
+	r := record.Record{Timestamp: m.Time.UnixMilli(), Key: m.Key, Value: m.Value}
+	for _, h := range m.Headers {
+		r.Headers = append(r.Headers, record.Header(h))
+	}
+	return r
 }
 
 // size estimates how many bytes the message takes in a batch and in memory.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net"
 	"strings"
@@ -23,9 +24,8 @@ const (
 	// added to it.
 	reconnectInterval = 50 * time.Millisecond
 	reconnectJitter   = 50 * time.Millisecond
-	// With pingInterval and maxPingsOutstanding, a server that has stopped responding is detected within six seconds.
-	pingInterval        = 2 * time.Second
-	maxPingsOutstanding = 2
+	// pingInterval keeps a healthy connection from being silent: see watchedConn.
+	pingInterval = 2 * time.Second
 	// requestBackoff is the delay before a request without a response is repeated. It doubles up to maxRequestBackoff.
 	requestBackoff    = 10 * time.Millisecond
 	maxRequestBackoff = 500 * time.Millisecond
@@ -38,6 +38,11 @@ const (
 type natsBackend struct {
 	cfg *config
 	nc  *nats.Conn
+	// ctx ends when the backend is closed.
+	ctx         context.Context
+	cancel      context.CancelFunc
+	discovering sync.WaitGroup
+	window      fetchWindow
 
 	mu sync.Mutex
 	// connectedCtx ends when the connection is lost; endConnectedCtx ends it. A new connection gets a new context.
@@ -53,6 +58,7 @@ type natsBackend struct {
 func connectNATS(ctx context.Context, scheme string, hosts []string, cfg *config) (backend, error) {
 	b := &natsBackend{cfg: cfg, watchers: map[int]func(bool){}}
 	b.connectedCtx, b.endConnectedCtx = context.WithCancel(context.Background())
+	b.window.maxBytes = firstFetchWindow
 	urls := make([]string, len(hosts))
 	for i, host := range hosts {
 		urls[i] = scheme + "://" + host
@@ -63,12 +69,15 @@ func connectNATS(ctx context.Context, scheme string, hosts []string, cfg *config
 	if err != nil {
 		return nil, err
 	}
+	b.ctx, b.cancel = context.WithCancel(context.Background())
 	if b.nc, err = b.connect(ctx, strings.Join(urls, ","), append(b.options(ctx), login...)); err != nil {
+		b.cancel()
 		if explained := b.explain(err); explained != nil {
 			return nil, fmt.Errorf("connecting to %s: %w", strings.Join(urls, ","), explained)
 		}
 		return nil, fmt.Errorf("connecting to %s: %w; does a node listen there? (--nats)", strings.Join(urls, ","), err)
 	}
+	(&natsDiscovery{backend: b, scheme: scheme, urls: urls, login: login}).start(ctx)
 	return b, nil
 }
 
@@ -90,14 +99,12 @@ func (b *natsBackend) options(ctx context.Context) []nats.Option {
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline))
 	}
-	options := []nats.Option{
-		nats.Name(b.cfg.name),
-		nats.Timeout(timeout),
+	return append(b.dialOptions(b.ctx, timeout),
 		nats.MaxReconnects(-1),
 		// Messages that can't be sent now must fail now: this package decides what is sent again, and in which order.
 		nats.ReconnectBufSize(-1),
 		nats.PingInterval(pingInterval),
-		nats.MaxPingsOutstanding(maxPingsOutstanding),
+		nats.MaxPingsOutstanding(math.MaxInt32),
 		nats.DisconnectErrHandler(func(nc *nats.Conn, err error) {
 			if err != nil || !nc.IsClosed() {
 				b.cfg.log.Warn("the connection is lost", "error", err)
@@ -112,23 +119,33 @@ func (b *natsBackend) options(ctx context.Context) []nats.Option {
 			b.cfg.log.Warn("the server reports an error", "error", err, "subscription", sub != nil)
 			b.noteError(err)
 		}),
-	}
+	)
+}
+
+// dialOptions returns the options for connections that last no longer than ctx.
+func (b *natsBackend) dialOptions(ctx context.Context, timeout time.Duration) []nats.Option {
+	options, dial := []nats.Option{nats.Name(b.cfg.name), nats.Timeout(timeout)}, new(net.Dialer).DialContext
 	if b.cfg.dial != nil {
-		options = append(options, nats.SkipHostLookup(), nats.SetCustomDialer(natsDialer{b.cfg.dial, timeout}))
+		options, dial = append(options, nats.SkipHostLookup()), b.cfg.dial
 	}
-	return options
+	return append(options, nats.SetCustomDialer(natsDialer{ctx, dial, timeout}))
 }
 
 // natsDialer adapts a Dialer to the NATS client.
 type natsDialer struct {
+	ctx     context.Context
 	dial    Dialer
 	timeout time.Duration
 }
 
 func (d natsDialer) Dial(network, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), d.timeout)
+	ctx, cancel := context.WithTimeout(d.ctx, d.timeout)
 	defer cancel()
-	return d.dial(ctx, network, address)
+	conn, err := d.dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return watchConn(d.ctx, conn), nil
 }
 
 // watchConnection calls f when the connection is lost and when there is a new one, until end is called.
@@ -173,8 +190,25 @@ func (b *natsBackend) whileConnected(ctx context.Context) (_ context.Context, en
 	return ctx, func() { stop(); cancel() }
 }
 
+// whileDisconnected returns a context that ends when there is a connection, or the backend is closed.
+func (b *natsBackend) whileDisconnected() (_ context.Context, end func()) {
+	ctx, cancel := context.WithCancel(b.ctx)
+	check := func(bool) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if b.connectedCtx.Err() == nil {
+			cancel()
+		}
+	}
+	unwatch := b.watchConnection(check)
+	check(false)
+	return ctx, func() { unwatch(); cancel() }
+}
+
 func (b *natsBackend) close() error {
 	b.nc.Close()
+	b.cancel()
+	b.discovering.Wait()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.endConnectedCtx()
@@ -212,12 +246,17 @@ func (b *natsBackend) request(ctx context.Context, operation, subject string, re
 func (b *natsBackend) requestOnce(ctx context.Context, subject string, payload []byte, result any) error {
 	ctx, end := b.whileConnected(ctx)
 	defer end()
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	ctx, cancel := b.withResponseTimeout(ctx, 0, attemptTimeout)
 	defer cancel()
 	m, err := b.nc.RequestWithContext(ctx, subject, payload)
 	if err != nil {
-		return err
+		return timeoutOr(ctx, err)
 	}
+	return decodeResult(m, result)
+}
+
+// decodeResult decodes a response of one message. An error of the node is a *model.Error.
+func decodeResult(m *nats.Msg, result any) error {
 	if name := m.Header.Get(protocol.ErrorName); name != "" {
 		return protocol.ParseError(name, m.Data)
 	}

@@ -30,6 +30,7 @@ type fakeNode struct {
 	// and one third is appended without a response. From 300 on, all are lost.
 	failurePercent int
 	lastProducerID int64
+	cluster        model.Cluster
 	calls          map[string]int // by admin verb
 	// unansweredVerb is an admin verb that gets no response.
 	unansweredVerb string
@@ -46,15 +47,19 @@ type fakeLog struct {
 	window   []record.Batch
 }
 
-func newFakeNode(t *testing.T, partitions int) *fakeNode {
+func newFakeNode(t *testing.T, partitions int, configure ...func(*server.Options)) *fakeNode {
 	t.Helper()
-	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true})
+	options := &server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true}
+	for _, f := range configure {
+		f(options)
+	}
+	s, err := server.NewServer(options)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	n := &fakeNode{url: s.ClientURL(), random: rand.New(rand.NewPCG(1, 2)), calls: map[string]int{}}
+	n := &fakeNode{url: "nats://" + s.Addr().String(), random: rand.New(rand.NewPCG(1, 2)), calls: map[string]int{}}
 	if n.nc, err = nats.Connect(n.url, nats.Timeout(time.Minute), nats.InProcessServer(s)); err != nil {
 		t.Fatal(err)
 	}
@@ -110,6 +115,8 @@ func (n *fakeNode) handleAdmin(m *nats.Msg) {
 		return
 	}
 	switch verb {
+	case protocol.DescribeCluster:
+		respond(m, n.cluster)
 	case protocol.InitProducerID:
 		n.lastProducerID++
 		respond(m, model.Producer{ID: n.lastProducerID})

@@ -12,14 +12,10 @@ import (
 )
 
 // natsPartitionFetcher fetches each partition with a goroutine of its own.
-type natsPartitionFetcher struct {
-	backend *natsBackend
-	// slots limit the fetches of backlogs in flight, as a node disconnects a client that is slow to read many megabytes.
-	slots chan struct{}
-}
+type natsPartitionFetcher struct{ backend *natsBackend }
 
 func (b *natsBackend) newFetcher(*PartitionReader) (fetcher, error) {
-	return natsPartitionFetcher{b, make(chan struct{}, 16)}, nil
+	return natsPartitionFetcher{b}, nil
 }
 
 func (natsPartitionFetcher) close() {}
@@ -34,14 +30,6 @@ func (f natsPartitionFetcher) start(p *readPartition) {
 			if err != nil {
 				return fetched{}, err
 			}
-			if wait == 0 {
-				select {
-				case f.slots <- struct{}{}:
-					defer func() { <-f.slots }()
-				case <-p.ctx.Done():
-					return fetched{}, p.ctx.Err()
-				}
-			}
 			got, err := fetchCommitted(p, requester, offset, wait)
 			return got, wrapNATSError(fmt.Sprint("reading ", p.TopicPartition), err)
 		})
@@ -49,7 +37,7 @@ func (f natsPartitionFetcher) start(p *readPartition) {
 }
 
 func fetchCommitted(p *readPartition, requester *natsRequester, offset int64, wait time.Duration) (fetched, error) {
-	runs, status, err := requester.fetch(p.ctx, protocol.LeaderFetchSubject(p.Topic, p.Partition), model.FetchRequest{
+	runs, status, err := requester.fetch(p.ctx, protocol.LeaderFetchSubject(p.Topic, p.Partition), wait == 0, model.FetchRequest{
 		TopicID: model.TopicID(p.topicID), Start: model.Start{Offset: &offset}, MaxBytes: readAheadBytes,
 		WaitMillis: int(wait.Milliseconds()), Format: model.FormatBatches, Isolation: model.IsolationCommitted})
 	if status.Error != nil && errors.Is(status.Error, kerr.OffsetOutOfRange) {

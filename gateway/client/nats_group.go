@@ -136,7 +136,8 @@ func (s *natsGroupSession) owned() []TopicPartition {
 func (s *natsGroupSession) pull(ctx context.Context, maxMessages int) (got polled, err error) {
 	response, status, err := s.sendPull(ctx, model.PullRequest{
 		Membership: s.membership(), Receipt: s.receipt(),
-		Batch: min(maxMessages, model.MaxBatch), MaxBytes: int(s.cfg.maxBytes), WaitMillis: int(s.cfg.maxWait.Milliseconds()),
+		Batch: min(maxMessages, model.MaxBatch), MaxBytes: s.backend.window.limit(int(s.cfg.maxBytes)),
+		WaitMillis: int(s.cfg.maxWait.Milliseconds()),
 	})
 	if err != nil {
 		return got, err

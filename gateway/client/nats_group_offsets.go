@@ -94,7 +94,7 @@ func (s *natsGroupSession) sendSeeks(ctx context.Context) {
 	if request.Positions == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxResponseGap)
+	ctx, cancel := s.backend.withResponseTimeout(ctx, 0, maxResponseGap)
 	defer cancel()
 	var response model.OffsetsAnswer
 	payload, err := json.Marshal(request)

@@ -47,7 +47,8 @@ func (s *natsSender) newPartition(t *natsTopic, number int32) *natsPartition {
 		outbox: outbox.New[*pendingMessage](outbox.Options{
 			MaxBatchBytes: s.cfg.batchBytes - record.HeaderSize, MaxBatchMessages: maxBatchMessages,
 			LingerThreshold: lingerThreshold, Linger: s.cfg.linger,
-			ResponseTimeout: s.backend.cfg.responseTimeout, Backoff: publishBackoff, MaxBackoff: maxPublishBackoff,
+			ResponseTimeout: s.backend.cfg.responseTimeout / 2, // confirmLoss waits for the other half
+			Backoff:         publishBackoff, MaxBackoff: maxPublishBackoff,
 			DeliveryTimeout: s.cfg.deliveryTimeout, Unacknowledged: s.cfg.acks == AcksNone,
 			FixedEpoch: s.transaction != nil,
 		}),
@@ -140,7 +141,11 @@ func (p *natsPartition) requestProducer() {
 // step does what the outbox requires now, and returns the time of the next step, if there is one.
 func (p *natsPartition) step() (at time.Time, timed bool) {
 	p.mu.Lock()
-	e := p.outbox.Step(p.sender.backend.cfg.clock.Now())
+	now := p.sender.backend.cfg.clock.Now()
+	if token, overdue := p.outbox.SuspendOverdue(now); overdue {
+		p.sender.running.Go(func() { p.confirmLoss(token) })
+	}
+	e := p.outbox.Step(now)
 	send := append([]*outbox.Batch[*pendingMessage](nil), e.Send...)
 	tokens := make([]uint64, len(send))
 	unreachable := false
@@ -159,6 +164,16 @@ func (p *natsPartition) step() (at time.Time, timed bool) {
 		p.sender.refreshTopic(p.topic, unreachableTopicMaxAge)
 	}
 	return at, timed
+}
+
+// confirmLoss lets the outbox repeat the sends up to a token, once their lack of a response can't be due to a slow link.
+func (p *natsPartition) confirmLoss(token uint64) {
+	b := p.sender.backend
+	b.awaitLoss(p.sender.ctx, 0, b.cfg.responseTimeout/2)
+	p.mu.Lock()
+	p.outbox.ResponsesLost(token, b.cfg.clock.Now())
+	p.mu.Unlock()
+	p.wake()
 }
 
 // collectDecisions copies the decisions, and stops waiting for responses to the decided batches. The caller holds mu.
@@ -247,11 +262,7 @@ func acksHeader(a Acks) string {
 func (p *natsPartition) encode(b *outbox.Batch[*pendingMessage]) ([]byte, error) {
 	p.records = slices.Grow(p.records[:0], len(b.Messages))
 	for _, m := range b.Messages {
-		r := record.Record{Timestamp: m.Time.UnixMilli(), Key: m.Key, Value: m.Value}
-		for _, h := range m.Headers {
-			r.Headers = append(r.Headers, record.Header(h))
-		}
-		p.records = append(p.records, r)
+		p.records = append(p.records, m.record())
 	}
 	batch := record.BuildTimed(p.records)
 	clear(p.records)

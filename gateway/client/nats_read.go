@@ -60,6 +60,7 @@ func (b *natsBackend) newReader(ctx context.Context, topic string, c consumerCon
 	for _, p := range partitions {
 		f := &natsFetcher{reader: r, partition: p, topicID: from[p].topicID, endOffset: -1,
 			nextOffset: from[p].startFor(c.start, c.readCommitted)}
+		f.behind = f.nextOffset < from[p].lastStable
 		if ends != nil {
 			f.endOffset = ends[p].offset
 			if c.readCommitted {
@@ -120,6 +121,7 @@ type natsFetcher struct {
 	deletedIDs []model.TopicID
 	nextOffset int64
 	endOffset  int64 // -1: none
+	behind     bool  // the next fetch is likely to return a backlog
 	requester  *natsRequester
 }
 
@@ -205,7 +207,9 @@ func (f *natsFetcher) fetchOnce() ([]Message, error) {
 	if r.backend.cfg.rack != "" {
 		subject = protocol.FetchSubject // the node that the client is connected to chooses the replica
 	}
-	runs, status, err := f.requester.fetch(r.ctx, subject(r.topic, f.partition), request)
+	runs, status, err := f.requester.fetch(r.ctx, subject(r.topic, f.partition), f.behind, request)
+	// The node may have closed the connection because too many partitions got records at once.
+	f.behind = err == nil && len(runs) > 0 && status.Next < status.End || errors.Is(err, context.Canceled) || neverReceived(err)
 	switch {
 	case status.Error == nil:
 	case status.Error.Code == kerr.OffsetOutOfRange.Code && status.LogStart != f.nextOffset:
@@ -222,9 +226,20 @@ func (f *natsFetcher) fetchOnce() ([]Message, error) {
 	return f.decodeMessages(runs, status.Next)
 }
 
-// fetch sends one fetch. If the status has an error, it is also returned as the error.
-func (r *natsRequester) fetch(ctx context.Context, subject string, request model.FetchRequest) (runs []batchRun, status model.FetchStatus,
-	err error) {
+// fetch sends one fetch. If the status has an error, it is also returned as the error. The fetch of a backlog waits for room in the
+// window. Others take none, as most return nothing.
+func (r *natsRequester) fetch(ctx context.Context, subject string, backlog bool, request model.FetchRequest) (runs []batchRun,
+	status model.FetchStatus, err error) {
+	window := &r.backend.window
+	if backlog {
+		room := max(window.limit(request.MaxBytes), usualBatchBytes)
+		if err := window.acquire(ctx, room); err != nil {
+			return nil, status, err
+		}
+		defer window.release(room)
+		request.MaxBytes, request.WaitMillis = min(request.MaxBytes, room), 0
+	}
+	request.MaxBytes = window.limit(request.MaxBytes)
 	response, end, err := r.request(ctx, subject, request, time.Duration(request.WaitMillis)*time.Millisecond)
 	if err == nil {
 		err = json.Unmarshal(end.Data, &status)

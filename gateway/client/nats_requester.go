@@ -44,7 +44,7 @@ func neverReceived(err error) bool {
 }
 
 // maxResponseGap is the longest gap in a response, and the longest delay beyond the requested wait, before the response
-// counts as lost: the node that sends it may have died.
+// counts as lost: the node that sends it may have died. Time on a slow link does not count.
 const maxResponseGap = time.Second
 
 // request sends a request. It returns the messages of the response, and the last message, which ends it. The response
@@ -62,8 +62,8 @@ func (r *natsRequester) request(ctx context.Context, subject string, request any
 	if err := r.backend.nc.PublishRequest(subject, reply, payload); err != nil {
 		return nil, nil, err
 	}
-	for {
-		m, err := r.nextMessage(ctx, wait+maxResponseGap)
+	for began, bytes, nextWait := time.Now(), 0, wait; ; {
+		m, err := r.nextMessage(ctx, nextWait)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -75,17 +75,19 @@ func (r *natsRequester) request(ctx context.Context, subject string, request any
 		case m.Header.Get(protocol.ErrorName) != "" && m.Header.Get(protocol.StatusHeader) == "":
 			return nil, nil, protocol.ParseError(m.Header.Get(protocol.ErrorName), m.Data)
 		case m.Header.Get(protocol.StatusHeader) == protocol.StatusEnd:
+			r.backend.window.observe(bytes, time.Since(began), wait)
 			return messages, m, nil
 		case m.Header.Get(protocol.StatusHeader) == "":
-			messages, wait = append(messages, m), 0
+			messages, bytes, nextWait = append(messages, m), bytes+len(m.Data), 0
 		}
 	}
 }
 
-func (r *natsRequester) nextMessage(ctx context.Context, timeout time.Duration) (*nats.Msg, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (r *natsRequester) nextMessage(ctx context.Context, wait time.Duration) (*nats.Msg, error) {
+	ctx, cancel := r.backend.withResponseTimeout(ctx, wait, maxResponseGap)
 	defer cancel()
-	return r.sub.NextMsgWithContext(ctx)
+	m, err := r.sub.NextMsgWithContext(ctx)
+	return m, timeoutOr(ctx, err)
 }
 
 // batchRun is a series of record batches of one partition, which came in one or more messages.

@@ -65,7 +65,7 @@ func (s *natsWorker) requestJobs(stop context.Context, n int) (messages []*nats.
 	b := s.backend
 	connected, end := b.whileConnected(context.Background())
 	defer end()
-	ctx, cancel := context.WithTimeout(connected, takeWait+b.cfg.timeout)
+	ctx, cancel := b.withResponseTimeout(connected, takeWait, b.cfg.timeout)
 	defer cancel()
 	sub, err := b.nc.SubscribeSync(b.nc.NewInbox())
 	if err != nil {
@@ -87,7 +87,7 @@ func (s *natsWorker) requestJobs(stop context.Context, n int) (messages []*nats.
 	for {
 		switch m, err := sub.NextMsgWithContext(ctx); {
 		case err != nil:
-			return messages, err
+			return messages, timeoutOr(ctx, err)
 		case m.Header.Get(protocol.ErrorName) != "":
 			return messages, protocol.ParseError(m.Header.Get(protocol.ErrorName), m.Data)
 		case m.Header.Get(protocol.StatusHeader) != "":

@@ -24,7 +24,8 @@ type Publisher interface {
 	// changed until the future completes.
 	PublishAsync(ctx context.Context, m Message) *Future
 	// Flush sends buffered messages without lingering, and waits until every message published before it is
-	// acknowledged or has failed.
+	// acknowledged or has failed. Concurrent handlers get their own failures if they pass their contexts to PublishAsync and Flush; see
+	// PublishScope for other concurrent work.
 	Flush(ctx context.Context) error
 	// Close flushes and ends the publisher. Messages that are still unacknowledged when ctx ends fail with ErrClosed.
 	Close(ctx context.Context) error
@@ -53,6 +54,7 @@ type publisherConfig struct {
 	bufferBytes     int
 	deliveryTimeout time.Duration
 	partitioner     Partitioner
+	byKey           bool // the partitioner is the default, which needs only the key
 	compression     record.Compression
 	createsTopics   bool
 	err             error
@@ -61,7 +63,7 @@ type publisherConfig struct {
 func configurePublisher(opts []PublisherOption) publisherConfig {
 	c := publisherConfig{
 		linger: -1, batchBytes: 1_000_012, bufferBytes: 32 << 20, deliveryTimeout: 2 * time.Minute,
-		partitioner: ByKey, compression: record.None, createsTopics: true,
+		compression: record.None, createsTopics: true,
 	}
 	defaults := c
 	for _, o := range opts {
@@ -70,7 +72,7 @@ func configurePublisher(opts []PublisherOption) publisherConfig {
 	c.batchBytes, c.bufferBytes = positiveOr(c.batchBytes, defaults.batchBytes), positiveOr(c.bufferBytes, defaults.bufferBytes)
 	c.deliveryTimeout = positiveOr(c.deliveryTimeout, defaults.deliveryTimeout)
 	if c.partitioner == nil {
-		c.partitioner = ByKey
+		c.partitioner, c.byKey = ByKey, true
 	}
 	return c
 }

@@ -23,12 +23,19 @@ type publisher struct {
 
 func (c *client) Publisher(opts ...PublisherOption) Publisher {
 	cfg := configurePublisher(opts)
-	p := &publisher{client: c, err: cfg.err, failures: publishFailures{cfg: &c.cfg}}
-	if p.err == nil {
-		p.err = c.addPublisher(p, func() (err error) {
-			p.sender, err = c.backend.newSender(cfg)
-			return err
-		})
+	p := &publisher{client: c, err: cfg.err, failures: publishFailures{client: c}}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case p.err != nil:
+	case c.calls.ended():
+		p.err = ErrClosed
+	case len(c.publishers) >= maxOwnedSenders:
+		p.sender, p.failures.borrows = &borrower{pool: &c.pool, cfg: cfg, created: c.cfg.clock.Now()}, true
+	default:
+		if p.sender, p.err = c.backend.newSender(cfg); p.err == nil {
+			c.publishers = append(c.publishers, p)
+		}
 	}
 	return p
 }
@@ -38,7 +45,11 @@ func (p *publisher) Publish(ctx context.Context, m Message) (Ack, error) {
 }
 
 func (p *publisher) PublishAsync(ctx context.Context, m Message) *Future {
-	return p.publish(ctx, m, &Future{failures: &p.failures})
+	scope := openScope(ctx)
+	if scope != nil {
+		scope.addPublisher(p)
+	}
+	return p.publish(ctx, m, &Future{failures: &p.failures, scope: scope})
 }
 
 func (p *publisher) publish(ctx context.Context, m Message, f *Future) *Future {
@@ -55,16 +66,16 @@ func (p *publisher) Flush(ctx context.Context) error {
 	if p.err != nil {
 		return p.err
 	}
-	return p.failures.join(p.sender.flush(ctx))
+	return p.failures.join(openScope(ctx), p.sender.flush(ctx))
 }
 
 func (p *publisher) Close(ctx context.Context) error {
 	defer p.failures.close()
 	if p.err != nil {
-		return p.failures.join(nil)
+		return p.failures.join(openScope(ctx), nil)
 	}
-	if !p.client.removePublisher(p) {
+	if !p.failures.borrows && !p.client.removePublisher(p) {
 		return nil // already closed
 	}
-	return p.failures.join(p.sender.close(ctx))
+	return p.failures.join(openScope(ctx), p.sender.close(ctx))
 }

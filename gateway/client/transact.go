@@ -193,7 +193,7 @@ func (p *processor) process(ctx context.Context, session transactionalSession, m
 	}
 	if len(messages) > 0 {
 		report := c.cfg.hooks.receiveAll(tx.ctx, messages)
-		err = p.handle(tx.ctx, tx, messages)
+		err = c.cfg.inPublishScope(tx.ctx, false, func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
 		report(err)
 	}
 	late := tx.ctx.Err() != nil

@@ -225,7 +225,7 @@ func (w *worker) callHandler(ctx context.Context, job Job) (err error) {
 	if receive := w.client.hooks.Receive; receive != nil {
 		ctx, report = receive(ctx, &job.Message)
 	}
-	return w.handle(ctx, job)
+	return w.client.inPublishScope(ctx, false, func(ctx context.Context) error { return w.handle(ctx, job) })
 }
 
 // finish acknowledges a job whose handler has returned.

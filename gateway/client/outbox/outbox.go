@@ -201,9 +201,24 @@ func (o *Outbox[M]) startProbing(err error, now time.Time) {
 }
 
 // ConnectionLost reports that the connection is lost, so no batch in flight will get a response.
-func (o *Outbox[M]) ConnectionLost(now time.Time) {
+func (o *Outbox[M]) ConnectionLost(now time.Time) { o.ResponsesLost(o.tokens, now) }
+
+// SuspendOverdue keeps Step from repeating the sends whose responses are late, and returns the last of their tokens. The caller finds out
+// whether they are still on their way, and then calls ResponsesLost.
+func (o *Outbox[M]) SuspendOverdue(now time.Time) (token uint64, overdue bool) {
 	for _, b := range o.inFlight {
-		if b.awaitingResponse && !b.decided {
+		if b.awaitingResponse && !b.decided && !now.Before(b.responseDeadline) {
+			b.responseDeadline = now.Add(o.options.DeliveryTimeout)
+			token, overdue = max(token, b.Token), true
+		}
+	}
+	return token, overdue
+}
+
+// ResponsesLost reports that the sends up to a token will get no more responses.
+func (o *Outbox[M]) ResponsesLost(token uint64, now time.Time) {
+	for _, b := range o.inFlight {
+		if b.awaitingResponse && !b.decided && b.Token <= token {
 			o.startProbing(nil, now)
 			return
 		}
