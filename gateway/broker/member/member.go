@@ -58,6 +58,7 @@ type Member struct {
 	heartbeatInFlight bool
 	heartbeatSent     bool             // a heartbeat was sent, so the coordinator may know the member, whatever it answered
 	heartbeatAt       time.Time        // when the next heartbeat is due
+	confirmedAt       time.Time        // when a heartbeat last succeeded
 	coordinatorErr    error            // why the last heartbeat got no answer from a coordinator
 	claims            []model.Position // sorted, one for each place
 
@@ -412,6 +413,9 @@ func (m *Member) status(subject, kind string) SendStatus {
 	}
 	if m.failure == nil && m.phase == notJoined {
 		s.Error = model.ErrorOf(m.coordinatorErr)
+	}
+	if age := m.now.Sub(m.confirmedAt); m.phase == joined && (m.coordinatorErr != nil || m.heartbeatInFlight && age > heartbeatOverdue) {
+		s.UnconfirmedMillis = age.Milliseconds()
 	}
 	for _, p := range m.partitions {
 		if p.revoking {

@@ -15,6 +15,8 @@ import (
 const (
 	// heartbeatRetryDelay is the delay before an unanswered heartbeat is repeated.
 	heartbeatRetryDelay = 500 * time.Millisecond
+	// heartbeatOverdue is how long after the last response a missing one is reported to the client. The default interval is 5 s.
+	heartbeatOverdue = 8 * time.Second
 	// leaveEpoch and leaveStaticEpoch are the member epochs with which a member leaves (KIP-848).
 	leaveEpoch, leaveStaticEpoch = -1, -2
 )
@@ -75,7 +77,7 @@ func (m *Member) HeartbeatAnswered(now time.Time, q *msg.HeartbeatConsumer, err 
 		// Join again whatever the answer was. If the coordinator still fences the member, it leaves once more.
 		m.phase, m.heartbeatAt = notJoined, now
 	case err == nil:
-		m.phase, m.epoch, m.coordinatorErr = joined, q.NewEpoch, nil
+		m.phase, m.epoch, m.coordinatorErr, m.confirmedAt = joined, q.NewEpoch, nil, now
 		if !m.heartbeatAt.IsZero() {
 			m.heartbeatAt = now.Add(q.Interval)
 		}

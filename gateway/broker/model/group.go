@@ -244,6 +244,9 @@ type Status struct {
 	// Gaps has the position in each partition in which it is behind transaction markers or aborted records, which no delivery shows.
 	// One with the error OFFSET_OUT_OF_RANGE is not in the log, and its partition is not read until the client seeks.
 	Gaps []Position `json:"gaps,omitempty"`
+	// UnconfirmedMillis is set while the node can't reach the group's coordinator: it is the time since the last heartbeat that
+	// succeeded. Once it reaches the group's session timeout, other members may have the partitions of Assignment.
+	UnconfirmedMillis int64 `json:"unconfirmed_ms,omitempty"`
 	// More means that another pull would return records immediately.
 	More  bool   `json:"more,omitempty"`
 	Error *Error `json:"error,omitempty"`
