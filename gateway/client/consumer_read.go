@@ -23,6 +23,9 @@ type consumer struct {
 }
 
 func (c *client) Consumer(topic string, opts ...ConsumerOption) Consumer {
+	if c.cfg.safe {
+		opts = append([]ConsumerOption{ReadCommitted()}, opts...)
+	}
 	return &consumer{client: c, topic: topic, cfg: configureConsumer(opts)}
 }
 

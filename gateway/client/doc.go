@@ -1,7 +1,7 @@
 // Package client is the Go client of Troupe. It publishes and reads messages over NATS (nats://), or with the same
 // API over Kafka's protocol (kafka://) at any cluster that speaks it.
 //
-//	c, err := client.Connect(ctx, "nats://localhost:4222")
+//	c, err := client.Connect(ctx, "nats://localhost:4222", client.WithSafeDefaults())
 //	if err != nil {
 //		return err
 //	}
@@ -31,6 +31,13 @@
 //	err := c.Group("billing", []string{"orders"}, client.Concurrency(16)).Run(ctx, func(ctx context.Context, m client.Message) error {
 //
 // RunBatches passes a group's messages in batches. docs/build/go-sdk.md describes where a group starts, what it commits, and rebalances.
+//
+// # A service
+//
+// Wrappers of a Handler add types (serde.Topic.Handler), retries and a dead-letter topic. The package telemetry adds traces and metrics:
+//
+//	handle := client.DeadLetter(c, "orders.dlq", client.Retry(orders.Handler(bill)))
+//	err := c.Group("billing", []string{"orders"}, client.Concurrency(16)).Run(ctx, handle)
 //
 // # Queues
 //
@@ -120,4 +127,5 @@
 //
 // publisher_pool.go lends senders to short-lived publishers, and publisher_scope.go tells whose failure a Flush returns. kafka_link.go and
 // nats_link.go tell slow connections from dead ones, and nats_discovery.go finds other nodes.
+// group_buffer.go decides when a member reads, and group_lease.go when it may begin a handler. All handlers are called by handler_calls.go.
 package client

@@ -5,14 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 )
 
-// Publish and read. The examples run on a cluster in memory; an application says client.Connect(ctx, "nats://localhost:4222").
+// Publish and read. The examples run on a cluster in memory; an application calls client.Connect.
 func Example() {
 	ctx := context.Background()
-	c := client.NewMemory().Connect()
+	c := client.NewMemory().Connect(client.WithSafeDefaults())
 	defer c.Close()
 
 	ack, err := c.Publisher().Publish(ctx, client.Message{Topic: "greetings", Key: []byte("en"), Value: []byte("hello")})
@@ -37,7 +38,7 @@ func Example() {
 // Many messages are in flight at the same time. Each future returns the outcome of its message.
 func ExamplePublisher() {
 	ctx := context.Background()
-	c := client.NewMemory().Connect()
+	c := client.NewMemory().Connect(client.WithSafeDefaults())
 	defer c.Close()
 
 	p := c.Publisher(client.Compress("zstd"), client.Buffer(8<<20))
@@ -59,7 +60,7 @@ func ExamplePublisher() {
 func ExampleGroup() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	c := client.NewMemory().Connect()
+	c := client.NewMemory().Connect(client.WithSafeDefaults())
 	defer c.Close()
 	for _, pair := range [][2]string{{"alice", "1"}, {"bob", "2"}, {"alice", "3"}} {
 		m := client.Message{Topic: "orders", Key: []byte(pair[0]), Value: []byte(pair[1])}
@@ -86,10 +87,41 @@ func ExampleGroup() {
 	// 13 2 <nil>
 }
 
+// A message that keeps failing goes to a dead-letter topic, and the group continues.
+func ExampleDeadLetter() {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	c := client.NewMemory().Connect(client.WithSafeDefaults())
+	defer c.Close()
+	if _, err := c.Publisher().Publish(ctx, client.Message{Topic: "orders", Value: []byte("12 apples")}); err != nil {
+		fmt.Println(err)
+		return
+	}
+	if err := c.Admin().CreateTopic(ctx, "orders.dlq", client.TopicConfig{}); err != nil {
+		fmt.Println(err)
+		return
+	}
+
+	bill := func(context.Context, client.Message) error { return errors.New("no such customer") }
+	handle := client.DeadLetter(c, "orders.dlq", client.Retry(bill, client.Attempts(3), client.Backoff(time.Millisecond, time.Second)))
+	ended := make(chan error)
+	go func() { ended <- c.Group("billing", []string{"orders"}).Run(ctx, handle) }()
+
+	for letter, err := range c.Consumer("orders.dlq").Messages(ctx) {
+		reason, _ := letter.Header("__dlq.errors.message")
+		fmt.Printf("%s: %s %v\n", letter.Value, reason, err)
+		cancel()
+	}
+	fmt.Println(<-ended)
+	// Output:
+	// 12 apples: no such customer <nil>
+	// <nil>
+}
+
 // A loop over a group's messages. One that has been handled is committed.
 func ExampleGroup_messages() {
 	ctx := context.Background()
-	c := client.NewMemory().Connect()
+	c := client.NewMemory().Connect(client.WithSafeDefaults())
 	defer c.Close()
 	for _, value := range []string{"a", "b", "c"} {
 		if _, err := c.Publisher().Publish(ctx, client.Message{Topic: "letters", Value: []byte(value)}); err != nil {
@@ -119,7 +151,7 @@ func ExampleGroup_messages() {
 // Topics are made and described.
 func ExampleAdmin() {
 	ctx := context.Background()
-	c := client.NewMemory().Connect()
+	c := client.NewMemory().Connect(client.WithSafeDefaults())
 	defer c.Close()
 
 	if err := c.Admin().CreateTopic(ctx, "orders", client.TopicConfig{Partitions: 4}); err != nil {
@@ -139,7 +171,7 @@ func ExampleAdmin() {
 // Messages that are published in a transaction become visible together, or not at all.
 func ExampleTransactionalPublisher() {
 	ctx := context.Background()
-	c := client.NewMemory().Connect()
+	c := client.NewMemory().Connect(client.WithSafeDefaults())
 	defer c.Close()
 
 	p := client.NewTransactionalPublisher(c, "transfers-1") // the id of this instance of the application
@@ -173,7 +205,7 @@ func ExampleTransactionalPublisher() {
 func ExampleTransact() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	c := client.NewMemory().Connect()
+	c := client.NewMemory().Connect(client.WithSafeDefaults())
 	defer c.Close()
 	if _, err := c.Publisher().Publish(ctx, client.Message{Topic: "orders", Key: []byte("alice"), Value: []byte("12 apples")}); err != nil {
 		fmt.Println(err)

@@ -60,6 +60,10 @@ type groupConfig struct {
 	onLost         func(context.Context, []TopicPartition)
 	maxBytes       int32
 	maxWait        time.Duration
+	limits         handlerLimits
+	// renewLease tells the member until when no other one can have its partitions. It is nil for Transact and Join, whose work the
+	// coordinator fences.
+	renewLease func(until time.Time)
 }
 
 func configureGroup(opts []GroupOption) groupConfig {
@@ -117,11 +121,27 @@ func Concurrency(n int) GroupOption { return func(c *groupConfig) { c.concurrenc
 // Consumer. Transact always does so.
 func GroupReadCommitted() GroupOption { return func(c *groupConfig) { c.readCommitted = true } }
 
+// HandlerTimeout ends the context of a handler after d, with the cause ErrHandlerTimeout. The handler's result counts as usual. If it has
+// not returned 3 s later, the member ends with ErrHandlerTimeout and leaves it running. There is no timeout by default, except with
+// WithSafeDefaults. It can't be used with Messages.
+func HandlerTimeout(d time.Duration) GroupOption {
+	return func(c *groupConfig) { c.limits.timeout = d }
+}
+
+// GracePeriod is how long running handlers may take once the member stops. Then their contexts end as for HandlerTimeout, except that an
+// error which they return only leaves their messages to the next owner. There is no limit by default, except with WithSafeDefaults. It
+// can't be used with Messages.
+func GracePeriod(d time.Duration) GroupOption { return func(c *groupConfig) { c.limits.grace = d } }
+
 // MaxBuffered is how many messages may be read ahead of the handlers; 1000 by default.
+//
+// With Concurrency, it is also how far handlers get ahead of the oldest unfinished message of a partition, which bounds what a restart
+// repeats. While handlers are idle, the member reads its other partitions, and holds that many messages and one fetch for each.
 func MaxBuffered(n int) GroupOption { return func(c *groupConfig) { c.maxBuffered = n } }
 
 // SessionTimeout is how long the coordinator waits for a sign of life before it removes a member from the group; 45 s
-// by default. A member that has to give up partitions waits at most as long for their handlers.
+// by default. A member that has to give up partitions waits at most as long for their handlers. One that has not heard from the
+// coordinator for nine tenths of it begins no further handler.
 func SessionTimeout(d time.Duration) GroupOption {
 	return func(c *groupConfig) { c.sessionTimeout = d }
 }

@@ -75,7 +75,7 @@ func (m *member) handleBatch(ctx context.Context, cfg batchConfig, handle BatchH
 		batch[i] = *e.Value
 	}
 	report := m.group.client.cfg.hooks.receiveAll(partitionCtx, batch)
-	err := m.group.client.cfg.inPublishScope(partitionCtx, false, func(ctx context.Context) error { return handle(ctx, batch) })
+	err := m.calls.call(partitionCtx, entries[0].Value, func(ctx context.Context) error { return handle(ctx, batch) })
 	report(err)
 	m.finishMessages(partitionCtx, err, entries...)
 	return true
@@ -87,6 +87,10 @@ func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (context.Contex
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for ctx.Err() == nil && m.err == nil {
+		if !m.checkLease() {
+			m.changed.Wait()
+			continue
+		}
 		now, soonest := clock.Now(), time.Duration(0)
 		for i, tp := range m.turns {
 			a, waiting := m.assignments[tp], m.queue.Waiting(partitionOf(tp))
@@ -97,12 +101,13 @@ func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (context.Contex
 				a.batchDue = now.Add(cfg.wait)
 			}
 			left := a.batchDue.Sub(now)
-			if left <= 0 || waiting >= cfg.size || m.queue.Held() >= m.cfg.maxBuffered {
+			if left <= 0 || waiting >= cfg.size || m.unthrottledHeld() >= m.cfg.maxBuffered {
 				a.batchDue, m.turns = time.Time{}, append(slices.Delete(m.turns, i, i+1), tp)
 				return a.ctx, m.queue.Take(partitionOf(tp), min(waiting, cfg.size))
 			}
 			soonest = min(cmp.Or(soonest, left), left)
 		}
+		m.noteStarved()
 		if soonest == 0 {
 			m.changed.Wait()
 			continue

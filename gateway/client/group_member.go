@@ -19,6 +19,11 @@ type member struct {
 	cfg          *groupConfig
 	log          *slog.Logger
 	subscription *subscription
+	calls        *handlerCalls
+	// window is that of the queue, or 0 if there is only one handler.
+	window int
+	// filled wakes the goroutine of throttle.
+	filled chan struct{}
 	// handlerCtx is the parent context of all handlers. It does not end with the membership's own context, so that
 	// handlers can finish when the member stops.
 	handlerCtx context.Context
@@ -32,6 +37,9 @@ type member struct {
 	leaveCtx    context.Context    // bounds the last commit and leaving the group; nil before that
 	turns       []TopicPartition   // the assigned partitions; the last one has had the last batch
 	cancelPoll  context.CancelFunc // ends the current poll
+	starved     bool               // a handler has found no work since the last poll
+	full        map[TopicPartition]*fullPartition
+	lease       lease
 
 	commitSemaphore chan struct{} // allows one commit at a time
 }
@@ -46,16 +54,30 @@ type assignment struct {
 	batchDue              time.Time // zero while no batch waits
 }
 
-func newMember(ctx context.Context, g *group, mode order.Mode) *member {
+func newMember(ctx context.Context, g *group, mode order.Mode, calls *handlerCalls) *member {
 	m := &member{
-		group: g, cfg: &g.cfg, handlerCtx: context.WithoutCancel(ctx),
+		group: g, cfg: &g.cfg, calls: calls, handlerCtx: calls.attach(context.WithoutCancel(ctx)),
 		log:   g.client.cfg.log.With("group", g.name),
 		queue: order.New[*Message](mode), assignments: map[TopicPartition]*assignment{},
-		commitSemaphore: make(chan struct{}, 1),
+		commitSemaphore: make(chan struct{}, 1), filled: make(chan struct{}, 1), full: map[TopicPartition]*fullPartition{},
+	}
+	if g.cfg.concurrency > 1 && mode != order.Strict {
+		m.window = max(g.cfg.maxBuffered, g.cfg.concurrency)
+		m.queue.SetWindow(m.window)
 	}
 	m.subscription = newSubscription(g, m)
 	m.changed = sync.NewCond(&m.mu)
 	return m
+}
+
+// sessionConfig returns the configuration with which the member joins.
+func (m *member) sessionConfig() groupConfig {
+	cfg := *m.cfg
+	cfg.renewLease = m.renewLease
+	if m.window == 0 { // Messages ignores Concurrency
+		cfg.concurrency = 1
+	}
+	return cfg
 }
 
 func partitionOf(tp TopicPartition) order.Partition {
@@ -79,24 +101,6 @@ func (m *member) read(ctx context.Context) {
 	}
 }
 
-// bufferRoom returns how many messages may be read now. If it returns 0, resumeReading ends the poll once there is room
-// again.
-func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.cancelPoll = cancelPoll
-	m.bufferFull = m.queue.Held() >= m.cfg.maxBuffered
-	return max(0, m.cfg.maxBuffered-m.queue.Held())
-}
-
-// resumeReading ends the wait for room if at most so many messages are held. The caller holds mu.
-func (m *member) resumeReading(held int) {
-	if m.bufferFull && m.queue.Held() <= held {
-		m.bufferFull = false
-		m.cancelPoll()
-	}
-}
-
 func (m *member) addMessages(got polled) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -106,7 +110,9 @@ func (m *member) addMessages(got polled) {
 	}
 	for tp, next := range got.next {
 		m.queue.Pass(partitionOf(tp), next)
+		m.noteFull(tp)
 	}
+	m.starved = false
 	m.changed.Broadcast()
 }
 
@@ -128,6 +134,7 @@ func (m *member) fail(err error) {
 	if m.err == nil {
 		m.err = err
 	}
+	m.calls.stop()
 	m.changed.Broadcast()
 }
 
@@ -140,15 +147,19 @@ func (m *member) nextMessage(ctx context.Context) (handlerCtx context.Context, e
 		if ctx.Err() != nil || m.err != nil {
 			return nil, nil
 		}
-		if e = m.queue.Next(); e != nil {
-			return m.assignments[topicPartitionOf(e.Partition)].ctx, e
+		if m.checkLease() {
+			if e = m.queue.Next(); e != nil {
+				return m.assignments[topicPartitionOf(e.Partition)].ctx, e
+			}
+			m.noteStarved()
 		}
 		m.changed.Wait()
 	}
 }
 
 // finishMessages records that the handler of messages has returned. A message whose handler failed is not committed, and
-// ends the membership, unless the handler only gave up because its partition was taken away, which ends partitionCtx.
+// ends the membership, unless the handler only gave up because the member stops, or because its partition was taken away, which
+// ends partitionCtx.
 func (m *member) finishMessages(partitionCtx context.Context, err error, entries ...*order.Entry[*Message]) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -159,9 +170,10 @@ func (m *member) finishMessages(partitionCtx context.Context, err error, entries
 		case partitionCtx.Err() != nil && errors.Is(err, context.Canceled):
 			m.queue.Abandon(e)
 		default:
-			if m.err == nil {
+			if m.err == nil && !errors.Is(err, errInterrupted) {
 				m.err = err
 			}
+			m.calls.stop()
 			m.queue.Stop(e.Partition)
 			m.queue.Abandon(e)
 		}
@@ -181,7 +193,7 @@ func (m *member) handleNext(ctx context.Context, handle func(context.Context, Me
 	if hook := m.group.client.cfg.hooks.Receive; hook != nil {
 		handlerCtx, after = hook(handlerCtx, e.Value)
 	}
-	err := m.group.client.cfg.inPublishScope(handlerCtx, false, func(ctx context.Context) error { return handle(ctx, *e.Value) })
+	err := m.calls.call(handlerCtx, e.Value, func(ctx context.Context) error { return handle(ctx, *e.Value) })
 	if after != nil {
 		after(err)
 	}
@@ -192,6 +204,7 @@ func (m *member) handleNext(ctx context.Context, handle func(context.Context, Me
 // commitPeriodically commits the handled messages at every interval, until ctx ends.
 func (m *member) commitPeriodically(ctx context.Context) {
 	clock := m.group.client.cfg.clock
+	failing := m.group.client.cfg.newOutage("commits keep failing; a restart would repeat the messages since then", m.group.name)
 	for {
 		due := make(chan struct{})
 		stop := clock.AfterFunc(m.cfg.commitInterval, func() { close(due) })
@@ -201,7 +214,12 @@ func (m *member) commitPeriodically(ctx context.Context) {
 			stop()
 			return
 		}
-		if err := m.commitHandled(ctx, nil); err != nil && ctx.Err() == nil {
+		err := m.commitHandled(ctx, nil)
+		if ctx.Err() != nil {
+			return
+		}
+		failing.note(err)
+		if err != nil {
 			m.log.Warn("committing failed; it will be retried", "error", err)
 		}
 	}
@@ -370,7 +388,7 @@ func (m *member) awaitHandlers(ctx context.Context, partitions []TopicPartition)
 		}
 		m.changed.Wait()
 	}
-	m.log.Warn("handlers still run after the session's timeout; their partitions are given up", "partitions", partitions, "timeout",
+	m.calls.warn("handlers still run after the session's timeout; their partitions are given up", "partitions", partitions, "timeout",
 		m.cfg.sessionTimeout)
 }
 
@@ -386,7 +404,7 @@ func (m *member) partitionsLost(partitions []TopicPartition) {
 		return
 	}
 	m.dropPartitions(partitions)
-	m.log.Warn("partitions lost", "partitions", partitions)
+	m.calls.warn("partitions lost", "partitions", partitions)
 	if m.cfg.onLost != nil {
 		m.cfg.onLost(m.handlerCtx, partitions)
 	}

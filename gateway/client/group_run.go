@@ -23,7 +23,9 @@ type group struct {
 }
 
 func (c *client) Group(name string, topics []string, opts ...GroupOption) Group {
-	return &group{client: c, name: name, topics: topics, cfg: configureGroup(opts)}
+	cfg := configureGroup(opts)
+	cfg.readCommitted = cfg.readCommitted || c.cfg.safe
+	return &group{client: c, name: name, topics: topics, cfg: cfg}
 }
 
 // errNotJoined is the error of calls that need a member that has joined.
@@ -55,7 +57,7 @@ func (g *group) Run(ctx context.Context, handle func(context.Context, Message) e
 
 // runHandlers runs a membership in which each of the concurrent handlers calls handleNext until that returns false.
 func (g *group) runHandlers(ctx context.Context, mode order.Mode, handleNext func(context.Context, *member) bool) error {
-	return g.runMembership(ctx, mode, func(ctx context.Context, m *member) {
+	return g.runMembership(ctx, mode, g.cfg.limits.withDefaults(&g.client.cfg), func(ctx context.Context, m *member) {
 		var workers sync.WaitGroup
 		for range g.cfg.concurrency {
 			workers.Go(func() {
@@ -69,8 +71,13 @@ func (g *group) runHandlers(ctx context.Context, mode order.Mode, handleNext fun
 
 func (g *group) Messages(ctx context.Context) iter.Seq2[Message, error] {
 	return func(yield func(Message, error) bool) {
+		if g.cfg.limits.any() {
+			yield(Message{}, fmt.Errorf("%w: group %s: HandlerTimeout and GracePeriod can't end the body of a loop; use Run",
+				ErrOption, g.name))
+			return
+		}
 		wanted := true
-		err := g.runMembership(ctx, order.Strict, func(ctx context.Context, m *member) {
+		err := g.runMembership(ctx, order.Strict, handlerLimits{}, func(ctx context.Context, m *member) {
 			for m.handleNext(ctx, func(_ context.Context, msg Message) error {
 				if wanted = yield(msg, nil); !wanted {
 					return errLoopExited
@@ -90,7 +97,8 @@ func (g *group) Messages(ctx context.Context) iter.Seq2[Message, error] {
 var errLoopExited = errors.New("the loop was left")
 
 // runMembership joins the group, calls handleMessages, and leaves the group.
-func (g *group) runMembership(ctx context.Context, mode order.Mode, handleMessages func(context.Context, *member)) error {
+func (g *group) runMembership(ctx context.Context, mode order.Mode, limits handlerLimits,
+	handleMessages func(context.Context, *member)) error {
 	if err := g.validate(); err != nil {
 		return err
 	}
@@ -99,12 +107,14 @@ func (g *group) runMembership(ctx context.Context, mode order.Mode, handleMessag
 		return err
 	}
 	defer done()
-	m := newMember(ctx, g, mode)
+	calls := startHandlerCalls(ctx, &g.client.cfg, g.name, limits)
+	defer calls.close()
+	m := newMember(ctx, g, mode, calls)
 	if err := g.markRunning(); err != nil {
 		return err
 	}
 	defer g.markStopped()
-	session, err := g.client.backend.joinGroup(ctx, g.name, g.topics, g.cfg, m.subscription)
+	session, err := g.client.backend.joinGroup(ctx, g.name, g.topics, m.sessionConfig(), m.subscription)
 	if err != nil {
 		if ctx.Err() != nil {
 			return loopError(ctx)
@@ -122,11 +132,16 @@ func (g *group) runMembership(ctx context.Context, mode order.Mode, handleMessag
 
 // run reads and commits in the background while handleMessages runs, until the membership ends.
 func (m *member) run(ctx context.Context, handleMessages func(context.Context, *member)) {
-	readCtx, stop := context.WithCancel(ctx)
+	readCtx := ctx
+	if m.calls.limits.grace > 0 { // the session must outlast the grace period
+		readCtx = context.WithoutCancel(ctx)
+	}
+	readCtx, stop := context.WithCancel(readCtx)
 	var background sync.WaitGroup
 	background.Go(func() { m.read(readCtx) })
 	background.Go(func() { m.commitPeriodically(readCtx) })
-	stopWaking := context.AfterFunc(readCtx, m.wakeWaiters)
+	background.Go(func() { m.throttle(readCtx) })
+	stopWaking := context.AfterFunc(ctx, m.wakeWaiters)
 	handleMessages(ctx, m)
 	stop()
 	stopWaking()

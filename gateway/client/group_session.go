@@ -22,7 +22,7 @@ type groupSession interface {
 type poller interface {
 	// poll waits for messages until ctx ends, and then returns ctx's error. It passes up to about maxMessages messages
 	// to add, at most once, before any of their partitions can be given up. If maxMessages is 0, it only takes part in rebalances.
-	// Messages that it has received when ctx ends are not lost.
+	// For concurrent handlers it may pass a whole fetch. Messages that it has received when ctx ends are not lost.
 	poll(ctx context.Context, maxMessages int, add func(polled)) error
 }
 

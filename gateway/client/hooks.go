@@ -21,6 +21,8 @@ type Hooks struct {
 	Rebalance func(RebalanceInfo)
 	// Streams is called with what an application of the package streams has done.
 	Streams func(StreamsInfo)
+	// Failure is called with a handler's context before Retry repeats the handler, and after DeadLetter has stored a dead letter.
+	Failure func(context.Context, FailureInfo)
 }
 
 // publish calls Publish, if it is set. That gets a copy, so that messages move to the heap only if there is a hook.
@@ -65,6 +67,14 @@ type RebalanceInfo struct {
 	// Lost partitions were taken away from the member without waiting for it: other members may already be reading
 	// them.
 	Lost []TopicPartition
+}
+
+// FailureInfo describes a failure of a handler that Retry or DeadLetter has dealt with.
+type FailureInfo struct {
+	Message *Message
+	Err     error
+	// DeadLetterTopic is empty for a retry.
+	DeadLetterTopic string
 }
 
 // StreamsInfo counts events of a stream processing application since the last call.

@@ -27,6 +27,14 @@ type kafkaGroupSession struct {
 	ctx            context.Context // of all requests of cl
 	cancelRequests context.CancelFunc
 
+	// wholeFetches makes a poll take all that franz-go has fetched. It would hand out one partition after the other, which leaves
+	// concurrent handlers idle, and would drop the rest of a partition when that is throttled.
+	wholeFetches bool
+	// renewLease is called with a time at which the coordinator still knew the member.
+	renewLease func(at time.Time)
+	confirming sync.WaitGroup
+	outage     *outage
+
 	// ready is closed when cl is set.
 	ready chan struct{}
 	// assignedID is the member id with which the partitions were assigned.
@@ -40,18 +48,24 @@ func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []strin
 	error) {
 	s := b.newGroupSession(group, listener)
 	defer close(s.ready)
+	if c.concurrency > 1 {
+		s.wholeFetches, c.maxWait = true, resumeDelay
+	}
 	var err error
 	if s.cl, err = b.newKafkaClient(s.options(topics, &c)...); err != nil {
 		s.cancelRequests()
 		return nil, err
 	}
+	s.renewLease = func(at time.Time) { c.renewLease(at.Add(leaseOf(c.sessionTimeout))) }
+	s.confirming.Go(func() { s.confirmMembership(c.sessionTimeout / 3) })
 	return s, nil
 }
 
 // newGroupSession creates a session that needs a franz-go client.
 func (b *kafkaBackend) newGroupSession(group string, listener rebalanceListener) *kafkaGroupSession {
 	s := &kafkaGroupSession{backend: b, group: group, listener: listener, ready: make(chan struct{}),
-		owned: map[TopicPartition]bool{}, paused: map[TopicPartition]bool{}}
+		owned: map[TopicPartition]bool{}, paused: map[TopicPartition]bool{}, renewLease: func(time.Time) {},
+		outage: b.cfg.newOutage(groupOutage, group)}
 	s.ctx, s.cancelRequests = context.WithCancel(context.Background())
 	return s
 }
@@ -126,6 +140,10 @@ func (s *kafkaGroupSession) addPartitions(partitions []TopicPartition) {
 	s.assignedID.Store(&id)
 	// In transactions, franz-go does not report every partition that was given up.
 	s.listener.partitionsRevoked(s.removePartitions(partitions))
+	s.outage.note(nil)
+	if len(s.ownedPartitions()) == 0 { // otherwise a revocation may have delayed this call for long
+		s.renewLease(time.Now())
+	}
 	s.mu.Lock()
 	for _, tp := range partitions {
 		s.owned[tp] = true
@@ -156,6 +174,30 @@ func (s *kafkaGroupSession) removePartitions(partitions []TopicPartition) (remov
 // kafkaHeartbeatInterval is Kafka's default heartbeat interval.
 const kafkaHeartbeatInterval = 3 * time.Second
 
+// confirmMembership renews the lease until the session ends. It sends heartbeats of its own, because franz-go does not tell which of its
+// heartbeats have succeeded, and sends none while it waits for a rebalance.
+func (s *kafkaGroupSession) confirmMembership(interval time.Duration) {
+	for wait := interval; ; {
+		select {
+		case <-time.After(wait):
+		case <-s.ctx.Done():
+			return
+		}
+		if len(s.ownedPartitions()) == 0 {
+			continue
+		}
+		q, sent := kmsg.NewPtrHeartbeatRequest(), time.Now()
+		q.Group = s.group
+		q.MemberID, q.Generation = s.cl.GroupMetadata()
+		r, err := q.RequestWith(s.ctx, s.cl)
+		wait = min(interval, metadataMinAge)
+		if err == nil && (r.ErrorCode == 0 || r.ErrorCode == kerr.RebalanceInProgress.Code) && s.checkID(q.MemberID) == nil {
+			s.renewLease(sent)
+			wait = interval - time.Since(sent)
+		}
+	}
+}
+
 // flattenPartitions returns the partitions, sorted by topic and number.
 func flattenPartitions(m map[string][]int32) []TopicPartition {
 	var all []TopicPartition
@@ -179,6 +221,9 @@ func (s *kafkaGroupSession) poll(ctx context.Context, maxMessages int, add func(
 	if maxMessages == 0 { // franz-go takes part in rebalances by itself
 		<-ctx.Done()
 		return ctx.Err()
+	}
+	if s.wholeFetches {
+		maxMessages = -1
 	}
 	fetches := s.cl.PollRecords(ctx, maxMessages)
 	defer func() {
@@ -208,7 +253,11 @@ func (s *kafkaGroupSession) deliver(ctx context.Context, fetches kgo.Fetches, ad
 	if !got.empty() {
 		add(got)
 	}
-	if willRejoin(fetches) || deletedTopics(fetches) != nil {
+	if willRejoin(fetches) {
+		s.outage.note(fetches.Err())
+		return ctx.Err()
+	}
+	if deletedTopics(fetches) != nil {
 		return ctx.Err()
 	}
 	return kafkaPollError(ctx, "reading as a member of "+s.group, fetches)
@@ -323,6 +372,7 @@ func (s *kafkaGroupSession) seek(offsets map[TopicPartition]int64) {
 func (s *kafkaGroupSession) refresh() { s.cl.ForceMetadataRefresh() }
 
 func (s *kafkaGroupSession) leave(ctx context.Context) error {
+	defer s.confirming.Wait()
 	defer s.cancelRequests()
 	defer context.AfterFunc(ctx, s.cancelRequests)() // otherwise closing waits for all outstanding responses
 	s.cl.AllowRebalance()

@@ -74,7 +74,8 @@ func messageOfLookup(q model.KeyQuery, found model.KeyResult) Message {
 
 // readMessage reads a message that is too large for the response to a lookup. It may be gone by now.
 func (c *client) readMessage(ctx context.Context, tp TopicPartition, offset int64) (_ Message, there bool, _ error) {
-	for m, err := range c.Consumer(tp.Topic, Partitions(tp.Partition), From(AtOffset(offset)), UntilEnd()).Messages(ctx) {
+	uncommitted := func(c *consumerConfig) { c.readCommitted = false } // the message may be behind an open transaction
+	for m, err := range c.Consumer(tp.Topic, Partitions(tp.Partition), From(AtOffset(offset)), UntilEnd(), uncommitted).Messages(ctx) {
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			break
 		}

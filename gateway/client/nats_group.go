@@ -33,6 +33,9 @@ type natsGroupSession struct {
 	// The fields below are used only by the goroutine that polls.
 	lastDelivery *int64           // number of the last delivery up to which nothing is missing
 	givenUp      []TopicPartition // partitions that were given up, which the next pull reports
+	failingSince time.Time        // when the first of the last pulls was sent, if they have all failed
+	expired      bool             // the member has dropped its partitions by its own clock, and has yet to leave
+	outage       *outage
 
 	mu          sync.Mutex // guards the fields below
 	memberEpoch int32
@@ -45,6 +48,8 @@ type natsGroupSession struct {
 	// nextOffsets: after a seek, or because messages arrived during a pause and were dropped.
 	paused map[TopicPartition]bool
 	moved  map[TopicPartition]bool
+	// surplus has what was received beyond the limit of a poll, by partition. It is nil unless that limit is exact.
+	surplus map[TopicPartition]surplus
 }
 
 func (b *natsBackend) joinGroup(_ context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession,
@@ -57,6 +62,7 @@ func (b *natsBackend) joinGroup(_ context.Context, group string, topics []string
 		backend: b, group: group, memberID: nuid.Next(), topics: topics, cfg: c, listener: listener, requester: requester,
 		nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]model.TopicID{},
 		paused: map[TopicPartition]bool{}, moved: map[TopicPartition]bool{}, assignedAt: map[TopicPartition]int32{},
+		outage: b.cfg.newOutage(groupOutage, group),
 	}, nil
 }
 
@@ -67,12 +73,10 @@ func (s *natsGroupSession) subject(verb string) string { return protocol.GroupSu
 func (s *natsGroupSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	for n := 0; ; n++ {
 		s.sendSeeks(ctx)
-		var got polled
-		var err error
-		if maxMessages > 0 {
-			got, err = s.pull(ctx, maxMessages)
-		} else {
-			err = s.heartbeat(ctx)
+		sent := time.Now()
+		got, err := s.pollOnce(ctx, maxMessages)
+		if err == nil || ctx.Err() == nil {
+			s.noteContact(sent, err)
 		}
 		switch {
 		case !got.empty():
@@ -94,6 +98,24 @@ func (s *natsGroupSession) poll(ctx context.Context, maxMessages int, add func(p
 	}
 }
 
+// pollOnce sends the one request that is due.
+func (s *natsGroupSession) pollOnce(ctx context.Context, maxMessages int) (got polled, err error) {
+	switch {
+	case s.expired:
+		return got, s.replaceMember(ctx)
+	case maxMessages == 0:
+		return got, s.heartbeat(ctx, s.heartbeatInterval())
+	case s.hasSurplus(): // a rebalance must not wait until that is used up
+		err = s.heartbeat(ctx, 0)
+	default:
+		got, err = s.pull(ctx, maxMessages)
+	}
+	if err != nil || s.surplus == nil {
+		return got, err
+	}
+	return s.limit(got, maxMessages), nil
+}
+
 // handleError returns the error that ends the membership. It returns nil if the error may pass, or if the member was
 // removed from its group: then the member joins again.
 func (s *natsGroupSession) handleError(err error) error {
@@ -110,21 +132,25 @@ func (s *natsGroupSession) handleError(err error) error {
 			return nil
 		}
 	case kerr.UnknownMemberID.Code, kerr.FencedMemberEpoch.Code, kerr.StaleMemberEpoch.Code, kerr.IllegalGeneration.Code:
-		s.mu.Lock()
-		lost := s.owned()
-		s.memberEpoch = 0
-		for _, tp := range lost {
-			s.removePartition(tp)
-		}
-		s.mu.Unlock()
-		s.lastDelivery, s.givenUp = nil, nil
-		s.listener.partitionsLost(lost)
+		s.loseAll()
 		return nil
 	}
 	if protocolErr.Retriable {
 		return nil
 	}
 	return fromProtocolError("reading as a member of "+s.group, protocolErr)
+}
+
+func (s *natsGroupSession) loseAll() {
+	s.mu.Lock()
+	lost := s.owned()
+	s.memberEpoch = 0
+	for _, tp := range lost {
+		s.removePartition(tp)
+	}
+	s.mu.Unlock()
+	s.lastDelivery, s.givenUp = nil, nil
+	s.listener.partitionsLost(lost)
 }
 
 // owned returns the assigned partitions. The caller holds mu.
@@ -134,6 +160,7 @@ func (s *natsGroupSession) owned() []TopicPartition {
 
 // pull requests messages once.
 func (s *natsGroupSession) pull(ctx context.Context, maxMessages int) (got polled, err error) {
+	sent := time.Now()
 	response, status, err := s.sendPull(ctx, model.PullRequest{
 		Membership: s.membership(), Receipt: s.receipt(),
 		Batch: min(maxMessages, model.MaxBatch), MaxBytes: s.backend.window.limit(int(s.cfg.maxBytes)),
@@ -147,6 +174,7 @@ func (s *natsGroupSession) pull(ctx context.Context, maxMessages int) (got polle
 		return got, err
 	}
 	s.updateAssignment(status)
+	s.renewLease(sent, status)
 	s.revokePartitions(status)
 	// After a loss, the messages may be from the earlier assignment. The node repeats those that still apply.
 	if len(runs) != status.Messages || len(status.Lost) > 0 {
@@ -161,18 +189,19 @@ func (s *natsGroupSession) pull(ctx context.Context, maxMessages int) (got polle
 
 // heartbeat shows that the member is alive, and waits for a while for changes of its assignment. It is a pull with all
 // partitions paused, so that a node that does not know the member yet starts to serve it.
-func (s *natsGroupSession) heartbeat(ctx context.Context) error {
-	request := model.PullRequest{Membership: s.membership(), Receipt: s.receipt(), Batch: 1,
-		WaitMillis: int(s.heartbeatInterval().Milliseconds())}
+func (s *natsGroupSession) heartbeat(ctx context.Context, wait time.Duration) error {
+	request := model.PullRequest{Membership: s.membership(), Receipt: s.receipt(), Batch: 1, WaitMillis: int(wait.Milliseconds())}
 	request.Paused = &[]model.Partitions{}
 	for _, o := range request.Owned {
 		*request.Paused = append(*request.Paused, model.Partitions{Topic: o.Topic, Partitions: []int32{o.Partition}})
 	}
+	sent := time.Now()
 	_, status, err := s.sendPull(ctx, request)
 	if err != nil {
 		return err
 	}
 	s.updateAssignment(status)
+	s.renewLease(sent, status)
 	s.revokePartitions(status)
 	return nil
 }
@@ -276,6 +305,7 @@ func (s *natsGroupSession) removePartition(tp TopicPartition) {
 	delete(s.assignedAt, tp)
 	delete(s.paused, tp)
 	delete(s.moved, tp)
+	delete(s.surplus, tp)
 }
 
 // wanted reports whether messages of a partition are accepted now. The caller holds mu.

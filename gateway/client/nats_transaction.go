@@ -197,8 +197,10 @@ func (b *natsBackend) joinInTransactions(ctx context.Context, m transactionalMem
 	if err != nil {
 		return nil, err
 	}
-	return &natsTransactionalSession{natsTransactions: b.newTransactions(m.id, m.timeout, m.publisher), member: member.(*natsGroupSession),
-		stopAlive: func() {}}, nil
+	s := &natsTransactionalSession{natsTransactions: b.newTransactions(m.id, m.timeout, m.publisher), member: member.(*natsGroupSession),
+		stopAlive: func() {}}
+	s.member.surplus = map[TopicPartition]surplus{}
+	return s, nil
 }
 
 func (s *natsTransactionalSession) membership() groupSession { return s.member }

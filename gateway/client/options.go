@@ -25,6 +25,7 @@ type config struct {
 	responseTimeout time.Duration
 	hasLogger       bool
 	strict          bool
+	safe            bool
 }
 
 func configure(opts []Option) config {
@@ -55,8 +56,17 @@ func WithName(name string) Option { return func(c *config) { c.name = name } }
 func WithRack(rack string) Option { return func(c *config) { c.rack = rack } }
 
 // WithLogger sets the client's logger. Lost and new connections are logged at Info and Warn, retries at Debug. Without
-// a logger, only the events that WithStrictErrors lists are logged, to slog.Default().
+// a logger, only long waits, dead letters and the events that WithStrictErrors lists are logged, to slog.Default().
 func WithLogger(log *slog.Logger) Option { return func(c *config) { c.log, c.hasLogger = log, true } }
+
+// WithSafeDefaults selects the settings that a new program should have:
+//
+//   - Errors are strict, as with WithStrictErrors.
+//   - Consumers and groups leave out messages of transactions that were aborted or are still open.
+//   - A handler has succeeded only when the messages that it has published with its context are stored, also without a Flush.
+//   - Handlers have 5 minutes for a call, and 10 s to finish when their member or worker stops. HandlerTimeout and GracePeriod
+//     change that for a group, JobTimeout and WorkerGracePeriod for a worker.
+func WithSafeDefaults() Option { return func(c *config) { c.safe, c.strict = true, true } }
 
 // WithStrictErrors turns three events into errors, which are otherwise only logged:
 //
@@ -65,7 +75,7 @@ func WithLogger(log *slog.Logger) Option { return func(c *config) { c.log, c.has
 //   - A topic to read does not exist: the group member or worker ends with ErrUnknownTopic, as a consumer always does.
 func WithStrictErrors() Option { return func(c *config) { c.strict = true } }
 
-// lossLog returns the logger for the events of WithStrictErrors, which must not go unnoticed.
+// lossLog returns the logger for long waits and the events of WithStrictErrors, which must not go unnoticed.
 func (c *config) lossLog() *slog.Logger {
 	if c.hasLogger {
 		return c.log

@@ -34,6 +34,8 @@ type subscription struct {
 	cursors map[TopicPartition]*cursor
 	// paused has the partitions of Group.Pause. How long they stay differs between the protocols, and programs rely on that.
 	paused map[TopicPartition]bool
+	// throttled has the partitions of which the member holds enough messages.
+	throttled map[TopicPartition]bool
 	// seeks are passed to the session before the next poll. Until then, messages of their partitions are from the old position.
 	seeks map[TopicPartition]int64
 	// skips are those of the seeks that pass deleted messages, and so may be committed.
@@ -150,7 +152,7 @@ func (s *subscription) accept(got polled, add func(polled)) {
 func (s *subscription) updatePause(tp TopicPartition) {
 	c := s.cursors[tp]
 	_, seeking := s.seeks[tp]
-	s.session.setPaused(tp, s.paused[tp] || c.needsStart || c.outOfRange || seeking)
+	s.session.setPaused(tp, s.paused[tp] || s.throttled[tp] || c.needsStart || c.outOfRange || seeking)
 }
 
 func (s *subscription) setPaused(partitions []TopicPartition, paused bool) {
@@ -162,6 +164,25 @@ func (s *subscription) setPaused(partitions []TopicPartition, paused bool) {
 		s.paused[tp] = paused && (assigned || !onlyAssigned)
 		if assigned {
 			s.updatePause(tp)
+		}
+	}
+	if m, ok := s.listener.(*member); ok {
+		m.setPaused(partitions, paused)
+	}
+}
+
+// setThrottled replaces the throttled partitions.
+func (s *subscription) setThrottled(throttled map[TopicPartition]bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.throttled
+	s.throttled = throttled
+	for tp := range s.cursors {
+		if before[tp] != throttled[tp] {
+			s.updatePause(tp)
+		}
+		if before[tp] && !throttled[tp] { // the current poll may wait without it
+			s.cancelPoll()
 		}
 	}
 }

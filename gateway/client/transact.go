@@ -64,6 +64,7 @@ type processor struct {
 	handle func(context.Context, *Transaction, []Message) error
 	cfg    transactionConfig
 	log    *slog.Logger
+	calls  *handlerCalls
 	// done counts the transactions that were committed.
 	done int
 	// missing has the topics that did not exist at first.
@@ -99,10 +100,16 @@ func (p *processor) run(ctx context.Context) error {
 	if p.missing, err = (topicWatch{client: p.group.client, group: p.group.name, topics: p.group.topics}).checkFirst(ctx); err != nil {
 		return err
 	}
+	cfg := &p.group.client.cfg
+	limits := p.group.cfg.limits.withDefaults(cfg)
+	limits.timeout = p.group.cfg.limits.timeout // by default, that of the transaction is the only one
+	p.calls = startHandlerCalls(ctx, cfg, p.group.name, limits)
+	defer p.calls.close()
+	failing := cfg.newOutage("transactions keep failing", p.group.name)
 	for backoff := minRejoinBackoff; ; backoff = min(2*backoff, maxRejoinBackoff) {
 		before := p.done
 		err := p.runSession(ctx, member)
-		if ctx.Err() != nil && (err == nil || repeatable(err)) {
+		if ctx.Err() != nil && (err == nil || repeatable(err) || errors.Is(err, errInterrupted)) {
 			return loopError(ctx)
 		}
 		if !repeatable(err) {
@@ -110,9 +117,11 @@ func (p *processor) run(ctx context.Context) error {
 		}
 		if p.done > before {
 			backoff = minRejoinBackoff
+			failing.note(nil)
 		}
+		failing.note(err)
 		p.log.Warn("a transaction failed; joining the group again", "error", err)
-		if p.group.client.cfg.sleep(ctx, backoff) != nil {
+		if cfg.sleep(ctx, backoff) != nil {
 			return loopError(ctx)
 		}
 	}
@@ -192,8 +201,9 @@ func (p *processor) process(ctx context.Context, session transactionalSession, m
 		return err
 	}
 	if len(messages) > 0 {
-		report := c.cfg.hooks.receiveAll(tx.ctx, messages)
-		err = c.cfg.inPublishScope(tx.ctx, false, func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
+		handlerCtx := p.calls.attach(tx.ctx)
+		report := c.cfg.hooks.receiveAll(handlerCtx, messages)
+		err = p.calls.call(handlerCtx, &messages[0], func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
 		report(err)
 	}
 	late := tx.ctx.Err() != nil

@@ -27,7 +27,7 @@ type Job struct {
 //	any other error      has it delivered again after the group's backoff, and so does a panic
 //
 // A job that is out of attempts is given up, with the text of its last error. The context ends with the cause ErrLockLost when the
-// worker finds that the job's lock has ended. It does not end when the worker is stopped.
+// worker finds that the job's lock has ended. It does not end when the worker is stopped, except after WorkerGracePeriod.
 type JobHandler func(ctx context.Context, job Job) error
 
 // ErrLockLost means that a worker no longer holds a job: its lock has expired, or was lost with a failover. Unless the job is finished,
@@ -118,6 +118,7 @@ type workerConfig struct {
 	// prefetch is negative for the default.
 	prefetch     int
 	onAckFailure func(Job, error)
+	limits       handlerLimits
 }
 
 func (c *workerConfig) operation() string { return "working for share group " + c.group }
@@ -125,6 +126,14 @@ func (c *workerConfig) operation() string { return "working for share group " + 
 // WorkerConcurrency lets a worker run up to n handlers at the same time; 1 by default. Jobs with the same key may run together, unless
 // the group has share.ordering=key.
 func WorkerConcurrency(n int) WorkerOption { return func(c *workerConfig) { c.concurrency = n } }
+
+// JobTimeout is HandlerTimeout for a worker.
+func JobTimeout(d time.Duration) WorkerOption { return func(c *workerConfig) { c.limits.timeout = d } }
+
+// WorkerGracePeriod is GracePeriod for a worker. A job that fails at its end has used up an attempt.
+func WorkerGracePeriod(d time.Duration) WorkerOption {
+	return func(c *workerConfig) { c.limits.grace = d }
+}
 
 // Prefetch is how many jobs a worker may hold beyond those that it runs. It may be 0. By default the worker holds as many as its handlers
 // finish in 50 ms and four round trips, and gives back those that have waited for a second. Over Kafka's protocol it holds those of
@@ -157,10 +166,12 @@ func (v *verdict) Error() string {
 func (v *verdict) Unwrap() error { return v.cause }
 
 // Reject returns the result of a JobHandler that gives its job up. cause may be nil; the first 1,024 bytes of its text are kept.
+// As the result of a Handler, it ends the attempts of Retry.
 func Reject(cause error) error { return &verdict{outcome: queue.Reject, cause: cause} }
 
 // RetryAfter returns the result of a JobHandler that has its job delivered again after a delay, instead of the group's backoff. A delay
-// above 24 hours is reduced to that, and reported like a failed acknowledgement. cause is as for Reject.
+// above 24 hours is reduced to that, and reported like a failed acknowledgement. cause is as for Reject. As the result of a
+// Handler, it replaces the next backoff of Retry.
 func RetryAfter(delay time.Duration, cause error) error {
 	return &verdict{outcome: queue.Release, delay: new(max(delay, 0)), cause: cause}
 }

@@ -34,6 +34,8 @@ type worker struct {
 	*workerConfig
 	client *config
 	handle JobHandler
+	calls  *handlerCalls
+	outage *outage
 	// session takes jobs. aside has earlier ones that still hold some.
 	session *membership
 	aside   []*membership
@@ -64,10 +66,12 @@ func newWorker(ctx context.Context, client *config, c *workerConfig, session wor
 	w := &worker{workerConfig: c, client: client, session: &membership{workerSession: session}, handle: handle, held: map[jobID]*heldJob{},
 		events: make(chan func(), min(c.concurrency, jobsPerRequest)+2)}
 	w.ctx, w.stop = context.WithCancel(ctx)
+	w.calls, w.outage = startHandlerCalls(w.ctx, client, c.group, c.limits.withDefaults(client)), client.newOutage(groupOutage, c.group)
 	return w
 }
 
 func (w *worker) run() error {
+	defer w.calls.close()
 	defer w.stop()
 	stopping, check := w.ctx.Done(), make(chan struct{}, 1)
 	var stopTimer func() bool
@@ -160,8 +164,10 @@ func (w *worker) took(jobs []*heldJob, err error) {
 	switch {
 	case err == nil || w.ctx.Err() != nil:
 		w.failedTakes = 0
+		w.outage.note(nil)
 	case mayPass(err):
 		w.failedTakes++
+		w.outage.note(err)
 		w.client.log.Warn("a worker could not take jobs, and tries again", "group", w.group, "error", err)
 	default:
 		w.failure = err
@@ -195,7 +201,7 @@ func (w *worker) beginJobs() {
 }
 
 func (w *worker) begin(j *heldJob) {
-	ctx, cancel := context.WithCancelCause(context.WithoutCancel(w.ctx))
+	ctx, cancel := context.WithCancelCause(w.calls.attach(context.WithoutCancel(w.ctx)))
 	j.cancel, w.idleSince = cancel, time.Time{}
 	w.running++
 	go func() {
@@ -205,7 +211,8 @@ func (w *worker) begin(j *heldJob) {
 			took := w.client.clock.Now().Sub(began)
 			w.events <- func() { w.finish(j, err, took) }
 		}()
-		err = w.callHandler(ctx, j.Job)
+		job := j.Job
+		err = w.calls.call(ctx, &job.Message, func(ctx context.Context) error { return w.callHandler(ctx, job) })
 	}()
 }
 
@@ -225,7 +232,7 @@ func (w *worker) callHandler(ctx context.Context, job Job) (err error) {
 	if receive := w.client.hooks.Receive; receive != nil {
 		ctx, report = receive(ctx, &job.Message)
 	}
-	return w.client.inPublishScope(ctx, false, func(ctx context.Context) error { return w.handle(ctx, job) })
+	return w.handle(ctx, job)
 }
 
 // finish acknowledges a job whose handler has returned.
@@ -236,6 +243,10 @@ func (w *worker) finish(j *heldJob, result error, took time.Duration) {
 	if result != nil {
 		w.client.log.Warn("a job has failed", "group", w.group, "topic", j.Topic, "partition", j.Partition, "offset", j.Offset,
 			"delivery", j.DeliveryCount, "error", result)
+	}
+	if errors.Is(result, errHandlerStuck) { // further ones would exceed the concurrency
+		w.failure = result
+		w.stop()
 	}
 	w.settle(w.ackOf(j, result))
 }

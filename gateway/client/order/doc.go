@@ -2,8 +2,10 @@
 // be committed. It stands between the messages that a member has read and the application's handlers.
 //
 // Messages of the same partition and key are handed out one after the other, in the order of their offsets. An offset
-// that may be committed is never past a message that was read and is not handled. The package is a pure core without
-// goroutines, clock or I/O. The client's group drives it under a lock:
+// that may be committed is never past a message that was read and is not handled. A window bounds how far the other keys of
+// a partition get ahead of a slow one, and thereby what is handled again after a restart.
+//
+// The package is a pure core without goroutines, clock or I/O. The client's group drives it under a lock:
 //
 //	q := order.New[Message](order.ByKey)
 //	q.Assign(p)

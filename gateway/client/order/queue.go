@@ -2,6 +2,7 @@ package order
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 )
@@ -42,6 +43,7 @@ type Entry[M any] struct {
 // Queue holds the messages that a member has read and that are not done.
 type Queue[M any] struct {
 	mode       Mode
+	window     int
 	partitions map[Partition]*partitionState[M]
 	// firstReady and lastReady are the ends of the list of entries that Next hands out. Some may belong to partitions
 	// that have been stopped since.
@@ -53,6 +55,9 @@ type Queue[M any] struct {
 type partitionState[M any] struct {
 	// entries are in the order of their offsets. The first one is not done.
 	entries []*Entry[M]
+	// admitted is how many of the entries have entered the window. None does while the partition is paused.
+	admitted int
+	paused   bool
 	// lastByKey holds the last entry of each key that has entries that are not done.
 	lastByKey map[string]*Entry[M]
 	// committable is the offset after the last message up to which everything is done; -1 while there is none.
@@ -69,7 +74,27 @@ type partitionState[M any] struct {
 
 // New creates an empty queue.
 func New[M any](mode Mode) *Queue[M] {
-	return &Queue[M]{mode: mode, partitions: map[Partition]*partitionState[M]{}}
+	return &Queue[M]{mode: mode, window: math.MaxInt, partitions: map[Partition]*partitionState[M]{}}
+}
+
+// SetWindow limits how far handlers get ahead of the first message of a partition that is not done: only that one and the n-1 after it are
+// handed out. So fewer than n messages are done and can't be committed. The queue must be empty.
+func (q *Queue[M]) SetWindow(n int) { q.window = n }
+
+// SetPaused keeps the messages of a partition that are beyond its window from entering it, or lets them again.
+func (q *Queue[M]) SetPaused(p Partition, paused bool) {
+	if state := q.partitions[p]; state != nil {
+		state.paused = paused
+		q.admit(state)
+	}
+}
+
+// Backlog returns the number of messages of a partition from the first one that is not done, or 0 if it is stopped.
+func (q *Queue[M]) Backlog(p Partition) int {
+	if state := q.partitions[p]; state != nil && !state.stopped {
+		return len(state.entries)
+	}
+	return 0
 }
 
 // Held returns how many messages of assigned partitions are not done.
@@ -116,11 +141,24 @@ func (q *Queue[M]) Add(p Partition, offset int64, key []byte, value M) {
 	state.entries = append(state.entries, e)
 	state.afterLast, state.passed = offset+1, offset+1
 	q.held++
-	if q.mode == InBatches {
-		return
-	}
 	if q.mode == ByKey && key != nil {
 		e.key, e.keyed = string(key), true
+	}
+	q.admit(state)
+}
+
+// admit fills the window of a partition.
+func (q *Queue[M]) admit(state *partitionState[M]) {
+	for ; !state.paused && !state.stopped && state.admitted < min(len(state.entries), q.window); state.admitted++ {
+		if q.mode != InBatches {
+			q.schedule(state, state.entries[state.admitted])
+		}
+	}
+}
+
+// schedule makes an entry ready, or lets it wait for the previous one of its key.
+func (q *Queue[M]) schedule(state *partitionState[M], e *Entry[M]) {
+	if e.keyed {
 		previous := state.lastByKey[e.key]
 		state.lastByKey[e.key] = e
 		if previous != nil {
@@ -157,7 +195,7 @@ func (q *Queue[M]) Next() *Entry[M] {
 // Waiting returns how many messages of a partition Take can hand out: none while any is being handled.
 func (q *Queue[M]) Waiting(p Partition) int {
 	if state := q.partitions[p]; state != nil && !state.stopped && q.Running(p) == 0 {
-		return len(state.entries)
+		return state.admitted
 	}
 	return 0
 }
@@ -189,7 +227,9 @@ func (q *Queue[M]) Done(e *Entry[M]) {
 		state.committable = state.entries[0].Offset + 1
 		state.entries[0] = nil
 		state.entries = state.entries[1:]
+		state.admitted--
 	}
+	q.admit(state)
 	if len(state.entries) == 0 {
 		state.committable = state.passed
 	}

@@ -15,6 +15,8 @@
 //	m, err := orders.Encode(ctx, "alice", Order{Item: "apple"})
 //	key, order, err := orders.Decode(ctx, m)
 //
+// Topic.Handler and Topic.Publish do the same for the handler of a group, and for a publisher.
+//
 // # Null
 //
 // If T is a pointer or an interface, nil stands for null, which as a value is a tombstone. So does the nil slice of Bytes. Other types

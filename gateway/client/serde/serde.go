@@ -118,3 +118,27 @@ func (t Topic[K, V]) Decode(ctx context.Context, m client.Message) (key K, value
 	}
 	return key, value, nil
 }
+
+// Handler returns a handler that decodes each message for handle. If the bytes are invalid, its error is that of client.Reject, so that
+// client.Retry does not repeat it. A handler that needs a message's headers or position calls Decode itself.
+func (t Topic[K, V]) Handler(handle func(ctx context.Context, key K, value V) error) client.Handler {
+	return func(ctx context.Context, m client.Message) error {
+		key, value, err := t.Decode(ctx, m)
+		if errors.Is(err, ErrInvalid) {
+			return client.Reject(err)
+		} else if err != nil {
+			return err
+		}
+		return handle(ctx, key, value)
+	}
+}
+
+// Publish encodes a message, publishes it with p, and waits until it is stored.
+func (t Topic[K, V]) Publish(ctx context.Context, p client.Publisher, key K, value V) error {
+	m, err := t.Encode(ctx, key, value)
+	if err != nil {
+		return err
+	}
+	_, err = p.Publish(ctx, m)
+	return err
+}

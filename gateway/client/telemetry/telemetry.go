@@ -3,7 +3,7 @@
 // format of another propagator).
 //
 //	hooks, err := telemetry.Hooks(telemetry.Options{})
-//	c, err := client.Connect(ctx, url, client.WithHooks(hooks))
+//	c, err := client.Connect(ctx, url, client.WithSafeDefaults(), client.WithHooks(hooks))
 //
 // The names are those of OpenTelemetry's semantic conventions for messaging, version 1.37, where these define one.
 // The package must never change what a client does: what it can't measure it leaves out.
@@ -14,6 +14,9 @@ package telemetry
 
 import (
 	"context"
+	"errors"
+	"strconv"
+	"time"
 
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
@@ -37,13 +40,17 @@ type Options struct {
 
 // telemetry holds the tracer and the instruments.
 type telemetry struct {
-	tracer     trace.Tracer
-	propagator propagation.TextMapPropagator
-	published  metric.Int64Counter
-	handled    metric.Int64Counter
-	batches    metric.Int64Histogram
-	rebalances metric.Int64Counter
-	streams    metric.Int64Counter
+	tracer      trace.Tracer
+	propagator  propagation.TextMapPropagator
+	published   metric.Int64Counter
+	handled     metric.Int64Counter
+	batches     metric.Int64Histogram
+	rebalances  metric.Int64Counter
+	streams     metric.Int64Counter
+	retries     metric.Int64Counter
+	deadLetters metric.Int64Counter
+	sendTime    metric.Float64Histogram
+	processTime metric.Float64Histogram
 }
 
 // Hooks creates the hooks for client.WithHooks.
@@ -61,7 +68,8 @@ func Hooks(o Options) (client.Hooks, error) {
 	if err := t.instruments(o.Meter.Meter(scope)); err != nil {
 		return client.Hooks{}, err
 	}
-	return client.Hooks{Publish: t.publish, Batch: t.batch, Receive: t.receive, Rebalance: t.rebalance, Streams: t.countStreams}, nil
+	return client.Hooks{Publish: t.publish, Batch: t.batch, Receive: t.receive, Rebalance: t.rebalance, Streams: t.countStreams,
+		Failure: t.failure}, nil
 }
 
 func (t *telemetry) instruments(m metric.Meter) (err error) {
@@ -81,6 +89,23 @@ func (t *telemetry) instruments(m metric.Meter) (err error) {
 		metric.WithDescription("Records that a streams application has processed, restored or dropped, and its commits")); err != nil {
 		return err
 	}
+	if t.retries, err = m.Int64Counter("troupe.client.retries", metric.WithUnit("{attempt}"),
+		metric.WithDescription("Failed attempts of handlers that are repeated")); err != nil {
+		return err
+	}
+	if t.deadLetters, err = m.Int64Counter("troupe.client.dead_letters", metric.WithUnit("{message}"),
+		metric.WithDescription("Messages that were stored in a dead-letter topic")); err != nil {
+		return err
+	}
+	buckets := metric.WithExplicitBucketBoundaries(0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10)
+	if t.sendTime, err = m.Float64Histogram("messaging.client.operation.duration", metric.WithUnit("s"), buckets,
+		metric.WithDescription("Time from publishing a message to its outcome")); err != nil {
+		return err
+	}
+	if t.processTime, err = m.Float64Histogram("messaging.process.duration", metric.WithUnit("s"), buckets,
+		metric.WithDescription("Time that a handler took for a message, with its retries")); err != nil {
+		return err
+	}
 	t.rebalances, err = m.Int64Counter("troupe.client.group.rebalances", metric.WithUnit("{partition}"),
 		metric.WithDescription("Partitions that a member has got, given up or lost"))
 	return err
@@ -92,28 +117,62 @@ func topicOf(m *client.Message) attribute.KeyValue {
 
 var system = attribute.String("messaging.system", "kafka")
 
+func partitionID(partition int32) attribute.KeyValue {
+	return attribute.String("messaging.destination.partition.id", strconv.Itoa(int(partition)))
+}
+
+// describe returns the attributes of an operation on a message. group may be empty.
+func describe(operation, group string, m *client.Message) []attribute.KeyValue {
+	all := []attribute.KeyValue{system, topicOf(m), attribute.String("messaging.operation.type", operation),
+		attribute.String("messaging.operation.name", operation)}
+	if group != "" {
+		all = append(all, attribute.String("messaging.consumer.group.name", group))
+	}
+	return all
+}
+
+// errorType returns the attribute error.type, which must have few values, or nothing for nil.
+func errorType(err error) []attribute.KeyValue {
+	name := "_OTHER"
+	switch response, ok := errors.AsType[*client.Error](err); {
+	case err == nil:
+		return nil
+	case ok:
+		name = response.Name
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, client.ErrHandlerTimeout):
+		name = "timeout"
+	}
+	return []attribute.KeyValue{attribute.String("error.type", name)}
+}
+
 // publish starts a span that ends with the message's outcome, and writes its context into the message's headers.
 func (t *telemetry) publish(ctx context.Context, m *client.Message) func(client.Ack, error) {
-	topic := topicOf(m)
-	ctx, span := t.tracer.Start(ctx, "send "+m.Topic, trace.WithSpanKind(trace.SpanKindProducer),
-		trace.WithAttributes(system, topic, attribute.String("messaging.operation.type", "send")))
+	topic, attributes, began := topicOf(m), describe("send", "", m), time.Now()
+	ctx, span := t.tracer.Start(ctx, "send "+m.Topic, trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(attributes...))
 	t.propagator.Inject(ctx, &headers{m: m})
 	return func(ack client.Ack, err error) {
 		span.SetAttributes(attribute.Int64("messaging.kafka.offset", ack.Offset))
+		if err == nil {
+			span.SetAttributes(partitionID(ack.Partition))
+		}
 		finish(span, err)
+		t.sendTime.Record(context.WithoutCancel(ctx), time.Since(began).Seconds(),
+			metric.WithAttributes(append(attributes, errorType(err)...)...))
 		t.published.Add(context.WithoutCancel(ctx), 1, metric.WithAttributes(system, topic, attribute.Bool("error", err != nil)))
 	}
 }
 
 // receive starts a span that ends with the handler, as a child of the publisher's span.
 func (t *telemetry) receive(ctx context.Context, m *client.Message) (context.Context, func(error)) {
-	topic := topicOf(m)
+	topic, attributes, began := topicOf(m), describe("process", client.GroupOf(ctx), m), time.Now()
 	ctx = t.propagator.Extract(ctx, &headers{m: m})
 	ctx, span := t.tracer.Start(ctx, "process "+m.Topic, trace.WithSpanKind(trace.SpanKindConsumer),
-		trace.WithAttributes(system, topic, attribute.String("messaging.operation.type", "process"),
+		trace.WithAttributes(attributes...), trace.WithAttributes(partitionID(m.Partition),
 			attribute.Int64("messaging.kafka.offset", m.Offset)))
 	return ctx, func(err error) {
 		finish(span, err)
+		t.processTime.Record(context.WithoutCancel(ctx), time.Since(began).Seconds(),
+			metric.WithAttributes(append(attributes, errorType(err)...)...))
 		t.handled.Add(context.WithoutCancel(ctx), 1, metric.WithAttributes(system, topic, attribute.Bool("error", err != nil)))
 	}
 }
@@ -121,9 +180,22 @@ func (t *telemetry) receive(ctx context.Context, m *client.Message) (context.Con
 func finish(span trace.Span, err error) {
 	if err != nil {
 		span.RecordError(err)
+		span.SetAttributes(errorType(err)...)
 		span.SetStatus(codes.Error, err.Error())
 	}
 	span.End()
+}
+
+// failure adds the error to the handler's span. A dead letter marks the span as failed, although its message is committed.
+func (t *telemetry) failure(ctx context.Context, f client.FailureInfo) {
+	span, counter := trace.SpanFromContext(ctx), t.retries
+	span.RecordError(f.Err)
+	if f.DeadLetterTopic != "" {
+		counter = t.deadLetters
+		span.SetStatus(codes.Error, f.Err.Error())
+	}
+	attributes := append(describe("process", client.GroupOf(ctx), f.Message), errorType(f.Err)...)
+	counter.Add(context.WithoutCancel(ctx), 1, metric.WithAttributes(attributes...))
 }
 
 func (t *telemetry) batch(b client.BatchInfo) {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
+	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/propagation"
 	sdk "go.opentelemetry.io/otel/sdk/metric"
 	"go.opentelemetry.io/otel/sdk/metric/metricdata"
@@ -65,6 +67,50 @@ func TestOneTraceFromPublisherToHandler(t *testing.T) {
 		"troupe.client.group.rebalances": 2} {
 		if counted[name] != want {
 			t.Errorf("%s is %d, want %d", name, counted[name], want)
+		}
+	}
+}
+
+func TestRetriesDeadLettersAndDurationsAreMeasuredByGroup(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	reader := sdk.NewManualReader()
+	hooks, err := Hooks(Options{Meter: sdk.NewMeterProvider(sdk.WithReader(reader))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := client.NewMemory().Connect(client.WithHooks(hooks))
+	defer c.Close()
+	if _, err := c.Publisher().Publish(ctx, client.Message{Topic: "t"}); err != nil {
+		t.Fatal(err)
+	}
+	fail := func(context.Context, client.Message) error { return errors.New("broken") }
+	handle := client.DeadLetter(c, "t.dlq", client.Retry(fail, client.Attempts(3), client.Backoff(time.Nanosecond, 0)))
+	err = c.Group("g", []string{"t"}).Run(ctx, func(ctx context.Context, m client.Message) error {
+		defer stop()
+		return handle(ctx, m)
+	})
+	var got metricdata.ResourceMetrics
+	if err := errors.Join(err, reader.Collect(t.Context(), &got)); err != nil {
+		t.Fatal(err)
+	}
+	counted := map[string]int64{}
+	for _, m := range got.ScopeMetrics[0].Metrics {
+		count := func(attributes attribute.Set, n int64) {
+			group, _ := attributes.Value("messaging.consumer.group.name")
+			counted[m.Name+"/"+group.AsString()] += n
+		}
+		switch data := m.Data.(type) {
+		case metricdata.Sum[int64]:
+			count(data.DataPoints[0].Attributes, data.DataPoints[0].Value)
+		case metricdata.Histogram[float64]:
+			count(data.DataPoints[0].Attributes, int64(data.DataPoints[0].Count))
+		}
+	}
+	for name, want := range map[string]int64{"troupe.client.retries/g": 2, "troupe.client.dead_letters/g": 1,
+		"messaging.process.duration/g": 1, "messaging.client.operation.duration/": 1} {
+		if counted[name] != want {
+			t.Errorf("%s: got %d, want %d", name, counted[name], want)
 		}
 	}
 }

@@ -1,0 +1,160 @@
+package client
+
+import (
+	"context"
+	"maps"
+	"time"
+)
+
+// A member reads while it holds fewer than MaxBuffered messages. With concurrent handlers it also reads while one of them is idle, but
+// never a partition whose window is full. It can avoid such a partition in two ways:
+//
+//   - It waits until the partition has room. That holds up the other partitions.
+//   - It throttles the partition: it pauses it, and reads the others. If they are empty, a fetch is then waiting at the cluster when the
+//     partition is resumed, which holds this partition up, unless the protocol can cancel the fetch.
+//
+// So a partition is throttled as long as its messages will outlast such a fetch, and waited for otherwise.
+
+const (
+	// throttleInterval is how often the pace of full partitions is measured.
+	throttleInterval = 25 * time.Millisecond
+	// resumeDelay is the longest that a resumed partition waits for an earlier fetch.
+	resumeDelay = 100 * time.Millisecond
+)
+
+// fullPartition is a partition whose backlog fills its window.
+type fullPartition struct {
+	// since is when it last got messages, and backlog how many it had then.
+	since   time.Time
+	backlog int
+	// throttled is set only while the session has it paused.
+	throttled bool
+}
+
+// outlasts reports whether the messages that are left will take longer than d, at the pace so far.
+func (f *fullPartition) outlasts(d time.Duration, now time.Time, left int) bool {
+	elapsed := now.Sub(f.since)
+	if left == f.backlog { // a batch, or one slow message, shows no pace
+		return elapsed >= d/2
+	}
+	return elapsed >= throttleInterval && elapsed.Seconds()*float64(left) > d.Seconds()*float64(f.backlog-left)
+}
+
+// bufferRoom returns how many messages may be read now. If it returns 0, resumeReading ends the poll once there is room
+// again.
+func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	room := max(0, m.cfg.maxBuffered-m.queue.Held())
+	switch {
+	case m.waitsForPartition():
+		room = 0
+	case room == 0 && m.starved:
+		room = m.cfg.maxBuffered
+	}
+	m.cancelPoll, m.bufferFull = cancelPoll, room == 0
+	return room
+}
+
+// resumeReading ends the wait for room if at most so many messages are held, or a handler is idle. The caller holds mu.
+func (m *member) resumeReading(held int) {
+	if m.bufferFull && (m.queue.Held() <= held || m.starved) && !m.waitsForPartition() {
+		m.bufferFull = false
+		m.cancelPoll()
+	}
+}
+
+// waitsForPartition reports whether a poll could return messages of a full partition. The caller holds mu.
+func (m *member) waitsForPartition() bool {
+	for tp, f := range m.full {
+		if !f.throttled && m.isFull(tp) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *member) isFull(tp TopicPartition) bool {
+	return m.window > 0 && m.queue.Backlog(partitionOf(tp)) >= m.window
+}
+
+// unthrottledHeld returns how many messages wait for batches outside throttled partitions. The caller holds mu.
+func (m *member) unthrottledHeld() int {
+	held := m.queue.Held()
+	for tp, f := range m.full {
+		if f.throttled {
+			held -= m.queue.Backlog(partitionOf(tp))
+		}
+	}
+	return held
+}
+
+// noteFull is called when a partition has got messages. The caller holds mu.
+func (m *member) noteFull(tp TopicPartition) {
+	if m.isFull(tp) {
+		m.full[tp] = &fullPartition{since: m.group.client.cfg.clock.Now(), backlog: m.queue.Backlog(partitionOf(tp))}
+		signal(m.filled)
+	}
+}
+
+// noteStarved is called when a handler has found no work. The caller holds mu.
+func (m *member) noteStarved() {
+	if m.window > 0 {
+		m.starved = true
+		m.resumeReading(0)
+	}
+}
+
+// setPaused keeps a pause of the application from being followed by the rest of a large fetch.
+func (m *member) setPaused(partitions []TopicPartition, paused bool) {
+	if m.window == 0 {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, tp := range partitions {
+		m.queue.SetPaused(partitionOf(tp), paused)
+	}
+	m.changed.Broadcast()
+}
+
+// throttle pauses and resumes full partitions until ctx ends.
+func (m *member) throttle(ctx context.Context) {
+	for {
+		select {
+		case <-m.filled:
+		case <-ctx.Done():
+			return
+		}
+		if m.group.client.cfg.sleep(ctx, throttleInterval) != nil {
+			return
+		}
+		slow := m.findSlow()
+		m.subscription.setThrottled(slow) // without mu, which is locked after the subscription's
+		m.markThrottled(slow)
+	}
+}
+
+// findSlow returns the partitions to throttle, and marks the others as not throttled.
+func (m *member) findSlow() map[TopicPartition]bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	maps.DeleteFunc(m.full, func(tp TopicPartition, _ *fullPartition) bool { return !m.isFull(tp) })
+	now, slow := m.group.client.cfg.clock.Now(), map[TopicPartition]bool{}
+	for tp, f := range m.full {
+		slow[tp] = f.outlasts(2*resumeDelay, now, m.queue.Backlog(partitionOf(tp)))
+		f.throttled = f.throttled && slow[tp]
+	}
+	return slow
+}
+
+// markThrottled lets the member read past the partitions that were paused, and has all full ones measured again.
+func (m *member) markThrottled(slow map[TopicPartition]bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for tp, f := range m.full {
+		f.throttled = slow[tp]
+		signal(m.filled)
+	}
+	m.resumeReading(m.cfg.maxBuffered / 2)
+}
