@@ -49,6 +49,30 @@ function properties(l) {
   ].filter(Boolean).join('\n');
 }
 
+/** The body of a function that has ctx and returns an error. */
+function go(l) {
+  const check = 'if err != nil {\n\treturn err\n}';
+  const options = [
+    JSON.stringify(`kafka://${l.bootstrap.join()}`),
+    'client.WithSafeDefaults()',
+    hasTLS(l) && `client.WithTLS(&tls.Config{RootCAs: roots${l.mutual_tls ? ', Certificates: []tls.Certificate{cert}' : ''}})`,
+    mechanism(l) && (mechanism(l) === 'OAUTHBEARER' ? 'client.WithToken(token)' : 'client.WithPassword("NAME", "PASSWORD")'),
+    needsProperties(l) && 'client.WithMechanism("PLAIN")',
+  ].filter(Boolean);
+  return [
+    '// import "github.com/troupe/troupe/gateway/client"',
+    hasTLS(l) && `ca, err := os.ReadFile("ca.pem")\n${check}\nroots := x509.NewCertPool()\nroots.AppendCertsFromPEM(ca)`,
+    l.mutual_tls && `cert, err := tls.LoadX509KeyPair("client.pem", "client.pem")\n${check}`,
+    mechanism(l) === 'OAUTHBEARER'
+      && 'token := func(context.Context) (string, error) {\n\tjwt, err := os.ReadFile("token.jwt")\n\treturn strings.TrimSpace(string(jwt)), err\n}',
+    `c, err := client.Connect(ctx, ${options.join(options.length > 2 ? ',\n\t' : ', ')})`,
+    check,
+    'defer c.Close()',
+    '_, err = c.Publisher().Publish(ctx, client.Message{Topic: "greetings", Value: []byte("hello")})',
+    'return err',
+  ].filter(Boolean).join('\n');
+}
+
 function curl(all) {
   const flags = [location.protocol === 'https:' && '--cacert ca.pem', all.http_authentication && '-u NAME'].filter(Boolean);
   return ['curl', ...flags, word(`${location.origin}/events/greetings`), `-H 'Content-Type: application/json' -d '{"hello":"world"}'`].join(' ');
@@ -89,6 +113,7 @@ export function connect(page, all, title) {
     ${example('Command line', troupe(l))}
     ${mechanism(l) === 'OAUTHBEARER' ? nothing : example('kcat', kcat(l))}
     ${example('Java client properties', properties(l))}
+    ${example('Go SDK', go(l))}
     ${example('HTTP', curl(all))}
     ${placeholders.length ? html`<div class="quiet">${placeholders.join(' ')}</div>` : nothing}
   </div>`, all.kafka.length < 2 ? nothing : html`<select aria-label="Listener of the examples" @change=${(e) => page.show({ listener: e.target.value })}>
