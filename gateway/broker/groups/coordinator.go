@@ -2,8 +2,8 @@ package groups
 
 import (
 	"errors"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,15 +34,23 @@ const (
 // heartbeat sends a member's heartbeat, and repeats it until one attempt is answered. Otherwise a lost heartbeat would
 // only be noticed when its request expires, and the coordinator might have removed the member by then. done is called
 // once, with the first answer. accepted is called for each attempt that the coordinator accepted, possibly much later.
+//
+// An attempt says that the member owns nothing of what an earlier attempt has assigned, so the coordinator may give that to another
+// member. Therefore only the latest attempt can assign partitions. A join is never repeated, since no epoch fences one that comes late.
 func (g *Groups) heartbeat(group string, q *msg.HeartbeatConsumer, accepted func(), done func(*msg.HeartbeatConsumer, error)) {
-	var answered atomic.Bool
+	var mu sync.Mutex // guards answered and repeated
+	answered := false
 	var send func(remaining int)
 	send = func(remaining int) {
 		own := *q
 		var late clock.Timer
-		if remaining > 0 {
+		repeated := false
+		if remaining > 0 && q.Epoch != 0 {
 			late = g.o.Clock.AfterFunc(heartbeatRetryDelay, func() {
-				if !answered.Load() {
+				mu.Lock()
+				repeated = !answered
+				mu.Unlock()
+				if repeated {
 					send(remaining - 1)
 				}
 			})
@@ -51,7 +59,12 @@ func (g *Groups) heartbeat(group string, q *msg.HeartbeatConsumer, accepted func
 			if late != nil {
 				late.Stop()
 			}
-			if !answered.Swap(true) {
+			mu.Lock()
+			outdated := repeated && err == nil && assignsMore(&own)
+			counts := !outdated && !answered
+			answered = answered || counts
+			mu.Unlock()
+			if counts {
 				done(&own, err)
 			}
 			if err == nil {
@@ -60,6 +73,19 @@ func (g *Groups) heartbeat(group string, q *msg.HeartbeatConsumer, accepted func
 		})
 	}
 	send(maxHeartbeatAttempts - 1)
+}
+
+// assignsMore reports whether the response to a heartbeat has a partition that the request does not own.
+func assignsMore(q *msg.HeartbeatConsumer) bool {
+	owned := map[msg.TopicPartition]bool{}
+	for _, t := range q.Owned {
+		for _, p := range t.Partitions {
+			owned[msg.TopicPartition{Topic: t.Topic, Partition: p}] = true
+		}
+	}
+	return q.Assignment != nil && slices.ContainsFunc(*q.Assignment, func(t msg.AssignedTopic) bool {
+		return slices.ContainsFunc(t.Partitions, func(p int32) bool { return !owned[msg.TopicPartition{Topic: t.Topic, Partition: p}] })
+	})
 }
 
 // leave removes a member from its group, and retries while the coordinator moves. done is called once: when the

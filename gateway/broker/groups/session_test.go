@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -20,10 +18,27 @@ const unknown = "UNKNOWN_MEMBER_ID"
 func TestLostHeartbeatIsResent(t *testing.T) {
 	w := newTestNode(t, 1)
 	w.lost = 1
-	w.request(model.VerbPull, `{"member":"a","topics":["t"]}`)
-	w.expectEpochs("a", 0)
+	w.groups.heartbeat("g", &msg.HeartbeatConsumer{MemberID: "a", Epoch: 1}, func() {}, func(*msg.HeartbeatConsumer, error) {})
 	w.clock.Advance(heartbeatRetryDelay)
-	w.expectEpochs("a", 0, 0)
+	w.expectEpochs("a", 1, 1)
+}
+
+func TestOnlyTheLatestAttemptOfAHeartbeatAssignsPartitions(t *testing.T) {
+	w := newTestNode(t, 1)
+	w.slow = true
+	var got []int32
+	w.groups.heartbeat("g", &msg.HeartbeatConsumer{MemberID: "a", Epoch: 1}, func() {}, func(q *msg.HeartbeatConsumer, _ error) {
+		got = append(got, (*q.Assignment)[0].Partitions...)
+	})
+	w.clock.Advance(heartbeatRetryDelay)
+	w.expectEpochs("a", 1, 1)
+	for i, partitions := range [][]int32{{0, 1, 2}, {0}} {
+		w.kept[i].Assignment = &[]msg.AssignedTopic{{Partitions: partitions}}
+		w.kept[i].Answer(nil)
+	}
+	if want := []int32{0}; !slices.Equal(got, want) {
+		t.Errorf("got the partitions %v, want %v", got, want)
+	}
 }
 
 // A client that sends no request for its session timeout is considered dead: its member leaves, and the session ends.
@@ -209,23 +224,19 @@ func TestLeaveWaitsForCoordinator(t *testing.T) {
 	w.next(second)
 }
 
-// A member may leave while it is still joining, for example during the election of its coordinator. Here one heartbeat
-// has failed, but another one is accepted later. The member must then leave again; otherwise its partitions would be
+// A member may leave while it is still joining, for example during the election of its coordinator. Here its join
+// is accepted after its leave. The member must then leave again; otherwise its partitions would be
 // assigned to nobody until its session times out.
 func TestLeaveDuringJoinLeavesNoMember(t *testing.T) {
 	w := newTestNode(t, 10)
 	w.slow = true
 	w.request(model.VerbPull, `{"member":"a","topics":["t"]}`)
 	w.expectEpochs("a", 0)
-	w.clock.Advance(heartbeatRetryDelay)
-	w.expectEpochs("a", 0, 0)
 	w.mu.Lock()
 	w.slow = false
 	w.mu.Unlock()
-	w.kept[0].Answer(kerr.CoordinatorNotAvailable)
-	w.request(model.VerbCredit, `{"member":"a"}`) // handled after that answer
 	w.request(model.VerbLeave, `{"member":"a"}`)
-	w.expectEpochs("a", 0, 0, -1)
-	acceptHeartbeat(w.kept[1])
-	w.expectEpochs("a", 0, 0, -1, -1)
+	w.expectEpochs("a", 0, -1)
+	acceptHeartbeat(w.kept[0])
+	w.expectEpochs("a", 0, -1, -1)
 }
