@@ -65,14 +65,16 @@ func (c *Cluster) allPartitions() []msg.TopicPartition {
 	return all
 }
 
-// writeToAll makes one attempt for each partition: a cluster at rest has no reason to reject it.
+// writeToAll allows each partition the time of one request, in which its leadership may still move off a node that was sick.
 func (c *Cluster) writeToAll() {
 	random, waiting := c.stream(streamProbes+1), 0
 	for _, id := range slices.DeleteFunc(c.allPartitions(), c.lostMajority) {
 		waiting++
 		c.script("probe", random, func(s *script) {
-			if !s.probe(id) {
-				c.violated("convergence", "the cluster is at rest, and a write was not acknowledged by %s", c.describe(id))
+			for late := c.Now() + requestTimeout; !s.probe(id); s.sleep(probeAgain) {
+				if c.Now() >= late {
+					c.violated("convergence", "the cluster is at rest, and no write was acknowledged by %s", c.describe(id))
+				}
 			}
 			waiting--
 		}).background = true

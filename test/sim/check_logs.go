@@ -2,6 +2,7 @@ package sim
 
 import (
 	"hash/crc32"
+	"maps"
 
 	"github.com/troupe/troupe/wal"
 )
@@ -30,4 +31,10 @@ func (k *logsMatch) wrote(log string, index uint64, f wal.Frame) {
 		k.cluster.violated("logs match", "entry %d of term %d of %s is one thing in one log, and another in the next", index, f.Term(), log)
 	}
 	k.entries[at] = sum
+}
+
+// resumed forgets what a crash has taken from the log of an only replica before its first sync. It continues in the same term, as nobody
+// has seen these entries.
+func (k *logsMatch) resumed(log string, last, term uint64) {
+	maps.DeleteFunc(k.entries, func(at entryAt, _ uint32) bool { return at.log == log && at.term == term && at.index > last })
 }

@@ -18,6 +18,8 @@ type realStore struct {
 	disk   *disk
 	driver *driver
 	open   map[string]*realLog
+	// idle are the logs that were closed when the process started, and still are.
+	idle map[string]bool
 }
 
 var _ inside.Store = (*realStore)(nil)
@@ -72,7 +74,7 @@ func (d *disk) openStore(now func() time.Time, failed func(error)) (err error) {
 		},
 	})
 	if err == nil {
-		d.real = &realStore{Store: store, disk: d, driver: driver, open: map[string]*realLog{}}
+		d.real = &realStore{Store: store, disk: d, driver: driver, open: map[string]*realLog{}, idle: map[string]bool{}}
 	}
 	return err
 }
@@ -124,12 +126,23 @@ func (s *realStore) Open(name string) (partitions.Log, error) {
 	opened := &realLog{Log: l, disk: s.disk, name: name}
 	opened.durable = opened.written()
 	opened.checkKept()
+	if s.idle[name] {
+		delete(s.idle, name)
+		s.disk.cluster.checks.logsMatch.resumed(name, l.LastIndex(), l.HardState().Term)
+	}
 	s.open[name] = opened
 	return opened, nil
 }
 
 // Files implements partitions.Store.
 func (s *realStore) Files() partitions.StoreFiles { return s }
+
+// ClosedLog implements partitions.StoreFiles.
+func (s *realStore) ClosedLog(name string, replica uint64) (*wal.ClosedLog, bool) {
+	l, exists := s.Store.ClosedLog(name, replica)
+	s.idle[name] = l != nil
+	return l, exists
+}
 
 // Remove implements partitions.Store.
 func (s *realStore) Remove(name string) error {

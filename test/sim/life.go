@@ -11,6 +11,8 @@ type life struct {
 	paused bool
 	slept  bool // the process was paused before
 	held   []func()
+	// runsAt is when the process next gets a processor, or last got one.
+	runsAt time.Duration
 }
 
 // do calls f on the process, now or when it continues.
@@ -25,21 +27,22 @@ func (l *life) do(f func()) {
 }
 
 // starvedDelay replaces the knob step-delay on a machine that is short of processors.
-const starvedDelay = 80 * time.Millisecond
+const starvedDelay = 120 * time.Millisecond
 
 // Schedule implements actors.Dispatcher. The cluster chooses randomly among the steps of all processes. With a delay, a process runs
-// only once in that time, as under a CPU quota, so that its actors find ticks and messages together.
+// in bursts, as under a CPU quota, so that its actors find ticks and messages together.
 func (l *life) Schedule(step func()) {
 	c, run := l.node.cluster, func() { l.do(func() { l.step(step) }) }
-	period := c.knobs.stepDelay
-	if c.Now() < l.node.starvedUntil {
-		period = starvedDelay
+	now, delay := c.Now(), c.knobs.stepDelay
+	if now < l.node.starvedUntil {
+		delay = starvedDelay
 	}
-	if period > 0 {
-		if past := (c.Now() + period/time.Duration(l.node.id)) % period; past > 0 {
-			c.clock.AfterFunc(period-past, func() { c.steps.Schedule(run) })
-			return
-		}
+	if delay > 0 && l.runsAt < now {
+		l.runsAt = now + time.Duration(c.random.Int64N(int64(delay)))
+	}
+	if l.runsAt > now {
+		c.clock.AfterFunc(l.runsAt-now, func() { c.steps.Schedule(run) })
+		return
 	}
 	c.steps.Schedule(run)
 }

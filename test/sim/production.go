@@ -116,7 +116,7 @@ func (p *Plan) drawProduction(r *rand.Rand) {
 	k.files, k.bus, k.liveness, k.skew = true, true, true, 0
 	k.commitLog = max(k.commitLog, wal.MinCommitLogBytes)
 	k.idleAfter = time.Duration(1+r.IntN(4)) * time.Second
-	k.stepDelay = []time.Duration{0, 0, 10, 40}[r.IntN(4)] * time.Millisecond
+	k.stepDelay = []time.Duration{0, 10, 60}[r.IntN(3)] * time.Millisecond
 	k.throughput = []int{1, 4, 64, 64}[r.IntN(4)]
 	k.producers, k.pause = 1+r.IntN(2), 10*k.pause
 	// One of the busy works is enough, as other seeds combine them, and they cost the most.
