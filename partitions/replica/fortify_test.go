@@ -171,3 +171,31 @@ func TestOfflineMemberLeavesTheISRUntilItResponds(t *testing.T) {
 		g.wantWithoutTicks(1, 2, 3)
 	}
 }
+
+func TestHeartbeatsBeforeALeadersFirstReadyBelongToItsNewTerm(t *testing.T) {
+	g := newFortifyingGroup(t)
+	g.run(2)
+	g.transfer(1, 2) // which raises the number of the round
+	g.run(2 * electionTicks)
+	g.transfer(2, 1)
+	for g.wire[0].GetType() != raftpb.MsgVoteResp {
+		g.deliver(0)
+		for _, id := range g.voters {
+			g.flush(id, -1)
+		}
+	}
+	winner := g.members[1]
+	if err := winner.receive(g.wire[0], g.now); err != nil {
+		t.Fatal(err)
+	}
+	g.tick(1, 1)
+	g.deliverAll()
+	want := round{term: winner.core.term}
+	for _, id := range []uint64{2, 3} {
+		if got := g.members[id].core.Promises.latest; got != want {
+			t.Errorf("member %d: got the round %+v, want %+v", id, got, want)
+		}
+	}
+	g.run(electionTicks)
+	g.wantWithoutTicks(1, 2, 3)
+}

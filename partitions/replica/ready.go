@@ -158,7 +158,12 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 		// log.
 		c.syncs.waiting = append(c.syncs.waiting, release{c.syncs.requested, voteRequests})
 	}
-	c.stampHeartbeats(out.Messages, now)
+	// A tick may precede this Ready. Its heartbeats belong to the leadership that ends here, or to the one that begins: with the round
+	// number of an earlier term, they would make a follower ignore all later ones as outdated.
+	elected := rd.SoftState != nil && rd.SoftState.RaftState == raft.StateLeader
+	if !elected {
+		c.stampHeartbeats(out.Messages, now)
+	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		if err := c.commitTo(rd.HardState.GetCommit(), now); err != nil {
 			return err
@@ -167,6 +172,9 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 	}
 	if rd.SoftState != nil {
 		c.followLeadership(rd.SoftState, now)
+	}
+	if elected {
+		c.stampHeartbeats(out.Messages, now)
 	}
 	if apply != nil {
 		if err := c.apply(apply, now); err != nil {
