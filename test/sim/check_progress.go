@@ -64,8 +64,8 @@ func (k progress) aloneSince() (since time.Duration) {
 		if k.fault.B == 0 && n == c.node(k.fault.A) {
 			continue
 		}
-		if n.jumped != 0 {
-			return c.Now()
+		if n.jumped != c.node(k.fault.A%len(c.nodes)+1).jumped {
+			return c.Now() // the other nodes disagree on the time
 		}
 		since = max(since, well.nodes[n].since)
 	}

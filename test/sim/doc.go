@@ -35,8 +35,10 @@
 //	                 timeline_story.go selects the events of one record
 //	clock.go         the clocks of the nodes, which differ a little
 //	life.go          a process: its steps and timers, which stop while it is paused and are lost when it dies
+//	coroutines.go    steps that block, in a write or until a closed log is open
 //	node.go          a machine, and the parts of the product that run on it (cmd/node.Simulated)
 //	network.go       links between nodes, which carry the product's own frames (partitions.Peers, actors/remote)
+//	bus.go           the bus, a second path for requests and announcements
 //	disk.go          logs in memory (log.go), which lose unsynced data at a power loss (log_crash.go)
 //	disk_real.go     the product's own log files instead, which a ledger (ledger.go) damages at a power loss;
 //	                 ledger_sectors.go has direct writes, writes in place, and what a failed sync loses
@@ -47,6 +49,7 @@
 //	nats.go          the nodes' NATS servers and their routes; nats_conn.go the protocol, nats_gateway.go the connections
 //	                 of the product's own gateway, nats_guests.go those of clients
 //	producer.go      producers, producer_kafka.go those that use the Kafka API, stray.go those that never retry
+//	probe.go         single writes and reads, which find out whether a partition serves
 //	tail.go          consumers without a group
 //	admin.go         administrators that change the cluster, churn.go those that create and delete topics all the time
 //	group.go         consumer groups; group_member.go, group_classic.go and group_consumer.go are their clients,
@@ -64,16 +67,28 @@
 //	rot.go           flipped bits in files
 //	atlas.go         which disks may be damaged, and when; reach.go how far their logs go
 //	faults.go        the kinds of faults; sickness.go has wrong clocks, and disks in whose writes actors are stuck;
-//	                 faults_replication.go has those of single replicas and kinds of messages
+//	                 faults_replication.go has those of single replicas and kinds of messages, faults_network.go
+//	                 links that are half broken
+//	production.go    the knobs, works and faults of ProductionSeeds
 //	plan.go          a run as text: a seed, knobs (knobs.go), works and faults; play.go runs it
 //	check_*.go       the checkers, one per file; porcupine checks that the creation of topics is linearizable
 //
 // A failed assertion of the broker (wal/invariants) ends the run too, with the checker "assertion". Build with
 // -tags invariants to include the expensive ones. The tag does not change the course of a run.
 //
+// # Production's settings, and liveness
+//
+// ProductionSeeds run the partition that ships. Their clients pause for longer than logs stay open, and their actors wait for a
+// processor, so that mailboxes fill. Healthy groups have no ticks, so nothing repeats a lost message by itself, and any write may hide a
+// stall. So these seeds check that the cluster converges while all clients are held (check_converges.go), and that partitions make
+// progress beside a fault that lasts (check_progress.go). docs/reference/simulator.md has both rules, and the faults.
+//
+// The simulator replaces dialing, name lookups, the exchange of addresses, NATS routes, and nodes with several disks. It shows only their
+// effect on links (no-dial, bus-cut), and the tests of real processes cover the code.
+//
 // # Real files
 //
-// One seed in six runs the product's store (knob files). Its commit log is small or off (commit-log), so that it wraps, fills up and
+// One ordinary seed in six runs the product's store (knob files). Its commit log is small or off (commit-log), so that it wraps, fills up and
 // needs checkpoints within seconds. Direct writes and file syncs end in either order (sync-lag), and have the same faults.
 //
 //   - A direct write that fails, or is in flight at a crash, leaves each sector old or new.
@@ -91,6 +106,7 @@
 //	troupe sim run --seeds 1000000000..1000009999 --for 60s
 //
 // Seeds from 1000000000 on (TransactionSeeds) have clients with transactions, in place of the others.
+// The million from 8000000000 on are ProductionSeeds.
 // The million from 9000000000 on have tiered topics, and a bucket with faults.
 //
 // If a seed breaks a promise, shrink it to a plan (troupe sim shrink). Keep the plan as a file in testdata/plans, which

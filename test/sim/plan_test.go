@@ -9,7 +9,7 @@ import (
 // TestPlansAreText holds that a plan that is written and read again is the same plan.
 func TestPlansAreText(t *testing.T) {
 	for seed := range uint64(50) {
-		p := Draw(seed, 0, time.Minute)
+		p := Draw(seed+seed%2*ProductionSeeds, 0, time.Minute)
 		read, err := ParsePlan("# a comment\n\n" + p.String())
 		if err != nil {
 			t.Fatal(err)

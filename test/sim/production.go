@@ -26,7 +26,7 @@ const (
 var productionWorks = []work{
 	sparseWork(1), sparseWork(2), sparseWork(3), sparseWork(4), sparseWork(5),
 	{expiringTopic, 50, false, func(c *Cluster) {
-		c.createTopic(expiringTopic, 2, 1+c.random.IntN(min(3, len(c.nodes))), map[string]string{"retention.ms": "3000"})
+		c.createTopic(expiringTopic, 2, min(1+int(c.o.seed%3), len(c.nodes)), map[string]string{"retention.ms": "3000"})
 		c.visit(expiringTopic)
 	}},
 }
@@ -69,6 +69,7 @@ var productionFaults = []faultKind{
 			c.clients.release()
 		}
 	}},
+	{"heal", 0, func(c *Cluster, _ Fault) { c.Heal() }, nil},
 	{"starve", 1, func(c *Cluster, f Fault) {
 		c.logFault("%v", f)
 		c.node(f.A).starvedUntil = c.Now() + f.For
@@ -108,6 +109,7 @@ func (c *Cluster) lostMajority(id msg.TopicPartition) bool {
 var lastingKinds = []string{
 	"kill", "power", "pause", "isolate", "cut", "mute", "refuse", "flap", "flap-node", "lag", "lag-link", "drop-large", "drop-large-node",
 	"drop-entries", "bus-cut", "bus-isolate", "read-only", "full", "hang", "freeze",
+	"lag", "flap-node", "drop-large-node", // twice as often, as raft alone does not replace such leaders
 }
 
 // drawProduction draws the knobs, works and faults of one of ProductionSeeds.
@@ -149,9 +151,9 @@ func (p *Plan) drawProductionFaults(r *rand.Rand) {
 	until := p.For
 	if r.IntN(2) == 0 {
 		until = part(50)
-		f := drawFault(lastingKinds, r, p.Nodes, part(50+r.IntN(10)))
+		f := drawFault(lastingKinds, r, p.Nodes, part(50+r.IntN(6)))
 		f.For = p.For - f.At
-		p.Faults = append(p.Faults, f)
+		p.Faults = append(p.Faults, Fault{At: until, Kind: "heal"}, f)
 	}
 	p.Faults = append(p.Faults, drawOf(kinds, r, p.Nodes, part(5), until, time.Duration(2+r.IntN(3))*time.Second)...)
 	for _, from := range []int{10, 55} {

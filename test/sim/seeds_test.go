@@ -21,13 +21,12 @@ var (
 	asChild   = flag.Bool("sim.child", false, "run the seeds once, and write what they came to, for a parent that compares")
 )
 
-// seedsToRun returns the first seeds, and a quarter as many with transactions.
+// seedsToRun returns that many seeds, or a few more. Those with production's settings take more than half of the time.
 func seedsToRun(seeds uint64) (all []uint64) {
-	for n := range seeds {
-		all = append(all, *fromSeed+n)
-	}
-	for n := range (seeds + 3) / 4 {
-		all = append(all, sim.TransactionSeeds+*fromSeed+n)
+	for _, kind := range []struct{ first, percent uint64 }{{0, 28}, {sim.TransactionSeeds, 7}, {sim.ProductionSeeds, 65}} {
+		for n := range (seeds*kind.percent + 99) / 100 {
+			all = append(all, kind.first+*fromSeed+n)
+		}
 	}
 	return all
 }
