@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // restsFor is how long a cluster must stay converged, and without a tick.
@@ -207,8 +208,13 @@ func (c *Cluster) unexpired(n *node, id msg.TopicPartition, led *msg.State) stri
 	return ""
 }
 
-// unreported checks that all nodes show a partition without a majority as offline.
+// unreported checks that all nodes show a partition without a majority as offline, and as lost if no replica is left.
 func (c *Cluster) unreported(id msg.TopicPartition) string {
+	p := c.assignment(id)
+	survives := slices.ContainsFunc(p.Replicas, func(r metadata.Replica) bool { return !c.isLost(r) })
+	if got := c.latestImage().Lost(p); got == survives {
+		return fmt.Sprintf("reported as lost: got %t, want %t", got, !survives)
+	}
 	for _, n := range c.nodes {
 		if l, _ := n.inside.Host().Leadership(id); l.Leader != msg.NoNode {
 			return fmt.Sprintf("the majority's disks are lost, and node %d names leader %d", n.id, l.Leader)
