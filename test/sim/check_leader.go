@@ -1,6 +1,10 @@
 package sim
 
-import "github.com/troupe/troupe/actors/msg"
+import (
+	"slices"
+
+	"github.com/troupe/troupe/actors/msg"
+)
 
 // oneLeader checks that at most one replica leads a partition in each term.
 type oneLeader struct {
@@ -29,7 +33,25 @@ func (k *oneLeader) saw(n *node, id msg.TopicPartition, s *msg.State) {
 }
 
 // oneServes checks that at any time at most one replica of a partition may answer as its leader.
-type oneServes struct{ cluster *Cluster }
+type oneServes struct {
+	cluster *Cluster
+	// contested are the partitions that several replicas believe they lead. Only there can a renewed lease break the promise.
+	contested []msg.TopicPartition
+}
+
+// countLeaders is called with each view that is published.
+func (k *oneServes) countLeaders(id msg.TopicPartition) {
+	leaders := 0
+	for _, n := range k.cluster.nodes {
+		if v := k.cluster.checks.seen[n.id][id]; v != nil && v.State().Role == msg.Leader {
+			leaders++
+		}
+	}
+	k.contested = slices.DeleteFunc(k.contested, func(other msg.TopicPartition) bool { return other == id })
+	if leaders > 1 {
+		k.contested = append(k.contested, id)
+	}
+}
 
 func (k *oneServes) saw(n *node, id msg.TopicPartition, s *msg.State) {
 	if !serves(n, s) {

@@ -35,7 +35,7 @@ type checks struct {
 func newChecks(c *Cluster) checks {
 	k := checks{
 		oneLeader: oneLeader{c, map[led]msg.NodeID{}},
-		oneServes: oneServes{c},
+		oneServes: oneServes{cluster: c},
 		logsMatch: logsMatch{c, map[entryAt]uint32{}},
 		committed: committed{cluster: c, compacted: map[msg.TopicID]bool{}, logs: map[msg.TopicPartition]*agreed{},
 			at: map[replicaOf]*cursor{}},
@@ -113,11 +113,9 @@ func (c *Cluster) lookAt(n *node, id msg.TopicPartition) {
 // checkLeases checks the views of a process that may serve again without publishing one: a pong has renewed its leases, or it
 // continues after a pause, and a client reads them before it learns what has happened meanwhile.
 func (c *Cluster) checkLeases(n *node) {
-	for _, t := range c.topics {
-		for _, id := range t.partitions {
-			if p, here := n.partition(id); here {
-				c.checks.oneServes.saw(n, id, p.View().State())
-			}
+	for _, id := range c.checks.oneServes.contested {
+		if p, here := n.partition(id); here {
+			c.checks.oneServes.saw(n, id, p.View().State())
 		}
 	}
 }
@@ -144,6 +142,7 @@ func (c *Cluster) published(n *node, id msg.TopicPartition, v msg.View) {
 		return
 	}
 	c.checks.oneLeader.saw(n, id, s)
+	c.checks.oneServes.countLeaders(id)
 	c.checks.oneServes.saw(n, id, s)
 	c.checks.votes.saw(at, s)
 	c.checks.watermark.saw(at, s)

@@ -88,8 +88,8 @@
 //
 // # Real files
 //
-// One ordinary seed in six runs the product's store (knob files). Its commit log is small or off (commit-log), so that it wraps, fills up and
-// needs checkpoints within seconds. Direct writes and file syncs end in either order (sync-lag), and have the same faults.
+// One ordinary seed in six runs the product's store (knob files). Its commit log is small or off (commit-log), so that it wraps, fills
+// up and needs checkpoints within seconds. Direct writes and file syncs end in either order (sync-lag), and have the same faults.
 //
 //   - A direct write that fails, or is in flight at a crash, leaves each sector old or new.
 //   - A power loss undoes any of the sectors that were overwritten since the file's last sync.

@@ -116,7 +116,7 @@ func (c *Cluster) describe(id msg.TopicPartition) string {
 	for _, n := range c.nodes {
 		if p, here := n.partition(id); here && !n.life.dead {
 			s := p.View().State()
-			text += fmt.Sprintf("\n  node %d: leader %d, epoch %d, serves %t, ISR %v of %v, log %d..%d, high watermark %d, stable %d, error %v",
+			text += fmt.Sprintf("\n  node %d: leader %d, epoch %d, serves %t, ISR %v of %v, log %d..%d, HW %d, LSO %d, error %v",
 				n.id, s.Leader, s.Epoch, serves(n, s), s.InSync, s.Replicas, s.LogStart, s.LogEnd, s.HighWatermark, s.LastStable, s.Err)
 		}
 	}
