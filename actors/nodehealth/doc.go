@@ -10,6 +10,7 @@
 //	paths.go       judges the path to each other node, and compares them with the paths between the others
 //	store.go       compares the probes of the object store with those of the others
 //	recovery.go    how long a node stays sick after the cause has gone
+//	defects.go     faults that are reported, and are no sickness
 //	report.go      the frame between nodes
 //
 // Others act on the result. Leaders step aside (partitions/health.go), and with them the coordinators and the controller, which lead

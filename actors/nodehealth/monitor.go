@@ -35,6 +35,8 @@ type Hooks struct {
 	DiskFull func() bool
 	// Corrupt returns Status.Corrupt. It must not block, and may be nil.
 	Corrupt func() bool
+	// Defects returns Status.Defects. It may wait for locks, and may be nil.
+	Defects func() Defects
 	// Act is called again and again while this node has to hand over its leaderships or is strained, or another one has a slow disk.
 	Act func(Handover)
 }
@@ -57,6 +59,7 @@ type Monitor struct {
 	clocks               clocks
 	started              time.Time
 	shared, full, closed atomic.Bool
+	defects              atomic.Uint32
 
 	mu    sync.Mutex
 	hooks Hooks
@@ -96,6 +99,9 @@ func (m *Monitor) Start(h Hooks) {
 	m.hooks = h
 	m.repeat(m.check)
 	m.repeat(func() {
+		if h.Defects != nil {
+			m.defects.Store(uint32(h.Defects()))
+		}
 		defer m.End(m.Begin())
 		m.full.Store(h.DiskFull())
 	})
@@ -185,6 +191,7 @@ func (m *Monitor) check() {
 	now, before, paths := m.clocks.Clock.Now(), m.status, m.network.states
 	symptoms := m.examine(now)
 	m.status.Corrupt = m.hooks.Corrupt != nil && m.hooks.Corrupt()
+	m.status.Defects = Defects(m.defects.Load())
 	if m.status != before || m.network.states != paths || m.status.ClockUnconfirmed || now.Sub(m.reported) >= reportInterval {
 		m.report(now)
 	}

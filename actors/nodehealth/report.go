@@ -21,6 +21,7 @@ type Status struct {
 	Stalled bool
 	// StoreFails means that probes of the object store fail or hang, and StoreWorks that one has just succeeded.
 	StoreFails, StoreWorks bool
+	Defects                Defects
 }
 
 // report is a request for another node's time, or the response. Numbers are big-endian, and later releases may append fields.
@@ -29,7 +30,7 @@ type Status struct {
 //	1   1  Sick
 //	2   8  asked
 //	10  8  the sender's time of day, in milliseconds since 1970
-//	18  1  0
+//	18  1  Defects, unless there are neither defects nor paths
 //	19  2  the length of paths, unless it is 0
 //	21     paths
 type report struct {
@@ -54,8 +55,8 @@ func (r report) encode() []byte {
 	}
 	p = binary.BigEndian.AppendUint64(p, uint64(r.asked))
 	p = binary.BigEndian.AppendUint64(p, uint64(r.wall.UnixMilli()))
-	if r.paths != "" {
-		p = append(p, 0)
+	if r.Defects != 0 || r.paths != "" {
+		p = append(p, byte(r.Defects))
 	}
 	return r.paths.appendTo(p)
 }
@@ -69,6 +70,9 @@ func decodeReport(p []byte) (r report, ok bool) {
 	r.Stalled, r.StoreFails, r.StoreWorks, r.resuming = p[0]&16 != 0, p[0]&32 != 0, p[0]&64 != 0, p[0]&128 != 0
 	r.paths = decodePathStates(p[min(len(p), reportBytes+1):])
 	r.asked, r.wall = time.Duration(binary.BigEndian.Uint64(p[2:])), time.UnixMilli(int64(binary.BigEndian.Uint64(p[10:])))
+	if len(p) > reportBytes {
+		r.Defects = Defects(p[reportBytes])
+	}
 	return r, true
 }
 

@@ -2,6 +2,7 @@ package directories
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/wal"
@@ -39,6 +40,11 @@ func (s *Set) Full() (full bool) {
 		}
 	}
 	return full
+}
+
+// HasFailed reports whether a directory is offline. Unlike Status, it touches no disk.
+func (s *Set) HasFailed() bool {
+	return slices.ContainsFunc(s.dirs, func(d *directory) bool { return d.err() != nil })
 }
 
 // Place is where a log is.
