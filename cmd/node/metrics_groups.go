@@ -49,6 +49,13 @@ var queueMetrics = &backlogMetrics{
 	age: newDesc("queue", "oldest_job_age_seconds", "Age of the oldest unfinished job.", "group", "topic"),
 }
 
+var membershipMetrics = metrics[group.Backlog]{
+	{newDesc("group", "members", "Members of a consumer, streams or share group that is coordinated here.", "group"), gauge,
+		func(b *group.Backlog) float64 { return float64(b.Members) }},
+	{newDesc("group", "rebalances_total", "Rebalances of a group: its generation or epoch, which survives a failover.", "group"), counter,
+		func(b *group.Backlog) float64 { return float64(b.Epoch) }},
+}
+
 type namedBacklog struct {
 	*group.Backlog
 	topic string
@@ -73,6 +80,33 @@ func (s *namedScrape) collectBacklogs(to chan<- prometheus.Metric, all []group.B
 	for kind, list := range shown {
 		s.collectLargest(to, kind, list)
 	}
+	s.collectMemberships(to, shown[groupMetrics], shown[queueMetrics])
+}
+
+// collectMemberships names the groups whose backlogs come first. The overflow series has the sums of the others.
+func (s *namedScrape) collectMemberships(to chan<- prometheus.Metric, lists ...[]namedBacklog) {
+	all := slices.Concat(lists...)
+	latest := make(map[string]*group.Backlog, len(all)) // a topic without a leader keeps an earlier measurement
+	for _, b := range all {
+		if known := latest[b.Group]; known == nil || b.Measured.After(known.Measured) {
+			latest[b.Group] = b.Backlog
+		}
+	}
+	rest, named := group.Backlog{}, 0
+	for _, one := range all {
+		b := latest[one.Group]
+		delete(latest, one.Group)
+		switch {
+		case b == nil:
+		case named < s.limit && b.Group != overflowLabel: // a group can have that name, and a duplicate would fail the scrape
+			membershipMetrics.collect(to, b, groupLabel(b.Group))
+			named++
+		default:
+			rest.Members += b.Members
+			rest.Epoch += b.Epoch
+		}
+	}
+	membershipMetrics.collect(to, &rest, overflowLabel)
 }
 
 // collectLargest names the largest backlogs. The overflow series has the sums of the others, and their greatest age.

@@ -141,11 +141,23 @@ func TestSeriesAreBoundedAndEndWithTheirTopic(t *testing.T) {
 	s.commit("y\n", "b")
 	s.commit("z", "b")
 	s.await("ops", "group_lag_records", otherGroups+"4", `{group="x\\"} 1",topic="a"} 3`)
+	s.await("ops", "group_members", `{group="\(other\)"} 0`, `{group="x\\"} 1"} 0`)
 	s.must(s.admin.DeleteTopic(t.Context(), "a"))
 	s.await("ops", "group_lag_records", otherGroups+"2", `{group="y\?.\w{32}",topic="b"} 2`)
 	if got := s.scrape("ops"); strings.Contains(got, `topic="a"`) {
 		t.Errorf("got %s, want nothing about the deleted topic a", got)
 	}
+}
+
+func TestMembersAndRebalancesAreCountedOnceForEachGroup(t *testing.T) {
+	t.Parallel()
+	s := newScrapeTest(t)
+	s.lagBehind("a", 1, "billing", overflowLabel)
+	s.lagBehind("b", 1, "billing")
+	client(t, s.node, kgo.SASL(plain.Auth{User: "ops", Pass: "secret"}.AsMechanism()), kgo.ConsumerGroup("billing"),
+		kgo.ConsumeTopics("a", "b"))
+	s.await("ops", "group_members", `{group="\(other\)"} 0`, `{group="billing"} 1`)
+	s.await("ops", "group_rebalances_total", `{group="\(other\)"} 0`, `{group="billing"} [1-9]\d*`)
 }
 
 func TestEveryGroupHasAValidLabelOfItsOwn(t *testing.T) {

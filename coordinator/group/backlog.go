@@ -21,6 +21,8 @@ type Backlog struct {
 	// Share is set for a share group. Waiting and Locked are parts of its Records, and Dead counts those that it has ever given up.
 	Share                 bool
 	Waiting, Locked, Dead int64
+	// Members and Epoch are those of the whole group. Each rebalance raises the epoch, which a classic group calls its generation.
+	Members, Epoch int64
 }
 
 // UnknownAge is less than every other Age.
@@ -81,6 +83,7 @@ func (c *core) measureBacklog(g *group, t *metadata.Topic, logs topicLogs) {
 	}
 	positions := g.kind.positions(g)[t.Name]
 	b.Measured, b.Records = c.now, logs.lag(positions)
+	b.Members, b.Epoch = int64(g.kind.size()), int64(g.kind.currentEpoch())
 	standsAt := func(n int32, offset int64) {
 		at := msg.LogOffset{ID: msg.TopicPartition{Topic: t.ID, Partition: n}, Offset: max(offset, logs.starts[n])}
 		b.next = append(b.next, all.timestampAt(at, logs.ends[n], c.lags.began))
