@@ -19,7 +19,7 @@ import (
 const maxBundledSeries = 300
 
 // doctorReport returns the node's doctor.Report as JSON.
-func (n *Node) doctorReport(withFiles bool) []byte {
+func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte {
 	status := n.ownStatus()
 	r := doctor.Report{
 		Health:  adminapi.Health{Sick: status.Sick.Causes(), ClockUnconfirmed: status.ClockUnconfirmed, Corrupt: status.Corrupt},
@@ -27,6 +27,12 @@ func (n *Node) doctorReport(withFiles bool) []byte {
 		Memory: n.o.Memory, ActivePartitions: len(n.actors.host.InUse()), ClockAhead: n.monitor.ClockAhead(), Seeds: n.o.Seeds,
 		Topics: n.Image().TopicCount(), ObjectStoreFailing: n.tieredStats().failing, OtherPasswords: n.usersWithOtherPasswords(),
 		StaticUsers: slices.Sorted(maps.Keys(n.authority.StaticPasswords())),
+		Faults:      n.faults(sees), Details: n.faultDetails(), ObjectStoreMissing: n.lacksStore(),
+	}
+	for _, other := range n.Image().Nodes() {
+		if other.Draining && !other.Leaving {
+			r.Drained = append(r.Drained, other.ID)
+		}
 	}
 	if n.o.TLS != nil {
 		r.CertificateExpires = n.o.TLS.Expires()

@@ -88,10 +88,10 @@ func (n *Node) registerMetrics() {
 	n.registry.MustRegister(
 		collectors.NewGoCollector(collectors.WithGoCollectorRuntimeMetrics(collectors.GoRuntimeMetricsRule{Matcher: schedulerLatencies})),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		n.started,
+		n.started, n.newVersionGauge(),
 		collector[actors.Stats]{n, actorMetrics, func(n *Node) actors.Stats { return n.actors.system.Stats() }},
 		collector[wal.Stats]{n, walMetrics, func(n *Node) wal.Stats { return n.directories.Stats() }},
-		collector[partitionSums]{n, partitionMetrics, (*Node).sumPartitions},
+		partitionCollector{n},
 		collector[keyindex.Stats]{n, keyMetrics, (*Node).keyStats},
 		collector[tieredStats]{n, tieredMetrics, (*Node).tieredStats}, storeCollector{n},
 		collector[transactionStats]{n, transactionMetrics, (*Node).transactionStats},
@@ -124,6 +124,13 @@ func newStartGauge() prometheus.Gauge {
 		Namespace: "troupe", Subsystem: "node", Name: "start_seconds",
 		Help: "Time that the node took to start, including recovery, until it served clients; 0 until then.",
 	})
+}
+
+func (n *Node) newVersionGauge() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Namespace: "troupe", Subsystem: "build", Name: "info", Help: "Always 1. The labels name the release that the node runs.",
+		ConstLabels: prometheus.Labels{"version": n.o.Version, "revision": n.o.Revision},
+	}, func() float64 { return 1 })
 }
 
 func (n *Node) measureStart(took time.Duration) { n.started.Set(took.Seconds()) }

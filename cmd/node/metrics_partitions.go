@@ -3,9 +3,10 @@ package node
 import (
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -18,6 +19,7 @@ const lagThreshold = 5 * time.Second
 type partitionSums struct {
 	health
 	partitions.Stats
+	judged *clusterhealth.Judgement
 	// underReplicated, underMinISR, lagging, lag and lagRecords cover the partitions led by this node, as only a leader
 	// knows the state of its followers.
 	underReplicated, underMinISR int
@@ -111,17 +113,43 @@ var partitionMetrics = metrics[partitionSums]{
 		func(s *partitionSums) float64 { return float64(s.ExpiredBytes) }},
 }
 
-// sumPartitions computes the totals from the views of this node's partitions and from the known leaders of all others.
+var faultsDesc = newDesc("cluster", "faults",
+	"Nodes, partitions or replicas of the whole cluster that have a fault, as this node sees it. `troupe cluster status` names them.",
+	"cause")
+
+// partitionCollector collects partitionMetrics and the cluster's faults, which share one walk over all partitions.
+type partitionCollector struct{ n *Node }
+
+// Describe implements prometheus.Collector.
+func (partitionCollector) Describe(to chan<- *prometheus.Desc) {
+	partitionMetrics.describe(to)
+	to <- faultsDesc
+}
+
+// Collect implements prometheus.Collector.
+func (c partitionCollector) Collect(to chan<- prometheus.Metric) {
+	if c.n.stage() < actorsStarted {
+		return
+	}
+	informed, s := c.n.startup.isUpToDate(), c.n.sumPartitions()
+	partitionMetrics.collect(to, &s)
+	if !informed { // an empty image has no faults, which must not look like health
+		return
+	}
+	for _, cause := range clusterhealth.Causes() {
+		to <- prometheus.MustNewConstMetric(faultsDesc, gauge, float64(s.judged.Count(cause)), string(cause))
+	}
+}
+
+// sumPartitions computes the totals from the views of this node's partitions and from its judgement of the cluster.
 func (n *Node) sumPartitions() partitionSums {
 	now, image := n.o.Clock.Now(), n.image.Load()
 	s := partitionSums{Stats: n.actors.host.Stats(), fetching: len(n.actors.host.FileTransfers()), corrupt: len(n.actors.host.Corrupt())}
-	var topic msg.TopicID
-	minISR := 1
+	s.judged = n.observe().Compare()
+	s.underReplicated, s.underMinISR = s.judged.LedUnderReplicated, s.judged.LedUnderMinISR
+	s.offline = s.judged.Count(clusterhealth.NoLeader) + s.judged.Count(clusterhealth.LostPartitions)
 	s.addIdle(n.actors.host)
-	for _, id := range n.actors.host.Open() { // sorted by topic
-		if id.Topic != topic {
-			topic, minISR = id.Topic, n.minISR(image, id.Topic)
-		}
+	for _, id := range n.actors.host.Open() {
 		p, ok := n.actors.host.Partition(id)
 		if !ok {
 			continue
@@ -132,66 +160,18 @@ func (n *Node) sumPartitions() partitionSums {
 			s.health.offline++
 		}
 		if state.ServesAsLeader(n.o.ID, now) {
-			members := view.Members()
-			s.addFollowers(members, state.LogEnd, now)
-			s.addReplication(state, fullISR(image, id, members), min(minISR, replicationFactor(image, id)))
+			s.addFollowers(view.Members(), state.LogEnd, now)
 			s.addHeldBack(state)
 		}
 	}
 	for _, t := range image.Topics() {
 		for p := range t.Partitions {
-			if !n.hasLeader(image, msg.TopicPartition{Topic: t.ID, Partition: int32(p)}) {
-				s.offline++
-			}
 			if t.Partitions[p].Target != nil {
 				s.moving++
 			}
 		}
 	}
 	return s
-}
-
-// hasLeader reports whether a partition has a leader, according to its replica on this node or, without one that works, to the
-// last announcement of a node that is alive. Without a controller, a dead node is not fenced, but it can't be reached.
-func (n *Node) hasLeader(image *metadata.Image, id msg.TopicPartition) bool {
-	if p, here := n.actors.host.Partition(id); here {
-		if s := p.View().State(); s.Err == nil || s.Leader != msg.NoNode {
-			return s.Leader != msg.NoNode
-		}
-	}
-	leadership, known := n.actors.host.Leadership(id)
-	return known && image.Alive(leadership.Leader) && n.network.announcer.Reaches(leadership.Leader)
-}
-
-// fullISR returns the size of a healthy partition's ISR. Neither the replicas that a move adds count, nor the observers of the metadata.
-func fullISR(image *metadata.Image, id msg.TopicPartition, members []msg.Member) (size int) {
-	if t, known := image.TopicByID(id.Topic); known && int(id.Partition) < len(t.Partitions) {
-		return min(len(t.Partitions[id.Partition].Replicas), len(members))
-	}
-	for _, m := range members {
-		if !m.Learner {
-			size++
-		}
-	}
-	return size
-}
-
-// replicationFactor returns the number of replicas that a partition is to have, or 1 for an unknown topic and the metadata log.
-func replicationFactor(image *metadata.Image, id msg.TopicPartition) int {
-	if t, known := image.TopicByID(id.Topic); known && t.Has(id.Partition) {
-		return len(t.Partitions[id.Partition].Members())
-	}
-	return 1
-}
-
-// addReplication counts a partition that is led here if it lacks in-sync replicas.
-func (s *partitionSums) addReplication(state *msg.State, full, minISR int) {
-	if len(state.InSync) < full {
-		s.underReplicated++
-	}
-	if len(state.InSync) < minISR {
-		s.underMinISR++
-	}
 }
 
 // addHeldBack counts a partition that is led here if a transaction holds back its readers.
@@ -218,13 +198,4 @@ func (s *partitionSums) addFollowers(members []msg.Member, end int64, now time.T
 		}
 		s.lag = max(s.lag, behind)
 	}
-}
-
-// minISR returns min.insync.replicas of a topic, or 1 for an unknown topic and the metadata log.
-func (n *Node) minISR(image *metadata.Image, id msg.TopicID) int {
-	t, ok := image.TopicByID(id)
-	if !ok {
-		return 1
-	}
-	return configs.Topic(n.configs().Topic(image, t.Name)).MinInsyncReplicas
 }

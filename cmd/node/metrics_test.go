@@ -33,20 +33,6 @@ func TestFollowerLagIsSummed(t *testing.T) {
 	}
 }
 
-func TestUnderReplicatedPartitionsAreCounted(t *testing.T) {
-	all := []msg.NodeID{1, 2, 3}
-	for _, c := range []struct {
-		inSync, minISR  int
-		under, underMin int
-	}{{3, 2, 0, 0}, {2, 2, 1, 0}, {1, 2, 1, 1}, {3, 4, 0, 1}} {
-		var s partitionSums
-		s.addReplication(&msg.State{Replicas: all, InSync: all[:c.inSync]}, len(all), c.minISR)
-		if s.underReplicated != c.under || s.underMinISR != c.underMin {
-			t.Errorf("%d of 3 in sync with min.insync.replicas=%d: %+v", c.inSync, c.minISR, s)
-		}
-	}
-}
-
 // Metrics can be read while the node is still starting.
 func TestMetricsCanBeReadBeforeStart(t *testing.T) {
 	n := &Node{registry: prometheus.NewRegistry(), started: newStartGauge(), objects: objectStore{bound: objects.Bind(nil)}}

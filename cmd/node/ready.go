@@ -1,13 +1,13 @@
 package node
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
 
 // Serves returns the reason if clients should not be sent to this node, otherwise nil. It does not depend on any partition: one
@@ -51,15 +51,10 @@ func (n *Node) InSync() error {
 	if err := n.Ready(); err != nil {
 		return err
 	}
-	return cmp.Or(n.checkDisk(n.o.ID), n.checkReplicas(n.hasLostAllReplicas))
-}
-
-// checkDisk returns an error if the replicas of a node can't take writes. Idle ones remain in the ISR.
-func (n *Node) checkDisk(node msg.NodeID) error {
-	if n.diskSick(node) && len(n.image.Load().Nodes()) > 1 {
-		return fmt.Errorf("node %d has a full or slow disk, so its replicas can't stand in for others", node)
+	if n.fallsBehind(n.o.ID) && len(n.image.Load().Nodes()) > 1 { // its idle replicas remain in the ISR
+		return fmt.Errorf("node %d is sick (%s), so its replicas can't stand in for others", n.o.ID, n.ownStatus().Sick)
 	}
-	return nil
+	return n.checkReplicas(nil)
 }
 
 // CaughtUp is InSync without the partitions that have found no leader since the start. These are unavailable whichever node is
@@ -74,7 +69,7 @@ func (n *Node) CaughtUp() error {
 	// The start does not wait for the leaders of replicas that are missing here, whose announcements may still be on their way.
 	overdue := !n.o.Clock.Now().Before(n.startup.leadersDue)
 	return n.checkReplicas(func(id msg.TopicPartition, p *metadata.Partition) bool {
-		return n.hasLostAllReplicas(id, p) || (overdue || len(p.Members()) == 1) && n.isLeaderless(id)
+		return (overdue || len(p.Members()) == 1) && n.isLeaderless(id)
 	})
 }
 
@@ -87,33 +82,31 @@ func (n *Node) isLeaderless(id msg.TopicPartition) bool {
 	return !n.image.Load().Alive(l.Leader)
 }
 
-// ClusterInSync returns the reason if restarting a node could make a partition wait for another one: a node is down, or a replica
-// anywhere is not in sync, as far as this node has heard. Unless nodeLimit is 0, more nodes than that are a reason, too.
+// ClusterInSync returns the reason if restarting a node could make a partition wait for another one: the first of the
+// cluster's faults that blocks a restart. Unless nodeLimit is 0, more nodes than that are a reason, too.
 func (n *Node) ClusterInSync(nodeLimit int) error {
 	if err := n.Serves(); err != nil {
 		return err
 	}
-	image := n.image.Load()
-	if nodes := len(image.Nodes()); nodeLimit > 0 && nodes > nodeLimit {
+	if nodes := len(n.image.Load().Nodes()); nodeLimit > 0 && nodes > nodeLimit {
 		return fmt.Errorf("the cluster has %d nodes, want at most %d: decommission the others first", nodes, nodeLimit)
 	}
-	for _, other := range image.Nodes() {
-		if other.Fenced || other.ID != n.o.ID && !n.network.announcer.Reaches(other.ID) {
-			return fmt.Errorf("node %d is down", other.ID)
-		}
-		if err := cmp.Or(n.checkDisk(other.ID), n.checkMetadataVote(image, other.ID)); err != nil {
-			return err
-		}
+	fault := n.blockingFault()
+	electing := fault != nil && (fault.Cause == clusterhealth.NoLeader || fault.Cause == clusterhealth.NoController)
+	if electing && n.sleep(n.lifetime.running, readyGracePeriod) == nil {
+		fault = n.blockingFault()
 	}
-	for _, t := range image.Topics() {
-		for i := range t.Partitions {
-			id, p := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}, &t.Partitions[i]
-			required := requiredReplicas(image, p)
-			for _, r := range required {
-				if len(required) > 1 && !n.isInSync(image, id, p, r) {
-					return fmt.Errorf("the replica of %s:%d on node %d is not in sync", t.Name, i, r.Node)
-				}
-			}
+	if fault != nil {
+		return errors.New(fault.Text)
+	}
+	return nil
+}
+
+// blockingFault returns nil if there is none. It names no topic, since it does not know who asks.
+func (n *Node) blockingFault() *clusterhealth.Fault {
+	for _, f := range n.observe().Compare().Faults(func(string) bool { return false }) {
+		if f.BlocksRestart {
+			return &f
 		}
 	}
 	return nil

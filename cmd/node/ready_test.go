@@ -51,7 +51,7 @@ func TestNodeServesWhileAPartitionWaitsForAnother(t *testing.T) {
 			return check()
 		}
 	}
-	awaitReason(t, "the cluster, with a replica out of sync", withoutFirst(cluster(0)), "logs:0 on node 1 is not in sync")
+	awaitReason(t, "the cluster, with a replica out of sync", withoutFirst(cluster(0)), "node 1 has replicas out of sync")
 	awaitReason(t, "the node of that replica", withoutFirst(first.CaughtUp), "not in sync yet")
 
 	stop(t, second)

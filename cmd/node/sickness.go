@@ -31,6 +31,7 @@ func (n *Node) startMonitor() {
 		Echo:     n.deps.transport.Echo,
 		DiskFull: n.diskFull, Act: n.leaveSickNodes,
 		Corrupt: func() bool { return len(n.actors.host.Corrupt()) > 0 },
+		Defects: n.defects,
 	})
 }
 
@@ -39,11 +40,6 @@ func (n *Node) diskFull() bool {
 		return n.deps.store.Room(1) != nil
 	}
 	return n.directories.Full()
-}
-
-func (n *Node) diskSick(node msg.NodeID) bool {
-	sick, _ := n.monitor.Sickness(node)
-	return sick&(msg.FullDisk|msg.SlowDisk) != 0
 }
 
 // fallsBehind reports whether a node's followers may stand still.

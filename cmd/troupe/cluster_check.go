@@ -7,10 +7,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 const (
@@ -26,7 +29,9 @@ func (s shell) clusterCheck() *cobra.Command {
 		Use:   "check HOST:PORT...",
 		Short: "Check that the cluster is ready for a rolling restart or upgrade",
 		Long: "Exits with 1 unless all nodes are up and all replicas are in the ISR. The arguments are HTTP listeners, and no\n" +
-			"credentials are needed. One listener is enough, but nodes of release 0.2.0 report only on themselves: name them all.",
+			"credentials are needed. One listener is enough, but nodes of release 0.2.0 report only on themselves: name them all.\n" +
+			"It also fails for a full or slow disk, a broken network, and certificate files that would prevent the next start.\n" +
+			"All faults are listed on standard error, including those that don't stand in the way of a restart.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, addresses []string) error {
@@ -39,7 +44,11 @@ func (s shell) clusterCheck() *cobra.Command {
 		if nodeLimit > 0 {
 			path += fmt.Sprintf("&max-nodes=%d", nodeLimit)
 		}
-		if err := awaitProbes(c.Context(), addresses, path, wait); err != nil {
+		faults, err := awaitProbes(c.Context(), addresses, path, wait)
+		for _, fault := range faults {
+			fmt.Fprintln(c.ErrOrStderr(), printable(fault, ""))
+		}
+		if err != nil {
 			return fmt.Errorf("restarting a node now could make partitions unavailable:\n%w\n`troupe cluster status` shows the nodes and "+
 				"their replicas; to repair the cluster with Helm, add --no-hooks", err)
 		}
@@ -51,50 +60,58 @@ func (s shell) clusterCheck() *cobra.Command {
 	return c
 }
 
-// awaitProbes waits until all nodes pass a probe in the same attempt. It returns the failures of the last one.
-func awaitProbes(ctx context.Context, addresses []string, path string, wait time.Duration) error {
+// awaitProbes waits until all nodes pass a probe in the same attempt. It returns the faults and failures of the last one.
+func awaitProbes(ctx context.Context, addresses []string, path string, wait time.Duration) ([]string, error) {
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for {
+		var faults []string
 		var failures error
 		for _, address := range addresses {
-			if err := probeNode(ctx, "http://"+address+path); err != nil {
+			lines, err := probeNode(ctx, "http://"+address+path)
+			for _, line := range lines {
+				if strings.HasPrefix(line, adminapi.FaultPrefix) && !slices.Contains(faults, line) {
+					faults = append(faults, line)
+				}
+			}
+			if err != nil {
 				failures = errors.Join(failures, fmt.Errorf("%s: %w", address, err))
 			}
 		}
 		if failures == nil {
-			return nil
+			return faults, nil
 		}
 		select {
 		case <-waiting.Done():
-			return failures
+			return faults, failures
 		case <-time.After(checkInterval):
 		}
 	}
 }
 
-// probeNode returns an error unless a node reports that it is ready. Probes work without TLS on every node.
-func probeNode(ctx context.Context, url string) error {
+// probeNode returns the lines of the response, and an error unless the node is ready. Probes work without TLS on every node.
+func probeNode(ctx context.Context, url string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	response, err := http.DefaultClient.Do(q)
 	if err != nil {
-		return fmt.Errorf("no response: %w", errors.Unwrap(err))
+		return nil, fmt.Errorf("no response: %w", errors.Unwrap(err))
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, 1024))
-	switch line, _, _ := strings.Cut(string(body), "\n"); {
+	body, err := io.ReadAll(io.LimitReader(response.Body, 64<<10))
+	lines := strings.Split(string(body), "\n")
+	switch line := lines[0]; {
 	case err != nil:
-		return fmt.Errorf("reading the response: %w", err)
+		return nil, fmt.Errorf("reading the response: %w", err)
 	case response.StatusCode == http.StatusOK && line == "ready":
-		return nil
+		return lines, nil
 	case response.StatusCode == http.StatusServiceUnavailable:
-		return errors.New(line)
+		return lines, errors.New(line)
 	default:
-		return fmt.Errorf("got %s with %.60q, want the response of a node's HTTP listener", response.Status, line)
+		return nil, fmt.Errorf("got %s with %.60q, want the response of a node's HTTP listener", response.Status, line)
 	}
 }

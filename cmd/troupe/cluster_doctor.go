@@ -89,7 +89,7 @@ func printFindings(w io.Writer, all []doctor.Finding) {
 		if len(f.Nodes) > 0 {
 			f.Check += ", node " + joined(f.Nodes)
 		}
-		fmt.Fprintf(w, "%s (%s): %s\n    remedy: %s\n", f.Severity, f.Check, printable(f.Text, ""), f.Remedy)
+		fmt.Fprintf(w, "%s (%s): %s\n    remedy: %s\n", f.Severity, f.Check, printable(f.Text, ""), printable(f.Remedy, ""))
 	}
 	fmt.Fprintf(w, "%s, %s\n", counted(countFindings(all, doctor.Problem), "problem"),
 		counted(countFindings(all, doctor.Warning), "warning"))

@@ -64,11 +64,11 @@ func TestDoctorShowsEachUserWhatIsPermittedAndBundlesNoSecret(t *testing.T) {
 	admin("produce orders --key "+mark, "not exit")
 	as(mark, "-swapped", "PLAIN")("cluster doctor", "rejected the credentials")
 	admin("cluster doctor", "a replication factor below 3 in orders", "unsigned token", "the log level is trace",
-		"not incomplete", "exit 1")
+		"fewer than three nodes", "no rack is set", "not incomplete", "exit 1")
 	admin("cluster doctor --bundle DIR/all", "wrote", "not exit")
 	admin("cluster doctor --bundle DIR/all", "file exists", "exit 1")
 	expectParts(t, unpacked(t, dir+"/all"), "node-1/log.jsonl", "authentication failed", "troupe_wal_syncs_total", "123456789",
-		"not "+mark, "not "+n.secrets[1])
+		`not "open_files_limit": 0`, `not "linux": ""`, `not "memory": 0`, `not "file_system": ""`, "not "+mark, "not "+n.secrets[1])
 
 	ann("cluster log-level error", "CLUSTER_AUTHORIZATION_FAILED", "exit 1")
 	ann("cluster doctor --bundle DIR/denied", "incomplete")

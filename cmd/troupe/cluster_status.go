@@ -1,13 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -15,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -27,8 +26,8 @@ func (s shell) clusterStatus() *cobra.Command {
 		Long: "Shows how many partitions each node leads and how many replicas it has, the number of partitions that lack a leader or\n" +
 			"are under-replicated (a replica is not in the ISR), the moves in progress, and what would not survive the loss of a rack.\n" +
 			"A node is alive, does not respond (no answer), or is fenced, which means that it has missed its heartbeats. It\n" +
-			"is draining or leaving after `troupe cluster drain` or `decommission`. Nodes with a wrong clock, or a full or slow\n" +
-			"disk, are named as sick.",
+			"is draining or leaving after `troupe cluster drain` or `decommission`. Each fault of a node, disk, replica, route\n" +
+			"or certificate is listed with its remedy. Faults don't change the exit code.",
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -69,6 +68,14 @@ func (o *operator) showStatus(ctx context.Context, client *kgo.Client, w, warnin
 	if err != nil {
 		return err
 	}
+	var judged []clusterhealth.Fault
+	if v.HealthUnknown == "" {
+		judged, err = o.api().Faults(ctx)
+		if err != nil {
+			fmt.Fprintf(warnings, "warning: faults may be missing, as with nodes before release 0.5.0: %s\n", printable(err.Error(), ""))
+		}
+	}
+	v.SetFaults(judged)
 	if o.asJSON {
 		return printJSON(w, v)
 	}
@@ -80,12 +87,6 @@ func (o *operator) showStatus(ctx context.Context, client *kgo.Client, w, warnin
 
 // unledSays describes a cluster whose metadata log has no leader that responds.
 const unledSays = "no leader of the metadata log responds: without a majority of its voters, nothing can be changed and no node can start"
-
-var sicknessAdvice = map[string]string{
-	"wrong_clock": "its clock is far from the majority's; synchronize it",
-	"full_disk":   "a disk is full; free some space, or shorten the retention of large topics",
-	"slow_disk":   "a disk is slow or hangs; check the device",
-}
 
 func (v *clusterView) print(w io.Writer) error {
 	if v.Unled {
@@ -103,21 +104,12 @@ func (v *clusterView) print(w io.Writer) error {
 	}
 	fmt.Fprintf(w, "%s, %d without a leader, %d with replicas out of sync\n", counted(int64(v.Partitions), "partition"), v.Leaderless,
 		v.UnderReplicated)
+	for _, f := range v.Faults {
+		if f.Cause != clusterhealth.NoController || !v.Unled { // the first line has that
+			fmt.Fprintln(w, printable(f.String(), ""))
+		}
+	}
 	for _, n := range v.Nodes {
-		for _, cause := range n.Sick {
-			fmt.Fprintf(w, "node %d is sick: %s\n", n.ID, cmp.Or(sicknessAdvice[cause], strconv.Quote(cause)))
-		}
-		if n.Corrupt {
-			fmt.Fprintf(w, "node %d has a corrupt log that no replica has repaired yet: run `troupe log verify` there\n", n.ID)
-		}
-		if n.ClockUnconfirmed {
-			fmt.Fprintf(w, "node %d deletes nothing by age and delivers no delayed records, as no majority agrees on the time: "+
-				"synchronize the clocks, or start the nodes that are down\n", n.ID)
-		}
-		for _, dir := range n.OfflineDirectories {
-			fmt.Fprintf(w, "node %d: data directory %s is offline, with its replicas: check the disk, then start the node again\n", n.ID,
-				dir)
-		}
 		if len(n.OpenListeners) > 0 {
 			fmt.Fprintf(w, "node %d is open to everyone, without a login, at: %s\n", n.ID, strings.Join(n.OpenListeners, ", "))
 		}

@@ -11,6 +11,7 @@ func TestStatusNamesSickNodes(t *testing.T) {
 	v := clusterView{overview.Cluster{Nodes: []overview.Node{
 		{ID: 1, Sick: []string{"full_disk", "new\n"}}, {ID: 2, ClockUnconfirmed: true}, {ID: 3, Corrupt: true},
 	}}}
+	v.SetFaults(nil)
 	var got strings.Builder
 	err := v.print(&got)
 	for _, want := range []string{"node 1 is sick: a disk is full", `node 1 is sick: "new\n"`, "node 2 deletes nothing by age",

@@ -17,8 +17,7 @@ func metricReference(t *testing.T, page *markdown) {
 	page.block("# Metrics")
 	page.block("Each node serves these at `/metrics` on its HTTP listener, in Prometheus's format, beside the standard `go_` and\n" +
 		"`process_` metrics. One with labels appears with its first series, and `troupe_tls_` only with `--tls`.\n" +
-		"[Monitoring](../operate/monitoring.md) names those that are worth an alert. The metrics of\n" +
-		"[delayed delivery](queues.md) and of [cluster links](copying.md) are listed with these features.")
+		"[Monitoring](../operate/monitoring.md) names those that are worth an alert.")
 	text := scrapeAllMetrics(t)
 	families := metricFamily.FindAllStringSubmatch(text, -1)
 	if want := strings.Count(text, "# TYPE troupe_"); len(families) != want || want == 0 {

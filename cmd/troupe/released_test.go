@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -87,8 +88,9 @@ func scrapeAllMetrics(t *testing.T) string {
 			t.Fatalf("troupe %v: got exit code %d, want %d: %s", args, code, exitDone, &out)
 		}
 	}
-	listeners := []string{"--tls", certs, "--peer", "127.0.0.1:0", "--http", "127.0.0.1:0"}
+	listeners := []string{"--tls", certs, "--peer", "127.0.0.1:0", "--http", "127.0.0.1:0", "--set", "balancer.enable=false"}
 	first := spawn(t, filepath.Join(t.TempDir(), "data"), listeners...)
+	addDelaysAndLink(t, first, filepath.Join(certs, "ca.pem"))
 	joining := append(listeners, "--node-id", "2", "--seeds", readyAddress(t, first, "peer"))
 	second := spawn(t, filepath.Join(t.TempDir(), "data"), joining...)
 	ca, err := os.ReadFile(filepath.Join(certs, "ca.pem"))
@@ -100,7 +102,30 @@ func scrapeAllMetrics(t *testing.T) string {
 	if err := second.client(t, kgo.DialTLSConfig(trust)).Ping(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return scrapeMetrics(t, readyAddress(t, second, "http"), trust)
+	for deadline := time.Now().Add(hangAfter); ; time.Sleep(100 * time.Millisecond) {
+		text := scrapeMetrics(t, readyAddress(t, first, "http"), trust)
+		if strings.Contains(text, "troupe_delay_") && strings.Contains(text, "troupe_cluster_link_lag") {
+			return text
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("got %s, want metrics of delays and of a linked topic", text)
+		}
+	}
+}
+
+// addDelaysAndLink makes a single node use the features whose metrics have no series otherwise.
+func addDelaysAndLink(t *testing.T, n *child, ca string) {
+	t.Helper()
+	source, _, _ := serveNode(t)
+	there := " -b " + n.addr() + " --tls-ca " + ca
+	for _, line := range []string{
+		"topic create linked -b " + source,
+		"topic create orders --set troupe.delay.source=later" + there,
+		"topic create later --replication-factor 1 --set troupe.delay.target=orders" + there,
+		"link create east --from " + source + " --operator " + readyAddress(t, n, "http") + there,
+	} {
+		expectParts(t, runShell(t, nil, "", strings.Fields(line)...), "not exit")
+	}
 }
 
 // readyAddress returns the address of a listener from a node's ready line.

@@ -1,15 +1,6 @@
 package main
 
-import "strings"
+import "github.com/troupe/troupe/gateway/ops/shellword"
 
-// shellWord returns text as one word of a shell command, for commands that are suggested to the user. Group ids and
-// transactional ids may hold any character.
-func shellWord(text string) string {
-	safe := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("_-.,:/@+=%", r)
-	}
-	if text != "" && strings.TrimLeftFunc(text, safe) == "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
+// shellWord returns text as one word of a command that is suggested to the user.
+func shellWord(text string) string { return shellword.Quote(text) }

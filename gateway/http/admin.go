@@ -20,12 +20,14 @@ import (
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
 // These requests have no counterpart in Kafka's protocol. Any node accepts them:
 //
 //	GET  /admin/nodes                     the nodes, and what was requested of them
+//	GET  /admin/faults                    what is wrong in the cluster, with the remedies (health.go)
 //	POST /admin/nodes/ID/drain            move leadership away from a node, and keep it away
 //	POST /admin/nodes/ID/undrain          take back a drain or a decommission
 //	POST /admin/nodes/ID/decommission     move every replica away from a node, then remove it from the cluster
@@ -83,6 +85,7 @@ type administration struct {
 	broker          func() *broker.Broker
 	links           func() linkapi.Manager
 	recoverMetadata func(context.Context) error
+	faults          func(sees func(topic string) bool) []clusterhealth.Fault
 	redrive         *redrive.Sender
 	verifyLogs      func(ctx context.Context, rate int64, report func(Verified)) error
 }
@@ -103,6 +106,7 @@ func (a *administration) routes() []route {
 		answer  func(*admin.Client, *http.Request) (any, error)
 	}{
 		{"GET /admin/nodes", describeCluster, "", nodes},
+		{"GET /admin/faults", describeCluster, "", a.listFaults},
 		{"POST /admin/nodes/{id}/drain", alterCluster, "", change(msg.DrainNode)},
 		{"POST /admin/nodes/{id}/undrain", alterCluster, "", change(msg.UndrainNode)},
 		{"POST /admin/nodes/{id}/decommission", alterCluster, "", change(msg.DecommissionNode)},

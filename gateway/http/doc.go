@@ -30,6 +30,7 @@
 //	POST /admin/topics/{topic}/fork                          Read on topic and Create on the new one; for a restore, the latter
 //	POST /admin/links/{link}/{action}                        Alter on cluster
 //	GET /admin/nodes                                         Describe on cluster
+//	GET /admin/faults                                        Describe on cluster
 //	POST /admin/nodes/{id}/drain                             Alter on cluster
 //	POST /admin/nodes/{id}/undrain                           Alter on cluster
 //	POST /admin/nodes/{id}/decommission                      Alter on cluster

@@ -5,13 +5,19 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 // health answers while the process lives. If it does not, the process should be restarted.
 func health(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }
 
 // readiness reports whether the node serves clients. If it does not, clients should be sent to other nodes. A node with
-// limitations is ready, and lists them. Reasons and limitations are for clients that may describe the cluster.
+// limitations is ready, and lists them. Reasons, limitations and the cluster's faults are for clients that may describe the cluster.
 func (a *access) readiness(o Options) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
 		ready, err := o.condition(q.URL.Query())
@@ -26,15 +32,27 @@ func (a *access) readiness(o Options) http.HandlerFunc {
 			return
 		case err != nil:
 			http.Error(w, "not ready: "+err.Error(), http.StatusServiceUnavailable)
-			return
+		default:
+			fmt.Fprintln(w, "ready")
 		}
-		fmt.Fprintln(w, "ready")
-		if o.Limitations != nil && details {
+		if o.Limitations != nil && details && err == nil {
 			for _, line := range o.Limitations() {
 				fmt.Fprintln(w, line)
 			}
 		}
+		if o.Faults != nil && details && q.URL.Query().Get("scope") == "cluster" {
+			for _, f := range o.Faults(a.scraperOf(q).SeesTopic) {
+				fmt.Fprintln(w, adminapi.FaultPrefix+f.String())
+			}
+		}
 	}
+}
+
+func (a *administration) listFaults(_ *admin.Client, q *http.Request) (any, error) {
+	if a.faults == nil {
+		return nil, msg.Errorf(kerr.ResourceNotFound, "this listener does not report faults")
+	}
+	return a.faults(a.access.scraperOf(q).SeesTopic), nil
 }
 
 // condition returns what the parameters of /readyz select. They are parameters and not routes so that a probe also works with a node

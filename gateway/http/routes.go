@@ -107,7 +107,7 @@ func mountConsole(mux *http.ServeMux, o *Options, gate *access) {
 	pages := console.New(console.Options{
 		Kafka: o.Kafka, Admin: o.Admin, Broker: o.Broker, Client: clientOf, Authority: o.Authority,
 		Schemas: o.schemas, Serde: o.serde, Memory: o.Expansion, Clock: clk, Log: o.Log, Listeners: o.Listeners, Links: o.linkManager,
-		Redrive:     o.redrive,
+		Redrive: o.redrive, Faults: o.Faults,
 		Administers: func(q *http.Request) error { return gate.checkAddress(o.AdminAnywhere, q) },
 	})
 	mux.Handle(console.Root, o.knownHosts(afterLogin(o.Authority, pages)))
@@ -168,7 +168,7 @@ func routes(o Options, gate *access) []route {
 	}
 	if o.Admin != nil {
 		a := &administration{access: gate, client: o.Admin, broker: o.Broker, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs,
-			links: o.linkManager, redrive: o.redrive}
+			links: o.linkManager, redrive: o.redrive, faults: o.Faults}
 		all = append(all, a.routes()...)
 	}
 	return all

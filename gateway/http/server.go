@@ -28,6 +28,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/session"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 	"github.com/troupe/troupe/gateway/quota"
 )
@@ -44,6 +45,8 @@ type Options struct {
 	// ClusterInSync returns the reason if a node is down, if a replica of any node is not in sync, or if the cluster has more nodes
 	// than a limit other than 0.
 	ClusterInSync func(nodeLimit int) error
+	// Faults returns those of the cluster, or nil while the node is starting. It may be nil.
+	Faults func(sees func(topic string) bool) []clusterhealth.Fault
 	// Limitations lists what operators should know of a ready node, a line each. Nil means nothing.
 	Limitations func() []string
 	// Metrics provides the metrics for /metrics.

@@ -90,6 +90,7 @@ func (s *Server) addReport(c *conn.Call, req *kmsg.DescribeConfigsRequest, resp 
 	wanted, tagged := findTag(&req.UnknownTags, model.ReportTag)
 	if tagged && s.Report != nil && rights.DescribeClusterConfigs.Allows(s.Authority, c.Client(), "") {
 		files := string(wanted) == model.ReportFiles && rights.AdministerCluster.Allows(s.Authority, c.Client(), "")
-		resp.UnknownTags.Set(model.ReportTag, s.Report(files))
+		sees := func(topic string) bool { return rights.ListedTopic.Shows(s.Authority, c.Client(), topic) }
+		resp.UnknownTags.Set(model.ReportTag, s.Report(files, sees))
 	}
 }

@@ -62,7 +62,7 @@ type Options struct {
 	// SetLogLevel changes the level of Log. If nil, the level is fixed.
 	SetLogLevel func(zerolog.Level)
 	// Report returns the response to model.ReportTag. It may be nil.
-	Report func(withFiles bool) []byte
+	Report func(withFiles bool, sees func(topic string) bool) []byte
 	// Random is the source of fetch session ids.
 	Random io.Reader
 	// Schemas is the schema registry, for topics that accept only registered schemas. If nil, they accept all.

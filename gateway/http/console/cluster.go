@@ -9,6 +9,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -80,6 +82,7 @@ func showCluster(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	seen.SetFaults(q.faults())
 	answer := &Cluster{Cluster: seen, Unled: seen.Unled, Partial: seen.Refused != nil, Topics: len(seen.Topics), Troubled: troubled(seen)}
 	for _, t := range seen.Topics {
 		if t.IsInternal {
@@ -99,6 +102,14 @@ func showCluster(q *request) (any, error) {
 		answer.Nodes = append(answer.Nodes, one)
 	}
 	return answer, nil
+}
+
+// faults returns nil for a client that may not describe the cluster.
+func (q *request) faults() []clusterhealth.Fault {
+	if q.console.o.Faults == nil || !q.call.Shows(rights.ClusterDetails, "") {
+		return nil
+	}
+	return q.console.o.Faults(func(topic string) bool { return q.call.Shows(rights.ListedTopic, topic) })
 }
 
 func movingTopics(image *metadata.Image) (moving []kmsg.DescribeLogDirsRequestTopic) {

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
@@ -30,6 +31,8 @@ type Options struct {
 	Broker func() *broker.Broker
 	// Listeners returns how clients connect to this node.
 	Listeners func() Listeners
+	// Faults returns those of the cluster. It may be nil.
+	Faults func(sees func(topic string) bool) []clusterhealth.Fault
 	// Client returns who sent a request.
 	Client func(*http.Request) *auth.Client
 	// Authority decides what clients may do. Nil allows everything.

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/troupe/troupe/gateway/ops/overview"
@@ -32,24 +31,13 @@ func (all *findings) checkNodes(e *Examination) {
 	if len(e.cluster.Nodes) < safeReplicas {
 		all.add(Problem, "nodes", "with fewer than three nodes, the cluster does not survive the loss of one", "add nodes with --seeds")
 	}
-	if e.cluster.Unled {
-		all.add(Problem, "nodes", "no leader of the metadata log responds",
-			"start the nodes that are down; if they are lost, see `troupe cluster recover --help`")
-	}
 	for _, n := range e.cluster.Nodes {
-		if n.State != overview.Alive {
-			all.add(Problem, "nodes", fmt.Sprintf("%s at %s, and not examined", n.State, n.Address),
-				"start or decommission the node; if it runs, check the network and --kafka-advertise", n.ID)
-		}
 		if host, _, _ := net.SplitHostPort(n.Address); host == "localhost" || net.ParseIP(host).IsLoopback() {
 			all.add(Warning, "listeners", "other machines can't reach the advertised host "+host, "set --kafka and --kafka-advertise", n.ID)
 		}
 		if len(n.OpenListeners) > 0 {
 			all.add(Problem, "listeners", "open without authentication: "+strings.Join(n.OpenListeners, ", "),
 				"enforce ACLs, and use --tls with --peer-tls require; see docs/secure/securing.md", n.ID)
-		}
-		for _, dir := range n.OfflineDirectories {
-			all.add(Problem, "disks", dir+" is offline", "repair or replace the disk, and restart the node", n.ID)
 		}
 	}
 	hosts := nodesBy(e.nodes, reported(func(r *Report) string { return r.Host }))
@@ -61,19 +49,27 @@ func (all *findings) checkNodes(e *Examination) {
 }
 
 func (all *findings) checkRacks(c *overview.Cluster) {
-	racks := map[string]bool{}
+	racks := map[string]int{}
 	for _, n := range c.Nodes {
-		racks[n.Rack] = true
+		racks[n.Rack]++
 		if n.Rack == "" {
 			all.add(Warning, "racks", "no rack is set, so replicas are not spread over zones", "give each node its zone as --rack", n.ID)
 		}
 	}
-	remedy := "run `troupe cluster balance`, and give these topics three replicas"
+	remedy := "once these topics have three replicas, run `troupe cluster balance`"
 	if len(racks) < safeReplicas {
 		remedy = "spread the nodes over three zones; see docs/deploy/regions.md"
 	}
-	if len(racks) == 1 && !racks[""] {
+	if len(racks) == 1 && racks[""] == 0 {
 		all.add(Warning, "racks", "all nodes are in one rack", remedy)
+	}
+	if sizes := slices.Collect(maps.Values(racks)); len(racks) > 1 && racks[""] == 0 && slices.Min(sizes) < slices.Max(sizes) {
+		var counts []string
+		for rack, size := range racks {
+			counts = append(counts, fmt.Sprintf("%d in %q", size, rack))
+		}
+		all.add(Warning, "racks", "racks are of unequal size, so the nodes of small racks may get more replicas: "+listed(counts),
+			"give each rack the same number of nodes")
 	}
 	for _, risk := range c.RackRisks {
 		lost := risk.Topics
@@ -81,53 +77,6 @@ func (all *findings) checkRacks(c *overview.Cluster) {
 			lost = append([]string{"__cluster_metadata"}, lost...)
 		}
 		all.add(Warning, "racks", fmt.Sprintf("the loss of rack %q would stop %s", risk.Rack, listed(lost)), remedy)
-	}
-}
-
-func (all *findings) checkReplication(e *Examination) {
-	var leaderless, behind, few, strict, capped []string
-	for _, t := range e.cluster.Topics {
-		minISR, _ := strconv.Atoi(e.topics[*t.Topic]["min.insync.replicas"])
-		for _, p := range t.Partitions {
-			if p.Leader < 0 {
-				leaderless = append(leaderless, *t.Topic)
-			} else if len(p.ISR) < len(p.Replicas) {
-				behind = append(behind, *t.Topic)
-			}
-			if minISR > len(p.Replicas) {
-				capped = append(capped, *t.Topic)
-			}
-			if len(p.Replicas) < safeReplicas {
-				few = append(few, *t.Topic)
-			} else if minISR >= len(p.Replicas) {
-				strict = append(strict, *t.Topic)
-			}
-		}
-	}
-	add := func(severity, text string, topics []string, remedy string) {
-		if len(topics) > 0 {
-			all.add(severity, "replication", text+listed(topics), remedy)
-		}
-	}
-	add(Problem, "partitions without a leader in ", leaderless, "start the nodes with their replicas; see docs/recover/failures.md")
-	add(Warning, "replicas out of sync in ", behind, "`troupe partition describe TOPIC` shows their lag and its cause")
-	add(Problem, "a replication factor below 3 in ", few, "name three nodes in `troupe cluster move TOPIC:PARTITION --to`")
-	add(Warning, "acks=all fails while any replica is down in ", strict, "run `troupe topic alter TOPIC --set min.insync.replicas=2`")
-	add(Warning, "min.insync.replicas exceeds the replication factor, and is capped at it, in ", capped,
-		"add replicas with `troupe cluster move TOPIC:PARTITION --to`, or run `troupe topic alter TOPIC --set min.insync.replicas=N`")
-}
-
-func (all *findings) checkQueues(e *Examination) {
-	const key = "errors.deadletterqueue.topic.name"
-	var dropping []string
-	for group, configs := range e.shareGroups {
-		if configs[key] == "" {
-			dropping = append(dropping, group)
-		}
-	}
-	if len(dropping) > 0 {
-		all.add(Warning, "queues", "records that keep failing are dropped in "+listed(dropping),
-			"run `troupe group alter GROUP --set "+key+"=TOPIC`")
 	}
 }
 

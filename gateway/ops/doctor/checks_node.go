@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
 
 // These are from docs/deploy/production.md and the alert rules.
@@ -23,10 +24,12 @@ const (
 func (all *findings) checkSecurity(n *node) {
 	if auth.ModeIn(n.configs) != auth.On {
 		all.add(Warning, "security", "ACLs are not enforced", "follow docs/secure/securing.md up to `troupe acl mode on`", n.id)
-	} else if n.configs["authorizer.max.staleness.ms"] == "0" {
-		all.add(Warning, "security", "a node that is cut off keeps granting withdrawn access", "set authorizer.max.staleness.ms", n.id)
+	} else if n.config("authorizer.max.staleness.ms") == "0" {
+		all.add(Warning, "security", "a node that is cut off keeps granting withdrawn access",
+			"restart the node with `--set authorizer.max.staleness.ms=60000`; it then rejects clients after a minute without a "+
+				"controller", n.id)
 	}
-	if n.configs["sasl.oauthbearer.unsecured.tokens"] == "true" {
+	if n.config("sasl.oauthbearer.unsecured.tokens") == "true" {
 		all.add(Problem, "security", "anybody can authenticate with an unsigned token", "remove sasl.oauthbearer.unsecured.tokens", n.id)
 	}
 	for _, u := range auth.FindUnenforced(n.configs) {
@@ -40,7 +43,7 @@ func (all *findings) checkSecurity(n *node) {
 		all.add(Warning, "security", "another password than the configured one is accepted for "+listed(r.OtherPasswords),
 			"replace it with `troupe user password`, or update the node's configuration", n.id)
 	}
-	for entry := range strings.SplitSeq(n.configs["listener.security.protocol.map"], ",") {
+	for entry := range strings.SplitSeq(n.config("listener.security.protocol.map"), ",") {
 		if name, protocol, ok := strings.Cut(entry, ":"); ok && !auth.Protocol(protocol).TLS() {
 			all.add(Warning, "listeners", "the Kafka listener "+name+" has no TLS",
 				"use SSL or SASL_SSL; see docs/secure/securing.md", n.id)
@@ -66,12 +69,14 @@ func (all *findings) checkConfigs(n *node, nodes int) {
 			all.add(Warning, "configs", text, remedy, n.id)
 		}
 	}
-	warnIf(n.configs["auto.create.topics.enable"] == "true", "a misspelled name creates a topic", "set auto.create.topics.enable=false")
-	warnIf(nodes > safeReplicas && n.configs["balancer.dead.node.timeout.ms"] == "-1",
-		"the replicas of a dead node are not re-created", "set balancer.dead.node.timeout.ms")
-	rate, _ := strconv.ParseInt(n.configs["follower.replication.throttled.rate"], 10, 64)
+	warnIf(n.config("auto.create.topics.enable") == "true", "a misspelled name creates a topic",
+		"restart the node with `--set auto.create.topics.enable=false`")
+	warnIf(nodes > safeReplicas && n.config("balancer.dead.node.timeout.ms") == "-1",
+		"the replicas of a dead node are not re-created",
+		"to re-create them after half an hour, run `troupe cluster config --set balancer.dead.node.timeout.ms=1800000`")
+	rate, _ := strconv.ParseInt(n.config("follower.replication.throttled.rate"), 10, 64)
 	warnIf(nodes > 1 && (rate <= 0 || rate == math.MaxInt64), "moves are not throttled",
-		"set follower.replication.throttled.rate to the bytes per second that disks and network can spare")
+		"if disks and network can spare 50 MB/s, run `troupe cluster config --set follower.replication.throttled.rate=50000000`")
 	if r := n.report; r != nil {
 		warnIf(nodes > 1 && len(r.Seeds) == 0, "with an empty disk, the node would found a cluster of its own", "give it --seeds")
 		warnIf(r.LogLevel == "debug" || r.LogLevel == "trace", "the log level is "+r.LogLevel, "run `troupe cluster log-level info`")
@@ -79,16 +84,9 @@ func (all *findings) checkConfigs(n *node, nodes int) {
 }
 
 func (all *findings) checkClock(n *node) {
-	r, severity := n.report, Warning
-	if slices.Contains(r.Sick, "wrong_clock") {
-		severity = Problem
-	}
-	if off := r.ClockAhead.Abs(); off > clockTolerance {
-		all.add(severity, "clocks", fmt.Sprintf("the clock is %s off the others", off.Round(time.Second)), "synchronize it with NTP", n.id)
-	}
-	if r.ClockUnconfirmed {
-		all.add(Problem, "clocks", "no majority agrees on the time, so retention by age and delayed delivery are suspended",
-			"synchronize the clocks, or start the nodes that are down", n.id)
+	sick := slices.Contains(n.report.Sick, string(clusterhealth.WrongClock)) // that is one of the cluster's faults
+	if off := n.report.ClockAhead.Abs(); off > clockTolerance && !sick {
+		all.add(Warning, "clocks", fmt.Sprintf("the clock is %s off the others", off.Round(time.Second)), "synchronize it with NTP", n.id)
 	}
 }
 
@@ -106,18 +104,6 @@ func (all *findings) checkDisks(n *node) {
 		if d.Free >= 0 && d.Free < d.Total/10 {
 			all.add(Problem, "disks", fmt.Sprintf("%d%% of the disk of %s is free", 100*d.Free/d.Total, d.Path), free, n.id)
 		}
-	}
-	if slices.Contains(r.Sick, "full_disk") {
-		all.add(Problem, "disks", "a disk is full", free, n.id)
-	}
-	if slices.Contains(r.Sick, "slow_disk") {
-		all.add(Problem, "disks", "a disk is slow or hangs", "check the device", n.id)
-	}
-	if r.Corrupt {
-		all.add(Problem, "disks", "a corrupt log is not repaired", "run `troupe log verify` there; see docs/recover/corruption.md", n.id)
-	}
-	if r.ObjectStoreFailing {
-		all.add(Problem, "disks", "the object store is missing or fails", "run `troupe storage check` with the node's --object-store", n.id)
 	}
 	var major, minor int
 	if _, err := fmt.Sscanf(r.Linux, "%d.%d", &major, &minor); err != nil || major < 5 || major == 5 && minor < 8 {

@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
@@ -38,6 +40,17 @@ type node struct {
 	configs map[string]string
 	// report is nil if the node has sent none.
 	report *Report
+}
+
+// config returns the value of a broker config. DescribeConfigs omits some until they are set, so a missing one has its default.
+func (n *node) config(name string) string {
+	if value, described := n.configs[name]; described {
+		return value
+	}
+	if value := configs.Resolve(msg.BrokerResource, name, configs.Layers{}).Value; value != nil {
+		return *value
+	}
+	return ""
 }
 
 // Unreachable returns the examination of a cluster of which no node responds.
@@ -162,9 +175,9 @@ func describeAll(ctx context.Context, broker kmsg.Requestor, kind kmsg.ConfigRes
 // secretURL matches all of a value in which a URL has a user or a query. Either can be a credential.
 var secretURL = regexp.MustCompile(`(?s)^.*://.*[@?].*$`)
 
-func valuesOf(configs []kmsg.DescribeConfigsResponseResourceConfig) map[string]string {
+func valuesOf(described []kmsg.DescribeConfigsResponseResourceConfig) map[string]string {
 	values := map[string]string{}
-	for _, c := range configs {
+	for _, c := range described {
 		if c.Value != nil && !c.IsSensitive {
 			values[c.Name] = secretURL.ReplaceAllString(*c.Value, "(redacted)")
 		}

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
 
 // The severities of findings. A problem endangers records, availability or security. A warning may be a deliberate choice.
 const (
-	Problem = "problem"
-	Warning = "warning"
+	Problem = clusterhealth.Problem
+	Warning = clusterhealth.Warning
 )
 
 // Finding is a deviation from the production checklist.
@@ -20,6 +22,8 @@ type Finding struct {
 	Nodes  []int32 `json:"nodes,omitempty"`
 	Text   string  `json:"text"`
 	Remedy string  `json:"remedy"`
+	// Cause is set if the finding is one of the cluster's faults.
+	Cause clusterhealth.Cause `json:"cause,omitempty"`
 }
 
 // findings collects the results of checks.
@@ -31,7 +35,7 @@ func (all *findings) add(severity, check, text, remedy string, nodes ...int32) {
 		(*all)[i].Nodes = append((*all)[i].Nodes, nodes...)
 		return
 	}
-	*all = append(*all, Finding{severity, check, nodes, text, remedy})
+	*all = append(*all, Finding{Severity: severity, Check: check, Nodes: nodes, Text: text, Remedy: remedy})
 }
 
 // Findings runs all checks. Problems come first.
@@ -46,7 +50,10 @@ func (e *Examination) Findings() []Finding {
 			"run this release")
 	}
 	f.checkHiddenTopics(e)
+	f.checkFaults(e)
 	f.checkNodes(e)
+	f.checkMaintenance(e)
+	f.checkObjectStore(e)
 	f.checkRacks(e.cluster)
 	f.checkReplication(e)
 	f.checkQueues(e)
@@ -61,16 +68,26 @@ func (e *Examination) Findings() []Finding {
 			f.checkCertificate(n, e.at)
 		}
 	}
-	slices.SortStableFunc(f, func(a, b Finding) int { return strings.Compare(a.Severity+a.Check, b.Severity+b.Check) })
+	slices.SortStableFunc(f, func(a, b Finding) int { return strings.Compare(a.order(), b.order()) })
 	return f
 }
 
+// order keeps the cluster's faults first and in their order, since the other remedies need a cluster that works.
+func (f Finding) order() string {
+	if f.Cause != "" {
+		return f.Severity
+	}
+	return f.Severity + f.Check
+}
+
+// listedNames is how many names a finding has.
+const listedNames = 5
+
 // listed names the first few.
 func listed(names []string) string {
-	const shown = 5
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	if len(names) > listedNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:listedNames], ", "), len(names)-listedNames)
 	}
 	return strings.Join(names, ", ")
 }

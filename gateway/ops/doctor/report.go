@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
 
 // Report is what a node knows of itself beyond its configs.
@@ -24,6 +25,13 @@ type Report struct {
 	// Topics counts those of the cluster, also if the user may not describe them.
 	Topics             int  `json:"topics"`
 	ObjectStoreFailing bool `json:"object_store_failing"`
+	// ObjectStoreMissing means that the cluster has an object store, and the node was started without one.
+	ObjectStoreMissing bool `json:"object_store_missing,omitempty"`
+	// Faults are those of the whole cluster, and nil from a release before 0.5.0. Details complete those of this node.
+	Faults  []clusterhealth.Fault          `json:"faults"`
+	Details map[clusterhealth.Cause]string `json:"fault_details,omitempty"`
+	// Drained are the nodes of the cluster that are drained, and not being decommissioned.
+	Drained []int32 `json:"drained,omitempty"`
 	// OtherPasswords names the users whose stored password was not the one in the node's configuration when it started.
 	OtherPasswords []string `json:"users_with_other_passwords,omitempty"`
 	// StaticUsers have a password in the node's JAAS configs.

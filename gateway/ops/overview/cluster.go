@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
 
 // Cluster is the state of a cluster at one moment, as its nodes report it.
@@ -31,6 +33,8 @@ type Cluster struct {
 	Moves           []Move `json:"moves"`
 	// RackRisks are sorted by rack.
 	RackRisks []RackRisk `json:"rack_risks,omitempty"`
+	// Faults are set by SetFaults.
+	Faults []clusterhealth.Fault `json:"faults,omitempty"`
 	// HealthUnknown is why the health of the nodes could not be read. Collect does not set it.
 	HealthUnknown string `json:"health_unknown,omitempty"`
 
@@ -75,6 +79,8 @@ type Node struct {
 	Sick             []string `json:"sick,omitempty"`
 	ClockUnconfirmed bool     `json:"clock_unconfirmed,omitempty"`
 	Corrupt          bool     `json:"corrupt,omitempty"`
+	// StoreFailing is for SetFaults, from a caller that has asked the node.
+	StoreFailing bool `json:"-"`
 }
 
 // LeaderTimeout limits the wait for the leader of the metadata log. If there is none, the other parts of the state

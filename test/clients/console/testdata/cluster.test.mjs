@@ -55,6 +55,16 @@ test('the first page names what depends on a rack', async (t) => {
   await page.getByText('Without rack <b>a, no majority of replicas would be left for the metadata log and 1 topic (orders).').waitFor();
 });
 
+test('the first page shows a fault with its remedy, as text', async (t) => {
+  const page = await open(t, '/');
+  const cluster = await (await page.request.get(node + '/console/api/cluster')).json();
+  const faults = [{ cause: 'offline_disk', severity: 'problem', node: 2, text: 'node 2: <b>a is offline', remedy: 'run `troupe log verify`' }];
+  await page.route('**/api/cluster', (route) => route.fulfill({ json: { ...cluster, faults } }));
+  await page.reload();
+  await page.getByText('Node 2: <b>a is offline. Run troupe log verify.').waitFor();
+  await page.getByRole('cell', { name: 'offline disk' }).waitFor();
+});
+
 test('the question mark shows the keys', async (t) => {
   const page = await open(t, '/');
   await page.getByRole('heading', { name: 'Nodes' }).waitFor();

@@ -76,13 +76,9 @@ export default class Cluster extends Page {
   /** What needs attention in the nodes and partitions: [kind, text] each. */
   notes() {
     const c = this.cluster;
-    const notes = [];
-    if (c.unled) notes.push(['bad', 'The metadata log has no leader: nothing can be changed, and no node can start, until a majority of its voters elects one.']);
-    if (c.leaderless) notes.push(['bad', `${plural(c.leaderless, 'offline partition')}: without a leader, clients can neither produce nor consume.`]);
+    const notes = (c.faults ?? []).map((f) => [kindOf(f), html`${sentence(f.text)} <span class="quiet">${sentence(f.remedy)}</span>`]);
     for (const n of c.nodes) {
-      if (n.state !== 'alive') notes.push(['bad', n.state === 'fenced' ? `Node ${n.id} is fenced: it has stopped sending heartbeats.` : `Node ${n.id} does not respond.`]);
       if (n.draining || n.leaving) notes.push(['warn', this.progress(n)]);
-      for (const d of n.offline_directories ?? []) notes.push(['bad', `Node ${n.id}: the data directory ${d} has failed.`]);
       const free = n.metrics?.troupe_directory_free_bytes;
       const total = n.metrics?.troupe_directory_total_bytes;
       if (total > 0 && free / total < 0.1) notes.push(['warn', `Node ${n.id} has only ${bytes(free)} of disk space left.`]);
@@ -94,7 +90,6 @@ export default class Cluster extends Page {
     for (const [id, n] of this.leaving) {
       if (n.leaving && !c.nodes.some((now) => now.id === id)) notes.push(['good', `Node ${id} has left the cluster. It can be stopped, and its data directory deleted.`]);
     }
-    if (c.under_replicated) notes.push(['warn', `${plural(c.under_replicated, 'under-replicated partition')}: not all replicas are in the ISR.`]);
     for (const r of c.rack_risks ?? []) {
       const topics = `${plural(r.topics.length, 'topic')} (${r.topics.slice(0, 5).join(', ')}${r.topics.length > 5 ? ', …' : ''})`;
       const lost = [r.metadata && 'the metadata log', r.topics.length > 0 && topics].filter(Boolean).join(' and ');
@@ -128,12 +123,19 @@ export default class Cluster extends Page {
     return html`Node ${n.id} is being drained: it still leads ${plural(n.leads, 'partition')}. ${bar(before.leads - n.leads, before.leads)}`;
   }
 
+  /** A node that is alive is green only without a fault. */
+  state(n) {
+    if (n.state !== 'alive') return badge(n.state === 'no answer' ? 'no response' : n.state, 'bad');
+    const fault = this.cluster.faults?.find((f) => f.node === n.id);
+    return fault ? badge(fault.cause.replaceAll('_', ' '), kindOf(fault)) : badge(n.state, 'good');
+  }
+
   columns() {
     const now = Date.now() / 1000;
     const metric = (n, name) => n.metrics?.[name];
     return [
       { title: 'Node', value: (n) => n.id, cell: (n) => html`${n.id} ${n.id === this.cluster.controller ? badge('controller') : nothing}` },
-      { title: 'State', value: (n) => n.state, cell: (n) => badge(n.state === 'no answer' ? 'no response' : n.state, n.state === 'alive' ? 'good' : 'bad') },
+      { title: 'State', value: (n) => n.state, cell: (n) => this.state(n) },
       { title: 'Address', value: (n) => addresses(n).join(' '), cell: (n) => addresses(n).map((a) => html`<div class="mono line">${a}</div>`) },
       { title: 'Rack', value: (n) => n.rack ?? '', rare: true },
       { title: 'Leaders', value: (n) => n.leads, cell: (n) => count(n.leads), number: true },
@@ -150,3 +152,7 @@ export default class Cluster extends Page {
 }
 
 const addresses = (n) => Object.values(n.listeners ?? {}).map((a) => `${a.host}:${a.port}`);
+const kindOf = (fault) => (fault.severity === 'problem' ? 'bad' : 'warn');
+
+/** Makes a sentence of a fault's text or remedy, in which commands are between backticks. */
+const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`.split('`').map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));

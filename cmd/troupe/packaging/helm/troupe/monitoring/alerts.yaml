@@ -77,6 +77,17 @@ groups:
           runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#the-metadata-has-lost-its-quorum
           summary: "{{ $value }} nodes are the active controller, instead of one"
           description: Without one, topics can't be changed, and no node can start. Most voters of the metadata log are down or cut off.
+      # The other causes have alerts of their own.
+      - alert: TroupeClusterFault
+        expr: >-
+          max by (job, namespace, cause) (troupe_cluster_faults{
+          cause=~"node_unheard|faulty_link|lost_partitions|missing_store|missing_route|blocked_route|unusable_certificate"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/reference/diagnostics.md#faults
+          summary: "The cluster {{ $labels.job }} has a fault: {{ $labels.cause }}"
+          description: Run `troupe cluster status`, which names what is affected, and the remedy.
       - alert: TroupeDiskFailed
         expr: troupe_directory_online == 0
         labels: {severity: critical}

@@ -1,0 +1,89 @@
+package node
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/nodehealth"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
+)
+
+// observe returns what the node knows of its cluster. The actors must have started.
+func (n *Node) observe() *clusterhealth.Observer {
+	image := n.image.Load()
+	o := &clusterhealth.Observer{
+		Node: n.o.ID, Now: n.o.Clock.Now(), Image: image, Status: n.monitor.Status, Path: n.monitor.Path,
+		MinISR: func(topic string) int { return configs.Topic(n.configs().Topic(image, topic)).MinInsyncReplicas },
+		Announced: func(id msg.TopicPartition) msg.Leadership {
+			l, _ := n.network.announcer.Table.Get(id)
+			return l
+		},
+		Local: func(id msg.TopicPartition) *msg.State {
+			if p, runs := n.actors.host.Partition(id); runs {
+				return p.View().State()
+			}
+			return nil
+		},
+	}
+	for _, other := range image.Nodes() {
+		if n.network.announcer.Reaches(other.ID) {
+			o.Reached = append(o.Reached, other.ID)
+		}
+	}
+	if log, runs := n.actors.host.Partition(metadataPartition); runs {
+		o.MetadataMembers = log.View().Members()
+	}
+	return o
+}
+
+// faults returns those of the whole cluster, or nil while the node does not know what should exist.
+func (n *Node) faults(sees func(topic string) bool) []clusterhealth.Fault {
+	if n.stage() < actorsStarted || !n.startup.isUpToDate() {
+		return nil
+	}
+	return n.observe().Compare().Faults(sees)
+}
+
+// defects returns what the node tells the others about its disks, object store, routes and certificates.
+func (n *Node) defects() (all nodehealth.Defects) {
+	if n.stage() < actorsStarted {
+		return 0
+	}
+	add := func(d nodehealth.Defects, has bool) {
+		if has {
+			all |= d
+		}
+	}
+	bypassed, missing := n.routeFaults()
+	add(nodehealth.OfflineDisk, n.directories != nil && n.directories.HasFailed())
+	add(nodehealth.FailingStore, n.objects.failure.Load() != nil)
+	add(nodehealth.MissingStore, n.lacksStore())
+	add(nodehealth.MissingRoute, len(missing) > 0)
+	add(nodehealth.BlockedRoute, len(bypassed) > 0)
+	add(nodehealth.UnusableCertificate, len(n.certificateFaults()) > 0)
+	return all
+}
+
+func (n *Node) lacksStore() bool { return n.o.ObjectStore == nil && n.image.Load().StorageID() != "" }
+
+// faultDetails returns what the other nodes don't know about the faults of this one.
+func (n *Node) faultDetails() map[clusterhealth.Cause]string {
+	details := map[clusterhealth.Cause]string{}
+	bypassed, missing := n.routeFaults()
+	if len(bypassed) > 0 {
+		details[clusterhealth.BlockedRoute] = fmt.Sprint("to the nodes ", bypassed)
+	}
+	if len(missing) > 0 {
+		details[clusterhealth.MissingRoute] = fmt.Sprint("to the nodes ", missing)
+	}
+	if reasons := n.certificateFaults(); len(reasons) > 0 {
+		details[clusterhealth.UnusableCertificate] = strings.Join(reasons, "; ")
+	}
+	if n.ownStatus().Sick&msg.WrongClock != 0 {
+		details[clusterhealth.WrongClock] = fmt.Sprintf("the clock is %s off the others", n.monitor.ClockAhead().Abs().Round(time.Second))
+	}
+	return details
+}

@@ -1,0 +1,138 @@
+package clusterhealth
+
+import (
+	"slices"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/nodehealth"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+)
+
+// Compare judges every node and replica of the metadata. A healthy partition costs no allocation.
+func (o *Observer) Compare() *Judgement {
+	j := &Judgement{}
+	for _, n := range o.Image.Nodes() {
+		o.compareNode(j, n)
+	}
+	o.compareMetadataLog(j)
+	for _, t := range o.Image.Topics() {
+		known := 0
+		minISR := func() int { // resolving configs is slow, and only a partition that lacks replicas needs it
+			if known == 0 {
+				known = o.MinISR(t.Name)
+			}
+			return known
+		}
+		for i := range t.Partitions {
+			o.comparePartition(j, t, int32(i), minISR)
+		}
+	}
+	return j
+}
+
+var defectCauses = map[nodehealth.Defects]Cause{
+	nodehealth.OfflineDisk: OfflineDisk, nodehealth.FailingStore: FailingStore, nodehealth.MissingRoute: MissingRoute,
+	nodehealth.BlockedRoute: BlockedRoute, nodehealth.UnusableCertificate: UnusableCertificate,
+}
+
+func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
+	status, heard := o.Status(n.ID)
+	switch {
+	case n.Fenced || !o.reaches(n.ID):
+		j.AddNode(NodeDown, n.ID)
+	case !heard && o.Image.Level() >= metadata.HealthLevel:
+		j.AddNode(NodeUnheard, n.ID)
+	}
+	j.AddHealth(n.ID, status.Sick.Causes(), status.ClockUnconfirmed, status.Corrupt)
+	if len(o.Image.Nodes()) == 1 { // it stands in for no other node, and a restart may be what gives it a larger disk
+		for _, cause := range status.Sick.Causes() {
+			j.entry(Cause(cause), n.ID).blocks = false
+		}
+	}
+	if o.hasFaultyLink(n.ID) {
+		j.AddNode(FaultyLink, n.ID)
+	}
+	for defect, cause := range defectCauses {
+		if status.Defects&defect != 0 {
+			j.AddNode(cause, n.ID)
+		}
+	}
+	if status.Defects&nodehealth.MissingStore != 0 && o.hasTieredReplica(n.ID) {
+		j.AddNode(MissingStore, n.ID)
+	}
+}
+
+// hasFaultyLink leaves out the links of a node whose whole network is broken, so that its peers are not blamed.
+func (o *Observer) hasFaultyLink(node msg.NodeID) bool {
+	broken := func(id msg.NodeID) bool {
+		s, _ := o.Status(id)
+		return s.Sick&msg.BrokenNetwork != 0
+	}
+	return !broken(node) && slices.ContainsFunc(o.Image.Nodes(), func(to *metadata.Node) bool {
+		return o.Path(node, to.ID) == msg.PathFaulty && !broken(to.ID)
+	})
+}
+
+func (o *Observer) hasTieredReplica(node msg.NodeID) bool {
+	there := func(p metadata.Partition) bool {
+		return slices.ContainsFunc(p.Members(), func(r metadata.Replica) bool { return r.Node == node })
+	}
+	return slices.ContainsFunc(o.Image.Topics(), func(t *metadata.Topic) bool {
+		return configs.Tiered(o.Image.Overrides(msg.TopicResource, t.Name)) && slices.ContainsFunc(t.Partitions, there)
+	})
+}
+
+func (o *Observer) compareMetadataLog(j *Judgement) {
+	s := o.look(msg.TopicPartition{Topic: msg.MetadataTopicID})
+	leader, short := o.leader(s), false
+	if leader == msg.NoNode {
+		j.AddNode(NoController, msg.NoNode)
+	}
+	for _, m := range o.MetadataMembers {
+		lost := o.LostVote(m.Node)
+		behind := leader != msg.NoNode && m.Node != leader && !(o.reaches(m.Node) && slices.Contains(s.announced.InSync, m.Node))
+		if !m.Learner && (lost || behind) {
+			j.entry(MetadataOutOfSync, m.Node).blocks, short = lost, true
+		}
+	}
+	if short && leader == o.Node {
+		j.LedUnderReplicated++
+	}
+}
+
+func (o *Observer) comparePartition(j *Judgement, t *metadata.Topic, number int32, minISR func() int) {
+	p, s := &t.Partitions[number], o.look(msg.TopicPartition{Topic: t.ID, Partition: number})
+	required, leader := o.required(p), o.leader(s)
+	if o.Image.GoneFrom(p, leader) { // its announcement is from before the loss
+		leader = msg.NoNode
+	}
+	// A partition with one replica is unavailable during the restart of its node anyway, and no other restart affects it.
+	replicated := len(required) > 1
+	switch {
+	case leader == msg.NoNode && o.Image.Lost(p): // a replica that an unfinished move has added may still lead
+		j.AddPartition(LostPartitions, msg.NoNode, t.Name, number, replicated)
+		return
+	case leader == msg.NoNode:
+		j.AddPartition(NoLeader, msg.NoNode, t.Name, number, replicated)
+		return
+	}
+	short := false
+	for _, r := range required {
+		if !replicated || o.inSync(s, p, r) {
+			continue
+		}
+		j.AddPartition(OutOfSync, r.Node, t.Name, number, true)
+		short = short || slices.Contains(p.Replicas, r)
+	}
+	if short && leader == o.Node {
+		j.LedUnderReplicated++
+	}
+	inSync := max(len(s.announced.InSync), 1) // it includes the replicas that a move has added so far
+	if inSync < len(p.Members()) && inSync < minISR() {
+		j.AddPartition(UnderMinISR, msg.NoNode, t.Name, number, false)
+		if leader == o.Node {
+			j.LedUnderMinISR++
+		}
+	}
+}

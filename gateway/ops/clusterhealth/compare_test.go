@@ -1,0 +1,199 @@
+package clusterhealth
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/nodehealth"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+var (
+	metadataLog = msg.TopicPartition{Topic: msg.MetadataTopicID}
+	orders      = msg.TopicPartition{Topic: msg.TopicID{1}}
+	single      = msg.TopicPartition{Topic: msg.TopicID{2}}
+)
+
+// world is a healthy cluster as node 1 sees it. Node 1 leads orders, on the nodes 1 to 3. Node 4 has the only replica of single.
+type world struct {
+	Observer
+	t         testing.TB
+	paths     map[[2]msg.NodeID]msg.PathState
+	status    map[msg.NodeID]nodehealth.Status
+	announced map[msg.TopicPartition]msg.Leadership
+	local     map[msg.TopicPartition]*msg.State
+}
+
+func registered(id msg.NodeID, directory string) metadata.Record {
+	return metadata.NodeRegistered{Registration: msg.Registration{ID: id, Directory: fmt.Sprint(directory, id)}}
+}
+
+func replicasOn(nodes ...msg.NodeID) (all []metadata.Replica) {
+	for _, n := range nodes {
+		all = append(all, metadata.Replica{Node: n, Directory: fmt.Sprint("disk", n), RaftID: uint64(n)})
+	}
+	return all
+}
+
+func newWorld(t testing.TB) *world {
+	w := &world{t: t, status: map[msg.NodeID]nodehealth.Status{1: {}, 2: {}, 3: {}, 4: {}},
+		announced: map[msg.TopicPartition]msg.Leadership{}, local: map[msg.TopicPartition]*msg.State{orders: {Leader: 1, Epoch: 1}}}
+	w.Observer = Observer{
+		Node: 1, Image: metadata.Empty(), MinISR: func(string) int { return 2 }, Reached: []msg.NodeID{2, 3, 4},
+		Status: func(n msg.NodeID) (nodehealth.Status, bool) {
+			s, heard := w.status[n]
+			return s, heard
+		},
+		Path:      func(from, to msg.NodeID) msg.PathState { return w.paths[[2]msg.NodeID{from, to}] },
+		Announced: func(id msg.TopicPartition) msg.Leadership { return w.announced[id] },
+		Local:     func(id msg.TopicPartition) *msg.State { return w.local[id] },
+		MetadataMembers: []msg.Member{
+			{Placed: msg.Placed{Node: 1, RaftID: 9}}, {Placed: msg.Placed{Node: 2}}, {Placed: msg.Placed{Node: 4, Learner: true}},
+		},
+	}
+	w.apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel, Founders: []metadata.Quorum{{Node: 1, RaftID: 9}}},
+		registered(1, "disk"), registered(2, "disk"), registered(3, "disk"), registered(4, "disk"),
+		metadata.TopicCreated{ID: orders.Topic, Name: "orders"},
+		metadata.PartitionCreated{Topic: orders.Topic, Replicas: replicasOn(1, 2, 3)},
+		metadata.TopicCreated{ID: single.Topic, Name: "single"},
+		metadata.PartitionCreated{Topic: single.Topic, Replicas: replicasOn(4)})
+	w.announce(metadataLog, 2, 1)
+	w.announce(orders, 1, 2, 3)
+	w.announce(single, 4)
+	return w
+}
+
+func (w *world) apply(records ...metadata.Record) {
+	d := w.Image.Draft()
+	for _, r := range records {
+		if err := d.Apply(r); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	w.Image = d.Image()
+}
+
+// announce takes the leader first.
+func (w *world) announce(id msg.TopicPartition, inSync ...msg.NodeID) {
+	w.announced[id] = msg.Leadership{Leader: inSync[0], Epoch: 1, InSync: inSync}
+}
+
+func seesAll(string) bool { return true }
+
+// Faults are written as cause@node, with ! if they block a restart.
+func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
+	reports := func(s nodehealth.Status) func(*world) { return func(w *world) { w.status[3] = s } }
+	has := func(d nodehealth.Defects) func(*world) { return reports(nodehealth.Status{Defects: d}) }
+	slowLink := map[[2]msg.NodeID]msg.PathState{{2, 3}: msg.PathFaulty, {3, 2}: msg.PathFaulty}
+	for name, c := range map[string]struct {
+		change func(*world)
+		want   string
+	}{
+		"nothing":                      {func(*world) {}, ""},
+		"a silent node":                {func(w *world) { delete(w.status, 3) }, "node_unheard@3!"},
+		"a dead node in the ISR":       {func(w *world) { w.Reached = []msg.NodeID{2, 4} }, "node_down@3! out_of_sync@3!"},
+		"a fenced leader":              {func(w *world) { w.apply(metadata.NodeFenced{Node: 4}) }, "node_down@4! no_leader@-1"},
+		"a replaced disk in the ISR":   {func(w *world) { w.apply(registered(3, "new")) }, "out_of_sync@3!"},
+		"the only disk is replaced":    {func(w *world) { w.apply(registered(4, "new")) }, "lost_partitions@-1"},
+		"no announcement":              {func(w *world) { w.announce(single, msg.NoNode) }, "no_leader@-1"},
+		"a leader that does not run":   {func(w *world) { clear(w.local) }, "no_leader@-1!"},
+		"a follower that is missing":   {func(w *world) { clear(w.local); w.announce(orders, 2, 1, 3) }, "out_of_sync@1!"},
+		"an ISR of one":                {func(w *world) { w.announce(orders, 1) }, "under_min_isr@-1 out_of_sync@2! out_of_sync@3!"},
+		"no controller":                {func(w *world) { w.announce(metadataLog, msg.NoNode) }, "no_controller@-1!"},
+		"a voter that lags":            {func(w *world) { w.announce(metadataLog, 2) }, "metadata_out_of_sync@1"},
+		"a lost vote":                  {func(w *world) { w.MetadataMembers[0].RaftID = 8 }, "metadata_out_of_sync@1!"},
+		"sickness":                     {reports(nodehealth.Status{Sick: msg.WrongClock | msg.FullDisk}), "wrong_clock@3 full_disk@3!"},
+		"corruption":                   {reports(nodehealth.Status{Corrupt: true}), "corrupt_log@3"},
+		"a disk and the store":         {has(nodehealth.OfflineDisk | nodehealth.FailingStore), "offline_disk@3 failing_store@3"},
+		"routes":                       {has(nodehealth.MissingRoute | nodehealth.BlockedRoute), "missing_route@3 blocked_route@3"},
+		"a certificate":                {has(nodehealth.UnusableCertificate), "unusable_certificate@3!"},
+		"no store, and no need for it": {has(nodehealth.MissingStore), ""},
+		"a slow link":                  {func(w *world) { w.paths = slowLink }, "faulty_link@2 faulty_link@3"},
+		"a slow link of a sick node": {func(w *world) {
+			w.paths, w.status[3] = slowLink, nodehealth.Status{Sick: msg.BrokenNetwork}
+		}, "broken_network@3!"},
+		"no store for a tiered topic": {func(w *world) {
+			has(nodehealth.MissingStore)(w)
+			w.apply(metadata.ConfigSet{Resource: "topic", Name: "orders", Key: "remote.storage.enable", Value: "true"})
+		}, "missing_store@3"},
+		"a move to the observer, which has not heard of the leader yet": {func(w *world) {
+			w.apply(metadata.PartitionMoving{Topic: single.Topic, Target: replicasOn(1)})
+			w.local[single] = &msg.State{Leader: msg.NoNode}
+		}, ""},
+	} {
+		w := newWorld(t)
+		c.change(w)
+		var got []string
+		for _, f := range w.Compare().Faults(seesAll) {
+			got = append(got, fmt.Sprint(f.Cause, "@", f.Node, map[bool]string{true: "!"}[f.BlocksRestart]))
+		}
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyTheLeaderCountsAPartitionAsUnderReplicated(t *testing.T) {
+	for _, c := range []struct {
+		inSync []msg.NodeID
+		want   [2]int
+	}{{[]msg.NodeID{1, 2, 3}, [2]int{}}, {[]msg.NodeID{1, 2}, [2]int{1, 0}}, {[]msg.NodeID{1}, [2]int{1, 1}}, {[]msg.NodeID{2}, [2]int{}}} {
+		w := newWorld(t)
+		w.announce(orders, c.inSync...)
+		w.local[orders].Leader = c.inSync[0]
+		j := w.Compare()
+		if got := [2]int{j.LedUnderReplicated, j.LedUnderMinISR}; got != c.want {
+			t.Errorf("the ISR %v: got %v under-replicated and under the minimum, want %v", c.inSync, got, c.want)
+		}
+	}
+}
+
+func TestFaultsNameOnlyTheTopicsThatTheReaderSees(t *testing.T) {
+	var j Judgement
+	j.AddPartition(OutOfSync, 1, "secret", 0, true)
+	j.AddPartition(OutOfSync, 1, "-public", 7, true)
+	got := j.Faults(func(topic string) bool { return topic != "secret" })[0].String()
+	const want = "node 1 has replicas out of sync in -public and 1 more (2 partitions): they catch up once the node is healthy; " +
+		"`troupe partition describe -- -public:7` shows the lag and its cause"
+	if got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestEachSicknessHasARemedy(t *testing.T) {
+	for _, cause := range (^msg.Sickness(0)).Causes() {
+		if !slices.Contains(Causes(), Cause(cause)) {
+			t.Errorf("%s: got no row in kinds, want one", cause)
+		}
+	}
+}
+
+func (w *world) addPartitions(n int32) {
+	var records []metadata.Record
+	for number := int32(1); number <= n; number++ {
+		id := msg.TopicPartition{Topic: orders.Topic, Partition: number}
+		records = append(records, metadata.PartitionCreated{Topic: id.Topic, Number: number, Replicas: replicasOn(1, 2, 3)})
+		w.announced[id], w.local[id] = w.announced[orders], w.local[orders]
+	}
+	w.apply(records...)
+}
+
+func TestHealthyPartitionsCostNoAllocation(t *testing.T) {
+	w := newWorld(t)
+	want := testing.AllocsPerRun(5, func() { w.Compare() })
+	w.addPartitions(100)
+	if got := testing.AllocsPerRun(5, func() { w.Compare() }); got > want {
+		t.Errorf("got %v allocations with 100 more partitions, want %v as before", got, want)
+	}
+}
+
+func BenchmarkCompareTenThousandPartitions(b *testing.B) {
+	w := newWorld(b)
+	w.addPartitions(10_000)
+	for b.Loop() {
+		w.Compare()
+	}
+}

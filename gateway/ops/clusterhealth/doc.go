@@ -1,0 +1,14 @@
+// Package clusterhealth compares what should exist, according to the metadata, with what a node has heard. The differences are the
+// cluster's faults. `troupe cluster status`, `check` and `doctor`, the console, the in-sync probes and the metrics all present them.
+//
+//	observer.go   what a node knows, and when it counts a partition as led and a replica as in sync
+//	compare.go    the walk over all nodes and replicas
+//	judgement.go  its result, and the faults that people get to see
+//	causes.go     the severity, the words and the remedy of each cause
+//
+// The walk follows the metadata, and never the things that run, since a replica that was not created reports nothing. So whatever has
+// not been heard from is behind.
+//
+// The comparison is pure, and sends no request: leaders announce their ISRs (actors/network/leaders), and nodes the state of their disks,
+// routes and certificates (actors/nodehealth). It therefore works on every node, without a controller, and in every scrape.
+package clusterhealth

@@ -1,0 +1,105 @@
+package doctor
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe/troupe/gateway/ops/shellword"
+)
+
+func (all *findings) checkReplication(e *Examination) {
+	var few, strict, capped []string
+	minISR := func(topic string) int {
+		n, _ := strconv.Atoi(e.topics[topic]["min.insync.replicas"])
+		return n
+	}
+	factors := map[string]int{}
+	for _, t := range e.cluster.Topics {
+		for _, p := range t.Partitions {
+			if least, known := factors[*t.Topic]; !known || len(p.Replicas) < least {
+				factors[*t.Topic] = len(p.Replicas)
+			}
+		}
+	}
+	for topic, factor := range factors {
+		if minISR(topic) > factor {
+			capped = append(capped, topic)
+		}
+		if factor < safeReplicas {
+			few = append(few, topic)
+		} else if minISR(topic) >= factor {
+			strict = append(strict, topic)
+		}
+	}
+	// A topic gets the same steps in each finding, so that no remedy undoes an earlier one.
+	steps := func(topic string) []string { return replicationSteps(topic, factors[topic], minISR(topic)) }
+	add := func(severity, text string, topics []string) {
+		if len(topics) == 0 {
+			return
+		}
+		remedy := runForEach(topics, steps)
+		if len(e.cluster.Nodes) < safeReplicas {
+			remedy = "once there are three nodes, " + remedy
+		}
+		all.add(severity, "replication", text+listed(topics), remedy)
+	}
+	add(Problem, "a replication factor below 3 in ", few)
+	add(Warning, "acks=all fails while any replica is down in ", strict)
+	add(Warning, "min.insync.replicas exceeds the replication factor, and is capped at it, in ", capped)
+}
+
+// replicationSteps returns the commands after which a topic survives the loss of a replica. The cap on min.insync.replicas rises as soon
+// as replicas are assigned, so a capped topic would reject acks=all until they have caught up.
+func replicationSteps(topic string, factor, minISR int) (steps []string) {
+	setMinISR := func(n int) {
+		steps = append(steps, shellword.Command("troupe topic alter", topic, "--set min.insync.replicas="+strconv.Itoa(n)))
+	}
+	current := minISR
+	if factor < safeReplicas {
+		if minISR > factor {
+			current = factor
+			setMinISR(factor)
+		}
+		factor = safeReplicas
+		steps = append(steps, shellword.Command("troupe topic alter", topic, "--replication-factor 3"))
+	}
+	if want := min(minISR, factor-1); want != current {
+		setMinISR(want)
+	}
+	return steps
+}
+
+var unfitForTopic = regexp.MustCompile(`[^a-zA-Z0-9._-]`)
+
+func (all *findings) checkQueues(e *Examination) {
+	const key, longestName = "errors.deadletterqueue.topic.name", 200
+	dropping := slices.DeleteFunc(slices.Collect(maps.Keys(e.shareGroups)), func(g string) bool { return e.shareGroups[g][key] != "" })
+	if len(dropping) == 0 {
+		return
+	}
+	all.add(Warning, "queues", "records that keep failing are dropped in "+listed(dropping), runForEach(dropping, func(g string) []string {
+		topic := e.nodes[0].config(key+".prefix") + unfitForTopic.ReplaceAllString(g[:min(len(g), longestName)], "-")
+		prepare := "troupe topic create"
+		if _, exists := e.topics[topic]; exists {
+			prepare = "troupe topic alter"
+		}
+		return []string{shellword.Command(prepare, topic, "--set errors.deadletterqueue.group.enable=true"),
+			shellword.Command("troupe group alter", g, "--set", shellword.Quote(key+"="+topic))}
+	}))
+}
+
+// runForEach returns a remedy with the commands for the names that a finding lists.
+func runForEach(names []string, commands func(name string) []string) string {
+	var all []string
+	for _, name := range slices.Sorted(slices.Values(names))[:min(len(names), listedNames)] {
+		all = append(all, commands(name)...)
+	}
+	remedy := "run " + strings.Join(all, ", then ")
+	if len(names) > listedNames {
+		remedy += "; then run the doctor again for the others"
+	}
+	return remedy
+}

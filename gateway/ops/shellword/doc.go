@@ -1,0 +1,2 @@
+// Package shellword quotes names for the commands that are suggested to users.
+package shellword
