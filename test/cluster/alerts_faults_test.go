@@ -38,6 +38,11 @@ var alertedFaults = []struct {
 		raises("TroupeLinkDown")
 		m.Heal()
 	}},
+	{"blocked routes", Room(0), func(m *monitored, _ *Node, raises func(...string)) {
+		m.BlockRoutes()
+		raises("TroupeClusterFault")
+		m.Heal()
+	}},
 	{"isolated node", Room(0), func(m *monitored, n *Node, raises func(...string)) {
 		m.Isolate(n.ID)
 		raises("TroupeNodesFenced")

@@ -20,7 +20,8 @@ import (
 
 var alertTable = flag.Bool("cluster.alerts", false, "run every routine operation and every fault under Prometheus, and print the alerts")
 
-// monitored is a cluster with the topic orders, its Prometheus, and the command line. Node 1 is the one that commands go to.
+// monitored is a cluster with the command line, and from startMonitored with the topic orders and a Prometheus.
+// Node 1 is the one that commands go to.
 type monitored struct {
 	*Cluster
 	prometheus *prometheus
@@ -49,12 +50,16 @@ func (m *monitored) running() []*Node {
 
 func (m *monitored) last() *Node { return m.running()[len(m.running())-1] }
 
+func (m *monitored) environment() []string {
+	return []string{"TROUPE_BOOTSTRAP=" + m.Node(1).Kafka, "TROUPE_OPERATOR=" + m.Node(1).HTTP}
+}
+
 func (m *monitored) command(line string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(m.t.Context(), hangAfter)
 	defer cancel()
 	var complaints strings.Builder
 	cmd := exec.CommandContext(ctx, program.Troupe(m.t), strings.Fields(line)...)
-	cmd.Env, cmd.Stderr = []string{"TROUPE_BOOTSTRAP=" + m.Node(1).Kafka, "TROUPE_OPERATOR=" + m.Node(1).HTTP}, &complaints
+	cmd.Env, cmd.Stderr = m.environment(), &complaints
 	out, err := cmd.Output()
 	if err != nil {
 		err = fmt.Errorf("troupe %s: %w: %s%s", line, err, out, &complaints)

@@ -127,6 +127,7 @@ func runChild(text string) int {
 //	slow DURATION   delay every sync by that much
 //	break           make every sync fail from now on
 //	break DIR       make every sync in one data directory fail from now on
+//	read-only DIR   report that the file system of one data directory is read-only
 //	full            report that no disk space is left
 //	room            end that
 //	clock DURATION  put the time of day ahead of the machine's
@@ -149,6 +150,8 @@ func obey(d *disk, c *ahead, stop func()) {
 			}
 		case "break":
 			d.broken.Store(&how)
+		case "read-only":
+			d.readOnly.Store(&how)
 		case "full":
 			d.full.Store(true)
 		case "room":

@@ -16,6 +16,8 @@ type disk struct {
 	slow   atomic.Int64           // delay of every sync, in nanoseconds
 	broken atomic.Pointer[string] // every sync of files whose path begins with this fails
 	full   atomic.Bool            // no space is left
+	// readOnly is a data directory whose file system reports that it is read-only.
+	readOnly atomic.Pointer[string]
 }
 
 // sync delays a sync, or makes it fail.
@@ -44,6 +46,9 @@ func (d *disk) WriteDirect(f *os.File, p []byte, off int64) error {
 
 // Space implements wal.Disk.
 func (d *disk) Space(dir string) (free, total int64, err error) {
+	if path := d.readOnly.Load(); path != nil && strings.HasPrefix(dir, *path) {
+		return 0, 0, syscall.EROFS
+	}
 	free, total, err = d.Disk.Space(dir)
 	if d.full.Load() {
 		free = 0

@@ -1,137 +1,192 @@
 package cluster
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/program"
 )
 
-var sickRows = flag.String("cluster.sick", "hung disk", "the fault for TestSickNodeLosesNothingAndHeals, or all")
+var sickRows = flag.String("cluster.sick", "hung disk,recreated node",
+	"the faults for TestSickNodeLosesNothingAndHeals, separated by commas, or all")
 
-// sickFault begins and ends a fault of a running node. cause is what the cluster calls it, if it makes the node sick.
-type sickFault struct {
-	name, cause string
-	begin, end  func(*Node)
-}
-
-const month = 30 * 24 * time.Hour
-
-var sickFaults = []sickFault{
-	{"killed", "", (*Node).Kill, (*Node).Start},
-	{"clock ahead", "wrong_clock", func(n *Node) { n.SetClock(month) }, func(n *Node) { n.SetClock(0) }},
-	{"clock behind", "wrong_clock", func(n *Node) { n.SetClock(-month) }, func(n *Node) { n.SetClock(0) }},
-	{"full disk", "full_disk", (*Node).FillDisk, (*Node).FreeDisk},
-	{"slow disk", "slow_disk", func(n *Node) { n.SlowDisk(2 * time.Second) }, func(n *Node) { n.SlowDisk(0) }},
-	{"hung disk", "slow_disk", func(n *Node) { n.SlowDisk(time.Hour) }, func(n *Node) { n.SlowDisk(0) }},
-	{"flipped bit", "", flipSealedBit, verifyAndAwaitFetch},
-}
-
-// The test prints what each fault costs. The time to heal lasts from the end of the cause until the node is healthy and in sync. Bytes
+// Each fault must be named by everything that reports health, its remedy must work, and then nothing may be reported any more.
+//
+// The test prints what each fault costs. The time to heal lasts from the start of the remedy until no node knows of a fault. Bytes
 // fetched are those of file transfers, and not of ordinary replication.
 func TestSickNodeLosesNothingAndHeals(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
+	program.Troupe(t)
 	var rows []string
 	for _, f := range sickFaults {
-		if *sickRows == "all" || *sickRows == f.name {
+		if *sickRows == "all" || slices.Contains(strings.Split(*sickRows, ","), f.name) {
 			t.Run(f.name, func(t *testing.T) { rows = append(rows, f.measure(t)) })
 		}
 	}
 	if len(rows) == 0 {
 		t.Fatalf("got no result for -cluster.sick %q, want at least one", *sickRows)
 	}
-	t.Log("\n| fault | records lost | longest pause of a producer | time to heal | bytes fetched |\n| --- | --- | --- | --- | --- |\n" +
-		strings.Join(rows, "\n"))
+	t.Log("\n| fault | records lost | longest pause of a producer | reported | time to heal | bytes fetched |\n" +
+		"| --- | --- | --- | --- | --- | --- |\n" + strings.Join(rows, "\n"))
+}
+
+func (f sickFault) start(t *testing.T) *monitored {
+	if f.options == nil {
+		f.options = []Option{Direct()}
+	}
+	c := prepare(t, append([]Option{SegmentBytes(256 << 10), Set("log.retention.check.interval.ms", "500")}, f.options...))
+	for range c.o.nodes {
+		n := c.unusedNode()
+		if f.prepare != nil {
+			f.prepare(n)
+		}
+	}
+	c.o.secure = false // only the nodes use TLS, and no client
+	c.StartAll()
+	return &monitored{Cluster: c, admin: admin(t, c)}
 }
 
 func (f sickFault) measure(t *testing.T) (row string) {
-	c := Start(t, Direct(), SegmentBytes(256<<10), Set("log.retention.check.interval.ms", "500"))
-	adm, work := admin(t, c), underLoad(t, c, 3)
-	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
-	sick := c.Node(adm.leaderOf(t, traffic.Topic, 0))
-	other := c.Node(sick.ID%3 + 1)
-	named := func() bool {
-		_, nodes := other.get("/admin/nodes")
-		return f.cause != "" && strings.Contains(nodes, f.cause)
-	}
-	flows := func() {
-		if err := awaitFlow(work.Traffic); err != nil {
-			t.Fatal(err)
+	m := f.start(t)
+	work, sick := underLoad(t, m.Cluster, 3), m.last()
+	leads := func() (some bool) {
+		for _, p := range m.admin.partitions(t, traffic.Topic) {
+			some = some || p.Leader == sick.ID
 		}
+		return some
+	}
+	m.awaitNoFault()
+	if !leads() {
+		m.run("partition elect --all")
+	}
+	if f.fatal {
+		work.stopAndVerify()
 	}
 	work.Gap()
-	f.begin(sick)
-	if f.cause != "" {
-		await(t, "the node is named, and leads nothing", func() bool {
-			m := sick.metrics(t)
-			leads := m["troupe_controller_leads"] == 1
-			for _, p := range adm.partitions(t, traffic.Topic) {
-				leads = leads || p.Leader == sick.ID
-			}
-			return named() && m[fmt.Sprintf("troupe_node_sick{cause=%q}", f.cause)] == 1 && !leads
+	f.begin(m, sick)
+	reported := m.awaitReported(f)
+	if f.givesWay {
+		await(t, "the node leads nothing", func() bool {
+			mayControl := !sick.Up() || f.cause == "no_object_store"
+			return !leads() && (mayControl || sick.metrics(t)["troupe_controller_leads"] == 0)
 		})
 	}
-	if _, text := other.get("/readyz?scope=cluster&replicas=in-sync"); strings.HasSuffix(f.cause, "disk") &&
-		!strings.Contains(text, "slow disk") && !strings.Contains(text, "is down") {
-		t.Errorf("the check before a restart: got %q, want it to name the sick node", text)
+	if !f.fatal {
+		must(t, awaitFlow(work.Traffic))
+		for _, n := range m.All()[:2] {
+			await(t, "the other nodes are ready", func() bool { return n.passes("/readyz?scope=node&replicas=in-sync") })
+		}
 	}
-	flows()
-	ended := time.Now()
-	f.end(sick)
-	await(t, "the node is healthy and in sync", func() bool {
-		status, _ := sick.get("/readyz?replicas=in-sync")
-		return status == http.StatusOK && !named()
-	})
-	healed := time.Since(ended)
-	flows()
-	pause := work.Gap()
-	work.stopAndVerify()
-	lost := "0"
+	causes, healed := f.heal(m, sick, reported)
+	lost, pause, fetched := "-", "until the remedy", int64(0)
+	if !f.fatal {
+		must(t, awaitFlow(work.Traffic))
+		pause, fetched = fmt.Sprintf("%.2f s", work.Gap().Seconds()), fetchedBy(sick)
+		work.stopAndVerify()
+		lost = fmt.Sprint("0 of ", work.Count())
+	}
+	eventually(t, func() error { return m.checkSurfaces("", false) })
+	checkConvergence(t, m.Cluster)
 	if t.Failed() {
 		lost = "see the errors"
 	}
-	return fmt.Sprintf("| %s | %s of %d | %.2f s | %.1f s | %d |", f.name, lost, work.Count(), pause.Seconds(), healed.Seconds(),
-		fetchedBy(sick))
+	return fmt.Sprintf("| %s | %s | %s | %s | %.1f s | %d |", f.name, lost, pause, cmp.Or(strings.Join(causes, ", "), "-"),
+		healed.Seconds(), fetched)
 }
 
-func fetchedBy(n *Node) int64 { return Figure(n.t, n.HTTP, "troupe_transfers_in_bytes_total") }
-
-func flipSealedBit(n *Node) {
-	await(n.t, "there are sealed segments", func() bool { return len(segments(n.t, n)) > 3 })
-	f, err := os.OpenFile(filepath.Join(n.Dir, segments(n.t, n)[1]), os.O_RDWR, 0)
-	if err != nil {
-		n.t.Fatal(err)
+// heal applies the remedies, and waits for their effect.
+func (f sickFault) heal(m *monitored, sick *Node, reported []clusterhealth.Fault) (causes []string, took time.Duration) {
+	begun := time.Now()
+	for _, fault := range reported {
+		causes = append(causes, "`"+string(fault.Cause)+"`")
+		m.runRemedy(fault.Remedy, fmt.Sprint(fault.Partitions)) // typing their number confirms a loss
 	}
-	defer f.Close()
-	const at = 100 << 10
-	b := []byte{0}
-	if _, err = f.ReadAt(b, at); err == nil {
-		_, err = f.WriteAt([]byte{b[0] ^ 1}, at)
+	if f.end != nil {
+		begun = time.Now()
+		f.end(m, sick)
 	}
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	m.awaitNoFault()
+	return slices.Compact(causes), time.Since(begun)
 }
 
-func verifyAndAwaitFetch(n *Node) {
-	resp, err := http.Post("http://"+n.HTTP+"/admin/logs/verify?rate=0", "application/json", nil)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if text, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != http.StatusOK {
-		n.t.Fatalf("verifying the logs: got %s, %q and %v, want 200", resp.Status, text, err)
-	}
-	await(n.t, "the node has fetched what is corrupt", func() bool {
-		return fetchedBy(n) > 0 && n.metrics(n.t)["troupe_partitions_corrupt"] == 0
+func (n *Node) passes(probe string) bool {
+	status, _ := n.get(probe)
+	return status == http.StatusOK
+}
+
+// awaitNoFault waits until all running nodes are in sync, and none of them knows of a fault.
+func (m *monitored) awaitNoFault() {
+	m.t.Helper()
+	var faults []clusterhealth.Fault
+	defer func() {
+		if len(faults) > 0 {
+			m.t.Logf("got %v, want none", faults)
+		}
+	}()
+	await(m.t, "no node knows of a fault", func() bool {
+		return !slices.ContainsFunc(m.running(), func(n *Node) bool {
+			return n.decode("/admin/faults", &faults) != nil || len(faults) > 0 || !n.passes("/readyz?replicas=in-sync")
+		})
 	})
+}
+
+// awaitReported waits until a node that is not struck reports the cause everywhere, and returns all that it reports.
+func (m *monitored) awaitReported(f sickFault) (faults []clusterhealth.Fault) {
+	if f.cause == "" {
+		return nil
+	}
+	eventually(m.t, func() error {
+		if err := m.Node(1).decode("/admin/faults", &faults); err != nil || !hasCause(faults, f.cause) {
+			return fmt.Errorf("got %v and the error %v, want %s", faults, err, f.cause)
+		}
+		return m.checkSurfaces(f.cause, f.blocks)
+	})
+	return faults
+}
+
+// hasCause reports whether a fault has the cause, or for "" whether there is no fault.
+func hasCause(faults []clusterhealth.Fault, cause clusterhealth.Cause) bool {
+	return cause == "" && len(faults) == 0 || slices.ContainsFunc(faults, func(f clusterhealth.Fault) bool { return f.Cause == cause })
+}
+
+// checkSurfaces returns an error unless status, console, doctor, metrics and check all report a cause, or for "" nothing.
+func (m *monitored) checkSurfaces(cause clusterhealth.Cause, blocks bool) error {
+	var status, page struct{ Faults []clusterhealth.Fault }
+	findings, err := m.examine()
+	if err := cmp.Or(err, m.decode("cluster status", &status), m.Node(1).decode("/console/api/cluster", &page)); err != nil {
+		return err
+	}
+	surfaces := map[string][]clusterhealth.Fault{"status": status.Faults, "console": page.Faults, "doctor": nil, "metrics": nil}
+	for _, f := range findings {
+		if f.Cause != "" {
+			surfaces["doctor"] = append(surfaces["doctor"], clusterhealth.Fault{Cause: f.Cause, Text: f.Text})
+		}
+	}
+	metrics := m.Node(1).metrics(m.t)
+	for _, c := range clusterhealth.Causes() {
+		if metrics[fmt.Sprintf("troupe_cluster_faults{cause=%q}", c)] > 0 {
+			surfaces["metrics"] = append(surfaces["metrics"], clusterhealth.Fault{Cause: c, Text: string(c)})
+		}
+	}
+	for name, got := range surfaces {
+		if !hasCause(got, cause) {
+			return fmt.Errorf("%s: got %v, want the cause %q", name, got, cause)
+		}
+	}
+	said, err := m.shell("troupe cluster check " + m.Node(1).HTTP)
+	unnamed := func(f clusterhealth.Fault) bool { return f.Cause == cause && !strings.Contains(said, f.Remedy) }
+	if (err != nil) != blocks || slices.ContainsFunc(status.Faults, unnamed) {
+		return fmt.Errorf("check: got %q and %v, want the cause %q, and a failure: %t", said, err, cause, blocks)
+	}
+	return nil
 }

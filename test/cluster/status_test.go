@@ -77,7 +77,7 @@ func (m *monitored) checkReports() error {
 	}
 	running := m.running()
 	if len(status.Nodes) != len(running) || len(page.Nodes) != len(running) || len(pageTopics) != len(topics) ||
-		status.Leaderless+status.UnderReplicated+len(status.Moves)+len(page.Troubled) > 0 {
+		status.Leaderless+status.UnderReplicated+len(status.Moves)+len(page.Troubled)+len(status.Faults) > 0 {
 		return fmt.Errorf("got %+v, and in the console %+v, want %d nodes, %d topics and no trouble", status, page,
 			len(running), len(topics))
 	}
