@@ -61,6 +61,8 @@ func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 		r.assign(c, m)
 	case *msg.RecoverUnsafe:
 		r.recoverUnsafe(c, m)
+	case *msg.InspectReplica:
+		r.inspect(c, m)
 	case *recovered:
 		r.reopen(c, m)
 	case *msg.Transfer:

@@ -18,6 +18,12 @@ type recovered struct {
 
 func (*recovered) Bytes() int { return 0 }
 
+func (r *replicaActor) inspect(c *actors.Context, q *msg.InspectReplica) {
+	r.drain(c)
+	q.Remains = r.core.Remains()
+	q.Answer(nil)
+}
+
 // recoverUnsafe writes the entry that makes this replica the only voter. Until that is durable, and the partition is
 // opened again, the replica does nothing else.
 func (r *replicaActor) recoverUnsafe(c *actors.Context, q *msg.RecoverUnsafe) {

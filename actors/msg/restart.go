@@ -10,6 +10,25 @@ import (
 type RestartPartition struct {
 	Completion
 	Partition TopicPartition `json:"Partition"`
+	// Empty has the raft ids of replicas that have reported nothing to continue with. All others must be gone.
+	Empty []uint64 `json:"Empty"`
+}
+
+// InspectReplica asks a replica, which need not lead, what a recovery could continue with. It needs metadata.RecoveryLevel.
+type InspectReplica struct {
+	Completion
+	Remains Remains `json:"-"`
+}
+
+// Remains is what a replica has of its partition.
+type Remains struct {
+	RaftID uint64 `json:"raftId"`
+	Leads  bool   `json:"leads"`
+	// Missing means that its log was on a disk that the node no longer has.
+	Missing bool `json:"missing"`
+	// Term and Index are those of its last entry. They are 0 until it has copied the log up to where it joined the group.
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
 }
 
 // epochMargin is for the elections that nobody remembers.

@@ -17,6 +17,11 @@ func clusterRequests() []codec {
 		newEmptyCodec[msg.ReplicaLost]("ReplicaLost", 1, toController),
 		newEmptyCodec[msg.ReportStore]("ReportStore", 1, toController),
 		newEmptyCodec[msg.RecoverUnsafe]("RecoverUnsafe", 1, toPartition),
+		newCodec("InspectReplica", 1, toPartition, func(q *msg.InspectReplica) msg.Remains { return q.Remains },
+			func(q *msg.InspectReplica, remains msg.Remains) error {
+				q.Remains = remains
+				return nil
+			}),
 		newEmptyCodec[msg.Transfer]("Transfer", 1, toPartition),
 		newEmptyCodec[msg.AlterLink]("AlterLink", 1, toController),
 		newCodec("AskLink", 1, toActor(msg.LinksName), func(q *msg.AskLink) msg.LinkReport { return q.Report },

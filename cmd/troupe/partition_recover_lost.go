@@ -46,7 +46,8 @@ func (o *recovery) plan(c *cobra.Command, args []string) (plan recoveryPlan, err
 	skipped := map[string]bool{}
 	for _, l := range all {
 		p := chosen{l.Topic, l.Partition}
-		if at := slices.Index(plan.surviving, p); at >= 0 && slices.Contains(l.Nodes, o.node) {
+		lacksReplica := slices.Contains(l.Nodes, o.node) && !slices.Contains(l.Placeholders, o.node)
+		if at := slices.Index(plan.surviving, p); at >= 0 && lacksReplica {
 			plan.surviving = slices.Delete(plan.surviving, at, at+1)
 		} else if !o.lost {
 			continue

@@ -45,6 +45,7 @@
 // or none.
 //
 // The path of a lost partition (metadata.Image.Lost): an operator's RestartPartition gives it new founders and a higher epoch (restart.go).
+// It must name each replica that is not gone as empty, which gateway/http/lost.go finds out.
 // Nodes delete what they have of the old group (cmd/node/replicas), and group coordinators rewind their offsets
 // (coordinator/group/restarted.go).
 //

@@ -12,7 +12,7 @@ import (
 // restartPartition decides RestartPartition. The partition gets a new raft group, in one batch. No old replica is a member, so none can
 // vote or lead if its disk returns.
 func (r *round) restartPartition(q *msg.RestartPartition) {
-	nodes, err := r.nodesForRestart(q.Partition)
+	nodes, err := r.nodesForRestart(q.Partition, q.Empty)
 	if err != nil {
 		r.refuse(q, err)
 		return
@@ -36,13 +36,13 @@ func (r *round) restartPartition(q *msg.RestartPartition) {
 
 // nodesForRestart checks that a partition is lost, and returns replicas of which only the nodes count. These are the ones that it
 // has, if they all stay. Otherwise it is placed like a new partition.
-func (r *round) nodesForRestart(id msg.TopicPartition) (nodes []metadata.Replica, _ error) {
+func (r *round) nodesForRestart(id msg.TopicPartition, empty []uint64) (nodes []metadata.Replica, _ error) {
 	p, exists := r.partition(id)
 	if !exists {
 		return nil, msg.Errorf(kerr.UnknownTopicOrPartition, "starting partition %s empty: it does not exist", id)
 	}
 	t, _ := r.image().TopicByID(id.Topic)
-	if err := r.image().CheckLost(t, id.Partition); err != nil {
+	if err := r.image().CheckLost(t, id.Partition, empty); err != nil {
 		return nil, err
 	}
 	goes := func(at metadata.Replica) bool {

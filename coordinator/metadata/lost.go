@@ -49,6 +49,11 @@ func (i *Image) GoneFrom(p *Partition, node msg.NodeID) bool {
 		!slices.Contains(i.Survivors(p), node)
 }
 
+// hasAdded reports whether a move has brought p to a node that had no replica. That one can lead before the move is recorded as done.
+func (i *Image) hasAdded(p *Partition, node msg.NodeID) bool {
+	return slices.Contains(i.Survivors(p), node) && !slices.ContainsFunc(p.Replicas, func(r Replica) bool { return r.Node == node })
+}
+
 // Current corrects what a partition's leader has last announced. A leader that was lost with its disk announces nothing any more, while
 // its node is alive again.
 func (i *Image) Current(id msg.TopicPartition, announced msg.Leadership) msg.Leadership {
@@ -57,7 +62,7 @@ func (i *Image) Current(id msg.TopicPartition, announced msg.Leadership) msg.Lea
 		return announced
 	}
 	p, l := &t.Partitions[id.Partition], announced
-	if i.Lost(p) || l.Epoch < p.Restart.Epoch {
+	if i.Lost(p) && !i.hasAdded(p, l.Leader) || l.Epoch < p.Restart.Epoch {
 		return msg.Leadership{Leader: msg.NoNode, Epoch: l.Epoch}
 	}
 	gone := func(node msg.NodeID) bool { return i.GoneFrom(p, node) }
@@ -103,12 +108,15 @@ func (r PartitionRestarted) apply(d *Draft) error {
 	return nil
 }
 
-// CheckLost returns an error unless a partition may be started empty.
-func (i *Image) CheckLost(t *Topic, number int32) error {
-	operation := fmt.Sprintf("starting partition %d of %s empty", number, t.Name)
-	if p := &t.Partitions[number]; !i.Lost(p) {
-		return msg.Errorf(kerr.ElectionNotNeeded, "%s: it is not lost, as the nodes %v have replicas; nothing was changed", operation,
-			i.Survivors(p))
+// CheckLost returns an error unless a partition may be started empty: each replica, also of an unfinished move, is Gone or among the
+// raft ids of empty.
+func (i *Image) CheckLost(t *Topic, number int32, empty []uint64) error {
+	operation, p := fmt.Sprintf("starting partition %d of %s empty", number, t.Name), &t.Partitions[number]
+	for _, r := range slices.Concat(p.Replicas, p.Target, p.Dropped) {
+		if !i.Gone(p, r) && !slices.Contains(empty, r.RaftID) {
+			return msg.Errorf(kerr.ElectionNotNeeded, "%s: it is not lost, as node %d has a replica; nothing was changed",
+				operation, r.Node)
+		}
 	}
 	return i.CheckRecoveryLevel(operation)
 }

@@ -1,9 +1,11 @@
 package http
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -13,12 +15,61 @@ import (
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
+// inspection finds out what is left of partitions. The metadata knows neither a node's further disks, nor how far a move has come.
+type inspection struct {
+	client *admin.Client
+	image  *metadata.Image
+	// silent has the errors of nodes that have not responded, which are not waited for again.
+	silent map[msg.NodeID]error
+}
+
+func newInspection(c *admin.Client) inspection {
+	return inspection{c, c.Image(), map[msg.NodeID]error{}}
+}
+
+func (i inspection) remains(node msg.NodeID, id msg.TopicPartition) (msg.Remains, error) {
+	if err := cmp.Or(i.image.CheckRecoveryLevel("inspecting a replica"), i.silent[node]); err != nil {
+		return msg.Remains{}, err
+	}
+	if n, known := i.image.Node(node); !known || n.Fenced {
+		return msg.Remains{}, msg.Errorf(kerr.BrokerNotAvailable, "node %d is down: start or decommission it", node)
+	}
+	q := &msg.InspectReplica{}
+	err := askPartition(i.client, node, id, q)
+	if errors.Is(err, kerr.RequestTimedOut) {
+		i.silent[node] = err
+	}
+	if err != nil {
+		return msg.Remains{}, err
+	}
+	return q.Remains, nil
+}
+
+// lost reports whether a partition has no leader, and each of its Replicas is gone or has reported that its disk is.
+func (i inspection) lost(t *metadata.Topic, number int32) (l adminapi.LostPartition, lost bool) {
+	id, p := msg.TopicPartition{Topic: t.ID, Partition: number}, &t.Partitions[number]
+	if led, known := i.client.Directory.Leadership(id); known && i.image.Current(id, led).Leader != msg.NoNode {
+		return l, false
+	}
+	l = adminapi.LostPartition{Topic: t.Name, Partition: number, Nodes: replicaNodes(p)}
+	for _, r := range p.Replicas {
+		if i.image.Gone(p, r) {
+			continue
+		}
+		if has, err := i.remains(r.Node, id); err != nil || !has.Missing {
+			return l, false
+		}
+		l.Placeholders = append(l.Placeholders, r.Node)
+	}
+	return l, true
+}
+
 func lostPartitions(c *admin.Client, _ *http.Request) (any, error) {
-	image, all := c.Image(), []adminapi.LostPartition{}
-	for _, t := range image.Topics() {
+	i, all := newInspection(c), []adminapi.LostPartition{}
+	for _, t := range i.image.Topics() {
 		for number := range t.Partitions {
-			if p := &t.Partitions[number]; image.Lost(p) {
-				all = append(all, adminapi.LostPartition{Topic: t.Name, Partition: int32(number), Nodes: replicaNodes(p)})
+			if l, lost := i.lost(t, int32(number)); lost {
+				all = append(all, l)
 			}
 		}
 	}
@@ -32,33 +83,49 @@ func replicaNodes(p *metadata.Partition) (nodes []msg.NodeID) {
 	return nodes
 }
 
-// recoverLost starts a lost partition empty. But a replica that a move was adding may have some or all of its records, so the partition
-// continues with that one if it has joined the group.
 func recoverLost(c *admin.Client, q *http.Request) (any, error) {
 	topic, id, err := named(c, q)
 	if err != nil {
 		return nil, err
 	}
-	image, p := c.Image(), &topic.Partitions[id.Partition]
-	if err := image.CheckLost(topic, id.Partition); err != nil {
+	i := newInspection(c)
+	if err := i.image.CheckRecoveryLevel(fmt.Sprintf("starting partition %d of %s empty", id.Partition, topic.Name)); err != nil {
 		return nil, err
 	}
-	r := adminapi.Recovered{Topic: topic.Name, Partition: id.Partition, Left: replicaNodes(p)}
-	for _, node := range image.Survivors(p) {
-		err := askPartition(c, node, id, &msg.RecoverUnsafe{})
-		if err == nil {
-			r.Node = node
-			return r, nil
-		}
-		if !errors.Is(err, kerr.InvalidRequest) { // which means that it never joined
-			return nil, fmt.Errorf("partition %d of %s was moving to node %d, which may have its records; if that node is down, start "+
-				"or decommission it: %w", id.Partition, topic.Name, node, err)
+	if _, lost := i.lost(topic, id.Partition); !lost {
+		return nil, msg.Errorf(kerr.ElectionNotNeeded, "starting partition %d of %s empty: it is not lost, as the nodes %v have replicas; "+
+			"nothing was changed", id.Partition, topic.Name, i.image.Survivors(&topic.Partitions[id.Partition]))
+	}
+	return i.recover(topic, id)
+}
+
+// recover continues a lost partition with the most complete replica that a move has added, or starts it empty if there is none.
+func (i inspection) recover(t *metadata.Topic, id msg.TopicPartition) (adminapi.Recovered, error) {
+	p := &t.Partitions[id.Partition]
+	r := adminapi.Recovered{Topic: t.Name, Partition: id.Partition, Left: replicaNodes(p)}
+	var best msg.Remains
+	var empty []uint64
+	for _, node := range i.image.Survivors(p) {
+		switch has, err := i.remains(node, id); {
+		case err != nil:
+			return r, fmt.Errorf("recovering partition %d of %s: node %d may have its records: %w", id.Partition, t.Name, node, err)
+		case has.Leads:
+			return r, msg.Errorf(kerr.ElectionNotNeeded, "recovering partition %d of %s: node %d leads it; it needs no recovery",
+				id.Partition, t.Name, node)
+		case has.Index == 0:
+			empty = append(empty, has.RaftID)
+		case slices.Compare([]uint64{has.Term, has.Index}, []uint64{best.Term, best.Index}) > 0:
+			best, r.Node = has, node
 		}
 	}
-	if _, err := admin.Await(c, adminTimeout, func() *msg.RestartPartition { return &msg.RestartPartition{Partition: id} }); err != nil {
-		return nil, err
+	if best.Index > 0 {
+		return r, askPartition(i.client, r.Node, id, &msg.RecoverUnsafe{})
 	}
-	if restarted, exists := c.Image().TopicByID(id.Topic); exists {
+	restart := func() *msg.RestartPartition { return &msg.RestartPartition{Partition: id, Empty: empty} }
+	if _, err := admin.Await(i.client, adminTimeout, restart); err != nil {
+		return r, err
+	}
+	if restarted, exists := i.client.Image().TopicByID(id.Topic); exists {
 		r.Node = restarted.Partitions[id.Partition].Replicas[0].Node
 	}
 	r.Empty = true

@@ -85,6 +85,14 @@ func recoverUnsafe(c *admin.Client, q *http.Request) (any, error) {
 	if err := checkHasReplica(c.Image(), topic, id.Partition, r.Node); err != nil {
 		return nil, err
 	}
+	i := newInspection(c)
+	if _, lost := i.lost(topic, id.Partition); lost { // continuing with a placeholder would leave groups at the offsets of the lost log
+		done, err := i.recover(topic, id)
+		if done.Node != r.Node {
+			r = done
+		}
+		return r, err
+	}
 	return r, askPartition(c, r.Node, id, &msg.RecoverUnsafe{})
 }
 

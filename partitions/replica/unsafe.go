@@ -32,6 +32,16 @@ func (c *Core) reportRecovered(out *Ready) {
 	}
 }
 
+// Remains returns what RecoverUnsafe would continue with. A replica that has not reached its own addition in the log has nothing: it
+// does not know all the members that it would have to ban.
+func (c *Core) Remains() msg.Remains {
+	r := msg.Remains{RaftID: c.Self, Leads: c.role == msg.Leader, Missing: c.Owner.Missing && c.last == 0}
+	if c.members.has(c.Self) {
+		r.Term, r.Index = c.termAt(c.last), c.last
+	}
+	return r
+}
+
 // RecoverUnsafe returns what to write and to sync so that this replica is the only voter when it is opened again. A
 // quarantined replica then takes part in its group again.
 func (c *Core) RecoverUnsafe(now time.Time) (Ready, error) {

@@ -13,6 +13,8 @@ type LostPartition struct {
 	Topic     string       `json:"topic"`
 	Partition int32        `json:"partition"`
 	Nodes     []msg.NodeID `json:"nodes"`
+	// Placeholders are those of Nodes that have lost only one of their disks, and run an empty replica in place of the lost one.
+	Placeholders []msg.NodeID `json:"placeholders,omitempty"`
 }
 
 // LostPartitions lists the partitions that have lost all their replicas.
