@@ -10,8 +10,8 @@ import (
 )
 
 // PublishScope returns a context for a unit of work that shares a Publisher with others, such as an HTTP request. With strict errors, a
-// Flush with this context returns the failures of the calls of PublishAsync with it, whoever else flushes, and none of another open scope.
-// After end, the failures that are left go to the publisher's next Flush or Close.
+// Flush with this context returns the failures of the calls of PublishAsync with it, even if others flush, and none of another open
+// scope. After end, the failures that are left go to the publisher's next Flush or Close.
 //
 // Each call of a group's or a worker's handler has a scope already.
 func PublishScope(ctx context.Context) (_ context.Context, end func()) {

@@ -40,7 +40,8 @@ var clocked = []string{"actors", "partitions", "coordinator", "gateway"}
 var onWallClock = []string{
 	"actors/clock",
 	// These never run in a node.
-	"gateway/client", "gateway/client/streams", "gateway/schema/schemaclient", "gateway/mirror/backup", "gateway/ops/perf",
+	"gateway/client", "gateway/client/streams", "gateway/client/telemetry",
+	"gateway/schema/schemaclient", "gateway/mirror/backup", "gateway/ops/perf",
 }
 
 func isCore(file string) bool {

@@ -20,7 +20,7 @@ var wireNames = map[string][]string{
 	"actors/msg":              nil,
 	"actors/network/peerlink": {"Kind", "Lane", "noteKind"},
 	"actors/remote":           {"frameRequest", "frameAnswer", "callKind", "Service"},
-	"cmd/node":                {"membersSubject"},
+	"cmd/node":                {"membersSubject", "listenersSubject"},
 	"actors/network/leaders":  {"Subject"},
 	"coordinator/bootstrap":   {"RequestKind"},
 	"coordinator/controller":  {"answersHeader"},

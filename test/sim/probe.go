@@ -117,7 +117,8 @@ func (c *Cluster) describe(id msg.TopicPartition) string {
 		if p, here := n.partition(id); here && !n.life.dead {
 			s := p.View().State()
 			text += fmt.Sprintf("\n  node %d: leader %d, epoch %d, serves %t, ISR %v of %v, log %d..%d, HW %d, LSO %d, error %v",
-				n.id, s.Leader, s.Epoch, serves(n, s), s.InSync, s.Replicas, s.LogStart, s.LogEnd, s.HighWatermark, s.LastStable, s.Err)
+				n.id, s.Leader, s.Epoch, serves(n, s), s.InSync, s.Replicas, s.LogStart, s.LogEnd,
+				s.HighWatermark, s.LastStable, s.Err)
 		}
 	}
 	return text
