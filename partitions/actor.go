@@ -75,6 +75,7 @@ func (r *replicaActor) Started(c *actors.Context) error {
 		return nil
 	} else if err != nil {
 		r.close(msg.Errorf(kerr.KafkaStorageError, "%v", err))
+		r.announceClosed()
 		return err
 	}
 	r.drain(c)

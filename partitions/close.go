@@ -80,6 +80,14 @@ func (r *replicaActor) close(err error) {
 	r.closeLog()
 }
 
+// announceClosed withdraws the leadership of a replica that stays closed. Where no other replica can be elected, nothing else would
+// replace its last announcement, and the other nodes would take the partition for healthy.
+func (h *hosted) announceClosed() {
+	if changed := h.host.o.LeadershipChanged; changed != nil {
+		changed(h.spec.ID, &h.view.Load().state)
+	}
+}
+
 func (r *replicaActor) closeLog() {
 	var err error
 	if l := r.log.Files(); l != nil && r.idleness.log != nil {

@@ -75,6 +75,7 @@ func (h *hosted) newStandby(failure error) actors.Actor { return standby{h, h.ha
 
 func (s standby) Started(*actors.Context) error {
 	s.setView(closedView(*s.spec, s.err))
+	s.announceClosed()
 	return nil
 }
 

@@ -77,6 +77,7 @@ func (r *replicaActor) goOffline(c *actors.Context, err error) bool {
 	}
 	r.offline = msg.Errorf(kerr.KafkaStorageError, "partition %s of %s is offline on this node: %v", r.spec.ID, r.spec.Topic, err)
 	r.close(r.offline)
+	r.announceClosed()
 	c.Log().Info().Err(err).Msg("the partition is offline on this node")
 	r.reportOffline(c)
 	return true

@@ -7,13 +7,18 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/wal/invariants"
 )
 
 // failingStore is a store whose disk fails when it is told to.
@@ -223,4 +228,52 @@ func TestFollowerOnFailedDiskLeavesISROfIdlePartition(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnlyReplicaThatStaysClosedWithdrawsItsLeadership(t *testing.T) {
+	failAssertion := msg.Completion{Done: func(error) { invariants.Check(false, "the test holds") }}
+	for name, fault := range map[string]struct {
+		opening error
+		trigger msg.Message
+	}{
+		"failed disk":      {ErrOffline, reopenLog{}},
+		"unreadable log":   {errors.New("i/o error"), reopenLog{}},
+		"failed assertion": {nil, &msg.DescribePartition{Completion: failAssertion}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var announced atomic.Int32
+			store := &faultyStore{log: replicatest.NewLog()}
+			sys := actors.NewSystem(actors.Options{Node: 1, Dispatcher: goroutinePerStep{}, Log: zerolog.Nop()})
+			host := NewHostWithStore(HostOptions{System: sys, Node: 1,
+				LeadershipChanged: func(_ msg.TopicPartition, s *msg.State) { announced.Store(s.Leader) }}, openedOnce{store, fault.opening})
+			if err := host.Start(replica.Spec{ID: replicatest.Partition, Topic: "t", Self: 1, Voters: []replica.Voter{{Node: 1, RaftID: 1}},
+				TopicConfig: replicatest.TopicConfig()}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			before := announced.Load()
+			p, _ := host.Partition(replicatest.Partition)
+			if err := p.Post(fault.trigger); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			if after := announced.Load(); before != 1 || after != msg.NoNode {
+				t.Errorf("%s: got the leader %d and then %d, want 1 and then none", name, before, after)
+			}
+			if err := sys.Shutdown(time.Minute); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// openedOnce fails each opening of a log but the first.
+type openedOnce struct {
+	*faultyStore
+	err error
+}
+
+func (s openedOnce) Open(name string) (Log, error) {
+	defer s.set(func() { s.refuse = s.err })
+	return s.faultyStore.Open(name)
 }
