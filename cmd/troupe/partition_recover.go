@@ -123,7 +123,7 @@ func (o *recovery) choose(ctx context.Context, says io.Writer, args []string) ([
 }
 
 // withoutLeader returns the partitions without a leader that have a replica on the node. A node that has died still
-// counts as a leader for some seconds, until the cluster has fenced it, so withoutLeader waits for that.
+// counts as a leader for some seconds, until the cluster has fenced it, so withoutLeader waits for that, and for elections.
 func (o *recovery) withoutLeader(ctx context.Context, says io.Writer) ([]chosen, error) {
 	client, err := o.connect(ctx)
 	if err != nil {
@@ -131,6 +131,7 @@ func (o *recovery) withoutLeader(ctx context.Context, says io.Writer) ([]chosen,
 	}
 	defer client.Close()
 	var all []chosen
+	var pending elections
 	until := time.Now().Add(o.timeout)
 	err = progress(ctx, says, func(ctx context.Context) (step, error) {
 		v, err := o.view(ctx, client)
@@ -144,6 +145,9 @@ func (o *recovery) withoutLeader(ctx context.Context, says io.Writer) ([]chosen,
 		if all, silentlyLed = v.leaderless(o.node); silentlyLed > 0 && time.Now().Before(until) {
 			return step{says: fmt.Sprintf("waiting until the cluster has fenced nodes that do not respond; they led %s",
 				counted(int64(silentlyLed), "partition"))}, nil
+		}
+		if n := pending.observe(v.withRunningMajority(all), time.Now()); n > 0 {
+			return step{says: "waiting for elections in " + counted(int64(n), "partition") + " with a majority on running nodes"}, nil
 		}
 		if len(all) == 0 {
 			return step{err: fmt.Errorf("there is nothing to recover: every partition with a replica on node %d has a leader", o.node)}, nil
@@ -168,12 +172,50 @@ func (v *clusterView) leaderless(node int32) (all []chosen, silentlyLed int) {
 			}
 			if p.Leader < 0 {
 				all = append(all, chosen{*t.Topic, p.Partition})
-			} else if n := v.Node(p.Leader); n != nil && n.State == overview.Silent {
+			} else if n := v.Node(p.Leader); n != nil && strings.HasPrefix(n.State, overview.Silent) {
 				silentlyLed++
 			}
 		}
 	}
 	return all, silentlyLed
+}
+
+// withRunningMajority counts the replicated partitions that have most of their replicas on running nodes.
+func (v *clusterView) withRunningMajority(partitions []chosen) (count int) {
+	for _, at := range partitions {
+		p, _ := v.partition(at)
+		running := 0
+		for _, id := range p.Replicas {
+			if n := v.Node(id); n != nil && strings.HasPrefix(n.State, overview.Alive) {
+				running++
+			}
+		}
+		if running > max(1, len(p.Replicas)/2) {
+			count++
+		}
+	}
+	return count
+}
+
+// electionPatience is how long no election may succeed before the remaining ones count as hopeless.
+const electionPatience = 10 * time.Second
+
+// elections follows the partitions that may still elect a leader, as after the start of a node. A forced recovery of those would
+// discard records that a running replica has. But a running node may have lost its replicas, so the wait ends when progress does.
+type elections struct {
+	fewest int
+	until  time.Time
+}
+
+// observe takes the number of such partitions, and returns how many are worth waiting for.
+func (e *elections) observe(count int, now time.Time) int {
+	if e.until.IsZero() || count < e.fewest {
+		e.fewest, e.until = count, now.Add(electionPatience)
+	}
+	if now.After(e.until) {
+		return 0
+	}
+	return count
 }
 
 // ledAgain reports how many of the partitions have a leader again. Their other replicas may need much longer.
@@ -182,7 +224,7 @@ func ledAgain(partitions []chosen) func(v, _ *clusterView) step {
 		led := 0
 		for _, p := range partitions {
 			now, _ := v.partition(p)
-			if n := v.Node(now.Leader); n != nil && n.State == overview.Alive {
+			if n := v.Node(now.Leader); n != nil && strings.HasPrefix(n.State, overview.Alive) {
 				led++
 			}
 		}

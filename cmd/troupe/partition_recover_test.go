@@ -1,0 +1,46 @@
+package main
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/ops/overview"
+)
+
+func TestForcedRecoveryWaitsOnlyForPartitionsWithARunningMajority(t *testing.T) {
+	for _, c := range []struct {
+		replicas []int32
+		want     int
+	}{{[]int32{1, 2, 3}, 1}, {[]int32{1, 2}, 1}, {[]int32{1}, 0}, {[]int32{1, 3, 4}, 0}, {[]int32{1, 2, 3, 4}, 0}} {
+		v := clusterView{overview.Cluster{
+			Nodes: []overview.Node{{ID: 1, State: overview.Alive}, {ID: 2, State: overview.Alive}, {ID: 3, State: overview.Fenced}},
+			Topics: []kmsg.MetadataResponseTopic{
+				{Topic: new("orders"), Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: -1, Replicas: c.replicas}}},
+			},
+		}}
+		if got := v.withRunningMajority([]chosen{{"orders", 0}}); got != c.want {
+			t.Errorf("replicas on %v: got %d, want %d", c.replicas, got, c.want)
+		}
+	}
+}
+
+func TestForcedRecoveryWaitsWhileElectionsSucceed(t *testing.T) {
+	var pending elections
+	for _, c := range []struct{ second, leaderless, want int }{{0, 900, 900}, {9, 900, 900}, {15, 7, 7}, {24, 8, 8}, {26, 7, 0}} {
+		if got := pending.observe(c.leaderless, time.Unix(int64(c.second), 0)); got != c.want {
+			t.Errorf("%d partitions without a leader after %d s: got %d to wait for, want %d", c.leaderless, c.second, got, c.want)
+		}
+	}
+}
+
+func TestForcedRecoveryEndsWhenADrainedNodeLeads(t *testing.T) {
+	v := &clusterView{overview.Cluster{
+		Nodes:  []overview.Node{{ID: 1, State: overview.Alive + ", draining"}},
+		Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 1}}}},
+	}}
+	if got := ledAgain([]chosen{{"orders", 0}})(v, nil); !got.finished {
+		t.Errorf("got %q, want the end of the wait", got.says)
+	}
+}
