@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -67,14 +68,19 @@ func (s shell) topicAlter() *cobra.Command {
 		if err := alterConfigs(c.Context(), admin, args[0], set, unset); err != nil {
 			return err
 		}
+		var changed []string
+		if len(set)+len(unset) > 0 {
+			changed = append(changed, "configs")
+		}
 		if err := widen(c.Context(), admin, args[0], partitions); err != nil {
-			return err
+			return partlyAltered(err, changed)
 		}
 		if partitions > 0 {
+			changed = append(changed, "partitions")
 			warnOfMovedKeys(c.Context(), cl, args[0], c.ErrOrStderr())
 		}
 		if err := r.changeFactor(c.Context(), c.ErrOrStderr(), args[0], factor); err != nil {
-			return err
+			return partlyAltered(err, changed)
 		}
 		if r.asJSON {
 			return printJSON(c.OutOrStdout(), alteredTopic{args[0], pairs(set), unset, partitions, factor})
@@ -89,6 +95,14 @@ func (s shell) topicAlter() *cobra.Command {
 	c.Flags().StringArrayVar(&unset, "unset", nil, "reset a topic config to its default, `KEY`; repeat for more")
 	c.Flags().IntVarP(&partitions, "partitions", "p", 0, "the new total number of partitions")
 	return c
+}
+
+// partlyAltered adds to an error what the command has changed before it, since each kind of change is a request of its own.
+func partlyAltered(err error, changed []string) error {
+	if len(changed) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w\nthe topic's %s were changed nevertheless", err, strings.Join(changed, " and "))
 }
 
 // changeFactor sets a topic's replication factor unless that is 0, and waits until all partitions have it.
