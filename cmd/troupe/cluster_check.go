@@ -53,6 +53,9 @@ func (s shell) clusterCheck() *cobra.Command {
 				"their replicas; to repair the cluster with Helm, add --no-hooks", err)
 		}
 		fmt.Fprintln(c.OutOrStdout(), "all nodes are up, and all replicas are in sync")
+		if len(faults) > 0 {
+			fmt.Fprintln(c.ErrOrStderr(), "warning: a restart is safe, but the cluster is not healthy: see the faults above")
+		}
 		return nil
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "repeat a failed check for this `DURATION`")

@@ -16,6 +16,7 @@ func TestClusterCheckPassesOnlyIfAllNodesDo(t *testing.T) {
 		return s.Listener.Addr().String()
 	}
 	ready := serve(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ready\na limitation\n") })
+	faulty := serve(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "ready\nfault: all replicas are lost\n") })
 	echo := serve(func(w http.ResponseWriter, q *http.Request) {
 		http.Error(w, q.RequestURI, http.StatusServiceUnavailable)
 	})
@@ -31,6 +32,7 @@ func TestClusterCheckPassesOnlyIfAllNodesDo(t *testing.T) {
 		ready:                                 {"all replicas are in sync", "sync\n"},
 		late + " --wait 1h":                   {"all replicas are in sync", "sync\n"},
 		ready + " " + echo + " --max-nodes 3": {echo + ": /readyz?scope=cluster&replicas=in-sync&max-nodes=3", "exit 1\n"},
+		faulty:                                {"all replicas are lost", "not healthy: see the faults above\n"},
 		other:                                 {"want the response of a node's HTTP listener", "exit 1\n"},
 		silent + " " + ready:                  {silent + ": no response", "exit 1\n"},
 		"http://" + ready:                     {"want HOST:PORT", "exit 2\n"},

@@ -87,7 +87,7 @@ var kinds = []kind{
 		"node {node} deletes nothing by age and delivers no delayed records, as no majority agrees on the time",
 		"synchronize the clocks, or start the nodes that are down"},
 	{LostPartitions, Problem, "replication", false, "all replicas are lost in {topics}",
-		"if their disks can't return, give up their records with `troupe partition recover --lost --unsafe`"},
+		"if their disks can't return, give up their records with `troupe partition recover --lost --unsafe{include}`"},
 	{NoLeader, Problem, "replication", false, "partitions without a leader in {topics}",
 		"start the nodes with their replicas; see docs/recover/failures.md#a-partition-has-lost-its-quorum"},
 	{UnderMinISR, Problem, "replication", false, "the ISR is below min.insync.replicas, so acks=all is rejected, in {topics}",

@@ -163,6 +163,17 @@ func TestFaultsNameOnlyTheTopicsThatTheReaderSees(t *testing.T) {
 	}
 }
 
+func TestRemedyForLostPartitionsLeavesNoTopicOffline(t *testing.T) {
+	var j Judgement
+	for _, topic := range []string{msg.TransactionsTopic, msg.SchemasTopic, "orders"} {
+		j.AddPartition(LostPartitions, msg.NoNode, topic, 0, false)
+	}
+	const want = "`troupe partition recover --lost --unsafe --include __transaction_state --include _schemas`"
+	if got := j.Faults(seesAll)[0].Remedy; !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want %s at its end", got, want)
+	}
+}
+
 func TestEachSicknessHasARemedy(t *testing.T) {
 	for _, cause := range (^msg.Sickness(0)).Causes() {
 		if !slices.Contains(Causes(), Cause(cause)) {

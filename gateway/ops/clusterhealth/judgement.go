@@ -154,7 +154,17 @@ func (e *entry) placeholders(node msg.NodeID, sees func(string) bool) *strings.R
 		topics += fmt.Sprintf(" and %d more", more)
 	}
 	return strings.NewReplacer("{node}", fmt.Sprint(node), "{topics}", topics+" ("+counted(e.partitions, "partition")+")",
-		"{describe}", describe)
+		"{describe}", describe, "{include}", e.includeFlags())
+}
+
+// includeFlags names the topics that `troupe partition recover --lost` would otherwise leave offline.
+func (e *entry) includeFlags() (flags string) {
+	for _, x := range e.examples {
+		if x.topic == msg.SchemasTopic || x.topic == msg.TransactionsTopic {
+			flags += " --include " + x.topic
+		}
+	}
+	return flags
 }
 
 func counted(n int, what string) string {

@@ -52,6 +52,10 @@ func (all *findings) checkMaintenance(e *Examination) {
 			fmt.Sprintf("after its maintenance, run `troupe cluster undrain %d`", id), id)
 	}
 	for _, n := range e.nodes {
+		if n.report != nil && n.report.DeletionSuspended {
+			all.add(Warning, "disks", "the deletion of objects is suspended, so expired records stay in the object store",
+				"follow docs/deploy/tiered-storage.md#resume-deletion")
+		}
 		if n.config(configs.BalancerEnable) == "false" {
 			all.add(Warning, "configs", "the balancer is paused", "run `troupe cluster balance --resume`")
 		}

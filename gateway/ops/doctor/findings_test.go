@@ -83,6 +83,7 @@ func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 		"problem incomplete []":                  func() { e.nodes[1].report, e.gaps = nil, []error{errors.New("an old release")} },
 		"warning incomplete [] only 1 of 2":      func() { r.Topics = 2 },
 		"problem disks [1] node 1 can't use":     func() { r.ObjectStoreFailing = true },
+		"warning disks [] the deletion":          func() { r.DeletionSuspended = true },
 		"warning racks [1] no rack":              func() { e.cluster.Nodes[1].Rack = "" },
 		"warning racks [] the loss":              func() { e.cluster.RackRisks = []overview.RackRisk{{Rack: "a", Metadata: true}} },
 		"problem replication [] partitions":      func() { p.Leader = -1 },
