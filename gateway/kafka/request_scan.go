@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -50,7 +51,7 @@ func (a *api) measure(version int16, body []byte) (memory int, err error) {
 			maxRepeatedBytes>>20)
 	default:
 		// Strings are copied, and come back in the response, also quoted in errors.
-		memory = (w.elements+w.tags)*elementMemory + 8*(w.strings+w.repeated)
+		memory = (w.elements+w.tags)*elementMemory + 8*(w.strings+w.repeated) + w.identified
 		if !a.inPlace {
 			memory += len(body)
 		}
@@ -68,6 +69,7 @@ type scanner struct {
 	elements          int
 	tags              int
 	strings, repeated int // bytes
+	identified        int // bytes of model.IdentifiedTag: a record batch, which is copied, and has no tagged fields
 }
 
 // scan skips a field, and returns its length if it is a string. names is the length of the strings before it in the structs around it.
@@ -153,9 +155,12 @@ func (w *scanner) skipTags() {
 	}
 	n := w.uvarint()
 	for w.tags += n; n > 0 && !w.invalid; n-- {
-		w.uvarint()
-		size := w.uvarint()
-		w.tags += size / taggedBytesPerTag
+		tag, size := w.uvarint(), w.uvarint()
+		if tag == model.IdentifiedTag {
+			w.identified += size
+		} else {
+			w.tags += size / taggedBytesPerTag
+		}
 		w.skip(size)
 	}
 }

@@ -23,6 +23,7 @@ func aMessageIDTakesEffectOrFails(t *testing.T, w *world) {
 	headers := []client.Header{{Key: "z", Value: []byte("a\r\nb")}, {Key: "Troupe-Key"}, {Key: "a", Value: []byte{}}}
 	all := map[string]client.Message{
 		"row 1: ä": {Key: []byte("ann"), Value: []byte("x"), Headers: headers}, "no key": {Value: []byte{}}, "null": {Key: []byte{}},
+		"large": {Value: make([]byte, 400_000)},
 	}
 	for id, m := range all {
 		m.Topic, m.Time = topic, time.UnixMilli(time.Now().UnixMilli())
