@@ -73,6 +73,9 @@ func (b *kafkaBackend) options(opts []kgo.Opt) ([]kgo.Opt, error) {
 		// that out, since Ping does not retry.
 		kgo.AlwaysRetryEOF(),
 	)
+	if b.adminClient != nil {
+		shared = append(shared, kgo.WithHooks(&seedFallback{backend: b}))
+	}
 	return append(shared, opts...), nil
 }
 

@@ -41,7 +41,13 @@ func TestOneAddressOfASecureClusterIsEnough(t *testing.T) {
 		if len(afterKill) > 0 { // over NATS, a cluster that has just formed may need a second look-up
 			w.awaitText(&log, "all nodes are discovered")
 		}
-		afterKill = append(afterKill, func() { publish(true) })
+		unused := c.Publisher()
+		afterKill = append(afterKill, func() {
+			publish(true)
+			_, err := unused.Publish(w.ctx(), m)
+			w.must(err)
+			same(t, url+": the messages of a new consumer", len(w.read(c, m.Topic)), 4)
+		})
 	}
 	first.Kill()
 	for _, check := range afterKill {
