@@ -39,7 +39,11 @@ func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption)
 			return fmt.Errorf("%w: group %s reads its own dead-letter topic %s, and has failed with: %v", ErrOption, calls.group, topic,
 				failure)
 		}
-		if _, err := publisher.Publish(ctx, newDeadLetter(topic, calls.group, m, failure)); err != nil {
+		_, err := publisher.Publish(ctx, newDeadLetter(topic, calls.group, m, failure))
+		if errors.Is(err, ErrTooLarge) {
+			err = fmt.Errorf("%w; raise that topic's max.message.bytes, and above 1 MB also pass BatchBytes to DeadLetter", err)
+		}
+		if err != nil {
 			return fmt.Errorf("storing the dead letter for offset %d of %v in %s: %w; the handler has failed with: %v", m.Offset,
 				TopicPartition{m.Topic, m.Partition}, topic, err, failure)
 		}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,7 +53,11 @@ func aFailedMessageIsCommittedOnlyAfterItsDeadLetter(t *testing.T, w *world) {
 	}), client.Attempts(3), client.Backoff(time.Millisecond, 0))
 	rejecting := topic + ".small"
 	w.create(c, rejecting, client.TopicConfig{Partitions: 1, Configs: map[string]string{"max.message.bytes": "100"}})
-	w.failsWith("a rejected letter", w.handle(c, topic, client.DeadLetter(c, rejecting, handle)).wait(), client.ErrTooLarge)
+	rejected := w.handle(c, topic, client.DeadLetter(c, rejecting, handle)).wait()
+	w.failsWith("a rejected letter", rejected, client.ErrTooLarge)
+	if want := "raise that topic's max.message.bytes"; !strings.Contains(fmt.Sprint(rejected), want) {
+		t.Errorf("got %v, want an error with %q", rejected, want)
+	}
 	w.awaitOffsets(c, topic, 1)
 	w.handle(c, topic, client.DeadLetter(c, letters, handle))
 	w.awaitOffsets(c, topic, 5)
