@@ -24,6 +24,15 @@ func (m *member) renewLease(until time.Time) {
 	}
 }
 
+// leaseCheckInterval is how often a retry that waits for a renewal looks at the lease.
+const leaseCheckInterval = 100 * time.Millisecond
+
+func (m *member) leased() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.checkLease()
+}
+
 // checkLease reports whether a handler may look for work. It reads the clock each time, because after a pause of the process a timer
 // would race with the handlers. The caller holds mu.
 func (m *member) checkLease() bool {

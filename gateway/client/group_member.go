@@ -67,6 +67,7 @@ func newMember(ctx context.Context, g *group, mode order.Mode, calls *handlerCal
 	}
 	m.subscription = newSubscription(g, m)
 	m.changed = sync.NewCond(&m.mu)
+	calls.leased = m.leased
 	return m
 }
 

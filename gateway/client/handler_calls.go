@@ -46,6 +46,8 @@ type handlerCalls struct {
 	cfg    *config
 	group  string
 	limits handlerLimits
+	// leased reports whether a member's lease lets an attempt begin. It is nil where there is no lease.
+	leased func() bool
 	// stopping ends when no further handler begins, and graceOver is closed a grace period later.
 	stopping  context.Context
 	stop      context.CancelFunc

@@ -102,12 +102,15 @@ func (h *handlerCalls) attempt(ctx context.Context, handle Handler, m Message) (
 	return h.cfg.inPublishScope(ctx, h.cfg.safe, func(ctx context.Context) error { return handle(ctx, m) })
 }
 
-// backOff waits between two attempts. It returns an error if there is to be no further one.
+// backOff waits between two attempts, and while another member may have the partition. It returns an error if there is to be no further one.
 func (h *handlerCalls) backOff(ctx context.Context, wait time.Duration) error {
 	waitCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(h.stopping, cancel)()
 	_ = h.cfg.sleep(waitCtx, wait) // the contexts tell why it has ended
+	for waitCtx.Err() == nil && h.leased != nil && !h.leased() {
+		sleepRealTime(waitCtx, leaseCheckInterval)
+	}
 	if h.stopping.Err() != nil {
 		return errInterrupted
 	}

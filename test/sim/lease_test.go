@@ -2,8 +2,10 @@ package sim_test
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,9 +46,21 @@ func TestCutOffMemberStopsWithinItsSessionAndSkipsNothing(t *testing.T) {
 }
 
 // The member's node keeps responding, but can't send its heartbeats any more.
-func TestMemberStopsWhenItsNodeIsCutOff(t *testing.T) {
+func TestMemberStopsWhenItsNodeIsCutOff(t *testing.T) { testCutOffNode(t, 0) }
+
+func TestRetriesStopWhenTheMembersNodeIsCutOff(t *testing.T) { testCutOffNode(t, 60) }
+
+// testCutOffNode has a handler whose first attempts fail.
+func testCutOffNode(t *testing.T, failures int) {
 	sim.Test(t, 1, func(t *testing.T, scenario *sim.Scenario) {
 		s := newShop(t, scenario)
+		handle := client.Retry(func(ctx context.Context, m client.Message) error {
+			err := s.bill(ctx, "a", m.Key)
+			if err == nil && s.billedBy("a") <= failures {
+				return errors.New("the database is busy")
+			}
+			return err
+		}, client.Attempts(failures+1), client.Backoff(time.Millisecond, time.Millisecond))
 		s.work = time.Second
 		s.order(70)
 		s.StartRaw("a", func(ctx context.Context, e sim.Endpoint) error {
@@ -57,7 +71,7 @@ func TestMemberStopsWhenItsNodeIsCutOff(t *testing.T) {
 				return err
 			}
 			defer c.Close()
-			return s.withRun("a")(ctx, c)
+			return s.group(c).Run(ctx, handle)
 		})
 		s.awaitWorkOf("a", 3)
 		s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
@@ -69,5 +83,36 @@ func TestMemberStopsWhenItsNodeIsCutOff(t *testing.T) {
 		}
 		s.Cluster((*sim.Cluster).Heal)
 		s.awaitBilled()
+	})
+}
+
+// The node wakes up with a session whose timeout has passed, and has not heard yet that the member has moved.
+func TestPausedNodeDoesNotExpelAMemberThatHasMoved(t *testing.T) {
+	const session = 20 * time.Second
+	sim.Test(t, 1, func(t *testing.T, scenario *sim.Scenario) {
+		s := newShop(t, scenario)
+		s.order(3)
+		var lost, node atomic.Int64
+		s.StartRaw("a", func(ctx context.Context, e sim.Endpoint) error {
+			nodes := strings.Split(strings.ReplaceAll(e.NATS, "nats://", ""), ",")
+			dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+				return e.Dial(ctx, network, nodes[node.Load()])
+			}
+			c, err := client.Connect(ctx, e.NATS, client.WithDialer(dial), client.WithName(e.Name))
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			g := c.Group("billing", []string{"orders"}, client.SessionTimeout(session),
+				client.OnLost(func(_ context.Context, all []client.TopicPartition) { lost.Add(int64(len(all))) }))
+			return g.Run(ctx, func(ctx context.Context, m client.Message) error { return s.bill(ctx, "a", m.Key) })
+		})
+		s.awaitBilled()
+		node.Store(1)
+		s.Cluster(func(c *sim.Cluster) { c.Pause(1, session+5*time.Second) })
+		time.Sleep(3 * session)
+		if got := lost.Load(); got > 0 {
+			t.Errorf("got %d partitions lost, want 0", got)
+		}
 	})
 }

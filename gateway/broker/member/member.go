@@ -207,8 +207,15 @@ func (m *Member) TakenOver(now time.Time) {
 	m.stop()
 }
 
+// stalledTick is the delay of a Tick which shows that the node has stood still.
+const stalledTick = 3 * time.Second
+
 // Tick handles timeouts. It must be called at the time that Due returns.
 func (m *Member) Tick(now time.Time) {
+	// A node that stood still could not hear its client, nor that another node has taken the member over, which a leave would expel.
+	if due := m.Due(); !due.IsZero() && now.Sub(due) >= stalledTick {
+		m.lastRequest = now
+	}
 	m.now = now
 	if m.phase == left {
 		return
