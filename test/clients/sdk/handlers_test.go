@@ -77,6 +77,7 @@ func aShutdownEndsRetriesWithoutADeadLetter(t *testing.T, w *world) {
 	w.awaitLines(&got, 1)
 	w.must(member.stop())
 	same(t, "the letters", w.deadLetters(c, letters), nil)
+	w.publish(c, topic, "b") // ends the loop of take
 	same(t, "the next owner's message", w.take(c.Group(topic, []string{topic}), 1), []string{"0/0 =a"})
 }
 
