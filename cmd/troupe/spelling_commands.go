@@ -39,7 +39,6 @@ var commandAdvice = map[string]string{
 	"cluster logdirs":        "`troupe cluster status` shows the bytes of each node, and `troupe topic list` those of each topic",
 	"cluster maintenance":    "use `troupe cluster drain NODE` and `troupe cluster undrain NODE`",
 	"cluster partitions":     "use `troupe partition describe`, `troupe cluster move` and `troupe cluster balance`",
-	"cluster config":         "`troupe config --all` shows a node's settings; set them with `troupe serve --set KEY=VALUE`",
 	"cluster quotas":         "use `troupe quota`",
 	"cluster txn":            "use `troupe txn`",
 	"quota alter":            "use `troupe quota set` and `troupe quota remove`",
