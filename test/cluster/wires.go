@@ -1,9 +1,11 @@
 package cluster
 
 import (
+	"errors"
 	"math/rand/v2"
 	"net"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -62,6 +64,11 @@ func (w *wires) lay(t testing.TB, from, to msg.NodeID, address string) string {
 func (w *wires) layAt(t testing.TB, proxy string, from, to msg.NodeID, address string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", proxy)
+	// A child that another test forks holds the socket with which the port was tried, until it runs its program.
+	for tries := 0; errors.Is(err, syscall.EADDRINUSE) && tries < 1000; tries++ {
+		time.Sleep(10 * time.Millisecond)
+		l, err = net.Listen("tcp", proxy)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
