@@ -245,7 +245,8 @@ func TestOnlyReplicaThatStaysClosedWithdrawsItsLeadership(t *testing.T) {
 			store := &faultyStore{log: replicatest.NewLog()}
 			sys := actors.NewSystem(actors.Options{Node: 1, Dispatcher: goroutinePerStep{}, Log: zerolog.Nop()})
 			host := NewHostWithStore(HostOptions{System: sys, Node: 1,
-				LeadershipChanged: func(_ msg.TopicPartition, s *msg.State) { announced.Store(s.Leader) }}, openedOnce{store, fault.opening})
+				LeadershipChanged: func(_ msg.TopicPartition, s *msg.State) { announced.Store(s.Leader) },
+			}, openedOnce{store, fault.opening})
 			if err := host.Start(replica.Spec{ID: replicatest.Partition, Topic: "t", Self: 1, Voters: []replica.Voter{{Node: 1, RaftID: 1}},
 				TopicConfig: replicatest.TopicConfig()}); err != nil {
 				t.Fatal(err)

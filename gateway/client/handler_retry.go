@@ -102,7 +102,7 @@ func (h *handlerCalls) attempt(ctx context.Context, handle Handler, m Message) (
 	return h.cfg.inPublishScope(ctx, h.cfg.safe, func(ctx context.Context) error { return handle(ctx, m) })
 }
 
-// backOff waits between two attempts, and while another member may have the partition. It returns an error if there is to be no further one.
+// backOff waits between two attempts, and while another member may have the partition. It returns an error if no attempt is to follow.
 func (h *handlerCalls) backOff(ctx context.Context, wait time.Duration) error {
 	waitCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
