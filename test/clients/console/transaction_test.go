@@ -23,7 +23,7 @@ func openTransaction(t *testing.T, c *cluster.Cluster) { holdBack(t, c) }
 func holdBack(t *testing.T, c *cluster.Cluster, login ...kgo.Opt) {
 	connect := func(o ...kgo.Opt) *kgo.Client {
 		cl, err := franz.NewClient(append(slices.Concat(o, login), kgo.SeedBrokers(c.Bootstrap()...), kgo.AllowAutoTopicCreation(),
-			kgo.DefaultProduceTopic("accounts"), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+			kgo.UnknownTopicRetries(100), kgo.DefaultProduceTopic("accounts"), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 		if err != nil {
 			t.Fatal(err)
 		}
