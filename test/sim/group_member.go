@@ -409,7 +409,7 @@ func (m *member) read(r *reading) {
 	}
 	m.in(requestTimeout, func() { finish(-1) })
 	m.cluster.clock.AfterFunc(m.travel(), func() {
-		life.do(func() {
+		life.doRead(func() {
 			next := m.fetch(n, id, r.position)
 			m.in(m.travel(), func() { finish(next) })
 		})

@@ -26,6 +26,15 @@ func (l *life) do(f func()) {
 	}
 }
 
+// doRead is do for a function that may have to wait for a closed log.
+func (l *life) doRead(f func()) {
+	if c := l.node.cluster; c.knobs.idleAfter > 0 {
+		l.do(func() { c.coroutines.run(f) })
+		return
+	}
+	l.do(f)
+}
+
 // starvedDelay replaces the knob step-delay on a machine that is short of processors.
 const starvedDelay = 120 * time.Millisecond
 
