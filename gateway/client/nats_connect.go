@@ -226,12 +226,17 @@ func (b *natsBackend) backOff(ctx context.Context, n int) error {
 // request sends an idempotent request as JSON, and decodes the response into result. It retries until ctx ends if there
 // is no response, or an error that may pass.
 func (b *natsBackend) request(ctx context.Context, operation, subject string, request, result any) error {
+	return b.requestWithin(ctx, attemptTimeout, operation, subject, request, result)
+}
+
+// requestWithin is request with another timeout for each attempt.
+func (b *natsBackend) requestWithin(ctx context.Context, attempt time.Duration, operation, subject string, request, result any) error {
 	payload, err := json.Marshal(request)
 	if err != nil {
 		return fmt.Errorf("%s: %w", operation, err)
 	}
 	for n := 0; ; n++ {
-		err = b.requestOnce(ctx, subject, payload, result)
+		err = b.requestOnceWithin(ctx, attempt, subject, payload, result)
 		var protocolErr *model.Error
 		if err == nil || errors.As(err, &protocolErr) && !protocolErr.Retriable || errors.Is(err, nats.ErrConnectionClosed) {
 			return wrapNATSError(operation, err)
@@ -246,9 +251,13 @@ func (b *natsBackend) request(ctx context.Context, operation, subject string, re
 }
 
 func (b *natsBackend) requestOnce(ctx context.Context, subject string, payload []byte, result any) error {
+	return b.requestOnceWithin(ctx, attemptTimeout, subject, payload, result)
+}
+
+func (b *natsBackend) requestOnceWithin(ctx context.Context, timeout time.Duration, subject string, payload []byte, result any) error {
 	ctx, end := b.whileConnected(ctx)
 	defer end()
-	ctx, cancel := b.withResponseTimeout(ctx, 0, attemptTimeout)
+	ctx, cancel := b.withResponseTimeout(ctx, timeout-attemptTimeout, attemptTimeout)
 	defer cancel()
 	m, err := b.nc.RequestWithContext(ctx, subject, payload)
 	if err != nil {

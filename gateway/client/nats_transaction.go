@@ -15,6 +15,10 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
+// initTimeout limits an attempt to get a producer's epoch. A node may hold the cluster's first such request for 7 s while it creates the
+// coordinators' topic. If a retry overtook it, it would fence this producer.
+const initTimeout = 10 * time.Second
+
 // natsTransactions publishes in transactions. Each has an epoch of its own, and so a natsSender of its own.
 type natsTransactions struct {
 	backend *natsBackend
@@ -57,7 +61,8 @@ func (s *natsTransactions) begin(ctx context.Context) error {
 	if s.producer == nil {
 		request := model.TransactionalProducer{TransactionalID: s.id, TimeoutMillis: s.timeout.Milliseconds(), Previous: s.previous}
 		var producer model.Producer
-		err := s.backend.request(ctx, "getting a producer id", protocol.AdminSubject(protocol.InitTransactions), request, &producer)
+		subject := protocol.AdminSubject(protocol.InitTransactions)
+		err := s.backend.requestWithin(ctx, initTimeout, "getting a producer id", subject, request, &producer)
 		if err != nil {
 			return transactionError(err)
 		}
