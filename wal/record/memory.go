@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"encoding/binary"
 	"iter"
 
 	"github.com/klauspost/compress/zstd"
@@ -88,6 +89,9 @@ func frames(src, magic []byte) iter.Seq[[]byte] {
 func lz4Memory(src []byte) int {
 	// Position of the block size field, and its value for 64 KiB; each increment multiplies the size by four.
 	const at, is64K, legacyBlock = 5, 4, 8 << 20
+	if isOneLz4Frame(src) {
+		src = src[:at+1] // searching all of it takes a quarter as long as decompressing it
+	}
 	if bytes.Contains(src, lz4LegacyMagic) {
 		return 2 * legacyBlock
 	}
@@ -98,6 +102,25 @@ func lz4Memory(src []byte) int {
 		}
 	}
 	return 2 * block
+}
+
+// isOneLz4Frame reports whether src is exactly one frame without a dictionary, as every client sends it.
+func isOneLz4Frame(src []byte) bool {
+	const flagsAt, headerSize, isStored = 4, 7, 1 << 31
+	const dictionary, contentChecksum, contentSize, blockChecksum = 1 << 0, 1 << 2, 1 << 3, 1 << 4
+	if len(src) < headerSize || !bytes.HasPrefix(src, lz4Magic) || src[flagsAt]&dictionary != 0 {
+		return false
+	}
+	optional := func(flag byte, size int64) int64 { return size * int64(min(1, src[flagsAt]&flag)) }
+	for at := headerSize + optional(contentSize, 8); at+4 <= int64(len(src)); {
+		header := binary.LittleEndian.Uint32(src[at:])
+		size := int64(header &^ isStored)
+		if size == 0 {
+			return header == 0 && at+4+optional(contentChecksum, 4) == int64(len(src))
+		}
+		at += 4 + size + optional(blockChecksum, 4)
+	}
+	return false
 }
 
 // zstdMemory returns the memory that the streaming decoder allocates for the largest window of src.

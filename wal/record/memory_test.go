@@ -1,11 +1,14 @@
 package record
 
 import (
+	"bytes"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/klauspost/compress/snappy"
+	"github.com/pierrec/lz4/v4"
 )
 
 func TestRecordsWithinReserveWhatTheyAllocate(t *testing.T) {
@@ -59,6 +62,35 @@ func TestRewritingStopsAtThePackersLimit(t *testing.T) {
 		taken := allocated(func() { _, err = (&Packer{Limit: 10_000}).Recompress(b, c, -1) })
 		if !errors.Is(err, ErrPackerLimit) || taken > 2<<20 {
 			t.Errorf("%s: got %v with %d bytes allocated, want ErrPackerLimit with at most 2 MiB", c, err, taken)
+		}
+	}
+}
+
+func TestLz4MemoryIsThatOfTheLargestFrame(t *testing.T) {
+	frame := func(options ...lz4.Option) []byte {
+		var out bytes.Buffer
+		w := lz4.NewWriter(&out)
+		applied := w.Apply(options...)
+		_, written := w.Write(slices.Concat(lz4LegacyMagic, bytes.Repeat([]byte("text"), 50_000)))
+		closed := w.Close()
+		if err := errors.Join(applied, written, closed); err != nil {
+			t.Fatal(err)
+		}
+		return out.Bytes()
+	}
+	small, large := lz4.BlockSizeOption(lz4.Block64Kb), lz4.BlockSizeOption(lz4.Block4Mb)
+	for name, c := range map[string]struct {
+		src         []byte
+		least, most int
+	}{
+		"one frame":           {frame(small, lz4.ChecksumOption(false)), 128 << 10, 128 << 10},
+		"all optional fields": {frame(small, lz4.BlockChecksumOption(true), lz4.SizeOption(200_004)), 128 << 10, 128 << 10},
+		"large blocks":        {frame(large), 8 << 20, 8 << 20},
+		"a second frame":      {slices.Concat(frame(small), frame(large)), 8 << 20, 16 << 20},
+		"a truncated second":  {slices.Concat(frame(small), frame(large)[:12]), 8 << 20, 16 << 20},
+	} {
+		if got := lz4Memory(c.src); got < c.least || got > c.most {
+			t.Errorf("%s: got %d, want %d to %d", name, got, c.least, c.most)
 		}
 	}
 }
