@@ -11,7 +11,7 @@ const (
 	// MaxSize is the maximum size in bytes. More memory is needed rarely, and is not kept.
 	MaxSize = 1 << maxShift
 
-	minShift, maxShift = 10, 22
+	minShift, maxShift = 10, 23
 )
 
 // Pool keeps values of type T that hold memory, by its size. It shrinks with the garbage collector's cycles, so that it

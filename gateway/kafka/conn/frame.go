@@ -16,7 +16,7 @@ import (
 //	4     header    header.go for requests, reply.go for replies
 //	      body      as defined by the API and its version
 
-// maxInitialBuffer bounds the buffer that a frame gets before any of its bytes have arrived. The buffer then doubles
+// maxInitialBuffer bounds the buffer that a frame gets before any of its bytes have arrived. The buffer then grows
 // as they arrive, so that a client can't make the server allocate much memory by sending just a length.
 const maxInitialBuffer = 1 << 20
 
@@ -136,29 +136,42 @@ func (c *Connection) readBody(f *Frame, size int) error {
 	defer c.readStall.end()
 	defer c.bufferFill.end()
 	c.bufferFill.begin(c.server.Clock)
-	for filled := 0; ; {
+	for filled, goal := 0, len(f.buf.b); ; {
 		c.readStall.begin(c.server.Clock)
-		n, err := c.reader.Read(f.buf.b[filled:])
+		n, err := c.reader.Read(f.buf.b[filled:goal])
 		if filled += n; filled == size {
 			return nil
 		}
 		if err != nil {
 			return truncationError(err, filled, size)
 		}
-		if filled == len(f.buf.b) {
-			next := min(size, 2*filled)
+		if filled == goal {
+			goal = min(size, 2*filled)
 			c.readStall.end()
 			c.bufferFill.end()
-			if !f.memory.Grow(c.done, next-filled) {
+			if goal > len(f.buf.b) && !c.enlarge(f, goal, size) {
 				return io.EOF
 			}
-			larger := getBuffer(next)
-			copy(larger.b, f.buf.b)
-			f.buf.release()
-			f.buf = larger
 			c.bufferFill.begin(c.server.Clock)
 		}
 	}
+}
+
+// enlarge gives a frame a buffer of at least n bytes, unless the connection is closed first. If the budget has room, a frame of a size
+// that is reused gets all its memory, which saves the copies of further doublings.
+func (c *Connection) enlarge(f *Frame, n, size int) bool {
+	filled := len(f.buf.b)
+	isWhole := filled >= maxInitialBuffer && size <= reuse.MaxSize && f.memory.TryGrow(size-filled)
+	if isWhole {
+		n = size
+	} else if !f.memory.Grow(c.done, n-filled) {
+		return false
+	}
+	larger := getBuffer(n)
+	copy(larger.b, f.buf.b)
+	f.buf.release()
+	f.buf = larger
+	return true
 }
 
 func truncationError(err error, n, size int) error {
