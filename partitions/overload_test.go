@@ -36,15 +36,15 @@ func TestFollowerDefersBulkEntriesAndNeverHeartbeatsOrVotes(t *testing.T) {
 }
 
 func TestSlowStepOfAnOverloadedLeaderCountsAsStuckOnlyLater(t *testing.T) {
-	for isOverloaded, want := range map[bool]int{false: stuckSweeps, true: overloadedSweeps} {
+	for excused, want := range map[int32]int{0: stuckSweeps, overloadedSweeps - stuckSweeps: overloadedSweeps} {
 		w := &watch{partition: &hosted{}}
 		w.step.Store(1)
 		sweeps := 0
 		for ; w.seenFor < stuckSweeps; sweeps++ {
-			w.checkStuck(time.Now(), isOverloaded)
+			w.checkStuck(time.Now(), excused)
 		}
 		if sweeps != want {
-			t.Errorf("overloaded: %t: got a release after %d sweeps, want %d", isOverloaded, sweeps, want)
+			t.Errorf("%d excused: got a release after %d sweeps, want %d", excused, sweeps, want)
 		}
 	}
 }

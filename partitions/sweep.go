@@ -86,11 +86,14 @@ func (s *sweeper) sweep() {
 
 	now := s.host.o.System.Clock().Now()
 	patience := replica.OverdueAfter(s.host.o.TickInterval, s.host.o.Farthest())
+	excused := s.excusedSweeps()
+	if excused > 0 { // all members are late then, and messages are rarely lost
+		patience += 2 * s.host.LinkPatience()
+	}
 	limit := max(leastWakeups, wakeupsPerSweep-s.host.tickers.Load())
 	overdue, probes := wakeups{before: s.stamp(now) - int64(patience), left: limit}, wakeups{before: s.stamp(now), left: limit}
-	isOverloaded := s.host.o.System.Overloaded()
 	watched = slices.DeleteFunc(watched, func(w *watch) bool {
-		w.checkStuck(now, isOverloaded)
+		w.checkStuck(now, excused)
 		if overdue.take(&w.waitsSince) || probes.take(&w.probeAt) {
 			_ = w.partition.postRunning(membersDue{}) // a stopped partition does not lead
 		}
@@ -106,6 +109,16 @@ func (s *sweeper) sweep() {
 	} else {
 		s.watched, s.queues = nil, nil
 	}
+}
+
+// excusedSweeps returns for how many more sweeps a step may run because the node is overloaded. With very many replicas the garbage
+// collector holds up steps for seconds, also while none waits at a gate.
+func (s *sweeper) excusedSweeps() int32 {
+	o, patience := &s.host.o, s.host.LinkPatience()
+	if !o.System.Overloaded() && (patience == 0 || !o.Health.Overloaded(o.Node)) {
+		return 0
+	}
+	return overloadedSweeps - stuckSweeps + int32(2*patience/o.TickInterval)
 }
 
 // wakeups are those of one sweep for one reason.
@@ -126,13 +139,13 @@ func (u *wakeups) take(stamp *atomic.Int64) bool {
 
 // checkStuck releases the followers of a leader whose step does not end. It counts sweeps and not time, so that a pause of the whole
 // process releases nobody.
-func (w *watch) checkStuck(now time.Time, isOverloaded bool) {
+func (w *watch) checkStuck(now time.Time, excused int32) {
 	step := w.step.Load()
 	if step == 0 || step != w.seenStep {
 		w.seenStep, w.seenFor, w.excused = step, 1, 0
 		return
 	}
-	if isOverloaded && w.excused < overloadedSweeps-stuckSweeps {
+	if w.excused < excused {
 		w.excused++
 		return
 	}

@@ -39,6 +39,8 @@ type Hooks struct {
 	Defects func() Defects
 	// Overloaded reports whether the work of clients queues for the processors. It must not block, and may be nil.
 	Overloaded func() bool
+	// Replicas returns how many are open. It must not block, and may be nil.
+	Replicas func() int
 	// Act is called again and again while this node has to hand over its leaderships or is strained, or another one has a slow disk.
 	Act func(Handover)
 }
@@ -235,7 +237,7 @@ func (m *Monitor) examine(now time.Time) (symptoms msg.Sickness) {
 	}
 	m.status.Overloaded = now.Before(m.overloadedUntil)
 	stalls := m.Operations.check()
-	if stalls >= slowStalls && (!m.status.Overloaded || m.Operations.hangs() || !m.slowDisk.holds(now)) {
+	if stalls >= slowStalls && (!m.status.Overloaded || m.Operations.hangs() || !m.slowDisk.holds(now, m.longestExcuse())) {
 		symptoms |= msg.SlowDisk
 	}
 	symptoms |= m.examineAccess(now)

@@ -93,7 +93,7 @@ func (m *Monitor) checkPaths(now time.Time) {
 			p.late, p.relinks = 0, 0
 		}
 		state := p.observe(now.Sub(echo) < msg.LeaseTicks*msg.Tick, now.Sub(last.at) < silentAfter)
-		if state == msg.PathFaulty && (m.status.Overloaded || last.Overloaded) && p.excuse.holds(now) {
+		if state == msg.PathFaulty && (m.status.Overloaded || last.Overloaded) && p.excuse.holds(now, m.longestExcuse()) {
 			state = msg.PathUncertain
 		}
 		if n.resuming == 0 {

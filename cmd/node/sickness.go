@@ -31,7 +31,7 @@ func (n *Node) startMonitor() {
 		Echo:     n.deps.transport.Echo,
 		DiskFull: n.diskFull, Act: n.leaveSickNodes,
 		Corrupt: func() bool { return len(n.actors.host.Corrupt()) > 0 },
-		Defects: n.defects, Overloaded: n.overloaded,
+		Defects: n.defects, Overloaded: n.overloaded, Replicas: n.actors.host.OpenReplicas,
 	})
 	if n.o.ObjectStore != nil && n.directories != nil { // a simulation has no directories
 		n.watchSpace(time.Time{})
@@ -140,7 +140,7 @@ var (
 	clockUnconfirmedDesc = newDesc("node", "clock_unconfirmed",
 		"1 while no majority of the nodes agrees on the time. The node then deletes nothing by age and delivers no delayed records.")
 	overloadedDesc = newDesc("node", "overloaded",
-		"1 while the work of clients has queued for the processors within the last 8 s. If it stays, add processors or nodes.")
+		"1 while work for clients or other nodes has queued for the processors in the last 8 s. If it stays, add processors or nodes.")
 	clockOffsetDesc = newDesc("node", "clock_offset_seconds", "How far the machine's clock is ahead of the median of the nodes.")
 )
 

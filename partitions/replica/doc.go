@@ -126,7 +126,7 @@
 //	transfer.go    leadership transfer, also before a node stops
 //	health.go      leaders on sick nodes step aside
 //	resign.go      leaders that can't renew their lease or commit give way to a majority that can
-//	overload.go    leaders wait for members that are only late
+//	overload.go    leaders wait for members that are only late, and append meanwhile
 //	space.go       what a follower does while its disk is full
 //	elect.go       who campaigns when a leader's node is lost
 //	ballot.go      how long an election may take before the next one

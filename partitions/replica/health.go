@@ -16,6 +16,7 @@ type Health interface {
 	Path(from, to msg.NodeID) msg.PathState
 	Stalled(node msg.NodeID) bool
 	Overloaded(node msg.NodeID) bool
+	LongestExcuse() time.Duration
 	NoteStall(lasts time.Duration)
 }
 
@@ -30,6 +31,7 @@ func (Unmonitored) ReachesStore(msg.NodeID) bool             { return false }
 func (Unmonitored) Path(_, _ msg.NodeID) msg.PathState       { return msg.PathUncertain }
 func (Unmonitored) Stalled(msg.NodeID) bool                  { return false }
 func (Unmonitored) Overloaded(msg.NodeID) bool               { return false }
+func (Unmonitored) LongestExcuse() time.Duration             { return 0 }
 func (Unmonitored) NoteStall(time.Duration)                  {}
 
 // isSick reports whether the node of a member is sick in a way that concerns this partition, or cut off from its majority.

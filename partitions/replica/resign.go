@@ -103,7 +103,7 @@ func (c *Core) tickStall(now time.Time) {
 	doesBetter := func(p peer) bool { return !c.Health.Stalled(p.node) && c.couldLead(&p, ready) }
 	patience := resignTicks
 	if slices.ContainsFunc(c.peers, func(p peer) bool { return c.isOverloaded(&p) }) {
-		patience = overloadTicks
+		patience = int(c.Health.LongestExcuse() / msg.Tick)
 	}
 	if c.stall.ticks >= patience && slices.ContainsFunc(c.peers, doesBetter) {
 		c.Logger.Warn().Msg("the followers respond but acknowledge no records, so this leader resigns: check this node's bandwidth")

@@ -1,10 +1,13 @@
 package sim
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
@@ -156,6 +159,46 @@ func TestLeaderWaitsForOverloadedFollowersButNotForHungOnes(t *testing.T) {
 			c.Check()
 		})
 	}
+}
+
+type keptResponse struct{ err *error }
+
+func (k keptResponse) Appended(a *msg.Append) { *k.err = a.Err }
+
+func TestOverloadedLeaderWithLatePongsTakesOnlyAppendsThatNeedNoLease(t *testing.T) {
+	c, all := newIdleCluster(t, 1)
+	leader := c.Leader("orders", 0)
+	n := c.node(leader)
+	before := c.state(n, "orders", 0).Epoch
+	runOverloaded := func(seconds int) {
+		for range seconds {
+			n.life.do(func() { n.inside.Monitor().NoteOverload() })
+			c.Run(time.Second)
+		}
+	}
+	runOverloaded(1)
+	c.Suffer([]Fault{{At: c.Now(), Kind: "lag", A: leader, For: 20*time.Second + 400*time.Millisecond}})
+	runOverloaded(4)
+	for _, step := range []struct {
+		acks int16
+		want error
+	}{{-1, nil}, {1, kerr.NotLeaderForPartition}, {-1, nil}} {
+		got := errors.New("no response")
+		p, _ := n.partition(all[0])
+		batches := []record.Batch{replicatest.Batch(-1, 0, 0, 1, 1)}
+		a := &msg.Append{Batches: batches, Acks: step.acks, LeaderEpoch: -1, Sink: keptResponse{&got}}
+		if err := p.Post(a); err != nil {
+			t.Fatal(err)
+		}
+		if runOverloaded(4); !errors.Is(got, step.want) {
+			t.Errorf("acks=%d: got %v, want %v", step.acks, got, step.want)
+		}
+	}
+	c.Run(10 * time.Second)
+	if s := c.state(n, "orders", 0); s.Role != msg.Leader || s.Epoch != before {
+		t.Errorf("got %v in epoch %d, want the leader in %d", s.Role, s.Epoch, before)
+	}
+	c.Check()
 }
 
 func TestOverloadKeepsALeaderThatCannotCommitForOnlyAMinute(t *testing.T) {
