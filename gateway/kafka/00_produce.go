@@ -34,7 +34,8 @@ import (
 // v13: topics by id (KIP-516).
 //
 // The request's timeout bounds how long the other replicas may take. It is ignored without acks=all, because some
-// clients send 100 ms, or 0.
+// clients send 100 ms, or 0. A request for more than 512 partitions begins its appends as earlier ones end, and a timeout sheds
+// those that have not begun.
 //
 // A request with acks=0 gets no reply. If a partition rejects its batch, the connection is closed, so that the client
 // notices.
@@ -69,14 +70,13 @@ type produceRequest struct {
 	transaction *msg.AppendTransaction
 	// conditional means that the request has model.ConditionalTag.
 	conditional bool
-	// next is the index of the first batch not yet posted. Only the connection's goroutine uses it and reposter.
-	next     int
+	// Only the connection's goroutine uses reposter.
 	reposter msg.Reposter
 
 	mu       sync.Mutex
-	pending  int  // partitions that have not answered yet
 	finished bool // answered or timed out: only the connection's writer may use resp
 	timer    clock.Timer
+	window   appendWindow
 }
 
 // producedBatch is the batch of one partition.
@@ -86,6 +86,7 @@ type producedBatch struct {
 	partition msg.TopicPartition
 	target    msg.Partition
 	out       *kmsg.ProduceResponseTopicPartition
+	isCounted bool
 }
 
 func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
@@ -95,19 +96,22 @@ func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 		return
 	}
 	p.checks.Memory = c
+	p.shed().beginRequest()
 	p.setTransaction(req)
 	_, p.conditional = findTag(&req.UnknownTags, model.ConditionalTag)
 	p.validate(req)
-	p.countProduced()
-	if p.pending = len(p.appends); p.pending == 0 {
+	if len(p.appends) == 0 {
 		p.answer()
 		return
 	}
+	timeout := time.Duration(math.MaxInt64)
+	p.mu.Lock()
 	if req.Acks == -1 {
-		p.mu.Lock()
-		p.timer = s.Clock.AfterFunc(requestTimeout(req.TimeoutMillis), p.expire)
-		p.mu.Unlock()
+		timeout = requestTimeout(req.TimeoutMillis)
+		p.timer = s.Clock.AfterFunc(timeout, p.expire)
 	}
+	p.window = newAppendWindow(len(p.appends), timeout, c.Arrived())
+	p.mu.Unlock()
 	p.post()
 }
 
@@ -214,6 +218,9 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 	if refusal == nil && config.Placement.Partitions > 0 {
 		refusal = p.server.Broker.Queues().Of(topic, requested.Partition).CheckPlacement(&p.checks, batch, config)
 	}
+	if refusal == nil && p.shed().overtakes(partition, batch) {
+		refusal = refusalOvertakes
+	}
 	var conditions *msg.Conditions
 	if refusal == nil {
 		batch, refusal = p.checks.ReadConditions(batch, config, p.conditional, &conditions)
@@ -275,56 +282,24 @@ func (p *produceRequest) validateBatch(records []byte, image *metadata.Image, co
 	return produce.Admit(&p.checks, b, image, config, now)
 }
 
-// post posts the batches to their partitions, in order. If a mailbox is full, it stops and is resumed later.
-// Meanwhile the connection reads no further requests, which slows its client down.
-func (p *produceRequest) post() {
-	for p.next < len(p.appends) {
-		p.mu.Lock()
-		if p.finished {
-			p.mu.Unlock()
-			return
-		}
-		p.frame.Retain() // until Appended; under the lock, as the response to a timeout releases the frame for reuse
-		p.mu.Unlock()
-		yieldInBulk(p.next)
-		a := &p.appends[p.next]
-		a.Bulk = len(p.appends) >= bulkPartitions
-		if again := produce.Post(&p.reposter, a.target, &a.Append); again > 0 {
-			p.frame.Release()
-			p.postAfter(again)
-			return
-		}
-		p.next++
-	}
-	p.call.Started()
-}
-
-// postAfter continues with post after a delay.
-func (p *produceRequest) postAfter(delay time.Duration) {
-	p.call.Interrupt(func() {
-		if p.call.Abandoned() {
-			p.expire()
-		}
-	})
-	p.server.Clock.AfterFunc(delay, func() { p.call.Resume(p.post) })
-}
-
 // Appended records a partition's answer.
 func (p *produceRequest) Appended(a *msg.Append) {
 	p.mu.Lock()
 	if !p.finished {
 		p.recordResult(a)
 	}
-	p.pending--
-	if p.pending == 0 { // the slowest partition, also after a timeout
+	resumes := p.window.noteResult(p.server.Clock)
+	complete := p.window.ended == len(p.appends) && !p.finished
+	p.finished = p.finished || complete
+	if p.finished && p.window.ended == p.window.posted { // the slowest partition, also after a timeout
 		p.server.Activity.Appended(a, p.call.Arrived())
 	}
-	complete := p.pending == 0 && !p.finished
-	p.finished = p.finished || complete
 	p.mu.Unlock()
 	p.frame.Release() // the call still holds the frame, until its reply is written
 	if complete {
 		p.answer()
+	} else if resumes {
+		p.call.Resume(p.post)
 	}
 }
 
@@ -358,23 +333,6 @@ func produceTransactionError(err *kerr.Error, version int16) *kerr.Error {
 	return kerr.TypedErrorForCode(produceErrors.code(err, version))
 }
 
-// expire answers REQUEST_TIMED_OUT for the partitions that have not answered. Their later answers are ignored.
-func (p *produceRequest) expire() {
-	p.mu.Lock()
-	if p.finished {
-		p.mu.Unlock()
-		return
-	}
-	p.finished = true
-	for i := range p.appends {
-		if out := p.appends[i].out; out.BaseOffset < 0 && out.ErrorCode == 0 {
-			p.setError(out, validate.Refuse(kerr.RequestTimedOut, "the batch was not committed in time; whether it will be is unknown"))
-		}
-	}
-	p.mu.Unlock()
-	p.answer()
-}
-
 // answer ends the call. The response must not be changed afterwards.
 func (p *produceRequest) answer() {
 	p.mu.Lock()
@@ -382,6 +340,7 @@ func (p *produceRequest) answer() {
 	if p.timer != nil {
 		p.timer.Stop()
 	}
+	p.window.endPause()
 	p.mu.Unlock()
 	p.countRejected()
 	if p.acks != 0 {

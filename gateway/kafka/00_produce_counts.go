@@ -2,12 +2,14 @@ package kafka
 
 import "github.com/twmb/franz-go/pkg/kerr"
 
-// countProduced counts the valid batches for their client. It precedes the append, since a client with acks=0 may be gone by then.
-func (p *produceRequest) countProduced() {
-	for i := range p.appends {
-		for _, b := range p.appends[i].Batches {
-			p.call.Produced(p.appends[i].partition, int(b.Count()))
-		}
+// countProduced counts valid batches for their client, once. It precedes the append, since a client with acks=0 may be gone by then.
+func (p *produceRequest) countProduced(a *producedBatch) {
+	if a.isCounted {
+		return
+	}
+	a.isCounted = true
+	for _, b := range a.Batches {
+		p.call.Produced(a.partition, int(b.Count()))
 	}
 }
 

@@ -43,6 +43,7 @@ type connectionState struct {
 	// waiter is that of the waiting fetch, or nil.
 	waiter atomic.Pointer[fetchWaiter]
 	login  login
+	shed   shedBatches
 	// shareSessions has those that it has opened. The mutex of Server.shareSessions guards it.
 	shareSessions []*shareSession
 }

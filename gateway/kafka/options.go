@@ -46,6 +46,8 @@ type Options struct {
 	Quiesced func(msg.TopicPartition) bool
 	// FallsBehind reports whether a node's disk or network is sick, so that its followers may stand still. It may be nil.
 	FallsBehind func(msg.NodeID) bool
+	// Overloaded reports whether a node is late because work queues for its processors. It may be nil.
+	Overloaded func(msg.NodeID) bool
 	// LogDirs are the node's data directories. If nil, DescribeLogDirs reports none.
 	LogDirs LogDirs
 	// Static are the broker configs from flags, environment and config file.

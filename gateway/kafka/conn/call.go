@@ -106,7 +106,6 @@ func (c *Call) Interrupt(f func()) {
 	defer c.conn.mu.Unlock()
 	if c.conn.draining {
 		c.conn.resumeLocked(f)
-		return
 	}
 	c.interrupt = f
 }
