@@ -14,12 +14,15 @@ import (
 // minReusedPayload is the size in bytes from which on the memory of a payload is worth keeping.
 const minReusedPayload = reuse.MinSize
 
+// maxReusedPayload bounds what is allocated on the word of a header, before any bytes have arrived.
+const maxReusedPayload = 4 << 20
+
 var payloads reuse.Pool[[]byte]
 
 // isReused reports whether payloads of a kind and length are read into memory that was released. Their length can be trusted, as
 // their header has a checksum of its own.
 func isReused(k Kind, length int) bool {
-	return k == RaftEntries && length >= minReusedPayload && length <= reuse.MaxSize
+	return k == RaftEntries && length >= minReusedPayload && length <= maxReusedPayload
 }
 
 // readReused reads a payload into memory that was released, if there is some.
