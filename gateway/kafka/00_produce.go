@@ -34,8 +34,8 @@ import (
 // v13: topics by id (KIP-516).
 //
 // The request's timeout bounds how long the other replicas may take. It is ignored without acks=all, because some
-// clients send 100 ms, or 0. A request for more than 512 partitions begins its appends as earlier ones end, and a timeout sheds
-// those that have not begun.
+// clients send 100 ms, or 0. A request for more than 512 partitions begins its appends as earlier ones end, unless acks is 0.
+// A timeout sheds those that have not begun.
 //
 // A request with acks=0 gets no reply. If a partition rejects its batch, the connection is closed, so that the client
 // notices.
@@ -110,7 +110,7 @@ func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 		timeout = requestTimeout(req.TimeoutMillis)
 		p.timer = s.Clock.AfterFunc(timeout, p.expire)
 	}
-	p.window = newAppendWindow(len(p.appends), timeout, c.Arrived())
+	p.window = newAppendWindow(len(p.appends), req.Acks, timeout, c.Arrived())
 	p.mu.Unlock()
 	p.post()
 }

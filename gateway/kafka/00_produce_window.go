@@ -41,9 +41,12 @@ type appendWindow struct {
 	pause clock.Timer
 }
 
-func newAppendWindow(appends int, timeout time.Duration, now time.Time) appendWindow {
+func newAppendWindow(appends int, acks int16, timeout time.Duration, now time.Time) appendWindow {
 	w := appendWindow{size: windowAppends, round: min(max(timeout/roundsPerTimeout, shortestRound), longestRound), roundBegan: now}
-	if appends > windowAppends {
+	switch {
+	case acks == 0: // its client waits for nothing, so it forms no larger batches, and only the mailboxes can
+		w.size = max(windowAppends, appends)
+	case appends > windowAppends:
 		w.size = firstWindow
 	}
 	return w

@@ -91,6 +91,16 @@ func TestAppendsOfAWideRequestBeginAsOthersEnd(t *testing.T) {
 	}
 }
 
+func TestRequestsWithoutAcksGatherInTheMailboxes(t *testing.T) {
+	w := newWideTopic(t, false)
+	c, req := dial(t, w.addr), w.request(time.Minute)
+	req.Acks = 0
+	c.send(req)
+	c.send(req)
+	w.expectPosted(2 * len(w.parts))
+	w.answer(0, len(w.parts))
+}
+
 func TestWindowStaysSmallWhileResultsAreLate(t *testing.T) {
 	w := newWideTopic(t, true)
 	dial(t, w.addr).send(w.request(time.Minute))
