@@ -55,8 +55,11 @@ type ForkedPartition struct {
 }
 
 const (
-	// forkTimeout limits how long a fork may take.
+	// forkTimeout limits how long a step of a fork may take.
 	forkTimeout = 15 * time.Second
+	// replicaTimeout is the same for making a replica's log. Large batches are cut one after the other, and a replica continues after a
+	// timeout, so the next attempt would only queue behind it.
+	replicaTimeout = time.Minute
 	// prepareLimit is how long the logs of a fork may take together. The nodes delete them ten minutes after they were made
 	// if no topic was created with them.
 	prepareLimit = 5 * time.Minute
@@ -315,5 +318,7 @@ func (f *partitionFork) prepare() (p msg.PreparedPartition, err error) {
 // ask sends the request to the replica on a node.
 func (f *partitionFork) ask(node msg.NodeID, answers chan<- preparedReplica) {
 	q := f.request
-	go func() { answers <- preparedReplica{node, &q, f.client.request(node, msg.PartitionName(f.of), &q)} }()
+	go func() {
+		answers <- preparedReplica{node, &q, f.client.requestWithin(replicaTimeout, node, msg.PartitionName(f.of), &q)}
+	}()
 }

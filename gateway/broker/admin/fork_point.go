@@ -165,10 +165,15 @@ func (c *Client) leaderOf(id msg.TopicPartition) (msg.NodeID, error) {
 
 // request sends a request to an actor, and waits for forkTimeout at most. After an error, the actor may still use q.
 func (c *Client) request(node msg.NodeID, actor string, q Request) error {
+	return c.requestWithin(forkTimeout, node, actor, q)
+}
+
+// requestWithin is request with another timeout.
+func (c *Client) requestWithin(timeout time.Duration, node msg.NodeID, actor string, q Request) error {
 	answers := make(chan error, 2)
 	q.Slot().Done = func(err error) { answers <- err }
-	timer := c.Clock.AfterFunc(forkTimeout, func() {
-		answers <- msg.Errorf(kerr.RequestTimedOut, "%s on node %d did not respond within %s", actor, node, forkTimeout)
+	timer := c.Clock.AfterFunc(timeout, func() {
+		answers <- msg.Errorf(kerr.RequestTimedOut, "%s on node %d did not respond within %s", actor, node, timeout)
 	})
 	defer timer.Stop()
 	if err := c.At(node, actor).Post(q); err != nil {

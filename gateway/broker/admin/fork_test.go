@@ -82,6 +82,23 @@ func TestForkThatTakesTooLongCreatesNoTopic(t *testing.T) {
 	}
 }
 
+func TestForkWaitsAMinuteForASlowReplica(t *testing.T) {
+	for takes, want := range map[time.Duration]int16{50 * time.Second: 0, 70 * time.Second: kerr.RequestTimedOut.Code} {
+		image, now := imageWithOrders(t), clock.NewVirtual(time.Unix(0, 0))
+		controller := &scriptedController{attempts: []attempt{{}}}
+		at := func(_ msg.NodeID, name string) msg.Target {
+			if name == msg.ControllerName {
+				return controller
+			}
+			return slowPartition{now, takes}
+		}
+		client := New(Options{At: at, Directory: ledByNode2{}, Image: func() *metadata.Image { return image }, Clock: now})
+		if _, err := client.Fork(t.Context(), ForkTopic{Source: "orders", Name: "copy"}); msg.Code(err) != want {
+			t.Errorf("a replica that takes %s: got %v, want code %d", takes, err, want)
+		}
+	}
+}
+
 // longLog is a partition whose survey pauses after each offset.
 type longLog struct{ onStep func() }
 
