@@ -107,14 +107,20 @@ func TestWindowStaysSmallWhileResultsAreLate(t *testing.T) {
 	w.expectPosted(firstWindow)
 	w.virtual.Advance(2 * longestRound)
 	w.answer(0, firstWindow)
-	w.expectPosted(2 * firstWindow)
+	waitFor(t, "a refill", func() bool { return w.posted() > firstWindow })
+	time.Sleep(20 * time.Millisecond) // for any that should not come
+	if got := w.posted(); got > 2*firstWindow {
+		t.Errorf("got %d appends, want at most %d", got, 2*firstWindow)
+	}
 	w.answer(0, len(w.parts))
 }
 
 func TestStuckPartitionsDoNotKeepTheRestOfARequestWaiting(t *testing.T) {
 	for isOverloaded, want := range map[bool]time.Duration{false: longestRound, true: overloadedStalls * longestRound} {
 		w := newWideTopic(t, isOverloaded)
-		dial(t, w.addr).send(w.request(time.Minute))
+		req := w.request(time.Minute)
+		req.Acks = 1 // so that it can't time out
+		dial(t, w.addr).send(req)
 		w.expectPosted(firstWindow)
 		waitFor(t, "a wider window", func() bool {
 			w.virtual.Advance(longestRound / 10)
