@@ -66,7 +66,8 @@ type shedBatch struct {
 
 // beginRequest forgets the batches once the client must have seen that they failed.
 func (s *shedBatches) beginRequest() {
-	if s.requests++; s.requests-s.last >= pipelinedRequests {
+	s.requests++
+	if s.requests-s.last >= pipelinedRequests {
 		s.first = nil
 	}
 }

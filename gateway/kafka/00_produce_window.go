@@ -125,7 +125,8 @@ func (p *produceRequest) checkStall(posted int) {
 	p.mu.Lock()
 	isStalled := w.posted == posted && w.endPause()
 	if isStalled {
-		if w.stalls++; !isOverloaded || w.stalls%overloadedStalls == 0 {
+		w.stalls++
+		if !isOverloaded || w.stalls%overloadedStalls == 0 {
 			w.size = min(2*w.size, maxProduceElements)
 		}
 	}

@@ -190,7 +190,8 @@ func TestOverloadedLeaderWithLatePongsTakesOnlyAppendsThatNeedNoLease(t *testing
 		if err := p.Post(a); err != nil {
 			t.Fatal(err)
 		}
-		if runOverloaded(4); !errors.Is(got, step.want) {
+		runOverloaded(4)
+		if !errors.Is(got, step.want) {
 			t.Errorf("acks=%d: got %v, want %v", step.acks, got, step.want)
 		}
 	}
