@@ -18,10 +18,7 @@ import (
 var release = flag.String("release", "", "record a request of each type, as release `COMMIT`")
 
 // unreleased are the requests that no release knows yet. Empty it when you record a release.
-var unreleased = []string{
-	"InspectReplica", "RestartPartition", "SetReplicationFactor", "CheckObjects", "ReportLocalStart",
-	"TakePoint", "HoldCommits", "PinPartitions", "UploadPoint", "RestoreCluster", "RestoreTopic", "FoundLogs",
-}
+var unreleased []string
 
 // actorNames has a name of each kind of actor that accepts requests from other nodes.
 var actorNames = []string{
@@ -154,4 +151,15 @@ func TestReleasedConditionalAppendKeepsItsBytes(t *testing.T) {
 	if got, err := DecodeAppend(head); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("decoded: got %+v, %v, want %+v", got, err, want)
 	}
+}
+
+// The bytes are those of release 9957b8f6. Never change them: see docs/CONTRIBUTING.md.
+func TestReleasedWarningKeepsItsField(t *testing.T) {
+	const want = "little memory"
+	released := []byte(`{"warning":"little memory","answer":{}}`)
+	q, kind := known().forMessage(&msg.DeleteGroup{})
+	if err := (&pendingRequest{request: q, codec: kind}).setAnswer(released); err != nil || q.Slot().Warning != want {
+		t.Errorf("decoded: got %q, %v, want %q", q.Slot().Warning, err, want)
+	}
+	holds(t, "answer", released, kind.encodeReply(q, nil))
 }

@@ -17,7 +17,8 @@ const wireRecord = "testdata/wire.txt"
 // enumerations in the messages of actors/msg are found without this list.
 var wireNames = map[string][]string{
 	"actors/network/bus":      {"presenceSubject"},
-	"actors/msg":              nil,
+	"actors/msg":              {"Sickness", "PathState"},
+	"actors/nodehealth":       {"Defects"},
 	"actors/network/peerlink": {"Kind", "Lane", "noteKind"},
 	"actors/remote":           {"frameRequest", "frameAnswer", "callKind", "Service"},
 	"cmd/node":                {"membersSubject", "listenersSubject"},
@@ -41,7 +42,7 @@ func TestReleasedKindsOfMessagesStay(t *testing.T) {
 		pkg := strings.TrimPrefix(p.Types.Path(), module)
 		names := wireNames[pkg]
 		if pkg == "actors/msg" {
-			names = encodedTypes(p.Types)
+			names = append(encodedTypes(p.Types), names...)
 		}
 		now = append(now, constantsOf(p.Types, names)...)
 	}

@@ -50,7 +50,7 @@ func TestReleasedAnnouncementOnTheBusKeepsItsBytes(t *testing.T) {
 	}
 }
 
-// The bytes are those of feature level 10. Never change them: see docs/CONTRIBUTING.md.
+// The bytes are those of release 9957b8f6. Never change them: see docs/CONTRIBUTING.md.
 func TestReleasedHeaderKeepsItsBytes(t *testing.T) {
 	for flags, prefix := range map[byte]string{beginsSnapshot: "0201", endsSnapshot: "0202", wantsSnapshot: "0204"} {
 		want, released := header{version{7, 9}, flags}, prefix+"0000000000000007000000000000000901"

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/auth"
@@ -27,5 +28,18 @@ func TestReleasedHeadsKeepTheirBytes(t *testing.T) {
 	}
 	if got := decodeResponse(response, topicID); !reflect.DeepEqual(got, exampleResult) {
 		t.Errorf("decoded: got %+v, want %+v", got, exampleResult)
+	}
+}
+
+// The bytes are those of release 9957b8f6. Never change them: see docs/CONTRIBUTING.md.
+func TestReleasedRequestWithGroupsKeepsItsBytes(t *testing.T) {
+	const released = "t\x00\x0010.0.0.1|7:a,b\x00User:ann"
+	want := &auth.Client{Principal: ann.Principal, Address: netip.MustParseAddr("10.0.0.1"), Groups: auth.DecodeGroups("7:a,b")}
+	request := encodeRequest(want, &exampleRequest)
+	if !strings.HasSuffix(string(request), released) {
+		t.Errorf("got %q, want it to end with %q", request, released)
+	}
+	if got, _, err := decodeRequest(request); err != nil || *got != *want {
+		t.Errorf("decoded: got %+v, %v, want %+v", got, err, want)
 	}
 }

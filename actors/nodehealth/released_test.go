@@ -1,0 +1,32 @@
+package nodehealth
+
+import (
+	"encoding/hex"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// The bytes are those of release 9957b8f6. Never change them: see docs/CONTRIBUTING.md.
+func TestReleasedReportsOfFaultsKeepTheirBytes(t *testing.T) {
+	const times = "0000000000000007" + "0000000000000100"
+	for released, want := range map[string]report{
+		"1000" + times:                      {Status: Status{Stalled: true}},
+		"2000" + times:                      {Status: Status{StoreFails: true}},
+		"4000" + times:                      {Status: Status{StoreWorks: true}},
+		"8000" + times:                      {resuming: true},
+		"0000" + times + "01":               {Status: Status{Defects: OfflineDisk}},
+		"0000" + times + "0000050000000302": {paths: pathStates(appendPathState(nil, 3, msg.PathFaulty))},
+		"0000" + times + "00000001":         {Status: Status{Overloaded: true}},
+	} {
+		want.asked, want.wall = 7, time.UnixMilli(256)
+		data := want.encode()
+		if got, _ := decodeReport(data); got != want || hex.EncodeToString(data) != released {
+			t.Errorf("got %x, decoded as %+v, want %s and %+v", data, got, released, want)
+		}
+	}
+	if got, ok := decodeReport(make([]byte, 16<<10)); ok {
+		t.Errorf("the probe of a new link: got %+v, want it ignored", got)
+	}
+}
