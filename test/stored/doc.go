@@ -16,6 +16,7 @@
 // conditional writes, and a paused link.
 // 9afeb794 has format 4, and adds a tiered topic and its fork, a streams group with a member, and a share group whose state has several
 // parts, the backlog of a key, and a lost job. One of its backups has a schema.
+// 9957b8f6 adds bounds, an application that has moved from the link's source, and two restore points, which have a deleted topic.
 //
 // The release's own binary writes them, driven by the function write:
 //
@@ -27,4 +28,5 @@
 //
 // The files age, so no check may depend on the date: retention and the cleaner are switched off, and the open transaction is
 // aborted by its timeout or by a new producer, whichever comes first. A pending delay is either overdue, or due in the year 2200.
+// Restore points are kept for 200 years.
 package stored

@@ -30,6 +30,7 @@ const (
 	firstRelease  = "8522001" // has stored nothing of what is in this file
 	secondRelease = "28375a93"
 	thirdRelease  = "5b429363"
+	fourthRelease = "9afeb794"
 )
 
 // hasQueues reports whether the directory of a release has a share group, delays, conditional writes, a link and a commit log.
@@ -40,6 +41,11 @@ func hasQueues(release string) bool {
 // hasTiering reports whether the directory of a release has tiered topics, a streams group, a backlog and a backup with a schema.
 func hasTiering(release string) bool {
 	return hasQueues(release) && filepath.Base(release) != thirdRelease
+}
+
+// hasPoints reports whether the directory of a release has restore points, bounds and a moved application.
+func hasPoints(release string) bool {
+	return hasTiering(release) && filepath.Base(release) != fourthRelease
 }
 
 const (
@@ -77,9 +83,7 @@ func startCopy(t *testing.T, stored string) (n *process.Node, sasl string) {
 	if _, err := os.Stat(storeOf(stored)); err != nil {
 		return start(t, process.Dir(dir))
 	}
-	store := t.TempDir()
-	must(t, os.CopyFS(store, os.DirFS(storeOf(stored))))
-	return start(t, process.Dir(dir), process.Args("--object-store", store))
+	return start(t, process.Dir(dir), copyStore(t, stored))
 }
 
 func must(t *testing.T, errs ...error) {

@@ -23,8 +23,10 @@ func writeLink(t *testing.T, n *process.Node) {
 	source, _ := start(t, process.Binary(*writer))
 	createTopic(t, source, linked)
 	put(t, client(t, source), linked, "k", "copied")
-	run(t, *writer, n, "link", "create", link, "--from", source.Bootstrap, "--topic", linked, "--skip", "users")
+	writeApplication(t, source)
+	run(t, *writer, n, linkCommand(source, *target)...)
 	checkUpTo(t, n, linked, "0 k=copied")
+	writeMove(t, n, source)
 	run(t, *writer, n, "link", "pause", link)
 	must(t, source.Stop())
 	keep(t, source, linkSource)
@@ -42,7 +44,19 @@ func continueLink(t *testing.T, n *process.Node, release string) {
 	source, _ := startCopy(t, filepath.Join(release, linkSource))
 	t.Cleanup(n.Kill) // before the source's address is free for others
 	put(t, client(t, source), linked, "k", "new")
-	run(t, program.Troupe(t), n, "link", "create", link, "--replace", "--from", source.Bootstrap, "--topic", linked, "--skip", "users")
+	run(t, program.Troupe(t), n, append(linkCommand(source, release), "--replace")...)
 	run(t, program.Troupe(t), n, "link", "resume", link)
 	checkUpTo(t, n, linked, "0 k=copied", "1 k=new")
+	if hasPoints(release) {
+		continueMove(t, n, source)
+	}
+}
+
+// linkCommand returns the arguments that create the link in the directory of a release.
+func linkCommand(source *process.Node, release string) []string {
+	args := []string{"link", "create", link, "--from", source.Bootstrap, "--topic", linked, "--skip", "users"}
+	if hasPoints(release) {
+		args = append(args, "--topic", invoices)
+	}
+	return args
 }

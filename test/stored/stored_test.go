@@ -49,6 +49,9 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 					checkTiered(t, n)
 					checkStreamsGroup(t, n)
 				}
+				if hasPoints(release) {
+					checkBounds(t, n)
+				}
 			}
 			checkAll(1)
 			if hasQueues(release) {
@@ -61,6 +64,9 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 			if hasTiering(release) {
 				continueTiered(t, n)
 				continueBacklog(t, n)
+			}
+			if hasPoints(release) {
+				continuePoints(t, n, stored)
 			}
 			produce(t, n, 2)
 			n.Kill()
@@ -87,7 +93,9 @@ func write(t *testing.T) {
 	writeConditions(t, n)
 	writeLink(t, n)
 	writeBackups(t, n)
+	writeBounds(t, n)
 	writeDelays(t, n)
+	writePoints(t, n)
 	killWithUnsyncedRecord(t, n)
 	keep(t, n, "killed")
 	keepStore(t, store, "killed")

@@ -29,6 +29,14 @@ func storeOf(dir string) string {
 	return filepath.Join(filepath.Dir(dir), "stores", filepath.Base(dir))
 }
 
+// copyStore returns the option for a node that uses a copy of a stored data directory's object store.
+func copyStore(t *testing.T, stored string) process.Option {
+	t.Helper()
+	store := t.TempDir()
+	must(t, os.CopyFS(store, os.DirFS(storeOf(stored))))
+	return process.Args("--object-store", store)
+}
+
 func keepStore(t *testing.T, store, name string) {
 	t.Helper()
 	must(t, os.CopyFS(storeOf(filepath.Join(*target, name)), os.DirFS(store)))
