@@ -3,6 +3,8 @@
 // The line has the client's principal and address, the action, the resource and the outcome. It is written by the node that has accepted
 // the request, before the response, and at every log level. It never has a secret, nor the text of an error, which can quote input.
 //
+// Most lines are recorded in an actor's callback, so recording never blocks (actors/logqueue). The response is put off instead.
+//
 // Most changes are requests to the controller or to a group's coordinator. requests.go describes these, so their lines are the same in
 // all protocols: admin.DecideFor calls it for the controller's. The few others build a Change themselves. test/guards sends every API,
 // subject and route, and fails for a change that leaves no line.

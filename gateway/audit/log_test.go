@@ -122,7 +122,7 @@ func TestLineIsBoundedAndKeepsTextAsText(t *testing.T) {
 	l, _, lines := newLog(t)
 	q := &msg.DeleteOffsets{Group: "g\"\n{" + strings.Repeat("ü", 10_000), Offsets: make([]msg.CommittedOffset, maxDetails+3)}
 	q.Offsets[0].Topic = strings.Repeat("%s", 10_000)
-	l.RecordRequest(ann, q, nil)
+	l.RecordRequest(ann, q, nil, func() {})
 	got := lines()
 	if len(got) != 1 || !strings.HasPrefix(got[0].Name, "g\"\n{ü") || len(got[0].Name) > maxNameBytes+10 || got[0].More != 3 ||
 		got[0].Details[0] != strings.Repeat("%s", maxDetailBytes/2)+"..." {

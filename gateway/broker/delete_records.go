@@ -65,7 +65,7 @@ func (b *Broker) auditDeletion(client *auth.Client, at model.Position, done func
 		}
 		c := audit.Change{Action: "delete-records", Resource: audit.Topic, Name: at.Topic, Err: err}
 		b.o.Audit.Record(audit.Author(client), c.With("partition=%d", at.Partition).With("before_offset=%d", before))
-		done(logStart, err)
+		b.o.Audit.After(func() { done(logStart, err) })
 	}
 }
 

@@ -55,8 +55,7 @@ func (b *Broker) DeleteGroups(client *auth.Client, q model.Names, done func(mode
 		}
 		deletion := &msg.DeleteGroup{Group: name}
 		b.SendToGroup(name, deletion, func(err error) {
-			b.o.Audit.RecordRequest(audit.Author(client), deletion, err)
-			answered(err)
+			b.o.Audit.RecordRequest(audit.Author(client), deletion, err, func() { answered(err) })
 		})
 	}
 	g.Seal()

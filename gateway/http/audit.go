@@ -25,11 +25,12 @@ const maxRequestBytes = 256
 // requestLog logs requests.
 type requestLog struct {
 	log     zerolog.Logger
+	changes *audit.Log
 	limiter *audit.Limiter
 }
 
-func newRequestLog(log zerolog.Logger, c clock.Clock) *requestLog {
-	return &requestLog{log, audit.NewLimiter(c, func(principal auth.Principal, address netip.Addr, omitted int) {
+func newRequestLog(log zerolog.Logger, changes *audit.Log, c clock.Clock) *requestLog {
+	return &requestLog{log, changes, audit.NewLimiter(c, func(principal auth.Principal, address netip.Addr, omitted int) {
 		log.Warn().Stringer("principal", principal).Stringer("client", address).Int("requests", omitted).
 			Msg("more requests over HTTP than the log takes from one client in a minute")
 	})}
@@ -65,7 +66,7 @@ func kindOf(q *http.Request) string {
 	return auditNothing
 }
 
-// record logs requests as soon as their answers begin.
+// record logs requests as soon as their answers begin. The answer to a change waits for its lines, including the handler's.
 func (a *requestLog) record(answer http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		kind := kindOf(q)
@@ -90,6 +91,9 @@ func (a *requestLog) add(kind string, q *http.Request, status int) {
 	if a.limiter.Admit(c, once) {
 		a.log.Info().Stringer("principal", c.Principal).Stringer("client", c.Address).Str("request", request).Int("status", status).
 			Msg(kind)
+	}
+	if kind == auditChange {
+		a.changes.Wait()
 	}
 }
 

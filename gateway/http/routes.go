@@ -96,7 +96,8 @@ func newHandler(o Options) http.Handler {
 	if o.Kafka != nil && o.Broker != nil && o.Admin != nil {
 		mountConsole(mux, &o, gate)
 	}
-	handler := o.ownPages(gate.unlessStale(gate.login(newRequestLog(o.Log, gate.clock).record(gate.withReservation(o.Expansion, mux)))))
+	requests := newRequestLog(o.Log, o.Audit, gate.clock)
+	handler := o.ownPages(gate.unlessStale(gate.login(requests.record(gate.withReservation(o.Expansion, mux)))))
 	if o.RequireTLS {
 		return requireTLS(handler)
 	}

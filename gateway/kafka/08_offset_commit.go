@@ -74,11 +74,15 @@ func (s *Server) commitOffsets(c *conn.Call, topics []kmsg.OffsetCommitRequestTo
 	c.Counters().Committed(q.Group, q.Offsets)
 	s.askGroup(c, q.Group, q, func(requestErr error) {
 		client := c.Client() // each connection has its own
-		s.Broker.Audit().RecordCommit(client, client, q, requestErr)
+		audited := s.Broker.Audit().RecordCommit(client, client, q, requestErr)
 		for i := range results {
 			if results[i].err == nil {
 				results[i].err = itemError(requestErr, func() error { return q.Offsets[i].Err })
 			}
+		}
+		if audited {
+			s.Broker.Audit().After(func() { answer(results) })
+			return
 		}
 		answer(results)
 	})

@@ -29,7 +29,7 @@ type partitionMarkers struct {
 
 func (s *Server) writeTxnMarkers(c *conn.Call, req *kmsg.WriteTxnMarkersRequest) {
 	resp := req.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
-	g := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) })
+	g := route.NewGather(s.Clock, groupTimeout, func(int) { s.replyAfterAudit(c, resp) })
 	for _, p := range markersByPartition(req, resp) {
 		deliver := g.Expect()
 		client := c.Client()

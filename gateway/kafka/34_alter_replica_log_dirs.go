@@ -46,7 +46,7 @@ func (s *Server) alterReplicaLogDirs(c *conn.Call, req *kmsg.AlterReplicaLogDirs
 			}
 		}
 	}
-	c.Reply(resp)
+	s.replyAfterAudit(c, resp)
 }
 
 func (s *Server) moveReplica(topic string, partition int32, dir string) error {

@@ -27,10 +27,11 @@ func (s *Server) deleteGroups(c *conn.Call, req *kmsg.DeleteGroupsRequest) {
 		deliver := g.Expect()
 		client, q := c.Client(), &msg.DeleteGroup{Group: id}
 		s.postGroup(id, q, func(err error) {
-			s.Broker.Audit().RecordRequest(client, q, err)
-			deliver(func() {
-				out.ErrorCode, out.ErrorMessage = msg.Code(err), errorText(err)
-				c.Failed(out.ErrorCode)
+			s.Broker.Audit().RecordRequest(client, q, err, func() {
+				deliver(func() {
+					out.ErrorCode, out.ErrorMessage = msg.Code(err), errorText(err)
+					c.Failed(out.ErrorCode)
+				})
 			})
 		})
 	}

@@ -175,7 +175,7 @@ func (e *election) reply(c *conn.Call) {
 			e.resp.Topics = append(e.resp.Topics, t)
 		}
 	}
-	c.Reply(e.resp)
+	e.server.replyAfterAudit(c, e.resp)
 }
 
 // audit logs the elections of a topic, unless none was needed.

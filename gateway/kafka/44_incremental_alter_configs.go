@@ -19,7 +19,7 @@ func (s *Server) incrementalAlterConfigs(c *conn.Call, req *kmsg.IncrementalAlte
 	resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 	resp.Resources = s.alterLoggers(c, req)
 	if len(req.Resources) == 0 {
-		c.Reply(resp)
+		s.replyAfterAudit(c, resp)
 		return
 	}
 	by, byLink := rights.DeadLetterPrincipal(s.Authority, c.Client()), c.Client().IsLink()

@@ -95,3 +95,8 @@ func (s *Server) addReport(c *conn.Call, req *kmsg.DescribeConfigsRequest, resp 
 		resp.UnknownTags.Set(model.ReportTag, s.Report(files, sees))
 	}
 }
+
+// replyAfterAudit responds once the request's lines are in the audit log.
+func (s *Server) replyAfterAudit(c *conn.Call, resp kmsg.Response) {
+	s.Broker.Audit().After(func() { c.Reply(resp) })
+}

@@ -19,8 +19,7 @@ func (s *Server) askGroup(c *conn.Call, group string, q route.Request, answer fu
 // alterGroup is askGroup for an administrative change.
 func (s *Server) alterGroup(c *conn.Call, group string, q route.Request, answer func(error)) {
 	s.askGroup(c, group, q, func(err error) {
-		s.Broker.Audit().RecordRequest(c.Client(), q, err)
-		answer(err)
+		s.Broker.Audit().RecordRequest(c.Client(), q, err, func() { answer(err) })
 	})
 }
 

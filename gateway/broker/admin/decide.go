@@ -135,12 +135,11 @@ func Decide[Q Request](c *Client, timeout time.Duration, build func() Q, answer 
 // DecideFor is Decide for the request of a client, whose changes go to the audit log. A nil client is the node itself.
 func DecideFor[Q Request](c *Client, client *auth.Client, timeout time.Duration, build func() Q, answer func(Q, error)) {
 	Decide(c, timeout, build, func(q Q, err error) {
-		if err == nil {
-			c.Audit.RecordRequest(client, q, nil)
-		} else if client != nil {
-			c.Audit.RecordRequest(client, build(), err)
+		described := q
+		if err != nil && client != nil {
+			described = build()
 		}
-		answer(q, err)
+		c.Audit.RecordRequest(client, described, err, func() { answer(q, err) })
 	})
 }
 

@@ -50,11 +50,14 @@ func (g *Groups) commit(q *msg.CommitOffsets, from *Caller, out Output, reply st
 	}
 	coordinateWithRetry(g, from, q.Group, kept, build, func(q *msg.CommitOffsets, err error) {
 		others.end()
-		g.o.Audit.RecordCommit(from.Client, nil, q, err)
 		a := model.OffsetsAnswer{Offsets: []model.Position{}, Error: model.ErrorOf(err)}
 		for _, o := range slices.Concat(q.Offsets, overtaken, refused) {
 			a.Offsets = append(a.Offsets, model.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset,
 				Error: model.ErrorOf(o.Err)})
+		}
+		if g.o.Audit.RecordCommit(from.Client, nil, q, err) {
+			g.o.Audit.After(func() { out.Respond(reply, model.StatusEnd, &a, a.Error) })
+			return
 		}
 		out.Respond(reply, model.StatusEnd, &a, a.Error)
 	})
@@ -180,7 +183,6 @@ func (g *Groups) commitFound(found []model.Position, r *Request) {
 		return &msg.CommitOffsets{Group: group, Epoch: msg.Unassigned, KnowsEpochs: true, Retention: -1, Offsets: member.Commits(whole)}
 	}
 	coordinateWithRetry(g, r.From, group, len(found)*rejectedOverhead, build, func(q *msg.CommitOffsets, err error) {
-		g.o.Audit.RecordRequest(r.From.Client, q, err)
 		next := 0
 		for i := range found {
 			if found[i].Error == nil {
@@ -189,7 +191,7 @@ func (g *Groups) commitFound(found []model.Position, r *Request) {
 			}
 		}
 		a := model.OffsetsAnswer{Offsets: found, Error: model.ErrorOf(err)}
-		r.respond(&a, a.Error)
+		g.o.Audit.RecordRequest(r.From.Client, q, err, func() { r.respond(&a, a.Error) })
 	})
 }
 

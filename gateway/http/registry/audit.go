@@ -32,4 +32,7 @@ func (w *work) audit(records []record.Record, err error) {
 	for _, c := range changes {
 		w.registry.o.Audit.Record(w.client, c)
 	}
+	if len(changes) > 0 {
+		w.registry.o.Audit.Wait()
+	}
 }
