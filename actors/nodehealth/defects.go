@@ -19,4 +19,6 @@ const (
 	UnusableCertificate
 	// LostObject means that a partition that the node leads needs an object that is corrupt or missing.
 	LostObject
+	// FailingLogOutput means that the node's standard error is stalled, or loses lines. Release 0.5.0 ignores this bit.
+	FailingLogOutput
 )

@@ -47,7 +47,7 @@ func (n *Node) faults(sees func(topic string) bool) []clusterhealth.Fault {
 	return n.observe().Compare().Faults(sees)
 }
 
-// defects returns what the node tells the others about its disks, object store, routes and certificates.
+// defects returns what the node tells the others about its disks, object store, routes, certificates and log.
 func (n *Node) defects() (all nodehealth.Defects) {
 	if n.stage() < actorsStarted {
 		return 0
@@ -65,6 +65,7 @@ func (n *Node) defects() (all nodehealth.Defects) {
 	add(nodehealth.MissingRoute, len(missing) > 0)
 	add(nodehealth.BlockedRoute, len(bypassed) > 0)
 	add(nodehealth.UnusableCertificate, len(n.certificateFaults()) > 0)
+	add(nodehealth.FailingLogOutput, n.o.LogQueue.Err() != nil)
 	return all
 }
 
@@ -88,6 +89,10 @@ func (n *Node) faultDetails(sees func(topic string) bool) map[clusterhealth.Caus
 	}
 	if text := n.describeLosses(sees); text != "" {
 		details[clusterhealth.LostObject] = text
+	}
+	if err := n.o.LogQueue.Err(); err != nil {
+		lost := n.o.LogQueue.Lost()
+		details[clusterhealth.FailingLogOutput] = fmt.Sprintf("%v; lines lost so far: %d audit, %d other", err, lost.Audit, lost.Other)
 	}
 	return details
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/logqueue"
 )
 
 // lifetime ends the node's background work when the node stops, or the process when it can't go on.
@@ -44,7 +46,13 @@ type restartNeeded struct{ error }
 
 // endProcess ends the process so that it is restarted, for a reason that has been logged.
 func (n *Node) endProcess(err error) {
-	n.lifetime.fatalOnce.Do(func() { n.o.Fatal(restartNeeded{err}) })
+	n.lifetime.fatalOnce.Do(func() { n.exit(restartNeeded{err}) })
+}
+
+// exit ends the process once the log has the reason. A store whose sync has failed acknowledges nothing meanwhile.
+func (n *Node) exit(err error) {
+	n.o.LogQueue.Flush(logqueue.Patience)
+	n.o.Fatal(err)
 }
 
 // exitCode returns the exit code for an error of Options.Fatal. Supervisors don't restart a node after ExitStorage.
@@ -62,6 +70,6 @@ func (n *Node) fatal(err error) {
 		n.log.WithLevel(zerolog.FatalLevel).Err(err).Str("data", n.o.Dir).
 			Msg("syncing data to disk failed: exiting at once; check the disk, then start the node again, and it recovers what the " +
 				"disk holds")
-		n.o.Fatal(err)
+		n.exit(err)
 	})
 }

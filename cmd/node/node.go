@@ -90,6 +90,9 @@ func newNode(o Options) (*Node, error) {
 		expansion: budget.NewMemory(expansionFor(o.Memory)),
 	}
 	n.audit = audit.New(n.log, o.Clock)
+	if o.LogQueue != nil {
+		n.audit.UseQueue(o.LogQueue, o.AuditOutput)
+	}
 	n.image.Store(metadata.Empty())
 	n.objects.bound = objects.Bind(o.ObjectStore)
 	n.newMonitor()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/logqueue"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/actors/network/peerlink"
@@ -104,6 +105,9 @@ type Options struct {
 	// SetLogLevel lets operators change the level of Log, and RecentLog has its last lines for a bundle. Both may be nil.
 	SetLogLevel func(zerolog.Level)
 	RecentLog   *doctor.RecentLog
+	// LogQueue is what Log leads to, and AuditOutput replaces the output of Log for audit lines. Both are nil if Log writes directly.
+	LogQueue    *logqueue.Queue
+	AuditOutput io.Writer
 	// Collectors are added to the metrics that /metrics returns.
 	Collectors []prometheus.Collector
 	// Version and Revision are those of the program.

@@ -21,6 +21,8 @@ const kafkaServerName = "kafka-server-start"
 
 // runKafkaServer runs a node with the settings of a Kafka container, and returns its exit code.
 func (s shell) runKafkaServer(ctx context.Context, args []string) int {
+	flush := s.queueOutput()
+	defer flush()
 	err := s.serveAsKafka(ctx, args)
 	if err == nil {
 		return exitDone
@@ -51,7 +53,7 @@ func (s shell) serveAsKafka(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	log, err := newLog(set.logLevel, set.logFormat, s.err)
+	log, err := set.newLog(queueOf(s.err))
 	if err != nil {
 		return misuse{err}
 	}
@@ -69,7 +71,7 @@ func (s shell) serveAsKafka(ctx context.Context, args []string) error {
 		if err != nil {
 			return fmt.Errorf("listening for brokers: %w", err)
 		}
-		fmt.Fprintln(s.out, dropin.ReadyLine(c.ID))
+		printReady(s.out, dropin.ReadyLine(c.ID), s.err, log)
 		return plan.ExplainVolume(c.Serve(ctx, l))
 	}
 	if plan.Broker != nil {

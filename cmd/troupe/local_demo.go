@@ -32,10 +32,9 @@ func (l *local) runDemo(ctx context.Context, flags *pflag.FlagSet) (err error) {
 			return err
 		}
 	}
-	// A terminal that is closed, or a pipe, must not leave the directory behind.
+	// A terminal that is closed must not leave the directory behind.
 	ctx, restoreSignals := signal.NotifyContext(ctx, syscall.SIGHUP)
 	defer restoreSignals()
-	signal.Ignore(syscall.SIGPIPE)
 	if l.data, err = os.MkdirTemp("", "troupe-demo-"); err != nil {
 		return fmt.Errorf("creating the demo's directory: %w; set TMPDIR to a directory that you can write to", err)
 	}

@@ -60,6 +60,11 @@ func main() {
 // run executes a command line and returns its exit code.
 func (s shell) run(ctx context.Context, args []string) int {
 	root := s.root()
+	if c, _, _ := root.Find(args); c.Parent() == root && (c.Name() == "serve" || c.Name() == "local") {
+		flush := s.queueOutput()
+		defer flush()
+		root = s.root() // the commands have copies of s
+	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {

@@ -12,7 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/mattn/go-isatty"
 	"github.com/rs/zerolog"
 	"github.com/spf13/cobra"
 
@@ -94,7 +93,7 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	if o.TLS != nil {
 		defer o.TLS.Close()
 	}
-	o.Collectors = append(o.Collectors, keeper)
+	o.Collectors = append(lostLineCounters(o.LogQueue), keeper)
 	o.Version, o.Revision = thisBuild().Version, thisBuild().Revision
 	for _, dir := range set.directories() {
 		if warning := volumeWarning(dir); warning != "" {
@@ -110,12 +109,10 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	case err != nil:
 		return err
 	}
-	if _, err := fmt.Fprintln(out, readyLine(n, set)); err != nil {
-		o.Log.Warn().Err(err).Msg("can't write the ready line to standard output")
-	}
+	printReady(out, readyLine(n, set), logs, o.Log)
 	if set.container != nil {
 		set.container.CreateTopics(ctx, n.CreateTopic, o.Log)
-		fmt.Fprintln(out, dropin.ReadyLine(set.nodeID))
+		printReady(out, dropin.ReadyLine(set.nodeID), logs, o.Log)
 	}
 	manager.notify(stateReady)
 	<-ctx.Done()
@@ -160,14 +157,15 @@ func quoted(text string) string {
 
 // node converts the settings into options of a node.
 func (s *settings) node(logs io.Writer) (node.Options, error) {
-	recent := &doctor.RecentLog{}
-	log, err := newLog(s.logLevel, s.logFormat, logs, recent)
+	recent, queue := &doctor.RecentLog{}, queueOf(logs)
+	log, err := s.newLog(queue, recent)
 	if err != nil {
 		return node.Options{}, err
 	}
 	s.seeds = input.Split(strings.Join(s.seeds, ","), ",") // also accepts spaces: a:9093, b:9093
 	o := s.options()
 	o.Log, o.RecentLog = log, recent
+	o.LogQueue, o.AuditOutput = queue, io.MultiWriter(recent, s.formatLog(queue, queue.Audit()))
 	if err := advertiseListeners(o.Kafka, s.advertise); err != nil {
 		return o, err
 	}
@@ -276,30 +274,4 @@ func named(text string) (name, address string) {
 		return name, address
 	}
 	return "PLAINTEXT", text
-}
-
-func parseLogLevel(level string) (zerolog.Level, error) {
-	l, err := zerolog.ParseLevel(level)
-	if err != nil || level == "" || l < zerolog.TraceLevel || l > zerolog.ErrorLevel {
-		return l, fmt.Errorf("log-level %s: want trace, debug, info, warn or error", level)
-	}
-	return l, nil
-}
-
-// newLog creates the node's logger. The copies get JSON in every format.
-func newLog(level, format string, w io.Writer, copies ...io.Writer) (zerolog.Logger, error) {
-	l, err := parseLogLevel(level)
-	if err != nil {
-		return zerolog.Nop(), err
-	}
-	f, isFile := w.(*os.File)
-	terminal := isFile && isatty.IsTerminal(f.Fd())
-	switch {
-	case format == "console" || format == "auto" && terminal:
-		w = zerolog.ConsoleWriter{Out: w, NoColor: !terminal, TimeFormat: "15:04:05.000"}
-	case format == "json" || format == "auto":
-	default:
-		return zerolog.Nop(), fmt.Errorf("log-format %s: want console, json or auto", format)
-	}
-	return zerolog.New(io.MultiWriter(append(copies, w)...)).Level(l).With().Timestamp().Logger(), nil
 }

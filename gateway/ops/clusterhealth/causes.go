@@ -23,6 +23,7 @@ const (
 	UnusableCertificate Cause = "unusable_certificate"
 	MissingRoute        Cause = "missing_route"
 	BlockedRoute        Cause = "blocked_route"
+	FailingLogOutput    Cause = "failing_log_output"
 	NoController        Cause = "no_controller"
 	ClockUnconfirmed    Cause = "clock_unconfirmed"
 	LostPartitions      Cause = "lost_partitions"
@@ -84,6 +85,8 @@ var kinds = []kind{
 		"open the port of --nats-routes between the nodes, and check --nats-routes-advertise"},
 	{BlockedRoute, Warning, "routes", false, "node {node} bypasses a blocked NATS route through the peer listener",
 		"open the port of --nats-routes between the nodes, and check --nats-routes-advertise"},
+	{FailingLogOutput, Warning, "nodes", false, "node {node} can't write its log to standard error, so audit lines are late or lost",
+		"check the program that reads the log, or free space on the log's disk; if that program has exited, restart the node"},
 	{NoController, Problem, "nodes", true, "no leader of the metadata log responds",
 		"start the nodes that are down; if they are lost, see `troupe cluster recover --help`"},
 	{ClockUnconfirmed, Problem, "clocks", false,
