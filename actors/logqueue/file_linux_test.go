@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,6 +20,7 @@ func TestMain(m *testing.M) {
 	case "":
 		os.Exit(m.Run())
 	case "read":
+		runtime.GOMAXPROCS(1) // so that no other goroutine writes the lines in time
 		repeat(Stderr(), "last\n", 20)
 	case "stalled":
 		q := Stderr()
