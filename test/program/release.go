@@ -29,7 +29,11 @@ func ReleasedTroupe(t testing.TB) string {
 	return path
 }
 
-var releasedBinary = sync.OnceValues(func() (string, error) {
+var releasedBinary = sync.OnceValues(func() (string, error) { return BuildAt(LastRelease, "./cmd/troupe") })
+
+// BuildAt builds a program with the sources of a commit, and returns the path of its binary in Go's build cache. The program is a
+// package of that commit, or the absolute path of a Go file that imports its packages.
+func BuildAt(commit, program string) (string, error) {
 	mod, err := goCommand("", "env", "GOMOD")
 	if err != nil {
 		return "", err
@@ -41,7 +45,7 @@ var releasedBinary = sync.OnceValues(func() (string, error) {
 	defer os.RemoveAll(sources)
 	archive := filepath.Join(sources, "release.tar")
 	for _, cmd := range []*exec.Cmd{
-		exec.Command("git", "-C", filepath.Dir(mod), "archive", "-o", archive, LastRelease),
+		exec.Command("git", "-C", filepath.Dir(mod), "archive", "-o", archive, commit),
 		exec.Command("tar", "-xf", archive, "-C", sources),
 	} {
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -49,5 +53,5 @@ var releasedBinary = sync.OnceValues(func() (string, error) {
 		}
 	}
 	// Without -trimpath, the temporary directory would be part of each key in the build cache.
-	return cachedBinary(sources, "-trimpath", "./cmd/troupe")
-})
+	return cachedBinary(sources, "-trimpath", program)
+}
