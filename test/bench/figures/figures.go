@@ -24,6 +24,7 @@ type Options struct {
 	Only  string
 	Limit time.Duration
 
+	dir      string
 	page     string
 	reported *[]section // shared by all copies
 }
@@ -34,6 +35,7 @@ func (o *Options) Flags(rounds int, limit time.Duration) {
 	flag.Float64Var(&o.Scale, "scale", 1, "multiplies how much is done: records, members, seconds")
 	flag.StringVar(&o.Only, "only", "", "only works whose name contains this, or one of several texts with | between them")
 	flag.DurationVar(&o.Limit, "limit", limit, "give up after this long")
+	flag.StringVar(&o.dir, "dir", os.TempDir(), "keep the nodes' data below this directory")
 	flag.StringVar(&o.page, "write", "", "replace the measured tables in this page, such as docs/reference/benchmarks.md")
 	o.reported = new([]section)
 }
@@ -52,7 +54,7 @@ func (o *Options) within(name string, f func(ctx context.Context, dir string) er
 	defer cancel()
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	dir, err := os.MkdirTemp("", name)
+	dir, err := os.MkdirTemp(o.dir, name)
 	if err != nil {
 		return err
 	}

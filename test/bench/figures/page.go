@@ -54,7 +54,7 @@ func commandLine(name string) string {
 	line := strings.TrimSuffix("go run ./test/bench/"+name, "/bench")
 	flag.Visit(func(f *flag.Flag) {
 		switch value := f.Value.String(); {
-		case slices.Contains([]string{"write", "troupe", "port", "limit"}, f.Name):
+		case slices.Contains([]string{"write", "troupe", "port", "limit", "dir"}, f.Name):
 		case f.Name == "release" || f.Name == "beside":
 			line += " -" + f.Name + "=FILE"
 		case value == "true":

@@ -48,17 +48,17 @@ func (t *Table) Print(w io.Writer) {
 	for _, row := range t.rows {
 		fmt.Fprintf(w, "| %s |", row)
 		for _, column := range t.columns {
-			fmt.Fprintf(w, " %s |", median(t.values[[2]string{row, column}]))
+			fmt.Fprintf(w, " %s |", formatMedian(t.values[[2]string{row, column}]))
 		}
 		if t.Ratio[0] != "" {
-			fmt.Fprintf(w, " %s |", median(t.ratios(row)))
+			fmt.Fprintf(w, " %s |", formatMedian(Ratios(t.values[[2]string{row, t.Ratio[0]}], t.values[[2]string{row, t.Ratio[1]}])))
 		}
 		fmt.Fprintln(w)
 	}
 }
 
-func (t *Table) ratios(row string) (all []float64) {
-	ours, theirs := t.values[[2]string{row, t.Ratio[0]}], t.values[[2]string{row, t.Ratio[1]}]
+// Ratios divides ours by theirs, round by round. It leaves out the rounds in which theirs is 0.
+func Ratios(ours, theirs []float64) (all []float64) {
 	for i := range min(len(ours), len(theirs)) {
 		if theirs[i] != 0 {
 			all = append(all, ours[i]/theirs[i])
@@ -67,15 +67,16 @@ func (t *Table) ratios(row string) (all []float64) {
 	return all
 }
 
-// median returns "" if there are no values.
-func median(values []float64) string {
+// formatMedian returns "" if there are no values.
+func formatMedian(values []float64) string {
 	if len(values) == 0 {
 		return ""
 	}
-	return Format(middle(values))
+	return Format(Median(values))
 }
 
-func middle(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+// Median returns the middle value, or the greater of the two in the middle.
+func Median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
 // Format leaves out the digits that no measurement here supports.
 func Format(v float64) string {
@@ -98,7 +99,7 @@ type Cell struct {
 func (t *Table) Column(column string) (cells []Cell) {
 	for _, row := range t.rows {
 		if values := t.values[[2]string{row, column}]; len(values) > 0 {
-			cells = append(cells, Cell{row, middle(values)})
+			cells = append(cells, Cell{row, Median(values)})
 		}
 	}
 	return cells
