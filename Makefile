@@ -44,7 +44,7 @@ ONE_GOROUTINE = ^Test(ReleasedJSONFieldsStay|Sim)$$
 SIM_GUESTS = ^($(shell grep -lE '(/gateway/client|/kgo|/nats\.go)"$$' test/sim/*_test.go | xargs grep -ohP '^func \KTest\w+' | paste -sd'|'))$$
 
 .PHONY: help build release test test-long sim race lint lint-js vulns fuzz interop bench groups nats loss faults copies guards grow upgrade \
-	chart screenshot clean
+	compare chart screenshot clean
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
@@ -92,6 +92,9 @@ interop: ## real clients against a real node; needs kcat, Java 17 and Maven for 
 
 bench: ## side by side with Apache Kafka; needs Java 17 and Maven
 	$(GO) run ./test/bench
+
+compare: ## marks what is worse than in the last release, or in COMMIT; ONLY selects loads, ROUNDS (6) repeats them, DIR holds the data
+	$(GO) run ./test/bench -compare -rounds $(or $(ROUNDS),6) -only "$(ONLY)" $(if $(COMMIT),-commit "$(COMMIT)") $(if $(DIR),-dir "$(DIR)")
 
 groups: ## rebalances and commits beside Apache Kafka, three nodes each; needs Java 17 and Maven
 	$(GO) run ./test/bench/groups

@@ -56,6 +56,7 @@ func (w coldWork) measure(ctx context.Context, t *figures.Table, scale float64, 
 	if err := old.restart(ctx, syscall.SIGTERM, "a clean stop"); err != nil {
 		return err
 	}
+	syncAll()
 	if err := old.dropCached(); err != nil {
 		return err
 	}

@@ -12,12 +12,14 @@
 //	go run ./test/bench -security [-rounds 3] [-kafka=false] [-scale 1]
 //	go run ./test/bench -cold [-rounds 3] [-kafka=false] [-scale 1] [-only troupe]
 //	go run ./test/bench -partitions [-release FILE] [-troupe FILE] [-warm-up 1m] [-rounds 3] [-kafka=false] [-scale 1] [-only "a|b"]
+//	go run ./test/bench -compare -rounds 6 [-commit COMMIT] [-release FILE] [-troupe FILE] [-dir DIR] [-scale 1] [-only "a|b"]
 //
 // With -nodes 3 it compares clusters of three nodes, with three replicas of everything (cluster.go).
 // With -security it measures what TLS, SASL and ACLs cost instead (security.go).
 // With -cold it measures starts with 10 GiB of data, and consumers that read data which is not in the page cache (cold.go).
 // With -partitions it measures latency and throughput with up to 1,000 partitions, with and without syncs, also beside an earlier
 // release (matrix.go). -only selects among stream, shapes, latency, three and ProducerPerformance; -defaults sets no topic configs.
+// With -compare it runs mixed loads on this checkout and on the last release, and marks what is worse beyond the noise (compare.go).
 // With -write docs/reference/benchmarks.md, -partitions and -security replace their tables there.
 //
 // Kafka needs Java 17 and Maven, which downloads its jars once into the user's cache directory.
@@ -32,6 +34,7 @@ import (
 
 	"github.com/troupe/troupe/test/bench/figures"
 	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/program"
 )
 
 func main() {
@@ -43,12 +46,16 @@ func main() {
 	security := flag.Bool("security", false, "measure what TLS, SASL and ACLs cost")
 	cold := flag.Bool("cold", false, "measure starts with 10 GiB of data, and consumers of old data")
 	byPartitions := flag.Bool("partitions", false, "measure latency and throughput with few and many partitions")
+	compare := flag.Bool("compare", false, "compare this checkout with the last release, and mark what is worse")
+	commit := flag.String("commit", program.LastRelease, "with -compare: the commit to compare with")
 	var m matrix
-	flag.StringVar(&m.release, "release", "", "with -partitions: the binary of an earlier release, as one more contender")
+	flag.StringVar(&m.release, "release", "", "an earlier release's binary: one more contender for -partitions, or the broker of -commit")
 	flag.BoolVar(&m.defaultsOnly, "defaults", false, "with -partitions: compare only the brokers' default configs, in half the time")
 	flag.DurationVar(&m.kafkaWarmUp, "warm-up", time.Minute, "with -partitions: for how long Kafka gets the loads before they count")
 	o.Main("bench", func(ctx context.Context, dir string) error {
 		switch {
+		case *compare:
+			return runComparison(ctx, o, *commit, m.release, dir)
 		case *security:
 			return runSecurity(ctx, o, *kafka, dir)
 		case *byPartitions:

@@ -60,14 +60,16 @@ func (o *oldData) countRecords(ctx context.Context) (n int64, err error) {
 	return n, err
 }
 
-// dropCached removes the broker's files from the page cache.
+// dropCached removes the broker's files from the page cache, except for what is not on the disk yet.
 func (o *oldData) dropCached() error {
-	syncAll()
 	return filepath.WalkDir(o.dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || !e.Type().IsRegular() {
-			return err
+		if err == nil && e.Type().IsRegular() {
+			err = dropCached(path)
 		}
-		return dropCached(path)
+		if os.IsNotExist(err) { // the broker has removed the file meanwhile
+			return nil
+		}
+		return err
 	})
 }
 

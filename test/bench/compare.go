@@ -1,0 +1,130 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/test/bench/figures"
+	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/program"
+)
+
+//go:embed handler/handler.go
+var handlerSource []byte
+
+// build holds the binaries of one side of a comparison.
+type build struct{ name, troupe, handler string }
+
+// The sides of a comparison.
+const base, checkout = 0, 1
+
+// comparison measures this checkout beside another commit.
+type comparison struct {
+	figures.Options
+	builds [2]build
+}
+
+// runComparison fails if a figure is worse than at commit, or a load has failed. troupe is the commit's binary, or empty to build it.
+func runComparison(ctx context.Context, o figures.Options, commit, troupe, dir string) error {
+	loads := slices.DeleteFunc(mixedLoads(), func(l mixedLoad) bool { return !o.Selects(l) })
+	if len(loads) == 0 {
+		return fmt.Errorf("-only %q selects nothing: try commits, crowd, transactions, cold, SDK, rest or 3 nodes", o.Only)
+	}
+	if o.Rounds < 1 || o.Scale <= 0 {
+		return fmt.Errorf("got -rounds %d and -scale %g, want both above 0", o.Rounds, o.Scale)
+	}
+	c := comparison{o, [2]build{base: {name: commit, troupe: troupe}, checkout: {name: "checkout"}}}
+	if err := c.build(ctx, loads, dir); err != nil {
+		return err
+	}
+	outcomes := make([]outcome, len(loads))
+	begun := time.Now()
+	for round := range o.Rounds {
+		for i, l := range loads {
+			out := &outcomes[i]
+			out.load = l.name
+			for _, side := range inTurns([]int{base, checkout}, round) {
+				if out.err != nil || ctx.Err() != nil {
+					break
+				}
+				turn := fmt.Sprintf("round %d of %d, %s, %s", round+1, o.Rounds, l.name, c.builds[side].name)
+				fmt.Fprintf(os.Stderr, "%4.0f s: %s\n", time.Since(begun).Seconds(), turn)
+				measured, err := c.turn(ctx, l, side, dir)
+				if err == nil {
+					out.rounds[side] = append(out.rounds[side], measured)
+				} else if ctx.Err() == nil {
+					out.err = fmt.Errorf("%s: %w", turn, err)
+				}
+			}
+		}
+	}
+	return errors.Join(printVerdicts(os.Stdout, commit, outcomes), context.Cause(ctx))
+}
+
+// build compiles the binaries that the loads need.
+func (c *comparison) build(ctx context.Context, loads []mixedLoad, dir string) (err error) {
+	theirs, ours := &c.builds[base], &c.builds[checkout]
+	fmt.Fprintf(os.Stderr, "building %s and this checkout\n", theirs.name)
+	if theirs.troupe == "" && slices.ContainsFunc(loads, func(l mixedLoad) bool { return !l.sdk }) {
+		if theirs.troupe, err = program.BuildAt(theirs.name, "./cmd/troupe"); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(loads, func(l mixedLoad) bool { return l.sdk }) {
+		if ours.handler, err = filepath.Abs(filepath.Join(dir, "handler")); err != nil {
+			return err
+		}
+		source := ours.handler + ".go"
+		if err := os.WriteFile(source, handlerSource, 0o600); err != nil {
+			return err
+		}
+		if theirs.handler, err = program.BuildAt(theirs.name, source); err != nil {
+			return err
+		}
+		if out, err := exec.CommandContext(ctx, "go", "build", "-o", ours.handler, source).CombinedOutput(); err != nil {
+			return fmt.Errorf("building the SDK program: %w\n%s", err, out)
+		}
+	}
+	ours.troupe, err = trio.Build(ctx, dir)
+	return err
+}
+
+// turn runs a load once, on new nodes. With the same nodes in all rounds, a lucky placement of leaders would look like a better build.
+func (c *comparison) turn(ctx context.Context, l mixedLoad, side int, dir string) ([]figure, error) {
+	span := time.Duration(c.Scale * float64(brief))
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+10*span)
+	defer cancel()
+	dir, err := os.MkdirTemp(dir, "turn")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	troupe := c.builds[side].troupe
+	if l.sdk {
+		troupe = c.builds[checkout].troupe
+	}
+	syncAll()
+	cluster, err := trio.Launch(dir, troupe, l.nodes, "group.initial.rebalance.delay.ms=0")
+	defer cluster.Kill()
+	if err != nil {
+		return nil, err
+	}
+	if err := cluster.AwaitNodes(ctx); err != nil {
+		return nil, err
+	}
+	t := trial{load{contenderOf(cluster), "main", l.recordSize}, dir, c.builds[side].handler, c.Scale, span}
+	if err := t.create(ctx, l.partitions, nil); err != nil {
+		return nil, err
+	}
+	if err := trio.AwaitLeaders(ctx, cluster.Kafka, l.partitions); err != nil {
+		return nil, err
+	}
+	return l.run(t, ctx)
+}
