@@ -2,7 +2,8 @@
 //
 // A line that the kernel takes without blocking is written at once, by its caller (file.go). That is the usual case with a pipe, a socket
 // or a terminal, and matters because Go runs no code after an unrecovered panic. Any other line is queued for a goroutine. So are all
-// lines for a regular file, which has no write that can't block.
+// lines for a regular file, which has no write that can't block. If nothing else is queued, their caller yields to that goroutine for at
+// most 2 ms, in place of a system call of its own. A file that stalls therefore costs one caller 2 ms, once.
 //
 // The queue is bounded, and audit lines have room of their own. A line is lost if it finds no room, or if its write fails. Losses are
 // counted, and a notice of them is tried until the log takes it. That also finds out when the log of a quiet node works again.

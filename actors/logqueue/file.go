@@ -34,6 +34,15 @@ func Stderr() *Queue {
 	return q
 }
 
+func isRegularFile(out io.Writer) bool {
+	f, isFile := out.(*os.File)
+	if !isFile {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode().IsRegular()
+}
+
 // nonblockingWrite returns Queue.tryWrite for out. That ignores errors, which the blocking write then gets again.
 func nonblockingWrite(out io.Writer) func([]byte) int {
 	never := func([]byte) int { return 0 }

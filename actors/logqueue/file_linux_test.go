@@ -5,10 +5,12 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -68,6 +70,26 @@ func TestLinesBeforeAPanicComeOut(t *testing.T) {
 		before, _, traced := strings.Cut(string(<-read), "panic: unrecovered")
 		check(t, "the lines", before, strings.Repeat("last\n", 20))
 		check(t, "a trace", traced, true)
+	})
+}
+
+func TestLineIsInAWorkingFileWhenWriteReturnsAndAStalledFileDelaysOnlyOne(t *testing.T) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	check(t, "creating the file", err, nil)
+	defer f.Close()
+	synctest.Test(t, func(t *testing.T) {
+		q, began := New(f), time.Now()
+		repeat(q, "last\n", 200)
+		text, _ := os.ReadFile(f.Name())
+		check(t, "the lines", strings.Count(string(text), "last\n"), 200)
+
+		unread, stalled := io.Pipe()
+		q.out = stalled
+		repeat(q, "late\n", 200)
+		check(t, "the virtual time of all writes", time.Since(began), handOver)
+		go io.Copy(io.Discard, unread)
+		q.Flush(time.Hour)
+		stalled.Close()
 	})
 }
 

@@ -13,6 +13,9 @@ import (
 // Patience is how long a write may take, and a response may wait, before the log counts as stalled.
 const Patience = time.Second
 
+// handOver is how long the writer of a line yields to the goroutine that writes it to an idle regular file.
+const handOver = 2 * time.Millisecond
+
 // These bound the queued lines of each kind.
 const (
 	maxOtherBytes = 4 << 20
@@ -24,11 +27,13 @@ var (
 	errBehind = errors.New("the log takes lines too slowly")
 )
 
-// Queue is an io.Writer that never blocks and never fails. Each write is a line. It is safe for concurrent use.
+// Queue is an io.Writer that never fails, and that no stalled output blocks. Each write is a line. It is safe for concurrent use.
 type Queue struct {
 	out io.Writer
 	// tryWrite writes as much as it can without blocking, and returns how much that was.
 	tryWrite func([]byte) int
+	// isFile is set for a regular file.
+	isFile bool
 	// onHang is called when hung changes.
 	onHang func(bool)
 
@@ -66,7 +71,7 @@ type line struct {
 
 // New creates a queue for out. It needs no closing, since an empty queue has no goroutine.
 func New(out io.Writer) *Queue {
-	q := &Queue{out: out, tryWrite: nonblockingWrite(out), onHang: func(bool) {}}
+	q := &Queue{out: out, tryWrite: nonblockingWrite(out), isFile: isRegularFile(out), onHang: func(bool) {}}
 	q.audit.limit, q.other.limit = maxAuditBytes, maxOtherBytes
 	return q
 }
@@ -95,8 +100,13 @@ func (q *Queue) add(to *lane, text []byte) int {
 	if !q.draining && !q.torn {
 		written = q.tryWrite(text)
 	}
-	if written < len(text) {
-		q.push(to, line{text: bytes.Clone(text[written:]), begun: written > 0})
+	if written == len(text) {
+		return len(text)
+	}
+	wasIdle := !q.draining
+	q.push(to, line{text: bytes.Clone(text[written:]), begun: written > 0})
+	if wasIdle && q.isFile {
+		q.awaitDrained(handOver)
 	}
 	return len(text)
 }

@@ -60,14 +60,20 @@ func (q *Queue) Flush(limit time.Duration) {
 		return
 	}
 	q.queueNotice()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.draining && !q.hung {
+		q.awaitDrained(limit)
+	}
+}
+
+// awaitDrained waits for releaseFlushes, or until limit has passed. The caller holds mu, which is released meanwhile.
+func (q *Queue) awaitDrained(limit time.Duration) {
 	done := make(chan struct{})
 	release := sync.OnceFunc(func() { close(done) })
-	q.mu.Lock()
 	q.flushes = append(q.flushes, release)
-	if !q.draining || q.hung {
-		q.releaseFlushes()
-	}
 	q.mu.Unlock()
+	defer q.mu.Lock()
 	defer clock.System().AfterFunc(limit, release).Stop()
 	<-done
 }
