@@ -134,8 +134,10 @@ func (t trial) produceAndCommit(ctx context.Context) ([]figure, error) {
 		offsets := kadm.Offsets{t.topic: {0: {Topic: t.topic, At: n, LeaderEpoch: -1}}}
 		return kadm.NewClient(common.Client).CommitAllOffsets(ctx, fmt.Sprint("group-", n%groups), offsets)
 	}
-	if err := commit(0); err != nil { // creates the coordinators' topic
-		return nil, err
+	for n := range int64(8 * groups) { // creates the coordinators' topic, and lets the broker take the groups for light clients
+		if err := commit(n); err != nil {
+			return nil, err
+		}
 	}
 	observe := common.Observe
 	common.Observe = func(measure func() error) error {
