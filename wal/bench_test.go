@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -151,44 +152,70 @@ func BenchmarkSyncOne(b *testing.B) {
 	b.ReportMetric(float64(cpu()-began)/float64(b.N), "cpu-ns/op")
 }
 
-// BenchmarkManySegments compares a short log with one that has the segments of 10 TB. Each segment holds one frame.
+// BenchmarkManySegments compares a short log with one that has the segments of 1 TB. Each segment holds one frame.
 func BenchmarkManySegments(b *testing.B) {
-	for _, segments := range []int64{10, 10_000} {
-		dir, random := b.TempDir(), rand.New(rand.NewPCG(1, 1))
-		s, payload := openStore(b, dir), randomBytes(random, 1<<10)
-		l := openLog(b, s, "a-0")
-		for offset := range segments {
-			appendTo(b, l, recordsFrame(1, offset, 1, 1, payload))
-			if err := l.Roll(); err != nil {
+	for _, segments := range []int64{100, 60_000} {
+		b.Run(fmt.Sprint(segments), func(b *testing.B) { benchmarkSegments(b, segments) })
+	}
+}
+
+func benchmarkSegments(b *testing.B, segments int64) {
+	disk := &manifestCounter{}
+	s := openStore(b, b.TempDir(), withDisk(disk))
+	l := openLog(b, s, "a-0")
+	addSegments(b, l, int(segments), 100)
+	b.Run("read", func(b *testing.B) {
+		for b.Loop() {
+			_, n, release, err := l.Reader().Read(rand.Int64N(segments), segments, 1, true)
+			if err != nil || n == 0 {
+				b.Fatal(n, err)
+			}
+			release()
+		}
+	})
+	b.Run("synced-append", func(b *testing.B) {
+		for b.Loop() {
+			appendTo(b, l, recordsFrame(1, l.NextOffset(), 1, 1, make([]byte, 1<<10)))
+			syncLog(b, l, nil)
+			_, _ = l.Size(), l.Reader() // as a partition does for each view
+		}
+	})
+	b.Run("open", func(b *testing.B) {
+		for b.Loop() {
+			l = reopenLog(b, l)
+		}
+		with := liveHeap()
+		if err := l.Close(); err != nil {
+			b.Fatal(err)
+		}
+		l = nil
+		awaitBackground(s)
+		b.ReportMetric(float64(with-liveHeap())/float64(segments), "heap-B/segment")
+		l = openLog(b, s, "a-0")
+	})
+	b.Run("retention", func(b *testing.B) {
+		for b.Loop() {
+			addSegments(b, l, 1, 1)
+			if _, err := l.DropHead(l.Segments()[0].NextOffset); err != nil {
 				b.Fatal(err)
 			}
-			if (offset+1)%min(segments, 100) == 0 {
-				syncLog(b, l, nil)
-			}
 		}
-		b.Run(fmt.Sprint("read/", segments), func(b *testing.B) {
-			for b.Loop() {
-				_, n, release, err := l.Reader().Read(random.Int64N(segments), segments, 1, true)
-				if err != nil || n == 0 {
-					b.Fatal(n, err)
-				}
-				release()
-			}
-		})
-		b.Run(fmt.Sprint("open/", segments), func(b *testing.B) {
-			for b.Loop() {
-				if err := l.Close(); err != nil {
-					b.Fatal(err)
-				}
-				l = openLog(b, s, "a-0")
-			}
-		})
-		next := segments
-		b.Run(fmt.Sprint("append/", segments), func(b *testing.B) {
-			for ; b.Loop(); next++ {
-				appendTo(b, l, recordsFrame(1, next, 1, 1, payload))
-				_, _ = l.Size(), l.Reader() // as a partition does for each view
-			}
-		})
-	}
+	})
+	b.Run("synced-roll", func(b *testing.B) {
+		const rolls = 1000 // which include a manifest of the long log
+		disk.bytes.Store(0)
+		for b.Loop() {
+			addSegments(b, l, rolls, 1)
+		}
+		b.ReportMetric(float64(b.Elapsed())/float64(b.N*rolls), "ns/op")
+		b.ReportMetric(float64(disk.bytes.Load())/float64(b.N*rolls), "manifest-B/op")
+	})
+}
+
+func liveHeap() int64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC() // frees what pools have held
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
 }

@@ -40,7 +40,7 @@ type Log struct {
 	unsyncedTail  *handle    // the tail's file, if it was written since the last request to sync
 	dirChanged    bool       // files were created since the last request to sync
 	isNew         bool       // this opening has made its directory
-	sealedSome    bool       // segments were sealed, and the manifest doesn't list them yet
+	manifestDue   bool       // the next sync is followed by a manifest that lists the sealed segments
 	closedLog     *ClosedLog // set by CloseIdle
 	opening       uint32     // journalEntry.openings when the log was opened
 	unsyncedFiles []*handle  // other files that the next request has to sync
@@ -118,12 +118,16 @@ type Segment struct {
 }
 
 // Segments describes the files for retention, oldest first. The last one is the tail.
-func (l *Log) Segments() []Segment {
-	out := make([]Segment, 0, len(l.sealed)+1)
-	for i := range l.sealed {
-		out = append(out, l.sealed[i].segment())
+func (l *Log) Segments() []Segment { return l.FirstSegments(len(l.sealed) + 1) }
+
+// FirstSegments returns the first n of Segments, or all if there are fewer. Its cost does not grow with the log.
+func (l *Log) FirstSegments(n int) []Segment {
+	r := l.Reader()
+	out := make([]Segment, min(n, r.spanCount()))
+	for i := range out {
+		out[i] = r.span(i).segment()
 	}
-	return append(out, l.tail.segment())
+	return out
 }
 
 // Tail describes the last file.
@@ -188,8 +192,8 @@ func (l *Log) requestSync(hs *HardState, later bool, done func(error)) {
 	if l.closedLog != nil {
 		more.closed, more.opening = l.closedLog, l.opening
 	}
-	if l.sealedSome && done != nil {
-		l.sealedSome, done = false, l.listSealed(done)
+	if l.manifestDue && done != nil {
+		l.manifestDue, done = false, l.listSealed(done)
 	}
 	if l.store.syncer.request(l.syncs, more, later, done) {
 		l.unsyncedFiles, l.dirChanged, l.ownerChanged = l.unsyncedFiles[:0], false, false

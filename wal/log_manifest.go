@@ -233,7 +233,8 @@ func parseHead(b []byte) (logHead, error) {
 // manifestWriter writes a log's manifest. Its owner does that when it drops or truncates entries, and the background
 // after files were sealed.
 type manifestWriter struct {
-	latest uint64 // number of the owner's latest manifest
+	latest   uint64 // number of the owner's latest manifest
+	unlisted uint64 // number of the first file that it doesn't list
 
 	mu      sync.Mutex
 	written uint64 // number of the manifest that was written last
@@ -285,6 +286,7 @@ func (l *Log) writeManifest(number uint64, m *logManifest, makeRoom ...func() bo
 // nextManifest returns the manifest that lists files, and its number. unlisted is the number of the next file.
 func (l *Log) nextManifest(head logHead, files []span, unlisted uint64) (uint64, *logManifest) {
 	l.manifest.latest++
+	l.manifest.unlisted = unlisted
 	m := &logManifest{head: head, unlisted: unlisted, files: files}
 	if n := len(files); n > 0 {
 		m.terms = termsUpTo(l.terms, files[n-1].last)
@@ -299,6 +301,17 @@ func termsUpTo(terms []termStart, index uint64) []termStart {
 		n--
 	}
 	return terms[:n:n]
+}
+
+// unlistedShare divides the sealed segments that the manifest may lack. Each manifest lists all files again, so this keeps the average
+// cost of a roll at that many entries, however long the log is.
+const unlistedShare = 64
+
+// isManifestDue reports whether the segment that was just sealed is to be listed at once. That is also so if its sidecar lacks the
+// checksum, which only the manifest can get later.
+func (l *Log) isManifestDue() bool {
+	last := len(l.sealed) - 1
+	return l.sealed[last-last/unlistedShare].seg.number >= l.manifest.unlisted || l.sealed[last].seg.sum.Load() == 0
 }
 
 // listSealed returns the callback of a sync that makes all sealed files durable. It has them listed in the manifest.

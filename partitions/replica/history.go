@@ -13,6 +13,7 @@ type History interface {
 	Frames(lo, hi uint64, maxBytes int) ([]wal.Frame, error)
 	Heads(lo, hi uint64, maxBytes int) ([]wal.Frame, error)
 	Segments() []wal.Segment
+	FirstSegments(n int) []wal.Segment
 	Tail() wal.Segment
 	LoadState() (index uint64, state []byte, err error)
 	CompactingTo() int64

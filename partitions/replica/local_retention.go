@@ -115,7 +115,7 @@ func (c *Core) OfferFrom(now time.Time) uint64 {
 
 // skipsUploaded reports whether a member that needs the entry at index copies less than half as much if it gets files instead.
 func (c *Core) skipsUploaded(index uint64, segments []wal.Segment) bool {
-	if !c.HasObjects() || len(segments) == 0 {
+	if len(segments) == 0 {
 		return false
 	}
 	segments = c.joinCompacted(segments)

@@ -103,7 +103,7 @@ func (c *Core) NextCheck() *ObjectCheck {
 	if !c.HasObjects() || c.damage != nil || t.check != nil || t.unavailable || t.dropTo == 0 && !t.suspicious {
 		return nil
 	}
-	base := c.Log.Segments()[0].BaseOffset
+	base := c.Log.FirstSegments(1)[0].BaseOffset
 	t.check = &ObjectCheck{ID: c.ID, Remote: t.remote, LogStart: c.logStart, IntactFrom: max(base, c.CompactedTo()),
 		Drop: msg.OffsetRange{From: max(base, c.logStart), To: t.dropTo}, Thorough: t.suspicious}
 	if t.suspicious {

@@ -104,7 +104,7 @@ func (c *Core) Saved(index uint64) {
 
 // dropFiles has whole files deleted that lie below deletableBelow.
 func (c *Core) dropFiles() {
-	if segments := c.Log.Segments(); len(segments) > 1 && segments[0].NextOffset <= c.maintenance.deletableBelow {
+	if segments := c.Log.FirstSegments(2); len(segments) > 1 && segments[0].NextOffset <= c.maintenance.deletableBelow {
 		c.maintenance.dropBelow = c.maintenance.deletableBelow
 	}
 }

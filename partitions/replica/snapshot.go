@@ -103,10 +103,10 @@ func (c *Core) farBehind(index uint64) bool {
 	if c.Snapshots == nil || !c.Leads() || index > c.applied {
 		return false
 	}
-	segments := c.Log.Segments()
-	if c.skipsUploaded(index, segments) {
+	if c.HasObjects() && c.skipsUploaded(index, c.Log.Segments()) {
 		return true
 	}
+	segments := c.Log.FirstSegments(filesFromSegments + 2)
 	if len(segments) < 2 || index >= segments[1].FirstIndex {
 		return false
 	}

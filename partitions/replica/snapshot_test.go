@@ -38,6 +38,8 @@ type segmented struct {
 
 func (l *segmented) Segments() []wal.Segment { return l.segments }
 
+func (l *segmented) FirstSegments(n int) []wal.Segment { return l.segments[:min(n, len(l.segments))] }
+
 func segmentsOf(n int, bytes int64) (out []wal.Segment) {
 	for i := range n {
 		out = append(out, wal.Segment{FirstIndex: uint64(1 + i), Bytes: bytes})

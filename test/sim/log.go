@@ -214,6 +214,10 @@ func (l *memLog) Roll() error {
 func (l *memLog) Segments() []wal.Segment { return slices.Clone(l.segments) }
 func (l *memLog) Tail() wal.Segment       { return l.segments[len(l.segments)-1] }
 
+func (l *memLog) FirstSegments(n int) []wal.Segment {
+	return slices.Clone(l.segments[:min(n, len(l.segments))])
+}
+
 // DropHead deletes whole segments below an offset.
 func (l *memLog) DropHead(offset int64) (uint64, error) {
 	for len(l.segments) > 1 && l.segments[0].NextOffset <= offset {

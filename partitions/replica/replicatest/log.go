@@ -191,6 +191,8 @@ func (l *Log) Segments() []wal.Segment {
 	return out
 }
 
+func (l *Log) FirstSegments(n int) []wal.Segment { return l.Segments()[:min(n, len(l.rolls))] }
+
 func (l *Log) Tail() wal.Segment {
 	all := l.Segments()
 	return all[len(all)-1]
