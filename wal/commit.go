@@ -160,7 +160,7 @@ func (y *syncer) writeCommits(c *commitCycle) (written bool, err error) {
 	took := time.Since(began)
 	y.store.stats.countCommit(took, len(c.tickets), size)
 	if err == nil && size <= lightCycleBytes {
-		y.store.pacer.observe(took, wasBusy)
+		y.store.pacer.observe(took, wasBusy, growthPerWrite)
 	}
 	if err != nil && !outOfSpace(err) {
 		err = fmt.Errorf("writing the commit log: %w", err)

@@ -196,7 +196,7 @@ func (c *LogCopy) copyFile(path, name string) error {
 func (c *LogCopy) copyBytes(in, out *os.File) error {
 	buf := make([]byte, copyChunk)
 	for at := int64(0); ; {
-		n, err := c.from.disk.ReadAt(in, buf, at)
+		n, err := c.from.readerDisk.ReadAt(in, buf, at)
 		if n > 0 {
 			if err := c.to.Room(n); err != nil { // the reserve is not for copies
 				return err

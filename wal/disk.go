@@ -20,6 +20,8 @@ type Disk interface {
 	// WriteDirect writes whole, aligned blocks of the commit log past the page cache, and makes them and the file's length durable.
 	// After an error or a power failure, each sector may be old or new.
 	WriteDirect(f *os.File, p []byte, off int64) error
+	// Probe writes the first block of f as WriteDirect does. Only its duration matters.
+	Probe(f *os.File) error
 	// ReadAt is used to read segments.
 	ReadAt(f *os.File, p []byte, off int64) (int, error)
 	// Uncache drops f from the page cache, from byte from on, so that the next reads come from the device. It returns
@@ -47,6 +49,8 @@ func (realDisk) ReadAt(f *os.File, p []byte, off int64) (int, error)  { return f
 func (realDisk) Uncache(f *os.File, from int64) error                 { return uncache(f, from) }
 func (realDisk) Truncate(f *os.File, size int64) error                { return f.Truncate(size) }
 func (realDisk) Rename(from, to string) error                         { return os.Rename(from, to) }
+
+func (realDisk) Probe(f *os.File) error { return writeDirect(f, zeroBlocks()[:commitBlock], 0) }
 
 // strictDisk stops the node when a sync fails. The kernel reports a failure only once: the next sync of the same
 // directory may succeed although the name of a file with acknowledged records was lost.

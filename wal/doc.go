@@ -79,6 +79,9 @@
 //   - Files of compaction, transfers and moves are written back in the same way (paced_disk.go).
 //   - Large reads that miss the page cache are done in pieces, without the kernel's read-ahead or sendfile.
 //
+// Write-backs, the reads of logs' owners and all other reads queue apart, so no sync and no vote waits for a consumer's turn. The limit
+// follows the duration of small writes: those of the commit log, or else probes (pacer_probe.go).
+//
 // A write-back makes nothing durable, and its error is a failed sync. What the kernel writes back by itself is not paced.
 //
 // # Old data
@@ -137,8 +140,9 @@
 // truncating entries replaces the manifest. Then the files that are no longer listed are deleted, and a file that was cut
 // stays as it is: the manifest says how much of it belongs to the log.
 //
-// The manifest is written in the background after the sync that made a sealed segment durable. That costs two syncs for
-// each segment and none for an append. Until then, and after a crash, recovery finds the segment by its name.
+// The manifest is written in the background after the sync that made a sealed segment durable. That costs two syncs, and none for an
+// append. Since it lists all segments, it is written only when it lacks a 64th of them (log_manifest.go). Recovery finds the unlisted ones
+// by their names, and a missing one by the gap that it leaves below the recovery point.
 //
 // Sealed segments can be replaced by one that lacks some of their records (replace.go). It covers the same indexes and
 // offsets, with gaps, and its entries can't be read by their index. So three places may differ: the first file, the log

@@ -38,7 +38,7 @@ func (l *Log) cursorAt(lo, hi uint64, buf *readBuffer, ahead int) (c *cursor, at
 	if p.index > lo {
 		return nil, 0, l.damage.addMissing(sp, p, fmt.Sprintf("entries %d to %d are missing", lo, p.index-1))
 	}
-	c = &cursor{r: l.Reader(), buf: buf}
+	c = &cursor{r: l.Reader(), buf: buf, forOwner: true}
 	if err := c.open(sp, p.pos, ahead); err != nil {
 		c.close()
 		return nil, 0, err

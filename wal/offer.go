@@ -118,7 +118,7 @@ func (o *Offer) ReadAt(p []byte, file uint64, off int64) error {
 	if err := o.openFile(file); err != nil {
 		return err
 	}
-	if _, err := o.log.store.disk.ReadAt(o.file, p, off); err != nil && !errors.Is(err, io.EOF) {
+	if _, err := o.log.store.readerDisk.ReadAt(o.file, p, off); err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("reading %d bytes at byte %d of %s: %w", len(p), off, o.file.Name(), err)
 	}
 	return nil

@@ -10,6 +10,7 @@ const bulkRead = 128 << 10
 type pacedDisk struct {
 	Disk
 	pacer *pacer
+	lane  *pacerLane
 }
 
 func (d pacedDisk) ReadAt(f *os.File, p []byte, from int64) (int, error) {
@@ -21,7 +22,7 @@ func (d pacedDisk) ReadAt(f *os.File, p []byte, from int64) (int, error) {
 	if isCached(f, to-1) {
 		return d.Disk.ReadAt(f, p, from)
 	}
-	job := bulkJob{pacer: d.pacer}
+	job := bulkJob{pacer: d.pacer, lane: d.lane}
 	job.start(from, to, func(off, n int64) (int64, error) {
 		read, err := d.Disk.ReadAt(f, p[off-from:][:n], off)
 		return int64(read), err
@@ -49,7 +50,7 @@ func (c *cursor) wouldPassPacer(size int64) bool {
 // syncLarge syncs a file that was written in bulk: by compaction, a transfer or a move.
 func (s *Store) syncLarge(f *os.File) error {
 	if info, err := f.Stat(); err == nil && s.pacer.isActive() {
-		job := bulkJob{pacer: s.pacer}
+		job := bulkJob{pacer: s.pacer, lane: &s.pacer.writes}
 		s.startWriteBack(&job, f, 0, info.Size())
 		if err := job.wait(); err != nil {
 			return err

@@ -22,6 +22,7 @@ import (
 type queuedDisk struct {
 	noBallastDisk
 	perMiB, latency time.Duration
+	probes          atomic.Int64
 
 	mu            sync.Mutex
 	busyUntil     time.Time
@@ -65,7 +66,10 @@ func (d *queuedDisk) Sync(f *os.File) error {
 	dirty := max(0, info.Size()-d.clean[f.Name()])
 	d.clean[f.Name()] += dirty
 	d.mu.Unlock()
-	d.transfer(dirty)
+	if dirty > 0 {
+		d.transfer(dirty)
+	}
+	d.transfer(commitBlock) // the file system's journal
 	return nil
 }
 
@@ -74,6 +78,19 @@ func (d *queuedDisk) SyncAll(*os.File) error { return ErrNoSyncAll }
 func (d *queuedDisk) WriteDirect(_ *os.File, p []byte, _ int64) error {
 	d.transfer(int64(len(p)))
 	return nil
+}
+
+func (d *queuedDisk) Probe(*os.File) error {
+	d.probes.Add(1)
+	d.transfer(commitBlock)
+	return nil
+}
+
+// queue returns how long a write would wait now, besides the latency.
+func (d *queuedDisk) queue() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return time.Until(d.busyUntil)
 }
 
 func (d *queuedDisk) countWriteBacks() int {
@@ -86,7 +103,7 @@ func (d *queuedDisk) countWriteBacks() int {
 func onQueuedDisk(t *testing.T, d *queuedDisk, test func(*testing.T, *Store), change ...func(*Options)) {
 	dir := scratch.Dir(t)
 	synctest.Test(t, func(t *testing.T) {
-		test(t, openStore(t, dir, append(change, withDisk(d), func(o *Options) { o.Reserve = 1 })...))
+		test(t, openStore(t, dir, slices.Insert(change, 0, withDisk(d), func(o *Options) { o.Reserve = 1 })...))
 	})
 }
 
@@ -127,10 +144,11 @@ func crowd(t *testing.T, s *Store, rounds int, beside func()) float64 {
 	left.Store(8)
 	began := time.Now()
 	for i := range 8 {
-		l := openLog(t, s, fmt.Sprint("bulk-", i))
+		l := openLog(t, s, fmt.Sprintf("bulk%d-%d", began.UnixMilli(), i))
 		go func() {
 			defer left.Add(-1)
 			for range rounds {
+				time.Sleep(time.Duration(1+i) * time.Microsecond) // so that the scheduler does not decide which logs share a cycle
 				mustProduce(t, l, 2<<20)
 			}
 		}()
@@ -167,6 +185,99 @@ func TestLightClientHardlyWaitsForACrowdWhichKeepsTheDiskBusy(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRareLightWritesCostACrowdLittleAndFindAShortQueue(t *testing.T) {
+	for _, c := range []struct {
+		latency        time.Duration
+		commitLogBytes int64
+	}{{time.Millisecond, 0}, {3 * time.Millisecond, 0}, {8 * time.Millisecond, 0}, {8 * time.Millisecond, -1}} {
+		t.Run(fmt.Sprint(c.latency, " ", c.commitLogBytes), func(t *testing.T) {
+			d := newQueuedDisk(125, c.latency)
+			onQueuedDisk(t, d, func(t *testing.T, s *Store) {
+				alone := crowd(t, s, 4, func() {})
+				light := lightClient(t, s)
+				time.Sleep(5 * time.Second)
+				mustProduce(t, light, 100)
+				crowd(t, s, 4, func() {}) // the window adapts
+				var queues []time.Duration
+				beside := crowd(t, s, 4, func() { queues = append(queues, d.queue()) })
+				if beside < 0.9*alone {
+					t.Errorf("got %.0f MiB/s in virtual time, want at least 90%% of the %.0f without the light client", beside, alone)
+				}
+				slices.Sort(queues)
+				if got, want := queues[len(queues)/2], 3*c.latency+7*time.Millisecond; got > want {
+					t.Errorf("got a median queue of %v in virtual time, want at most %v", got, want)
+				}
+			}, func(o *Options) { o.CommitLogBytes = c.commitLogBytes })
+		})
+	}
+}
+
+func TestProbesEndWithTheBulkIOAndLeaveNoFile(t *testing.T) {
+	d := newQueuedDisk(125, time.Millisecond)
+	onQueuedDisk(t, d, func(t *testing.T, s *Store) {
+		lightClient(t, s)
+		mustProduce(t, openLog(t, s, "bulk-0"), 8<<20)
+		time.Sleep(100 * time.Millisecond)
+		during := d.probes.Swap(0)
+		time.Sleep(time.Minute)
+		if after := d.probes.Load(); during == 0 || after != 0 {
+			t.Errorf("got %d probes during a large append and %d after it, want some and none", during, after)
+		}
+		if files, err := os.ReadDir(filepath.Join(s.opts.Dir, trashDir)); len(files) > 0 || err != nil {
+			t.Errorf("got %v and %v in the trash, want nothing", files, err)
+		}
+	})
+}
+
+func TestWindowGrowsOnADiskThatWasNeverIdle(t *testing.T) {
+	p := newPacer(&Options{})
+	p.wasFull = true
+	p.observe(8*time.Millisecond, true, growthPerWrite)
+	if p.window <= leastWindow {
+		t.Errorf("got a window of %d bytes after the fastest write so far, want more than %d", p.window, leastWindow)
+	}
+}
+
+// slowReads is a volume that takes seconds to read the files of the log old-0.
+type slowReads struct{ *queuedDisk }
+
+func (d slowReads) ReadAt(f *os.File, p []byte, off int64) (int, error) {
+	if filepath.Base(filepath.Dir(f.Name())) == "old-0" {
+		time.Sleep(2 * time.Second)
+	}
+	return d.queuedDisk.ReadAt(f, p, off)
+}
+
+func TestSyncsAndOwnersDoNotWaitForSlowReaders(t *testing.T) {
+	d := newQueuedDisk(125, time.Millisecond)
+	onQueuedDisk(t, d, func(t *testing.T, s *Store) {
+		old, bulk := openLog(t, s, "old-0"), openLog(t, s, "bulk-0")
+		mustProduce(t, old, 100)
+		f, err := os.Open(old.tail.seg.path())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		lightClient(t, s)
+		var readers sync.WaitGroup
+		defer readers.Wait()
+		for range 40 { // more than the greatest window holds. What lies beyond the end of a file is never in the page cache
+			readers.Go(func() { _, _ = s.readerDisk.ReadAt(f, make([]byte, 1<<20), 0) })
+		}
+		synctest.Wait()
+		began := time.Now()
+		mustProduce(t, bulk, 2<<20)
+		syncLog(t, bulk, &HardState{Term: 2, Vote: 1})
+		_, err = bulk.Frames(1, 2, 4<<20)
+		if err := errors.Join(err, s.syncLarge(fileWith(t, make([]byte, 1<<20)))); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := time.Since(began), 100*time.Millisecond; got > want {
+			t.Errorf("got %v in virtual time for an append, a vote, a read by the owner and a copy, want at most %v", got, want)
+		}
+	}, withDisk(slowReads{d}))
 }
 
 func TestNothingIsPacedWithoutALightClient(t *testing.T) {
@@ -216,7 +327,7 @@ func TestManyReadersLeaveHalfOfTheDiskToAppends(t *testing.T) {
 		defer readers.Wait()
 		for range 50 {
 			readers.Go(func() {
-				job := bulkJob{pacer: s.pacer}
+				job := bulkJob{pacer: s.pacer, lane: &s.pacer.readers}
 				job.start(0, 4<<20, func(_, n int64) (int64, error) { d.transfer(n); return n, nil })
 				_ = job.wait()
 			})
@@ -299,10 +410,10 @@ func TestPacedReadBeyondTheEndReturnsWhatTheFileHas(t *testing.T) {
 		data[i] = byte(i / 1000)
 	}
 	now := time.Now()
-	d := pacedDisk{realDisk{}, newPacer(&Options{Now: func() time.Time { return now }})}
-	d.pacer.activate()
+	s := openStore(t, scratch.Dir(t), func(o *Options) { o.Now = func() time.Time { return now } })
+	s.pacer.activate()
 	got := make([]byte, 2*len(data))
-	n, err := d.ReadAt(fileWith(t, data), got, 7)
+	n, err := s.readerDisk.ReadAt(fileWith(t, data), got, 7)
 	if !bytes.Equal(got[:n], data[7:]) || !errors.Is(err, io.EOF) {
 		t.Errorf("got %d bytes and %v, want the file's last %d and EOF", n, err, len(data)-7)
 	}

@@ -41,7 +41,7 @@ func (p *Patcher) Entries(want EntryRange, maxBytes int) ([]byte, error) {
 	if len(points) > 0 && points[0].index <= want.First {
 		start = pointAtIndex(points, want.First)
 	}
-	c := cursor{r: l.Reader(), buf: &readBuffer{}}
+	c := cursor{r: l.Reader(), buf: &readBuffer{}, forOwner: true}
 	defer c.close()
 	if err := c.open(sp, start.pos, maxBytes+pointEvery); err != nil {
 		return nil, err

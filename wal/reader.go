@@ -80,6 +80,8 @@ type cursor struct {
 	at  int64 // position of win in the file
 	// isPaced is set if the pacer was active when win was read.
 	isPaced bool
+	// forOwner is set if the log's owner waits for the reads.
+	forOwner bool
 }
 
 // open positions c at pos in sp, and reads about ahead bytes.
@@ -111,7 +113,11 @@ func (c *cursor) load(pos, n int64) error {
 	n = min(n, c.end-pos)
 	c.win, c.at, c.isPaced = c.buf.alloc(int(n)), pos, c.r.store.pacer.isActive()
 	c.h.allowReadAhead(!c.isPaced)
-	m, err := bufferedDisk{c.r.store.disk, c.sp.seg}.ReadAt(c.h.File, c.win, pos)
+	disk := c.r.store.readerDisk
+	if c.forOwner {
+		disk = c.r.store.disk
+	}
+	m, err := bufferedDisk{disk, c.sp.seg}.ReadAt(c.h.File, c.win, pos)
 	c.r.store.stats.read.Add(int64(m))
 	if m < len(c.win) {
 		if err == nil || errors.Is(err, io.EOF) {

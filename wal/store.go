@@ -18,9 +18,9 @@ import (
 // Options configures a node's store. Every field except Dir has a default.
 type Options struct {
 	Dir string
-	// TailMemory limits the buffers of tails, in bytes: a third is for write-behind, the rest is lent for writes. Default 32 MiB.
+	// TailMemory limits the buffers of tails, in bytes: a third is for write-behind, the rest is lent for writes. Default 48 MiB.
 	TailMemory int64
-	// SegmentBytes is the size at which a new segment is started. Default 64 MiB.
+	// SegmentBytes is the size at which a new segment is started. Default 16 MiB.
 	SegmentBytes int64
 	// CommitLogBytes is the size to which the commit log may grow, at least MinCommitLogBytes. Default: 256 MiB or 2% of the disk,
 	// whichever is less. If it is negative, there is no commit log, and every request syncs its files.
@@ -45,13 +45,14 @@ type Options struct {
 }
 
 const (
-	defaultTailMemory   = 32 << 20
-	defaultSegmentBytes = 64 << 20
+	// DefaultTailMemory is also what a node uses, unless it is short of memory.
+	DefaultTailMemory   = 48 << 20
+	defaultSegmentBytes = 16 << 20
 )
 
 func (o *Options) setDefaults() {
 	if o.TailMemory <= 0 {
-		o.TailMemory = defaultTailMemory
+		o.TailMemory = DefaultTailMemory
 	}
 	if o.SegmentBytes <= 0 {
 		o.SegmentBytes = defaultSegmentBytes
@@ -78,6 +79,7 @@ func (o *Options) setDefaults() {
 type Store struct {
 	opts       Options
 	disk       Disk
+	readerDisk Disk // for the reads that no owner of a log waits for
 	log        zerolog.Logger
 	lock       *os.File
 	clean      bool // the last process stopped cleanly
@@ -134,7 +136,8 @@ func OpenStore(o Options) (*Store, error) {
 	}
 	s.tails.bufferBudget.Store(o.TailMemory / 3)
 	s.pacer = newPacer(&o)
-	s.disk = strictDisk{pacedDisk{o.Disk, s.pacer}, s}
+	s.disk = strictDisk{pacedDisk{o.Disk, s.pacer, &s.pacer.owners}, s}
+	s.readerDisk = strictDisk{pacedDisk{o.Disk, s.pacer, &s.pacer.readers}, s}
 	s.files = newDescriptors(s)
 	s.indexes = newIndexCache(s, indexCacheBytes)
 	s.deleter = newDeleter(s)
@@ -345,6 +348,7 @@ func (s *Store) Close() error {
 	s.background.stop()
 	s.deleter.close()
 	err := s.syncer.stop()
+	s.pacer.close()
 	if err == nil {
 		err = s.endCommitLog()
 	}

@@ -77,7 +77,7 @@ func (r *Reader) verifySpan(sp *span, pos int64, visit func(header Frame, size i
 		return r.verifyFailure(sp, 0, err)
 	}
 	defer f.Close()
-	for sc := newScanner(bufferedDisk{r.store.disk, sp.seg}, f, pos, sp.end); sc.pos < sp.end; {
+	for sc := newScanner(bufferedDisk{r.store.readerDisk, sp.seg}, f, pos, sp.end); sc.pos < sp.end; {
 		e, header, err := sc.next()
 		if err != nil {
 			return r.verifyFailure(sp, e.pos, err)

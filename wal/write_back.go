@@ -37,7 +37,7 @@ func (y *syncer) writeBack() (allowance int64) {
 		return 0
 	}
 	window, _ := p.state()
-	job := bulkJob{pacer: p, isAwaited: true}
+	job := bulkJob{pacer: p, lane: &p.writes}
 	for _, r := range y.takeSlice(window) {
 		y.store.startWriteBack(&job, r.file.File, r.from, r.to)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -16,7 +17,7 @@ type budgets struct {
 	publishers int64 // messages of NATS clients that are not appended yet, and as much for HTTP clients
 }
 
-var defaultBudgets = budgets{tails: 48 << 20, requests: 32 << 20, fetches: 32 << 20, publishers: 32 << 20}
+var defaultBudgets = budgets{tails: wal.DefaultTailMemory, requests: 32 << 20, fetches: 32 << 20, publishers: 32 << 20}
 
 // sum counts the budgets of one principal twice, as all principals together have that much, and publishers for NATS and for HTTP.
 func (b budgets) sum() int64 { return b.tails + 2*b.requests + 2*b.fetches + 2*b.publishers }

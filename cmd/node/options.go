@@ -165,9 +165,8 @@ type Listener struct {
 }
 
 const (
-	defaultSegmentBytes = 16 << 20
-	defaultLedWithin    = 30 * time.Second
-	defaultIdleAfter    = 30 * time.Second
+	defaultLedWithin = 30 * time.Second
+	defaultIdleAfter = 30 * time.Second
 
 	defaultNATSConnections = 10_000
 )
@@ -182,9 +181,6 @@ var OwnConfigs = map[string]string{
 func (o Options) withDefaults() Options {
 	if o.TailMemory == 0 {
 		o.TailMemory = budgetsFor(o.Memory).tails
-	}
-	if o.SegmentBytes == 0 {
-		o.SegmentBytes = defaultSegmentBytes
 	}
 	if o.IdleAfter == 0 {
 		o.IdleAfter = defaultIdleAfter
