@@ -73,7 +73,7 @@ type HostOptions struct {
 	CacheMemory int64
 	// Health is that of the nodes. If it is nil, none is sick.
 	Health Health
-	// RetentionInterval is log.retention.check.interval.ms; 0 means 30 s.
+	// RetentionInterval is log.retention.check.interval.ms; 0 means that config's default, five minutes.
 	RetentionInterval time.Duration
 	// ProducerExpiry is producer.id.expiration.ms; 0 means a day.
 	ProducerExpiry time.Duration
@@ -162,7 +162,7 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 		o.Frames = &framePool{}
 	}
 	if o.RetentionInterval == 0 {
-		o.RetentionInterval = 30 * time.Second
+		o.RetentionInterval = 5 * time.Minute
 	}
 	if o.TickInterval == 0 {
 		o.TickInterval = msg.Tick

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 )
 
-// The next round of retention would come only after half a minute.
+// The next round of retention would come only after five minutes.
 func TestDeleteRecordsDeletesFilesAtOnce(t *testing.T) {
 	n := startNode(t, t.TempDir())
 	defer n.stop()
