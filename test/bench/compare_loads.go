@@ -54,7 +54,7 @@ type trial struct {
 // rest measures the memory of a node without clients.
 func (t trial) rest(context.Context) ([]figure, error) {
 	time.Sleep(t.span / 2)
-	return []figure{{"resident MiB", t.contender.residentMiB()}}, nil
+	return []figure{{"anonymous MiB", figures.AnonymousMiB(t.contender.nodes...)}}, nil
 }
 
 // handle measures the SDK program, from its start until it has handled a backlog.

@@ -63,6 +63,9 @@ func ResidentMiB(cmds ...*exec.Cmd) (total float64) {
 	return total
 }
 
+// AnonymousMiB is ResidentMiB without the pages of binaries, whose number depends on how these got into the page cache.
+func AnonymousMiB(cmds ...*exec.Cmd) float64 { return SumOf(files("status", cmds), "RssAnon:") / 1024 }
+
 // PeakMiB returns the sum of the processes' greatest resident set sizes since they were started.
 func PeakMiB(cmds ...*exec.Cmd) float64 { return SumOf(files("status", cmds), "VmHWM:") / 1024 }
 
