@@ -50,7 +50,7 @@ func (l *Log) dropCopy() {
 // commitAppended has the commit log make the last appends durable, if nothing else has to become durable with them. It reports whether
 // it does. If not, done is not called.
 func (l *Log) commitAppended(done func(error)) bool {
-	if l.copied == nil || l.needsFileSync || l.ownerChanged || l.dirChanged || l.manifestDue || len(l.unsyncedFiles) > 0 {
+	if l.copied == nil || l.needsFileSync || l.ownerChanged || l.dirChanged || l.sealedSome || len(l.unsyncedFiles) > 0 {
 		return false
 	}
 	if !l.store.syncer.commit(l.syncs, &l.writer, l.unsyncedTail, l.position(), *l.copied, done) {

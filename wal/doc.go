@@ -107,6 +107,7 @@
 //	damaged/NAME-TIME/   a log or the journal as it was before a repair (repair.go); only its name is read
 //	partitions/NAME/     one log
 //	    manifest                     which segments belong to the log, once one was sealed (log_manifest.go)
+//	    manifest.more                the newest sealed segments of a long log (log_manifest_more.go)
 //	    corrupt                      where entries are known to be corrupt (holes.go)
 //	    00000000000000000001         a segment: entries from index 1 on, as tidwall/wal writes them (frame.go)
 //	    00000000000000000001.index   its sparse index, which can be rebuilt (sidecar_format.go)
@@ -141,8 +142,8 @@
 // stays as it is: the manifest says how much of it belongs to the log.
 //
 // The manifest is written in the background after the sync that made a sealed segment durable. That costs two syncs, and none for an
-// append. Since it lists all segments, it is written only when it lacks a 64th of them (log_manifest.go). Recovery finds the unlisted ones
-// by their names, and a missing one by the gap that it leaves below the recovery point.
+// append. A long log mostly appends to a second file instead (log_manifest_more.go). Recovery finds unlisted segments by their names, and
+// a missing one by the gap that it leaves below the recovery point.
 //
 // Sealed segments can be replaced by one that lacks some of their records (replace.go). It covers the same indexes and
 // offsets, with gaps, and its entries can't be read by their index. So three places may differ: the first file, the log

@@ -28,6 +28,7 @@ const (
 
 	// Files in the directory of a log.
 	manifestFileName  = "manifest"
+	moreFileName      = "manifest.more"
 	headFile          = "head" // only in format 1
 	indexSuffix       = ".index"
 	abortedSuffix     = ".aborted"

@@ -40,7 +40,7 @@ type Log struct {
 	unsyncedTail  *handle    // the tail's file, if it was written since the last request to sync
 	dirChanged    bool       // files were created since the last request to sync
 	isNew         bool       // this opening has made its directory
-	manifestDue   bool       // the next sync is followed by a manifest that lists the sealed segments
+	sealedSome    bool       // segments were sealed, and the manifest doesn't list them yet
 	closedLog     *ClosedLog // set by CloseIdle
 	opening       uint32     // journalEntry.openings when the log was opened
 	unsyncedFiles []*handle  // other files that the next request has to sync
@@ -192,8 +192,8 @@ func (l *Log) requestSync(hs *HardState, later bool, done func(error)) {
 	if l.closedLog != nil {
 		more.closed, more.opening = l.closedLog, l.opening
 	}
-	if l.manifestDue && done != nil {
-		l.manifestDue, done = false, l.listSealed(done)
+	if l.sealedSome && done != nil {
+		l.sealedSome, done = false, l.listSealed(done)
 	}
 	if l.store.syncer.request(l.syncs, more, later, done) {
 		l.unsyncedFiles, l.dirChanged, l.ownerChanged = l.unsyncedFiles[:0], false, false

@@ -56,6 +56,7 @@ type logManifest struct {
 	unlisted uint64
 	terms    []termStart
 	files    []span
+	stored   storedManifest // set if it was read from a log's directory
 }
 
 // logHead is where a log begins. Entries before first can't be read by their index, but files before it may still hold
@@ -203,7 +204,12 @@ func readManifestOrHead(dir string, files *logFiles) (logManifest, error) {
 		if err != nil {
 			return logManifest{}, err
 		}
-		return parseLogManifest(dir, b)
+		m, err := parseLogManifest(dir, b)
+		if err == nil {
+			m.stored = m.storedAs(b)
+			m.readMore(dir)
+		}
+		return m, err
 	}
 	head := logHead{first: 1}
 	if files.hasHead {
@@ -233,11 +239,11 @@ func parseHead(b []byte) (logHead, error) {
 // manifestWriter writes a log's manifest. Its owner does that when it drops or truncates entries, and the background
 // after files were sealed.
 type manifestWriter struct {
-	latest   uint64 // number of the owner's latest manifest
-	unlisted uint64 // number of the first file that it doesn't list
+	latest uint64 // number of the owner's latest manifest
 
 	mu      sync.Mutex
 	written uint64 // number of the manifest that was written last
+	stored  storedManifest
 }
 
 // close prevents that the background writes a manifest after another owner has opened the log. It returns the number of the
@@ -278,7 +284,7 @@ func (l *Log) writeManifest(number uint64, m *logManifest, makeRoom ...func() bo
 		}
 	}
 	if err == nil {
-		w.written = number
+		w.written, w.stored = number, m.storedAs(text)
 	}
 	return err
 }
@@ -286,7 +292,6 @@ func (l *Log) writeManifest(number uint64, m *logManifest, makeRoom ...func() bo
 // nextManifest returns the manifest that lists files, and its number. unlisted is the number of the next file.
 func (l *Log) nextManifest(head logHead, files []span, unlisted uint64) (uint64, *logManifest) {
 	l.manifest.latest++
-	l.manifest.unlisted = unlisted
 	m := &logManifest{head: head, unlisted: unlisted, files: files}
 	if n := len(files); n > 0 {
 		m.terms = termsUpTo(l.terms, files[n-1].last)
@@ -303,17 +308,6 @@ func termsUpTo(terms []termStart, index uint64) []termStart {
 	return terms[:n:n]
 }
 
-// unlistedShare divides the sealed segments that the manifest may lack. Each manifest lists all files again, so this keeps the average
-// cost of a roll at that many entries, however long the log is.
-const unlistedShare = 64
-
-// isManifestDue reports whether the segment that was just sealed is to be listed at once. That is also so if its sidecar lacks the
-// checksum, which only the manifest can get later.
-func (l *Log) isManifestDue() bool {
-	last := len(l.sealed) - 1
-	return l.sealed[last-last/unlistedShare].seg.number >= l.manifest.unlisted || l.sealed[last].seg.sum.Load() == 0
-}
-
 // listSealed returns the callback of a sync that makes all sealed files durable. It has them listed in the manifest.
 func (l *Log) listSealed(done func(error)) func(error) {
 	number, m := l.nextManifest(l.head, l.sealed, l.tail.seg.number)
@@ -325,6 +319,9 @@ func (l *Log) listSealed(done func(error)) func(error) {
 		l.store.runInBackground(func() {
 			if n := len(m.files); n > 0 {
 				l.store.addChecksum(&m.files[n-1])
+			}
+			if l.appendToManifest(number, m) {
+				return
 			}
 			if err := l.writeManifest(number, m); err != nil && !errors.Is(err, os.ErrNotExist) {
 				l.store.log.Warn().Err(err).Str("log", l.name).

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -18,7 +19,7 @@ type manifestCounter struct {
 }
 
 func (d *manifestCounter) WriteAt(f *os.File, p []byte, off int64) (int, error) {
-	if filepath.Base(f.Name()) == manifestFileName+tempSuffix {
+	if strings.HasPrefix(filepath.Base(f.Name()), manifestFileName) {
 		d.bytes.Add(int64(len(p)))
 	}
 	return d.realDisk.WriteAt(f, p, off)
@@ -80,6 +81,7 @@ func TestUnlistedSegmentsAreRecoveredAndAMissingOneIsCorruption(t *testing.T) {
 	addSegments(t, l, listed, listed)
 	addSegments(t, l, unlisted, 1)
 	want, sealed := l.Segments()[:listed+unlisted], l.sealed
+	mustSucceed(t, os.Remove(filepath.Join(l.dir, moreFileName))) // release 0.5.0 does not read it
 
 	killed := openLog(t, openStore(t, copyDir(t, dir), noBallast), "a-0")
 	if got, want := killed.unlisted, sealed[listed].seg.number; got != want {
@@ -99,5 +101,70 @@ func TestUnlistedSegmentsAreRecoveredAndAMissingOneIsCorruption(t *testing.T) {
 			t.Errorf("got the corruption %v and the last entry %d without file %d, want it from entry %d on, and %d",
 				got, lacking.LastIndex(), sp.seg.number, sp.seg.first, l.LastIndex())
 		}
+	}
+}
+
+// longLog returns a log whose manifest has 256 segments, and manifest.more three, each of a new term.
+func longLog(t *testing.T) *Log {
+	l := openLog(t, openStore(t, scratch.Dir(t), noBallast), "a-0")
+	addSegments(t, l, 256, 256)
+	for term := range uint64(3) {
+		appendTo(t, l, recordsFrame(2+term, l.NextOffset(), 1, 1, make([]byte, 1<<10)))
+		mustSucceed(t, l.Roll())
+		syncLog(t, l, nil)
+	}
+	syncLog(t, l, nil)
+	awaitBackground(l.store)
+	return l
+}
+
+func TestNewestSegmentsOfALongLogArePatched(t *testing.T) {
+	whole := longLog(t)
+	for name, spoil := range map[string]func(string) error{
+		"truncated": func(path string) error { return os.Truncate(path, 70) },
+		"missing":   func(path string) error { return errors.Join(os.Remove(path), os.Remove(path+indexSuffix)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := copyDir(t, whole.store.opts.Dir)
+			mustSucceed(t, spoil(filepath.Join(dir, partitionsDir, "a-0", whole.sealed[257].seg.name())))
+			sick := openLog(t, openStore(t, dir), "a-0")
+			p := sick.Patcher()
+			if got := p.Assess(); len(got.Holes) != 1 {
+				t.Fatalf("got %+v, want one hole that another replica can fill", got)
+			}
+			patchAll(t, p, whole)
+			sick.Close()
+			sick = openLog(t, sick.store, "a-0")
+			if len(sick.Damage()) > 0 || !slices.Equal(sick.terms, whole.terms) {
+				t.Errorf("got the corruption %v and the terms %v, want none and %v", sick.Damage(), sick.terms, whole.terms)
+			}
+		})
+	}
+}
+
+func TestInvalidOrOutdatedAdditionsToTheManifestAreIgnored(t *testing.T) {
+	for name, change := range map[string]func(*testing.T, *Log){
+		"torn": func(t *testing.T, l *Log) { mustSucceed(t, os.Truncate(filepath.Join(l.dir, moreFileName), 200)) },
+		"corrupt": func(t *testing.T, l *Log) {
+			rewriteFile(t, filepath.Join(l.dir, moreFileName), func(b []byte) []byte { return flipBit(b, 250) })
+		},
+		"truncated log": func(t *testing.T, l *Log) { mustSucceed(t, l.TruncateBack(256)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := longLog(t)
+			change(t, l)
+			want := l.LastIndex() + 1
+			l = reopenLog(t, l)
+			appendTo(t, l, recordsFrame(9, l.NextOffset(), 1, 1, nil))
+			mustSucceed(t, l.Roll())
+			syncLog(t, l, nil)
+			syncLog(t, l, nil)
+			awaitBackground(l.store)
+			l = reopenLog(t, l)
+			if l.LastIndex() != want || len(l.Damage()) > 0 || l.unlisted != l.tail.seg.number {
+				t.Errorf("got the last entry %d, the corruption %v and a list up to file %d, want %d, none and %d",
+					l.LastIndex(), l.Damage(), l.unlisted, want, l.tail.seg.number)
+			}
+		})
 	}
 }

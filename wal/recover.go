@@ -119,7 +119,7 @@ func (r *recovery) addDamage(d Damage) {
 // recoverListed takes the sealed segments from the manifest. They were durable when it was written.
 func (r *recovery) recoverListed(m *logManifest) {
 	r.head, r.terms, r.unlisted = m.head, m.terms, m.unlisted
-	r.manifest.unlisted = m.unlisted
+	r.manifest.stored = m.stored
 	r.setSealed(m.files)
 	for i := range m.files {
 		sp := &m.files[i]

@@ -41,9 +41,9 @@ func (l *Log) sealTail() {
 	sp := l.tail.span
 	sp.seg.sum.Store(l.tail.checksum())
 	sp.points, sp.recent = nil, nil
+	l.sealedSome = true
 	l.store.indexes.put(sp.seg, l.tail.points)
 	l.addSealed(sp)
-	l.manifestDue = l.manifestDue || l.isManifestDue()
 }
 
 // setTail makes seg, an empty file, the tail.
