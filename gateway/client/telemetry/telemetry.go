@@ -51,6 +51,7 @@ type telemetry struct {
 	deadLetters metric.Int64Counter
 	sendTime    metric.Float64Histogram
 	processTime metric.Float64Histogram
+	operations  operations
 }
 
 // Hooks creates the hooks for client.WithHooks.
@@ -111,8 +112,8 @@ func (t *telemetry) instruments(m metric.Meter) (err error) {
 	return err
 }
 
-func topicOf(m *client.Message) attribute.KeyValue {
-	return attribute.String("messaging.destination.name", m.Topic)
+func destination(topic string) attribute.KeyValue {
+	return attribute.String("messaging.destination.name", topic)
 }
 
 var system = attribute.String("messaging.system", "kafka")
@@ -122,8 +123,8 @@ func partitionID(partition int32) attribute.KeyValue {
 }
 
 // describe returns the attributes of an operation on a message. group may be empty.
-func describe(operation, group string, m *client.Message) []attribute.KeyValue {
-	all := []attribute.KeyValue{system, topicOf(m), attribute.String("messaging.operation.type", operation),
+func describe(operation, group, topic string) []attribute.KeyValue {
+	all := []attribute.KeyValue{system, destination(topic), attribute.String("messaging.operation.type", operation),
 		attribute.String("messaging.operation.name", operation)}
 	if group != "" {
 		all = append(all, attribute.String("messaging.consumer.group.name", group))
@@ -147,33 +148,31 @@ func errorType(err error) []attribute.KeyValue {
 
 // publish starts a span that ends with the message's outcome, and writes its context into the message's headers.
 func (t *telemetry) publish(ctx context.Context, m *client.Message) func(client.Ack, error) {
-	topic, attributes, began := topicOf(m), describe("send", "", m), time.Now()
-	ctx, span := t.tracer.Start(ctx, "send "+m.Topic, trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(attributes...))
-	t.propagator.Inject(ctx, &headers{m: m})
+	op, began := t.operations.find(operationKey{kind: trace.SpanKindProducer, topic: m.Topic}), time.Now()
+	spanCtx, span := t.tracer.Start(ctx, op.spanName, op.start...)
+	t.propagator.Inject(spanCtx, headers{m})
 	return func(ack client.Ack, err error) {
-		span.SetAttributes(attribute.Int64("messaging.kafka.offset", ack.Offset))
-		if err == nil {
-			span.SetAttributes(partitionID(ack.Partition))
+		if span.IsRecording() {
+			span.SetAttributes(attribute.Int64("messaging.kafka.offset", ack.Offset))
+			if err == nil {
+				span.SetAttributes(partitionID(ack.Partition))
+			}
 		}
 		finish(span, err)
-		t.sendTime.Record(context.WithoutCancel(ctx), time.Since(began).Seconds(),
-			metric.WithAttributes(append(attributes, errorType(err)...)...))
-		t.published.Add(context.WithoutCancel(ctx), 1, metric.WithAttributes(system, topic, attribute.Bool("error", err != nil)))
+		op.measure(spanCtx, t.sendTime, t.published, began, err)
 	}
 }
 
 // receive starts a span that ends with the handler, as a child of the publisher's span.
 func (t *telemetry) receive(ctx context.Context, m *client.Message) (context.Context, func(error)) {
-	topic, attributes, began := topicOf(m), describe("process", client.GroupOf(ctx), m), time.Now()
-	ctx = t.propagator.Extract(ctx, &headers{m: m})
-	ctx, span := t.tracer.Start(ctx, "process "+m.Topic, trace.WithSpanKind(trace.SpanKindConsumer),
-		trace.WithAttributes(attributes...), trace.WithAttributes(partitionID(m.Partition),
-			attribute.Int64("messaging.kafka.offset", m.Offset)))
-	return ctx, func(err error) {
+	op, began := t.operations.find(operationKey{trace.SpanKindConsumer, client.GroupOf(ctx), m.Topic, m.Partition}), time.Now()
+	spanCtx, span := t.tracer.Start(t.propagator.Extract(ctx, headers{m}), op.spanName, op.start...)
+	if span.IsRecording() {
+		span.SetAttributes(attribute.Int64("messaging.kafka.offset", m.Offset))
+	}
+	return spanCtx, func(err error) {
 		finish(span, err)
-		t.processTime.Record(context.WithoutCancel(ctx), time.Since(began).Seconds(),
-			metric.WithAttributes(append(attributes, errorType(err)...)...))
-		t.handled.Add(context.WithoutCancel(ctx), 1, metric.WithAttributes(system, topic, attribute.Bool("error", err != nil)))
+		op.measure(spanCtx, t.processTime, t.handled, began, err)
 	}
 }
 
@@ -194,13 +193,13 @@ func (t *telemetry) failure(ctx context.Context, f client.FailureInfo) {
 		counter = t.deadLetters
 		span.SetStatus(codes.Error, f.Err.Error())
 	}
-	attributes := append(describe("process", client.GroupOf(ctx), f.Message), errorType(f.Err)...)
+	attributes := append(describe("process", client.GroupOf(ctx), f.Message.Topic), errorType(f.Err)...)
 	counter.Add(context.WithoutCancel(ctx), 1, metric.WithAttributes(attributes...))
 }
 
 func (t *telemetry) batch(b client.BatchInfo) {
 	t.batches.Record(context.Background(), int64(b.Messages),
-		metric.WithAttributes(system, attribute.String("messaging.destination.name", b.Topic)))
+		metric.WithAttributes(system, destination(b.Topic)))
 }
 
 func (t *telemetry) rebalance(r client.RebalanceInfo) {
@@ -221,13 +220,13 @@ func (t *telemetry) countStreams(s client.StreamsInfo) {
 // headers gives propagators access to a message's headers.
 type headers struct{ m *client.Message }
 
-func (h *headers) Get(key string) string {
+func (h headers) Get(key string) string {
 	value, _ := h.m.Header(key)
 	return string(value)
 }
 
 // Set replaces a header. It copies the slice of headers, which may belong to the application.
-func (h *headers) Set(key, value string) {
+func (h headers) Set(key, value string) {
 	all := make([]client.Header, 0, len(h.m.Headers)+1)
 	for _, one := range h.m.Headers {
 		if one.Key != key {
@@ -237,7 +236,7 @@ func (h *headers) Set(key, value string) {
 	h.m.Headers = append(all, client.Header{Key: key, Value: []byte(value)})
 }
 
-func (h *headers) Keys() []string {
+func (h headers) Keys() []string {
 	var all []string
 	for _, one := range h.m.Headers {
 		all = append(all, one.Key)
