@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -45,7 +44,7 @@ func (s *natsSender) newPartition(t *natsTopic, number int32) *natsPartition {
 		sender: s, topic: t, number: number, subject: protocol.LeaderSubject(t.name, number), wakeUps: make(chan struct{}, 1),
 		replyKeys: map[*outbox.Batch[*pendingMessage]][]uint64{},
 		outbox: outbox.New[*pendingMessage](outbox.Options{
-			MaxBatchBytes: s.cfg.batchBytes - record.HeaderSize, MaxBatchMessages: maxBatchMessages,
+			MaxBatchBytes: s.batchBytes - record.HeaderSize, MaxBatchMessages: maxBatchMessages,
 			LingerThreshold: lingerThreshold, Linger: s.cfg.linger,
 			ResponseTimeout: s.backend.cfg.responseTimeout / 2, // confirmLoss waits for the other half
 			Backoff:         publishBackoff, MaxBackoff: maxPublishBackoff,
@@ -241,7 +240,8 @@ func (p *natsPartition) publish(b *outbox.Batch[*pendingMessage], token uint64) 
 		kind := outbox.Retry
 		if errors.Is(err, nats.ErrMaxPayload) {
 			kind = outbox.Refused
-			err = errorf(kerr.MessageTooLarge, "publishing to %s: %v", p.topic.name, err)
+			err = errorf(kerr.MessageTooLarge, "publishing to %s: the batch takes %d bytes after compression, and NATS allows %d; "+
+				"connect over kafka://", p.topic.name, len(m.Data), s.backend.nc.MaxPayload())
 		}
 		p.handleResponse(sent, outbox.Response{Kind: kind, Err: err})
 	}
@@ -389,24 +389,21 @@ func (p *natsPartition) updateFlushes(messages []*pendingMessage) {
 	})
 }
 
-// flush waits until the futures of all messages that are buffered now have completed.
-func (p *natsPartition) flush(ctx context.Context) error {
+// beginFlush ends the linger of the messages that are buffered now. It returns a channel that is closed when their futures have completed,
+// or nil if there are none.
+func (p *natsPartition) beginFlush() <-chan struct{} {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.incomplete == 0 {
-		p.mu.Unlock()
 		return nil
 	}
-	p.outbox.Flush()
-	f := &pendingFlush{lastNumber: p.added, remaining: p.incomplete, done: make(chan struct{})}
-	p.flushes = append(p.flushes, f)
-	p.mu.Unlock()
-	p.wake()
-	select {
-	case <-f.done:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+	// Flushes of the same messages share an entry, or each handler would leave one at a partition that is offline.
+	if n := len(p.flushes); n == 0 || p.flushes[n-1].lastNumber != p.added {
+		p.flushes = append(p.flushes, &pendingFlush{lastNumber: p.added, remaining: p.incomplete, done: make(chan struct{})})
+		p.outbox.Flush()
+		p.wake()
 	}
+	return p.flushes[len(p.flushes)-1].done
 }
 
 // abandon fails all messages with err, and refuses new ones.

@@ -41,6 +41,8 @@ type natsSender struct {
 	backend *natsBackend
 	cfg     publisherConfig
 	budget  budget
+	// batchBytes keeps a batch within a NATS message. A larger message, up to cfg.batchBytes, goes alone, and must fit once compressed.
+	batchBytes int
 	// transaction is set if all messages belong to one transaction.
 	transaction *model.Transaction
 	// interrupted is closed by interrupt, when the transaction takes no more messages.
@@ -80,14 +82,18 @@ type pendingMessage struct {
 func (b *natsBackend) newSender(c publisherConfig) (sender, error) { return b.newNATSSender(c, nil) }
 
 func (b *natsBackend) newNATSSender(c publisherConfig, transaction *model.Transaction) (*natsSender, error) {
+	batchBytes := c.batchBytes
 	if room := int(b.nc.MaxPayload()) - headerRoom; room > 0 {
-		c.batchBytes = min(c.batchBytes, room)
+		batchBytes = min(batchBytes, room)
+	}
+	if c.compression == record.None || c.acks == AcksNone { // without acks, a batch counts as sent before its compressed size is known
+		c.batchBytes = batchBytes
 	}
 	if c.linger < 0 {
 		c.linger = natsDefaultLinger
 	}
 	s := &natsSender{
-		backend: b, cfg: c, budget: budget{maxBytes: c.bufferBytes}, inbox: b.nc.NewInbox() + ".",
+		backend: b, cfg: c, batchBytes: batchBytes, budget: budget{maxBytes: c.bufferBytes}, inbox: b.nc.NewInbox() + ".",
 		topics: map[string]*natsTopic{}, awaitingResponse: map[uint64]sentBatch{}, transaction: transaction,
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -225,8 +231,14 @@ func (s *natsSender) allPartitions() (all []*natsPartition) {
 }
 
 func (s *natsSender) flush(ctx context.Context) error {
-	for _, p := range s.allPartitions() {
-		if err := p.flush(ctx); err != nil {
+	var flushes []<-chan struct{}
+	for _, p := range s.allPartitions() { // all first, so that none lingers behind one that is offline
+		if done := p.beginFlush(); done != nil {
+			flushes = append(flushes, done)
+		}
+	}
+	for _, done := range flushes {
+		if err := awaitClosed(ctx, done); err != nil {
 			return err
 		}
 	}
