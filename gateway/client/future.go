@@ -16,9 +16,9 @@ type Future struct {
 	err    error
 	then   func(Ack, error)
 	hook   func(Ack, error) // of Hooks.Publish
-	// failures, if set, is told if the message fails.
-	failures *publishFailures
-	scope    *publishScope // or nil
+	// publisher, if set, is told if the message fails.
+	publisher *publisher
+	scope     *publishScope // or nil
 }
 
 // NewFuture creates a future, and the function that completes it; further calls of the function have no effect. It is
@@ -95,13 +95,16 @@ func (f *Future) resolve(ack Ack, err error) {
 		close(f.done)
 	}
 	f.mu.Unlock()
-	if err != nil && f.failures != nil {
-		f.failures.add(f.scope, err)
+	if err != nil && f.publisher != nil {
+		f.publisher.failures.add(f.scope, err)
 	}
 	if hook != nil {
 		hook(ack, err)
 	}
 	if then != nil {
 		then(ack, err)
+	}
+	if f.scope != nil { // last, so that the scope finds the failure
+		f.scope.completeMessage(f.publisher)
 	}
 }

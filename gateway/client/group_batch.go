@@ -32,7 +32,9 @@ func RunBatches(ctx context.Context, g Group, handle BatchHandler, opts ...Batch
 			inner.cfg.maxBuffered)
 	}
 	handle = wrapBatchHandler(g, handle)
-	return inner.runHandlers(ctx, order.InBatches, func(ctx context.Context, m *member) bool { return m.handleBatch(ctx, cfg, handle) })
+	return inner.runHandlers(ctx, order.InBatches, func(ctx context.Context, l *handlerLoop) bool {
+		return l.handleBatch(ctx, cfg, handle)
+	})
 }
 
 func wrapBatchHandler(g Group, handle BatchHandler) BatchHandler {
@@ -65,8 +67,8 @@ func BatchSize(n int) BatchOption { return func(c *batchConfig) { c.size = n } }
 func BatchWait(d time.Duration) BatchOption { return func(c *batchConfig) { c.wait = d } }
 
 // handleBatch takes a batch and calls its handler. It returns false when the membership ends.
-func (m *member) handleBatch(ctx context.Context, cfg batchConfig, handle BatchHandler) bool {
-	partitionCtx, entries := m.nextBatch(ctx, cfg)
+func (l *handlerLoop) handleBatch(ctx context.Context, cfg batchConfig, handle BatchHandler) bool {
+	a, entries := l.member.nextBatch(ctx, cfg)
 	if entries == nil {
 		return false
 	}
@@ -74,15 +76,13 @@ func (m *member) handleBatch(ctx context.Context, cfg batchConfig, handle BatchH
 	for i, e := range entries {
 		batch[i] = *e.Value
 	}
-	report := m.group.client.cfg.hooks.receiveAll(partitionCtx, batch)
-	err := m.calls.call(partitionCtx, entries[0].Value, func(ctx context.Context) error { return handle(ctx, batch) })
-	report(err)
-	m.finishMessages(partitionCtx, err, entries...)
-	return true
+	l.assignment, l.entries = a, entries
+	l.report = l.member.group.client.cfg.hooks.receiveAll(a.ctx, batch)
+	return l.call(a.ctx, func(ctx context.Context) error { return handle(ctx, batch) })
 }
 
 // nextBatch is nextMessage for a batch. The partitions take turns.
-func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (context.Context, []*order.Entry[*Message]) {
+func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (*assignment, []*order.Entry[*Message]) {
 	clock := m.group.client.cfg.clock
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -103,7 +103,7 @@ func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (context.Contex
 			left := a.batchDue.Sub(now)
 			if left <= 0 || waiting >= cfg.size || m.unthrottledHeld() >= m.cfg.maxBuffered {
 				a.batchDue, m.turns = time.Time{}, append(slices.Delete(m.turns, i, i+1), tp)
-				return a.ctx, m.queue.Take(partitionOf(tp), min(waiting, cfg.size))
+				return a, m.queue.Take(partitionOf(tp), min(waiting, cfg.size))
 			}
 			soonest = min(cmp.Or(soonest, left), left)
 		}

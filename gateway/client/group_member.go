@@ -24,8 +24,8 @@ type member struct {
 	window int
 	// filled wakes the goroutine of throttle.
 	filled chan struct{}
-	// handlerCtx is the parent context of all handlers. It does not end with the membership's own context, so that
-	// handlers can finish when the member stops.
+	// handlerCtx is the context of callbacks and of the last commits. It does not end with the membership's own context, so that
+	// they can finish when the member stops.
 	handlerCtx context.Context
 
 	mu          sync.Mutex // guards the fields below
@@ -46,9 +46,11 @@ type member struct {
 
 // assignment is a partition of a member.
 type assignment struct {
-	// ctx is the context of its handlers. It ends when the partition is no longer assigned.
+	// ctx is the context of its handlers. It ends when the partition is no longer assigned, or with the grace period.
 	ctx    context.Context
 	cancel context.CancelFunc
+	// revoked is closed when no further message of the partition is handed out. That ends the backoffs of its handlers.
+	revoked chan struct{}
 	// committed is set by its first commit. committing is set during each, until a seek outdates that.
 	committed, committing bool
 	batchDue              time.Time // zero while no batch waits
@@ -139,9 +141,9 @@ func (m *member) fail(err error) {
 	m.changed.Broadcast()
 }
 
-// nextMessage waits for a message that may be handled, and returns it with the context for its handler. It returns nil
+// nextMessage waits for a message that may be handled, and returns it with its assignment. It returns nil
 // when the membership ends.
-func (m *member) nextMessage(ctx context.Context) (handlerCtx context.Context, e *order.Entry[*Message]) {
+func (m *member) nextMessage(ctx context.Context) (_ *assignment, e *order.Entry[*Message]) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for {
@@ -150,7 +152,7 @@ func (m *member) nextMessage(ctx context.Context) (handlerCtx context.Context, e
 		}
 		if m.checkLease() {
 			if e = m.queue.Next(); e != nil {
-				return m.assignments[topicPartitionOf(e.Partition)].ctx, e
+				return m.assignments[topicPartitionOf(e.Partition)], e
 			}
 			m.noteStarved()
 		}
@@ -159,19 +161,19 @@ func (m *member) nextMessage(ctx context.Context) (handlerCtx context.Context, e
 }
 
 // finishMessages records that the handler of messages has returned. A message whose handler failed is not committed, and
-// ends the membership, unless the handler only gave up because the member stops, or because its partition was taken away, which
-// ends partitionCtx.
-func (m *member) finishMessages(partitionCtx context.Context, err error, entries ...*order.Entry[*Message]) {
+// ends the membership, unless the handler only gave up because the member stops, or because its partition was taken away.
+func (m *member) finishMessages(a *assignment, err error, entries ...*order.Entry[*Message]) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range entries {
 		switch {
 		case err == nil:
 			m.queue.Done(e)
-		case partitionCtx.Err() != nil && errors.Is(err, context.Canceled):
+		case hasClosed(a.revoked) && errors.Is(err, errRevoked),
+			m.assignments[topicPartitionOf(e.Partition)] != a && errors.Is(err, context.Canceled):
 			m.queue.Abandon(e)
 		default:
-			if m.err == nil && !errors.Is(err, errInterrupted) {
+			if m.err == nil && !errors.Is(err, errShutdown) {
 				m.err = err
 			}
 			m.calls.stop()
@@ -181,25 +183,6 @@ func (m *member) finishMessages(partitionCtx context.Context, err error, entries
 	}
 	m.resumeReading(m.cfg.maxBuffered / 2)
 	m.changed.Broadcast()
-}
-
-// handleNext takes a message and calls its handler. It returns false when the membership ends.
-func (m *member) handleNext(ctx context.Context, handle func(context.Context, Message) error) bool {
-	partitionCtx, e := m.nextMessage(ctx)
-	if e == nil {
-		return false
-	}
-	handlerCtx := partitionCtx
-	var after func(error)
-	if hook := m.group.client.cfg.hooks.Receive; hook != nil {
-		handlerCtx, after = hook(handlerCtx, e.Value)
-	}
-	err := m.calls.call(handlerCtx, e.Value, func(ctx context.Context) error { return handle(ctx, *e.Value) })
-	if after != nil {
-		after(err)
-	}
-	m.finishMessages(partitionCtx, err, e)
-	return true
 }
 
 // commitPeriodically commits the handled messages at every interval, until ctx ends.
@@ -320,8 +303,8 @@ func (m *member) partitionsAssigned(partitions []TopicPartition) {
 		} else {
 			m.turns = append(m.turns, tp)
 		}
-		a := &assignment{}
-		a.ctx, a.cancel = context.WithCancel(m.handlerCtx)
+		a := &assignment{revoked: make(chan struct{})}
+		a.ctx, a.cancel = context.WithCancel(m.calls.ctx)
 		m.assignments[tp] = a
 		m.queue.Assign(partitionOf(tp))
 	}
@@ -370,7 +353,7 @@ func (m *member) commitContext(ctx context.Context) context.Context {
 	return ctx
 }
 
-// awaitHandlers stops handing out messages of these partitions, and waits until their running handlers have returned
+// awaitHandlers stops handing out messages of these partitions, ends their backoffs, and waits until their running handlers have returned
 // or ctx ends.
 func (m *member) awaitHandlers(ctx context.Context, partitions []TopicPartition) {
 	defer context.AfterFunc(ctx, m.wakeWaiters)()
@@ -378,6 +361,9 @@ func (m *member) awaitHandlers(ctx context.Context, partitions []TopicPartition)
 	defer m.mu.Unlock()
 	for _, tp := range partitions {
 		m.queue.Stop(partitionOf(tp))
+		if a := m.assignments[tp]; a != nil && !hasClosed(a.revoked) {
+			close(a.revoked)
+		}
 	}
 	for ctx.Err() == nil {
 		running := 0

@@ -52,18 +52,16 @@ func (g *group) Run(ctx context.Context, handle func(context.Context, Message) e
 	if g.cfg.concurrency > 1 {
 		mode = order.ByKey
 	}
-	return g.runHandlers(ctx, mode, func(ctx context.Context, m *member) bool { return m.handleNext(ctx, handle) })
+	return g.runHandlers(ctx, mode, func(ctx context.Context, l *handlerLoop) bool { return l.handleNext(ctx, handle) })
 }
 
 // runHandlers runs a membership in which each of the concurrent handlers calls handleNext until that returns false.
-func (g *group) runHandlers(ctx context.Context, mode order.Mode, handleNext func(context.Context, *member) bool) error {
+func (g *group) runHandlers(ctx context.Context, mode order.Mode, handleNext func(context.Context, *handlerLoop) bool) error {
 	return g.runMembership(ctx, mode, g.cfg.limits.withDefaults(&g.client.cfg), func(ctx context.Context, m *member) {
 		var workers sync.WaitGroup
 		for range g.cfg.concurrency {
-			workers.Go(func() {
-				for handleNext(ctx, m) {
-				}
-			})
+			workers.Add(1)
+			m.startLoop(func(l *handlerLoop) bool { return handleNext(ctx, l) }, workers.Done)
 		}
 		workers.Wait()
 	})
@@ -78,7 +76,8 @@ func (g *group) Messages(ctx context.Context) iter.Seq2[Message, error] {
 		}
 		wanted := true
 		err := g.runMembership(ctx, order.Strict, handlerLimits{}, func(ctx context.Context, m *member) {
-			for m.handleNext(ctx, func(_ context.Context, msg Message) error {
+			l := &handlerLoop{member: m, caller: m.calls.addCaller(nil)}
+			for l.handleNext(ctx, func(_ context.Context, msg Message) error {
 				if wanted = yield(msg, nil); !wanted {
 					return errLoopExited
 				}
@@ -97,17 +96,17 @@ func (g *group) Messages(ctx context.Context) iter.Seq2[Message, error] {
 var errLoopExited = errors.New("the loop was left")
 
 // runMembership joins the group, calls handleMessages, and leaves the group.
-func (g *group) runMembership(ctx context.Context, mode order.Mode, limits handlerLimits,
+func (g *group) runMembership(application context.Context, mode order.Mode, limits handlerLimits,
 	handleMessages func(context.Context, *member)) error {
 	if err := g.validate(); err != nil {
 		return err
 	}
-	ctx, done, err := g.client.startLoop(ctx)
+	ctx, done, err := g.client.startLoop(application)
 	if err != nil {
 		return err
 	}
 	defer done()
-	calls := startHandlerCalls(ctx, &g.client.cfg, g.name, limits)
+	calls := startHandlerCalls(ctx, application, &g.client.cfg, g.name, limits)
 	defer calls.close()
 	m := newMember(ctx, g, mode, calls)
 	if err := g.markRunning(); err != nil {

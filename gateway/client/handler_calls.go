@@ -13,9 +13,12 @@ import (
 var ErrHandlerTimeout = errors.New("the handler has run out of time")
 
 var (
-	errHandlerStuck = fmt.Errorf("%w, and has not returned after its context ended", ErrHandlerTimeout)
-	// errInterrupted marks the error of a handler that a shutdown has cut short. It is no failure of the member, nor of the message.
-	errInterrupted = errors.New("interrupted by the shutdown")
+	errHandlerStuck    = fmt.Errorf("%w, and has not returned after its context ended", ErrHandlerTimeout)
+	errStuckInShutdown = fmt.Errorf("%w with the grace period", errHandlerStuck)
+	errHandlerExited   = errors.New("the handler has called runtime.Goexit")
+	errPanic           = errors.New("panic")
+	// errAbandoned tells the goroutine of a stuck handler that its call was finished without it.
+	errAbandoned = errors.New("the handler was abandoned")
 )
 
 const (
@@ -48,30 +51,25 @@ type handlerCalls struct {
 	limits handlerLimits
 	// leased reports whether a member's lease lets an attempt begin. It is nil where there is no lease.
 	leased func() bool
-	// stopping ends when no further handler begins, and graceOver is closed a grace period later.
-	stopping  context.Context
-	stop      context.CancelFunc
-	graceOver chan struct{}
-	closed    chan struct{}
-	watching  sync.WaitGroup
+	// application is the context that the application has passed, and stopping ends when no further handler begins.
+	application, stopping context.Context
+	stop                  context.CancelFunc
+	// ctx is the parent of the handlers' contexts. It ends a grace period after stopping.
+	ctx      context.Context
+	endGrace context.CancelCauseFunc
+	closed   chan struct{}
+	watching sync.WaitGroup
 
-	mu       sync.Mutex // guards the fields below
-	lastCall int64
-	running  map[int64]runningCall
+	mu      sync.Mutex // also guards the callers
+	callers map[*handlerCaller]struct{}
 }
 
-type runningCall struct {
-	partition TopicPartition
-	offset    int64
-	// age is counted by the checks, so that a call need not read the clock. reported is the age at the last warning.
-	age, reported time.Duration
-}
-
-// startHandlerCalls needs a call of close. The grace period begins when ctx ends, or with stop.
-func startHandlerCalls(ctx context.Context, cfg *config, group string, limits handlerLimits) *handlerCalls {
-	h := &handlerCalls{cfg: cfg, group: group, limits: limits, graceOver: make(chan struct{}), closed: make(chan struct{}),
-		running: map[int64]runningCall{}}
+// startHandlerCalls needs a call of close. The grace period begins with stop, or when ctx ends, which must be derived from application.
+func startHandlerCalls(ctx, application context.Context, cfg *config, group string, limits handlerLimits) *handlerCalls {
+	h := &handlerCalls{cfg: cfg, group: group, limits: limits, application: application, closed: make(chan struct{}),
+		callers: map[*handlerCaller]struct{}{}}
 	h.stopping, h.stop = context.WithCancel(ctx)
+	h.ctx, h.endGrace = context.WithCancelCause(h.attach(context.WithoutCancel(ctx)))
 	h.watching.Go(h.watch)
 	return h
 }
@@ -84,140 +82,145 @@ func (h *handlerCalls) close() {
 
 type handlerCallsKey struct{}
 
-// attach returns a parent for the contexts of handlers, in which their wrappers find h.
+// attach returns a parent for the contexts of handlers, in which hooks and wrappers find h.
 func (h *handlerCalls) attach(ctx context.Context) context.Context {
 	return context.WithValue(ctx, handlerCallsKey{}, h)
 }
 
-// callsOf returns what attach has put into ctx. A handler that is called directly, as in a unit test, gets one that never stops.
-func callsOf(ctx context.Context) *handlerCalls {
-	if h, ok := ctx.Value(handlerCallsKey{}).(*handlerCalls); ok {
-		return h
-	}
-	return &handlerCalls{cfg: new(configure(nil)), stopping: context.Background()}
-}
-
 // GroupOf returns the name of the group whose handler, or Hooks.Receive, has got ctx. For other contexts it returns "".
-func GroupOf(ctx context.Context) string { return callsOf(ctx).group }
+func GroupOf(ctx context.Context) string {
+	if h, ok := ctx.Value(handlerCallsKey{}).(*handlerCalls); ok {
+		return h.group
+	}
+	return ""
+}
 
 // warn writes to the default log, too.
 func (h *handlerCalls) warn(text string, args ...any) {
 	h.cfg.lossLog().With("group", h.group).Warn(text, args...)
 }
 
-// call calls a handler whose first or only message is m.
-func (h *handlerCalls) call(ctx context.Context, m *Message, handle func(context.Context) error) error {
-	c := runningCall{partition: TopicPartition{m.Topic, m.Partition}, offset: m.Offset, age: -handlerCheckInterval}
-	defer h.remove(h.add(c))
-	if !h.limits.any() {
-		return h.cfg.inPublishScope(ctx, false, handle) // with WithSafeDefaults this is a loop, whose body does not get ctx
+// handlerCaller is a goroutine that calls handlers, one at a time. If a handler hangs, the whole goroutine is left behind. So a call needs
+// no goroutine or timer of its own.
+type handlerCaller struct {
+	calls *handlerCalls
+	done  func(error)
+
+	running bool
+	runningCall
+}
+
+type runningCall struct {
+	partition TopicPartition
+	offset    int64
+	deadline  time.Time // zero without a timeout
+	// age is counted by the checks, so that a call need not read the clock. reported is the age at the last warning.
+	age, reported time.Duration
+}
+
+// start runs work on a new goroutine, and calls done once: with the result of work, or with the reason why a handler will not return to it.
+func (h *handlerCalls) start(work func(*handlerCaller) error, done func(error)) {
+	c := h.addCaller(done)
+	go func() {
+		err := errHandlerExited
+		defer func() {
+			if h.removeCaller(c) {
+				done(err)
+			}
+		}()
+		err = work(c)
+	}()
+}
+
+// addCaller needs done only if there are limits.
+func (h *handlerCalls) addCaller(done func(error)) *handlerCaller {
+	c := &handlerCaller{calls: h, done: done}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.callers[c] = struct{}{}
+	return c
+}
+
+// removeCaller returns false if c was abandoned.
+func (h *handlerCalls) removeCaller(c *handlerCaller) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, ok := h.callers[c]
+	delete(h.callers, c)
+	return ok
+}
+
+// callAndWait makes a single call, with a context that is not derived from h.ctx.
+func (h *handlerCalls) callAndWait(ctx context.Context, m *Message, handle func(context.Context) error) error {
+	if !h.limits.any() { // a panic reaches the application's goroutine
+		c := h.addCaller(nil)
+		defer h.removeCaller(c)
+		return c.call(ctx, m, nil, handle)
 	}
-	err := h.callWithinLimits(ctx, handle)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(h.ctx, func() { cancel(errShutdown) })()
+	result := make(chan error, 1)
+	h.start(func(c *handlerCaller) error { return c.call(ctx, m, nil, handle) }, func(err error) { result <- err })
+	return <-result
+}
+
+// call calls a handler whose first or only message is m. The error includes the timeout or interruption, if there was one.
+func (c *handlerCaller) call(ctx context.Context, m *Message, revoked <-chan struct{}, handle func(context.Context) error) error {
+	h := c.calls
+	c.begin(m)
+	if h.limits.any() {
+		limited := &lazyDeadline{parent: ctx, at: c.deadline, cause: ErrHandlerTimeout}
+		defer limited.release()
+		ctx = limited
+	}
+	call := &handlerCall{publishScope: publishScope{Context: ctx}, calls: h, revoked: revoked}
+	defer call.end()
+	err := call.settle(h.cfg, handle(call))
+	if !c.end() {
+		return errAbandoned
+	}
+	if reason := call.interrupted.Load(); reason != nil {
+		return withReason(reason, err)
+	}
+	if err == nil {
+		return nil
+	}
+	if cause := context.Cause(ctx); errors.Is(cause, ErrHandlerTimeout) || errors.Is(cause, errShutdown) {
+		err = withReason(cause, err)
+	}
 	if errors.Is(err, ErrHandlerTimeout) {
-		return fmt.Errorf("handling offset %d of %v for group %s: %w", c.offset, c.partition, h.group, err)
+		return c.locate(err)
 	}
 	return err
 }
 
-func (h *handlerCalls) add(c runningCall) (id int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.lastCall++
-	h.running[h.lastCall] = c
-	return h.lastCall
-}
-
-func (h *handlerCalls) remove(id int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(h.running, id)
-}
-
-// callWithinLimits gives the handler a goroutine of its own, so that one that hangs can be left behind.
-func (h *handlerCalls) callWithinLimits(ctx context.Context, handle func(context.Context) error) error {
-	ctx, interrupt := context.WithCancelCause(ctx)
-	defer interrupt(nil)
-	var stuck <-chan time.Time
-	if h.limits.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, h.limits.timeout, ErrHandlerTimeout)
-		defer cancel()
-		stuck = time.After(max(h.limits.timeout, h.limits.timeout+handlerPatience)) // the sum may overflow
-	}
-	result := make(chan error, 1)
-	go func() {
-		err := errHandlerExited
-		defer func() { result <- err }()
-		err = h.cfg.inPublishScope(ctx, h.cfg.safe, handle)
-	}()
-	for graceOver := h.graceOver; ; {
-		select {
-		case err := <-result:
-			cause := context.Cause(ctx)
-			if err != nil && !errors.Is(err, cause) && (errors.Is(cause, ErrHandlerTimeout) || errors.Is(cause, errInterrupted)) {
-				return fmt.Errorf("%w: %w", cause, err)
-			}
-			return err
-		case <-graceOver:
-			interrupt(errInterrupted)
-			graceOver, stuck = nil, time.After(handlerPatience)
-		case <-stuck:
-			return errHandlerStuck
-		}
+func (c *handlerCaller) begin(m *Message) {
+	c.calls.mu.Lock()
+	defer c.calls.mu.Unlock()
+	c.running = true
+	c.runningCall = runningCall{partition: TopicPartition{m.Topic, m.Partition}, offset: m.Offset, age: -handlerCheckInterval}
+	if timeout := c.calls.limits.timeout; timeout > 0 {
+		c.deadline = time.Now().Add(timeout)
 	}
 }
 
-// watch times the grace period and the running handlers, by the machine's clock as the deadlines of contexts are.
-func (h *handlerCalls) watch() {
-	check := time.NewTicker(handlerCheckInterval)
-	defer check.Stop()
-	var grace <-chan time.Time
-	text, after := "a handler has not returned; its message is not committed until then", longWait
-	for stopping := h.stopping.Done(); ; {
-		select {
-		case <-check.C:
-			if c, running := h.ageCalls(after); running > 0 {
-				h.warn(text, "topic", c.partition.Topic, "partition", c.partition.Partition, "offset", c.offset, "for", c.age,
-					"running", running)
-			}
-		case <-stopping:
-			stopping, text, after = nil, "the shutdown waits for a handler", 0
-			check.Reset(handlerCheckInterval)
-			h.forgetReports()
-			if h.limits.grace > 0 {
-				grace = time.After(h.limits.grace)
-			}
-		case <-grace:
-			close(h.graceOver)
-		case <-h.closed:
-			return
-		}
-	}
+// end returns false if the call was abandoned.
+func (c *handlerCaller) end() bool {
+	c.calls.mu.Lock()
+	defer c.calls.mu.Unlock()
+	running := c.running
+	c.running = false
+	return running
 }
 
-// ageCalls returns the oldest call that is due for a warning, with the number of running calls, or 0 if none is due.
-func (h *handlerCalls) ageCalls(after time.Duration) (oldest runningCall, running int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for id, c := range h.running {
-		c.age += handlerCheckInterval
-		if c.age >= max(after, 2*c.reported) {
-			c.reported = c.age
-			if c.age >= oldest.age {
-				oldest, running = c, len(h.running)
-			}
-		}
-		h.running[id] = c
-	}
-	return oldest, running
+// abandon finishes the running call without its handler. The caller holds mu.
+func (c *handlerCaller) abandon(err error) {
+	c.running = false
+	delete(c.calls.callers, c)
+	c.calls.watching.Go(func() { c.done(c.locate(err)) })
 }
 
-// forgetReports has the next check, a whole interval from now, report any call that is running.
-func (h *handlerCalls) forgetReports() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for id, c := range h.running {
-		c.age, c.reported = max(c.age, 0), 0
-		h.running[id] = c
-	}
+func (c *handlerCaller) locate(err error) error {
+	return fmt.Errorf("handling offset %d of %v for group %s: %w", c.offset, c.partition, c.calls.group, err)
 }

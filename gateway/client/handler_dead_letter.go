@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -12,11 +13,12 @@ import (
 )
 
 // DeadLetter returns a handler that publishes a message to topic if handle fails or panics, and succeeds once that dead letter is stored.
-// If it can't be stored, the handler fails, and the message is not committed. A failure that comes from the member's shutdown, or from the
-// loss of the partition, causes no dead letter.
+// If it can't be stored, the handler fails, and the message is not committed. A failure that comes from the member's shutdown, or from a
+// rebalance, causes no dead letter. Any error during a shutdown may come from it, so then only Reject and a panic cause one.
 //
 // A dead letter has the key, value and headers of its message, and the headers __dlq.errors.topic, .partition, .offset, .group,
-// .delivery.count and .message, as those of a queue. Its publisher has opts, and is closed with c.
+// .delivery.count and .message, as those of a queue. Its publisher has opts, and is closed with c. A dead letter is never
+// truncated: one that is too large is sent again, alone and compressed with zstd, unless opts choose another codec.
 func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption) Handler {
 	if topic == "" || configurePublisher(opts).acks != AcksAll {
 		return func(context.Context, Message) error {
@@ -25,11 +27,15 @@ func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption)
 	}
 	publisher := c.Publisher(append([]PublisherOption{BatchBytes(deadLetterBatchBytes)}, opts...)...)
 	return func(ctx context.Context, m Message) error {
-		calls := callsOf(ctx)
+		call := callOf(ctx)
+		calls := call.calls
 		failure := calls.attempt(ctx, handle, m)
-		switch {
-		case failure == nil, errors.Is(failure, errInterrupted):
-			return failure
+		if failure == nil {
+			return nil
+		}
+		switch reason := call.interruptionOf(failure); {
+		case reason != nil:
+			return withReason(reason, failure)
 		case errors.Is(context.Cause(ctx), ErrHandlerTimeout): // the message would time out again after each restart
 			ctx = context.WithoutCancel(ctx)
 		case ctx.Err() != nil:
@@ -39,9 +45,10 @@ func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption)
 			return fmt.Errorf("%w: group %s reads its own dead-letter topic %s, and has failed with: %v", ErrOption, calls.group, topic,
 				failure)
 		}
-		_, err := publisher.Publish(ctx, newDeadLetter(topic, calls.group, m, failure))
+		letter := newDeadLetter(topic, calls.group, m, failure)
+		_, err := publisher.Publish(ctx, letter)
 		if errors.Is(err, ErrTooLarge) {
-			err = fmt.Errorf("%w; raise that topic's max.message.bytes, and above 1 MB also pass BatchBytes to DeadLetter", err)
+			err = publishLargeLetter(ctx, c, letter, opts)
 		}
 		if err != nil {
 			return fmt.Errorf("storing the dead letter for offset %d of %v in %s: %w; the handler has failed with: %v", m.Offset,
@@ -56,6 +63,18 @@ func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption)
 
 // deadLetterBatchBytes leaves room for the headers beside the largest message of a publisher with the default BatchBytes.
 const deadLetterBatchBytes = 1_010_000
+
+// publishLargeLetter is for a message that has fitted into its own topic only because its producer has compressed it, or into a topic with
+// a higher limit.
+func publishLargeLetter(ctx context.Context, c Client, letter Message, opts []PublisherOption) error {
+	publisher := c.Publisher(append([]PublisherOption{BatchBytes(math.MaxInt32), Compress("zstd")}, opts...)...)
+	_, err := publisher.Publish(ctx, letter)
+	_ = publisher.Close(ctx) // it has no other message
+	if errors.Is(err, ErrTooLarge) {
+		return fmt.Errorf("%w; raise that topic's max.message.bytes, and any BatchBytes that you pass to DeadLetter", err)
+	}
+	return err
+}
 
 // newDeadLetter leaves out the headers that tell a broker what to do with a message. With its id, the letter of a second group could be
 // dropped as a duplicate.

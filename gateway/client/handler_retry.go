@@ -44,7 +44,8 @@ func AttemptTimeout(d time.Duration) RetryOption {
 // Retry returns a handler that calls handle until it succeeds or is out of attempts, and then returns its last error. Later messages of
 // the same key wait meanwhile. An error of Reject is not retried, nor is a panic, and one of RetryAfter sets the next wait.
 //
-// When the member stops or loses the partition, no further attempt begins, and the message is left to the partition's next owner.
+// When the member stops, or the partition is revoked or lost, a backoff ends and no further attempt begins. The message is left to the
+// partition's next owner. A revocation lets a running attempt finish.
 func Retry(handle Handler, opts ...RetryOption) Handler {
 	cfg := retryConfig{attempts: 8, backoff: 250 * time.Millisecond, maxBackoff: 10 * time.Second, timeout: 30 * time.Second}
 	for _, o := range opts {
@@ -54,11 +55,12 @@ func Retry(handle Handler, opts ...RetryOption) Handler {
 }
 
 func (c *retryConfig) retry(ctx context.Context, handle Handler, m Message) error {
-	calls, backoff := callsOf(ctx), min(c.backoff, c.maxBackoff)
+	call := callOf(ctx)
+	calls, backoff := call.calls, min(c.backoff, c.maxBackoff)
 	for attempt := 1; ; attempt++ {
-		attemptCtx, cancel := context.WithTimeout(ctx, c.timeout)
+		attemptCtx := &lazyDeadline{parent: ctx, at: time.Now().Add(c.timeout)}
 		err := calls.attempt(attemptCtx, handle, m)
-		cancel()
+		attemptCtx.release()
 		if err == nil {
 			return nil
 		}
@@ -75,7 +77,7 @@ func (c *retryConfig) retry(ctx context.Context, handle Handler, m Message) erro
 		}
 		calls.cfg.log.Warn("a handler has failed; it will be retried", "group", calls.group, "topic", m.Topic, "partition", m.Partition,
 			"offset", m.Offset, "attempt", attempt, "error", err)
-		if err := calls.backOff(ctx, wait); err != nil {
+		if err := call.backOff(ctx, wait); err != nil {
 			return fmt.Errorf("%w: %w", err, failure)
 		}
 		calls.reportFailure(ctx, m, err, "")
@@ -95,26 +97,13 @@ func (e attemptsError) Unwrap() error { return e.error }
 func (h *handlerCalls) attempt(ctx context.Context, handle Handler, m Message) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = Reject(fmt.Errorf("panic: %v", r))
+			err = Reject(fmt.Errorf("%w: %v", errPanic, r))
 			h.warn("a handler has panicked", "panic", r, "stack", string(debug.Stack()))
 		}
 	}()
-	return h.cfg.inPublishScope(ctx, h.cfg.safe, func(ctx context.Context) error { return handle(ctx, m) })
-}
-
-// backOff waits between two attempts, and while another member may have the partition. It returns an error if no attempt is to follow.
-func (h *handlerCalls) backOff(ctx context.Context, wait time.Duration) error {
-	waitCtx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(h.stopping, cancel)()
-	_ = h.cfg.sleep(waitCtx, wait) // the contexts tell why it has ended
-	for waitCtx.Err() == nil && h.leased != nil && !h.leased() {
-		sleepRealTime(waitCtx, leaseCheckInterval)
-	}
-	if h.stopping.Err() != nil {
-		return errInterrupted
-	}
-	return ctx.Err()
+	scope := &publishScope{Context: ctx}
+	defer scope.end()
+	return scope.settle(h.cfg, handle(scope, m))
 }
 
 func (h *handlerCalls) reportFailure(ctx context.Context, m Message, err error, deadLetterTopic string) {

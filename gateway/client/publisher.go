@@ -22,6 +22,9 @@ type Publisher interface {
 	// failed. The call blocks while the buffer is full (see Buffer), and may block while the topic's partitions are
 	// not known yet, until ctx ends. After it has returned, ctx has no effect. Key, value and headers must not be
 	// changed until the future completes.
+	//
+	// With WithSafeDefaults, a handler that passes its context is finished only when its own messages are stored, which keeps the results
+	// of a key in order. So each call of the handler takes a round trip, as with Publish. For throughput, use RunBatches or Concurrency.
 	PublishAsync(ctx context.Context, m Message) *Future
 	// Flush sends buffered messages without lingering, and waits until every message published before it is
 	// acknowledged or has failed. Concurrent handlers get their own failures if they pass their contexts to PublishAsync and Flush; see
@@ -87,7 +90,7 @@ func Linger(d time.Duration) PublisherOption { return func(c *publisherConfig) {
 
 // BatchBytes is the maximum size of a batch before compression; 1,000,012 by default, as Kafka's max.message.bytes. A
 // larger message fails with ErrTooLarge. Over NATS the maximum payload of a NATS message, 1 MiB, limits a batch as
-// well.
+// well. With Compress and acknowledgements, it applies to a single larger message after compression.
 func BatchBytes(n int) PublisherOption { return func(c *publisherConfig) { c.batchBytes = n } }
 
 // Buffer is how many bytes of unacknowledged messages a publisher holds; 32 MiB by default. While it is full,

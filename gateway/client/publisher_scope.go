@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -28,8 +27,16 @@ type publishScope struct {
 	// failed is set if its handler has failed. Its input is not done then, so the failures of its messages concern nobody else.
 	failed atomic.Bool
 
-	mu         sync.Mutex
-	publishers []*publisher // those that have got messages
+	mu     sync.Mutex
+	shares []*publisherShare
+}
+
+// publisherShare counts the incomplete messages that a scope has in a publisher. The scope's mutex guards it.
+type publisherShare struct {
+	publisher  *publisher
+	incomplete int
+	// endWait is set from the beginning of a flush until no message is incomplete.
+	endWait context.CancelFunc
 }
 
 type publishScopeKey struct{}
@@ -51,46 +58,82 @@ func openScope(ctx context.Context) *publishScope {
 	return nil
 }
 
-func (s *publishScope) addPublisher(p *publisher) {
+// addMessage counts a message until completeMessage is called.
+func (s *publishScope) addMessage(p *publisher) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !slices.Contains(s.publishers, p) {
-		s.publishers = append(s.publishers, p)
+	s.shareOf(p).incomplete++
+}
+
+// shareOf finds or adds the share of a publisher. The caller holds mu.
+func (s *publishScope) shareOf(p *publisher) *publisherShare {
+	for _, share := range s.shares {
+		if share.publisher == p {
+			return share
+		}
+	}
+	share := &publisherShare{publisher: p}
+	s.shares = append(s.shares, share)
+	return share
+}
+
+func (s *publishScope) completeMessage(p *publisher) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	share := s.shareOf(p)
+	share.incomplete--
+	if share.incomplete == 0 && share.endWait != nil {
+		share.endWait()
+		share.endWait = nil
 	}
 }
 
-// inPublishScope calls a handler in a scope of its own. With await, the handler succeeds only if its messages are stored.
+// settle returns the outcome of the scope's handler, which has returned err. With safe defaults, it succeeds only if its messages are
+// stored.
 //
 // A handler that Close has not waited for fails if that has cost it a message. Without strict errors, it could not tell, and its input
 // would be committed.
-func (c *config) inPublishScope(ctx context.Context, await bool, handle func(context.Context) error) error {
-	s := &publishScope{Context: ctx}
-	defer s.end()
-	err := handle(s)
-	if err == nil && await {
-		err = awaitPublished(s)
+func (s *publishScope) settle(cfg *config, err error) error {
+	if err == nil && cfg.safe {
+		err = s.awaitMessages()
 	}
 	if err == nil && s.cutOff.Load() {
-		err = fmt.Errorf("a handler has published after Close had stopped waiting for it (WithTimeout is %v): %w", c.timeout, ErrClosed)
+		err = fmt.Errorf("a handler has published after Close had stopped waiting for it (WithTimeout is %v): %w", cfg.timeout, ErrClosed)
 	}
-	s.failed.Store(err != nil)
+	if err != nil {
+		s.failed.Store(true)
+	}
 	return err
 }
 
-// awaitPublished waits for the messages of a context's scope, and returns their failures that no Flush has returned to it.
-func awaitPublished(ctx context.Context) (err error) {
-	s := openScope(ctx)
-	if s == nil {
+// awaitMessages waits for the messages of the scope, and returns their failures that no Flush has returned to it.
+func (s *publishScope) awaitMessages() (err error) {
+	s.mu.Lock()
+	shares := s.shares
+	s.mu.Unlock()
+	for _, share := range shares {
+		err = errors.Join(err, s.flush(share))
+		err = share.publisher.failures.takeScope(s).join(err)
+	}
+	return err
+}
+
+// flush flushes a publisher, so that nothing lingers, but only until the scope's own messages are complete.
+func (s *publishScope) flush(share *publisherShare) error {
+	s.mu.Lock()
+	if share.incomplete == 0 || share.publisher.err != nil {
+		s.mu.Unlock()
 		return nil
 	}
-	s.mu.Lock()
-	publishers := s.publishers
+	ctx, cancel := context.WithCancel(s)
+	defer cancel()
+	share.endWait = cancel
 	s.mu.Unlock()
-	for _, p := range publishers {
-		if p.err == nil {
-			err = errors.Join(err, p.sender.flush(ctx))
-		}
-		err = p.failures.takeScope(s).join(err)
+	err := share.publisher.sender.flush(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if share.endWait == nil {
+		return nil
 	}
 	return err
 }

@@ -47,9 +47,9 @@ func (p *publisher) Publish(ctx context.Context, m Message) (Ack, error) {
 func (p *publisher) PublishAsync(ctx context.Context, m Message) *Future {
 	scope := openScope(ctx)
 	if scope != nil {
-		scope.addPublisher(p)
+		scope.addMessage(p)
 	}
-	return p.publish(ctx, m, &Future{failures: &p.failures, scope: scope})
+	return p.publish(ctx, m, &Future{publisher: p, scope: scope})
 }
 
 func (p *publisher) publish(ctx context.Context, m Message, f *Future) *Future {

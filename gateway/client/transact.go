@@ -82,12 +82,12 @@ type transactionalMember struct {
 	listener  rebalanceListener
 }
 
-func (p *processor) run(ctx context.Context) error {
+func (p *processor) run(application context.Context) error {
 	member, err := p.describeMember()
 	if err != nil {
 		return err
 	}
-	ctx, done, err := p.group.client.startLoop(ctx)
+	ctx, done, err := p.group.client.startLoop(application)
 	if err != nil {
 		return err
 	}
@@ -103,13 +103,13 @@ func (p *processor) run(ctx context.Context) error {
 	cfg := &p.group.client.cfg
 	limits := p.group.cfg.limits.withDefaults(cfg)
 	limits.timeout = p.group.cfg.limits.timeout // by default, that of the transaction is the only one
-	p.calls = startHandlerCalls(ctx, cfg, p.group.name, limits)
+	p.calls = startHandlerCalls(ctx, application, cfg, p.group.name, limits)
 	defer p.calls.close()
 	failing := cfg.newOutage("transactions keep failing", p.group.name)
 	for backoff := minRejoinBackoff; ; backoff = min(2*backoff, maxRejoinBackoff) {
 		before := p.done
 		err := p.runSession(ctx, member)
-		if ctx.Err() != nil && (err == nil || repeatable(err) || errors.Is(err, errInterrupted)) {
+		if ctx.Err() != nil && (err == nil || repeatable(err) || errors.Is(err, errShutdown)) {
 			return loopError(ctx)
 		}
 		if !repeatable(err) {
@@ -203,7 +203,7 @@ func (p *processor) process(ctx context.Context, session transactionalSession, m
 	if len(messages) > 0 {
 		handlerCtx := p.calls.attach(tx.ctx)
 		report := c.cfg.hooks.receiveAll(handlerCtx, messages)
-		err = p.calls.call(handlerCtx, &messages[0], func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
+		err = p.calls.callAndWait(handlerCtx, &messages[0], func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
 		report(err)
 	}
 	late := tx.ctx.Err() != nil

@@ -28,6 +28,9 @@ type Job struct {
 //
 // A job that is out of attempts is given up, with the text of its last error. The context ends with the cause ErrLockLost when the
 // worker finds that the job's lock has ended. It does not end when the worker is stopped, except after WorkerGracePeriod.
+//
+// An error during a stop may come from the stop, so its job is given back like one that has not begun. Reject, RetryAfter, a panic and
+// JobTimeout count as usual until the end of the grace period, unless the error wraps context.Canceled or ErrClosed.
 type JobHandler func(ctx context.Context, job Job) error
 
 // ErrLockLost means that a worker no longer holds a job: its lock has expired, or was lost with a failover. Unless the job is finished,
@@ -67,6 +70,7 @@ func RunWorker(ctx context.Context, c Client, group string, topics []string, han
 	if group == "" || len(topics) == 0 || handle == nil {
 		return fmt.Errorf("%w: a worker needs a group, a topic and a handler", ErrOption)
 	}
+	application := ctx
 	ctx, done, err := inner.startLoop(ctx)
 	if err != nil {
 		return err
@@ -79,7 +83,7 @@ func RunWorker(ctx context.Context, c Client, group string, topics []string, han
 		}
 		return err
 	}
-	w, missing := newWorker(ctx, &inner.cfg, &cfg, session, wrapJobHandler(c, handle)), make(chan error, 1)
+	w, missing := newWorker(ctx, application, &inner.cfg, &cfg, session, wrapJobHandler(c, handle)), make(chan error, 1)
 	go func() {
 		defer w.stop()
 		missing <- topicWatch{client: inner, group: group, topics: cfg.topics}.run(w.ctx)
@@ -130,7 +134,7 @@ func WorkerConcurrency(n int) WorkerOption { return func(c *workerConfig) { c.co
 // JobTimeout is HandlerTimeout for a worker.
 func JobTimeout(d time.Duration) WorkerOption { return func(c *workerConfig) { c.limits.timeout = d } }
 
-// WorkerGracePeriod is GracePeriod for a worker. A job that fails at its end has used up an attempt.
+// WorkerGracePeriod is GracePeriod for a worker. A job that fails at its end is given back.
 func WorkerGracePeriod(d time.Duration) WorkerOption {
 	return func(c *workerConfig) { c.limits.grace = d }
 }

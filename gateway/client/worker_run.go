@@ -62,11 +62,12 @@ type worker struct {
 	acks ackState
 }
 
-func newWorker(ctx context.Context, client *config, c *workerConfig, session workerSession, handle JobHandler) *worker {
+func newWorker(ctx, application context.Context, client *config, c *workerConfig, session workerSession, handle JobHandler) *worker {
 	w := &worker{workerConfig: c, client: client, session: &membership{workerSession: session}, handle: handle, held: map[jobID]*heldJob{},
 		events: make(chan func(), min(c.concurrency, jobsPerRequest)+2)}
 	w.ctx, w.stop = context.WithCancel(ctx)
-	w.calls, w.outage = startHandlerCalls(w.ctx, client, c.group, c.limits.withDefaults(client)), client.newOutage(groupOutage, c.group)
+	w.calls = startHandlerCalls(w.ctx, application, client, c.group, c.limits.withDefaults(client))
+	w.outage = client.newOutage(groupOutage, c.group)
 	return w
 }
 
@@ -201,28 +202,29 @@ func (w *worker) beginJobs() {
 }
 
 func (w *worker) begin(j *heldJob) {
-	ctx, cancel := context.WithCancelCause(w.calls.attach(context.WithoutCancel(w.ctx)))
+	ctx, cancel := context.WithCancelCause(w.calls.ctx)
 	j.cancel, w.idleSince = cancel, time.Time{}
 	w.running++
-	go func() {
-		began, err := w.client.clock.Now(), errHandlerExited
-		defer func() {
-			cancel(nil)
-			took := w.client.clock.Now().Sub(began)
-			w.events <- func() { w.finish(j, err, took) }
-		}()
+	began := w.client.clock.Now()
+	w.calls.start(func(caller *handlerCaller) error {
 		job := j.Job
-		err = w.calls.call(ctx, &job.Message, func(ctx context.Context) error { return w.callHandler(ctx, job) })
-	}()
+		err := caller.call(ctx, &job.Message, nil, func(ctx context.Context) error { return w.callHandler(ctx, job) })
+		if err != nil && !errors.Is(context.Cause(ctx), ErrLockLost) && w.calls.blamesShutdown(err) {
+			return withReason(errShutdown, err)
+		}
+		return err
+	}, func(err error) {
+		cancel(nil)
+		took := w.client.clock.Now().Sub(began)
+		w.events <- func() { w.finish(j, err, took) }
+	})
 }
-
-var errHandlerExited = errors.New("the handler has called runtime.Goexit")
 
 func (w *worker) callHandler(ctx context.Context, job Job) (err error) {
 	var report func(error)
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("panic: %v", r)
+			err = fmt.Errorf("%w: %v", errPanic, r)
 			w.client.log.Error("a job's handler has panicked", "group", w.group, "panic", r, "stack", string(debug.Stack()))
 		}
 		if report != nil {
@@ -247,6 +249,10 @@ func (w *worker) finish(j *heldJob, result error, took time.Duration) {
 	if errors.Is(result, errHandlerStuck) { // further ones would exceed the concurrency
 		w.failure = result
 		w.stop()
+	}
+	if w.ctx.Err() != nil && (errors.Is(result, errShutdown) || errors.Is(result, errStuckInShutdown)) {
+		w.waiting = append(w.waiting, j) // for beginJobs to give back
+		return
 	}
 	w.settle(w.ackOf(j, result))
 }
