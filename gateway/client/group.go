@@ -64,6 +64,8 @@ type groupConfig struct {
 	// renewLease tells the member until when no other one can have its partitions. It is nil for Transact and Join, whose work the
 	// coordinator fences.
 	renewLease func(until time.Time)
+	// sizer limits the fetches for concurrent handlers, and is nil otherwise.
+	sizer *fetchSizer
 }
 
 func configureGroup(opts []GroupOption) groupConfig {
@@ -136,7 +138,8 @@ func GracePeriod(d time.Duration) GroupOption { return func(c *groupConfig) { c.
 // MaxBuffered is how many messages may be read ahead of the handlers; 1000 by default.
 //
 // With Concurrency, it is also how far handlers get ahead of the oldest unfinished message of a partition, which bounds what a restart
-// repeats. While handlers are idle, the member reads its other partitions, and holds that many messages and one fetch for each.
+// repeats. While handlers are idle, the member reads its other partitions. Once it holds n messages and 32 MiB after
+// decompression, each partition is read only up to its share of another 64 MiB, or of n messages if that is more.
 func MaxBuffered(n int) GroupOption { return func(c *groupConfig) { c.maxBuffered = n } }
 
 // SessionTimeout is how long the coordinator waits for a sign of life before it removes a member from the group; 45 s

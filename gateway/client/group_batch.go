@@ -63,7 +63,7 @@ const defaultBatchSize = 500
 // BatchSize is the most messages in a batch; 500 by default. It can't exceed MaxBuffered.
 func BatchSize(n int) BatchOption { return func(c *batchConfig) { c.size = n } }
 
-// BatchWait is how long a batch that is not full waits for more messages, unless MaxBuffered is reached; 0 by default.
+// BatchWait is how long a batch that is not full waits for more messages, unless a limit of MaxBuffered is reached; 0 by default.
 func BatchWait(d time.Duration) BatchOption { return func(c *batchConfig) { c.wait = d } }
 
 // handleBatch takes a batch and calls its handler. It returns false when the membership ends.
@@ -101,7 +101,7 @@ func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (*assignment, [
 				a.batchDue = now.Add(cfg.wait)
 			}
 			left := a.batchDue.Sub(now)
-			if left <= 0 || waiting >= cfg.size || m.unthrottledHeld() >= m.cfg.maxBuffered {
+			if left <= 0 || waiting >= cfg.size || m.isFull(tp) || m.unthrottledHeld() >= m.cfg.maxBuffered {
 				a.batchDue, m.turns = time.Time{}, append(slices.Delete(m.turns, i, i+1), tp)
 				return a, m.queue.Take(partitionOf(tp), min(waiting, cfg.size))
 			}

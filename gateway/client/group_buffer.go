@@ -7,7 +7,7 @@ import (
 )
 
 // A member reads while it holds fewer than MaxBuffered messages. With concurrent handlers it also reads while one of them is idle, but
-// never a partition whose window is full. It can avoid such a partition in two ways:
+// never a partition that has filled its window, or its share of the readAhead. It can avoid such a partition in two ways:
 //
 //   - It waits until the partition has room. That holds up the other partitions.
 //   - It throttles the partition: it pauses it, and reads the others. If they are empty, a fetch is then waiting at the cluster when the
@@ -22,7 +22,7 @@ const (
 	resumeDelay = 100 * time.Millisecond
 )
 
-// fullPartition is a partition whose backlog fills its window.
+// fullPartition is a partition whose backlog fills its window or its share.
 type fullPartition struct {
 	// since is when it last got messages, and backlog how many it had then.
 	since   time.Time
@@ -56,6 +56,23 @@ func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
 	return room
 }
 
+// buffer adds the messages of a poll to the queue. The caller holds mu.
+func (m *member) buffer(got polled) {
+	if m.window == 0 {
+		m.enqueue(got.messages)
+		return
+	}
+	m.ahead.update(m.group.client.cfg.clock.Now(), len(m.assignments))
+	m.ahead.add(got, m.enqueue)
+}
+
+func (m *member) enqueue(messages []Message) {
+	for i := range messages {
+		msg := &messages[i]
+		m.queue.Add(partitionOf(TopicPartition{msg.Topic, msg.Partition}), msg.Offset, msg.Key, msg)
+	}
+}
+
 // resumeReading ends the wait for room if at most so many messages are held, or a handler is idle. The caller holds mu.
 func (m *member) resumeReading(held int) {
 	if m.bufferFull && (m.queue.Held() <= held || m.starved) && !m.waitsForPartition() {
@@ -64,10 +81,13 @@ func (m *member) resumeReading(held int) {
 	}
 }
 
-// waitsForPartition reports whether a poll could return messages of a full partition. The caller holds mu.
+// waitsForPartition reports whether a poll could return messages of a partition that has no room. The caller holds mu.
 func (m *member) waitsForPartition() bool {
 	for tp, f := range m.full {
-		if !f.throttled && m.isFull(tp) {
+		if f.throttled {
+			continue
+		}
+		if _, hard := m.ahead.limits(tp); m.queue.Backlog(partitionOf(tp)) >= hard {
 			return true
 		}
 	}
@@ -75,7 +95,8 @@ func (m *member) waitsForPartition() bool {
 }
 
 func (m *member) isFull(tp TopicPartition) bool {
-	return m.window > 0 && m.queue.Backlog(partitionOf(tp)) >= m.window
+	soft, _ := m.ahead.limits(tp)
+	return m.window > 0 && m.queue.Backlog(partitionOf(tp)) >= soft
 }
 
 // unthrottledHeld returns how many messages wait for batches outside throttled partitions. The caller holds mu.
@@ -139,8 +160,11 @@ func (m *member) throttle(ctx context.Context) {
 func (m *member) findSlow() map[TopicPartition]bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	maps.DeleteFunc(m.full, func(tp TopicPartition, _ *fullPartition) bool { return !m.isFull(tp) })
 	now, slow := m.group.client.cfg.clock.Now(), map[TopicPartition]bool{}
+	if m.ahead.rationed() { // it must also end if nothing is read
+		m.ahead.update(now, len(m.assignments))
+	}
+	maps.DeleteFunc(m.full, func(tp TopicPartition, _ *fullPartition) bool { return !m.isFull(tp) })
 	for tp, f := range m.full {
 		slow[tp] = f.outlasts(2*resumeDelay, now, m.queue.Backlog(partitionOf(tp)))
 		f.throttled = f.throttled && slow[tp]

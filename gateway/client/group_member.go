@@ -39,6 +39,7 @@ type member struct {
 	cancelPoll  context.CancelFunc // ends the current poll
 	starved     bool               // a handler has found no work since the last poll
 	full        map[TopicPartition]*fullPartition
+	ahead       readAhead // unused if there is only one handler
 	lease       lease
 
 	commitSemaphore chan struct{} // allows one commit at a time
@@ -66,6 +67,8 @@ func newMember(ctx context.Context, g *group, mode order.Mode, calls *handlerCal
 	if g.cfg.concurrency > 1 && mode != order.Strict {
 		m.window = max(g.cfg.maxBuffered, g.cfg.concurrency)
 		m.queue.SetWindow(m.window)
+		m.ahead = readAhead{window: m.window, handlers: g.cfg.concurrency, sizer: new(fetchSizer),
+			held: map[TopicPartition]*heldPartition{}, backlog: func(tp TopicPartition) int { return m.queue.Backlog(partitionOf(tp)) }}
 	}
 	m.subscription = newSubscription(g, m)
 	m.changed = sync.NewCond(&m.mu)
@@ -76,7 +79,7 @@ func newMember(ctx context.Context, g *group, mode order.Mode, calls *handlerCal
 // sessionConfig returns the configuration with which the member joins.
 func (m *member) sessionConfig() groupConfig {
 	cfg := *m.cfg
-	cfg.renewLease = m.renewLease
+	cfg.renewLease, cfg.sizer = m.renewLease, m.ahead.sizer
 	if m.window == 0 { // Messages ignores Concurrency
 		cfg.concurrency = 1
 	}
@@ -107,10 +110,7 @@ func (m *member) read(ctx context.Context) {
 func (m *member) addMessages(got polled) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for i := range got.messages {
-		msg := &got.messages[i]
-		m.queue.Add(order.Partition{Topic: msg.Topic, Index: msg.Partition}, msg.Offset, msg.Key, msg)
-	}
+	m.buffer(got)
 	for tp, next := range got.next {
 		m.queue.Pass(partitionOf(tp), next)
 		m.noteFull(tp)

@@ -30,6 +30,8 @@ type kafkaGroupSession struct {
 	// wholeFetches makes a poll take all that franz-go has fetched. It would hand out one partition after the other, which leaves
 	// concurrent handlers idle, and would drop the rest of a partition when that is throttled.
 	wholeFetches bool
+	// limits is nil unless the member has a fetchSizer.
+	limits *kafkaFetchLimits
 	// renewLease is called with a time at which the coordinator still knew the member.
 	renewLease func(at time.Time)
 	confirming sync.WaitGroup
@@ -51,8 +53,13 @@ func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []strin
 	if c.concurrency > 1 {
 		s.wholeFetches, c.maxWait = true, resumeDelay
 	}
+	opts := s.options(topics, &c)
+	if c.sizer != nil {
+		s.limits = &kafkaFetchLimits{session: s, sizer: c.sizer, maxBytes: int(c.maxBytes)}
+		opts = append(opts, s.limits.options()...)
+	}
 	var err error
-	if s.cl, err = b.newKafkaClient(s.options(topics, &c)...); err != nil {
+	if s.cl, err = b.newKafkaClient(opts...); err != nil {
 		s.cancelRequests()
 		return nil, err
 	}
@@ -253,6 +260,9 @@ func (s *kafkaGroupSession) deliver(ctx context.Context, fetches kgo.Fetches, ad
 	}
 	if !got.empty() {
 		add(got)
+	}
+	if s.limits != nil {
+		s.limits.afterPoll(got.next)
 	}
 	if willRejoin(fetches) {
 		s.outage.note(fetches.Err())

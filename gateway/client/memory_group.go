@@ -175,10 +175,24 @@ func (s *memoryGroupSession) readAvailable(maxMessages int) polled {
 		if from < t.starts[tp.Partition] || from > int64(len(log)) {
 			got.outOfRange[tp] = from
 		} else if read, next := readLog(log, from, math.MaxInt64, s.cfg.readCommitted, maxMessages-len(got.messages)); next > from {
+			if n := s.fitting(read); n < len(read) {
+				read, next, maxMessages = read[:n], read[n].Offset, 0 // the poll ends here
+			}
 			got.messages, got.next[tp], s.nextOffsets[tp] = append(got.messages, read...), next, next
 		}
 	}
 	return got
+}
+
+// fitting returns how many messages of a partition one poll may return, so that a member reads about as far ahead as with a cluster.
+func (s *memoryGroupSession) fitting(messages []Message) (n int) {
+	if s.cfg.sizer == nil {
+		return len(messages)
+	}
+	for room := s.cfg.sizer.partitionMemory(); n < len(messages) && room > 0; n++ {
+		room -= messages[n].memory()
+	}
+	return n
 }
 
 func (s *memoryGroupSession) commit(_ context.Context, next map[TopicPartition]int64) error {

@@ -160,11 +160,14 @@ func (s *natsGroupSession) owned() []TopicPartition {
 
 // pull requests messages once.
 func (s *natsGroupSession) pull(ctx context.Context, maxMessages int) (got polled, err error) {
+	maxBytes := s.backend.window.limit(int(s.cfg.maxBytes))
+	if s.cfg.sizer != nil { // the whole response may be from one partition
+		maxBytes = s.cfg.sizer.sizes(maxBytes).partition
+	}
 	sent := time.Now()
 	response, status, err := s.sendPull(ctx, model.PullRequest{
 		Membership: s.membership(), Receipt: s.receipt(),
-		Batch: min(maxMessages, model.MaxBatch), MaxBytes: s.backend.window.limit(int(s.cfg.maxBytes)),
-		WaitMillis: int(s.cfg.maxWait.Milliseconds()),
+		Batch: min(maxMessages, model.MaxBatch), MaxBytes: maxBytes, WaitMillis: int(s.cfg.maxWait.Milliseconds()),
 	})
 	if err != nil {
 		return got, err
@@ -322,6 +325,9 @@ func (s *natsGroupSession) acceptMessages(runs []batchRun) (polled, error) {
 		var err error
 		if decoded[i], err = run.decodeMessages(); err != nil {
 			return polled{}, err
+		}
+		if s.cfg.sizer != nil {
+			s.cfg.sizer.observe(len(run.batches), memoryOf(decoded[i]))
 		}
 	}
 	got := newPolled()

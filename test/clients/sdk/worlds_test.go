@@ -67,6 +67,7 @@ var behaviour = []struct {
 	{"a pattern subscribes to present and later topics", alsoInTransact(aPatternSubscribesToPresentAndLaterTopics)},
 	{"a batch is committed as a whole", aBatchIsCommittedAsAWhole},
 	{"a stuck key holds up only its partition", aStuckKeyHoldsUpOnlyItsPartition},
+	{"stuck partitions share a bounded read-ahead", stuckPartitionsShareABoundedReadAhead},
 	{"handlers work on all partitions of a backlog", handlersWorkOnAllPartitionsOfABacklog},
 	{"a transaction gets at most MaxBuffered messages", aTransactionGetsAtMostMaxBufferedMessages},
 	{"a member that is cut off begins no handler", aMemberThatIsCutOffBeginsNoHandler},

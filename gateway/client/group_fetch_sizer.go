@@ -1,0 +1,65 @@
+package client
+
+import (
+	"cmp"
+	"sync"
+)
+
+const (
+	// fetchMemory is how much memory the messages of a fetch should take at most, and maxPartitionMemory those of one partition.
+	fetchMemory, maxPartitionMemory = 16 << 20, 8 << 20
+	// firstExpansion is assumed until the first messages have arrived.
+	firstExpansion = 64
+)
+
+// fetchSizer converts the memory that a member has for a fetch into the compressed bytes in which the protocols state their limits. It
+// assumes that the next batches expand as the recent ones did.
+type fetchSizer struct {
+	mu sync.Mutex
+	// share is the memory for each partition of a fetch, or 0 if it is not rationed.
+	share int
+	// These are sums over the recent batches.
+	batches, compressed, memory float64
+}
+
+// fetchSizes are in compressed bytes.
+type fetchSizes struct {
+	total, partition, meanBatch int
+	rationed                    bool
+}
+
+func (s *fetchSizer) ration(share int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.share = min(share, maxPartitionMemory)
+}
+
+// partitionMemory returns the memory for each partition of a fetch.
+func (s *fetchSizer) partitionMemory() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(s.share, maxPartitionMemory)
+}
+
+// observe takes the sizes of a batch that has arrived.
+func (s *fetchSizer) observe(compressed, memory int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.memory > fetchMemory {
+		s.batches, s.compressed, s.memory = s.batches/2, s.compressed/2, s.memory/2
+	}
+	s.batches, s.compressed, s.memory = s.batches+1, s.compressed+float64(compressed), s.memory+float64(memory)
+}
+
+// sizes returns the limits of the next fetch, from 1 to maxBytes.
+func (s *fetchSizer) sizes(maxBytes int) fetchSizes {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ratio := 1.0 / firstExpansion
+	if s.memory > 0 {
+		ratio = min(1, s.compressed/s.memory)
+	}
+	limit := func(memory int) int { return min(int(float64(memory)*ratio)+1, maxBytes) }
+	return fetchSizes{total: limit(fetchMemory), partition: limit(cmp.Or(s.share, maxPartitionMemory)),
+		meanBatch: int(s.compressed / max(1, s.batches)), rationed: s.share > 0}
+}

@@ -1,0 +1,172 @@
+package client
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// rationingBytes is how much a member with concurrent handlers holds before it rations its memory.
+	rationingBytes = 32 << 20
+	// sharedBytes is the sum of the shares.
+	sharedBytes = 64 << 20
+	// rationingTime is how long rationing outlasts its cause, since beginning it can cost a fetch.
+	rationingTime = 5 * time.Second
+	// messageOverhead is about the size of a Message and its entry in the queue.
+	messageOverhead = 256
+)
+
+// readAhead bounds the memory of a member with concurrent handlers. It can't stop reading at a limit, as stuck partitions could use all
+// of that up. Beyond rationingBytes and MaxBuffered, it gives each partition a share instead. There need not be more shares than handlers:
+// such a member reads only while a handler is idle, and then each partition with messages occupies another handler.
+//
+// The member's mu guards it.
+type readAhead struct {
+	window, handlers int
+	backlog          func(TopicPartition) int
+	sizer            *fetchSizer
+
+	held map[TopicPartition]*heldPartition
+	// bytes is the size of all blocks that have portions.
+	bytes int
+	// shares is 0 unless memory is rationed, which then lasts at least until rationedUntil.
+	shares        int
+	rationedUntil time.Time
+}
+
+type heldPartition struct {
+	portions []portion // the oldest first
+	messages int       // of all portions
+	// soft and hard are its limits, or 0 if memory was not rationed when it last got messages.
+	soft, hard int
+}
+
+// portion is what one poll has returned of a partition.
+type portion struct {
+	messages, bytes int
+	block           *block
+}
+
+// block is memory that is freed only as a whole. The messages of a poll share an array, and may share the buffer of a response.
+type block struct{ portions, bytes int }
+
+func (r *readAhead) rationed() bool { return r.shares > 0 }
+
+// limits returns the backlog at which a partition is full, and that at which it must not be read. Between them, the member need not stop
+// reading the others until it has throttled this one.
+func (r *readAhead) limits(tp TopicPartition) (soft, hard int) {
+	if h := r.held[tp]; r.rationed() && h != nil && h.soft > 0 {
+		return min(h.soft, r.window), min(h.hard, r.window)
+	}
+	return r.window, r.window
+}
+
+// update forgets the portions that have left the queue, and begins or ends rationing.
+func (r *readAhead) update(now time.Time, assigned int) {
+	messages := 0
+	for tp, h := range r.held {
+		backlog := r.backlog(tp)
+		messages += backlog
+		r.release(h, backlog)
+		if backlog == 0 {
+			delete(r.held, tp)
+		}
+	}
+	if r.bytes >= rationingBytes && messages >= r.window {
+		r.rationedUntil = now.Add(rationingTime)
+	}
+	if now.Before(r.rationedUntil) {
+		r.shares = max(1, min(assigned, r.handlers))
+		r.sizer.ration(r.fetchShare())
+	} else {
+		r.shares = 0
+		r.sizer.ration(0)
+	}
+}
+
+// fetchShare is a third of a share: a partition may be throttled beyond one third, and is not read beyond two.
+func (r *readAhead) fetchShare() int { return max(1, sharedBytes/r.shares/3) }
+
+func (r *readAhead) release(h *heldPartition, backlog int) {
+	for len(h.portions) > 0 && h.messages-h.portions[0].messages >= backlog {
+		p := h.portions[0]
+		h.portions, h.messages = h.portions[1:], h.messages-p.messages
+		p.block.portions--
+		if p.block.portions == 0 {
+			r.bytes -= p.block.bytes
+		}
+	}
+}
+
+// add counts the messages of a poll, and passes them to enqueue. It follows an update. If memory is short, it passes copies, so that a
+// slow partition does not keep the memory of the others.
+func (r *readAhead) add(got polled, enqueue func([]Message)) {
+	separate := len(got.next) > 1 && (r.rationed() || r.bytes >= rationingBytes)
+	shared := new(block)
+	for rest := got.messages; len(rest) > 0; {
+		tp, p := TopicPartition{rest[0].Topic, rest[0].Partition}, portion{block: shared}
+		for ; p.messages < len(rest) && tp == (TopicPartition{rest[p.messages].Topic, rest[p.messages].Partition}); p.messages++ {
+			p.bytes += rest[p.messages].memory()
+		}
+		messages := rest[:p.messages]
+		if separate {
+			messages, p.block = cloneMessages(messages), new(block)
+		}
+		r.hold(tp, p)
+		enqueue(messages)
+		rest = rest[p.messages:]
+	}
+}
+
+func (r *readAhead) hold(tp TopicPartition, p portion) {
+	h := r.held[tp]
+	if h == nil {
+		h = new(heldPartition)
+		r.held[tp] = h
+	}
+	h.portions, h.messages, h.soft, h.hard = append(h.portions, p), h.messages+p.messages, 0, 0
+	p.block.portions++
+	p.block.bytes += p.bytes
+	r.bytes += p.bytes
+	if r.rationed() {
+		h.soft = max(h.newestWithin(r.fetchShare())+1, r.window/r.shares)
+		h.hard = max(h.newestWithin(2*r.fetchShare())+1, h.soft)
+	}
+}
+
+// newestWithin returns the number of messages in the newest portions that fit into room. It always counts the last one, so that the next
+// is fetched while that is handled.
+func (h *heldPartition) newestWithin(room int) (messages int) {
+	for _, p := range slices.Backward(h.portions) {
+		room -= p.bytes
+		if room < 0 && messages > 0 {
+			break
+		}
+		messages += p.messages
+	}
+	return messages
+}
+
+// memory returns about how many bytes a message takes while a member holds it.
+func (m *Message) memory() int { return m.size() + messageOverhead }
+
+func memoryOf(messages []Message) (n int) {
+	for i := range messages {
+		n += messages[i].memory()
+	}
+	return n
+}
+
+func cloneMessages(messages []Message) []Message {
+	clones := slices.Clone(messages)
+	for i := range clones {
+		m := &clones[i]
+		m.Key, m.Value, m.Headers = bytes.Clone(m.Key), bytes.Clone(m.Value), slices.Clone(m.Headers)
+		for j, h := range m.Headers {
+			m.Headers[j] = Header{strings.Clone(h.Key), bytes.Clone(h.Value)}
+		}
+	}
+	return clones
+}

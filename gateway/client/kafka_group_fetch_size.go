@@ -1,0 +1,63 @@
+package client
+
+import (
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/wal/record"
+)
+
+// partitionFetchBytes is the default of Kafka's max.partition.fetch.bytes.
+const partitionFetchBytes = 1 << 20
+
+// kafkaFetchLimits applies a fetchSizer to a session. It is a hook, as franz-go sends its next fetch before a poll has returned.
+type kafkaFetchLimits struct {
+	session  *kafkaGroupSession
+	sizer    *fetchSizer
+	maxBytes int
+
+	mu sync.Mutex
+	// widest is the highest limit of a partition that a broker may still have.
+	widest int
+}
+
+func (l *kafkaFetchLimits) options() []kgo.Opt {
+	return []kgo.Opt{kgo.WithHooks(l), kgo.FetchMaxBytes(int32(l.sizer.sizes(l.maxBytes).total))}
+}
+
+func (l *kafkaFetchLimits) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
+	<-l.session.ready
+	l.sizer.observe(record.HeaderSize+batch.CompressedBytes, batch.UncompressedBytes+batch.NumRecords*messageOverhead)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.apply()
+}
+
+// apply sets the limits. A partition gets room for a usual batch, since only the first partition of a response may exceed its limit. The
+// caller holds mu.
+func (l *kafkaFetchLimits) apply() fetchSizes {
+	sizes := l.sizer.sizes(l.maxBytes)
+	sizes.partition = min(max(sizes.partition, sizes.meanBatch*3/2), sizes.total, partitionFetchBytes)
+	l.session.cl.UpdateFetchMaxBytes(int32(sizes.total), int32(sizes.partition))
+	l.widest = max(l.widest, sizes.partition)
+	return sizes
+}
+
+// afterPoll takes the positions of a poll, while rebalances are still blocked.
+//
+// In a fetch session (KIP-227), franz-go sends a partition's limit only when its offset has changed, so each partition would get one more
+// fetch of the old size. A seek, here to where a partition is anyway, makes it begin new sessions.
+func (l *kafkaFetchLimits) afterPoll(next map[TopicPartition]int64) {
+	l.mu.Lock()
+	sizes := l.apply()
+	outdated := sizes.rationed && l.widest > 3*sizes.partition && len(next) > 0
+	if outdated {
+		l.widest = sizes.partition
+	}
+	l.mu.Unlock() // the seek waits for the hook
+	if outdated {
+		tp := sortedPartitions(next)[0]
+		l.session.seek(map[TopicPartition]int64{tp: next[tp]})
+	}
+}
