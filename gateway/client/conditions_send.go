@@ -108,12 +108,20 @@ func (c *client) putProducer(p *conditionalProducer) {
 	}
 }
 
+type attemptDeadlineKey struct{}
+
+// attemptDeadline returns when an attempt of retry times out. The caller's deadline may be earlier.
+func attemptDeadline(ctx context.Context) time.Time {
+	return ctx.Value(attemptDeadlineKey{}).(time.Time)
+}
+
 // retry calls attempt until it succeeds, fails for good, or ctx ends. Errors of this package are final, unless they are timeouts.
 func (c *client) retry(ctx context.Context, operation, topic string, attempt func(context.Context) error) error {
 	for n, timeout := 0, attemptTimeout; ; n++ {
-		limited, cancel := context.WithTimeout(ctx, timeout)
+		deadline := time.Now().Add(timeout)
+		limited, cancel := context.WithDeadline(context.WithValue(ctx, attemptDeadlineKey{}, deadline), deadline)
 		err := attempt(limited)
-		if limited.Err() != nil { // the link may be too slow for the message
+		if !time.Now().Before(deadline) { // the link may be too slow for the message
 			timeout *= 2
 		}
 		cancel()

@@ -84,7 +84,7 @@ func (b *kafkaBackend) sendConditional(ctx context.Context, t *TopicDetails, par
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: t.Name, TopicID: t.ID,
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}}}}
 	q.UnknownTags.Set(model.ConditionalTag, nil)
-	r, err := q.RequestWith(ctx, leader)
+	r, err := produceDetached(ctx, leader, q)
 	if err != nil {
 		return model.Ack{}, err
 	}
@@ -109,7 +109,7 @@ func (b *kafkaBackend) sendIdentified(ctx context.Context, t *TopicDetails, m *M
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: t.Name, TopicID: t.ID,
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: m.Partition, Records: []byte{}}}}}
 	q.UnknownTags.Set(model.IdentifiedTag, record.BuildTimed([]record.Record{m.record()}))
-	r, err := q.RequestWith(ctx, leader)
+	r, err := produceDetached(ctx, leader, q)
 	if err != nil {
 		return model.Ack{}, err
 	}
@@ -125,6 +125,29 @@ func (b *kafkaBackend) sendIdentified(ctx context.Context, t *TopicDetails, m *M
 		err = result.Error
 	}
 	return result.Ack, err
+}
+
+// produceDetached returns when ctx ends, but lets the request go on until the attempt's own deadline. To cancel it, franz-go would close
+// the connection. The other calls on it would then send again, and take their own messages for duplicates, or fail with unknown outcomes.
+func produceDetached(ctx context.Context, leader *kgo.Broker, q *kmsg.ProduceRequest) (*kmsg.ProduceResponse, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	var response *kmsg.ProduceResponse
+	done := make(chan error, 1)
+	go func() {
+		detached, cancel := context.WithDeadline(context.WithoutCancel(ctx), attemptDeadline(ctx))
+		defer cancel()
+		var err error
+		response, err = q.RequestWith(detached, leader)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return response, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // checkKnowsConditions makes sure that the cluster would not append a conditional record like any other. It asks until it has seen that

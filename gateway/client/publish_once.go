@@ -25,7 +25,8 @@ const (
 // ack is that of the original. So a call can be repeated after any error, also by another process.
 //
 // The id has 1 to 255 bytes, and is stored as the header Nats-Msg-Id. The key chooses the partition as in ByKey, or else the id.
-// The call waits for a majority of the replicas, and retries until the client's timeout. Concurrent calls have no order.
+// The call waits for a majority of the replicas, and retries until the client's timeout. Concurrent calls have no order. If a response
+// is lost, the retry finds the call's own message, and duplicate is true. The message of a cancelled call may still be appended.
 //
 // It fails if the topic does not exist, or if the topic or the cluster would ignore the id. c is as for DescribeTopic.
 func PublishOnce(ctx context.Context, c Client, id string, m Message) (ack Ack, duplicate bool, err error) {

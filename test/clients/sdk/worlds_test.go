@@ -114,6 +114,7 @@ var behaviour = []struct {
 	{"conditions decide about appends", conditionsDecideAboutAppends},
 	{"a lookup returns the message as it was", aLookupReturnsTheMessageAsItWas},
 	{"conditional writers lose no update", conditionalWritersLoseNoUpdate},
+	{"a cancelled write concerns no other call", aCancelledWriteConcernsNoOtherCall},
 	{"no condition is dropped", noConditionIsDropped},
 	{"workers share a partition", workersShareAPartition},
 	{"a handler's result decides about its job", aHandlersResultDecidesAboutItsJob},
