@@ -36,8 +36,9 @@ const (
 // with Kafka's defaults, the group begins with the oldest job, skips aborted ones, pauses before retries, and keeps a copy of each job that
 // it gives up, without a time limit. Publish to the name, and pass it to RunWorker as the group and the topic.
 //
-// It can be repeated, as after a failure or at each start of an application. Topics that exist keep their partitions and their other
-// configs, and the group's configs are set again. c is as for DescribeTopic.
+// It can be repeated, as after a failure. Topics that exist keep their partitions and their other configs, but the group's configs are set
+// again, which undoes an operator's changes to them. So at the start of an application, call it only if DescribeTopic finds no topic, or
+// one without the config troupe.delay.source, which the last step sets. c is as for DescribeTopic.
 func CreateQueue(ctx context.Context, c Client, name string, q QueueConfig) error {
 	if err := createQueue(ctx, c, name, q); err != nil {
 		return fmt.Errorf("creating queue %s: %w", name, err)

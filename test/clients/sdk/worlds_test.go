@@ -122,6 +122,7 @@ var behaviour = []struct {
 	{"a slow job occupies only its handler", aSlowJobOccupiesOnlyItsHandler},
 	{"workers keep the order of keys", workersKeepTheOrderOfKeys},
 	{"large jobs arrive whole", largeJobsArriveWhole},
+	{"a queue names its staging topic last", aQueueNamesItsStagingTopicLast},
 	{"what no worker can do", whatNoWorkerCanDo},
 	{"topics are made and changed", topicsAreMadeAndChanged},
 	{"a protected topic is not deleted", aProtectedTopicIsNotDeleted},
