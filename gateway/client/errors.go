@@ -117,5 +117,8 @@ func wrapError(operation string, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return newTimeoutError(operation)
 	}
+	if guess, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok { // its text blames TLS or SASL, which Connect has ruled out
+		return fmt.Errorf("%s: the connection was closed without a response: %w", operation, guess.Unwrap())
+	}
 	return fmt.Errorf("%s: %w", operation, err)
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"strings"
 	"syscall"
@@ -92,25 +91,26 @@ func explainCertificate(err error) string {
 const ownCertificate = "this client's certificate, or the lack of one (%v): give one that its authority has signed " +
 	"(Certificates of WithTLS, --tls-cert and --tls-key)"
 
-// explainMismatch explains connections on which only one side uses TLS.
+// What to do if only one side uses TLS.
+const (
+	lacksTLS = "the listener does not use TLS: choose the one that does, or connect without TLS"
+	needsTLS = "the listener needs TLS: connect with it (WithTLS, --tls-ca)"
+)
+
+// explainMismatch explains errors that show that the two sides disagree about TLS. A closed connection alone does not: see explainClosed.
 func (c *config) explainMismatch(err error) string {
 	var header tls.RecordHeaderError
 	var handshake *handshakeError
-	var closed *kgo.ErrFirstReadEOF
-	const plain = "the listener does not use TLS: choose the one that does, or connect without TLS"
 	switch {
 	case errors.Is(err, nats.ErrSecureConnWanted), errors.As(err, &header):
-		return plain
-	case errors.As(err, &handshake) && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
-		return "the node ended the connection during the handshake; probably " + plain
+		return lacksTLS
+	case errors.As(err, &handshake):
 	case c.tls != nil && (errors.Is(err, syscall.EPIPE) || strings.Contains(err.Error(), "after TLS handshake")):
 		// In TLS 1.3 a client learns after its handshake that its certificate is refused. If it writes first, it may not get the
 		// reason.
-		return fmt.Sprintf("the node ended the connection after the handshake; probably it rejected "+ownCertificate, err)
-	case c.tls != nil:
-		return ""
-	case errors.As(err, &closed), errors.Is(err, syscall.ECONNRESET), strings.Contains(err.Error(), "appear to be a tls alert"):
-		return "the node ended the connection at the first request; probably the listener needs TLS: connect with it (WithTLS, --tls-ca)"
+		return fmt.Sprintf("the node closed the connection after the handshake; either it has stopped, or it rejected "+ownCertificate, err)
+	case c.tls == nil && strings.Contains(err.Error(), "appear to be a tls alert"):
+		return needsTLS
 	}
 	return ""
 }

@@ -40,7 +40,11 @@ func (b *kafkaBackend) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Clien
 	defer cancel()
 	if err := b.seeds.reach(ctx, cl, func(err error) bool { return b.cfg.explain(err) != nil }); err != nil {
 		cl.Close()
-		if explained := b.cfg.explain(err); explained != nil {
+		explained := b.cfg.explain(err)
+		if explained == nil && closedByPeer(err) {
+			explained = b.explainClosed(ctx, err)
+		}
+		if explained != nil {
 			return nil, fmt.Errorf("connecting to kafka://%v: %w", b.seeds.all, explained)
 		}
 		return nil, fmt.Errorf("connecting to kafka://%v: %w; is a broker running there?", b.seeds.all, err)

@@ -52,8 +52,10 @@ func (s *seeds) reach(ctx context.Context, cl *kgo.Client, isRejection func(erro
 	}
 	results := probe(ctx, cl.SeedBrokers())
 	if !slices.ContainsFunc(results, func(r probeResult) bool { return r.err == nil }) {
-		if i := slices.IndexFunc(results, func(r probeResult) bool { return isRejection(r.err) }); i >= 0 {
-			return results[i].err
+		for _, telling := range []func(error) bool{isRejection, closedByPeer} {
+			if i := slices.IndexFunc(results, func(r probeResult) bool { return telling(r.err) }); i >= 0 {
+				return results[i].err
+			}
 		}
 		return results[len(results)-1].err
 	}

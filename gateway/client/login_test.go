@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/binary"
 	"errors"
 	"io"
 	"math/big"
@@ -19,6 +20,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // testAuthority signs certificates.
@@ -101,8 +104,8 @@ func serveTLS(t *testing.T, settings *tls.Config) string {
 			}
 			go func() {
 				defer conn.Close()
-				if settings == nil { // as a Kafka listener that reads a handshake as the size of a frame
-					io.ReadFull(conn, make([]byte, 4))
+				if settings == nil {
+					serveVersions(conn)
 				} else if c := tls.Server(conn, settings); c.Handshake() == nil {
 					c.Close()
 				}
@@ -110,6 +113,18 @@ func serveTLS(t *testing.T, settings *tls.Config) string {
 		}
 	}()
 	return l.Addr().String()
+}
+
+// serveVersions responds to ApiVersions. Like a Kafka listener, it reads a TLS handshake as the size of a frame that is too large.
+func serveVersions(conn net.Conn) {
+	for size := uint32(0); binary.Read(conn, binary.BigEndian, &size) == nil && size < 1000; {
+		request := make([]byte, size)
+		io.ReadFull(conn, request)
+		response := kmsg.NewApiVersionsResponse()
+		response.Version = int16(binary.BigEndian.Uint16(request[2:]))
+		response.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: response.Key(), MaxVersion: response.Version}}
+		conn.Write(kbin.AppendBytes(nil, response.AppendTo(request[4:8])))
+	}
 }
 
 func TestErrorsOfConnectionsSayWhatToDo(t *testing.T) {

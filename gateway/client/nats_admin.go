@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -48,9 +49,11 @@ func (a natsAdmin) requestAtMostOnce(ctx context.Context, operation, verb string
 	}
 	for n := 0; ; n++ {
 		m, err := a.backend.nc.RequestWithContext(ctx, protocol.AdminSubject(verb), payload)
-		switch {
+		switch err := linkError(ctx, err); {
 		case neverReceived(err) && a.backend.backOff(ctx, n) == nil:
 			continue
+		case neverReceived(err):
+			return wrapNATSError(operation, errors.Join(ctx.Err(), err))
 		case err != nil:
 			return wrapNATSError(operation, err)
 		}

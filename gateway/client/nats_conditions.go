@@ -72,7 +72,7 @@ func (b *natsBackend) sendAlone(ctx context.Context, topic string, partition int
 	if err == nil {
 		err = decodeResult(m, &ack)
 	}
-	return ack, err
+	return ack, linkError(ctx, err)
 }
 
 func (b *natsBackend) lookUp(ctx context.Context, q model.KeyQuery, _ func() (*TopicDetails, error)) (found model.KeyResult, _ error) {

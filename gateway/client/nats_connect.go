@@ -182,14 +182,14 @@ func (b *natsBackend) notifyWatchers(up bool) {
 }
 
 // whileConnected returns a context that ends with ctx, or when the connection is lost, as responses will not arrive any
-// more then.
+// more then. See linkError for errors.
 func (b *natsBackend) whileConnected(ctx context.Context) (_ context.Context, end func()) {
 	b.mu.Lock()
 	connectedCtx := b.connectedCtx
 	b.mu.Unlock()
-	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(connectedCtx, cancel)
-	return ctx, func() { stop(); cancel() }
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(connectedCtx, func() { cancel(errConnectionLost) })
+	return ctx, func() { stop(); cancel(nil) }
 }
 
 // whileDisconnected returns a context that ends when there is a connection, or the backend is closed.
@@ -261,7 +261,7 @@ func (b *natsBackend) requestOnceWithin(ctx context.Context, timeout time.Durati
 	defer cancel()
 	m, err := b.nc.RequestWithContext(ctx, subject, payload)
 	if err != nil {
-		return timeoutOr(ctx, err)
+		return linkError(ctx, err)
 	}
 	return decodeResult(m, result)
 }
@@ -286,6 +286,8 @@ func wrapNATSError(operation string, err error) error {
 		return ErrClosed
 	case errors.Is(err, nats.ErrNoResponders):
 		return errorf(kerr.LeaderNotAvailable, "%s: no node responded", operation)
+	case errors.Is(err, context.DeadlineExceeded) && (errors.Is(err, errNotConnected) || errors.Is(err, errConnectionLost)):
+		return newTimeoutError(operation + ": " + errConnectionLost.Error())
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, nats.ErrTimeout):
 		return newTimeoutError(operation)
 	}

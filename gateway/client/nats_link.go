@@ -102,7 +102,7 @@ func (b *natsBackend) awaitLoss(ctx context.Context, wait, grace time.Duration) 
 }
 
 // withResponseTimeout returns a context that ends after wait and grace, plus the time that request and response are queued on the
-// connection. wait is as for awaitLoss. See timeoutOr for errors.
+// connection. wait is as for awaitLoss. See linkError for errors.
 func (b *natsBackend) withResponseTimeout(ctx context.Context, wait, grace time.Duration) (context.Context, context.CancelFunc) {
 	limited, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(wait+grace/2, func() {
@@ -112,10 +112,22 @@ func (b *natsBackend) withResponseTimeout(ctx context.Context, wait, grace time.
 	return limited, func() { timer.Stop(); cancel(nil) }
 }
 
-// timeoutOr corrects the error of a call with a context of withResponseTimeout, which looks cancelled when its time is up.
-func timeoutOr(ctx context.Context, err error) error {
-	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
-		return context.DeadlineExceeded
+var (
+	// errNotConnected means that a request was not sent. After errConnectionLost, it may have been.
+	errNotConnected   = errors.New("there is no connection to the cluster")
+	errConnectionLost = errors.New("the connection to the cluster is lost")
+)
+
+// linkError corrects the error of a call of the NATS client. Without a connection, that reports a full buffer, as it has none here. And
+// contexts of withResponseTimeout and whileConnected look cancelled when they end.
+func linkError(ctx context.Context, err error) error {
+	if errors.Is(err, nats.ErrReconnectBufExceeded) {
+		return errNotConnected
+	}
+	if errors.Is(err, context.Canceled) {
+		if cause := context.Cause(ctx); errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, errConnectionLost) {
+			return cause
+		}
 	}
 	return err
 }

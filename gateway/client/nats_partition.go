@@ -243,7 +243,7 @@ func (p *natsPartition) publish(b *outbox.Batch[*pendingMessage], token uint64) 
 			err = errorf(kerr.MessageTooLarge, "publishing to %s: the batch takes %d bytes after compression, and NATS allows %d; "+
 				"connect over kafka://", p.topic.name, len(m.Data), s.backend.nc.MaxPayload())
 		}
-		p.handleResponse(sent, outbox.Response{Kind: kind, Err: err})
+		p.handleResponse(sent, outbox.Response{Kind: kind, Err: linkError(s.backend.ctx, err)})
 	}
 }
 

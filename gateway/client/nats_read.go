@@ -212,7 +212,7 @@ func (f *natsFetcher) fetchOnce() ([]Message, error) {
 	}
 	runs, status, err := f.requester.fetch(r.ctx, subject(r.topic, f.partition), f.behind, request)
 	// The node may have closed the connection because too many partitions got records at once.
-	f.behind = err == nil && len(runs) > 0 && status.Next < status.End || errors.Is(err, context.Canceled) || neverReceived(err)
+	f.behind = err == nil && len(runs) > 0 && status.Next < status.End || errors.Is(err, errConnectionLost) || neverReceived(err)
 	switch {
 	case status.Error == nil:
 	case status.Error.Code == kerr.OffsetOutOfRange.Code && status.LogStart != f.nextOffset:

@@ -40,7 +40,7 @@ func (r *natsRequester) close() {
 
 // neverReceived reports whether a request failed before any node can have received it.
 func neverReceived(err error) bool {
-	return errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrDisconnected)
+	return errors.Is(err, nats.ErrNoResponders) || errors.Is(err, errNotConnected) || errors.Is(err, nats.ErrDisconnected)
 }
 
 // maxResponseGap is the longest gap in a response, and the longest delay beyond the requested wait, before the response
@@ -60,7 +60,7 @@ func (r *natsRequester) request(ctx context.Context, subject string, request any
 	r.requestCount++
 	reply := r.inbox + strconv.Itoa(r.requestCount)
 	if err := r.backend.nc.PublishRequest(subject, reply, payload); err != nil {
-		return nil, nil, err
+		return nil, nil, linkError(ctx, err)
 	}
 	for began, bytes, nextWait := time.Now(), 0, wait; ; {
 		m, err := r.nextMessage(ctx, nextWait)
@@ -87,7 +87,7 @@ func (r *natsRequester) nextMessage(ctx context.Context, wait time.Duration) (*n
 	ctx, cancel := r.backend.withResponseTimeout(ctx, wait, maxResponseGap)
 	defer cancel()
 	m, err := r.sub.NextMsgWithContext(ctx)
-	return m, timeoutOr(ctx, err)
+	return m, linkError(ctx, err)
 }
 
 // batchRun is a series of record batches of one partition, which came in one or more messages.

@@ -76,7 +76,7 @@ func (s *natsWorker) requestJobs(stop context.Context, n int) (messages []*nats.
 		WaitMillis: int32(takeWait.Milliseconds()), Format: model.FormatBatches})
 	if err := errors.Join(sub.SetPendingLimits(-1, -1),
 		b.nc.PublishRequest(protocol.GroupSubject(s.group, protocol.VerbTake), sub.Subject, request)); err != nil {
-		return nil, err
+		return nil, linkError(ctx, err)
 	}
 	defer context.AfterFunc(stop, func() {
 		request, _ := json.Marshal(model.WorkerRequest{Worker: s.name})
@@ -87,7 +87,7 @@ func (s *natsWorker) requestJobs(stop context.Context, n int) (messages []*nats.
 	for {
 		switch m, err := sub.NextMsgWithContext(ctx); {
 		case err != nil:
-			return messages, timeoutOr(ctx, err)
+			return messages, linkError(ctx, err)
 		case m.Header.Get(protocol.ErrorName) != "":
 			return messages, protocol.ParseError(m.Header.Get(protocol.ErrorName), m.Data)
 		case m.Header.Get(protocol.StatusHeader) != "":
@@ -181,13 +181,10 @@ func (s *natsWorker) request(ctx context.Context, verb string, request any) (res
 	defer end()
 	payload, _ := json.Marshal(request) // it has only plain values
 	m, err := s.backend.nc.RequestWithContext(ctx, protocol.GroupSubject(s.group, verb), payload)
-	switch {
-	case errors.Is(err, context.Canceled):
-		err = nats.ErrDisconnected
-	case err == nil:
+	if err == nil {
 		if err = json.Unmarshal(m.Data, &results); err == nil && results.Error != nil && len(results.Failed) == 0 {
 			err = results.Error
 		}
 	}
-	return results, wrapNATSError("sending "+verb, err)
+	return results, wrapNATSError("sending "+verb, linkError(ctx, err))
 }

@@ -129,6 +129,7 @@ var behaviour = []struct {
 	{"offsets are listed", offsetsAreListed},
 	{"groups are described and deleted", groupsAreDescribedAndDeleted},
 	{"the cluster is described", theClusterIsDescribed},
+	{"errors of an outage name no other cause", errorsOfAnOutageNameNoOtherCause},
 }
 
 type dialFunc func(context.Context, ...client.Option) (client.Client, error)
