@@ -150,7 +150,7 @@ func (l *local) arguments(i int) []string {
 		kafka = "SASL_SSL=" + kafka
 	}
 	args := []string{
-		"serve", "--node-id", strconv.Itoa(i), "--data", filepath.Join(l.data, fmt.Sprint("node", i)), "--kafka", kafka, "--http",
+		"serve", "--node-id", strconv.Itoa(i), "--data", l.nodeDir(i), "--kafka", kafka, "--http",
 		l.address(i, httpPort), "--peer", l.address(i, peerPort), "--nats-routes",
 		l.address(i, routesPort),
 		"--nats", l.address(i, natsPort), "--seeds", strings.Join(seeds, ","), "--object-store", cmp.Or(l.objectStore, l.objectsDir()),
@@ -183,6 +183,7 @@ func (l *local) run(ctx context.Context, use func(context.Context) error) error 
 		return misusef("%s has a cluster that was started with --secure, and enforces ACLs: add --secure, or choose another "+
 			"directory with --data", l.data)
 	}
+	l.warnOfOmittedNodes()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var ready, running sync.WaitGroup
@@ -196,7 +197,8 @@ func (l *local) run(ctx context.Context, use func(context.Context) error) error 
 			}
 		})
 	}
-	if ready.Wait(); ctx.Err() == nil {
+	l.awaitNodes(&ready)
+	if ctx.Err() == nil {
 		if err := use(ctx); err != nil {
 			stop(err)
 		}
@@ -297,6 +299,8 @@ func (l *local) lastWords(i int) string {
 }
 
 func (l *local) objectsDir() string { return filepath.Join(l.data, "objects") }
+
+func (l *local) nodeDir(i int) string { return filepath.Join(l.data, fmt.Sprint("node", i)) }
 
 func (l *local) logFile(i int) string { return filepath.Join(l.data, fmt.Sprintf("node%d.log", i)) }
 

@@ -81,7 +81,9 @@ func (w *town) until(start string) (before []string, line string) {
 			if strings.HasPrefix(line, start) {
 				return before, line
 			}
-			before = append(before, line)
+			if !strings.Contains(line, "is not ready after") { // only a stalled machine prints it
+				before = append(before, line)
+			}
 		case <-late:
 			w.t.Fatalf("no line %q within %v: %q", start, hangAfter, before)
 		}
