@@ -251,9 +251,12 @@ type Member struct {
 	// LastFetch is when the member last answered, LastCaughtUp when it last had all records. They are zero if unknown.
 	LastFetch    time.Time `json:"LastFetch"`
 	LastCaughtUp time.Time `json:"LastCaughtUp"`
-	// Doing is the leader's replication state for this member: "" (replicating), probing, snapshot or paused.
+	// Doing is the leader's replication state for this member: "" (replicating), probing, snapshot, paused or Joining.
 	Doing string `json:"Doing"`
 }
+
+// Joining is what a voter is Doing until the other members know of its vote. It can't stand in for the leader yet.
+const Joining = "joining"
 
 // ProducerState is a partition's state for one producer.
 type ProducerState struct {

@@ -68,7 +68,7 @@ func (s *Server) describeQuorumTo(resp *kmsg.DescribeQuorumResponse, q *msg.Desc
 			m.LastFetch, m.LastCaughtUp = now, now
 		}
 		state := quorumReplica(image, m)
-		if m.Learner {
+		if m.Learner || m.Doing == msg.Joining { // tools stop the next node once all voters are listed
 			p.Observers = append(p.Observers, state)
 			continue
 		}

@@ -123,6 +123,7 @@
 //	members.go     the members and their nodes, which change by committed entries only
 //	move.go        changes the members to those that the node assigns
 //	peers.go       what a leader knows of the other members, and which of them are in sync
+//	joining.go     keeps a new voter out of the ISR until the others know of its vote
 //	transfer.go    leadership transfer, also before a node stops
 //	health.go      leaders on sick nodes step aside
 //	resign.go      leaders that can't renew their lease or commit give way to a majority that can

@@ -29,7 +29,7 @@ type fortification struct {
 // steady reports whether this replica leads, and neither its leadership nor its members are changing.
 func (c *Core) steady() bool {
 	return c.Leads() && c.transfer.to == 0 && !c.members.joint() && (c.move.wanted == nil || c.move.done) &&
-		c.applied >= c.move.proposedIndex && c.members.votes(c.Self)
+		c.applied >= c.move.proposedIndex && c.members.votes(c.Self) && !c.hasJoining()
 }
 
 // askForPromise makes a heartbeat ask for a promise, if its member is caught up, directly linked, and has given none.

@@ -134,6 +134,7 @@ func (c *Core) applyMembers(e *raftpb.Entry, now time.Time) error {
 			return fmt.Errorf("decoding where members live: %w", err)
 		}
 	}
+	voters, inSync := c.members.conf.Voters, c.countInSync(now)
 	if change.GetTransition() == raftpb.ConfChangeTransitionJointExplicit && len(named) == 1 {
 		c.applyUnsafeRecovery(named[0].RaftID)
 	} else {
@@ -142,6 +143,7 @@ func (c *Core) applyMembers(e *raftpb.Entry, now time.Time) error {
 	c.members.arrange(named)
 	c.move.changeIndex, c.move.majorityHasChange, c.move.syncDue = e.GetIndex(), time.Time{}, true
 	c.handleMemberChange(now)
+	c.markJoining(voters, inSync)
 	c.maintenance.saveNow, c.maintenance.memberChange = true, e.GetIndex()
 	return nil
 }

@@ -414,9 +414,17 @@ func TestDecodeStateReadsVersion1(t *testing.T) {
 	}
 }
 
-// Messages are delivered one by one, in any order, while records are appended. When the leader reports that the group
-// has its new members, it is removed at that moment, and the new members elect another leader.
 func TestReportedMoveSurvivesLossOfOldMembers(t *testing.T) {
+	loseLeaderAfterMove(t, func(g *group) bool { return len(g.members[1].moved) > 0 })
+}
+
+func TestFullISRSurvivesLossOfLeader(t *testing.T) {
+	loseLeaderAfterMove(t, func(g *group) bool { return len(g.members[1].core.State(g.now).InSync) == 3 })
+}
+
+// loseLeaderAfterMove delivers messages one by one, in any order, while records are appended. When the leader reports that the group
+// has its new members, it is removed at that moment, and the new members elect another leader.
+func loseLeaderAfterMove(t *testing.T, reported func(*group) bool) {
 	cases := []struct {
 		name     string
 		founders []uint64
@@ -435,10 +443,11 @@ func TestReportedMoveSurvivesLossOfOldMembers(t *testing.T) {
 				g.elect(1)
 				if len(c.founders) == 3 {
 					g.members[2] = nil
+					g.members[1].core.MemberOffline(2, g.now)
 				}
 				g.join(c.joins...)
 				g.assign(c.members...)
-				g.deliverUntilReported(rng)
+				g.deliverUntilReported(rng, reported)
 				g.members[1], g.wire = nil, nil
 				for tries := 0; g.leader() == 0; tries++ {
 					if tries > 100 {
@@ -452,10 +461,10 @@ func TestReportedMoveSurvivesLossOfOldMembers(t *testing.T) {
 }
 
 // deliverUntilReported lets anything happen until member 1 reports the end of a move.
-func (g *group) deliverUntilReported(rng *rand.Rand) {
+func (g *group) deliverUntilReported(rng *rand.Rand, reported func(*group) bool) {
 	g.t.Helper()
 	pid := int64(100)
-	for step := 0; len(g.members[1].moved) == 0; step++ {
+	for step := 0; !reported(g); step++ {
 		any := g.voters[rng.IntN(len(g.voters))]
 		switch {
 		case step > 50_000:

@@ -83,6 +83,7 @@ func invalidMembers(members []msg.Placed) string {
 
 // advanceMove takes the next step towards the wanted members, if this replica leads and the previous step is complete.
 func (c *Core) advanceMove(now time.Time) {
+	c.admitJoining(now)
 	if c.move.wanted == nil || !c.Leads() || c.move.done || c.applied < c.move.proposedIndex || c.transfer.to != 0 {
 		return
 	}
@@ -100,7 +101,7 @@ func (c *Core) advanceMove(now time.Time) {
 	}
 	switch {
 	case next.done:
-		if c.changeIsKnown(now) {
+		if c.changeIsKnown(now, func(p *peer) bool { return now.Sub(p.heard) <= freshInterval }) {
 			c.move.done, c.move.reportDue = true, true
 		}
 	case next.leader != 0:
@@ -114,9 +115,9 @@ func (c *Core) advanceMove(now time.Time) {
 // after a power failure: they have the entry, and have answered a message that was sent after a majority was known to
 // have it (persistChange). Members that don't know it still count votes by the previous configuration. If the move were
 // reported earlier and this leader were lost, they could not continue without the replicas that have left. A member
-// that is away is not waited for, but a majority is: it may lack entries that others have, and then could not lead
-// them.
-func (c *Core) changeIsKnown(now time.Time) bool {
+// that is away or not awaited is not waited for, but a majority is: it may lack entries that others have, and then
+// could not lead them.
+func (c *Core) changeIsKnown(now time.Time, awaited func(*peer) bool) bool {
 	learned, ok := c.members.quorumTime(func(id uint64) time.Time { return c.ackedWithChange(id, now) })
 	switch {
 	case c.onlyMember, !ok:
@@ -126,7 +127,7 @@ func (c *Core) changeIsKnown(now time.Time) bool {
 		return false
 	}
 	for i := range c.peers {
-		if p := &c.peers[i]; !p.down && c.members.votes(p.id) && now.Sub(p.heard) <= freshInterval &&
+		if p := &c.peers[i]; !p.down && c.members.votes(p.id) && awaited(p) &&
 			!c.ackedWithChange(p.id, now).After(c.move.majorityHasChange) {
 			return false
 		}

@@ -35,6 +35,8 @@ type peer struct {
 	// down: the link to the member's node is broken, and the member has not answered since. returning: it was, and the
 	// member has not had everything since that was committed when it answered again.
 	down, returning bool
+	// joining: the other members may not know yet that this one votes (joining.go).
+	joining bool
 	// full: the member's disk has no room for records (space.go).
 	full bool
 	// quiesced: the member has quiesced as the leader last asked. Its node's links had broken that often by then.
@@ -88,6 +90,7 @@ func (p *peers) reset(m *membership, self uint64, echo func(msg.NodeID) time.Tim
 	p.updateMembers(m, self)
 	for i := range *p {
 		(*p)[i].down = echo != nil && echo((*p)[i].node).IsZero()
+		(*p)[i].joining = m.joint() && m.votes((*p)[i].id)
 	}
 }
 
@@ -211,11 +214,15 @@ func (c *Core) countInSync(now time.Time) int {
 	return n
 }
 
+func (c *Core) listsInISR(at msg.Placed, now time.Time) bool {
+	return !at.Learner && c.inSync(at.RaftID, now) && !c.isJoining(at.RaftID)
+}
+
 // updateInSyncNodes returns the nodes of the voters in sync. The slice is shared, and replaced only when it changes.
 func (c *Core) updateInSyncNodes(now time.Time) []msg.NodeID {
 	n, same := 0, true
 	for _, at := range c.members.places {
-		if at.Learner || !c.inSync(at.RaftID, now) {
+		if !c.listsInISR(at, now) {
 			continue
 		}
 		same = same && n < len(c.inSyncNodes) && c.inSyncNodes[n] == at.Node
@@ -226,7 +233,7 @@ func (c *Core) updateInSyncNodes(now time.Time) []msg.NodeID {
 	}
 	c.inSyncNodes = nil
 	for _, at := range c.members.places {
-		if !at.Learner && c.inSync(at.RaftID, now) {
+		if c.listsInISR(at, now) {
 			c.inSyncNodes = append(c.inSyncNodes, at.Node)
 		}
 	}
@@ -252,7 +259,7 @@ func (c *Core) MemberList(now time.Time) []msg.Member {
 	if c.rn != nil && c.role == msg.Leader {
 		c.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 			if i := slices.IndexFunc(out, func(m msg.Member) bool { return m.RaftID == id }); i >= 0 && id != c.Self {
-				out[i].Doing = replicationState(pr)
+				out[i].Doing = replicationState(pr, c.isJoining(id))
 			}
 		})
 	}
@@ -269,8 +276,11 @@ func (c *Core) UpdateProgress(members []msg.Member) {
 	}
 }
 
-// replicationState describes in a word what holds up replication to a member, or "".
-func replicationState(pr tracker.Progress) string {
+// replicationState describes in a word what holds up a member, or "".
+func replicationState(pr tracker.Progress, joining bool) string {
+	if joining {
+		return msg.Joining
+	}
 	switch pr.State {
 	case tracker.StateProbe:
 		return "probing"

@@ -98,7 +98,7 @@ func (c *Core) tickUnheard() {
 // canQuiesce reports whether a leader has nothing to do, and all members with reachable nodes have everything.
 func (c *Core) canQuiesce(now time.Time) bool {
 	if c.Echo == nil || c.fortifies() || !c.Leads() || c.Busy() || c.transfer.to != 0 || c.members.joint() ||
-		c.move.wanted != nil && !c.move.done || c.applied != c.last {
+		c.move.wanted != nil && !c.move.done || c.applied != c.last || c.hasJoining() {
 		return false
 	}
 	for i := range c.peers {

@@ -221,15 +221,3 @@ func (f *fetchedFrom) most() (node int32) {
 	}
 	return node
 }
-
-// awaitInSyncProbes waits until any one node may fail. A replica that replaces another on its node is no reassignment, so isReplicated
-// is true as soon as the leader has changed the members, and before the followers know that.
-func awaitInSyncProbes(t *testing.T, c *Cluster) {
-	t.Helper()
-	for _, n := range c.All() {
-		await(t, fmt.Sprintf("node %d passes its in-sync probe", n.ID), func() bool {
-			status, _ := n.get("/readyz?replicas=in-sync")
-			return status == http.StatusOK
-		})
-	}
-}

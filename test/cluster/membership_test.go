@@ -78,7 +78,6 @@ func TestAWipedNodeComesBackAsANewReplica(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	awaitInSyncProbes(t, c)
 	// The wiped node counts for a majority again, so another one may fail.
 	c.Node(1).Kill()
 	verify(t, work)

@@ -53,7 +53,6 @@ func TestNodeWithOlderDiskGetsNewReplicas(t *testing.T) {
 	old.Start()
 	adm.awaitReplacement(t, "orders", before)
 	await(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
-	awaitInSyncProbes(t, c)
 	other := c.Node(old.ID%3 + 1)
 	other.Kill() // now the one that came back counts
 	if err := produceOne(t, c, "orders", "four"); err != nil {

@@ -50,7 +50,6 @@ func TestReplicaWithWriteCachingIsReplacedAfterPowerLoss(t *testing.T) {
 			}
 		}
 	}
-	awaitInSyncProbes(t, c)
 	// The new replica has every record and counts for a majority.
 	c.Node(1).Kill()
 	if err := produceOne(t, c, "cached", "two"); err != nil {

@@ -104,7 +104,6 @@ func TestFailedDiskIsReplaced(t *testing.T) {
 	n.ReplaceDisks(n.Disks[1])
 	n.Start()
 	await(t, "the empty disk holds it all", func() bool { return adm.isReplicated(t, "orders", 3) })
-	awaitInSyncProbes(t, c)
 	c.Node(2).Kill() // now the replicas on the replaced disk count
 	p.stop()
 	got := consume(t, c, "orders", len(p.acked))

@@ -51,7 +51,6 @@ func TestOldDiskThatReturnsGetsNewReplicas(t *testing.T) {
 	n.Start()
 	adm.awaitReplacement(t, "orders", before)
 	await(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
-	awaitInSyncProbes(t, c)
 	c.Node(n.ID%3 + 1).Kill() // now the one that came back counts
 	if err := produceOne(t, c, "orders", "three"); err != nil {
 		t.Fatal(err)

@@ -44,7 +44,7 @@ type Replica struct {
 	// replica last had all records.
 	HeardMillis    int64 `json:"heard_ms"`
 	CaughtUpMillis int64 `json:"caught_up_ms"`
-	// Doing is the state of the replication, if it is not the normal one: probing, snapshot or paused.
+	// Doing is the state of the replication, if it is not the normal one: probing, snapshot, paused or joining.
 	Doing string `json:"doing,omitempty"`
 }
 

@@ -143,7 +143,7 @@ var mutants = []mutant{
 	{"only caught-up learners vote", []cut{{"partitions/replica/move.go", "case !is:\n\t\t\treturn moveStep{}",
 		"case !is && !GONE:\n\t\t\treturn moveStep{}"}}, "move kill"},
 	{"a move's end is known to all", []cut{{"partitions/replica/move.go",
-		"if c.changeIsKnown(now) {", "if c.changeIsKnown(now) || GONE {"}},
+		"if c.changeIsKnown(now, ", "if GONE || c.changeIsKnown(now, "}},
 		"move power blackout"},
 	{"a leader out of touch is let alone", []cut{{"coordinator/controller/core.go", "if c.leaseExpired || !c.upToDate() {",
 		"if !GONE && c.leaseExpired || !c.upToDate() {"}}, "power kill full"},
