@@ -243,6 +243,7 @@ func (r *replicaActor) Idle(c *actors.Context) {
 	r.advanceKeys(c)
 	for r.core.CanPropose() {
 		r.propose(c.Now())
+		r.holdQueued(c)
 		r.drain(c)
 	}
 	if r.core.Tiered() {
@@ -257,11 +258,16 @@ func (r *replicaActor) Idle(c *actors.Context) {
 		r.finishing.done = func() {}
 		done()
 	}
-	c.Hold(r.core.Queued() + r.idleness.earlyBytes)
+	r.holdQueued(c)
 	r.scheduleTick(c)
 	r.updateWatch(c.Now())
 	r.scheduleCommits(c)
 	r.handling = false
+}
+
+// holdQueued counts the waiting requests against the mailbox. Call it for each one, or senders would refill the mailbox throughout a step.
+func (r *replicaActor) holdQueued(c *actors.Context) {
+	c.Hold(r.core.Queued() + r.idleness.earlyBytes)
 }
 
 // drain does what the core wants done, until there is nothing left.

@@ -25,6 +25,7 @@ func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
 	case *msg.Append:
 		r.append(m)
+		r.holdQueued(c)
 	case *msg.Wait:
 		r.waiters.add(m, &r.published)
 	case *synced:

@@ -84,7 +84,7 @@ func (r *replicaActor) holdEarly(c *actors.Context, m msg.Message) bool {
 	}
 	r.idleness.early = append(r.idleness.early, q)
 	r.idleness.earlyBytes += q.Bytes()
-	c.Hold(r.core.Queued() + r.idleness.earlyBytes) // at once, or senders would refill the mailbox throughout a slow step
+	r.holdQueued(c)
 	return true
 }
 

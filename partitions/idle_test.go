@@ -577,8 +577,7 @@ func TestStuckDiskBoundsRequestsForOpeningPartition(t *testing.T) {
 			taken, full = taken+1, 0
 		}
 	}
-	// Proposals and the mailbox have 16 MiB each. A post can slip in between the delivery of a request and the actor's Hold.
-	if most := 2*16 + 4; taken > most {
+	if most := 2 * 16; taken > most { // half of that in the mailbox
 		t.Errorf("%d MiB wait for a disk that does not answer, want at most %d", taken, most)
 	}
 	store.free()
@@ -586,6 +585,29 @@ func TestStuckDiskBoundsRequestsForOpeningPartition(t *testing.T) {
 		if a := <-answered; a.Err != nil {
 			t.Fatal(a.Err)
 		}
+	}
+}
+
+// The sender runs on the partition's step, so it refills the mailbox after each request that the actor has taken.
+func TestStuckDiskBoundsRequestsOfASenderAsFastAsThePartition(t *testing.T) {
+	n, store := startFaultyNode(t)
+	p := n.lead(0)
+	store.set(func() { store.stuck = true })
+	defer store.free()
+	b := record.Build([]record.Record{{Value: make([]byte, 1<<20)}}, time.UnixMilli(1))
+	const many = 50
+	answered, total := make(chan *msg.Append, many), make(chan int, 1)
+	var send func(taken int)
+	send = func(taken int) {
+		a := &msg.Append{Batches: []record.Batch{slices.Clone(b)}, Acks: -1, LeaderEpoch: -1, Sink: answers(answered)}
+		next := &msg.DescribePartition{Completion: msg.Completion{Done: func(error) { send(taken + 1) }}}
+		if taken == many || p.Post(a) != nil || p.Post(next) != nil {
+			total <- taken
+		}
+	}
+	send(0)
+	if got, most := <-total, 2*16; got > most {
+		t.Errorf("got %d MiB that wait for the disk, want at most %d", got, most)
 	}
 }
 
