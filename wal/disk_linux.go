@@ -43,10 +43,10 @@ func writeBack(f *os.File, off, n int64) error {
 }
 
 // isCached reports whether a byte of f can be read without the disk. It is false if the file system can't tell.
+// A read with RWF_NOWAIT would not do: it begins to load the page, and succeeds if the disk is faster than its thread.
 func isCached(f *os.File, at int64) bool {
-	var b [1]byte
-	n, _ := unix.Preadv2(int(f.Fd()), [][]byte{b[:]}, at, unix.RWF_NOWAIT)
-	return n == 1
+	cached, err := hasCached(f, at-at%int64(os.Getpagesize()), at+1)
+	return cached && err == nil
 }
 
 // openForReading opens a file whose reads don't update its access time. For a file that is being written, each read would.

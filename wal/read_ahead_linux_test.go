@@ -96,19 +96,38 @@ func TestEvictedRecordsAreNotSentPastThePacer(t *testing.T) {
 	}
 	syncLog(t, l.Log, nil)
 	lightClient(t, l.store)
-	// isCached begins to read the page that it asks for. If its thread loses the processor just then, the page seems cached.
-	isPaced := func() bool {
-		uncacheBeginning(t, l.tail.seg)
-		before := l.store.Stats().PacedBytes
-		got, err := l.Reader().ReadPieces(0, l.NextOffset(), 2*mib, true, ReadOptions{Sections: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer got.Release()
-		return len(got.Sections) == 0 && l.store.Stats().PacedBytes-before >= mib
+	uncacheBeginning(t, l.tail.seg)
+	before := l.store.Stats().PacedBytes
+	got, err := l.Reader().ReadPieces(0, l.NextOffset(), 2*mib, true, ReadOptions{Sections: true})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if !becomesTrue(isPaced) {
-		t.Error("got the first record as a section or from an unpaced read each time, want it read through the pacer")
+	defer got.Release()
+	if paced := l.store.Stats().PacedBytes - before; len(got.Sections) > 0 || paced < mib {
+		t.Errorf("got %d sections and %d paced bytes, want the first record read through the pacer", len(got.Sections), paced)
+	}
+}
+
+func TestProbeOfThePageCacheLoadsNothing(t *testing.T) {
+	l := openLog(t, openStore(t, t.TempDir()), "a-0")
+	appendLarge(t, l, 0)
+	syncLog(t, l, nil)
+	f, err := os.Open(l.tail.seg.path())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	const at = 5000
+	uncacheBeginning(t, l.tail.seg)
+	for probe := range 20 {
+		if isCached(f, at) {
+			t.Fatalf("probe %d: got a cached page, want none before a read", probe)
+		}
+		time.Sleep(time.Millisecond) // the kernel reads in the background
+	}
+	readFrom(t, l, 0, 1)
+	if !isCached(f, at) {
+		t.Error("got no cached page after a read, want one")
 	}
 }
 
