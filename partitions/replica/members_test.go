@@ -482,3 +482,15 @@ func (g *group) deliverUntilReported(rng *rand.Rand, reported func(*group) bool)
 		}
 	}
 }
+
+func TestMoveTransfersLeadershipOnlyToAVoterThatKnowsOfItsVote(t *testing.T) {
+	g := newGroup(t, 1)
+	g.deliverAll()
+	g.elect(1)
+	g.join(2)
+	g.assign(2)
+	g.deliverUntilReported(rand.New(rand.NewPCG(1, 7)), func(g *group) bool { return g.members[1].core.transfer.to != 0 })
+	if got, want := g.membership(2), "[1 2] []"; got != want {
+		t.Errorf("got the members %s at the successor, want %s", got, want)
+	}
+}

@@ -104,6 +104,8 @@ func (c *Core) advanceMove(now time.Time) {
 		if c.changeIsKnown(now, func(p *peer) bool { return now.Sub(p.heard) <= freshInterval }) {
 			c.move.done, c.move.reportDue = true, true
 		}
+	case c.isJoining(next.leader):
+		// It would not campaign before it knows of its vote, and the partition would be unavailable until the transfer times out.
 	case next.leader != 0:
 		c.transferLeadership(next.leader, now)
 	case next.steps != nil:
