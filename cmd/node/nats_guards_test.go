@@ -62,15 +62,8 @@ func TestWaitingFetchEndsWithItsPermission(t *testing.T) {
 			failure, m := s.request(ann, subject, `{"offset":0}`)
 			return failure == "" && m.Header.Get(protocol.StatusHeader) != ""
 		})
-		var sub *nats.Subscription
-		// A fetch gets a retriable error if it arrives just as the unused reader of an idle partition stops.
-		s.await("a fetch waits", func() bool {
-			sub = s.send(ann, subject, `{"offset":0,"wait_ms":60000}`)
-			failure, _ := s.request(ann, subject, `{"offset":0}`) // the reader has handled the fetch before
-			responses, _, _ := sub.Pending()
-			return failure == "" && responses == 0
-		})
-		waiting = append(waiting, sub)
+		waiting = append(waiting, s.send(ann, subject, `{"offset":0,"wait_ms":60000}`))
+		s.request(ann, subject, `{"offset":0}`) // the reader has handled the fetch before
 	}
 	if gone, err := s.admin.DeleteACLs(t.Context(), read.AllowHosts("*")); err != nil || len(gone) == 0 || gone[0].Err != nil {
 		t.Fatalf("deleting the ACL: %+v, %v", gone, err)

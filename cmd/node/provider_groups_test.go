@@ -44,8 +44,7 @@ type teamsTest struct {
 func readGroups(o *Options) {
 	o.Kafka[0].Name, o.NATS = "SASL_PLAINTEXT", "127.0.0.1:0"
 	o.Static = map[string]string{auth.GroupsClaimConfig: "groups", "super.users": "User:admin", "offsets.topic.num.partitions": "1",
-		"sasl.oauthbearer.unsecured.tokens": "true", "group.initial.rebalance.delay.ms": "0",
-		"balancer.enable": "false"} // a move of a lone replica would end the reads that wait for it
+		"sasl.oauthbearer.unsecured.tokens": "true", "group.initial.rebalance.delay.ms": "0"}
 }
 
 func newTeamsTest(t *testing.T, nodes []*Node, admin kgo.Opt) *teamsTest {
@@ -206,7 +205,8 @@ func (test *teamsTest) checkReauthentication(member, intern string) {
 	}
 }
 
-// checkWaitingReads changes the ACLs while reads wait at a leader, which checks them again with what the other nodes have sent.
+// checkWaitingReads changes the ACLs while reads wait at a leader, which checks them again with what the other nodes have sent. Then
+// their partition moves.
 func (test *teamsTest) checkWaitingReads(member string) {
 	for _, n := range test.nodes {
 		test.await("a leader that each node reaches", func() bool {
@@ -236,7 +236,22 @@ func (test *teamsTest) checkWaitingReads(member string) {
 		return waiting == 2*len(test.nodes) || test.Failed()
 	})
 	test.grant("User:during-the-wait")
+	test.moveToNextNode("quiet")
 	test.publish(member, "quiet", "news")
+}
+
+// moveToNextNode moves the only replica of a topic.
+func (test *teamsTest) moveToNextNode(name string) {
+	replica := func() metadata.Replica {
+		topic, _ := test.nodes[0].image.Load().Topic(name)
+		return topic.Partitions[0].Replicas[0]
+	}
+	before := replica()
+	moves, err := test.admin.AlterPartitionAssignments(test.Context(), kadm.AlterPartitionAssignmentsReq{name: {0: {before.Node%3 + 1}}})
+	if err := errors.Join(err, moves.Error()); err != nil {
+		test.Fatal(err)
+	}
+	test.await("the end of the move", func() bool { return replica() != before })
 }
 
 func (test *teamsTest) publish(token, topic, value string) {

@@ -5,6 +5,7 @@
 //	Await   wait.go      tells such an actor when to read again: after new records, or a load from object storage
 //	Read    read.go      does both in the background, or calls the leader (remote.go), which does them there
 //	        rack.go      lets Read try a follower in this node's rack first
+//	        failover.go  lets Read begin again at the next leader
 //	Fetch   fetched.go   waits for Read, and decodes within the memory of an HTTP request (records.go)
 //
 // A wait ends within a second when its client loses access, or the partition its leader. No read waits for memory: where there is none,

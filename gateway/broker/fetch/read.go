@@ -48,12 +48,20 @@ func (r *Reader) Read(c *auth.Client, q Request, done func(Result)) (cancel func
 	}
 	if err := o.admit(); err != nil {
 		done(Result{Status: model.FetchStatus{TopicID: o.q.TopicID}, Err: err})
-	} else if node, found := r.followerFor(&o.q); found {
+	} else if q.Patience > 0 && q.isRepeatable() {
+		o.beginPatiently(r.o.Clock.Now(), leaderRetries)
+	} else {
+		o.begin()
+	}
+	return func() { o.cancel(errCancelled) }
+}
+
+func (o *operation) begin() {
+	if node, found := o.reader.followerFor(&o.q); found {
 		o.beginAtFollower(node)
 	} else {
 		o.beginAtLeader()
 	}
-	return func() { o.cancel(errCancelled) }
 }
 
 func (o *operation) beginAtLeader() {

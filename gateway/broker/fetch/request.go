@@ -25,6 +25,8 @@ type Request struct {
 	MaxRecords int
 	// Wait is how long Read and Await wait for the first record.
 	Wait time.Duration
+	// Patience is for how long after its beginning Read continues at the next leader, instead of failing when the leader changes.
+	Patience time.Duration
 	// Replay marks a read with which a node rebuilds its own state from a log. Start must be an offset, and one outside of the log
 	// stands for the nearest end. A log whose end is lost is an error at any offset. The batches count in no budget, so that clients
 	// can't keep the node from reading: the caller has one such read at a time.

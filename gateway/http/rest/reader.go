@@ -44,6 +44,8 @@ type reader struct {
 	reset string
 	// patient means that the reader goes on after errors that may pass.
 	patient bool
+	// wait is how long a long poll may take. A change of leader does not end it.
+	wait time.Duration
 	// failures has, for each partition of a patient reader, why its last fetch has failed, or nil.
 	failures []atomic.Pointer[model.Error]
 	// open means that the headers of a stream were sent.
@@ -242,7 +244,7 @@ func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 	at := r.places[index]
 	ask := fetch.NewRequest(at.Topic, at.Partition, &model.FetchRequest{Start: r.start, TopicID: r.topicIDs[at.Topic], MaxBytes: fetchBytes,
 		WaitMillis: int(wait.Milliseconds()), Isolation: r.isolation})
-	ask.InRack = true
+	ask.InRack, ask.Patience = true, r.wait
 	if next >= 0 {
 		ask.Start = model.Start{Offset: &next}
 	}
@@ -300,6 +302,7 @@ func (r *reader) gather() error {
 
 // collect returns the next records, as take does. If there are none, it waits for the first.
 func (r *reader) collect(wait time.Duration, limit, maxBytes int) (fetch.Records, error) {
+	r.wait = wait
 	if err := r.gather(); err != nil {
 		return nil, err
 	}

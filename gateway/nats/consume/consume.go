@@ -70,7 +70,7 @@ type Consumers struct {
 	closed       bool
 	lastNumber   int64
 	readers      map[msg.TopicPartition]*reader
-	rackReaders  map[msg.TopicPartition]*reader // of partitions that are led in another rack (rack.go)
+	rackReaders  map[msg.TopicPartition]*reader // of partitions that are led elsewhere (rack.go, failover.go)
 	checkTimer   clock.Timer                    // checks regularly for tail subscribers
 	checksToSkip int                            // how many checks to skip; only used by runChecks
 }
@@ -90,7 +90,7 @@ func Open(o Options) (*Consumers, error) {
 	}
 	c.led = led.NewSubjects(led.Options{
 		Conn: c.conn, Queue: leaders, Subject: protocol.LeaderFetchSubject, Image: o.Image, Clock: o.Clock,
-		Handle: func(id msg.TopicPartition, _ string, m *wire.Message) { c.receiveLeaderFetch(id, m) }, Unknown: c.refuseUnknown,
+		Handle: c.receiveLeaderFetch, Unknown: c.refuseUnknown,
 	})
 	c.conn.Subscribe(protocol.GroupAny, wire.QueueGroup, func(m *wire.Message) { c.ReceiveRequest(unauthenticated, m) })
 	c.conn.Subscribe(protocol.FetchAny, wire.QueueGroup, c.ReceiveFetch)

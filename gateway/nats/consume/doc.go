@@ -14,6 +14,7 @@
 //	          LeaderFetchSubject, and publishes the tail (tail.go). gateway/broker/fetch reads and waits for it
 //	fetches   fetches.go passes requests on FetchSubject, from clients that don't know the leader, to the right reader
 //	rack      rack.go serves those from a follower in this node's rack instead, with a reader for each partition that is read so
+//	failover  failover.go passes waiting fetches to such a reader when their leader changes
 //	large     large.go sends batches that expand to much, which gateway/broker/expand decodes in the background
 //	shares    shares.go has what is limited for each principal, and tells leaders whose fetch they serve
 //	quotas    quotas.go charges what clients fetch

@@ -26,6 +26,7 @@ func (c *Consumers) ReceiveFetch(m *wire.Message) {
 	}
 	r, subject, err := c.leaderOf(at, string(m.Subject))
 	switch {
+	case fetch.IsLeaderChange(err) && c.fetchAtNextLeader(at.Topic, at.Partition, m):
 	case err != nil:
 		s := model.FetchStatus{Error: model.ErrorOf(err)}
 		sendStatus(c.conn, reply, protocol.StatusEnd, &s, s.Error)
@@ -65,6 +66,9 @@ func (c *Consumers) leaderOf(at protocol.Address, asked string) (here *reader, e
 	id := msg.TopicPartition{Topic: topic.ID, Partition: at.Partition}
 	if here = c.localReader(id); here != nil {
 		return here, "", nil
+	}
+	if c.led.Subscribes(id) { // it may be the only subscriber, and a connection does not receive its own messages
+		return nil, "", fetch.ErrLeaderMoves
 	}
 	elsewhere = protocol.LeaderFetchSubject(at.Topic, at.Partition)
 	if c.o.HasSubscribers(elsewhere) {

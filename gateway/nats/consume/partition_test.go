@@ -100,7 +100,7 @@ func (s *fakePartition) setBroken(broken bool) {
 func (s *fakePartition) moveTo(to msg.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.moved, s.leader = true, to
+	s.moved, s.leader = to != 1, to
 }
 
 func (v fakeView) State() *msg.State {

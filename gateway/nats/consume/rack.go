@@ -54,21 +54,29 @@ func (c *Consumers) fetchInRack(at protocol.Address, m *wire.Message) bool {
 	if !encodes && (!hasFollower || q.Offset == nil) {
 		return false
 	}
-	c.mu.Lock()
-	r := c.rackReaders[id]
-	if r == nil && !c.closed {
-		r = c.spawnReader(c.rackReaders, topic.Name, &reader{id: id, inRack: true})
-	}
-	c.mu.Unlock()
+	r := c.rackReader(id, topic.Name)
 	if r != nil {
 		r.enqueue(q)
 	}
 	return r != nil
 }
 
+// rackReader returns the reader of a partition that is led elsewhere, and starts it if there is none. It returns nil if that fails.
+func (c *Consumers) rackReader(id msg.TopicPartition, topic string) *reader {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.rackReaders[id] != nil || c.closed {
+		return c.rackReaders[id]
+	}
+	return c.spawnReader(c.rackReaders, topic, &reader{id: id, inRack: true})
+}
+
 // readInRack has the broker read in the background, as the follower may be on another node, or leave the fetch to the leader.
 func (r *reader) readInRack(q *fetchRequest) {
 	r.used, q.read.InRack = true, true
+	if q.followsLeader() {
+		q.read.Patience = q.read.Wait
+	}
 	if err := r.admit(q); err != nil {
 		r.fail(q, err)
 		return
@@ -101,15 +109,12 @@ func (r *reader) sendReadInRack(m *readInRack) {
 
 // stopUnusedRackReader ends the reader if it has had no fetch for a while. The next one starts another.
 func (r *reader) stopUnusedRackReader(c *actors.Context) {
-	if r.used || len(r.waiting) > 0 {
-		r.used = false
-		c.After(rackReaderIdle, rackReaderDue{})
-		return
-	}
 	r.c.mu.Lock()
 	defer r.c.mu.Unlock()
-	if r.c.rackReaders[r.id] == r {
+	if !r.used && len(r.waiting) == 0 && r.c.o.System.StopIfIdle(r.ref, nil) {
 		delete(r.c.rackReaders, r.id)
-		r.c.o.System.Stop(r.ref, nil)
+		return
 	}
+	r.used = false
+	c.After(rackReaderIdle, rackReaderDue{})
 }

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"time"
@@ -50,6 +51,8 @@ type fetchRequest struct {
 	model.FetchRequest
 	reply string
 	conn  *wire.Conn
+	// reader is the one that it was last posted to.
+	reader *reader
 	// read is what the broker is asked for.
 	read fetch.Request
 	// until is when to answer even without records. It is zero until the fetch is first handled.
@@ -68,10 +71,14 @@ func (q *fetchRequest) principal() auth.Principal { return auth.PrincipalOf(q.fr
 // Bytes implements msg.Message.
 func (q *fetchRequest) Bytes() int { return q.bytes }
 
-// Refuse answers a fetch that the reader can no longer handle.
+// Refuse passes on or answers a fetch that its reader can no longer handle.
 func (q *fetchRequest) Refuse(error) {
 	q.queued.Release()
-	q.fail(fetch.ErrLeaderMoves)
+	if p, _ := q.reader.c.o.Broker.Reader().Led(q.reader.id); p == nil {
+		q.reader.fail(q, fetch.ErrLeaderMoves)
+	} else { // the reader has failed, and may have sent a part of the records
+		q.fail(fetch.ErrLeaderMoves)
+	}
 }
 
 func (q *fetchRequest) fail(err error) { q.end(&model.FetchStatus{Error: model.ErrorOf(err)}) }
@@ -141,11 +148,11 @@ func (c *Consumers) spawnReader(all map[msg.TopicPartition]*reader, topic string
 }
 
 // receiveLeaderFetch receives a fetch for a partition that this node leads, or has led a moment ago.
-func (c *Consumers) receiveLeaderFetch(id msg.TopicPartition, m *wire.Message) {
+func (c *Consumers) receiveLeaderFetch(id msg.TopicPartition, topic string, m *wire.Message) {
 	if r := c.localReader(id); r != nil {
 		r.receiveFetch(m)
-	} else if isReplySubject(string(m.Reply)) {
-		(&fetchRequest{reply: string(m.Reply), conn: c.conn}).Refuse(msg.ErrStopped)
+	} else if isReplySubject(string(m.Reply)) && !c.fetchAtNextLeader(topic, id.Partition, m) {
+		c.newFetch(m).fail(fetch.ErrLeaderMoves)
 	}
 }
 
@@ -180,13 +187,12 @@ func (c *Consumers) stopUnusedReader(id msg.TopicPartition) {
 	}
 }
 
-// stopUnused ends the reader if nobody waits for records. The next fetch starts another one.
+// stopUnused ends the reader if no fetch waits or is queued. The next one starts another reader.
 func (r *reader) stopUnused() {
 	r.c.mu.Lock()
 	defer r.c.mu.Unlock()
-	if len(r.waiting) == 0 && !r.tail.on && r.c.readers[r.id] == r {
+	if len(r.waiting) == 0 && !r.tail.on && r.c.readers[r.id] == r && r.c.o.System.StopIfIdle(r.ref, nil) {
 		delete(r.c.readers, r.id)
-		r.c.o.System.Stop(r.ref, nil)
 	}
 }
 
@@ -230,22 +236,42 @@ func (r *reader) receiveFetch(m *wire.Message) {
 	r.enqueue(q)
 }
 
-// enqueue passes a fetch to the actor, or rejects it.
+// enqueue passes a new fetch to the actor, or rejects it.
 func (r *reader) enqueue(q *fetchRequest) {
 	q.read = fetch.NewRequest(r.at.Topic, r.at.Partition, &q.FetchRequest)
 	q.read.TopicID, q.read.Admitted = r.id.Topic, r.c.o.Broker.Reader().Admit()
 	q.bytes += len(q.From) + fetchOverhead
 	q.Start = model.Start{} // From can be long, and counts only while the fetch is queued
-	q.queued = r.queued.For(q.principal())
+	r.post(q)
+}
+
+// post passes a fetch to the actor or, if that has stopped since it was looked up, to its successor.
+func (r *reader) post(q *fetchRequest) {
+	q.reader, q.queued = r, r.queued.For(q.principal())
 	if !q.queued.TryGrow(q.bytes) {
 		q.fail(msg.Errorf(kerr.ThrottlingQuotaExceeded,
 			"reading partition %d of %s: the client has used its share of the queued fetches, at most %d MiB: try again", r.at.Partition,
 			r.at.Topic, maxQueuedFetchBytes>>20))
 		return
 	}
-	if err := r.ref.Post(q); err != nil {
-		q.Refuse(err)
+	err := r.ref.Post(q)
+	if err == nil {
+		return
 	}
+	if next := r.successor(); errors.Is(err, msg.ErrStopped) && next != nil && next != r {
+		q.queued.Release()
+		next.post(q)
+		return
+	}
+	q.Refuse(err)
+}
+
+// successor returns the reader that has this one's job now, or nil.
+func (r *reader) successor() *reader {
+	if r.inRack {
+		return r.c.rackReader(r.id, r.at.Topic)
+	}
+	return r.c.localReader(r.id)
 }
 
 // readFetch parses and validates a fetch. Since waiting fetches are kept in memory, it accepts no arbitrarily long
@@ -326,7 +352,7 @@ func (r *reader) Idle(c *actors.Context) {
 	}
 }
 
-// Stopped implements actors.Actor. It refuses the waiting fetches, so that clients look for the new leader.
+// Stopped implements actors.Actor. The waiting fetches continue at the next leader, or their clients look for it.
 func (r *reader) Stopped(*actors.Context) {
 	for _, q := range r.waiting {
 		q.stop()

@@ -37,6 +37,8 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 	switch q.read.Wait = q.until.Sub(now); {
 	case recreated == nil && result.Loading():
 		passedOn = r.await(q, &result)
+	case fetch.IsLeaderChange(err):
+		passedOn = r.passToNextLeader(q)
 	case err != nil || q.read.MaxBytes == 0:
 	case !result.AtEnd():
 		passedOn, err = r.sendRead(q, &result)
@@ -49,9 +51,12 @@ func (r *reader) fetch(now time.Time, q *fetchRequest) {
 	}
 }
 
-// fail ends a fetch with an error, or with the deletion of its topic if that is the cause.
+// fail ends a fetch with an error, or with the deletion of its topic if that is the cause, unless it continues at the next leader.
 func (r *reader) fail(q *fetchRequest, err error) {
-	q.fail(r.c.o.Broker.Reader().Explain(&q.read, err))
+	err = r.c.o.Broker.Reader().Explain(&q.read, err)
+	if !fetch.IsLeaderChange(err) || !r.passToNextLeader(q) {
+		q.fail(err)
+	}
 }
 
 // admit returns why a fetch can't be served now.

@@ -92,6 +92,16 @@ func (s *Subjects) Leave(id msg.TopicPartition) {
 	}
 }
 
+// Subscribes reports whether this node subscribes for a partition, also if it has just left it.
+func (s *Subjects) Subscribes(id msg.TopicPartition) (subscribed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.topics[id.Topic]; t != nil {
+		_, subscribed = t.led[id.Partition]
+	}
+	return subscribed
+}
+
 func (s *Subjects) end(id msg.TopicPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
