@@ -127,13 +127,7 @@ func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, pl
 			group)
 	}
 	defer s.busy.Delete(group)
-	err := t.findTopic(s.Authority, plan)
-	if err == nil {
-		err = t.loadBookmarks(ctx)
-	}
-	if t.Next = plan; err == nil && plan.Topic == "" {
-		t.Next, err = t.newPlan(ctx)
-	}
+	err := t.prepare(ctx, s.Authority, plan)
 	if err == nil {
 		err = t.run(ctx)
 	}
@@ -142,6 +136,24 @@ func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, pl
 		t.broker.Audit().Record(client, c.With("records=%d", moved))
 	}
 	return &t.Progress, err
+}
+
+// prepare looks up what the rounds need. It waits for failovers itself, since it has no plan yet with which the client could continue.
+func (t *step) prepare(ctx context.Context, authority *auth.Authority, plan Plan) error {
+	t.Next = plan
+	if err := t.retry(ctx, isFailover, func() error { return t.findTopic(authority, plan) }); err != nil {
+		return err
+	}
+	if n := roundBytes + partitionBytes*(len(t.read)+len(t.topic.Partitions)); !budget.FromContext(ctx).Grow(ctx.Done(), n) {
+		return msg.Errorf(kerr.RequestTimedOut, "the request ended while it waited for %d bytes of memory: try again", n)
+	}
+	return t.retry(ctx, isFailover, func() error {
+		err := t.loadBookmarks()
+		if err == nil && plan.Topic == "" {
+			t.Next, err = t.newPlan(ctx)
+		}
+		return err
+	})
 }
 
 // findTopic looks up the group's partitions and its dead-letter topic, and checks that the plan is one for that.
@@ -180,10 +192,7 @@ func (t *step) findTopic(authority *auth.Authority, plan Plan) error {
 	return nil
 }
 
-func (t *step) loadBookmarks(ctx context.Context) error {
-	if n := roundBytes + partitionBytes*(len(t.read)+len(t.topic.Partitions)); !budget.FromContext(ctx).Grow(ctx.Done(), n) {
-		return msg.Errorf(kerr.RequestTimedOut, "the request ended while it waited for %d bytes of memory: try again", n)
-	}
+func (t *step) loadBookmarks() error {
 	q := &msg.FetchOffsets{Group: GroupPrefix + t.group, MemberEpoch: msg.Unassigned, All: true}
 	if err := t.coordinate(q.Group, q); errors.Is(err, kerr.GroupIDNotFound) {
 		return nil

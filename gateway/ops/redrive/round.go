@@ -24,8 +24,6 @@ import (
 const (
 	// bookmarkLife replaces offsets.retention.minutes, after which old letters would be sent again.
 	bookmarkLife = 100 * 365 * 24 * time.Hour
-	// A bookmark is committed up to saveAttempts times, saveRetry apart, which outlasts a failover.
-	saveAttempts, saveRetry = 30, 250 * time.Millisecond
 	// longestTopic is the length of the longest name that a topic can have.
 	longestTopic = 249
 )
@@ -216,23 +214,20 @@ type unsavedError struct{ error }
 
 func (e *unsavedError) Unwrap() error { return e.error }
 
+// save commits a bookmark, also if the client has left.
 func (t *step) save(partition int32, mark bookmark) error {
-	for attempt := 1; ; attempt++ {
+	err := t.retry(context.Background(), passes, func() error {
 		q := &msg.CommitOffsets{Group: GroupPrefix + t.group, Epoch: msg.Unassigned, KnowsEpochs: true, Retention: bookmarkLife,
 			Offsets: []msg.CommittedOffset{{Topic: t.topic.Name, TopicID: t.topic.ID, Partition: partition, Offset: mark.offset,
 				LeaderEpoch: -1, Metadata: mark.metadata()}}}
-		err := t.coordinate(q.Group, q)
-		if err == nil {
-			err = q.Offsets[0].Err
+		if err := t.coordinate(q.Group, q); err != nil {
+			return err
 		}
-		if err == nil {
-			return nil
-		} else if !passes(err) || attempt == saveAttempts {
-			return &unsavedError{fmt.Errorf("saving the progress in group %s, after %d records were sent back: %w; a repetition may send "+
-				"the last %d letters again", GroupPrefix+t.group, t.Sent, err, share.MaxRecords)}
-		}
-		elapsed := make(chan struct{})
-		t.broker.Admin().Clock.AfterFunc(saveRetry, func() { close(elapsed) })
-		<-elapsed
+		return q.Offsets[0].Err
+	})
+	if err != nil {
+		return &unsavedError{fmt.Errorf("saving the progress in group %s, after %d records were sent back: %w; a repetition may send "+
+			"the last %d letters again", GroupPrefix+t.group, t.Sent, err, share.MaxRecords)}
 	}
+	return nil
 }

@@ -6,13 +6,8 @@ test('a share group shows its dead letters, and sends them back once', async (t)
   await page.getByRole('row', { name: 'share' }).getByRole('link', { name: '<mailer>' }).click();
   await page.getByRole('link', { name: '3 dead-lettered in all' }).waitFor();
   for (const report of ['3 records sent back.', 'There are no dead letters that were not sent back before.']) {
-    // While a new cluster balances its leaders, the group's coordinator may be moving, and the page says to try again.
-    for (let attempts = 20, status = 503; status === 503 && attempts > 0; attempts--) {
-      await page.getByRole('button', { name: 'Send dead letters back' }).click();
-      const response = page.waitForResponse(/\/redrive$/);
-      await page.getByRole('button', { name: 'Send back' }).click();
-      status = (await response).status();
-    }
+    await page.getByRole('button', { name: 'Send dead letters back' }).click();
+    await page.getByRole('button', { name: 'Send back' }).click();
     await page.getByText(report).waitFor();
   }
   await page.getByRole('row', { name: /jobs 2 0 1 0 0 1/ }).waitFor();
