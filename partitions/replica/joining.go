@@ -24,9 +24,9 @@ func (c *Core) hasJoining() bool {
 	return slices.ContainsFunc(c.peers, func(p peer) bool { return p.joining })
 }
 
-// admitJoining lets the joining voters into the ISR once all that are in sync know their configuration. It needs ticks.
+// admitJoining lets the joining voters into the ISR once all that are caught up know their configuration. It needs ticks.
 func (c *Core) admitJoining(now time.Time) {
-	if !c.hasJoining() || c.members.joint() || !c.changeIsKnown(now, func(p *peer) bool { return c.inSync(p.id, now) }) {
+	if !c.hasJoining() || c.members.joint() || !c.changeIsKnown(now, func(p *peer) bool { return c.caughtUpRecently(p.id, now) }) {
 		return
 	}
 	for i := range c.peers {
