@@ -14,6 +14,9 @@ type interruption struct{ by string }
 
 func (i *interruption) Error() string { return "interrupted by " + i.by }
 
+// Unwrap lets a wrapper of the application tell an interruption from a failure, since the handler's context need not have ended.
+func (*interruption) Unwrap() error { return context.Canceled }
+
 var (
 	errShutdown = &interruption{"the shutdown"}
 	errRevoked  = &interruption{"a rebalance"}

@@ -45,7 +45,7 @@ func AttemptTimeout(d time.Duration) RetryOption {
 // the same key wait meanwhile. An error of Reject is not retried, nor is a panic, and one of RetryAfter sets the next wait.
 //
 // When the member stops, or the partition is revoked or lost, a backoff ends and no further attempt begins. The message is left to the
-// partition's next owner. A revocation lets a running attempt finish.
+// partition's next owner, and the error wraps context.Canceled. A revocation lets a running attempt finish.
 func Retry(handle Handler, opts ...RetryOption) Handler {
 	cfg := retryConfig{attempts: 8, backoff: 250 * time.Millisecond, maxBackoff: 10 * time.Second, timeout: 30 * time.Second}
 	for _, o := range opts {

@@ -45,6 +45,7 @@ func aRevocationEndsOnlyTheBackoffsOfItsPartitions(t *testing.T, w *world) {
 		first := w.handle(c, topic, client.DeadLetter(c, letters, func(ctx context.Context, m client.Message) error {
 			if err := retry(ctx, m); err != nil {
 				ended.add("%d: %v", m.Partition, ctx.Err())
+				w.failsWith("the error that a wrapper gets", err, context.Canceled)
 				release()
 				return wrappers[name](err)
 			}
