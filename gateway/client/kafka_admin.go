@@ -83,14 +83,18 @@ func (a *kafkaAdmin) CreateTopic(ctx context.Context, name string, c TopicConfig
 	for key, value := range c.Configs {
 		configs[key] = &value
 	}
-	response, err := a.cl.CreateTopic(ctx, partitions, replicas, configs, name)
+	response, err := changeDetached(ctx, func(ctx context.Context) (kadm.CreateTopicResponse, error) {
+		return a.cl.CreateTopic(ctx, partitions, replicas, configs, name)
+	})
 	return wrapBrokerError("creating topic "+name, err, response.ErrMessage)
 }
 
 func (a *kafkaAdmin) DeleteTopic(ctx context.Context, name string) error {
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
-	response, err := a.cl.DeleteTopic(ctx, name)
+	response, err := changeDetached(ctx, func(ctx context.Context) (kadm.DeleteTopicResponse, error) {
+		return a.cl.DeleteTopic(ctx, name)
+	})
 	return wrapBrokerError("deleting topic "+name, err, response.ErrMessage)
 }
 
@@ -98,7 +102,9 @@ func (a *kafkaAdmin) AddPartitions(ctx context.Context, topic string, total int3
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
 	operation := fmt.Sprintf("giving topic %s %d partitions", topic, total)
-	responses, err := a.cl.UpdatePartitions(ctx, int(total), topic)
+	responses, err := changeDetached(ctx, func(ctx context.Context) (kadm.CreatePartitionsResponses, error) {
+		return a.cl.UpdatePartitions(ctx, int(total), topic)
+	})
 	if err != nil {
 		return wrapError(operation, err)
 	}

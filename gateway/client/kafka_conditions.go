@@ -127,29 +127,6 @@ func (b *kafkaBackend) sendIdentified(ctx context.Context, t *TopicDetails, m *M
 	return result.Ack, err
 }
 
-// produceDetached returns when ctx ends, but lets the request go on until the attempt's own deadline. To cancel it, franz-go would close
-// the connection. The other calls on it would then send again, and take their own messages for duplicates, or fail with unknown outcomes.
-func produceDetached(ctx context.Context, leader *kgo.Broker, q *kmsg.ProduceRequest) (*kmsg.ProduceResponse, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	var response *kmsg.ProduceResponse
-	done := make(chan error, 1)
-	go func() {
-		detached, cancel := context.WithDeadline(context.WithoutCancel(ctx), attemptDeadline(ctx))
-		defer cancel()
-		var err error
-		response, err = q.RequestWith(detached, leader)
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		return response, err
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
 // checkKnowsConditions makes sure that the cluster would not append a conditional record like any other. It asks until it has seen that
 // once, as a cluster's feature level never falls.
 func (b *kafkaBackend) checkKnowsConditions(ctx context.Context, node *kgo.Broker, operation string) error {

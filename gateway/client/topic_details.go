@@ -102,7 +102,9 @@ func (a *kafkaAdmin) deleteMessages(ctx context.Context, before map[TopicPartiti
 	for tp, offset := range before {
 		offsets.Add(kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: offset})
 	}
-	deleted, err := a.cl.DeleteRecords(ctx, offsets)
+	deleted, err := changeDetached(ctx, func(ctx context.Context) (kadm.DeleteRecordsResponses, error) {
+		return a.cl.DeleteRecords(ctx, offsets)
+	})
 	if err != nil {
 		return err
 	}

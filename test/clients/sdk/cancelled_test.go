@@ -104,3 +104,44 @@ func (w *world) cancelBesideAnother(call string) bool {
 	same(w.T, "whether the other call's new id is a duplicate", duplicate, false)
 	return true
 }
+
+// If the other call were sent again, it would find that its own topic exists.
+func aCancelledTopicChangeConcernsNoOtherCall(t *testing.T, w *world) {
+	t.Parallel()
+	w.eventually("a round without a stall", func() bool {
+		var wire lateResponses
+		c, observer := w.connect(client.WithDialer(wire.dial)), w.connect()
+		prefix := w.topic(c, 1)
+		round, end := context.WithTimeout(w.ctx(), 2*time.Second)
+		defer end()
+		create := func(name string) func(context.Context) error {
+			return func(ctx context.Context) error {
+				return c.Admin().CreateTopic(ctx, name, client.TopicConfig{Partitions: 1})
+			}
+		}
+		awaitCreated := func(name string) {
+			w.eventually("it is created", func() bool {
+				_, err := observer.Admin().Topic(round, name)
+				return err == nil || round.Err() != nil
+			})
+		}
+		wire.Lock()
+		resume := sync.OnceFunc(wire.Unlock)
+		defer resume()
+		cancelled := w.start(create(prefix + "-cancelled"))
+		awaitCreated(prefix + "-cancelled")
+		other := w.start(create(prefix + "-other"))
+		awaitCreated(prefix + "-other")
+		cancelledErr := cancelled.stop()
+		resume()
+		otherErr := other.wait()
+		if round.Err() != nil {
+			return false
+		}
+		if !w.is("memory") { // where no call waits
+			w.failsWith("the cancelled call", cancelledErr, context.Canceled)
+		}
+		w.failsWith("the other call", otherErr, nil)
+		return true
+	})
+}

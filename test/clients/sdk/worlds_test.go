@@ -115,6 +115,7 @@ var behaviour = []struct {
 	{"a lookup returns the message as it was", aLookupReturnsTheMessageAsItWas},
 	{"conditional writers lose no update", conditionalWritersLoseNoUpdate},
 	{"a cancelled write concerns no other call", aCancelledWriteConcernsNoOtherCall},
+	{"a cancelled topic change concerns no other call", aCancelledTopicChangeConcernsNoOtherCall},
 	{"no condition is dropped", noConditionIsDropped},
 	{"workers share a partition", workersShareAPartition},
 	{"a handler's result decides about its job", aHandlersResultDecidesAboutItsJob},
