@@ -72,7 +72,9 @@ func (s *natsSender) findTopic(ctx context.Context, name string) (*natsTopic, er
 // creates topics automatically and the publisher allows it.
 func (s *natsSender) lookUpFirst(t *natsTopic) {
 	defer close(t.ready)
-	n, err := s.countPartitions(t.name, s.cfg.createsTopics)
+	ctx, cancel := context.WithTimeout(s.ctx, s.cfg.deliveryTimeout)
+	defer cancel()
+	n, err := s.countPartitions(ctx, t.name, s.cfg.createsTopics)
 	if err != nil {
 		t.err = err
 		s.mu.Lock()
@@ -84,12 +86,10 @@ func (s *natsSender) lookUpFirst(t *natsTopic) {
 }
 
 // countPartitions returns the number of a topic's partitions. With create, the cluster may create a missing topic.
-func (s *natsSender) countPartitions(topic string, create bool) (int, error) {
+func (s *natsSender) countPartitions(ctx context.Context, topic string, create bool) (int, error) {
 	if !protocol.ValidTopic(topic) {
 		return 0, errorf(kerr.InvalidTopicException, "publishing to %q: invalid topic name", topic)
 	}
-	ctx, cancel := s.backend.cfg.withTimeout(s.ctx)
-	defer cancel()
 	info, err := natsAdmin{s.backend}.describeTopic(ctx, "publishing to "+topic, model.Names{Names: []string{topic}, Create: create})
 	if err != nil {
 		return 0, s.orClosed(err)
@@ -151,7 +151,7 @@ func (s *natsSender) refreshTopic(t *natsTopic, age time.Duration) {
 		return
 	}
 	s.running.Go(func() {
-		n, err := s.countPartitions(t.name, false)
+		n, err := s.countPartitions(s.ctx, t.name, false)
 		if errors.Is(err, ErrUnknownTopic) {
 			s.dropTopic(t, fmt.Errorf("publishing to %s: the topic was deleted: %w", t.name, err))
 		}

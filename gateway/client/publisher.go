@@ -99,7 +99,8 @@ func Buffer(bytes int) PublisherOption { return func(c *publisherConfig) { c.buf
 
 // DeliveryTimeout is how long a message may stay unacknowledged before it fails; 2 minutes by default, as in Kafka. A
 // shorter outage delays messages and loses none. Messages behind one that fails may fail with it, as the order of
-// their partition would be lost otherwise.
+// their partition would be lost otherwise. Over NATS, the first message for a topic also fails if the topic can't be
+// looked up within WithTimeout.
 func DeliveryTimeout(d time.Duration) PublisherOption {
 	return func(c *publisherConfig) { c.deliveryTimeout = d }
 }

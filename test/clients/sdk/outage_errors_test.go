@@ -79,3 +79,20 @@ func errorsOfAnOutageNameNoOtherCause(t *testing.T, w *world) {
 	}
 	all.Wait()
 }
+
+func theDeliveryTimeoutEndsAFirstPublishInAnOutage(t *testing.T, w *world) {
+	if w.is("memory") {
+		t.Skip("it has no outages")
+	}
+	t.Parallel()
+	var wire deafDialer
+	c := w.connect(client.WithDialer(wire.dial), client.WithTimeout(time.Hour), quiet)
+	m, p := message(w.topic(c, 1), "a"), c.Publisher(client.DeliveryTimeout(100*time.Millisecond))
+	wire.lost.Store(true)
+	defer wire.lost.Store(false)
+	ctx, cancel := context.WithCancel(w.ctx())
+	_, err := p.Publish(ctx, m)
+	w.failsWith("the first message", err, client.ErrTimedOut)
+	cancel()
+	_ = p.Close(ctx) // it gives the message up
+}

@@ -116,6 +116,7 @@ var behaviour = []struct {
 	{"conditional writers lose no update", conditionalWritersLoseNoUpdate},
 	{"a cancelled write concerns no other call", aCancelledWriteConcernsNoOtherCall},
 	{"a cancelled topic change concerns no other call", aCancelledTopicChangeConcernsNoOtherCall},
+	{"the delivery timeout ends a first publish in an outage", theDeliveryTimeoutEndsAFirstPublishInAnOutage},
 	{"no condition is dropped", noConditionIsDropped},
 	{"workers share a partition", workersShareAPartition},
 	{"a handler's result decides about its job", aHandlersResultDecidesAboutItsJob},
