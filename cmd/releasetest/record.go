@@ -3,7 +3,7 @@
 // A record is a text file with one fact in each line, such as a flag with its type and default. A test lists the facts of this
 // version and calls Check. A recorded fact must still hold; new facts pass, and are recorded with the next release:
 //
-//	go test ./test/lint ./cmd/troupe -run Released -release COMMIT
+//	TROUPE_LONG=1 go test -tags e2e ./test/lint ./cmd/troupe -run Released -release COMMIT
 //
 // Recording never removes a line. docs/CONTRIBUTING.md lists the records.
 package releasetest

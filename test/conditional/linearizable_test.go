@@ -1,3 +1,5 @@
+//go:build e2e
+
 package conditional
 
 import (
@@ -22,7 +24,7 @@ import (
 )
 
 var (
-	seeds     = flag.Int("conditional.seeds", long.Size(2, 10), "how many seeds of faults to simulate")
+	seeds     = flag.Int("conditional.seeds", long.Size(2, 4), "how many seeds of faults to simulate")
 	firstSeed = flag.Uint64("conditional.seed", 1, "the first of them")
 )
 

@@ -15,7 +15,7 @@
 // TROUPE_GUARDS_SOAK=30 runs all trials, and floods each entry with its specific inputs and with the generic one that allocated
 // most in its trial, that many at once. Subtests are named entry/credentials/input/trial or flood:
 //
-//	TROUPE_LONG=1 TROUPE_GUARDS_SOAK=30 go test ./test/guards -v -run 'Inputs/^kafka_Produce$/^permitted/gzip'
+//	TROUPE_LONG=1 TROUPE_GUARDS_SOAK=30 go test -tags e2e ./test/guards -v -run 'Inputs/^kafka_Produce$/^permitted/gzip'
 //
 // That takes hours. With TROUPE_GUARDS_RESPONSES=5, a flood that has lasted ten seconds ends after five responses, while its other
 // requests still wait in the node, and after half a minute in any case.

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package manual
 
 import (
@@ -26,8 +28,8 @@ const hangAfter = 7 * time.Minute
 //   - A `go` example begins with `// Save as /tmp/FILE`, or with `// From FILE` if it quotes a file of the repository.
 //   - In output, the number of blanks does not count. … stands for any text in a line, and on a line of its own for any lines.
 //   - PID1 to PID9 in output stand for numbers, which replace them in later commands.
-//   - `troupe serve` and `troupe local` run until their ready line, and continue in the background. They get a Ctrl-C when the next one
-//     starts or the page ends. Their output is standard output only.
+//   - `troupe serve`, `troupe local` and `make demo` run until their ready line, and continue in the background. They get a Ctrl-C when the
+//     next one starts or the page ends. Their output is standard output only.
 type newcomer struct {
 	t    *testing.T
 	dir  string
@@ -36,7 +38,7 @@ type newcomer struct {
 	pids []string // a name, its number, and so on
 }
 
-var serverCommand = regexp.MustCompile(`troupe (serve|local)\b`)
+var serverCommand = regexp.MustCompile(`troupe (serve|local)\b|make demo`)
 
 func (n *newcomer) follow(examples []Example) {
 	interrupt := func() {}
@@ -147,8 +149,8 @@ func (n *newcomer) start(e Example) (printed string, interrupt func()) {
 				defer hang.Stop()
 				syscall.Kill(-cmd.Process.Pid, syscall.SIGINT)
 				io.Copy(io.Discard, out)
-				// `go run` fails after an interrupt, whatever its program does.
-				if err := cmd.Wait(); err != nil && !strings.HasPrefix(e.Text, "go run ") {
+				// `make` fails after an interrupt, whatever its program does.
+				if err := cmd.Wait(); err != nil && !strings.HasPrefix(e.Text, "make ") {
 					n.t.Errorf("%s: got %v after Ctrl-C, want success:\n%s", e, err, &log)
 				}
 			}

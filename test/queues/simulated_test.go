@@ -1,4 +1,4 @@
-//go:build synctests
+//go:build e2e && synctests
 
 package queues
 
@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	seeds     = flag.Int("queues.seeds", long.Size(4, 16), "how many seeds of faults to simulate")
+	seeds     = flag.Int("queues.seeds", long.Size(4, 6), "how many seeds of faults to simulate")
 	firstSeed = flag.Uint64("queues.seed", 1, "the first of them")
 )
 

@@ -20,7 +20,7 @@
 //
 // The release's own binary writes them, driven by the function write:
 //
-//	go test ./test/stored -run TestDirectories -stored.writer /path/to/troupe -stored.dir testdata/COMMIT
+//	go test -tags e2e ./test/stored -run TestDirectories -stored.writer /path/to/troupe -stored.dir testdata/COMMIT
 //
 // The files are kept as they are, with four exceptions: the ballast is left out, preallocated zeros at the end of a segment are cut to
 // 256 bytes, the id of the kernel's boot is replaced with zeros, and one record that the commit log has is cut from its segment.

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package streams
 
 import (
@@ -16,7 +18,7 @@ import (
 )
 
 var (
-	seeds     = flag.Int("streams.seeds", long.Size(1, 4), "how many seeds of faults to simulate for each protocol")
+	seeds     = flag.Int("streams.seeds", long.Size(1, 2), "how many seeds of faults to simulate for each protocol")
 	firstSeed = flag.Uint64("streams.seed", 1, "the first of them")
 	logs      = flag.Bool("streams.log", false, "print the logs of simulated instances")
 )

@@ -1,4 +1,4 @@
-//go:build !synctests
+//go:build e2e && !synctests
 
 package streams
 

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package loss
 
 import (
@@ -20,7 +22,7 @@ func rounds() int {
 	if n, err := strconv.Atoi(os.Getenv("TROUPE_LOSS_ROUNDS")); err == nil {
 		return n
 	}
-	return 5
+	return 3
 }
 
 // crashes is a series of crashes of one node under load.

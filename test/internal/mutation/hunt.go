@@ -16,7 +16,7 @@ import (
 type Checker struct {
 	// Test is a pattern for -run, and SeedsFlag the name of the flag with its number of seeds.
 	Test, SeedsFlag string
-	// Tags are the build tags that it needs.
+	// Tags are the build tags that it needs besides e2e.
 	Tags string
 }
 
@@ -40,7 +40,7 @@ func Hunt(t *testing.T, c Checker, seeds int, mutants []Mutant) {
 		t.Fatal(err)
 	}
 	program := filepath.Join(dir, "program")
-	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-tags="+c.Tags, "-overlay", overlay, "-o", program)
+	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-tags=e2e,"+c.Tags, "-overlay", overlay, "-o", program)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the mutants: %v\n%s", err, out)
 	}

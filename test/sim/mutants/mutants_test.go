@@ -1,15 +1,17 @@
+//go:build e2e
+
 package main
 
 import (
 	"errors"
+	"flag"
 	"io/fs"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"testing"
-
-	"github.com/troupe/troupe/test/long"
 )
+
+var buildsMutants = flag.Bool("mutants.build", false, "play each plan without its guard")
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(gcPercent)
@@ -32,9 +34,6 @@ func TestGuardsAreThere(t *testing.T) {
 func TestPlansKeep(t *testing.T) {
 	t.Chdir("../../..")
 	for _, m := range mutants {
-		if slices.ContainsFunc(slices.Concat(deletionMutants, pointMutants), func(d mutant) bool { return d.name == m.name }) {
-			continue // their plans are slow, and TestPlansFind plays them with the guards, too
-		}
 		t.Run(m.name, func(t *testing.T) {
 			if err := m.keeps(0); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				t.Error(err)
@@ -46,7 +45,9 @@ func TestPlansKeep(t *testing.T) {
 // TestPlansFind shows that the simulator still finds out what is missing: each mutant's plan is red without the guard, with one
 // of some seeds. Checkers must do that on their own, and the assertions in caughtByAssertion must fail before them.
 func TestPlansFind(t *testing.T) {
-	long.Test(t)
+	if !*buildsMutants {
+		t.Skip("it compiles the broker again: run `make soak ONLY=mutants-broker`")
+	}
 	t.Chdir("../../..")
 	dir := t.TempDir()
 	program := filepath.Join(dir, "mutants")
