@@ -35,6 +35,7 @@ func fillDisk(path string) {
 
 // This test fills a real file system.
 func TestVotesAndMetadataContinueOnFullDisk(t *testing.T) {
+	long.Test(t)
 	dir := smallDisk(t)
 	s := openStore(t, filepath.Join(dir, "data"), func(o *Options) { o.Reserve = 8 << 20 })
 	l, meta := openLog(t, s, "a-0"), openLog(t, s, "meta-0")
@@ -92,6 +93,7 @@ func TestVotesAndMetadataContinueOnFullDisk(t *testing.T) {
 
 // Even without a free byte and without the ballast, DropHead must work, because it is what frees space.
 func TestDropHeadWorksOnFullDisk(t *testing.T) {
+	long.Test(t)
 	dir := smallDisk(t)
 	s := openStore(t, filepath.Join(dir, "data"), func(o *Options) { o.Reserve = 8 << 20 })
 	l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 92))
@@ -134,6 +136,7 @@ func writeDriven(t *testing.T, d *queueDriver, l *Log, f Frame) error {
 }
 
 func TestCommitLogIsReplayedOnFullDisk(t *testing.T) {
+	long.Test(t)
 	dir := smallDisk(t)
 	data, others := filepath.Join(dir, "data"), filepath.Join(dir, "others")
 	s, d := openDrivenStore(t, data, 8<<20)

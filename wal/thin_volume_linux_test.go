@@ -126,12 +126,14 @@ func failingStore(t *testing.T, dir string) (s *Store, failed chan error) {
 }
 
 func TestRecordsSyncedAfterFailedSyncSurviveCacheLoss(t *testing.T) {
+	long.Test(t)
 	t.Run("the page cache can be dropped", func(t *testing.T) { failedSync(t, func(string) func() { return func() {} }) })
 	t.Run("another process has the file mapped", func(t *testing.T) { failedSync(t, func(path string) func() { return mapAll(t, path) }) })
 }
 
 // With write.caching, records are acknowledged before they are synced, so a failed sync loses acknowledged ones.
 func TestFailedSyncMarksCachedLogAsIncomplete(t *testing.T) {
+	long.Test(t)
 	v := newThinVolume(t)
 	dir := filepath.Join(v.data, "data")
 	s, failed := failingStore(t, dir)
@@ -161,6 +163,7 @@ func TestFailedSyncMarksCachedLogAsIncomplete(t *testing.T) {
 
 // The blocks of the commit log were written before, so it acknowledges appends for which the volume has no room in their segment.
 func TestCommittedRecordsSurviveFailedCheckpoint(t *testing.T) {
+	long.Test(t)
 	for name, limit := range map[string]int64{"the commit log has its size": 1 << 20, "it can't grow": 16 << 20} {
 		t.Run(name, func(t *testing.T) {
 			v := newThinVolume(t)
@@ -277,6 +280,7 @@ func failedSync(t *testing.T, hold func(path string) (release func())) {
 }
 
 func TestSyncAllReportsRefusedWrites(t *testing.T) {
+	long.Test(t)
 	for name, on := range map[string]func(*thinVolume) string{
 		"ext4":      func(v *thinVolume) string { return v.data },
 		"overlayfs": (*thinVolume).overlay,

@@ -5,9 +5,12 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestFullDiskFailsAnAppendAndNoFlush(t *testing.T) {
+	long.Test(t)
 	dir := smallDisk(t)
 	data := filepath.Join(dir, "data")
 	s, d := openDrivenStore(t, data, 1<<20)
@@ -41,6 +44,7 @@ func TestFullDiskFailsAnAppendAndNoFlush(t *testing.T) {
 }
 
 func TestReservationEndsWithTheTailOrAfterACrash(t *testing.T) {
+	long.Test(t)
 	for _, crash := range []bool{false, true} {
 		dir := smallDisk(t)
 		s, d := openDrivenStore(t, dir, 1<<20)

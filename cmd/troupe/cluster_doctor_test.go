@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // unpacked returns a bundle as a tar archive, in which names and contents are plain text.
@@ -43,6 +45,7 @@ func expectParts(t *testing.T, got string, parts ...string) {
 }
 
 func TestDoctorShowsEachUserWhatIsPermittedAndBundlesNoSecret(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	n, dir := startWithSecrets(t), t.TempDir()
 	as := func(user, password, mechanism string) func(line string, want ...string) {
@@ -84,6 +87,7 @@ func TestDoctorShowsEachUserWhatIsPermittedAndBundlesNoSecret(t *testing.T) {
 }
 
 func TestDoctorNamesAMinISRAboveTheReplicationFactor(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	n := spawn(t, filepath.Join(t.TempDir(), "data"), "--set", "min.insync.replicas=2")
 	for _, step := range [][2]string{

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // unconnected are the commands that connect to no cluster or only to its probes, or the beginnings of their names.
@@ -64,6 +66,7 @@ func connects(name string) bool {
 
 // Each command uses TLS and logs in: a secure cluster refuses all of them because of the wrong password.
 func TestEveryCommandThatConnectsLogsIn(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	all := commands(shell{lookup: func(string) (string, bool) { return "", false }}.root(), "", map[string]*cobra.Command{})
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !connects(name) })

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/test/long"
 )
 
 // fill creates a topic with these numbers of records in its partitions.
@@ -197,6 +198,7 @@ var memberCauses = map[string]func(test *txnTest, name string){
 }
 
 func TestWhyTellsTheCausesOfRealMembersApart(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	node := newTxnTest(t)
 	n := 0

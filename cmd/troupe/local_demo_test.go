@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/demo"
 	"github.com/troupe/troupe/cmd/demo/revenue"
+	"github.com/troupe/troupe/test/long"
 )
 
 // runningDemo is `troupe local --demo`, and what it has printed.
@@ -107,6 +108,7 @@ func (d *runningDemo) interrupt() {
 }
 
 func TestTheDemoShowsWhatItPromisesAndSurvivesAKill(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	d := startDemo(t, "--restart-after", "0")
 	for _, path := range []string{"/", "/subjects/orders-value/versions/latest"} {
@@ -145,6 +147,7 @@ func TestTheDemoShowsWhatItPromisesAndSurvivesAKill(t *testing.T) {
 }
 
 func TestTheDemoOpensAnotherTransactionAfterATimeout(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	d := startDemo(t, "--nodes", "1", "--port", strconv.Itoa(freePort(t)), "--set", "transaction.max.timeout.ms=3000", "--set",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms=100")

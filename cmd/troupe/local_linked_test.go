@@ -75,6 +75,7 @@ func (r *rehearsal) stop() {
 var rehearsed = []string{"writes were paused", "^$", "open to producers: .*orders", "^$", "produced 1 record", "orders-unreplicated-"}
 
 func TestLinkedClustersRehearseWithThePrintedCommands(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	r := startRehearsal(t, "--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, westPortShift)))
 	if got := runShell(t, nil, "x\n", "produce", "orders", "-b", r.target); !strings.Contains(got, msg.ReadOnlyLink) {

@@ -6,9 +6,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestASecureLocalClusterShowsHowToConnect(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	port := freePort(t)

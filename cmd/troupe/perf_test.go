@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/ops/perf"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -243,6 +244,7 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
 `
 
 func TestPerfAuthenticatesAndNamesDeniedOperations(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	dir, port := filepath.Join(t.TempDir(), "data"), freePort(t)
 	localTown(t, "--secure", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(port)).until("ready bootstrap=")

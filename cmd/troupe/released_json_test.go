@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/releasetest"
+	"github.com/troupe/troupe/test/long"
 )
 
 // withoutJSON are the released commands that accept --json and print text all the same. Add no others.
@@ -42,6 +43,7 @@ func TestCommandsWithoutJSONWarnOfTheFlag(t *testing.T) {
 // TestReleasedJSONFieldsStay takes the output of each command with --json from the types that its code encodes. So it covers the
 // fields that only a failure or a large cluster would show, and needs no list of commands.
 func TestReleasedJSONFieldsStay(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	p := releasetest.Load(t, "github.com/troupe/troupe/cmd/troupe")[0]
 	var now, implied []string

@@ -10,10 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/program"
 )
 
 func TestSimAppNamesWhyItCannotTest(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	samples := filepath.Join(t.TempDir(), "samples")
 	if err := os.WriteFile(samples, []byte("a:{{id}}\n\nb\n"), 0o600); err != nil {

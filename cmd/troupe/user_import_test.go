@@ -7,9 +7,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestImportedUsersAuthenticateWithTheirPasswordsFromKafka(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	const kafka = "../../gateway/mirror/kraft/testdata"
 	dump, err := os.ReadFile(kafka + "/dump.txt")

@@ -29,6 +29,7 @@ func mount(t *testing.T, kind, options, dir string) {
 }
 
 func TestDirectoryWithoutVolumeIsRecognised(t *testing.T) {
+	long.Test(t)
 	volume := filepath.Join(t.TempDir(), "volume")
 	mount(t, "tmpfs", "size=1m", volume)
 	layer := func(name string) string {

@@ -112,6 +112,7 @@ func (m *monitored) awaitHealthy() {
 }
 
 func TestAlertsAreQuietOnFourNodesAndFireWhenAllAreDead(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	m := startMonitored(t, hurried(readText(t, alertRules)), 4, Direct())
 	m.KillAll()

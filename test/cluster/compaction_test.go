@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/long"
 )
 
 const compactedTopic = "balances"
@@ -148,6 +149,7 @@ func metric(t testing.TB, n *Node, name string) string {
 // TestCompactionSparesWhatAnAbsentReplicaNeeds compacts a topic on three nodes. While one of them is away, the others keep the entries
 // that it lacks, so it needs no files when it returns.
 func TestCompactionSparesWhatAnAbsentReplicaNeeds(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Set("log.cleaner.backoff.ms", "50"))
 	adm := admin(t, c)

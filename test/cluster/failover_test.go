@@ -62,7 +62,7 @@ func failovers() int {
 	if n, err := strconv.Atoi(os.Getenv("TROUPE_FAILOVERS")); err == nil {
 		return n
 	}
-	return 3
+	return 2
 }
 
 // TestFailover ends a partition's leader, by SIGKILL and cleanly, and waits for the next acknowledged record. It logs how

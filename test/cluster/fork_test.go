@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/long"
 )
 
 // fork forks a topic by a node's HTTP listener.
@@ -81,6 +82,7 @@ func (o operator) awaitInSync(t testing.TB, topic string, n int) {
 // TestForkIsWholeWhileANodeIsDown forks a topic while one of its replicas is down, which gets the records later. Source and
 // fork then go their own ways, also after all nodes were killed and the source was deleted.
 func TestForkIsWholeWhileANodeIsDown(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Disks(2))
 	adm := admin(t, c)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestNodeWithADirectoryOfItsOwnKeepsTopicsFromBeingTiered(t *testing.T) {
@@ -37,6 +38,7 @@ func TestNodeWithADirectoryOfItsOwnKeepsTopicsFromBeingTiered(t *testing.T) {
 }
 
 func TestLinkTiersWhereItCanAndNeverTurnsThatOff(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	p := StartPair(t, Nodes(1), Tiered())
 	west := p.West.Node(1)

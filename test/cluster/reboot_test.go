@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 )
 
 var cached = map[string]*string{"write.caching": new("true")}
@@ -72,6 +73,7 @@ func ids(replicas map[uint64]msg.NodeID) []uint64 {
 // All machines lose power at once. With write.caching, no replica surely has every acknowledged record, so the
 // partition stays offline until an operator chooses one.
 func TestWriteCachingStaysOfflineAfterPowerLossOfAllMachines(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Room(0))
 	adm := admin(t, c)

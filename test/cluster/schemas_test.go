@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // register adds a schema by a node's schema registry, and returns its id, or 0 if the node did not confirm it.
@@ -28,6 +30,7 @@ func (n *Node) register(subject, schema string) int {
 
 // TestSchemaIDsSurviveTheLossOfNodes registers schemas by all nodes, while each of them is killed once.
 func TestSchemaIDsSurviveTheLossOfNodes(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(3))
 	const perNode = 60

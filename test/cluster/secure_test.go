@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestClientsOfASecureClusterLogIn(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	const password = `a "b\`
 	c := Start(t, Room(0), Users(map[string]string{"admin": password, "ann": "c"}), SuperUsers("admin"))

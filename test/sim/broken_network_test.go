@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/test/long"
 )
 
 const (
@@ -55,6 +56,7 @@ func (c *Cluster) epochsOf(topic string) (epochs []int32) {
 }
 
 func TestLeadersLeaveABrokenNetworkUntilItIsRepaired(t *testing.T) {
+	long.Test(t)
 	for name, defect := range linkDefects {
 		t.Run(name, func(t *testing.T) {
 			c := ward(t, false, nil, nil)
@@ -144,6 +146,7 @@ func TestEachPartitionIsLedOnTheSideOfItsMajority(t *testing.T) {
 }
 
 func TestNodeThatAloneLacksTheStoreLeavesOnlyTieredPartitions(t *testing.T) {
+	long.Test(t)
 	p := Draw(3, 3, 0)
 	p.knobs.caching, p.knobs.skew = false, 0
 	c := New(t, p.apply, func(o *options) { o.tiered = true })

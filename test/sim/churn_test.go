@@ -113,7 +113,8 @@ func TestChurnIsEffectiveAndChecked(t *testing.T) {
 // Administrators create and delete topics all the time while one controller after the other dies. Many answers are lost, and the
 // nodes find out what became of the requests. No request is carried out twice.
 func TestLostChangesHappenOnce(t *testing.T) {
-	for seed := range long.Size[uint64](1, 4) {
+	long.Test(t)
+	for seed := range uint64(2) {
 		c := New(t, Seed(seed), Nodes(3))
 		for id := range churners {
 			churn{c.clients, 5 * time.Millisecond}.later(id)

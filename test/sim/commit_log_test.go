@@ -1,8 +1,13 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/troupe/troupe/test/long"
+)
 
 func TestRunsReachAllStatesOfCommitLog(t *testing.T) {
+	long.Test(t)
 	for name, text := range map[string]string{
 		"lone store": "nodes 1\nfor 5s\nknobs files=false commit-log=65536 sync-lag=40ms\nwork lone-store",
 		"cluster": `for 9s

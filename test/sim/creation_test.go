@@ -3,10 +3,13 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // Other founders that campaign meanwhile win some elections, and the controller has to move these leaderships back.
 func TestPreferredFoundersWinAllElectionsOfLargeTopic(t *testing.T) {
+	long.Test(t)
 	const partitions = 600
 	for _, sync := range []time.Duration{time.Millisecond, 20 * time.Millisecond} {
 		c := New(t, Seed(1), Nodes(3))

@@ -94,6 +94,7 @@ func refill(t *testing.T, c *Cluster, partitions, bandwidth int) (used float64, 
 }
 
 func TestRefillUsesTheBandwidthOfDistantLinks(t *testing.T) {
+	long.Test(t)
 	for _, tt := range []struct {
 		name                         string
 		partitions, files, bandwidth int
@@ -180,6 +181,7 @@ func ledBy(c *Cluster, id, partitions int) (n int) {
 }
 
 func TestManyDistantPartitionsElectLeadersTogether(t *testing.T) {
+	long.Test(t)
 	const partitions, limit = 500, time.Second
 	c := newIdleRegions(t, partitions)
 	c.Kill(1)
@@ -191,6 +193,7 @@ func TestManyDistantPartitionsElectLeadersTogether(t *testing.T) {
 }
 
 func TestStopTransfersManyLeadershipsToDistantNodes(t *testing.T) {
+	long.Test(t)
 	const partitions = 500
 	c := newIdleRegions(t, partitions)
 	transferAndExit(c, 1)

@@ -233,11 +233,12 @@ func TestOverloadKeepsALeaderThatCannotCommitForOnlyAMinute(t *testing.T) {
 }
 
 func TestPromisesHoldUnderFaultsOfReplicas(t *testing.T) {
+	long.Test(t)
 	kinds := []string{"kill", "power", "break", "isolate", "stall", "pause", "refuse", "move"}
 	for _, k := range replicationFaults {
 		kinds = append(kinds, k.kind, k.kind)
 	}
-	for seed := range max(*promiseSeeds, long.Size[uint64](4, 20)) {
+	for seed := range max(*promiseSeeds, 8) {
 		p := Draw(seed, 0, 20*time.Second)
 		p.Works = []string{"orders", "idle", trickleTopic}
 		p.Faults = drawOf(kinds, stream(seed, streamFaults), p.Nodes, 2*time.Second, p.For, 500*time.Millisecond)

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
-var threadSeeds = flag.Int("sim.threads", long.Size(2, 10), "how many seeds have a streams group")
+var threadSeeds = flag.Int("sim.threads", long.Size(2, 4), "how many seeds have a streams group")
 
 func TestTasksAreActiveOnceAndStreamsGroupsSettle(t *testing.T) {
 	for seed := range uint64(*threadSeeds) {

@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
 // A group that loses three members at once continues, in either group protocol. Check waits until each partition has
 // one owner and everything is read and committed.
 func TestGroupsOfBothProtocolsSurviveLostMembers(t *testing.T) {
+	long.Test(t)
 	for name, speak := range map[string]sim.GroupOption{
 		"eager": sim.Eager(), "cooperative": sim.Cooperative(), "consumer": sim.Consumer(), "mixed": sim.Mixed(),
 	} {
@@ -61,6 +63,7 @@ func TestRebalanceExample(t *testing.T) {
 }
 
 func TestCommitsGoOnWithinThreeSecondsOfTheCoordinatorsEnd(t *testing.T) {
+	long.Test(t)
 	for _, sync := range []time.Duration{0, 100 * time.Millisecond, 300 * time.Millisecond} {
 		for seed := range uint64(5) {
 			c := sim.New(t, sim.Seed(seed), sim.Nodes(3))

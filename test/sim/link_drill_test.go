@@ -13,10 +13,12 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/mirror/reversal"
+	"github.com/troupe/troupe/test/long"
 )
 
 // The link copies while each failover opens the topic, so the copy may end after the failover's offsets without a record of its own.
 func TestDrillsUnderLoadCostTheSourceNoRecord(t *testing.T) {
+	long.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		east, west := newPair(t, 1)
 		s := &switchovers{active: east, clients: map[*site]*kgo.Client{}, acknowledged: map[string]int64{}}

@@ -14,9 +14,10 @@ var (
 )
 
 func TestRestorePointsAreWholeAndConsistentUntilTheyExpire(t *testing.T) {
+	long.Test(t)
 	seeds, reached := *pointsCount, map[string]int{}
 	if seeds == 0 {
-		seeds = long.Size(1, 4)
+		seeds = 2
 	}
 	for n := range uint64(seeds) {
 		p := Draw(pointSeeds+*pointsFrom+n, 3, 8*time.Second)

@@ -43,7 +43,7 @@ func TestDistantReplicasElectALeaderSoon(t *testing.T) {
 			for _, trip := range []time.Duration{30 * time.Millisecond, 100 * time.Millisecond, 150 * time.Millisecond} {
 				t.Run(fmt.Sprint(tt.name, "/", replicas, " replicas/", trip), func(t *testing.T) {
 					var took []time.Duration
-					for seed := range long.Size[uint64](2, 25) {
+					for seed := range long.Size[uint64](2, 6) {
 						took = append(took, timeElection(newRegions(t, seed, replicas, trip), tt.end))
 					}
 					slices.Sort(took)

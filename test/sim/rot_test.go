@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -12,6 +13,7 @@ var rotSeeds = flag.Int("sim.rot", 1, "how many seeds corrupt old segments")
 
 // A bit flips in every log of a node, including a compacted one and the metadata's.
 func TestCorruptOldSegmentsHeal(t *testing.T) {
+	long.Test(t)
 	for name, faults := range map[string]string{
 		"alone":                  "at 6s rot-old %[1]d",
 		"beside a replacement":   "at 6s rot-wipe %[1]d %[2]d for 1s",

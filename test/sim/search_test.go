@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -36,6 +37,7 @@ func processValue(ctx context.Context, m client.Message) error {
 }
 
 func TestSearchShrinksAFailureAndPrintsHowToReplayIt(t *testing.T) {
+	long.Test(t)
 	app := func() sim.App {
 		app := commitsBeforeProcessing(true)
 		app.ProgressTimeout = 15 * time.Second
@@ -56,6 +58,7 @@ func TestSearchShrinksAFailureAndPrintsHowToReplayIt(t *testing.T) {
 }
 
 func TestSearchNamesTheCauseOfAMistake(t *testing.T) {
+	long.Test(t)
 	handler := func(handle func(context.Context, client.Message) error) func(*sim.App) {
 		return func(a *sim.App) { a.Run = handlerApp(handle).Run }
 	}

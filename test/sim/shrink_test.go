@@ -3,10 +3,13 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // A plan in which a cluster loses its majority for good is reduced to the faults that take the majority away.
 func TestShrink(t *testing.T) {
+	long.Test(t)
 	kinds := faults
 	t.Cleanup(func() { faults = kinds })
 	// A planted bug: a cut, while node 2 is down, breaks a promise.

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
 // A node repeats a heartbeat whose response is late. A copy must not give away the partitions of the first response.
 func TestNATSMembersThatJoinASlowCoordinatorLoseNoPartition(t *testing.T) {
+	long.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := sim.New(t, sim.Seed(1), sim.Nodes(1))
 		c.CreateTopic("orders", 4, 1)

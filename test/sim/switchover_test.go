@@ -39,8 +39,9 @@ const (
 
 // Producers write to both clusters all the time. If both ever accepted them, an offset would have two records.
 func TestSwitchoverThatIsInterruptedAfterAnyStepLosesNothing(t *testing.T) {
+	long.Test(t)
 	all := []interruption{commandKilled, commandCancelled, commandSignalled, responseLost, nodesCrash}
-	for _, how := range all[:long.Size(1, len(all))] {
+	for _, how := range all {
 		for seed := range *switchoverSeeds {
 			t.Run(fmt.Sprint(how, "/", seed+1), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {

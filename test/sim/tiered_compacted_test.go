@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -153,6 +154,7 @@ func (e *erasure) offload() {
 }
 
 func TestErasedValueStaysErasedWhenTieringIsEnabledAgain(t *testing.T) {
+	long.Test(t)
 	for _, fault := range []string{"none", "bucket-errors", "bucket-down"} {
 		t.Run(fault, func(t *testing.T) {
 			e := newErasure(t)

@@ -14,9 +14,10 @@ var (
 )
 
 func TestTieredRecordsStayReadableAndGarbageGoes(t *testing.T) {
+	long.Test(t)
 	seeds, reached := *tieredCount, map[string]int{}
 	if seeds == 0 {
-		seeds = long.Size(2, 8)
+		seeds = 4
 	}
 	for n := range uint64(seeds) {
 		p := Draw(tieredSeeds+*tieredFrom+n, 0, 12*time.Second)

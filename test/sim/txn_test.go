@@ -4,11 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
 // TestTransfers holds that transactions move money without loss while clients replace each other, and coordinators move.
 func TestTransfers(t *testing.T) {
+	long.Test(t)
 	c := sim.New(t, sim.Seed(1))
 	c.Transfer("accounts", 3)
 	c.HandOver()
@@ -18,6 +20,7 @@ func TestTransfers(t *testing.T) {
 
 // TestChain holds that each record is processed exactly once, while members come and go.
 func TestChain(t *testing.T) {
+	long.Test(t)
 	c := sim.New(t, sim.Seed(1))
 	c.Chain("chain", 3)
 	c.ClassicChain("classic", 3)

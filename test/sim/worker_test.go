@@ -90,6 +90,7 @@ func (c *crew) wantOneDeliveryEach(t *testing.T) {
 }
 
 func TestTwentyWorkersOnOnePartitionComeCloseToTheIdealRate(t *testing.T) {
+	long.Test(t)
 	const workers, jobs, each = 20, 2000, 10 * time.Millisecond
 	withCrew(t, 1, 1, func(t *testing.T, c *crew) {
 		for range workers {

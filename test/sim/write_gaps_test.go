@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -57,6 +58,7 @@ func transferAndExit(c *Cluster, id int) {
 // Slow disks keep records in flight at any time. Like franz-go, the writers request metadata only after five seconds if a
 // node rejects a record without naming the new leader.
 func TestLeadersMoveWithoutAPause(t *testing.T) {
+	long.Test(t)
 	const partitions, limit = 6, time.Second
 	for seed := range uint64(2) {
 		c := New(t, Seed(seed), Nodes(3))
@@ -88,6 +90,7 @@ func TestLeadersMoveWithoutAPause(t *testing.T) {
 
 // All nodes run, and every client reaches them. Each partition keeps a majority of replicas that reach each other.
 func TestWritesContinueWhileLinksAreBroken(t *testing.T) {
+	long.Test(t)
 	// limit covers a second until a silent link is closed, and an election. The controller fences a node only after six
 	// seconds, so a partition that depends on that fails the test.
 	const limit, maxLeaderChanges = 5 * time.Second, 2

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/kafka"
+	"github.com/troupe/troupe/test/long"
 )
 
 // onlyInTroupe has the rows of behaviour that need what Apache Kafka lacks.
@@ -23,6 +24,7 @@ var onlyInTroupe = map[string]string{
 }
 
 func TestClientsBehaveTheSameWithApacheKafka(t *testing.T) {
+	long.Test(t)
 	t.Parallel()
 	dial := dialer("kafka://" + kafka.Start(t, `group.initial.rebalance.delay.ms=0
 group.min.session.timeout.ms=1000
