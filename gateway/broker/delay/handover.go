@@ -15,8 +15,8 @@ import (
 // A transaction that is fenced leaves duplicates for read_uncommitted consumers. So in a planned handover the old leader finishes its
 // round: a node that stops waits for that, and otherwise the new leader does.
 
-// handoverTime bounds both waits.
-const handoverTime = 3 * time.Second
+// handoverTime bounds the new leader's wait, which outlasts an append of the round. drainTime bounds that of a node that stops.
+const handoverTime, drainTime = appendTimeout, 3 * time.Second
 
 // rounds counts the transactions that the schedulers of a node have in flight.
 type rounds struct {
@@ -42,7 +42,7 @@ func (all *Schedulers) Drain(ctx context.Context) {
 	all.rounds.mu.Lock()
 	all.rounds.closed = true
 	all.rounds.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, handoverTime)
+	ctx, cancel := context.WithTimeout(ctx, drainTime)
 	go func() {
 		defer cancel()
 		all.rounds.inFlight.Wait()
