@@ -107,6 +107,24 @@ func TestOnlyWhatTwoRoundsFindUnusedIsDeleted(t *testing.T) {
 	}
 }
 
+func TestObjectOfALaterEpochIsBlamedOnACopyThatHasClaimed(t *testing.T) {
+	later := remote.Key{Topic: msg.TopicID{7}, Term: 2}.String()
+	for want, written := range map[string][]string{"claims/drill": {claimsPrefix + "drill", later}, "rolled back": {later}} {
+		w := newWorld(t)
+		w.before = func(effect any) error {
+			if l, ok := effect.(list); ok && l.prefix == "" {
+				w.keys = append(w.keys, written...)
+			}
+			return nil
+		}
+		w.run(3 * day)
+		w.wantObjects(later)
+		if got := w.image.Collector().Suspended; !strings.Contains(got, want) {
+			t.Errorf("got the reason %q, want it to contain %q", got, want)
+		}
+	}
+}
+
 func TestClaimAtTheLastMomentPreventsDeletion(t *testing.T) {
 	w := newWorld(t, keyOf(1))
 	w.run(day)

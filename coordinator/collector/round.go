@@ -23,8 +23,9 @@ type round struct {
 	// candidates are the listed keys that were garbage in the previous round.
 	candidates []string
 	// terms has the greatest term in each partition's keys. ahead describes one that its leader has not reached.
-	terms map[msg.TopicPartition]uint64
-	ahead string
+	terms        map[msg.TopicPartition]uint64
+	ahead        string
+	claimsListed bool
 
 	reported map[msg.TopicPartition]bool
 	uploads  map[uint64]bool
@@ -79,6 +80,10 @@ func (c *core) nextOfRound(image *metadata.Image) *step {
 		return c.readManifests()
 	}
 	if r.ahead != "" && !c.state.Leftovers {
+		if !r.claimsListed { // a copy claims before it writes, and its claim tells the operator that this was no rollback
+			r.claimsListed = true
+			return c.listClaims()
+		}
 		return c.suspend(r.ahead)
 	}
 	if missing := r.unreported(image); len(missing) > 0 {
