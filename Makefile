@@ -38,7 +38,7 @@ ONE_GOROUTINE = ^Test(Released.*Stay|Sim|ReferenceIsCurrent|CommandLinesOfTheMan
 SIM_GUESTS = ^($(shell grep -lE '(/gateway/client|/kgo|/nats\.go)"$$' test/sim/*_test.go | xargs grep -ohP '^func \KTest\w+' | paste -sd'|'))$$
 
 .PHONY: help demo build release test test-long soak sim race lint lint-js vulns fuzz interop bench groups nats loss faults copies guards grow upgrade \
-	compare chart screenshot clean
+	figures compare chart screenshot clean
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
@@ -94,6 +94,12 @@ interop: ## real clients against a real node; needs kcat, Java 17 and Maven for 
 
 bench: ## side by side with Apache Kafka; needs Java 17 and Maven
 	$(GO) run ./test/bench
+
+figures: build ## measures and rewrites the tables of the benchmarks page and the README; needs Java 17, Maven and a quiet machine
+	$(GO) run ./test/bench $(FIGURES),README.md -partitions -defaults -warm-up 3m -limit 90m
+	$(GO) run ./test/bench/failover $(FIGURES) -scale 0.1
+	$(GO) run ./test/bench/idle $(FIGURES) -kafka=false -nodes 3 -partitions 10000
+figures: FIGURES = -troupe "$(CURDIR)/troupe" -write docs/reference/benchmarks.md
 
 compare: ## marks what is worse than in the last release, or in COMMIT; ONLY selects loads, ROUNDS (6) repeats them, DIR holds the data
 	$(GO) run ./test/bench -compare -rounds $(or $(ROUNDS),6) -only "$(ONLY)" $(if $(COMMIT),-commit "$(COMMIT)") $(if $(DIR),-dir "$(DIR)")

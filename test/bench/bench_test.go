@@ -28,19 +28,18 @@ var tinyRuns = []struct {
 }{
 	{"throughput", "", "-kafka=false -scale 0.002", "produce 100 B", false, `consume 100 B, thousand records/s \|`},
 	{"bystander", "", "-kafka=false -scale 0.02", "bystander", false, `beside 8 heavy producers, p99 ms \| \d`},
-	{"matrix", "", "-kafka=false -partitions -scale 0.05", "stream 1 x|latency 1000/s", true, `1000/s over 4, 0.15 s: p99 \| \d`},
-	{"shapes", "", "-kafka=false -partitions -defaults -scale 0.05", "gzip", true, `gzip, 0.15 s \| \d`},
-	{"security", "", "-kafka=false -security -scale 0.002", "", true, `produce 1024 B, broker CPU s/GiB \|`},
+	{"matrix", "", "-kafka=false -partitions -defaults -scale 0.02", "deletion|transactions|crowd|lz4", true, `deletion: p99 ms \| \d`},
+	{"security", "", "-kafka=false -security -scale 0.002", "", false, `produce 1024 B, broker CPU s/GiB \|`},
 	{"cold", "", "-kafka=false -cold -scale 0.002", "", false, `resident at most, MiB \| \d`},
 	{"delays", "delays", "-nodes 1 -scale 0.002 -load 10s", "", false, `after the kill`},
 	{"failover", "failover", "-kafka=false -scale 0.004", "", true, `longest wait, ms \| \d`},
 	{"groups", "groups", "-kafka=false -scale 0.05", "one group", false, `\| \d`},
-	{"idle", "idle", "-kafka=false -partitions 5 -scale 0.002", "", true, `troupe, 5 partitions`},
+	{"idle", "idle", "-kafka=false -partitions 5 -scale 0.002", "", false, `troupe, 5 partitions`},
 	{"links", "links", "-kafka=false -rtt 1ms -scale 0.002", "backlog", false, `backlog, MiB/s \|`},
 	{"nats", "nats", "-contenders sdk -scale 0.002", "consume 100 B", false, `\| \d`},
 	{"queues", "queues", "-contenders troupe -scale 0.02", "1 workers, single", false, `\| \d`},
-	{"record", "record", "-scale 0.01", "one partition", true, `\| one partition \|\n`},
-	{"rest", "rest", "-scale 0.02", "fetch 1 record", true, `fetch 1 record at the leader, requests/s \| \d`},
+	{"record", "record", "-scale 0.01", "one partition", false, `\| one partition \|\n`},
+	{"rest", "rest", "-scale 0.02", "fetch 1 record", false, `fetch 1 record at the leader, requests/s \| \d`},
 	{"streams", "streams", "-contenders Go,.Kafka,.memory -scale 0.002", "count", false, `\| \d`},
 }
 
@@ -97,20 +96,32 @@ func TestEveryBenchmarkHasATinyRun(t *testing.T) {
 	}
 }
 
-func TestComparisonsShowTheWorstRowBesideTheBest(t *testing.T) {
-	of := func(value float64) result { return result{figures: []figure{{"", value}}} }
-	for lowerIsBetter, want := range map[bool]string{
-		false: "| both sync | **2.00** (a) | **8.00** (b) |\n| neither syncs | **0.75** (a) | **1.50** (b) |\n" +
-			"| defaults | **0.50** (a) | **1.00** (b) |",
-		true: "| both sync | **8.00** (b) | **2.00** (a) |",
-	} {
-		table := comparedTable{lowerIsBetter: lowerIsBetter}
-		table.add("a", map[string]result{troupeSyncing: of(2), kafkaSyncing: of(1), troupeCaching: of(3), kafkaCaching: of(4)})
-		table.add("b", map[string]result{troupeSyncing: of(8), kafkaSyncing: of(1), troupeCaching: of(12), kafkaCaching: of(8)})
-		var got strings.Builder
-		table.Print(&got)
+func TestHeadlinesRepeatRowsOfTheMatrix(t *testing.T) {
+	tables, rows, _ := matrixRows()
+	of := func(value float64) (res result) {
+		for _, name := range []string{"MiB/s", "p99 ms", "transactions/s", "light client p99 ms"} {
+			res.figures = append(res.figures, figure{name, value})
+		}
+		return res
+	}
+	if got := summarize(tables); got != nil {
+		t.Errorf("got the headlines %v before any measurement, want none", got)
+	}
+	for _, ours := range []float64{60, 10, 20} {
+		for _, r := range rows {
+			r.table.add(r.name, map[string]result{troupeSyncing: of(ours), kafkaCaching: of(40), kafkaSyncing: of(15)})
+		}
+	}
+	summary := summarize(tables)
+	if summary == nil {
+		t.Fatal("got no headlines, want each to name a row of matrixRows")
+	}
+	var got strings.Builder
+	summary.Print(&got)
+	tables[0].Print(&got)
+	for _, want := range []string{"transactions/s | 20 | 40 |", "syncs too: MiB/s | 20 | 15 |", "| 0.50 (0.25–1.50) |"} {
 		if !strings.Contains(got.String(), want) {
-			t.Errorf("got\n%s\nwant it to contain\n%s", &got, want)
+			t.Errorf("got\n%s\nwant it to contain %q", &got, want)
 		}
 	}
 }

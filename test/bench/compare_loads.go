@@ -197,7 +197,7 @@ func bulkFigures(mib float64, u usage) []figure {
 // besideLightClient runs heavy, which takes t.span, and adds the latency from a light producer to its consumer on another topic.
 // It calls prepare when the light client is ready, before the measured time.
 func (t trial) besideLightClient(ctx context.Context, prepare func(), heavy func() ([]figure, error)) ([]figure, error) {
-	light := load{contender: t.contender, topic: "light", size: 100}
+	light := load{contender: t.contender, topic: t.topic + "-light", size: 100}
 	if err := light.create(ctx, partitions, nil); err != nil {
 		return nil, err
 	}
@@ -216,5 +216,5 @@ func (t trial) besideLightClient(ctx context.Context, prepare func(), heavy func
 		return nil, err
 	}
 	latency := res.EndToEndFromSend
-	return append(all, figure{"light client p50 ms", latency.P50}, figure{"light client p99 ms", latency.P99}), nil
+	return append(all, figure{"light client p50 ms", latency.P50}, figure{"light client p99 ms", latency.P99}), light.remove(ctx)
 }

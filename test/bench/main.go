@@ -18,9 +18,9 @@
 // With -security it measures what TLS, SASL and ACLs cost instead (security.go).
 // With -cold it measures starts with 10 GiB of data, and consumers that read data which is not in the page cache (cold.go).
 // With -partitions it measures latency and throughput with up to 1,000 partitions, with and without syncs, also beside an earlier
-// release (matrix.go). -only selects among stream, shapes, latency, three and ProducerPerformance; -defaults sets no topic configs.
+// release (matrix.go). -only selects among its sections and rows (matrix_rows.go).
 // With -compare it runs mixed loads on this checkout and on the last release, and marks what is worse beyond the noise (compare.go).
-// With -write docs/reference/benchmarks.md, -partitions and -security replace their tables there.
+// With -write, -partitions replaces its tables in the manual and the README, as `make figures` has it do.
 //
 // Kafka needs Java 17 and Maven, which downloads its jars once into the user's cache directory.
 package main
@@ -50,7 +50,7 @@ func main() {
 	commit := flag.String("commit", program.LastRelease, "with -compare: the commit to compare with")
 	var m matrix
 	flag.StringVar(&m.release, "release", "", "an earlier release's binary: one more contender for -partitions, or the broker of -commit")
-	flag.BoolVar(&m.defaultsOnly, "defaults", false, "with -partitions: compare only the brokers' default configs, in half the time")
+	flag.BoolVar(&m.defaultsOnly, "defaults", false, "with -partitions: set topic configs only in the section durability, in half the time")
 	flag.DurationVar(&m.kafkaWarmUp, "warm-up", time.Minute, "with -partitions: for how long Kafka gets the loads before they count")
 	o.Main("bench", func(ctx context.Context, dir string) error {
 		switch {

@@ -19,7 +19,7 @@ type matrix struct {
 	figures.Options
 	troupe, release string // binaries
 	kafka           bool
-	defaultsOnly    bool // leaves out the variants with topic configs
+	defaultsOnly    bool // leaves out the variants with topic configs, except in the table of durability
 	kafkaWarmUp     time.Duration
 
 	topics   int // created so far
@@ -39,9 +39,9 @@ type row struct {
 func (r row) Title() string { return r.table.section + " " + r.name }
 
 const (
-	// headline is long enough for Kafka's writes to reach the disk.
-	headline = 20 * time.Second
-	brief    = 3 * time.Second
+	// sustained is long enough for Kafka's writes to reach the disk.
+	sustained = 20 * time.Second
+	brief     = 5 * time.Second
 )
 
 // result is what one contender made of one row.
@@ -56,24 +56,10 @@ type figure struct {
 }
 
 func (m *matrix) run(ctx context.Context, dir string) (err error) {
-	const rate, delay = "million records/s: partitions x batch x producers", "ms from send to receipt: records over partitions"
-	var tables []*comparedTable
-	table := func(section, rows string) *comparedTable {
-		tables = append(tables, &comparedTable{figures.Table{Rows: rows}, section, rows == delay})
-		return tables[len(tables)-1]
-	}
-	latency, stream := table("latency", delay), table("stream", rate)
-	latency3, stream3 := table("three nodes, paced", delay), table("three nodes, saturated", rate)
-	// Latencies come first, since the disk is busy for a while after large topics were deleted.
-	one := m.selected(latencyRow(latency, 1000, 4), latencyRow(latency, 20_000, 100), latencyRow(latency, 5000, 1000),
-		streamRow(stream, brief, 1, 16, 1), streamRow(stream, brief, 6, 16, 1), streamRow(stream, brief, 6, 16, 4),
-		streamRow(stream, headline, 96, 1, 4), streamRow(stream, headline, 96, 16, 1), streamRow(stream, headline, 6, 512, 1),
-		producerPerformanceRow(table("ProducerPerformance", "thousand records/s")))
-	one = append(one, m.selected(shapeRows(table("shapes", "MiB/s produced, before compression"))...)...)
-	three := m.selected(latencyRow(latency3, 1000, 4), latencyRow(latency3, 20_000, 100), latencyRow(latency3, 5000, 1000),
-		streamRow(stream3, brief, 96, 1, 4), streamRow(stream3, brief, 6, 16, 4), streamRow(stream3, brief, 6, 512, 1))
+	tables, one, three := matrixRows()
+	one, three = m.selected(one), m.selected(three)
 	if len(one)+len(three) == 0 {
-		return fmt.Errorf("-only %q selects nothing: try latency, stream, shapes, three or ProducerPerformance", m.Only)
+		return fmt.Errorf("-only %q selects nothing: try latency, stream, shapes, durability, transactions, crowd or three", m.Only)
 	}
 	if m.troupe, err = trio.Build(ctx, dir); err != nil {
 		return err
@@ -86,10 +72,13 @@ func (m *matrix) run(ctx context.Context, dir string) (err error) {
 			m.Report(t.section, t)
 		}
 	}
+	if summary := summarize(tables); summary != nil {
+		m.Report("headlines", summary)
+	}
 	return errors.Join(append(m.failures, err)...)
 }
 
-func (m *matrix) selected(rows ...row) []row {
+func (m *matrix) selected(rows []row) []row {
 	return slices.DeleteFunc(rows, func(r row) bool { return !m.Selects(r) })
 }
 
@@ -113,7 +102,7 @@ func (m *matrix) measure(ctx context.Context, dir string, nodes int, rows []row)
 		results, span := map[string]result{}, time.Duration(m.Scale*float64(r.span))
 		for _, v := range inTurns(variants, round) {
 			at := slices.IndexFunc(contenders, func(c *contender) bool { return c.name == v.contender })
-			if at < 0 || (nodes > 1 || m.defaultsOnly) && v.configs != nil {
+			if at < 0 || (nodes > 1 || m.defaultsOnly && r.table.section != durability) && v.configs != nil {
 				continue
 			}
 			if res, err := m.turn(ctx, contenders[at], v, r, span); err == nil {
@@ -125,7 +114,7 @@ func (m *matrix) measure(ctx context.Context, dir string, nodes int, rows []row)
 				return ctx.Err()
 			}
 		}
-		r.table.add(fmt.Sprintf("%s, %.3g s", r.name, span.Seconds()), results)
+		r.table.add(r.name, results)
 		return nil
 	})
 }
@@ -199,28 +188,29 @@ func (m *matrix) turn(ctx context.Context, c *contender, v variant, r row, span 
 		ran = time.Since(begun)
 		err = errors.Join(err, l.remove(ctx))
 	}
-	c.settle(ctx)
+	c.settle(ctx, 10*span)
 	err = errors.Join(err, pause(c, syscall.SIGSTOP))
 	outcome := fmt.Sprint(err)
 	if err == nil {
 		u := res.usage
-		outcome = fmt.Sprintf("%.2f with %.2f cores, %.0f disk writes/s and %.0f group commits/s", res.figures[0].value,
-			u.cpu/u.wall.Seconds(), u.diskWrites/u.wall.Seconds(), u.groupCommits/u.wall.Seconds())
+		outcome = fmt.Sprintf("%.2f with %.2f cores, %.0f disk writes/s, %.0f group commits/s and %.2f s stolen", res.figures[0].value,
+			u.cpu/u.wall.Seconds(), u.diskWrites/u.wall.Seconds(), u.groupCommits/u.wall.Seconds(), u.stolen)
 	}
 	fmt.Fprintf(os.Stderr, "  %s, %s: %s (%.1f s, and %.1f s to clean up)\n", r.Title(), v.column, outcome, ran.Seconds(),
 		(time.Since(begun) - ran).Seconds())
 	return res, err
 }
 
-// settle waits for at most half a minute until the contender is nearly idle, and empties the page cache of dirty pages.
-func (c *contender) settle(ctx context.Context) {
-	const interval = 250 * time.Millisecond
-	for begun := time.Now(); time.Since(begun) < 30*time.Second && ctx.Err() == nil; {
-		before := c.cpuSeconds()
-		time.Sleep(interval)
-		if c.cpuSeconds()-before < interval.Seconds()/10 {
+// settle waits until the contender and the disks are nearly idle, or the limit has passed. A file system frees and discards the blocks of a
+// deleted topic later, which would delay the syncs of the next load.
+func (c *contender) settle(ctx context.Context, limit time.Duration) {
+	const interval = 750 * time.Millisecond
+	for begun := time.Now(); time.Since(begun) < limit && ctx.Err() == nil; {
+		cpu, disk := c.cpuSeconds(), figures.DiskBusySeconds()
+		syncAll()
+		time.Sleep(min(interval, limit))
+		if max(c.cpuSeconds()-cpu, figures.DiskBusySeconds()-disk) < interval.Seconds()/10 {
 			break
 		}
 	}
-	syncAll()
 }

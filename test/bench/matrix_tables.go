@@ -1,13 +1,6 @@
 package main
 
-import (
-	"cmp"
-	"fmt"
-	"io"
-	"slices"
-
-	"github.com/troupe/troupe/test/bench/figures"
-)
+import "github.com/troupe/troupe/test/bench/figures"
 
 // variant is a contender with the configs of its topics. It has a column in the tables.
 type variant struct {
@@ -35,25 +28,31 @@ var variants = []variant{
 var comparisons = []struct{ column, ours, theirs string }{
 	{"both sync", troupeSyncing, kafkaSyncing},
 	{"neither syncs", troupeCaching, kafkaCaching},
-	{"defaults", troupeSyncing, kafkaCaching},
+	{"Troupe ÷ Kafka", troupeSyncing, kafkaCaching},
 	{"to the release", troupeSyncing, lastRelease},
 }
 
 // comparedTable has a row for each figure of each load.
 type comparedTable struct {
 	figures.Table
-	section       string
-	lowerIsBetter bool
+	section string
+}
+
+func newComparedTable(section, heading string) *comparedTable {
+	t := &comparedTable{figures.Table{Rows: heading}, section}
+	for _, c := range comparisons {
+		t.WithRange = append(t.WithRange, c.column)
+	}
+	return t
 }
 
 // add adds one round of a load, by the columns of its variants.
 func (t *comparedTable) add(load string, results map[string]result) {
 	for i, f := range results[troupeSyncing].figures {
-		row, stolen := load+f.suffix, 0.0
+		row := load + ": " + f.suffix
 		for _, v := range variants {
 			if res, measured := results[v.column]; measured {
 				t.Add(row, v.column, res.figures[i].value)
-				stolen = max(stolen, res.usage.stolen)
 			}
 		}
 		for _, c := range comparisons {
@@ -61,28 +60,5 @@ func (t *comparedTable) add(load string, results map[string]result) {
 				t.Add(row, c.column, ours[i].value/theirs[i].value)
 			}
 		}
-		t.Add(row, "stolen, s", stolen)
 	}
-}
-
-// Print writes the worst and the best row of each comparison, and then all rows.
-func (t *comparedTable) Print(w io.Writer) {
-	var extremes string
-	for _, c := range comparisons {
-		cells := t.Column(c.column)
-		if len(cells) < 2 {
-			continue
-		}
-		slices.SortFunc(cells, func(a, b figures.Cell) int { return cmp.Compare(a.Median, b.Median) })
-		if t.lowerIsBetter {
-			slices.Reverse(cells)
-		}
-		worst, best := cells[0], cells[len(cells)-1]
-		extremes += fmt.Sprintf("| %s | **%s** (%s) | **%s** (%s) |\n", c.column, figures.Format(worst.Median), worst.Row,
-			figures.Format(best.Median), best.Row)
-	}
-	if extremes != "" {
-		fmt.Fprintf(w, "| ratio | Troupe's worst row | its best row |\n| --- | --- | --- |\n%s\n", extremes)
-	}
-	t.Table.Print(w)
 }

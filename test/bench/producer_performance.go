@@ -39,7 +39,7 @@ func producerPerformanceRow(t *comparedTable) row {
 			return result{}, fmt.Errorf("ProducerPerformance did not send %s records; it said:\n%s", records, out)
 		}
 		rate, err := strconv.ParseFloat(summary[2], 64)
-		return result{[]figure{{"", rate / 1000}}, u}, err
+		return result{[]figure{{"MiB/s", rate * float64(l.size) / (1 << 20)}}, u}, err
 	}
-	return row{fmt.Sprintf("%d partitions", partitions), partitions, brief, t, run}
+	return row{"ProducerPerformance", partitions, brief, t, run}
 }

@@ -25,7 +25,7 @@ type Options struct {
 	Limit time.Duration
 
 	dir      string
-	page     string
+	pages    string
 	reported *[]section // shared by all copies
 }
 
@@ -36,7 +36,7 @@ func (o *Options) Flags(rounds int, limit time.Duration) {
 	flag.StringVar(&o.Only, "only", "", "only works whose name contains this, or one of several texts with | between them")
 	flag.DurationVar(&o.Limit, "limit", limit, "give up after this long")
 	flag.StringVar(&o.dir, "dir", os.TempDir(), "keep the nodes' data below this directory")
-	flag.StringVar(&o.page, "write", "", "replace the measured tables in this page, such as docs/reference/benchmarks.md")
+	flag.StringVar(&o.pages, "write", "", "replace the measured tables in these pages, such as docs/reference/benchmarks.md,README.md")
 	o.reported = new([]section)
 }
 
@@ -59,10 +59,15 @@ func (o *Options) within(name string, f func(ctx context.Context, dir string) er
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if err := f(ctx, dir); err != nil || o.page == "" {
+	if err := f(ctx, dir); err != nil || o.pages == "" {
 		return err
 	}
-	return o.writePage(commandLine(name))
+	for page := range strings.SplitSeq(o.pages, ",") {
+		if err := o.writePage(page, commandLine(name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Work is one measurement of a round.

@@ -23,12 +23,9 @@ func (o Options) Report(name string, table interface{ Print(io.Writer) }) {
 	*o.reported = append(*o.reported, section{name, text.String()})
 }
 
-// writePage replaces the sections that were reported, each with the command that has measured it.
-func (o Options) writePage(command string) error {
-	if len(*o.reported) == 0 {
-		return fmt.Errorf("writing %s: this benchmark has no section there; leave out -write", o.page)
-	}
-	content, err := os.ReadFile(o.page)
+// writePage replaces the page's sections that were reported, each with the command that has measured it.
+func (o Options) writePage(path, command string) error {
+	content, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
@@ -37,16 +34,21 @@ func (o Options) writePage(command string) error {
 		caption = "One round"
 	}
 	page := string(content)
+	var missing []string
 	for _, s := range *o.reported {
 		begin := "<!-- bench " + s.name + " -->\n"
 		before, rest, _ := strings.Cut(page, begin)
-		_, after, found := strings.Cut(rest, sectionEnd)
-		if !found {
-			return fmt.Errorf("writing %s: add the lines %q and %q where the table belongs", o.page, strings.TrimSpace(begin), sectionEnd)
+		if _, after, found := strings.Cut(rest, sectionEnd); found {
+			page = fmt.Sprintf("%s%s%s of `%s`:\n%s\n%s%s", before, begin, caption, command, s.text, sectionEnd, after)
+		} else {
+			missing = append(missing, s.name)
 		}
-		page = fmt.Sprintf("%s%s%s of `%s`:\n%s\n%s%s", before, begin, caption, command, s.text, sectionEnd, after)
 	}
-	return os.WriteFile(o.page, []byte(page), 0o644)
+	if len(missing) == len(*o.reported) {
+		return fmt.Errorf("writing %s: it has none of the measured sections %q: add the lines <!-- bench NAME --> and %s, or leave it out",
+			path, missing, sectionEnd)
+	}
+	return os.WriteFile(path, []byte(page), 0o644)
 }
 
 // commandLine returns how to run the command again, without the paths and ports of this machine.

@@ -38,13 +38,19 @@ func StolenSeconds() float64 {
 }
 
 // DiskWrites returns how many writes and flushes the machine's disks have completed so far, for all processes.
-func DiskWrites() (total float64) {
-	disks, _ := filepath.Glob("/sys/block/*/device") // a volume on top of a disk has none, and would count its writes again
+func DiskWrites() float64 { return diskCounter(4) }
+
+// DiskBusySeconds returns for how long the machine's disks have had requests in flight so far, discards included.
+func DiskBusySeconds() float64 { return diskCounter(9) / 1000 }
+
+// diskCounter sums a field of Linux's block layer statistics, counted from 0.
+func diskCounter(field int) (total float64) {
+	disks, _ := filepath.Glob("/sys/block/*/device") // a volume on top of a disk has none, and would count its requests again
 	for _, device := range disks {
-		text, _ := os.ReadFile(filepath.Join(filepath.Dir(device), "stat")) // READS MERGED SECTORS MILLISECONDS WRITES …
-		if fields := strings.Fields(string(text)); len(fields) > 4 {
-			writes, _ := strconv.ParseFloat(fields[4], 64)
-			total += writes
+		text, _ := os.ReadFile(filepath.Join(filepath.Dir(device), "stat"))
+		if fields := strings.Fields(string(text)); len(fields) > field {
+			value, _ := strconv.ParseFloat(fields[field], 64)
+			total += value
 		}
 	}
 	return total

@@ -15,6 +15,8 @@ type Table struct {
 	Ratio [2]string
 	// Rows says what the rows are, if they are not figures.
 	Rows string
+	// WithRange names the columns that also show their lowest and highest value.
+	WithRange []string
 
 	columns, rows []string
 	values        map[[2]string][]float64
@@ -48,7 +50,7 @@ func (t *Table) Print(w io.Writer) {
 	for _, row := range t.rows {
 		fmt.Fprintf(w, "| %s |", row)
 		for _, column := range t.columns {
-			fmt.Fprintf(w, " %s |", formatMedian(t.values[[2]string{row, column}]))
+			fmt.Fprintf(w, " %s |", t.cell(row, column))
 		}
 		if t.Ratio[0] != "" {
 			fmt.Fprintf(w, " %s |", formatMedian(Ratios(t.values[[2]string{row, t.Ratio[0]}], t.values[[2]string{row, t.Ratio[1]}])))
@@ -89,18 +91,13 @@ func Format(v float64) string {
 	return fmt.Sprintf("%.2f", v)
 }
 
-// Cell is a figure of one column.
-type Cell struct {
-	Row    string
-	Median float64
-}
+// Values returns the measurements of a figure.
+func (t *Table) Values(row, column string) []float64 { return t.values[[2]string{row, column}] }
 
-// Column returns the cells of a column that were measured.
-func (t *Table) Column(column string) (cells []Cell) {
-	for _, row := range t.rows {
-		if values := t.values[[2]string{row, column}]; len(values) > 0 {
-			cells = append(cells, Cell{row, Median(values)})
-		}
+func (t *Table) cell(row, column string) string {
+	values := t.Values(row, column)
+	if len(values) < 2 || !slices.Contains(t.WithRange, column) {
+		return formatMedian(values)
 	}
-	return cells
+	return fmt.Sprintf("%s (%s–%s)", formatMedian(values), Format(slices.Min(values)), Format(slices.Max(values)))
 }
