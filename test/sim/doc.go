@@ -87,7 +87,21 @@
 // ProductionSeeds run the partition that ships. Their clients pause for longer than logs stay open, and their actors wait for a
 // processor, so that mailboxes fill. Healthy groups have no ticks, so nothing repeats a lost message by itself, and any write may hide a
 // stall. So these seeds check that the cluster converges while all clients are held (check_converges.go), and that partitions make
-// progress beside a fault that lasts (check_progress.go). docs/reference/simulator.md has both rules, and the faults.
+// progress beside a fault that lasts (check_progress.go). In a plan, "knobs liveness=true" turns both checks on.
+//
+// Any plan can use their faults, as in "at 5s lag 1 for 30s". A and B are nodes.
+//
+//	lag A, lag-link A B                round trips take longer than a lease
+//	flap-node A                        all links of the node break again and again
+//	drop-large-node A, drop-large A B  a large frame blocks its connection, as in an MTU black hole
+//	no-dial A                          links stay up, but none can be opened
+//	bus-isolate A, bus-cut A B         the bus is cut, and the links work; needs "knobs bus=true"
+//	bus-late A                         the bus delivers late, and then loses the rest
+//	read-only A                        the disk becomes read-only
+//	lose-disk A                        the disk is replaced, even if it has the majority of a partition of the works rf1 and rf2
+//	starve A                           actors wait for a processor
+//	lull                               the clients stop writing, so that logs are closed
+//	heal                               the faults so far end, and nodes that are down start
 //
 // The simulator replaces dialing, name lookups, the exchange of addresses, NATS routes, and nodes with several disks. It shows only their
 // effect on links (no-dial, bus-cut), and the tests of real processes cover the code.
