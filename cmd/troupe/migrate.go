@@ -122,7 +122,7 @@ func (s shell) migrateBack() *cobra.Command {
 		Use:   "back APPLICATION --from HOST:PORT",
 		Short: "Give a stopped application back to the source, with the records that it has written here",
 		Long: "Shows what it will write, closes the application's topics here, appends what was committed since the move to the\n" +
-			"source exactly once, and translates the groups' offsets. Then it rewinds the copies, which follow the source again.\n" +
+			"source in transactions, and translates the groups' offsets. Then it rewinds the copies, which follow the source again.\n" +
 			"Writers move back first, and readers that stay here must pause meanwhile.",
 		Example: "  troupe migrate back billing --from old:9092 --dry-run",
 		Args:    arguments(cobra.ExactArgs(1)),

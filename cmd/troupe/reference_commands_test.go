@@ -38,6 +38,8 @@ func commandReference(_ *testing.T, page *markdown) {
 		{fmt.Sprint(exitFailed), "the command was valid, and has failed"},
 		{fmt.Sprint(exitMisused), "an invalid command, flag, argument or setting"},
 		{fmt.Sprint(exitStorage), "`serve`: a sync has failed, so the data on the disk can't be trusted"},
+		{fmt.Sprint(exitUnmet), "`produce`: the [condition](../build/conditional-writes.md) does not hold; `lookup`: the key is absent"},
+		{fmt.Sprint(exitBrokenPipe), "standard output is a pipe that was closed, as by `head`"},
 	})
 	page.block("## Common flags")
 	page.block("Each command names those that it has. An environment variable in parentheses supplies the default.")
