@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/internal/process"
@@ -231,4 +232,36 @@ func TestManualSecuresANode(t *testing.T) {
 	m.expect(t, "curl --cacert tls/ca.pem --user ann:PASSWORD https://a:8080/events/orders", `"value":7777777`)
 	withToken := example(t, "secure/authentication", "delegation-tokens", "sh")
 	m.start(t, "export TROUPE_CLIENT_CONFIG=java.properties\n"+withToken, "7777777")()
+}
+
+func TestManualSecuresAClusterThatTheDoctorFindsClean(t *testing.T) {
+	long.Test(t)
+	const nodes = 3
+	free := slices.Collect(slices.Chunk(ports.Free(t, 5*nodes), nodes))
+	listeners, peers, nats, routes, http := free[0], free[1], free[2], free[3], free[4]
+	m := newTerminal(t, []string{"TROUPE_PASSWORD=PASSWORD", "TROUPE_NEW_PASSWORD=PASSWORD"}, []string{"a:9092", listeners[0]})
+	steps := manual.Read(t, "docs/secure/securing.md").Section(t, "secure-a-new-cluster", "sh")
+	m.run(t, steps[0].Text)
+	var script string
+	for i := range nodes {
+		own := strings.NewReplacer("--node-id 1", fmt.Sprint("--node-id ", i+1), "--data data", fmt.Sprint("--data data", i),
+			"zone-a", fmt.Sprint("zone-", i), "a:9093,b:9093,c:9093", strings.Join(peers, ","), "0.0.0.0:9093", peers[i],
+			"a:9093", peers[i], "0.0.0.0:9092", listeners[i], "a:9092", listeners[i], "0.0.0.0:4222", nats[i], "0.0.0.0:8080", http[i])
+		script += own.Replace(strings.TrimSpace(steps[1].Text)) + " --nats-routes " + routes[i] + " &\n"
+	}
+	defer m.start(t, "{ "+script+"} | grep -c -m 3 '^ready '", "3")()
+	m.run(t, steps[2].Text)
+
+	// This leaves out the findings about the test's machine, which the nodes share. The exit code may be about its disk.
+	const examine = `{ troupe cluster doctor --json --bootstrap a:9092 --tls-ca tls/ca.pem --user admin || true; } |
+		jq -c 'map(.check + ": " + .text | select(test("^disks|^limits|share the host name|the advertised host") | not))'`
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(500 * time.Millisecond) {
+		got := m.run(t, examine)
+		if got == "[]\n" {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("got the findings %s, want none", got)
+		}
+	}
 }
