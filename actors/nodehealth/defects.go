@@ -1,8 +1,8 @@
 package nodehealth
 
 // Defects are faults that only the node itself can see. Unlike a sickness, they move no leaders. They are reported so that any node can
-// judge the whole cluster. The values are sent between nodes.
-type Defects uint8
+// judge the whole cluster. The values are sent between nodes, with room for 15 bits.
+type Defects uint16
 
 const (
 	// OfflineDisk means that a data directory has failed.
@@ -21,4 +21,6 @@ const (
 	LostObject
 	// FailingLogOutput means that the node's standard error is stalled, or loses lines. Release 0.5.0 ignores this bit.
 	FailingLogOutput
+	// UnusableProvider means that the node can't fetch the keys of an identity provider. Release 0.5.0 ignores this bit.
+	UnusableProvider
 )

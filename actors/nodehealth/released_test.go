@@ -30,3 +30,16 @@ func TestReleasedReportsOfFaultsKeepTheirBytes(t *testing.T) {
 		t.Errorf("the probe of a new link: got %+v, want it ignored", got)
 	}
 }
+
+// Release 9957b8f6 reads only the lowest bit of the last byte.
+func TestLaterDefectsUseBitsThatTheReleaseIgnores(t *testing.T) {
+	for end, want := range map[string]Status{
+		"00000002": {Defects: UnusableProvider},
+		"01000003": {Defects: UnusableProvider | OfflineDisk, Overloaded: true},
+	} {
+		data := report{Status: want}.encode()
+		if got, _ := decodeReport(data); got.Status != want || hex.EncodeToString(data[reportBytes:]) != end {
+			t.Errorf("got %x, decoded as %+v, want the end %s and %+v", data, got.Status, end, want)
+		}
+	}
+}

@@ -32,10 +32,10 @@ type Status struct {
 //	1   1  Sick
 //	2   8  asked
 //	10  8  the sender's time of day, in milliseconds since 1970
-//	18  1  Defects
+//	18  1  the low byte of Defects
 //	19  2  the length of paths
 //	21     paths
-//	    1  flags: 1 Overloaded
+//	    1  flags: 1 Overloaded, and above it the other bits of Defects
 //
 // Fields at the end are left out if they are zero, from Defects on.
 type report struct {
@@ -60,15 +60,19 @@ func (r report) encode() []byte {
 	}
 	p = binary.BigEndian.AppendUint64(p, uint64(r.asked))
 	p = binary.BigEndian.AppendUint64(p, uint64(r.wall.UnixMilli()))
-	hasPaths := r.paths != "" || r.Overloaded
+	flags := byte(r.Defects>>8) << 1
+	if r.Overloaded {
+		flags |= 1
+	}
+	hasPaths := r.paths != "" || flags != 0
 	if r.Defects != 0 || hasPaths {
 		p = append(p, byte(r.Defects))
 	}
 	if hasPaths {
 		p = append(binary.BigEndian.AppendUint16(p, uint16(len(r.paths))), r.paths...)
 	}
-	if r.Overloaded {
-		p = append(p, 1)
+	if flags != 0 {
+		p = append(p, flags)
 	}
 	return p
 }
@@ -82,10 +86,12 @@ func decodeReport(p []byte) (r report, ok bool) {
 	r.Stalled, r.StoreFails, r.StoreWorks, r.resuming = p[0]&16 != 0, p[0]&32 != 0, p[0]&64 != 0, p[0]&128 != 0
 	var rest []byte
 	r.paths, rest = decodePathStates(p[min(len(p), reportBytes+1):])
-	r.Overloaded = len(rest) > 0 && rest[0]&1 != 0
+	if len(rest) > 0 {
+		r.Overloaded, r.Defects = rest[0]&1 != 0, Defects(rest[0]>>1)<<8
+	}
 	r.asked, r.wall = time.Duration(binary.BigEndian.Uint64(p[2:])), time.UnixMilli(int64(binary.BigEndian.Uint64(p[10:])))
 	if len(p) > reportBytes {
-		r.Defects = Defects(p[reportBytes])
+		r.Defects |= Defects(p[reportBytes])
 	}
 	return r, true
 }

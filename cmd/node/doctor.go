@@ -29,7 +29,7 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		StaticUsers: slices.Sorted(maps.Keys(n.authority.StaticPasswords())),
 		Faults:      n.faults(sees), Details: n.faultDetails(sees), ObjectStoreMissing: n.lacksStore(),
 		DeletionSuspended: n.Image().Collector().Suspended != "", RestorePoints: n.restorePoints(),
-		AwaitsAdoption: n.Image().Collector().RestoredFrom != "",
+		AwaitsAdoption: n.Image().Collector().RestoredFrom != "", UnseenGroupsClaims: n.authority.UnseenGroupsClaims(),
 	}
 	for _, other := range n.Image().Nodes() {
 		if other.Draining && !other.Leaving {

@@ -47,7 +47,7 @@ func (n *Node) faults(sees func(topic string) bool) []clusterhealth.Fault {
 	return n.observe().Compare().Faults(sees)
 }
 
-// defects returns what the node tells the others about its disks, object store, routes, certificates and log.
+// defects returns what the node tells the others about its disks, object store, routes, certificates, log and identity provider.
 func (n *Node) defects() (all nodehealth.Defects) {
 	if n.stage() < actorsStarted {
 		return 0
@@ -66,6 +66,7 @@ func (n *Node) defects() (all nodehealth.Defects) {
 	add(nodehealth.BlockedRoute, len(bypassed) > 0)
 	add(nodehealth.UnusableCertificate, len(n.certificateFaults()) > 0)
 	add(nodehealth.FailingLogOutput, n.o.LogQueue.Err() != nil)
+	add(nodehealth.UnusableProvider, n.providerFault.Load() != nil)
 	return all
 }
 
@@ -93,6 +94,9 @@ func (n *Node) faultDetails(sees func(topic string) bool) map[clusterhealth.Caus
 	if err := n.o.LogQueue.Err(); err != nil {
 		lost := n.o.LogQueue.Lost()
 		details[clusterhealth.FailingLogOutput] = fmt.Sprintf("%v; lines lost so far: %d audit, %d other", err, lost.Audit, lost.Other)
+	}
+	if fault := n.providerFault.Load(); fault != nil {
+		details[clusterhealth.UnusableProvider] = *fault
 	}
 	return details
 }

@@ -53,6 +53,9 @@ type Node struct {
 	gateways  gateways
 	startup   startup
 	lifetime  lifetime
+
+	// providerFault is why the last check of the identity providers has failed, or nil.
+	providerFault atomic.Pointer[string]
 }
 
 // Start starts a node and returns when it serves: its image is up to date, its listeners are open, and its partitions
@@ -108,7 +111,8 @@ func newNode(o Options) (*Node, error) {
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.guardReloads,
-		n.bindListeners, n.serveHTTP, n.openDirectory, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
+		n.bindListeners, n.serveHTTP, n.watchProviders,
+		n.openDirectory, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
 		n.enableLinks, n.awaitImage, n.awaitClock, n.startRestorer, n.awaitRestore, n.awaitStore, n.addFirstUsers, n.applyDeclaredUsers,
 		n.serveKafka, n.startClusterLinks, n.servePublishers, n.serveConsumers, n.serveLogins, n.announceListeners,
 		n.startDiskBalancer, n.awaitLeaders,

@@ -41,6 +41,7 @@ type settings struct {
 	openIDIssuer  string // "" for no provider of identities
 	openIDClient  string
 	openIDSecret  string // a file
+	openIDScopes  []string
 	routes        string // "off" disables it
 	routesAdv     string
 	seeds         []string
@@ -135,6 +136,9 @@ func (s *settings) declare(f *pflag.FlagSet) {
 		"`URL` of an OpenID Connect (OIDC) provider, at which people can log in with their browser")
 	f.StringVar(&s.openIDClient, "openid-client", "", "client `ID` that this provider has given to the cluster")
 	f.StringVar(&s.openIDSecret, "openid-secret", "", "`FILE` with the secret of this client, if it has one")
+	f.StringSliceVar(&s.openIDScopes, "openid-scopes", nil,
+		"`SCOPES` to request from this provider beside openid, with commas (default: those of its scopes that may have the user's "+
+			"name and groups)")
 	f.StringSliceVar(&s.seeds, "seeds", nil,
 		"--peer addresses of nodes of the cluster to join, `HOST:PORT,…`; empty nodes with the same seeds found a cluster together "+
 			"(default: an empty node founds a cluster of its own)")

@@ -17,18 +17,23 @@ func (a *Authority) NameClaim() string { return a.logins.tokens.nameClaim }
 func (a *Authority) VerifiedClaim() string { return verifiedClaims[a.NameClaim()] }
 
 // LoginWithIdentity logs in a user whom a provider of identities has authenticated, given its claims about the user. The principal and the
-// groups are those that a client gets with a token of this provider. expires is the end of the ID token.
-func (a *Authority) LoginWithIdentity(claims map[string]any, expires time.Time) (Session, error) {
-	return a.logins.tokens.identify(claims, expires)
+// groups are those that a client gets with a token of this provider. access has the claims of the user's access token, or is nil. expires
+// is the end of the ID token.
+func (a *Authority) LoginWithIdentity(claims, access map[string]any, expires time.Time) (Session, error) {
+	s, err := a.logins.tokens.identify(claims, access, expires)
+	if err == nil {
+		a.logins.tokens.inSignIns.record(a.LacksGroups(claims, access))
+	}
+	return s, err
 }
 
-// identify returns a session without an end for the claims of a token that is valid until expires.
-func (t *tokens) identify(claims map[string]any, expires time.Time) (Session, error) {
+// identify returns a session without an end for the claims of a token that is valid until expires. more may have further groups.
+func (t *tokens) identify(claims, more map[string]any, expires time.Time) (Session, error) {
 	user, err := t.user(claims)
 	if err != nil {
 		return Session{}, err
 	}
-	groups, err := t.groups(claims, expires)
+	groups, err := t.groups(expires, claims, more)
 	if err != nil {
 		return Session{}, err
 	}

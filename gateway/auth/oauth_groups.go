@@ -2,6 +2,7 @@ package auth
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,9 +31,13 @@ func ReadsGroups(configs map[string]string) bool {
 // GroupsClaim is the claim that has a user's groups, "" if groups are not used.
 func (a *Authority) GroupsClaim() string { return a.logins.tokens.groupsClaim }
 
-// LacksGroups reports whether groups are used, and claims don't have them.
-func (a *Authority) LacksGroups(claims map[string]any) bool {
-	return a.GroupsClaim() != "" && findClaim(claims, a.GroupsClaim()) == nil
+// LacksGroups reports whether groups are used, and none of these sets of claims has them.
+func (a *Authority) LacksGroups(sets ...map[string]any) bool {
+	return a.logins.tokens.lacksGroups(sets...)
+}
+
+func (t *tokens) lacksGroups(sets ...map[string]any) bool {
+	return t.groupsClaim != "" && !slices.ContainsFunc(sets, func(c map[string]any) bool { return findClaim(c, t.groupsClaim) != nil })
 }
 
 // CopyGroups completes claims that lack the groups from other claims about the same user, also with the signs of truncation.
@@ -45,19 +50,25 @@ func (a *Authority) CopyGroups(to, from map[string]any) {
 }
 
 // findClaim returns the claim with a name, or else the one that the name's dots lead to, as in realm_access.roles. Where they lead
-// through something else than an object, the result is false, which is no valid list of groups.
+// through something else than an object, the result is false, which is no valid list of groups. The names of the objects may have dots
+// themselves, as URLs and client ids do.
 func findClaim(claims map[string]any, name string) any {
 	if value := claims[name]; value != nil {
 		return value
 	}
-	outer, rest, isPath := strings.Cut(name, ".")
-	if !isPath || claims[outer] == nil {
-		return nil
+	for i, r := range name {
+		if r != '.' || claims[name[:i]] == nil {
+			continue
+		}
+		inner, isObject := claims[name[:i]].(map[string]any)
+		if !isObject {
+			return false
+		}
+		if value := findClaim(inner, name[i+1:]); value != nil {
+			return value
+		}
 	}
-	if inner, isObject := claims[outer].(map[string]any); isObject {
-		return findClaim(inner, rest)
-	}
-	return false
+	return nil
 }
 
 // A provider that leaves out the groups for their number says so with a distributed claim (OpenID Connect Core, section 5.6.2), or in the
@@ -66,26 +77,42 @@ const claimNames, hasGroups = "_claim_names", "hasgroups"
 
 func isTruncated(claims map[string]any, name string) bool {
 	elsewhere, _ := claims[claimNames].(map[string]any)
-	outer, _, _ := strings.Cut(name, ".")
-	return elsewhere[name] != nil || elsewhere[outer] != nil ||
-		name == "groups" && claims[hasGroups] != nil && trueOrAbsent(claims[hasGroups])
+	for outer, source := range elsewhere {
+		if source != nil && strings.HasPrefix(name+".", outer+".") {
+			return true
+		}
+	}
+	return name == "groups" && claims[hasGroups] != nil && trueOrAbsent(claims[hasGroups])
 }
 
-// groups returns the groups that claims name, with ALLOWs until expires. It never returns only a part, as a DENY may be for any of them.
-func (t *tokens) groups(claims map[string]any, expires time.Time) (Groups, error) {
-	if t.groupsClaim == "" {
-		return Groups{}, nil
-	}
+// groupNames returns the groups in one set of claims. It never returns only a part, as a DENY may be for any of them.
+func (t *tokens) groupNames(claims map[string]any) ([]string, error) {
 	if isTruncated(claims, t.groupsClaim) {
-		return Groups{}, &LoginError{fmt.Sprintf("the provider has truncated the claim %s (groups overage), so DENYs can't be applied: "+
+		return nil, &LoginError{fmt.Sprintf("the provider has truncated the claim %s (groups overage), so DENYs can't be applied: "+
 			"have it send only the groups that are assigned to this application", t.groupsClaim)}
 	}
 	names, valid := stringsOf(findClaim(claims, t.groupsClaim))
 	if !valid {
-		return Groups{}, &LoginError{fmt.Sprintf("invalid claim %s: want a string or an array of strings", t.groupsClaim)}
+		return nil, &LoginError{fmt.Sprintf("invalid claim %s: want a string or an array of strings", t.groupsClaim)}
 	}
 	if len(names) > maxGroups {
-		return Groups{}, t.tooManyGroups(len(names), maxGroups, "groups")
+		return nil, t.tooManyGroups(len(names), maxGroups, "groups")
+	}
+	return names, nil
+}
+
+// groups returns the groups that any of the sets of claims names, with ALLOWs until expires.
+func (t *tokens) groups(expires time.Time, sets ...map[string]any) (Groups, error) {
+	if t.groupsClaim == "" {
+		return Groups{}, nil
+	}
+	var names []string
+	for _, claims := range sets {
+		more, err := t.groupNames(claims)
+		if err != nil {
+			return Groups{}, err
+		}
+		names = append(names, more...)
 	}
 	g := NewGroups(names...)
 	if len(g.list) > maxGroupBytes {

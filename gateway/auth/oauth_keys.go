@@ -30,7 +30,7 @@ const (
 )
 
 // keySource has the public keys of the token provider: a JSON Web Key Set (RFC 7517), from a URL or a file. It fetches them
-// when they are needed, again after a while, and when a token names an unknown one. While that fails, the old ones count.
+// for RefreshKeys, again after a while, and when a token names an unknown one. While that fails, the old ones count.
 type keySource struct {
 	location *url.URL
 	refresh  time.Duration
@@ -109,7 +109,7 @@ func (s *keySource) fetchLocked(now time.Time) <-chan struct{} {
 	done := make(chan struct{})
 	s.tried, s.fetching = now, done
 	go func() {
-		keys, err := s.fetch()
+		keys, err := s.fetch(context.Background())
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		defer close(done)
@@ -123,12 +123,59 @@ func (s *keySource) fetchLocked(now time.Time) <-chan struct{} {
 	return done
 }
 
+// FetchesKeys reports whether a listener verifies tokens with the keys of a provider.
+func (a *Authority) FetchesKeys() bool {
+	return a.logins.anyTokens(func(t *tokens) bool { return t.keys != nil })
+}
+
+// RefreshKeys fetches the keys that are missing or due, for all listeners, and returns the failures.
+func (a *Authority) RefreshKeys(ctx context.Context) (failures []error) {
+	for _, t := range a.logins.allTokens() {
+		if t.keys == nil {
+			continue
+		}
+		if err := t.keys.fetchIfDue(ctx); err != nil {
+			failures = append(failures, fmt.Errorf("the JWKS at %s is unusable: %w", redact.URLs(t.keys.location.String()), err))
+		}
+	}
+	return failures
+}
+
+// fetchIfDue is independent of the attempts that tokens cause, and does not count towards keysRetryInterval. So if the provider starts
+// just after the node, its first token is accepted.
+func (s *keySource) fetchIfDue(ctx context.Context) error {
+	s.mu.Lock()
+	fetched, failure := s.fetched, s.failure
+	s.mu.Unlock()
+	if failure == nil && !fetched.IsZero() && s.clock.Now().Sub(fetched) <= s.refresh {
+		return nil
+	}
+	keys, err := s.fetch(ctx)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.fetched.Equal(fetched) { // or else a token has caused newer keys to be fetched
+		s.keys, s.fetched, s.failure = keys, s.clock.Now(), nil
+	}
+	return nil
+}
+
 // fetch reads the keys from the URL or file.
-func (s *keySource) fetch() (set jose.JSONWebKeySet, err error) {
-	source, err := s.open()
+func (s *keySource) fetch(ctx context.Context) (set jose.JSONWebKeySet, err error) {
+	if s.location.Scheme != "file" {
+		return DownloadKeys(ctx, s.location.String())
+	}
+	file, err := os.Open(s.location.Path)
 	if err != nil {
 		return set, err
 	}
+	return readKeys(file)
+}
+
+// readKeys reads and closes a JWKS.
+func readKeys(source io.ReadCloser) (set jose.JSONWebKeySet, err error) {
 	text, err := readBounded(source)
 	if err != nil {
 		return set, err
@@ -152,19 +199,21 @@ func (s *keySource) fetch() (set jose.JSONWebKeySet, err error) {
 	return set, nil
 }
 
-func (s *keySource) open() (io.ReadCloser, error) {
-	if s.location.Scheme == "file" {
-		return os.Open(s.location.Path)
-	}
-	resp, err := NewProviderClient().Get(s.location.String())
+// DownloadKeys returns the public keys for signatures that a provider serves over HTTP. It is an error if there are none.
+func DownloadKeys(ctx context.Context, location string) (set jose.JSONWebKeySet, err error) {
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, location, nil)
 	if err != nil {
-		return nil, withoutURL(err)
+		return set, withoutURL(err)
+	}
+	resp, err := NewProviderClient().Do(q)
+	if err != nil {
+		return set, withoutURL(err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		resp.Body.Close()
-		return nil, fmt.Errorf("the response is %s", resp.Status)
+		return set, fmt.Errorf("the response is %s", resp.Status)
 	}
-	return resp.Body, nil
+	return readKeys(resp.Body)
 }
 
 // withoutURL removes the URL from an error, as it may contain a password.

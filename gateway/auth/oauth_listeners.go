@@ -3,6 +3,8 @@ package auth
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -28,12 +30,11 @@ func (l *logins) tokensOf(listener string) *tokens {
 	return cmp.Or(l.listenerTokens[strings.ToLower(listener)], l.tokens)
 }
 
+func (l *logins) allTokens() []*tokens {
+	return slices.AppendSeq([]*tokens{l.tokens}, maps.Values(l.listenerTokens))
+}
+
 // anyTokens reports whether something holds for one of the verifiers.
 func (l *logins) anyTokens(holds func(*tokens) bool) bool {
-	for _, t := range l.listenerTokens {
-		if holds(t) {
-			return true
-		}
-	}
-	return holds(l.tokens)
+	return slices.ContainsFunc(l.allTokens(), holds)
 }

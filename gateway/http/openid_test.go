@@ -36,6 +36,9 @@ type provider struct {
 	// userInfo is the response of that endpoint, and supported the claims that the provider lists.
 	userInfo  string
 	supported []string
+	// scopes are those that the provider lists. access and granted are the access token and the scopes that it responds with.
+	scopes          []string
+	access, granted string
 }
 
 func newProvider(t *testing.T, now func() time.Time) *provider {
@@ -44,6 +47,7 @@ func newProvider(t *testing.T, now func() time.Time) *provider {
 		t.Fatal(err)
 	}
 	p := &provider{T: t, now: now, userInfo: `{"sub":"4711"}`, forge: func(map[string]any) {}}
+	p.scopes, p.access = []string{"openid", "profile"}, "a"
 	p.public.Keys = []jose.JSONWebKey{{Key: key.Public(), KeyID: "k", Algorithm: "RS256", Use: "sig"}}
 	p.signer, err = jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: key, KeyID: "k"}}, nil)
 	if err != nil {
@@ -54,7 +58,7 @@ func newProvider(t *testing.T, now func() time.Time) *provider {
 		reply(w, http.StatusOK, map[string]any{"issuer": p.URL, "authorization_endpoint": p.URL + "/login",
 			"token_endpoint": p.URL + "/token", "jwks_uri": p.URL + "/keys", "userinfo_endpoint": p.URL + "/me",
 			"claims_supported":     p.supported,
-			"end_session_endpoint": p.URL + "/logout", "scopes_supported": []string{"openid", "profile"},
+			"end_session_endpoint": p.URL + "/logout", "scopes_supported": p.scopes,
 			"id_token_signing_alg_values_supported": []string{"RS256"}})
 	})
 	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, p.public) })
@@ -78,11 +82,16 @@ func (p *provider) token(w http.ResponseWriter, q *http.Request) {
 	claims := map[string]any{"iss": p.URL, "aud": "troupe", "sub": "4711", "preferred_username": "ann", "nonce": p.asked.Get("nonce"),
 		"iat": p.now().Unix(), "exp": p.now().Add(time.Minute).Unix()}
 	p.forge(claims)
+	reply(w, http.StatusOK, map[string]any{"access_token": p.access, "token_type": "Bearer", "id_token": p.sign(claims),
+		"scope": p.granted})
+}
+
+func (p *provider) sign(claims map[string]any) string {
 	token, err := jwt.Signed(p.signer).Claims(claims).Serialize()
 	if err != nil {
 		p.Error(err)
 	}
-	reply(w, http.StatusOK, map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": token})
+	return token
 }
 
 // newWorldWith is newWorld with a provider of identities.

@@ -63,6 +63,7 @@ func newWorld(t *testing.T) *world {
 func (c *controller) alterTokens(q *msg.AlterTokens, now time.Time) {
 	if q.Issue != nil {
 		q.Token = msg.DelegationToken{ID: "AAAAAAAAAAAAAAAAAAAACQ", Owner: q.Issue.Owner, Requester: q.Issue.Requester, Issued: now,
+			Groups:  q.Issue.Groups,
 			Expires: now.Add(24 * time.Hour), MaxExpires: now.Add(time.Duration(q.Issue.MaxLifetimeMillis) * time.Millisecond)}
 		c.apply(metadata.TokenIssued{DelegationToken: q.Token})
 		return

@@ -13,5 +13,6 @@
 // has verified. Nobody has to log in where the cluster does not enforce rights, unless the Kafka listeners demand it.
 //
 // Reading order: session.go has the requests, sessions.go how they begin and end, cookie.go the cookie, and openid.go
-// the login with a provider, for which userinfo.go gets the claims that an ID token lacks.
+// the login with a provider. For that, provider.go discovers the endpoints, scopes.go chooses what to request, identity.go verifies
+// the tokens, and userinfo.go gets the claims that an ID token lacks.
 package session

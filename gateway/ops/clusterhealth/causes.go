@@ -24,6 +24,7 @@ const (
 	MissingRoute        Cause = "missing_route"
 	BlockedRoute        Cause = "blocked_route"
 	FailingLogOutput    Cause = "failing_log_output"
+	UnusableProvider    Cause = "unusable_provider"
 	NoController        Cause = "no_controller"
 	ClockUnconfirmed    Cause = "clock_unconfirmed"
 	LostPartitions      Cause = "lost_partitions"
@@ -87,6 +88,11 @@ var kinds = []kind{
 		"open the port of --nats-routes between the nodes, and check --nats-routes-advertise"},
 	{FailingLogOutput, Warning, "nodes", false, "node {node} can't write its log to standard error, so audit lines are late or lost",
 		"check the program that reads the log, or free space on the log's disk; if that program has exited, restart the node"},
+	// Only a warning: the provider is outside the cluster, and its outage must not fail the scripts that run the doctor.
+	{UnusableProvider, Warning, "security", false,
+		"node {node} can't fetch the keys of the identity provider, so tokens or single sign-on may be rejected",
+		"check the provider, sasl.oauthbearer.jwks.endpoint.url and --openid-issuer; for a private CA, restart the node with that " +
+			"CA's PEM file in the variable SSL_CERT_FILE; the node's log has the error"},
 	{NoController, Problem, "nodes", true, "no leader of the metadata log responds",
 		"start the nodes that are down; if they are lost, see `troupe cluster recover --help`"},
 	{ClockUnconfirmed, Problem, "clocks", false,

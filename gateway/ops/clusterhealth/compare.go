@@ -34,7 +34,7 @@ func (o *Observer) Compare() *Judgement {
 var defectCauses = map[nodehealth.Defects]Cause{
 	nodehealth.OfflineDisk: OfflineDisk, nodehealth.FailingStore: FailingStore, nodehealth.MissingRoute: MissingRoute,
 	nodehealth.BlockedRoute: BlockedRoute, nodehealth.UnusableCertificate: UnusableCertificate, nodehealth.LostObject: LostObject,
-	nodehealth.FailingLogOutput: FailingLogOutput,
+	nodehealth.FailingLogOutput: FailingLogOutput, nodehealth.UnusableProvider: UnusableProvider,
 }
 
 func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {

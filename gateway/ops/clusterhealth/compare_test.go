@@ -110,6 +110,7 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 		"a lost object":                {has(nodehealth.LostObject), "lost_object@3"},
 		"a disk and the store":         {has(nodehealth.OfflineDisk | nodehealth.FailingStore), "offline_disk@3 failing_store@3"},
 		"log output":                   {has(nodehealth.FailingLogOutput), "failing_log_output@3"},
+		"identity provider":            {has(nodehealth.UnusableProvider), "unusable_provider@3"},
 		"routes":                       {has(nodehealth.MissingRoute | nodehealth.BlockedRoute), "missing_route@3 blocked_route@3"},
 		"a certificate":                {has(nodehealth.UnusableCertificate), "unusable_certificate@3!"},
 		"no store, and no need for it": {has(nodehealth.MissingStore), ""},

@@ -88,6 +88,7 @@ func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 		"warning disks [] the cluster has":       func() { r.RestorePoints = RestorePoints{HasStore: true, AgeSeconds: -1} },
 		"warning disks [] the newest":            func() { r.RestorePoints = RestorePoints{true, 121, 60, false} },
 		"warning disks [] restore points have":   func() { r.RestorePoints = RestorePoints{true, 1, 60, true} },
+		"warning security [1] no group's":        func() { r.UnseenGroupsClaims = []string{"roles in OAuth tokens"} },
 		"warning racks [1] no rack":              func() { e.cluster.Nodes[1].Rack = "" },
 		"warning racks [] the loss":              func() { e.cluster.RackRisks = []overview.RackRisk{{Rack: "a", Metadata: true}} },
 		"problem replication [] partitions":      func() { p.Leader = -1 },

@@ -42,6 +42,8 @@ type Report struct {
 	OtherPasswords []string `json:"users_with_other_passwords,omitempty"`
 	// StaticUsers have a password in the node's JAAS configs.
 	StaticUsers []string `json:"static_users,omitempty"`
+	// UnseenGroupsClaims are those of auth.Authority.UnseenGroupsClaims.
+	UnseenGroupsClaims []string `json:"unseen_groups_claims,omitempty"`
 	// Files are for a bundle, by name. They are sent only on request.
 	Files map[string]string `json:"files,omitempty"`
 }

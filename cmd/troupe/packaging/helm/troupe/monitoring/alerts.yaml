@@ -81,7 +81,7 @@ groups:
       - alert: TroupeClusterFault
         expr: >-
           max by (job, namespace, cause) (troupe_cluster_faults{
-          cause=~"node_unheard|faulty_link|lost_partitions|missing_store|missing_route|blocked_route|unusable_certificate|failing_log_output"
+          cause=~"node_unheard|faulty_link|lost_partitions|missing_store|missing_route|blocked_route|unusable_.+|failing_log_output"
           }) > 0
         for: 5m
         labels: {severity: warning}
