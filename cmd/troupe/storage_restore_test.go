@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
@@ -248,4 +250,27 @@ func TestFailedRestoreNamesItsCauseAndCanBeCorrected(t *testing.T) {
 	c.must(c.start())
 	c.expect("consume orders --group billing --count 1", "^first\n")
 	c.expectRestored("orders")
+}
+
+func TestRestoreIsAuditedWithTheOutcomeOfItsEnd(t *testing.T) {
+	t.Parallel()
+	c := newPointCluster(t, scratch.Dir(t))
+	log, err := os.Create(filepath.Join(scratch.Dir(t), "log"))
+	c.must(err)
+	t.Cleanup(func() { log.Close() })
+	c.options.Log = zerolog.New(log)
+	c.must(c.start())
+	c.expect("topic create orders -p 1")
+	c.expect("cluster backup")
+	c.expect("storage restore never", "exit 1")
+	c.expect("storage restore orders --as copy")
+	text, err := os.ReadFile(log.Name())
+	c.must(err)
+	got := ""
+	for _, line := range regexp.MustCompile(`"restore-topic".*"name":"(\w+)".*"outcome":"(\w+)"`).FindAllSubmatch(text, -1) {
+		got += fmt.Sprintf("%s", line[1:])
+	}
+	if want := "[never failed][copy ok]"; got != want {
+		t.Errorf("got the lines %s, want %s", got, want)
+	}
 }

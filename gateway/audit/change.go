@@ -64,6 +64,15 @@ func (c Change) Part(err error, format string, args ...any) Change {
 	return c.With(format, args...)
 }
 
+// AfterSteps is for a change of several steps. If some were made before Err, the change counts as made, and Err becomes a detail.
+func (c Change) AfterSteps(someMade bool) Change {
+	if someMade && c.Err != nil {
+		c = c.With("incomplete (%s)", codeOf(c.Err))
+		c.Err = nil
+	}
+	return c
+}
+
 // outcome is what became of a change. Lower is closer to success.
 type outcome int
 

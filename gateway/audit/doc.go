@@ -1,7 +1,8 @@
 // Package audit writes a line to the node's log for each administrative change that a client makes, in any protocol.
 //
 // The line has the client's principal and address, the action, the resource and the outcome. It is written by the node that has accepted
-// the request, before the response, and at every log level. It never has a secret, nor the text of an error, which can quote input.
+// the request, where the operation ends, before the response that reports this, and at every log level. It never has a secret, nor the
+// text of an error, which can quote input.
 //
 // Most lines are recorded in an actor's callback, so recording never blocks (actors/logqueue). The response is put off instead.
 //

@@ -54,16 +54,19 @@ func (a *administration) changeLink(w http.ResponseWriter, q *http.Request) {
 		}
 		outcome, err := links.Change(q.Context(), q.PathValue("link"), linkapi.Action(q.PathValue("action")), &change)
 		if !change.DryRun {
-			a.audit.Record(clientOf(q), describeLinkChange(q, &change, err))
+			a.audit.Record(clientOf(q), describeLinkChange(q, &change, outcome, err))
 		}
 		return outcome, err
 	})(w, q)
 }
 
 // describeLinkChange leaves out the credentials.
-func describeLinkChange(q *http.Request, change *linkapi.Change, err error) audit.Change {
+func describeLinkChange(q *http.Request, change *linkapi.Change, outcome *linkapi.Outcome, err error) audit.Change {
 	c := audit.Change{Action: "change-link", Resource: audit.Link, Name: q.PathValue("link"), Err: err}
-	c = c.With("step=%s", q.PathValue("action"))
+	c = c.With("step=%s", q.PathValue("action")).AfterSteps(outcome != nil)
+	if outcome != nil && outcome.Pending != "" {
+		c = c.With("pending")
+	}
 	topics := change.Topics
 	if change.Settings != nil {
 		c, topics = c.With("source=%s", redact.URLs(change.Settings.Bootstrap)), change.Settings.Topics

@@ -36,10 +36,14 @@ func (a *administration) describeQueue(c *admin.Client, q *http.Request) (any, e
 
 func (a *administration) purgeQueue(_ *admin.Client, q *http.Request) (any, error) {
 	purged, err := queues.Purge(a.redrive.Broker(), a.access.authority, clientOf(q), q.PathValue("group"))
-	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+	denied := errors.Is(err, kerr.TopicAuthorizationFailed)
+	if !denied || purged.Offsets > 0 {
+		change := audit.Change{Action: "purge-queue", Resource: audit.Group, Name: q.PathValue("group"), Err: err}
+		a.audit.Record(clientOf(q), change.AfterSteps(purged.Offsets > 0))
+	}
+	if denied {
 		return nil, &missingRight{"READ on the group's topics", kerr.TopicAuthorizationFailed}
 	}
-	a.audit.Record(clientOf(q), audit.Change{Action: "purge-queue", Resource: audit.Group, Name: q.PathValue("group"), Err: err})
 	return purged, asNotFound(err)
 }
 

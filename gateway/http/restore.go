@@ -13,7 +13,8 @@ import (
 
 // TopicRestorer creates topics from restore points, in the background.
 type TopicRestorer interface {
-	Begin(topic string, q adminapi.Restore) error
+	// Begin calls ended with the result of a restore that it has started, before Status reports that result.
+	Begin(topic string, q adminapi.Restore, ended func(error)) error
 	Status(topic string) (adminapi.Restoring, error)
 }
 
@@ -26,10 +27,14 @@ func (a *administration) beginRestore(w http.ResponseWriter, q *http.Request) {
 			return nil, msg.Errorf(kerr.InvalidRequest, "the request's body is not the expected JSON of at most %d bytes: %v",
 				maxRestoreBody, err)
 		}
-		err := a.restorer().Begin(q.PathValue("topic"), r)
-		change := audit.Change{Action: "restore-topic", Resource: audit.Topic, Name: q.PathValue("topic"), Err: err}
-		a.audit.Record(clientOf(q), change.With("source=%s", r.Source).With("at=%s", r.At).WithConfigs(r.Configs))
-		if err != nil {
+		topic, client := q.PathValue("topic"), *clientOf(q)
+		ended := func(err error) {
+			change := audit.Change{Action: "restore-topic", Resource: audit.Topic, Name: topic, Err: err}
+			a.audit.Record(&client, change.With("source=%s", r.Source).With("at=%s", r.At).WithConfigs(r.Configs))
+			a.audit.Wait()
+		}
+		if err := a.restorer().Begin(topic, r, ended); err != nil {
+			ended(err)
 			return nil, err
 		}
 		return a.describeRestore(c, q)

@@ -29,6 +29,10 @@ type auditStep struct {
 	want         []string
 }
 
+func (s auditStep) fails() bool {
+	return s.want != nil && (s.want[0] == "rejected" || strings.HasPrefix(s.want[0], "failed"))
+}
+
 func readAuditFile(t *testing.T) (all []auditStep) {
 	text, err := os.ReadFile(auditFile)
 	if err != nil {
@@ -58,6 +62,9 @@ func TestEveryEntryIsAuditedOrKnownToChangeNothing(t *testing.T) {
 		if _, served := entries[s.entry]; !served {
 			t.Errorf("%s has %q, which the node does not serve", auditFile, s.entry)
 		}
+		if s.want != nil && !slices.ContainsFunc(steps, func(other auditStep) bool { return other.entry == s.entry && other.fails() }) {
+			t.Errorf("%s has no step in which %q fails: add one", auditFile, s.entry)
+		}
 	}
 }
 
@@ -78,7 +85,10 @@ func TestEveryChangeWritesOneAuditLineAtAnyLogLevel(t *testing.T) {
 		if response.verdict != succeeded && strings.HasPrefix(s.want[0], "ok") && !strings.HasSuffix(s.want[0], ")") {
 			t.Errorf("%s: want success", cause)
 		}
-		for _, line := range slices.DeleteFunc(s.want, func(line string) bool { return line == "nothing" }) {
+		if response.verdict == succeeded && s.fails() {
+			t.Errorf("%s: want a failure", cause)
+		}
+		for _, line := range slices.DeleteFunc(s.want, func(line string) bool { return line == "nothing" || line == "rejected" }) {
 			want, causes = append(want, line), append(causes, cause)
 		}
 	}
@@ -137,7 +147,7 @@ func (u *auditedUser) sendJSONAsKafka(t *testing.T, api, input string) outcome {
 		t.Fatalf("%s: the request for %s: %v", auditFile, api, err)
 	}
 	response, got := u.sendKafka(u.name, r, r.AppendTo(nil), bystanderDeadline)
-	if token, is := response.(*kmsg.CreateDelegationTokenResponse); is {
+	if token, is := response.(*kmsg.CreateDelegationTokenResponse); is && token.ErrorCode == 0 {
 		u.token = *token
 	}
 	return got

@@ -39,8 +39,9 @@ type job struct {
 
 func (j *job) runs() bool { return !j.status.Done && j.err == nil }
 
-// Begin starts to restore a topic under a name, unless the same request is being carried out already.
-func (r *Restorer) Begin(name string, q adminapi.Restore) error {
+// Begin starts to restore a topic under a name, unless the same request is being carried out already. If it has started a restore,
+// it calls ended with the result, before Status reports that.
+func (r *Restorer) Begin(name string, q adminapi.Restore, ended func(error)) error {
 	if err := r.checkRequest(name, &q); err != nil {
 		return err
 	}
@@ -62,6 +63,7 @@ func (r *Restorer) Begin(name string, q adminapi.Restore) error {
 	go func() {
 		err := r.runJob(ctx, name, j)
 		r.o.Log.Info().Err(err).Str("topic", name).Str("source", q.Source).Msg("the restore of a topic has ended")
+		ended(err)
 		r.locked(func() { j.status.Done, j.err, j.request = err == nil, err, adminapi.Restore{} })
 	}()
 	return nil

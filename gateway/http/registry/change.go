@@ -95,10 +95,15 @@ func sameContent(a, b record.Record) bool {
 	return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value)
 }
 
+// unknownOutcome is the error of a change whose records may be in the topic, now or later.
+type unknownOutcome struct{ error }
+
+func (e unknownOutcome) Unwrap() error { return e.error }
+
 // failure returns the response for a change that is given up.
 func (a *attempt) failure(err error) error {
 	if a.unanswered {
-		err = fmt.Errorf("%w; the change may still have been made", err)
+		return unknownOutcome{unavailable(fmt.Errorf("%w; the change may still have been made", err))}
 	}
 	return unavailable(err)
 }

@@ -141,6 +141,7 @@ func (r *Registry) handle(answer func(*request) (any, error), parameters []strin
 		}
 		if err != nil {
 			q.memory.ShrinkTo(0)
+			q.auditFailure(err)
 			v = errorOf(err)
 		}
 		q.sent = reply(w, v)

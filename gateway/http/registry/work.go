@@ -24,6 +24,8 @@ type work struct {
 	busy time.Duration
 	// written is the size of the records of its change.
 	written int
+	// audited is set once its change has a line in the audit log.
+	audited bool
 }
 
 func (r *Registry) newWork(ctx context.Context, client *auth.Client) *work {

@@ -29,6 +29,8 @@ type change struct {
 	out   linkapi.Outcome
 	// unapplied says which node did not run the link as it was stored last, or is empty.
 	unapplied string
+	// partial points to out once something has been stored.
+	partial *linkapi.Outcome
 }
 
 // action is what a request does, which members of it are used, and whether the link has to exist.
@@ -58,6 +60,7 @@ var actions = map[linkapi.Action]action{
 const conflictAttempts = 5
 
 // Change implements linkapi.Manager.
+// With an error, the outcome is nil unless a part of the change was stored.
 func (m *Manager) Change(ctx context.Context, name string, what linkapi.Action, q *linkapi.Change) (*linkapi.Outcome, error) {
 	a, known := actions[what]
 	if !known {
@@ -76,7 +79,7 @@ func (m *Manager) Change(ctx context.Context, name string, what linkapi.Action, 
 	c := &change{Change: q, m: m, link: msg.ClusterLink{Name: name}, out: linkapi.Outcome{Changes: []string{}}}
 	for attempt := 1; ; attempt++ {
 		if err := c.load(); err != nil && a.exists {
-			return nil, err
+			return c.partial, err
 		}
 		err := a.do(c, ctx)
 		if err == nil {
@@ -84,7 +87,7 @@ func (m *Manager) Change(ctx context.Context, name string, what linkapi.Action, 
 		}
 		conflict := errors.Is(err, kerr.InvalidUpdateVersion) || errors.Is(err, kerr.UnknownTopicID)
 		if !conflict || attempt == conflictAttempts || !clock.Sleep(ctx, m.clock, pollPause) {
-			return nil, err
+			return c.partial, err
 		}
 	}
 }
@@ -157,6 +160,7 @@ func (c *change) decide(ctx context.Context, q msg.AlterLink) error {
 	if err := c.m.alter(q); err != nil {
 		return err
 	}
+	c.partial = &c.out
 	// A client may go to any node next. A node that does not respond can't prevent the change.
 	c.unapplied = c.awaitNodes(ctx, func(version int64) bool { return q.Delete && version == 0 || !q.Delete && version > q.Link.Version })
 	return nil

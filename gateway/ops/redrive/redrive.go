@@ -133,7 +133,7 @@ func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, pl
 	}
 	if moved := t.Sent + t.Republished; moved > 0 || err != nil { // other steps only wait or skip
 		c := audit.Change{Action: "redrive-dead-letters", Resource: audit.Group, Name: group, Err: err}
-		t.broker.Audit().Record(client, c.With("records=%d", moved))
+		t.broker.Audit().Record(client, c.With("records=%d", moved).AfterSteps(moved > 0))
 	}
 	return &t.Progress, err
 }
