@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/base64"
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -28,16 +29,27 @@ func newACLShell(t *testing.T) aclShell {
 	return aclShell{t, map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http, newPasswordVariable: "a new password"}}
 }
 
+// unsignedTokenOf returns the token of a user, whose groups follow its name.
+func unsignedTokenOf(who string) string {
+	names := strings.Fields(who)
+	claims, _ := json.Marshal(map[string]any{"sub": names[0], "groups": names[1:], "exp": time.Now().Add(time.Hour).Unix()})
+	return "eyJhbGciOiJub25lIn0." + base64.RawURLEncoding.EncodeToString(claims) + "."
+}
+
+func (s aclShell) run(who, command string) string {
+	s.Helper()
+	env := maps.Clone(s.env)
+	env["TROUPE_TOKEN_FILE"] = filepath.Join(s.TempDir(), "token")
+	if err := os.WriteFile(env["TROUPE_TOKEN_FILE"], []byte(unsignedTokenOf(who)), 0o600); err != nil {
+		s.Fatal(err)
+	}
+	return runShell(s.T, env, "", strings.Fields(command)...)
+}
+
 // want runs a command as a user, whose groups follow its name. The output must have each part, and none that begins with a minus.
 func (s aclShell) want(who, command string, parts ...string) {
 	s.Helper()
-	names := strings.Fields(who)
-	claims, _ := json.Marshal(map[string]any{"sub": names[0], "groups": names[1:], "exp": time.Now().Add(time.Hour).Unix()})
-	file := filepath.Join(s.TempDir(), "token")
-	if err := os.WriteFile(file, []byte("eyJhbGciOiJub25lIn0."+base64.RawURLEncoding.EncodeToString(claims)+"."), 0o600); err != nil {
-		s.Fatal(err)
-	}
-	got := runShell(s.T, s.env, "", append(strings.Fields(command), "--token-file", file)...)
+	got := s.run(who, command)
 	for _, part := range parts {
 		if text, unwanted := strings.CutPrefix(part, "-"); strings.Contains(got, text) == unwanted {
 			s.Errorf("%s as %s: got %s\nwant %q", command, who, got, part)

@@ -44,11 +44,15 @@ func (s shell) boundsList() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		printWarnings(c.ErrOrStderr(), warnOfHiddenUse(uses))
 		if r.asJSON {
 			return printJSON(c.OutOrStdout(), uses)
 		}
 		rows := [][]string{{"PREFIX", "BOUND", "ALLOWED", "IN USE", "EXCEEDED BY"}}
 		for _, u := range uses {
+			if u.Incomplete {
+				u.InUse = "unknown"
+			}
 			rows = append(rows, []string{u.Prefix, u.Bound, u.Allowed, orDash(u.InUse), exceededBy(u)})
 		}
 		return table(c.OutOrStdout(), rows)
@@ -178,7 +182,17 @@ func warnOfBounds(ctx context.Context, admin *kadm.Client, prefix string, given 
 			all = append(all, fmt.Sprintf("the bound %s is exceeded already by %s; what exists keeps working", u.Bound, exceededBy(u)))
 		}
 	}
-	return all
+	return append(all, warnOfHiddenUse(uses)...)
+}
+
+func warnOfHiddenUse(uses []bounds.Use) (all []string) {
+	for _, u := range uses {
+		if u.Incomplete {
+			all = append(all, fmt.Sprintf("topics with prefix %s were not compared with the bounds: you need Describe and DescribeConfigs "+
+				"on them", u.Prefix))
+		}
+	}
+	return slices.Compact(all)
 }
 
 func (s shell) boundsRemove() *cobra.Command {

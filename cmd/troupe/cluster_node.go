@@ -118,6 +118,9 @@ func (o *operator) waitWith(ctx context.Context, client *kgo.Client, out io.Writ
 }
 
 func drained(v *clusterView, node int32, first *clusterView) step {
+	if v.Uncounted {
+		return step{err: fmt.Errorf("node %d is being drained, but may still lead partitions: %w", node, errHiddenTopics)}
+	}
 	now, before := v.Node(node), first.Node(node)
 	if now == nil || now.Leads == 0 {
 		return step{finished: true, says: fmt.Sprintf("node %d leads no partitions any more", node)}
@@ -136,7 +139,7 @@ func drained(v *clusterView, node int32, first *clusterView) step {
 // withoutSuccessor returns the partitions that a node leads and that no other can take over now.
 func (v *clusterView) withoutSuccessor(node int32) (all []string) {
 	mayLead := func(id int32) bool { return id != node && v.Node(id) != nil && v.Node(id).State == "alive" }
-	for _, t := range v.Topics {
+	for _, t := range v.AllTopics() {
 		for _, p := range t.Partitions {
 			if p.Leader == node && !slices.ContainsFunc(p.ISR, mayLead) {
 				all = append(all, fmt.Sprintf("%s:%d", *t.Topic, p.Partition))
@@ -149,7 +152,7 @@ func (v *clusterView) withoutSuccessor(node int32) (all []string) {
 // aloneOn returns the partitions that a node leads and that have no other replica.
 func (v *clusterView) aloneOn(node int32) []string {
 	var all []string
-	for _, t := range v.Topics {
+	for _, t := range v.AllTopics() {
 		for _, p := range t.Partitions {
 			if p.Leader == node && len(p.Replicas) == 1 {
 				all = append(all, fmt.Sprintf("%s:%d", *t.Topic, p.Partition))

@@ -82,6 +82,9 @@ func (o *operator) showStatus(ctx context.Context, client *kgo.Client, w, warnin
 	if v.HealthUnknown != "" {
 		fmt.Fprintf(warnings, "warning: can't tell whether nodes are sick, draining or leaving: %s\n", printable(v.HealthUnknown, ""))
 	}
+	if v.Uncounted {
+		fmt.Fprintf(warnings, "warning: not all partitions are counted: %v\n", errHiddenTopics)
+	}
 	return v.print(w)
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -10,6 +11,12 @@ import (
 
 // clusterView is the state of the cluster at one moment, as its nodes report it.
 type clusterView struct{ overview.Cluster }
+
+// errHiddenTopics is the reason why a command can't tell what it is asked.
+var errHiddenTopics = errors.New("ACLs hide topics from you, and you need Describe on them: `troupe acl add USER describe --topic '*'`")
+
+// hidesTopics reports whether there are topics that the user may not describe.
+func (v *clusterView) hidesTopics() bool { return len(v.Hidden) > 0 || v.Uncounted }
 
 // view collects the state of the cluster.
 func (o *operator) view(ctx context.Context, client *kgo.Client) (*clusterView, error) {

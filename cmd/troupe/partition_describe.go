@@ -116,7 +116,7 @@ func (o *operator) addTransactions(ctx context.Context, client *kgo.Client, all 
 	if len(led) == 0 {
 		return
 	}
-	open, _ := openTransactions(ctx, kadm.NewClient(client), led)
+	open, _ := openTransactions(ctx, client, led)
 	for i := range all {
 		if transactions := open[chosen{all[i].Topic, all[i].Partition}]; len(transactions) > 0 {
 			all[i].HeldBackBy = &transactions[0]

@@ -146,6 +146,9 @@ func (o *recovery) withoutLeader(ctx context.Context, says io.Writer) ([]chosen,
 			return step{says: fmt.Sprintf("waiting until the cluster has fenced nodes that do not respond; they led %s",
 				counted(int64(silentlyLed), "partition"))}, nil
 		}
+		if v.Uncounted || slices.ContainsFunc(all, func(p chosen) bool { return overview.IsHidden(p.topic) }) {
+			return step{err: fmt.Errorf("nothing was changed, as the leaderless partitions can't be listed: %w", errHiddenTopics)}, nil
+		}
 		if n := pending.observe(v.withRunningMajority(all), time.Now()); n > 0 {
 			return step{says: "waiting for elections in " + counted(int64(n), "partition") + " with a majority on running nodes"}, nil
 		}
@@ -165,7 +168,7 @@ func (o *recovery) withoutLeader(ctx context.Context, says io.Writer) ([]chosen,
 // leaderless returns the partitions without a leader that have a replica on the node. silentlyLed is the number of
 // those whose leader does not respond.
 func (v *clusterView) leaderless(node int32) (all []chosen, silentlyLed int) {
-	for _, t := range v.Topics {
+	for _, t := range v.AllTopics() {
 		for _, p := range t.Partitions {
 			if !slices.Contains(p.Replicas, node) {
 				continue
@@ -221,12 +224,18 @@ func (e *elections) observe(count int, now time.Time) int {
 // ledAgain reports how many of the partitions have a leader again. Their other replicas may need much longer.
 func ledAgain(partitions []chosen) func(v, _ *clusterView) step {
 	return func(v, _ *clusterView) step {
-		led := 0
+		led, hidden := 0, 0
 		for _, p := range partitions {
-			now, _ := v.partition(p)
-			if n := v.Node(now.Leader); n != nil && strings.HasPrefix(n.State, overview.Alive) {
+			now, listed := v.partition(p)
+			if !listed && v.hidesTopics() {
+				hidden++
+			} else if n := v.Node(now.Leader); n != nil && strings.HasPrefix(n.State, overview.Alive) {
 				led++
 			}
+		}
+		if hidden > 0 && led+hidden == len(partitions) {
+			says := fmt.Sprintf("not waiting for the leaders of %s: %v", counted(int64(hidden), "partition"), errHiddenTopics)
+			return step{finished: true, says: says}
 		}
 		if led == len(partitions) {
 			return step{finished: true, says: counted(int64(led), "partition") + " can be used again"}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -42,5 +43,12 @@ func TestForcedRecoveryEndsWhenADrainedNodeLeads(t *testing.T) {
 	}}
 	if got := ledAgain([]chosen{{"orders", 0}})(v, nil); !got.finished {
 		t.Errorf("got %q, want the end of the wait", got.says)
+	}
+}
+
+func TestRecoveryOfLostPartitionsDoesNotWaitForHiddenOnes(t *testing.T) {
+	v := &clusterView{overview.Cluster{Hidden: make([]kmsg.MetadataResponseTopic, 1)}}
+	if got := ledAgain([]chosen{{"orders", 0}})(v, nil); !got.finished || !strings.Contains(got.says, "need Describe") {
+		t.Errorf("got %+v, want the end of the wait, and the missing permission", got)
 	}
 }

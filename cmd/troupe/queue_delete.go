@@ -73,6 +73,11 @@ func (s shell) queueDelete() *cobra.Command {
 // checkOtherReaders names the other groups that use topics of a queue. Without force it fails if there are any, or if that is not known.
 func checkOtherReaders(c *cobra.Command, cl *kgo.Client, q *queues.Queue, topics []string, force bool) error {
 	listed, err := kafkaclient.AllGroups(c.Context(), cl)
+	hides, unknown := kafkaclient.MayHideGroups(c.Context(), cl)
+	err = cmp.Or(err, unknown)
+	if hides { // this is no error, or a team could never delete its own queues without --force
+		fmt.Fprintln(c.ErrOrStderr(), "warning: groups that you may not describe were not checked, and may use these topics, too")
+	}
 	others := 0
 	for _, g := range listed.Sorted() {
 		if g.Group == q.Name || slices.Contains(q.OwnGroups(), g.Group) {

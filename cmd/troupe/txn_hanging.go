@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // abortHanging ends a transaction that is open in a partition and that no coordinator knows.
@@ -15,17 +16,18 @@ func (o *abortion) abortHanging(c *cobra.Command) error {
 	if !strings.Contains(o.partition, ":") {
 		return misusef("--partition %s: name the partition, too, for example %s:0", o.partition, o.partition)
 	}
-	admin, err := o.admin(c.Context())
+	client, err := o.connect(c.Context())
 	if err != nil {
 		return err
 	}
-	defer admin.Close()
+	defer client.Close()
+	admin := kadm.NewClient(client)
 	partitions, err := choose(c.Context(), admin, []string{o.partition})
 	if err != nil {
 		return err
 	}
 	in := partitions[0]
-	t, err := o.findHanging(c.Context(), admin, in)
+	t, err := o.findHanging(c.Context(), client, in)
 	if err != nil {
 		return err
 	}
@@ -46,8 +48,8 @@ func (o *abortion) abortHanging(c *cobra.Command) error {
 }
 
 // findHanging returns the transaction that the flags name, after it has made sure that no coordinator knows it.
-func (o *abortion) findHanging(ctx context.Context, admin *kadm.Client, in chosen) (openTransaction, error) {
-	open, err := openTransactions(ctx, admin, []chosen{in})
+func (o *abortion) findHanging(ctx context.Context, client *kgo.Client, in chosen) (openTransaction, error) {
+	open, err := openTransactions(ctx, client, []chosen{in})
 	if err != nil {
 		return openTransaction{}, fmt.Errorf("looking for the transaction of producer %d in %s: %w; nothing was changed", o.producer,
 			o.partition, err)

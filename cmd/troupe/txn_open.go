@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
@@ -36,7 +37,8 @@ type openTransaction struct {
 //
 // Transactions begin and end while the coordinators are asked. So the partitions are asked before and after that, and only
 // a transaction that was open all the time can be a hanging one.
-func openTransactions(ctx context.Context, admin *kadm.Client, in []chosen) (map[chosen][]openTransaction, error) {
+func openTransactions(ctx context.Context, client *kgo.Client, in []chosen) (map[chosen][]openTransaction, error) {
+	admin := kadm.NewClient(client)
 	open, err := writtenTransactions(ctx, admin, in)
 	var producers []int64
 	for _, transactions := range open {
@@ -48,6 +50,12 @@ func openTransactions(ctx context.Context, admin *kadm.Client, in []chosen) (map
 		return open, err
 	}
 	known, errKnown := coordinated(ctx, admin, producers)
+	unlisted := slices.DeleteFunc(producers, func(id int64) bool {
+		return slices.ContainsFunc(known, func(d kadm.DescribedTransaction) bool { return d.ProducerID == id })
+	})
+	if errKnown == nil && len(unlisted) > 0 {
+		errKnown = kafkaclient.CheckSeesTransactions(ctx, client, unlisted, unfinishedStates)
+	}
 	later, errLater := writtenTransactions(ctx, admin, in)
 	err = errors.Join(err, errKnown, errLater)
 	for p, transactions := range open {

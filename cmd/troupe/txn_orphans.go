@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +21,8 @@ func (o *operator) abortOrphans(ctx context.Context, says io.Writer) error {
 	err := progress(ctx, says, func(ctx context.Context) (step, error) {
 		count, err := o.abortOrphansOnce(ctx)
 		aborted += count
-		if err != nil && time.Now().Before(until) {
+		denied := errors.Is(err, errHiddenTopics) || errors.Is(err, kerr.TransactionalIDAuthorizationFailed)
+		if err != nil && !denied && time.Now().Before(until) {
 			return step{says: "looking for transactions that no coordinator knows"}, nil
 		}
 		return step{finished: true, says: "aborted " + counted(int64(aborted), "orphaned transaction")}, err
@@ -35,19 +35,24 @@ func (o *operator) abortOrphans(ctx context.Context, says io.Writer) error {
 
 // abortOrphansOnce returns how many transactions it has aborted, also with an error.
 func (o *operator) abortOrphansOnce(ctx context.Context) (int, error) {
-	admin, err := o.admin(ctx) // a new client has cached no leaders
+	client, err := o.connect(ctx) // a new client has cached no leaders
 	if err != nil {
 		return 0, err
 	}
-	defer admin.Close()
+	defer client.Close()
+	v, err := o.view(ctx, client)
+	if err != nil {
+		return 0, err
+	}
+	if v.hidesTopics() {
+		return 0, errHiddenTopics
+	}
+	admin := kadm.NewClient(client)
 	led, unled, err := transactionalPartitions(ctx, admin)
 	if err != nil {
 		return 0, err
 	}
-	open, err := openTransactions(ctx, admin, led)
-	if len(open) > 0 && err == nil {
-		err = checkSeesAllTransactions(ctx, admin)
-	}
+	open, err := openTransactions(ctx, client, led)
 	if err != nil {
 		return 0, err
 	}
@@ -68,18 +73,6 @@ func (o *operator) abortOrphansOnce(ctx context.Context) (int, error) {
 		err = errors.Join(err, fmt.Errorf("partitions without a leader could not be checked: %s", someOf(unled)))
 	}
 	return len(producers), err
-}
-
-// checkSeesAllTransactions fails unless the user may describe an arbitrary transactional id. Coordinators hide the other ids, whose
-// transactions would look like orphans.
-func checkSeesAllTransactions(ctx context.Context, admin *kadm.Client) error {
-	id := rand.Text()
-	described, err := admin.DescribeTransactions(ctx, id)
-	err = errors.Join(err, described[id].Err)
-	if err == nil || errors.Is(err, kerr.TransactionalIDNotFound) {
-		return nil
-	}
-	return fmt.Errorf("checking the permission to describe all transactional ids: %w", err)
 }
 
 // transactionalPartitions returns the partitions in which this cluster's coordinators end transactions. Those of a linked or imported

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -141,6 +142,9 @@ func (s *Server) describeMetadata(c *conn.Call, req *kmsg.MetadataRequest, refus
 			if rights.ListedTopic.Shows(s.Authority, c.Client(), t.Name) {
 				resp.Topics = append(resp.Topics, s.describeTopic(c, image, req, t))
 			}
+		}
+		if _, wanted := findTag(&req.UnknownTags, model.HiddenTag); wanted {
+			resp.Topics = append(resp.Topics, s.ListHiddenTopics(c.Client(), image.Topics())...)
 		}
 		return resp
 	}

@@ -1,12 +1,16 @@
 package kafka
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
@@ -15,6 +19,24 @@ import (
 
 // ListTopics returns those of the topics that a client may describe, with the leader, replicas and ISR of each partition.
 func (s *Server) ListTopics(client *auth.Client, of []*metadata.Topic) []kmsg.MetadataResponseTopic {
+	return s.listPartitions(of, func(topic string) bool { return rights.ListedTopic.Shows(s.Authority, client, topic) })
+}
+
+// ListHiddenTopics returns the topics that ListTopics omits, without their names, if the client may describe the cluster. Otherwise an
+// operator would take a node that leads them for drained.
+func (s *Server) ListHiddenTopics(client *auth.Client, of []*metadata.Topic) []kmsg.MetadataResponseTopic {
+	if !rights.ClusterDetails.Shows(s.Authority, client, "") {
+		return nil
+	}
+	hidden := s.listPartitions(of, func(topic string) bool { return !rights.ListedTopic.Shows(s.Authority, client, topic) })
+	for i := range hidden {
+		hidden[i].Topic = new(fmt.Sprintf("%s%d)", model.HiddenTopicPrefix, i+1))
+	}
+	return hidden
+}
+
+func (s *Server) listPartitions(of []*metadata.Topic, wanted func(topic string) bool) []kmsg.MetadataResponseTopic {
+	of = slices.DeleteFunc(slices.Clone(of), func(t *metadata.Topic) bool { return !wanted(t.Name) })
 	image := s.Image()
 	count := 0
 	for _, t := range of {
@@ -23,9 +45,6 @@ func (s *Server) ListTopics(client *auth.Client, of []*metadata.Topic) []kmsg.Me
 	topics := make([]kmsg.MetadataResponseTopic, 0, len(of))
 	partitions := make([]kmsg.MetadataResponseTopicPartition, 0, count)
 	for _, t := range of {
-		if !rights.ListedTopic.Shows(s.Authority, client, t.Name) {
-			continue
-		}
 		first := len(partitions)
 		for i := range t.Partitions {
 			l, _ := s.advertisedLeader(image, msg.TopicPartition{Topic: t.ID, Partition: int32(i)}, attachedListener)

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
@@ -101,10 +102,17 @@ func checkDescribeTransactions(a *asker, req *kmsg.DescribeTransactionsRequest) 
 }
 
 // checkListTransactions lists the transactional ids that the client may describe.
-func checkListTransactions(a *asker, _ *kmsg.ListTransactionsRequest) bool {
+func checkListTransactions(a *asker, req *kmsg.ListTransactionsRequest) bool {
+	_, tagged := findTag(&req.UnknownTags, model.HiddenTag)
+	// With patterns, a client could spell out a hidden id.
+	reportsHidden := tagged && orEmpty(req.TransactionalIDPattern) == "" && a.sees(rights.ClusterDetails, "")
 	return amend(a, true, func(resp *kmsg.ListTransactionsResponse) {
+		matching := len(resp.TransactionStates)
 		resp.TransactionStates = slices.DeleteFunc(resp.TransactionStates, func(t kmsg.ListTransactionsResponseTransactionState) bool {
 			return !a.sees(rights.ListedTransaction, t.TransactionalID)
 		})
+		if reportsHidden {
+			resp.UnknownTags.Set(model.HiddenTag, []byte{byte(min(1, matching-len(resp.TransactionStates)))})
+		}
 	})
 }

@@ -72,7 +72,7 @@ var arrows = []struct {
 	{"gateway/ops/anygroup", nil},
 	{"gateway/ops/shellword", nil},
 	{"gateway/ops/clusterhealth", []string{"actors/msg", "actors/nodehealth", "coordinator/metadata", "gateway/ops/shellword"}},
-	{"gateway/ops/overview", []string{"gateway/auth", "gateway/ops/anygroup", "gateway/ops/clusterhealth"}},
+	{"gateway/ops/overview", []string{"gateway/auth", "gateway/broker/model", "gateway/ops/anygroup", "gateway/ops/clusterhealth"}},
 	{"gateway/ops", append([]string{"gateway/ops", "gateway/mirror/linkapi"}, belowProtocols...)},
 	{"gateway/validate", []string{"actors", "wal/record", "coordinator/metadata", "gateway/schema/schemaid", "gateway/due",
 		"gateway/broker/model"}},

@@ -36,9 +36,11 @@ type Cluster struct {
 	// Partial is set if the client may not describe the cluster, and so sees less of it.
 	Partial bool   `json:"partial,omitempty"`
 	Nodes   []Node `json:"nodes"`
-	// Topics is how many topics the client may see, Troubled the first partitions that lack a leader or in-sync replicas.
+	// Topics is the number of topics. Troubled are the first partitions that lack a leader or in-sync replicas, and are not hidden.
 	Topics   int        `json:"topics"`
 	Troubled []Troubled `json:"troubled"`
+	// HiddenTopics counts those of Topics that the client may not describe. With Partial, no number includes them.
+	HiddenTopics int `json:"hidden_topics,omitempty"`
 	// MoreTroubled counts the partitions that Troubled leaves out.
 	MoreTroubled int `json:"more_troubled,omitempty"`
 	// InternalTopics and InternalPartitions are included in Topics and Partitions.
@@ -78,17 +80,18 @@ func showCluster(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	metrics := q.metrics()
+	metrics, server := q.metrics(), q.console.o.Kafka().Server
 	seen, err := overview.CollectWith(q.Context(), cl, collectTimeout, overview.Known{
-		Topics: q.console.o.Kafka().Server.ListTopics(q.client, image.Topics()), Moving: moving,
+		Topics: server.ListTopics(q.client, image.Topics()), Hidden: server.ListHiddenTopics(q.client, image.Topics()), Moving: moving,
 	})
 	if err != nil {
 		return nil, err
 	}
 	seen.SetFaults(q.faults())
-	answer := &Cluster{Cluster: seen, Unled: seen.Unled, Partial: seen.Refused != nil, Topics: len(seen.Topics)}
+	answer := &Cluster{Cluster: seen, Unled: seen.Unled, Partial: seen.Refused != nil, Topics: len(seen.AllTopics()),
+		HiddenTopics: len(seen.Hidden)}
 	answer.Troubled, answer.MoreTroubled = troubled(seen)
-	for _, t := range seen.Topics {
+	for _, t := range seen.AllTopics() {
 		if t.IsInternal {
 			answer.InternalTopics++
 			answer.InternalPartitions += len(t.Partitions)
@@ -128,7 +131,7 @@ func movingTopics(image *metadata.Image) (moving []kmsg.DescribeLogDirsRequestTo
 // countAlone returns Node.Alone by node.
 func countAlone(seen *overview.Cluster) map[int32]int {
 	n := map[int32]int{}
-	for _, t := range seen.Topics {
+	for _, t := range seen.AllTopics() {
 		for _, p := range t.Partitions {
 			if len(p.Replicas) == 1 {
 				n[p.Leader]++

@@ -30,6 +30,8 @@ type Use struct {
 	// Exceeded is set if the use is beyond the bound. Outside has the topics whose own value is.
 	Exceeded bool     `json:"exceeded"`
 	Outside  []string `json:"outside,omitempty"`
+	// Incomplete is set if the prefix has topics that the client may not describe, which are not counted.
+	Incomplete bool `json:"incomplete,omitempty"`
 }
 
 // topic is what bounds apply to. values is nil unless one of its configs is bounded.
@@ -45,14 +47,38 @@ func Measure(ctx context.Context, admin *kadm.Client, all map[string]configs.Bou
 	if err != nil {
 		return nil, err
 	}
+	unlisted, err := unlistedTopics(ctx, admin, topics)
+	if err != nil {
+		return nil, err
+	}
 	uses := []Use{}
 	for _, prefix := range slices.Sorted(maps.Keys(all)) {
 		covered := slices.DeleteFunc(slices.Clone(topics), func(t *topic) bool { return !configs.Covers(prefix, t.name) })
+		incomplete := slices.ContainsFunc(unlisted, func(name string) bool {
+			return configs.Covers(prefix, name) && kafkaclient.HidesTopic(ctx, admin, name)
+		})
 		for _, name := range all[prefix].Names() {
-			uses = append(uses, measure(prefix, name, all[prefix][name], covered))
+			use := measure(prefix, name, all[prefix][name], covered)
+			use.Incomplete = incomplete && name != configs.ShareBound
+			uses = append(uses, use)
 		}
 	}
 	return uses, nil
+}
+
+// unlistedTopics returns the names that a sorted list lacks. The permission to read bounds also lists the names of all topics.
+func unlistedTopics(ctx context.Context, admin *kadm.Client, listed []*topic) (names []string, _ error) {
+	all, err := admin.ListConfigResources(ctx, kadm.ConfigResourceTopic)
+	if err := errors.Join(err, all.Err); err != nil {
+		return nil, fmt.Errorf("listing the names of all topics: %w", err)
+	}
+	for _, r := range all.Resources {
+		_, found := slices.BinarySearchFunc(listed, r.Name, func(t *topic, name string) int { return strings.Compare(t.name, name) })
+		if !found {
+			names = append(names, r.Name)
+		}
+	}
+	return names, nil
 }
 
 func measure(prefix, name string, allowed configs.Range, topics []*topic) Use {

@@ -37,6 +37,8 @@ type Cluster struct {
 	Faults []clusterhealth.Fault `json:"faults,omitempty"`
 	// HealthUnknown is why the health of the nodes could not be read. Collect does not set it.
 	HealthUnknown string `json:"health_unknown,omitempty"`
+	// Uncounted means that the numbers lack hidden topics, which a node of release 0.5.0 does not report.
+	Uncounted bool `json:"uncounted_topics,omitempty"`
 
 	// Refused is the error if the client may not describe the cluster. Then Voters, Moves and sizes are not known.
 	Refused error `json:"-"`
@@ -44,6 +46,9 @@ type Cluster struct {
 	Unled bool `json:"-"`
 	// Topics are sorted by name, and their partitions by number.
 	Topics []kmsg.MetadataResponseTopic `json:"-"`
+	// Hidden are the topics that the client may not describe, under placeholders for their names. The numbers above include them. They are
+	// missing with Refused, and from a node of release 0.5.0.
+	Hidden []kmsg.MetadataResponseTopic `json:"-"`
 	// Sizes holds the bytes of each replica whose node reports them.
 	Sizes map[Replica]int64 `json:"-"`
 }
@@ -95,8 +100,8 @@ func Collect(ctx context.Context, client *kgo.Client, timeout time.Duration) (*C
 
 // Known is what a caller inside a node has without a request.
 type Known struct {
-	// Topics are as in Cluster. If they are nil, everything is requested.
-	Topics []kmsg.MetadataResponseTopic
+	// Topics and Hidden are as in Cluster. If Topics is nil, everything is requested.
+	Topics, Hidden []kmsg.MetadataResponseTopic
 	// Moving are the only partitions whose sizes are requested. The bytes of the nodes stay unknown.
 	Moving []kmsg.DescribeLogDirsRequestTopic
 }
@@ -112,11 +117,11 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 	}
 	var sized []kmsg.DescribeLogDirsRequestTopic // nil means all
 	if known.Topics != nil {
-		v.Topics, sized = known.Topics, append([]kmsg.DescribeLogDirsRequestTopic{}, known.Moving...)
+		v.Topics, v.Hidden, sized = known.Topics, known.Hidden, append([]kmsg.DescribeLogDirsRequestTopic{}, known.Moving...)
 	} else if err := v.lookAtPartitions(ctx, source); err != nil {
 		return nil, err
 	}
-	for _, t := range v.Topics {
+	for _, t := range v.AllTopics() {
 		for _, p := range t.Partitions {
 			v.count(p)
 		}
@@ -146,6 +151,7 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 			v.Nodes[i].Bytes = -1
 		}
 	}
+	v.Uncounted = known.Topics == nil && len(v.Hidden) == 0 && v.hasDeniedReplica(ctx, source)
 	v.addMoves(moves)
 	v.addRackRisks()
 	return v, nil

@@ -52,7 +52,7 @@ func (v *Cluster) seenByClient() []clusterhealth.Fault {
 			j.AddNode(clusterhealth.OfflineDisk, n.ID)
 		}
 	}
-	for _, t := range v.Topics {
+	for _, t := range v.AllTopics() {
 		for _, p := range t.Partitions {
 			if p.Leader < 0 {
 				j.AddPartition(clusterhealth.NoLeader, -1, *t.Topic, p.Partition, len(p.Replicas) > 1)
@@ -65,5 +65,5 @@ func (v *Cluster) seenByClient() []clusterhealth.Fault {
 			}
 		}
 	}
-	return j.Faults(func(string) bool { return true })
+	return j.Faults(func(topic string) bool { return !IsHidden(topic) })
 }

@@ -31,6 +31,7 @@ func (v *Cluster) addRackRisks() {
 	for _, m := range v.Moves {
 		for _, node := range m.Adding {
 			arriving[Replica{m.Topic, m.Partition, node}] = true
+			arriving[Replica{"", m.Partition, node}] = true
 		}
 	}
 	for _, rack := range slices.DeleteFunc(names, func(name string) bool { return name == "" }) {
@@ -39,9 +40,12 @@ func (v *Cluster) addRackRisks() {
 			return len(nodes) > 0 && 2*len(elsewhere) <= len(nodes)
 		}
 		risk := RackRisk{Rack: rack, Topics: []string{}, Metadata: dependsOnRack(v.Voters)}
-		for _, t := range v.Topics {
+		for _, t := range v.AllTopics() {
 			if slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
 				return dependsOnRack(slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
+					if IsHidden(*t.Topic) { // no name leads to its move
+						return arriving[Replica{"", p.Partition, id}] && !slices.Contains(p.ISR, id)
+					}
 					return arriving[Replica{*t.Topic, p.Partition, id}]
 				}))
 			}) {

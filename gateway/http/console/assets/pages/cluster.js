@@ -50,6 +50,7 @@ export default class Cluster extends Page {
       ${table(this, c.nodes, this.columns())}
       ${c.moves.length ? html`<h2>Reassignments in progress</h2>${moves(this, c.moves)}` : nothing}
       <p class="quiet">Cluster <code>${c.cluster}</code>.
+        ${c.hidden_topics ? `The figures include ${plural(c.hidden_topics, 'topic')} that you may not describe.` : ''}
         ${c.voters.length ? `Voters of the metadata log: ${c.voters.length === 1 ? 'node' : 'nodes'} ${c.voters.join(', ')}.` : ''}</p>`;
   }
 
@@ -103,7 +104,7 @@ export default class Cluster extends Page {
     const c = this.cluster;
     const notes = [...this.notes(), ...this.consumers.notes()];
     if (!notes.length && c.partial) return html`<div class="notice">This page covers what your ACLs allow. Sizes and throughput need Describe on the cluster.</div>`;
-    if (!notes.length) return html`<div class="notice good">All partitions have a leader and a full ISR. No group is falling behind, and no transaction blocks consumers.</div>`;
+    if (!notes.length) return html`<div class="notice good">All partitions have a leader and a full ISR. Of the groups and transactions that you may see, none is falling behind or blocks consumers.</div>`;
     const worst = ['bad', 'warn'].find((kind) => notes.some(([k]) => k === kind)) ?? '';
     return html`<div class="notice ${worst}" role="status">
       ${notes.length === 1 ? notes[0][1] : html`<ul>${notes.map(([, text]) => html`<li>${text}</li>`)}</ul>`}
@@ -118,6 +119,7 @@ export default class Cluster extends Page {
   progress(n) {
     const before = this.leaving.get(n.id);
     const bar = (done, all) => html`<progress max=${all || 1} value=${done} aria-label="Progress of node ${n.id}"></progress>`;
+    if (this.cluster.partial) return `Node ${n.id} is ${n.leaving ? 'leaving the cluster' : 'being drained'}. Its progress needs Describe on the cluster.`;
     if (n.leaving) return html`Node ${n.id} is leaving the cluster: ${plural(n.replicas, 'replica')} to move. ${bar(before.replicas - n.replicas, before.replicas)}`;
     if (!n.leads) return `Node ${n.id} is drained: it leads no partitions, and can be stopped without an effect on clients.`;
     if (n.alone === n.leads) return `Node ${n.id} is drained, except for ${plural(n.alone, 'partition')} without another replica. Clients can't use them while it is stopped.`;

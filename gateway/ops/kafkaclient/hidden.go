@@ -1,0 +1,86 @@
+package kafkaclient
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+)
+
+// A list omits what the user may not describe, without an error. These functions are for callers that act on an absence.
+
+// HidesTopic reports whether ACLs are the reason why a list lacks a topic. It may also have been created or deleted just now.
+func HidesTopic(ctx context.Context, admin *kadm.Client, name string) bool {
+	_, err := admin.ListTopicsWithInternal(ctx, name)
+	return errors.Is(err, kerr.TopicAuthorizationFailed)
+}
+
+// MayHideGroups reports whether the user lacks Describe on the cluster, with which every group is listed.
+func MayHideGroups(ctx context.Context, client *kgo.Client) (bool, error) {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.IncludeClusterAuthorizedOperations = true
+	r, err := q.RequestWith(ctx, client)
+	if err != nil {
+		return false, err
+	}
+	return r.ClusterAuthorizedOperations == 0, kerr.ErrorForCode(r.ErrorCode)
+}
+
+var errHiddenTransaction = SayWhy(kerr.TransactionalIDAuthorizationFailed,
+	"a transaction may belong to a transactional id that is hidden from you: you need Describe on all transactional ids")
+
+// CheckSeesTransactions fails if ACLs may hide a transaction of the producers that is in one of the states.
+func CheckSeesTransactions(ctx context.Context, client *kgo.Client, producers []int64, states []string) error {
+	q := kmsg.NewPtrListTransactionsRequest()
+	q.ProducerIDFilters, q.StateFilters = producers, states
+	q.UnknownTags.Set(model.HiddenTag, nil)
+	var hidden []byte
+	shards := client.RequestSharded(ctx, q)
+	for _, shard := range shards {
+		if shard.Err != nil {
+			return shard.Err
+		}
+		r := shard.Resp.(*kmsg.ListTransactionsResponse)
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			return err
+		}
+		r.UnknownTags.Each(func(tag uint32, value []byte) {
+			if tag == model.HiddenTag {
+				hidden = append(hidden, value...)
+			}
+		})
+	}
+	switch {
+	case slices.Contains(hidden, 1):
+		return errHiddenTransaction
+	case len(hidden) < len(shards):
+		return checkSeesAnyTransaction(ctx, client)
+	}
+	return nil
+}
+
+// checkSeesAnyTransaction is for nodes that don't tell. It asks for an arbitrary id, and so misses a DENY for certain ones.
+func checkSeesAnyTransaction(ctx context.Context, client *kgo.Client) error {
+	q := &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{rand.Text()}}
+	// Any node authorizes the request. Looking for the id's coordinator would create the coordinators' topic.
+	err := errors.New("the cluster names no node")
+	for _, node := range client.DiscoveredBrokers() {
+		var r *kmsg.DescribeTransactionsResponse
+		r, err = q.RequestWith(ctx, node)
+		if err != nil {
+			continue
+		}
+		if len(r.TransactionStates) > 0 && r.TransactionStates[0].ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code {
+			return errHiddenTransaction
+		}
+		break
+	}
+	return err
+}
