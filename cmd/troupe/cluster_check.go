@@ -31,7 +31,7 @@ func (s shell) clusterCheck() *cobra.Command {
 		Long: "Exits with 1 unless all nodes are up and all replicas are in the ISR. The arguments are HTTP listeners, and no\n" +
 			"credentials are needed. One listener is enough, but nodes of release 0.2.0 report only on themselves: name them all.\n" +
 			"It also fails for a full or slow disk, a broken network, and certificate files that would prevent the next start.\n" +
-			"All faults are listed on standard error, including those that don't stand in the way of a restart.",
+			"Unless ACLs hide them, all faults are listed on standard error, also those that don't prevent a restart.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, addresses []string) error {
@@ -53,7 +53,7 @@ func (s shell) clusterCheck() *cobra.Command {
 				"their replicas; to repair the cluster with Helm, add --no-hooks", err)
 		}
 		fmt.Fprintln(c.OutOrStdout(), "all nodes are up, and all replicas are in sync")
-		if len(faults) > 0 {
+		if slices.ContainsFunc(faults, isFault) {
 			fmt.Fprintln(c.ErrOrStderr(), "warning: a restart is safe, but the cluster is not healthy: see the faults above")
 		}
 		return nil
@@ -62,6 +62,11 @@ func (s shell) clusterCheck() *cobra.Command {
 	c.Flags().UintVar(&nodeLimit, "max-nodes", 0, "also fail if the cluster has more than `N` nodes, as before the others are removed")
 	return c
 }
+
+// faultsHidden stands in for the faults that a node does not list.
+const faultsHidden = "note: any faults are hidden from this check, which has no credentials: `troupe cluster status` lists them"
+
+func isFault(line string) bool { return strings.HasPrefix(line, adminapi.FaultPrefix) }
 
 // awaitProbes waits until all nodes pass a probe in the same attempt. It returns the faults and failures of the last one.
 func awaitProbes(ctx context.Context, addresses []string, path string, wait time.Duration) ([]string, error) {
@@ -73,7 +78,7 @@ func awaitProbes(ctx context.Context, addresses []string, path string, wait time
 		for _, address := range addresses {
 			lines, err := probeNode(ctx, "http://"+address+path)
 			for _, line := range lines {
-				if strings.HasPrefix(line, adminapi.FaultPrefix) && !slices.Contains(faults, line) {
+				if (isFault(line) || line == faultsHidden) && !slices.Contains(faults, line) {
 					faults = append(faults, line)
 				}
 			}
@@ -107,6 +112,9 @@ func probeNode(ctx context.Context, url string) ([]string, error) {
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, 64<<10))
 	lines := strings.Split(string(body), "\n")
+	if response.Header.Get(adminapi.DetailsHiddenHeader) != "" {
+		lines = append(lines, faultsHidden)
+	}
 	switch line := lines[0]; {
 	case err != nil:
 		return nil, fmt.Errorf("reading the response: %w", err)

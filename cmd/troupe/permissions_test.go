@@ -212,7 +212,7 @@ func startACLCluster(t *testing.T) (aclShell, []*node.Node) {
 	}
 	s := aclShell{t, map[string]string{"TROUPE_BOOTSTRAP": nodes[0].KafkaAddr(), "TROUPE_OPERATOR": nodes[0].HTTPAddr(),
 		newPasswordVariable: "a new password"}}
-	s.want("admin", "cluster check --wait 1m "+nodes[0].HTTPAddr(), "-exit")
+	s.want("admin", "cluster check --wait 1m "+nodes[0].HTTPAddr(), "-exit", "faults are hidden", "-not healthy")
 	return s, nodes
 }
 

@@ -26,6 +26,9 @@ func (a *access) readiness(o Options) http.HandlerFunc {
 			return
 		}
 		err, details := ready(), a.sees(q)
+		if !details {
+			w.Header().Set(adminapi.DetailsHiddenHeader, "true")
+		}
 		switch {
 		case err != nil && !details:
 			http.Error(w, "not ready", http.StatusServiceUnavailable)

@@ -19,6 +19,9 @@ type Health struct {
 // FaultPrefix begins each line of /readyz?scope=cluster that has a fault and its remedy.
 const FaultPrefix = "fault: "
 
+// DetailsHiddenHeader is "true" in a response of /readyz that omits reasons and faults, since the client may not describe the cluster.
+const DetailsHiddenHeader = "Troupe-Details-Hidden"
+
 // Faults returns what is wrong in the cluster, as the node sees it.
 func (c Client) Faults(ctx context.Context) ([]clusterhealth.Fault, error) {
 	return get[[]clusterhealth.Fault](ctx, c, "faults")
