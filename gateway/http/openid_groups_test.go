@@ -92,6 +92,7 @@ func TestSignInAddsTheGroupsOfAVerifiedAccessToken(t *testing.T) {
 		"nowhere":               {access: token(claimSet{"roles": nil}), want: "[]"},
 		"another issuer":        {access: token(claimSet{"iss": "other"}), want: "[]"},
 		"another user":          {access: token(claimSet{"sub": "1"}), want: "[]"},
+		"no subject":            {access: token(claimSet{"sub": nil}), want: "[interns]"},
 		"a wrong signature":     {access: valid[:strings.LastIndex(valid, ".")] + ".AAAA", want: "[]"},
 		"invalid":               {access: token(claimSet{"roles": 1}), want: "user"},
 		"truncated": {access: token(claimSet{"_claim_names": claimSet{"roles": "s"}, "_claim_sources": claimSet{"s": claimSet{}}}),
@@ -111,6 +112,17 @@ func TestSignInAddsTheGroupsOfAVerifiedAccessToken(t *testing.T) {
 				t.Errorf("got the unseen claims %q and the log %s, want a missing claim in both: %t", unseen, log, want)
 			}
 		})
+	}
+}
+
+func TestSignInFailsIfTheKeyOfTheAccessTokenCantBeFetched(t *testing.T) {
+	p := newProvider(t, nil)
+	w, log := newWorldOfGroups(t, p)
+	p.forge = func(claims claimSet) { claims["email"] = "a" }
+	p.access = newProvider(t, nil).sign(claimSet{"iss": p.URL, "sub": "4711", "roles": "interns"})
+	p.servesKeysOnce = true
+	if got, _ := w.signIn(p, 0); got != "provider" || !strings.Contains(log.String(), "access token") {
+		t.Errorf("got %s and the log %s, want a problem with the provider's access token", got, log)
 	}
 }
 

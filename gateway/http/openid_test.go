@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +40,9 @@ type provider struct {
 	// scopes are those that the provider lists. access and granted are the access token and the scopes that it responds with.
 	scopes          []string
 	access, granted string
+	// With servesKeysOnce, all but the first request for the keys fail.
+	servesKeysOnce bool
+	servedKeys     atomic.Bool
 }
 
 func newProvider(t *testing.T, now func() time.Time) *provider {
@@ -61,7 +65,13 @@ func newProvider(t *testing.T, now func() time.Time) *provider {
 			"end_session_endpoint": p.URL + "/logout", "scopes_supported": p.scopes,
 			"id_token_signing_alg_values_supported": []string{"RS256"}})
 	})
-	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, p.public) })
+	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, _ *http.Request) {
+		if p.servedKeys.Swap(true) && p.servesKeysOnce {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		reply(w, http.StatusOK, p.public)
+	})
 	mux.HandleFunc("GET /me", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(p.userInfo)) })
 	mux.HandleFunc("POST /token", p.token)
 	p.Server = httptest.NewServer(mux)

@@ -57,11 +57,16 @@ func (s *Sessions) exchange(ctx context.Context, a attempt, code string) (*ident
 		}
 	}
 	s.addAccessToken(ctx, found, answer.AccessToken, who)
+	// The token may be valid, and have a group with a DENY. go-oidc has no type for this error.
+	if who.accessErr != nil && strings.Contains(who.accessErr.Error(), "failed to verify signature: fetching keys") {
+		return nil, fmt.Errorf("verifying the provider's access token: %w", who.accessErr)
+	}
 	return who, nil
 }
 
 // addAccessToken adds what would restrict the same user in the other protocols: Keycloak has its roles only in the access token.
-// A token that can't be verified fails no login. It may be opaque, or readable only by the provider's own APIs, as with Entra ID.
+// A token that the provider's keys don't verify fails no login.
+// It may be opaque, or readable only by the provider's own APIs, as with Entra ID.
 func (s *Sessions) addAccessToken(ctx context.Context, found *oidc.Provider, text string, who *identity) {
 	name, verified := s.o.Authority.NameClaim(), s.o.Authority.VerifiedClaim()
 	lacksVerdict := verified != "" && who.claims[verified] == nil
@@ -86,7 +91,7 @@ func verifyAccessToken(ctx context.Context, found *oidc.Provider, text string, s
 	if err != nil {
 		return nil, fmt.Errorf("it is opaque, or can't be verified: %.300s", err) // it may quote a whole response
 	}
-	if token.Subject == "" || subject != token.Subject {
+	if token.Subject != "" && subject != token.Subject { // Keycloak omits it for clients without the scope basic
 		return nil, errors.New("its claim sub is not that of the ID token")
 	}
 	err = token.Claims(&claims)
