@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // nodeChange is a command that changes the state of one node.
@@ -126,8 +127,12 @@ func drained(v *clusterView, node int32, first *clusterView) step {
 		return step{finished: true, says: fmt.Sprintf("node %d leads no partitions any more", node)}
 	}
 	if alone := v.aloneOn(node); len(alone) == now.Leads {
-		return step{err: fmt.Errorf("node %d still leads partitions that have no other replica and would be unavailable while it is "+
-			"stopped: %s; move them with `troupe cluster move`", node, someOf(alone))}
+		err := fmt.Errorf("node %d still leads partitions that have no other replica and would be unavailable while it is "+
+			"stopped: %s; move them with `troupe cluster move`", node, someOf(alone))
+		if slices.ContainsFunc(alone, overview.IsHidden) {
+			err = fmt.Errorf("%w; %w", err, errHiddenTopics)
+		}
+		return step{err: err}
 	}
 	says := fmt.Sprintf("node %d still leads %s", node, counted(int64(now.Leads), "partition"))
 	if stuck := v.withoutSuccessor(node); len(stuck) > 0 {

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -33,6 +35,8 @@ type groupView struct {
 	MissingTopics []string `json:"missing_topics,omitempty"`
 	// Queue is set for a share group, if an HTTP listener has responded.
 	Queue *explain.Queue `json:"queue,omitempty"`
+	// unseen is set if Partitions is empty, and ACLs may be the reason.
+	unseen bool
 }
 
 // groupPartition is a partition of a topic that is assigned to a member, or in which the group has a committed offset.
@@ -97,6 +101,7 @@ func (r *operator) describeGroups(ctx context.Context, cl *kgo.Client, out, warn
 		if v.Type == overview.ShareType {
 			r.addQueue(ctx, v, warnings)
 		}
+		v.unseen = len(v.Partitions) == 0 && kafkaclient.HidesTopic(ctx, kadm.NewClient(cl), rand.Text())
 		all = append(all, v)
 	}
 	if r.asJSON {
@@ -211,6 +216,9 @@ func (v *groupView) measure(ranges logRanges) {
 
 // totalLag returns the lag in all partitions, or -1 if that of any is not known.
 func (v *groupView) totalLag() (lag int64) {
+	if v.unseen {
+		return -1
+	}
 	for _, p := range v.Partitions {
 		if p.Lag < 0 {
 			return -1

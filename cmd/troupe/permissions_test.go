@@ -70,7 +70,7 @@ var operatorSteps = [][]string{
 	{"cluster balance --pause", ""},
 	{"topic alter --replication-factor", "3 shop.orders"},
 	{"cluster move", "shop.single --to 3"},
-	{"cluster drain", "3", "no other replica", "(hidden topic ", "-shop", "exit 1"},
+	{"cluster drain", "3", "no other replica", "(hidden topic ", "you need Describe", "-shop", "exit 1"},
 	{"cluster undrain", "3"},
 	{"cluster decommission", "9", "node 9", "exit 1"},
 	{"cluster recover", "--unsafe --yes", "needs no recovery", "exit 1"},
@@ -140,7 +140,7 @@ func TestOperatorsNeedOnlyTheManualsPermissionsAndMissNothingHidden(t *testing.T
 		"user add gone", "acl add gone read --topic x", "quota set user:gone producer_byte_rate=5",
 		"acl add reader read --topic shop.orders", "acl add team all --prefix --topic team. --topic dlq.team. --group team.",
 		"acl add denied all --cluster --topic * --transactional-id *", "acl add denied all --deny --transactional-id shop.pay",
-		"acl add hidden all --cluster",
+		"acl add watcher describe --group * --transactional-id *", "acl add hidden all --cluster",
 	} {
 		s.want("admin", line, "-exit")
 	}
@@ -155,6 +155,8 @@ func TestOperatorsNeedOnlyTheManualsPermissionsAndMissNothingHidden(t *testing.T
 	const abortOrphans = "partition recover --lost --unsafe --include __transaction_state"
 	s.want("denied", abortOrphans, "Describe on all transactional ids", "exit 1")
 	s.want("hidden", abortOrphans, "ACLs hide topics", "exit 1")
+	s.want("watcher", "group describe shop.readers", "lag -")
+	s.want("watcher", "txn why shop.pay", "topics that you may not describe")
 	s.want("hidden", "bounds list", "unknown", "were not compared")
 	s.want("hidden", "cluster doctor", "only 0 of 4 topics")
 	s.wantInConsole("hidden", `"partitions":4,`)

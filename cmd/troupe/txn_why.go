@@ -55,8 +55,12 @@ func explainTransaction(w io.Writer, t explain.Transaction) {
 	}
 	switch {
 	case t.State == "Ongoing":
+		where := counted(int64(len(t.Partitions)), "partition")
+		if len(t.Partitions) == 0 {
+			where = "topics that you may not describe"
+		}
 		fmt.Fprintf(w, "%s is open in %s: it waits for its producer to commit or abort, and is aborted after %s\n", printable(t.ID, ""),
-			counted(int64(len(t.Partitions)), "partition"), time.Duration(t.TimeoutMillis)*time.Millisecond)
+			where, time.Duration(t.TimeoutMillis)*time.Millisecond)
 	case len(t.WaitsFor) == 0:
 		fmt.Fprintf(w, "%s waits for nothing: its state is %s\n", printable(t.ID, ""), t.State)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
@@ -34,7 +35,7 @@ func MayHideGroups(ctx context.Context, client *kgo.Client) (bool, error) {
 }
 
 var errHiddenTransaction = SayWhy(kerr.TransactionalIDAuthorizationFailed,
-	"a transaction may belong to a transactional id that is hidden from you: you need Describe on all transactional ids")
+	"a transaction may belong to a transactional id that is hidden from you: you need Describe on all transactional ids, and no DENY")
 
 // CheckSeesTransactions fails if ACLs may hide a transaction of the producers that is in one of the states.
 func CheckSeesTransactions(ctx context.Context, client *kgo.Client, producers []int64, states []string) error {
@@ -66,19 +67,31 @@ func CheckSeesTransactions(ctx context.Context, client *kgo.Client, producers []
 	return nil
 }
 
-// checkSeesAnyTransaction is for nodes that don't tell. It asks for an arbitrary id, and so misses a DENY for certain ones.
+// checkSeesAnyTransaction is for nodes that don't tell. It tries an arbitrary id, and those of the ACLs with a DENY.
+// A user who may not list the ACLs can still miss such a DENY.
 func checkSeesAnyTransaction(ctx context.Context, client *kgo.Client) error {
 	q := &kmsg.DescribeTransactionsRequest{TransactionalIDs: []string{rand.Text()}}
+	acls, err := ACLs(ctx, client)
+	if err != nil && !errors.Is(err, kerr.SecurityDisabled) && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return err
+	}
+	for _, acl := range acls {
+		if acl.Resource == msg.TransactionalIDACLResource && acl.Permission == msg.DenyPermission {
+			q.TransactionalIDs = append(q.TransactionalIDs, acl.Name)
+		}
+	}
 	// Any node authorizes the request. Looking for the id's coordinator would create the coordinators' topic.
-	err := errors.New("the cluster names no node")
+	err = errors.New("the cluster names no node")
 	for _, node := range client.DiscoveredBrokers() {
 		var r *kmsg.DescribeTransactionsResponse
 		r, err = q.RequestWith(ctx, node)
 		if err != nil {
 			continue
 		}
-		if len(r.TransactionStates) > 0 && r.TransactionStates[0].ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code {
-			return errHiddenTransaction
+		for _, state := range r.TransactionStates {
+			if state.ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code {
+				return errHiddenTransaction
+			}
 		}
 		break
 	}

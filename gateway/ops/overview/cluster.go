@@ -151,7 +151,7 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 			v.Nodes[i].Bytes = -1
 		}
 	}
-	v.Uncounted = known.Topics == nil && len(v.Hidden) == 0 && v.hasDeniedReplica(ctx, source)
+	v.Uncounted = known.Topics == nil && len(v.Hidden) == 0 && v.hasDeniedReplica(ctx, source) && !v.countHiddenElsewhere(ctx, client)
 	v.addMoves(moves)
 	v.addRackRisks()
 	return v, nil
