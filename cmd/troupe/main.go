@@ -59,11 +59,11 @@ func main() {
 
 // run executes a command line and returns its exit code.
 func (s shell) run(ctx context.Context, args []string) int {
-	root := s.root()
+	root := s.root(args...)
 	if c, _, _ := root.Find(args); c.Parent() == root && (c.Name() == "serve" || c.Name() == "local") {
 		flush := s.queueOutput()
 		defer flush()
-		root = s.root() // the commands have copies of s
+		root = s.root(args...) // the commands have copies of s
 	}
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
@@ -123,8 +123,20 @@ func isMisuse(err error) bool {
 	return strings.HasPrefix(said, "unknown command") || strings.Contains(said, " flags in the group [")
 }
 
-// root returns the root command with all its subcommands.
-func (s shell) root() *cobra.Command {
+// commandBuilders returns a function for each subcommand of the root, by its name.
+func (s shell) commandBuilders() map[string]func() *cobra.Command {
+	return map[string]func() *cobra.Command{
+		"serve": s.serve, "local": s.local, "config": s.config, "topic": s.topic, "cluster": s.cluster, "partition": s.partition,
+		"group": s.group, "txn": s.txn, "user": s.user, "acl": s.acl, "quota": s.quota, "token": s.token, "produce": s.produce,
+		"consume": s.consume, "perf": s.perf, "log": s.logCommand, "import": s.importCommand, "link": s.link, "cert": s.cert,
+		"storage": s.storage, "sim": simCommand, "schema": s.schema, "registry": s.rpkRegistry, "lookup": s.lookUpKey, "queue": s.queue,
+		"top": s.top, "migrate": s.migrate, "bounds": s.bounds, "version": versionCommand,
+	}
+}
+
+// root returns the root command with the subcommand that args begin with, or else with all. Declaring the flags of all takes longer than
+// most commands run.
+func (s shell) root(args ...string) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "troupe",
 		Short: "An event-streaming broker that speaks Kafka's protocol",
@@ -148,9 +160,14 @@ func (s shell) root() *cobra.Command {
 	root.SetOut(s.out)
 	root.SetErr(s.err)
 	root.SetFlagErrorFunc(explainFlagError)
-	root.AddCommand(s.serve(), s.local(), s.config(), s.topic(), s.cluster(), s.partition(), s.group(), s.txn(), s.user(), s.acl(),
-		s.quota(), s.token(), s.produce(), s.consume(), s.perf(), s.logCommand(), s.importCommand(), s.link(), s.cert(), s.storage(),
-		simCommand(), s.schema(), s.rpkRegistry(), s.lookUpKey(), s.queue(), s.top(), s.migrate(), s.bounds(), versionCommand())
+	builders := s.commandBuilders()
+	if len(args) > 0 && builders[args[0]] != nil {
+		root.AddCommand(builders[args[0]]())
+	} else {
+		for _, build := range builders {
+			root.AddCommand(build())
+		}
+	}
 	decimalCommands(root)
 	strict(root)
 	guardPathArguments(root) // before the spellings, so that it gets the arguments that they add

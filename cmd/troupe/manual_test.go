@@ -15,8 +15,8 @@ import (
 )
 
 // manualRoot returns the commands, as they are without environment variables.
-func manualRoot() *cobra.Command {
-	root := shell{lookup: func(string) (string, bool) { return "", false }}.root()
+func manualRoot(args ...string) *cobra.Command {
+	root := shell{lookup: func(string) (string, bool) { return "", false }}.root(args...)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	return root
@@ -29,7 +29,7 @@ func manualPages(t *testing.T) []manual.Page {
 
 // parseCommandLine checks the arguments of troupe as far as that is possible without running the command.
 func parseCommandLine(args []string) error {
-	c, rest, err := manualRoot().Find(args)
+	c, rest, err := manualRoot(args...).Find(args)
 	if err != nil {
 		return err
 	}

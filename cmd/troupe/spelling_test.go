@@ -15,7 +15,8 @@ import (
 // meaningOf returns the command of a command line, and the values of the flags that its help lists.
 func meaningOf(t *testing.T, line string) string {
 	t.Helper()
-	c, rest, err := manualRoot().Find(strings.Fields(line))
+	args := strings.Fields(line)
+	c, rest, err := manualRoot(args...).Find(args)
 	if err == nil {
 		err = c.ParseFlags(rest)
 	}
