@@ -322,11 +322,23 @@ func (c *cluster) leader() (id msg.NodeID) {
 
 const batchRecords = 600 // about 10 KiB
 
+var builtBatches sync.Map // n → record.Batch
+
+// nthBatch returns a batch that all tests share, since building it costs more than replicating it.
+func nthBatch(n int) record.Batch {
+	b, ok := builtBatches.Load(n)
+	if !ok {
+		b = replicatest.Batch(7, 0, int32(n)*batchRecords, batchRecords, 1)
+		builtBatches.Store(n, b)
+	}
+	return b.(record.Batch)
+}
+
 // fill appends n batches of an idempotent producer, the seq-th and those behind it.
 func (c *cluster) fill(seq, n int) {
 	c.t.Helper()
 	for i := range n {
-		b := replicatest.Batch(7, 0, int32(seq+i)*batchRecords, batchRecords, 1)
+		b := nthBatch(seq + i)
 		c.eventually("an append", func() bool {
 			p, _ := c.nodes[c.leader()].host.Partition(clusterPartition)
 			a := appendTo(p, slices.Clone(b))

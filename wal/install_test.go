@@ -117,7 +117,7 @@ func TestInstallIsAtomic(t *testing.T) {
 // killedInstall runs Install on a disk that fails at its n-th step. It returns true if Install was completed.
 func killedInstall(t *testing.T, dir string, m Manifest, hs HardState, n int) bool {
 	disk := newCrashingDisk(-1)
-	s := openStore(t, dir, withDisk(disk), func(o *Options) { o.Fatal = func(error) {} })
+	s := openStore(t, dir, withDisk(disk), noBallast, func(o *Options) { o.Fatal = func(error) {} })
 	defer func() { disk.left.Store(0); s.Close() }()
 	waitFor(t, func() bool { return s.syncer.requestAndWait(&logSyncs{name: "p"}, syncRequest{}) == nil })
 	disk.left.Store(int64(n))
@@ -131,7 +131,7 @@ func killedInstall(t *testing.T, dir string, m Manifest, hs HardState, n int) bo
 // killedStart opens the store on a disk that fails at its n-th step. It returns true if the start was completed.
 func killedStart(t *testing.T, dir string, n int) bool {
 	disk := newCrashingDisk(n)
-	s, err := OpenStore(Options{Dir: dir, Disk: disk})
+	s, err := OpenStore(Options{Dir: dir, Disk: disk, Reserve: wholeDisk})
 	if err != nil {
 		return false
 	}

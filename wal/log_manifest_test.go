@@ -154,8 +154,11 @@ func checkChanged(t *testing.T, dir string, before, after *model, finished bool,
 	}
 }
 
+// wholeDisk is a reserve that leaves no room for a ballast.
+const wholeDisk = 1 << 50
+
 // noBallast saves the time to create it, for tests that open very many stores.
-func noBallast(o *Options) { o.Reserve = 1 << 50 }
+func noBallast(o *Options) { o.Reserve = wholeDisk }
 
 func (w *model) clone() *model {
 	c := *w

@@ -141,13 +141,13 @@ func readAll(t testing.TB, r *Reader, from, limit int64, maxBytes int) []byte {
 
 // records returns all batches in the model that end after the offset from.
 func (w *model) records(from int64) []byte {
-	var out []byte
+	var batches [][]byte
 	for _, f := range w.frames {
 		if f.Kind() == KindRecords && f.NextOffset() > from {
-			out = append(out, f.Payload()...)
+			batches = append(batches, f.Payload())
 		}
 	}
-	return out
+	return bytes.Join(batches, nil)
 }
 
 // checkLog checks that the log has the same frames, records and terms as the model.

@@ -194,7 +194,7 @@ func (w *model) checkReadable(t testing.TB, l *Log) (n int) {
 			t.Fatalf("entry %d: %v", i, err)
 		}
 	}
-	r := l.Reader()
+	r, rest := l.Reader(), w.records(0)
 	for _, f := range w.frames {
 		if f.Kind() != KindRecords {
 			continue
@@ -203,10 +203,11 @@ func (w *model) checkReadable(t testing.TB, l *Log) (n int) {
 		if err != nil && !errors.As(err, new(*DamagedError)) {
 			t.Fatalf("offset %d: %v", f.BaseOffset(), err)
 		}
-		if bytesRead > 0 && !bytes.HasPrefix(w.records(f.BaseOffset()), bytes.Join(chunks, nil)) {
+		if bytesRead > 0 && !bytes.HasPrefix(rest, bytes.Join(chunks, nil)) {
 			t.Fatalf("offset %d is served wrong", f.BaseOffset())
 		}
 		release()
+		rest = rest[len(f.Payload()):]
 	}
 	return n
 }
@@ -342,7 +343,7 @@ func corrupt(rng *rand.Rand, b []byte, at int64) []byte {
 
 func openWithoutSync(t testing.TB, dir string) (*Log, *Store) {
 	t.Helper()
-	s, err := OpenStore(Options{Dir: dir, Log: zerolog.Nop(), SegmentBytes: 16 << 10, Disk: noSyncDisk{}})
+	s, err := OpenStore(Options{Dir: dir, Log: zerolog.Nop(), SegmentBytes: 16 << 10, Disk: noSyncDisk{}, Reserve: wholeDisk})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func TestLogMatchesModel(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(12) {
 		rng := rand.New(rand.NewPCG(seed, 31))
-		small := func(o *Options) { o.SegmentBytes, o.Disk = 20<<10, noSyncDisk{} }
+		small := func(o *Options) { o.SegmentBytes, o.Disk, o.Reserve = 20<<10, noSyncDisk{}, wholeDisk }
 		s := openStore(t, scratch.Dir(t), small)
 		l := openLog(t, s, "a-0")
 		w := newModel()

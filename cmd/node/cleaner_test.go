@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/scratch"
 )
 
 // sizeOf returns the size of all logs of a topic on a node.
@@ -28,7 +29,7 @@ func sizeOf(t *testing.T, n *Node, topic string) (bytes int64) {
 
 func TestCommittedOffsetsAreCompacted(t *testing.T) {
 	t.Parallel()
-	o := options(t, t.TempDir())
+	o := options(t, scratch.Dir(t))
 	o.Static = map[string]string{"offsets.topic.num.partitions": "1", "offsets.topic.segment.bytes": "1", "log.cleaner.backoff.ms": "10"}
 	n := start(t, o)
 	createTopic(t, n, "t", 1)

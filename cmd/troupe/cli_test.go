@@ -58,8 +58,9 @@ func serveNodeWith(t *testing.T, change func(*node.Options)) (kafka, http, nats 
 	defer cancel()
 	o := node.Options{
 		ID: 1, Dir: t.TempDir(), Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: "127.0.0.1:0"}}, HTTP: "127.0.0.1:0", NATS: "127.0.0.1:0",
-		Static: map[string]string{"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2"},
-		Log:    zerolog.New(zerolog.NewTestWriter(t)).Level(zerolog.WarnLevel), Fatal: func(err error) { t.Errorf("fatal: %v", err) },
+		Static: map[string]string{"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2",
+			"transaction.state.log.num.partitions": "2"},
+		Log: zerolog.New(zerolog.NewTestWriter(t)).Level(zerolog.WarnLevel), Fatal: func(err error) { t.Errorf("fatal: %v", err) },
 	}
 	change(&o)
 	n, err := node.Start(ctx, o)

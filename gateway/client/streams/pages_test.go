@@ -25,7 +25,7 @@ func TestPagedMapEqualsAPlainMap(t *testing.T) {
 			return key
 		}
 		for step := range 6000 {
-			key, value := anyKey(), fmt.Appendf(nil, "%*d", 2*pageBytes, step)
+			key, value := anyKey(), fmt.Append(bytes.Repeat([]byte(" "), 2*pageBytes), step)
 			if random.IntN(50) > 0 {
 				value = value[len(value)-random.IntN(40):]
 			}
