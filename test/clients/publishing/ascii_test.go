@@ -51,7 +51,7 @@ func wantEncoding(t *testing.T, consumer string, got nats.Header, want string) {
 
 func TestConsumersGetASCIIHeadersIfTheyOrTheConfigAsk(t *testing.T) {
 	t.Parallel()
-	h := newTestNode(t, "offsets.topic.num.partitions=1")
+	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	publishOne := func() { h.publish(message("troupe.t", "v", protocol.Key, "Zoë", "city", "Köln", "plain", "text")) }
 	const member = `"member":"Zoë","client":"Zoë","topics":["t"],"reset":"earliest"`

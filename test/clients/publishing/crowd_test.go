@@ -112,7 +112,7 @@ func (h *testNode) arrives(flood func(topic string) (sent int64)) {
 
 // Messages without a reply subject are slowed down and not dropped, however many clients publish.
 func TestFloodWithoutRepliesIsNotDropped(t *testing.T) {
-	for _, clients := range []int64{1, 4, 64, 500} {
+	for _, clients := range long.Size([]int64{64}, []int64{1, 4, 64, 500}) {
 		t.Run(fmt.Sprint(clients, " clients"), func(t *testing.T) { floodOfPlainMessages(t, clients) })
 	}
 }
@@ -169,7 +169,7 @@ func TestThousandsOfClientsPublish(t *testing.T) {
 // Messages that wait for the creation of their topic are not dropped either.
 func TestFloodWaitsForItsNewTopic(t *testing.T) {
 	h := newTestNode(t)
-	const messages = 100_000
+	messages := long.Size[int64](20_000, 100_000)
 	payload := make([]byte, 100)
 	h.arrives(func(topic string) int64 {
 		for range messages {
@@ -184,7 +184,7 @@ func TestFloodWaitsForItsNewTopic(t *testing.T) {
 // Many topics may be created at the same time, each by its first message.
 func TestManyTopicsAreCreatedAtOnce(t *testing.T) {
 	h := newTestNode(t)
-	const topics = 200
+	topics := long.Size[int64](50, 200)
 	for i := range topics {
 		if err := h.nats.Publish(fmt.Sprint("troupe.new", i), nil); err != nil {
 			t.Fatal(err)

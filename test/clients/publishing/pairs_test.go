@@ -100,7 +100,7 @@ func exceptionFor(way string, a, b option) exception {
 // Each option is tried alone and with each other one, in each way to publish. pairs_inputs_test.go says which options a way has.
 func TestAnyTwoOptionsTakeEffectOrAreRejected(t *testing.T) {
 	long.Test(t)
-	h := newTestNode(t, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "log.write.caching=true")
+	h := newTestNode(t, "log.write.caching=true")
 	overNATS, overKafka, memory := dial("nats://"+h.node.NATSAddr()), dial("kafka://"+h.node.KafkaAddr()), client.NewMemory()
 	inMemory := func(_ *testing.T, opts ...client.Option) client.Client { return memory.Connect(opts...) }
 	for _, way := range []struct {

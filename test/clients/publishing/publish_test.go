@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -153,13 +154,13 @@ func TestSlowDecompressionDelaysOnlyItsPartition(t *testing.T) {
 	t.Parallel()
 	h := newTestNode(t)
 	h.topic("t", 2, nil)
-	long, err := batchOf(string(make([]byte, 64<<20))).Recompress(record.Gzip, 1)
+	slow, err := batchOf(string(make([]byte, long.Size(16, 64)<<20))).Recompress(record.Gzip, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	long[26]++ // the last offset delta and the count say one record more: it is refused at its end
-	long[60]++
-	long.StampProducer(-1, -1, -1) // makes the CRC right
+	slow[26]++ // the last offset delta and the count say one record more: it is refused at its end
+	slow[60]++
+	slow.StampProducer(-1, -1, -1) // makes the CRC right
 	inbox := nats.NewInbox()
 	answers, err := h.nats.SubscribeSync(inbox + ".*")
 	if err != nil {
@@ -168,12 +169,12 @@ func TestSlowDecompressionDelaysOnlyItsPartition(t *testing.T) {
 	// On a busy machine the last message may arrive only after the batch's response. A node that waits for the batch never responds first.
 	for offset := range 20 {
 		got := responsesTo(h, inbox, answers,
-			message(protocol.PartitionSubject("t", 0), string(long), protocol.Batch, protocol.BatchMagic),
+			message(protocol.PartitionSubject("t", 0), string(slow), protocol.Batch, protocol.BatchMagic),
 			message(protocol.PartitionSubject("t", 0), "behind it"),
 			message(protocol.PartitionSubject("t", 1), "refused", protocol.Acks, "2"))
 		const other = "7: offset 0"
 		own := slices.DeleteFunc(slices.Clone(got), func(response string) bool { return response == other })
-		if want := []string{fmt.Sprintf("%d: offset 0", len(long)), fmt.Sprintf("9: offset %d", offset)}; !slices.Equal(own, want) {
+		if want := []string{fmt.Sprintf("%d: offset 0", len(slow)), fmt.Sprintf("9: offset %d", offset)}; !slices.Equal(own, want) {
 			t.Fatalf("got the responses %q, want %q in this order, and %q", got, want, other)
 		}
 		if got[0] == other {

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/scratch"
 )
 
 const patience = 2 * time.Minute
@@ -36,7 +37,9 @@ type testNode struct {
 }
 
 func newTestNode(t testing.TB, configs ...string) *testNode {
-	h := &testNode{t: t, dir: t.TempDir(), static: map[string]string{}}
+	h := &testNode{t: t, dir: scratch.Dir(t), static: map[string]string{
+		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
+	}}
 	for _, c := range configs {
 		name, value, _ := strings.Cut(c, "=")
 		h.static[name] = value

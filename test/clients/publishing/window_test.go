@@ -118,7 +118,7 @@ func passes(send func(topic, id string) model.Ack, topic string) bool {
 // The leader reads the ids from the log when it gets the first message with one. Then two transactions have ended, and two are open.
 func TestIDInTransactionCountsOnceItIsCommitted(t *testing.T) {
 	t.Parallel()
-	h := newTestNode(t, "transaction.state.log.num.partitions=1")
+	h := newTestNode(t)
 	h.topic("t", 1, nil)
 	end := map[string]func(commit bool){}
 	for _, id := range []string{"aborted", "committed", "aborted later", "committed later"} {

@@ -71,7 +71,7 @@ func (c caller) publish(topic string, partitions int, values ...string) {
 // The records are led by other nodes, too, and the second consumer is at another node than the first.
 func TestAGroupGoesOnWhereItsLastConsumerEnded(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3))
+	c := start(t, 3)
 	create(t, connect(t, c), "t", 3)
 	awaitTopic(t, c, "t", 3)
 	h := call(t, c.Node(1))
@@ -91,7 +91,7 @@ func TestAGroupGoesOnWhereItsLastConsumerEnded(t *testing.T) {
 // A node that stops takes its consumers out of their groups, so that others need not wait for a timeout.
 func TestConsumersOfAStoppedNodeLeaveTheirGroup(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3))
+	c := start(t, 3)
 	k := connect(t, c)
 	create(t, k, "t", 1)
 	awaitTopic(t, c, "t", 1)
@@ -147,7 +147,7 @@ func members(t *testing.T, k client.Client, group string) []client.MemberInfo {
 
 func TestConsumersBelongToTheirUser(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
+	c := start(t, 1, cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
 	ops, ann := as(t, c, "ops", "secret"), as(t, c, "ann", "secret")
 	ops.publish("t", 1, "1")
 	own := ops.consumer("g", "t")

@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/troupe/troupe/test/cluster"
 )
 
 // assigned creates a consumer with default settings that is at the beginning of partition 0 of t.
@@ -22,7 +20,7 @@ func (c caller) assigned(group string) consumer {
 
 func TestOffsetsOfADeletedTopicDoNotApplyToANewOne(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	k, h := connect(t, c), call(t, c.Node(1))
 	create(t, k, "t", 1)
 	h.publish("t", 1, "1", "2")

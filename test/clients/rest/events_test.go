@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/long"
 )
 
 type events struct {
@@ -38,7 +38,7 @@ func (e events) values() (all []any) {
 
 func TestEventsAreReadPageByPage(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	create(t, connect(t, c), "t", 3)
 	h := call(t, c.Node(1))
 	var want []any
@@ -68,7 +68,7 @@ func TestEventsAreReadPageByPage(t *testing.T) {
 
 func TestARequestCanWaitForTheNextEvent(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	create(t, connect(t, c), "t", 2)
 	h := call(t, c.Node(1))
 	after := decode[events](t, h.want(http.StatusOK, `"events":[]`, "GET", "/events/t?from=latest", "")).After
@@ -136,7 +136,7 @@ func (s *stream) next() string {
 // A browser sends the id of the last event that it has received when it connects again, to any node.
 func TestStreamsResumeAfterTheLastEvent(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3))
+	c := start(t, 3)
 	create(t, connect(t, c), "t", 4)
 	awaitTopic(t, c, "t", 4)
 	publish := func(n int) {
@@ -172,15 +172,15 @@ func TestStreamsResumeAfterTheLastEvent(t *testing.T) {
 // A reader that stops reading holds up neither publishers nor other readers.
 func TestSlowStreamsDelayNobody(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	create(t, connect(t, c), "t", 1)
 	h := call(t, c.Node(1))
-	for range 20 {
+	for range long.Size(2, 20) {
 		h.stream("/events/t", "") // nobody reads on
 	}
 	quick := h.stream("/events/t", "")
 	large := `"` + strings.Repeat("x", 500_000) + `"`
-	for i := range 40 {
+	for i := range long.Size(12, 40) {
 		h.want(http.StatusOK, "", "POST", "/events/t", large, "Content-Type", "application/json")
 		h.want(http.StatusOK, "", "POST", "/events/t", fmt.Sprint(i), "Content-Type", "application/json")
 		if quick.next(); !strings.HasSuffix(quick.next(), fmt.Sprintf(`"value":%d}`, i)) {
@@ -191,7 +191,7 @@ func TestSlowStreamsDelayNobody(t *testing.T) {
 
 func TestRequestsForEventsSayWhatIsWrong(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	create(t, connect(t, c), "t", 1)
 	h := call(t, c.Node(1))
 	h.want(404, "40401", "GET", "/events/missing", "")
@@ -207,7 +207,7 @@ func TestRequestsForEventsSayWhatIsWrong(t *testing.T) {
 
 func TestStreamEscapesHTMLAndItsLastIDIsBehindTheMarker(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	create(t, connect(t, c), "t", 1)
 	k, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.TransactionalID("x"), kgo.DefaultProduceTopic("t"))
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 func TestLargeRecordIsReadBetweenSmallOnes(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	create(t, connect(t, c), "t", 2)
 	h := call(t, c.Node(1))
 	producer, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ProducerBatchCompression(kgo.GzipCompression()),
@@ -62,7 +62,7 @@ func TestLargeRecordIsReadBetweenSmallOnes(t *testing.T) {
 func TestLargeRecordIsReadAtAnotherNodeAlsoWithoutALinkToItsLeader(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3), cluster.Set("message.max.bytes", "8388608"))
+	c := start(t, 3, cluster.Set("message.max.bytes", "8388608"))
 	k := connect(t, c)
 	create(t, k, "t", 1)
 	awaitTopic(t, c, "t", 1)

@@ -13,13 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 )
 
 func TestNothingIsLostOrChangedWithoutNotice(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	k := connect(t, c)
 	for name, check := range map[string]func(caller, client.Client){
 		"whole records":    checkWholeRecords,

@@ -8,15 +8,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/troupe/troupe/test/cluster"
 )
 
 // The node that leads the partition dies while others wait for its answers. They send the records again to the next leader, which may have
 // them already.
 func TestRecordsAreStoredOnceThoughTheirLeaderDies(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3))
+	c := start(t, 3)
 	k := connect(t, c)
 	create(t, k, "t", 1)
 	awaitTopic(t, c, "t", 1)
@@ -59,7 +57,7 @@ func TestRecordsAreStoredOnceThoughTheirLeaderDies(t *testing.T) {
 
 func TestARequestWithTheSameIDIsStoredOnce(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	k, h := connect(t, c), call(t, c.Node(1))
 	create(t, k, "t", 3)
 	const body = `{"records":[{"value":1},{"value":2},{"key":"a","value":3}]}`

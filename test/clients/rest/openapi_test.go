@@ -6,18 +6,28 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"regexp"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/troupe/troupe/gateway/http/rest"
 )
 
-// pathParameter is a parameter in a path of the description.
-var pathParameter = regexp.MustCompile(`\\\{\w+\\\}`)
+// matchesPath reports whether a path matches one of the description, which may have parameters such as {topic}.
+func matchesPath(described, path string) bool {
+	return slices.EqualFunc(strings.Split(described, "/"), strings.Split(path, "/"), func(want, got string) bool {
+		return got == want || got != "" && strings.HasPrefix(want, "{")
+	})
+}
 
-// checkDescribed checks an answer against the OpenAPI document that the node serves. Every request of these tests is checked.
-func (c caller) checkDescribed(method, path string, a answer) {
+var descriptions sync.Map // a node's URL → rest.OpenAPI
+
+// description returns the OpenAPI document that the node serves. It is fetched once, since that costs more than most requests.
+func (c caller) description() rest.OpenAPI {
 	c.Helper()
+	if known, ok := descriptions.Load(c.url); ok {
+		return known.(rest.OpenAPI)
+	}
 	r, err := c.http.Get(c.url + "/openapi.json")
 	if err != nil {
 		c.Fatal(err)
@@ -27,11 +37,17 @@ func (c caller) checkDescribed(method, path string, a answer) {
 	if err := json.NewDecoder(r.Body).Decode(&all); err != nil {
 		c.Fatal(err)
 	}
+	descriptions.Store(c.url, all)
+	return all
+}
+
+// checkDescribed checks an answer against the node's description. Every request of these tests is checked.
+func (c caller) checkDescribed(method, path string, a answer) {
+	c.Helper()
 	path, _, _ = strings.Cut(path, "?")
-	for described, methods := range all.Paths {
-		fits := regexp.MustCompile("^" + pathParameter.ReplaceAllString(regexp.QuoteMeta(described), "[^/]+") + "$")
+	for described, methods := range c.description().Paths {
 		o, found := methods[strings.ToLower(method)]
-		if !found || !fits.MatchString(path) {
+		if !found || !matchesPath(described, path) {
 			continue
 		}
 		response, found := o.Responses[fmt.Sprint(a.status)]

@@ -14,7 +14,7 @@ import (
 // Any node takes records for all partitions, wherever these are led.
 func TestKafkaClientsReadWhatIsPublishedOverHTTP(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3))
+	c := start(t, 3)
 	k := connect(t, c)
 	create(t, k, "orders", 6)
 	awaitTopic(t, c, "orders", 6)
@@ -41,7 +41,7 @@ func TestKafkaClientsReadWhatIsPublishedOverHTTP(t *testing.T) {
 
 func TestBytesAndNullArriveAsTheyAre(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	call(t, c.Node(1)).want(http.StatusOK, `"offset":2`, "POST", "/topics/raw",
 		`{"records":[{"key":"AAE=","value":"/w=="},{"key":"AAE=","value":null},{"value":""}]}`, "Content-Type", typeBinary)
 	var got []string
@@ -56,7 +56,7 @@ func TestBytesAndNullArriveAsTheyAre(t *testing.T) {
 
 func TestRefusedRequestsPublishNothing(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Set("auto.create.topics.enable", "false"))
+	c := start(t, 1, cluster.Set("auto.create.topics.enable", "false"))
 	k, h := connect(t, c), call(t, c.Node(1))
 	create(t, k, "t", 1)
 	for _, c := range []struct {
@@ -91,7 +91,7 @@ func TestRefusedRequestsPublishNothing(t *testing.T) {
 // A record that fails does not keep the others of its request from being published.
 func TestEachRecordHasItsOutcome(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	h := call(t, c.Node(1))
 	large := strings.Repeat("x", 1<<20)
 	a := h.want(http.StatusOK, "", "POST", "/topics/t", `{"records":[{"value":"`+large+`"},{"value":1,"partition":7},{"value":2}]}`,
@@ -110,14 +110,14 @@ func TestEachRecordHasItsOutcome(t *testing.T) {
 // A page that a browser shows must not use the rights of its machine, or of its user.
 func TestPagesOfOtherSitesPublishNothing(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	call(t, c.Node(1)).want(http.StatusForbidden, "40301", "POST", "/topics/t", `{"records":[{"value":1}]}`, "Content-Type", typeJSON,
 		"Origin", "http://example.com", "Sec-Fetch-Site", "cross-site")
 }
 
 func TestRightsOverHTTPAreThoseOfTheUser(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
+	c := start(t, 1, cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
 	const body = `{"records":[{"value":1}]}`
 	ops, ann, nobody := as(t, c, "ops", "secret"), as(t, c, "ann", "secret"), as(t, c, "", "")
 	ops.want(http.StatusOK, `"offset":0`, "POST", "/topics/t", body, "Content-Type", typeJSON)

@@ -34,7 +34,7 @@ func limit(t *testing.T, c *cluster.Cluster, quota string, bytesPerSecond float6
 
 func TestClientsThatHaveUsedUpTheirQuotaAreAskedToWait(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	limit(t, c, "producer_byte_rate", 100)
 	h := call(t, c.Node(1))
 	body := `{"records":[{"value":"` + strings.Repeat("x", 100_000) + `"}]}`

@@ -40,7 +40,7 @@ func bodyFor(path string) string {
 func TestNoRouteShowsOrChangesWhatAUserHasNoRightTo(t *testing.T) {
 	t.Parallel()
 	users := map[string]string{"ops": "secret", "ann": "secret", "member": "secret"}
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(users), cluster.SuperUsers("ops"))
+	c := start(t, 1, cluster.Users(users), cluster.SuperUsers("ops"))
 	ops := as(t, c, "ops", "secret")
 	ops.want(http.StatusOK, `"offset":0`, "POST", "/topics/hidden", `{"records":[{"value":"treasure"}]}`, "Content-Type", typeJSON)
 	allowGroup(t, c)

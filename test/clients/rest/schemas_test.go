@@ -9,8 +9,6 @@ import (
 	"net/http"
 	"testing"
 	"time"
-
-	"github.com/troupe/troupe/test/cluster"
 )
 
 // typeOf returns the content type of records in a format.
@@ -19,7 +17,7 @@ func typeOf(format string) string { return "application/vnd.kafka." + format + "
 // The schema is registered at one node, and used at another.
 func TestRecordsWithSchemasAreReadAsTheyWereSent(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3))
+	c := start(t, 3)
 	k := connect(t, c)
 	one, two := call(t, c.Node(1)), call(t, c.Node(2))
 	for format, s := range map[string]struct{ schema, value, stored string }{
@@ -70,7 +68,7 @@ func TestRecordsWithSchemasAreReadAsTheyWereSent(t *testing.T) {
 
 func TestRecordsThatDoNotFitTheirSchemaAreNotPublished(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := start(t, 1)
 	k, h := connect(t, c), call(t, c.Node(1))
 	create(t, k, "t", 1)
 	const schema = `"value_schema":"{\"type\":\"record\",\"name\":\"U\",\"fields\":[{\"name\":\"n\",\"type\":\"int\"}]}"`

@@ -13,13 +13,12 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/cluster"
 )
 
 // The schema is registered at a node that has no part in the topic's partition, and must be known at once wherever records arrive.
 func TestTopicsAcceptOnlyRegisteredSchemasIfTheyAskForIt(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3))
+	c := start(t, 3)
 	k := connect(t, c)
 	config := client.TopicConfig{Partitions: 3, Configs: map[string]string{"confluent.value.schema.validation": "true"}}
 	if err := k.Admin().CreateTopic(t.Context(), "t", config); err != nil {

@@ -22,7 +22,7 @@ func readRule(user, resource, name string) string {
 // that only the withdrawal can end them.
 func TestWithdrawnAccessEndsStreamsAndConsumers(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
+	c := start(t, 1, cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
 	ops := as(t, c, "ops", "secret")
 	ops.publish("t", 1, "1")
 	ops.want(http.StatusNoContent, "", "POST", "/console/api/access/users", `{"name":"bob","password":"secret"}`)
@@ -57,7 +57,7 @@ func TestWithdrawnAccessEndsStreamsAndConsumers(t *testing.T) {
 // A removed user's requests end a moment after the removal.
 func TestRecordPublishedAfterRemovalIsNotDelivered(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret"}), cluster.SuperUsers("ops", "bob"))
+	c := start(t, 1, cluster.Users(map[string]string{"ops": "secret"}), cluster.SuperUsers("ops", "bob"))
 	ops := as(t, c, "ops", "secret")
 	ops.publish("t", 1, "1")
 	ops.want(http.StatusNoContent, "", "POST", "/console/api/access/users", `{"name":"bob","password":"secret"}`)
@@ -72,7 +72,7 @@ func TestRecordPublishedAfterRemovalIsNotDelivered(t *testing.T) {
 // One change takes Read from a consumer, and nothing from another one, whose pattern matches a topic that it could never read.
 func TestOnlyConsumerThatLostAPermissionLeavesAndCannotCommit(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
+	c := start(t, 1, cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"))
 	ops, ann := as(t, c, "ops", "secret"), as(t, c, "ann", "secret")
 	ops.publish("t", 1, "1")
 	ops.publish("described", 1, "1")

@@ -23,6 +23,13 @@ const (
 	typeV2     = "application/vnd.kafka.v2+json"
 )
 
+// start starts a cluster whose internal topics have few partitions, and so are created quickly.
+func start(t *testing.T, nodes int, more ...cluster.Option) *cluster.Cluster {
+	t.Helper()
+	return cluster.Start(t, append(more, cluster.Nodes(nodes), cluster.Room(0), cluster.Set("offsets.topic.num.partitions", "3"),
+		cluster.Set("transaction.state.log.num.partitions", "3"))...)
+}
+
 // caller sends requests to the HTTP listener of a node.
 type caller struct {
 	*testing.T

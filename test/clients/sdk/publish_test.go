@@ -90,8 +90,9 @@ func aFlushWaitsForAllAcknowledgements(t *testing.T, w *world) {
 	p := c.Publisher()
 	var acknowledged atomic.Int64
 	for round := range 20 {
+		ctx := w.ctx()
 		for i := range 50 {
-			p.PublishAsync(w.ctx(), message(topic, fmt.Sprintf("key%d=v", i))).Then(func(client.Ack, error) {
+			p.PublishAsync(ctx, message(topic, fmt.Sprintf("key%d=v", i))).Then(func(client.Ack, error) {
 				time.Sleep(100 * time.Microsecond) // an application that takes its time
 				acknowledged.Add(1)
 			})
@@ -108,8 +109,9 @@ func keysStayInOrderInTheirPartition(t *testing.T, w *world) {
 	topic := w.topic(c, 4)
 	p := c.Publisher(client.Compress("zstd"))
 	var last *client.Future
+	ctx := w.ctx()
 	for i := range 2000 {
-		last = p.PublishAsync(w.ctx(), message(topic, fmt.Sprintf("key%d=%05d", i%20, i)))
+		last = p.PublishAsync(ctx, message(topic, fmt.Sprintf("key%d=%05d", i%20, i)))
 	}
 	if err := p.Flush(w.ctx()); err != nil {
 		t.Fatal(err)

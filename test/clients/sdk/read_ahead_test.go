@@ -18,7 +18,7 @@ func stuckPartitionsShareABoundedReadAhead(t *testing.T, w *world) {
 	}
 	t.Parallel()
 	const partitions, each, size, maxMiB = 16, 256, 32 << 10, 112
-	c := w.connect()
+	c, ctx := w.connect(), w.ctx()
 	topic := w.topic(c, partitions+1)
 	p := c.Publisher(client.PartitionBy(client.ByPartition), client.Compress("lz4"), client.BatchBytes(8*size))
 	values := make([][size]byte, 8)
@@ -26,7 +26,7 @@ func stuckPartitionsShareABoundedReadAhead(t *testing.T, w *world) {
 		rand.Read(values[i][:size/10])
 	}
 	for i := range int32(partitions * each) {
-		p.PublishAsync(w.ctx(), client.Message{Topic: topic, Partition: i % partitions, Value: values[i/partitions%8][:]})
+		p.PublishAsync(ctx, client.Message{Topic: topic, Partition: i % partitions, Value: values[i/partitions%8][:]})
 	}
 	w.must(p.Close(w.ctx()))
 

@@ -55,7 +55,7 @@ func onlyGuiltyMessagesOfARejectedBatchFail(t *testing.T, w *world) {
 		{client.Linger(0)}, {client.WithAcks(client.AcksLeader)},
 		{client.Linger(time.Minute)}, {client.Linger(time.Minute), client.BatchBytes(4000)}, // no resent batch may linger
 	} {
-		topic, p := w.pickyTopic(c), c.Publisher(options...)
+		topic, p, ctx := w.pickyTopic(c), c.Publisher(options...), w.ctx()
 		var futures []*client.Future
 		var valid []int
 		for n := range 3000 {
@@ -71,7 +71,7 @@ func onlyGuiltyMessagesOfARejectedBatchFail(t *testing.T, w *world) {
 			default:
 				valid = append(valid, n)
 			}
-			futures = append(futures, p.PublishAsync(w.ctx(), m))
+			futures = append(futures, p.PublishAsync(ctx, m))
 			if n%100 == 0 { // so that rejections arrive between the calls
 				time.Sleep(time.Millisecond)
 			}
@@ -93,10 +93,10 @@ func aTransactionSplitsBatchesThatAreTooLarge(_ *testing.T, w *world) {
 	p := client.NewTransactionalPublisher(c, topic, client.TransactionTimeout(5*patience))
 	var committed []int
 	for round := range 4 {
-		tx := w.begin(p)
+		tx, ctx := w.begin(p), w.ctx()
 		var futures []*client.Future
 		for n := round * 2000; n < (round+1)*2000; n++ {
-			futures = append(futures, tx.PublishAsync(w.ctx(), numberedMessage(topic, n)))
+			futures = append(futures, tx.PublishAsync(ctx, numberedMessage(topic, n)))
 			if round%2 == 1 {
 				committed = append(committed, n)
 			}

@@ -15,8 +15,9 @@ import (
 func (w *world) fill(c client.Client, topic string, partition int32, key []byte, n int) {
 	w.Helper()
 	p := c.Publisher(client.PartitionBy(client.ByPartition), client.Linger(time.Minute))
+	ctx := w.ctx()
 	for i := range n {
-		p.PublishAsync(w.ctx(), client.Message{Topic: topic, Partition: partition, Key: key, Value: fmt.Append(nil, i)})
+		p.PublishAsync(ctx, client.Message{Topic: topic, Partition: partition, Key: key, Value: fmt.Append(nil, i)})
 	}
 	w.must(p.Close(w.ctx()))
 }

@@ -3,6 +3,7 @@ package sdk
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
 )
 
 // behaviour lists what a client does over every protocol.
@@ -171,9 +173,13 @@ func (w *world) is(name string) bool { return strings.Contains(w.Name(), "/"+nam
 func oneNode(t *testing.T) *cluster.Cluster {
 	t.Helper()
 	return cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.LogLevel("warn"),
+		cluster.Set("offsets.topic.num.partitions", "3"), cluster.Set("transaction.state.log.num.partitions", "3"),
 		cluster.Set("group.initial.rebalance.delay.ms", "0"), cluster.Set("group.min.session.timeout.ms", "1000"),
 		cluster.Set("group.consumer.min.heartbeat.interval.ms", "200"), cluster.Set("group.consumer.heartbeat.interval.ms", "200"))
 }
+
+// aboutConnections selects the rows of behaviour that the default set runs over WebSocket, which differs from NATS only in its connection.
+var aboutConnections = regexp.MustCompile(`come back|members share|large jobs|close|cut off|outage|cancelled`)
 
 // The clients leave no goroutine behind. This test is not parallel, because other tests have goroutines, too.
 func TestClientsBehaveTheSameOverEachProtocol(t *testing.T) {
@@ -188,11 +194,26 @@ func TestClientsBehaveTheSameOverEachProtocol(t *testing.T) {
 			t.Parallel()
 			number := new(atomic.Int64)
 			for _, b := range behaviour {
+				if way.name == "websocket" && !aboutConnections.MatchString(b.name) {
+					continue
+				}
 				t.Run(b.name, func(t *testing.T) {
 					b.test(t, &world{T: t, dial: dials[i], number: number})
 				})
 			}
 		})
+	}
+}
+
+func TestClientsBehaveTheSameOverWebSocket(t *testing.T) {
+	long.Test(t)
+	dial, number := dialer(oneNode(t).WebSocket()), new(atomic.Int64)
+	before := goleak.IgnoreCurrent()
+	t.Cleanup(func() { goleak.VerifyNone(t, before) })
+	for _, b := range behaviour {
+		if !aboutConnections.MatchString(b.name) {
+			t.Run("websocket/"+b.name, func(t *testing.T) { b.test(t, &world{T: t, dial: dial, number: number}) })
+		}
 	}
 }
 
@@ -220,6 +241,7 @@ func (w *world) connect(opts ...client.Option) client.Client {
 	return c
 }
 
+// ctx returns a context for one step. It costs more than publishing a message, so long loops share one.
 func (w *world) ctx() context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	w.Cleanup(cancel)
@@ -255,13 +277,13 @@ func (w *world) addPartitions(c client.Client, topic string, total int32) {
 // publish publishes "key=value" pairs, or values, in order.
 func (w *world) publish(c client.Client, topic string, pairs ...string) {
 	w.Helper()
-	p := c.Publisher()
+	p, ctx := c.Publisher(), w.ctx()
 	var futures []*client.Future
 	for _, pair := range pairs {
-		futures = append(futures, p.PublishAsync(w.ctx(), message(topic, pair)))
+		futures = append(futures, p.PublishAsync(ctx, message(topic, pair)))
 	}
 	for i, f := range futures {
-		if _, err := f.Wait(w.ctx()); err != nil {
+		if _, err := f.Wait(ctx); err != nil {
 			w.Fatalf("publishing %s: %v", pairs[i], err)
 		}
 	}
