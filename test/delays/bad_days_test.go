@@ -86,7 +86,7 @@ func TestMoreRejectedRecordsThanHoldsAreDeliveredOnceAndSpreadWithoutKeys(t *tes
 }
 
 func TestPlannedHandoversAbortNoDelivery(t *testing.T) {
-	sim.Test(t, *seeds/2, func(t *testing.T, s *sim.Scenario) {
+	sim.Test(t, max(*seeds/2, 1), func(t *testing.T, s *sim.Scenario) {
 		c, l := s.Client(), newLedger()
 		createTopics(t, c, target, 2, 1)
 		time.Sleep(3 * time.Second)

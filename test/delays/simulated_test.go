@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	seeds     = flag.Int("delays.seeds", long.Size(2, 4), "how many seeds of faults to simulate")
+	seeds     = flag.Int("delays.seeds", long.Size(1, 4), "how many seeds of faults to simulate")
 	firstSeed = flag.Uint64("delays.seed", 1, "the first of them")
 	restarts  = flag.Int("delays.restarts", 0, "how many real nodes to restart during deliveries")
 )

@@ -3,12 +3,14 @@ package sim_test
 import (
 	"testing"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
 // Every node's disk is damaged, one after the other: a bit of the synced data flips, or all of it is lost. The other
 // replicas repair a damaged log, and fill a lost disk again.
 func TestDamagedDisksAreRepaired(t *testing.T) {
+	long.Test(t)
 	p, err := sim.ParsePlan(`
 seed 3
 nodes 3
@@ -40,6 +42,7 @@ at 36s rot 2 for 1s`)
 // Bits flip on the disks of two nodes, one after the other. Neither replica can lead without the other, so the intact
 // one continues alone until a new replica has taken the place of the damaged one.
 func TestDamagedReplicaOfTwoIsReplaced(t *testing.T) {
+	long.Test(t)
 	p, err := sim.ParsePlan(`
 seed 7
 nodes 2
@@ -67,6 +70,7 @@ at 30s rot 1 for 1s`)
 // The disks of two nodes are set back to what they had five seconds before, one after the other. The nodes must notice
 // that their replicas are obsolete, and get new ones.
 func TestOlderDiskGetsNewReplicas(t *testing.T) {
+	long.Test(t)
 	for _, files := range []string{"false", "true"} {
 		p, err := sim.ParsePlan(`
 seed 4

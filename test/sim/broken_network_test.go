@@ -91,6 +91,7 @@ func TestLeadersLeaveABrokenNetworkUntilItIsRepaired(t *testing.T) {
 }
 
 func TestLeadersStayUnlessAMajorityHasABetterNetwork(t *testing.T) {
+	long.Test(t)
 	everyLink := func(impair func(c *Cluster, a, b int)) func(*Cluster) {
 		return func(c *Cluster) {
 			c.onAll(func(id int) { impair(c, id, id%3+1); impair(c, id%3+1, id); c.Run(200 * time.Millisecond) })
@@ -122,6 +123,7 @@ func TestLeadersStayUnlessAMajorityHasABetterNetwork(t *testing.T) {
 
 // Nodes 1 and 2 are sick, as they are the smaller part. Yet they have the majority of some partitions.
 func TestEachPartitionIsLedOnTheSideOfItsMajority(t *testing.T) {
+	long.Test(t)
 	p := Draw(3, 5, 0)
 	p.knobs.files = false
 	c := New(t, p.apply)

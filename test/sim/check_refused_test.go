@@ -6,10 +6,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // The checker finds a batch that was refused and is in the log, whichever it learns first.
 func TestStoredRefusedBatchIsFound(t *testing.T) {
+	long.Test(t)
 	refusal := errors.New("the disk is full; nothing was appended")
 	for name, tt := range map[string]struct {
 		after  time.Duration

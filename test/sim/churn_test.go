@@ -77,6 +77,7 @@ func TestNamesAreSoonExplained(t *testing.T) {
 
 // Administrators create and delete topics successfully, and a wrong answer to them is found.
 func TestChurnIsEffectiveAndChecked(t *testing.T) {
+	long.Test(t)
 	churned := func() *Cluster {
 		c := New(t, Nodes(3))
 		c.Churn()

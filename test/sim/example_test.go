@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -71,6 +72,7 @@ func TestSimulatedFaultsTakeEffect(t *testing.T) {
 
 // A simulated power loss drops unsynced data, so it would show a log that acknowledges records before they are synced.
 func TestPowerLossDropsUnsyncedData(t *testing.T) {
+	long.Test(t)
 	lost, kept := 0, 0
 	for seed := range uint64(20) {
 		c := sim.New(t, sim.Seed(seed), sim.Nodes(1))

@@ -96,6 +96,7 @@ func TestLoneRecordCostsFourMessagesAndNoTick(t *testing.T) {
 }
 
 func TestBusyGroupsStopTickingAfterEachFault(t *testing.T) {
+	long.Test(t)
 	c, _ := newIdleCluster(t, 3)
 	c.ProduceEvery("orders", 3, 50*time.Millisecond)
 	for _, kind := range []string{"kill", "cut", "reopen", "stick", "transfer", "drop-entries", "full"} {

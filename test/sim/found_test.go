@@ -31,6 +31,7 @@ func TestControllerOutOfTouchWaits(t *testing.T) {
 // TestAMoveIsKeptBeforeItIsReported is what seed 1015 found: a partition had moved to one node, which lost power when the others had
 // deleted their replicas. That it had moved was not on its disk, so it waited for their votes for ever.
 func TestAMoveIsKeptBeforeItIsReported(t *testing.T) {
+	long.Test(t)
 	for seed := range uint64(12) {
 		c := sim.New(t, sim.Seed(seed), sim.Nodes(3))
 		c.CreateTopic("orders", 1, 3)
@@ -49,6 +50,7 @@ func TestAMoveIsKeptBeforeItIsReported(t *testing.T) {
 // With syncs of a tenth of a second or more, the two replicas that were left interrupted each other's elections for up to nine
 // terms.
 func TestOneElectionIsEnoughWithSlowDisks(t *testing.T) {
+	long.Test(t)
 	for _, sync := range []time.Duration{100 * time.Millisecond, 400 * time.Millisecond, 1500 * time.Millisecond} {
 		for seed := range uint64(5) {
 			c := sim.New(t, sim.Seed(seed), sim.Nodes(3))

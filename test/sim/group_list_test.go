@@ -9,10 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/test/long"
 )
 
 // A switchover deletes the copied offsets of groups that this list lacks, and backups and imports leave them out.
 func TestListOfAllGroupsIsCompleteWhileCoordinatorsAreElected(t *testing.T) {
+	long.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		const want = 20
 		east, _ := newPair(t, 1)

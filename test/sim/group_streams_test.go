@@ -8,9 +8,10 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
-var threadSeeds = flag.Int("sim.threads", long.Size(2, 4), "how many seeds have a streams group")
+var threadSeeds = flag.Int("sim.threads", 4, "how many seeds have a streams group")
 
 func TestTasksAreActiveOnceAndStreamsGroupsSettle(t *testing.T) {
+	long.Test(t)
 	for seed := range uint64(*threadSeeds) {
 		p := Draw(seed, 3, 30*time.Second)
 		p.Works = []string{"orders", streamsWork}

@@ -4,9 +4,12 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestLeadersReturnSoonAfterEveryRollingRestart(t *testing.T) {
+	long.Test(t)
 	c := New(t, Seed(1), Nodes(3))
 	c.CreateTopic("orders", 6, 3)
 	led := func() []int {

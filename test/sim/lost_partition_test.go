@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -208,6 +209,7 @@ func TestReplicaOfAnUnfinishedMoveSavesALostPartition(t *testing.T) {
 
 // The bucket's checker fails if an object is overwritten, or one of the lost log is deleted.
 func TestRestartedPartitionKeepsItsObjects(t *testing.T) {
+	long.Test(t)
 	s := newSolo(t, fourNodes(t, true), "solo", tieredConfigs(false))
 	var kept []string
 	for _, key := range []string{"first", "second", "third"} {
@@ -253,6 +255,7 @@ func TestRestartedStagingPartitionDeliversEachNewRecordOnce(t *testing.T) {
 }
 
 func TestLinkRefillsARestartedCopyAndKeepsThatOfARestartedSource(t *testing.T) {
+	long.Test(t)
 	synctest.Test(t, func(t *testing.T) {
 		east, west := newPair(t, 1)
 		source := newSolo(t, east.Cluster, "solo", nil)

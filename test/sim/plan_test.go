@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 // TestPlansAreText holds that a plan that is written and read again is the same plan.
@@ -46,6 +48,7 @@ func TestInvalidPlansAreRefused(t *testing.T) {
 
 // TestSeedsDiffer holds that seeds differ in kind, and do not cost a run its own way.
 func TestSeedsDiffer(t *testing.T) {
+	long.Test(t)
 	sums := map[uint64]bool{}
 	for seed := uint64(1); seed <= 4; seed++ {
 		for range 2 {

@@ -37,14 +37,15 @@ func TestManualShowsTheTestedExample(t *testing.T) {
 // The example is copied to a user's module twice: as it is, and with the manual's commit before the processing.
 func TestExampleInItsOwnModulePassesAndFindsAnEarlyCommit(t *testing.T) {
 	long.Test(t)
-	correct := replaceOnce(t, readFile(t, exampleFile), "sim.Test(t, 10,", "sim.Test(t, 100,")
+	correct := readFile(t, exampleFile)
 	const work = "if err := sim.Work("
 	bug := manual.Read(t, examplePage).Section(t, "read-a-failure", "go")[0].Text
 	planted := replaceOnce(t, replaceOnce(t, correct, work, bug+"\n"+work), "TestEveryOrderIsBilled", "TestEarlyCommit")
+	planted = replaceOnce(t, planted, "sim.Test(t, 10,", "sim.Test(t, 100,") // it stops at the first seed that fails
 	out := testInOwnModule(t, map[string]string{"correct_test.go": correct, "planted_test.go": planted, "other_test.go": otherExamples(t)})
 
-	if got := strings.Count(out, "--- PASS: TestEveryOrderIsBilled/seed="); got != 100 {
-		t.Errorf("the example passed %d seeds, want 100", got)
+	if got := strings.Count(out, "--- PASS: TestEveryOrderIsBilled/seed="); got != 10 {
+		t.Errorf("the example passed %d seeds, want 10", got)
 	}
 	for _, want := range []string{
 		`--- PASS: TestOrderIsRead `, `--- PASS: TestOrderSurvivesANode `,

@@ -31,6 +31,7 @@ func runUntil(c *Cluster, limit time.Duration, holds func() bool) time.Duration 
 
 // Voters that campaign within a round trip of each other split the vote, again and again.
 func TestDistantReplicasElectALeaderSoon(t *testing.T) {
+	long.Test(t)
 	for _, tt := range []struct {
 		name  string
 		end   func(c *Cluster, id int)
@@ -43,7 +44,7 @@ func TestDistantReplicasElectALeaderSoon(t *testing.T) {
 			for _, trip := range []time.Duration{30 * time.Millisecond, 100 * time.Millisecond, 150 * time.Millisecond} {
 				t.Run(fmt.Sprint(tt.name, "/", replicas, " replicas/", trip), func(t *testing.T) {
 					var took []time.Duration
-					for seed := range long.Size[uint64](2, 6) {
+					for seed := range uint64(6) {
 						took = append(took, timeElection(newRegions(t, seed, replicas, trip), tt.end))
 					}
 					slices.Sort(took)

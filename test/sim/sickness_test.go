@@ -82,6 +82,7 @@ func (c *Cluster) orderLeaders() []int {
 var eagerRetention = map[string]string{"log.retention.check.interval.ms": "200"}
 
 func TestLeadersStayIfAllNodesAreSick(t *testing.T) {
+	long.Test(t)
 	for name, set := range map[string]func(c *Cluster, id int, on time.Duration){
 		"full":   func(c *Cluster, id int, on time.Duration) { c.FillDisk(id, on > 0) },
 		"slow":   func(c *Cluster, id int, on time.Duration) { c.SlowDisk(id, on*time.Duration(2+id)*time.Second/2) },

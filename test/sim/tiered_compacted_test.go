@@ -173,6 +173,7 @@ func TestErasedValueStaysErasedWhenTieringIsEnabledAgain(t *testing.T) {
 }
 
 func TestKeyStaysDeletedIfTheUploaderHasNotCompacted(t *testing.T) {
+	long.Test(t)
 	e := newErasure(t)
 	e.alter(msg.BrokerResource, "1", "log.cleaner.threads=0")
 	e.write("ann", []byte("address"))

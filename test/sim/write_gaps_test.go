@@ -17,6 +17,7 @@ import (
 // These tests bound how long producers wait. test/cluster injects the same faults into real nodes, and only logs the times.
 
 func TestWritesResumeSoonAfterFailover(t *testing.T) {
+	long.Test(t)
 	for _, tt := range []struct {
 		name          string
 		end           func(c *Cluster, id int)
