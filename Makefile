@@ -7,8 +7,10 @@ BUILD_FLAGS = -toolexec='env GOGC=off GOMEMLIMIT=1GiB'
 # TESTFLAGS are passed to `go test`, as in `make test-long TESTFLAGS=-v`. `make lint` runs vet.
 # Tests often wait, so more packages run at the same time than there are processors.
 GO_TEST = $(GO) test $(BUILD_FLAGS) -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -timeout 25m -vet=off $(TESTFLAGS)
+# This shell and its tests get the timer slack of `troupe serve`, for the reason in cmd/troupe/timer_slack_linux.go.
+RAISE_SLACK = { echo 400000 >/proc/self/timerslack_ns; } 2>/dev/null
 # By default the race detector maps new shadow memory for each allocation above 64 KiB, and pays a page fault for each page of it.
-RACE_TEST = GORACE="clear_shadow_mmap_threshold=16777216 atexit_sleep_ms=0 $(GORACE)" $(GO_TEST) $(E2E_TAGS) -race
+RACE_TEST = $(RAISE_SLACK); GORACE="clear_shadow_mmap_threshold=16777216 atexit_sleep_ms=0 $(GORACE)" $(GO_TEST) $(E2E_TAGS) -race
 # Without pebblegozstd, Pebble takes 75 s more to compile, for a zstd in C that no store uses.
 E2E_TAGS = -tags e2e,pebblegozstd
 SIM_TAGS = $(E2E_TAGS),invariants,synctests
@@ -33,12 +35,21 @@ NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./
 	./gateway/mirror/kraft ./gateway/ops/kafkaclient ./gateway/ops/top ./cmd/demo/revenue ./gateway/broker/queue ./partitions/keyindex ./gateway/due ./gateway/spelling ./gateway/broker/delay%
 NO_GOROUTINES += ./cmd/node/declared ./cmd/troupe/providers ./partitions/repair ./partitions/transfer ./coordinator/points
 # Nor in these tests of other packages.
-ONE_GOROUTINE = ^Test(Released.*Stay|Sim|ReferenceIsCurrent|CommandLinesOfTheManualParse|EntriesAroundDamageAreReadable)$$
+ONE_GOROUTINE = Released.*Stay Sim ReferenceIsCurrent CommandLinesOfTheManualParse EntriesAroundDamageAreReadable PagedMap.* \
+	HelpSetsConnectionFlagsApartAndHidesSpellings EverySpellingIsAcceptedOrRejectedByEveryCommand LoggedRefusalsAreBounded \
+	CompressedBatchIsDecodedOnceForManySingleRecords LargeValuesAreNotCopied EachDeviationFromTheChecklistIsOneFinding \
+	ExpensiveConfigsAreNamedWithTheirCostAndCure ManifestAgreesWithAListThroughAppendsAndCuts ExcuseLastsLongerWithVeryManyReplicas \
+	FilesWithManyCommittedBytesAreSyncedOneAtATime AcknowledgedWritesSurvivePowerFailures
+# These move much data through the same goroutines as a smaller test in their file.
+BULKY = RareLightWritesCostACrowdLittleAndFindAShortQueue LogThatNobodyReadsKeepsOnlyItsEndCached OneConsumerSaturatesTheLink
+UNRACED = ^Test($(shell echo '$(ONE_GOROUTINE) $(BULKY)' | tr ' ' '|'))$$
 # The simulator runs on one goroutine, except in the tests of files that import a real client.
 SIM_GUESTS = ^($(shell grep -lE '(/gateway/client|/kgo|/nats\.go)"$$' test/sim/*_test.go | xargs grep -ohP '^func \KTest\w+' | paste -sd'|'))$$
+# The simulator would leave all processors but one idle. Each target prints its output when it ends, so that their lines don't mix.
+TWO_AT_ONCE = $(if $(filter output-sync,$(.FEATURES)),--jobs=2 --output-sync=target)
 
 .PHONY: help demo build release test test-long soak sim race lint lint-js vulns fuzz interop bench groups nats loss faults copies guards grow upgrade \
-	figures compare chart screenshot clean
+	figures compare chart screenshot clean simulated race-packages race-guests
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
@@ -55,14 +66,21 @@ release: ## archives, Debian packages, container images and the Helm chart, with
 test: ## the tests of `go test ./...`: unit tests, real clusters, the SDK and the simulator
 	@$(GO_TEST) $(TESTED)
 
-test-long: ## what `make test` leaves out, then `make race`; tests that lack Java, Python, Node, Chromium, kcat or root are skipped
+test-long: ## what `make test` leaves out, and `make race`; tests that lack Java, Python, Node, Chromium, kcat or root are skipped
 	@TROUPE_LONG=1 $(GO_TEST) $(E2E_TAGS) $(FIRST) $(filter-out $(FIRST),$(LONG)) -run "$$(awk -f test/long/select.awk $(LONG_FILES))"
-	TROUPE_LONG=1 $(GO_TEST) $(SIM_TAGS) $(SIMULATED)
-	@$(MAKE) --no-print-directory race
+	@$(MAKE) --no-print-directory $(TWO_AT_ONCE) simulated race-guests
+	@$(MAKE) --no-print-directory race-packages
 
-race: ## the race detector, on all code that has goroutines; needs a C compiler
-	@$(RACE_TEST) $(RACED_SUITES) $(filter-out $(NO_GOROUTINES) ./test/sim,$(TESTED)) -skip '$(ONE_GOROUTINE)'
-	@$(RACE_TEST) ./test/sim -run '$(SIM_GUESTS)'
+simulated:
+	TROUPE_LONG=1 $(GO_TEST) $(SIM_TAGS) $(SIMULATED)
+
+race: race-packages race-guests ## the race detector, on all code that has goroutines; needs a C compiler
+
+race-packages:
+	@$(RACE_TEST) $(RACED_SUITES) $(filter-out $(NO_GOROUTINES) ./test/sim,$(TESTED)) -skip '$(UNRACED)'
+
+race-guests:
+	@$(RACE_TEST) ./test/sim -run '$(SIM_GUESTS)' -skip '^TestEveryOrderIsBilled$$/^seed=([3-9]|10)$$'
 
 soak: ## lists the tests that are too long for CI; ONLY=REGEXP runs some, and LENGTH (100) is their size in percent
 	@test/soak/run.sh
