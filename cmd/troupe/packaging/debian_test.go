@@ -15,7 +15,7 @@ import (
 
 func TestDebianPackageBringsUnitSettingsAndProgram(t *testing.T) {
 	long.NeedCommands(t, "dpkg-deb")
-	p, err := compile(".", "linux/"+runtime.GOARCH)
+	p, err := compile(".", "linux/"+runtime.GOARCH, os.Getenv("GOFLAGS"))
 	if err != nil {
 		t.Fatal(err)
 	}

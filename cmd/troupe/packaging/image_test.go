@@ -15,7 +15,7 @@ import (
 
 func TestImageRunsTheProgramWithoutRootOrShell(t *testing.T) {
 	long.NeedCommands(t, "tar")
-	p, err := compile(".", "linux/"+runtime.GOARCH)
+	p, err := compile(".", "linux/"+runtime.GOARCH, os.Getenv("GOFLAGS"))
 	if err != nil {
 		t.Fatal(err)
 	}

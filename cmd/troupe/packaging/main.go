@@ -19,6 +19,7 @@ type options struct {
 	out       string // the directory for the results
 	signKey   string // an SSH key to sign the checksums with; "" for none
 	unclean   bool   // accepts sources that are in no commit
+	goFlags   string // "" for a release; tests pass their GOFLAGS, to reuse compiled packages
 }
 
 func main() {
@@ -47,7 +48,7 @@ func release(o options) error {
 	var p program
 	for _, platform := range o.platforms {
 		var err error
-		if p, err = compile(o.program, platform); err != nil {
+		if p, err = compile(o.program, platform, o.goFlags); err != nil {
 			return fmt.Errorf("building %s for %s: %w", o.program, platform, err)
 		}
 		if err := checkVersion(p.info.Main.Version); err != nil && !o.unclean {

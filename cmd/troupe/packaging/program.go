@@ -23,7 +23,7 @@ type program struct {
 }
 
 // compile builds a static binary without symbol tables. Stack traces and profiles don't need these.
-func compile(pkg, platform string) (program, error) {
+func compile(pkg, platform, goFlags string) (program, error) {
 	goos, goarch, ok := strings.Cut(platform, "/")
 	if !ok {
 		return program{}, fmt.Errorf("platform %q is not OS/ARCH", platform)
@@ -36,7 +36,7 @@ func compile(pkg, platform string) (program, error) {
 	file := filepath.Join(dir, "troupe")
 	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=auto", "-ldflags=-s -w", "-o", file, pkg)
 	// GOFLAGS and the levels of instructions that a machine prefers would change the binary.
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+goos, "GOARCH="+goarch, "GOFLAGS=", "GOAMD64=v1", "GOARM64=v8.0")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+goos, "GOARCH="+goarch, "GOFLAGS="+goFlags, "GOAMD64=v1", "GOARM64=v8.0")
 	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
 		return program{}, err

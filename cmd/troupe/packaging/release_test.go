@@ -20,7 +20,8 @@ import (
 func built(t *testing.T, signKey string) (dir, archive string) {
 	t.Helper()
 	dir = t.TempDir()
-	o := options{program: ".", platforms: []string{runtime.GOOS + "/" + runtime.GOARCH}, out: dir, signKey: signKey, unclean: true}
+	o := options{program: ".", platforms: []string{runtime.GOOS + "/" + runtime.GOARCH}, out: dir, signKey: signKey, unclean: true,
+		goFlags: os.Getenv("GOFLAGS")}
 	if err := release(o); err != nil {
 		t.Fatal(err)
 	}
