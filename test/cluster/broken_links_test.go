@@ -172,7 +172,7 @@ func (p *pulse) visit(ctx context.Context, t testing.TB, bootstrap []string, top
 			p.mu.Unlock()
 		}
 		cl.Close()
-		time.Sleep(200 * time.Millisecond) // other clusters need the processors, too
+		time.Sleep(500 * time.Millisecond) // other clusters need the processors, too
 	}
 }
 

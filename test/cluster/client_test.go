@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/internal/poll"
 )
 
 // operator is an administrative client.
@@ -169,7 +170,7 @@ func await(t testing.TB, what string, holds func() bool) {
 
 func awaitWithin(t testing.TB, within time.Duration, what string, holds func() bool) {
 	t.Helper()
-	for until := time.Now().Add(within); time.Now().Before(until); time.Sleep(20 * time.Millisecond) {
+	for begun := time.Now(); time.Now().Before(begun.Add(within)); poll.Pause(begun) {
 		if holds() {
 			return
 		}

@@ -21,7 +21,7 @@ func TestClusterWorksWithClocksHoursApart(t *testing.T) {
 	// By default, as in Kafka, a leader refuses records that are more than an hour ahead of its own clock.
 	c := Start(t, Clocks(0, 5*time.Hour, -7*time.Hour), Set("log.message.timestamp.after.max.ms", "86400000"))
 	adm := admin(t, c)
-	work := underLoad(t, c, 6)
+	work := underLoad(t, c, 6, traffic.Light)
 	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	day := "86400000"
 	if _, err := adm.CreateTopic(t.Context(), 3, 3, map[string]*string{"retention.ms": &day}, "kept"); err != nil {

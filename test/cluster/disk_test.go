@@ -20,7 +20,7 @@ func TestFullDiskAffectsOnlyItsNode(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
-	work := underLoad(t, c, 6)
+	work := underLoad(t, c, 6, traffic.Light)
 	full := c.Node(2)
 	full.FillDisk()
 	await(t, "some partition is led by another node and goes on", func() bool {
@@ -50,7 +50,7 @@ func TestFailedSyncEndsOnlyItsNode(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
-	work := underLoad(t, c, 6)
+	work := underLoad(t, c, 6, traffic.Dense)
 	broken := c.Node(2)
 	broken.BreakDisk()
 	if code := broken.AwaitExit(); code != node.ExitStorage {
@@ -70,7 +70,7 @@ func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
 	t.Parallel()
 	c := Start(t, SegmentBytes(512<<10))
 	adm := admin(t, c)
-	work := underLoad(t, c, 1)
+	work := underLoad(t, c, 1, traffic.Dense)
 	rotten := c.Node(2)
 	// A start reads only the last file for sure, and takes corruption of its unsynced end for a torn write.
 	await(t, "there are sealed files, and the last one is long", func() bool {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +29,7 @@ func TestEndOffsetsIncludeAcknowledgedRecords(t *testing.T) {
 	asked := make(chan int)
 	go func() { asked <- askForEnds(working, t, c, work) }()
 	await(t, "every partition is written to", func() bool { return len(work.Partitions()) == 12 })
-	for i := range 6 {
+	for i := range max(failovers(), len(c.nodes)) {
 		n := c.nodes[i%3]
 		for _, what := range []string{"drain", "undrain"} {
 			n.setService(t, n.ID, what)
@@ -76,7 +77,8 @@ func askForEnds(ctx context.Context, t *testing.T, c *Cluster, work *traffic.Tra
 		node, least := c.nodes[i%len(c.nodes)].ID, work.Ends()
 		resp, err := cl.Broker(int(node)).Request(ctx, req)
 		if err != nil {
-			continue // it was killed
+			time.Sleep(5 * time.Millisecond) // it was killed
+			continue
 		}
 		for _, p := range resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions {
 			if p.ErrorCode != 0 {

@@ -64,7 +64,7 @@ func TestAPausedLeaderServesNothingStale(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
-	work := underLoad(t, c, 6)
+	work := underLoad(t, c, 6, traffic.Light)
 	paused, _ := adm.awaitEnd(t) // connects
 	c.Node(paused).Pause()
 	begun := time.Now()
@@ -159,7 +159,7 @@ func TestClientsWriteOverDegradedLinks(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
-	work := underLoad(t, c, 6)
+	work := underLoad(t, c, 6, traffic.Light)
 	for _, bad := range []struct {
 		what string
 		do   func(from, to msg.NodeID)

@@ -17,10 +17,11 @@ type load struct {
 }
 
 // underLoad creates a topic with three replicas, and starts producers and a consumer.
-func underLoad(t testing.TB, c *Cluster, partitions int32) *load {
+func underLoad(t testing.TB, c *Cluster, partitions int32, pace traffic.Pace) *load {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	l := &load{traffic.New(c.Bootstrap()...), t, stop, make(chan error, 2)}
+	l.Pace = pace
 	t.Cleanup(stop)
 	if err := l.Create(t.Context(), partitions, 3); err != nil {
 		t.Fatal(err)

@@ -90,7 +90,7 @@ func TestChangesSucceedWhileControllersDie(t *testing.T) {
 	t.Parallel()
 	c := Start(t, Nodes(3))
 	adm := admin(t, c)
-	for round := range 6 {
+	for round := range failovers() {
 		controller := msg.NoNode
 		await(t, "the metadata log has a leader and three voters", func() bool {
 			log := adm.metadataLog(t)

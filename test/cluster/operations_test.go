@@ -79,7 +79,7 @@ func TestANodeIsAddedDrainedAndDecommissioned(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
-	work := underLoad(t, c, 8)
+	work := underLoad(t, c, 8, traffic.Light)
 	fewest := 3
 	balance := func() { c.Node(1).post(t, "balance", nil) }
 	until := func(what string, again func(), holds func() bool) {

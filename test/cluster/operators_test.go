@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/manual"
@@ -71,7 +72,7 @@ func (c *Cluster) total(t testing.TB, name string) (sum float64) {
 func (c *Cluster) awaitTotals(t testing.TB, want map[string]float64) {
 	t.Helper()
 	var wrong []string
-	for until := time.Now().Add(hangAfter); time.Now().Before(until); time.Sleep(50 * time.Millisecond) {
+	for begun := time.Now(); time.Now().Before(begun.Add(hangAfter)); poll.Pause(begun) {
 		wrong = nil
 		for name, value := range want {
 			if got := c.total(t, name); got != value {

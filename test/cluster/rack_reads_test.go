@@ -23,7 +23,7 @@ func TestEveryProtocolReadsFromItsRack(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
 	c := Start(t, Nodes(4), Room(0), Racks("a", "b", "c", "c"), Set("rack.aware.reads.enable", "true"),
-		Set("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"))
+		Set("offsets.topic.num.partitions", "4"), Set("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"))
 	adm := admin(t, c, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if _, err := adm.CreateTopic(t.Context(), 1, 3, map[string]*string{"leader.racks": new("a,b")}, "orders"); err != nil {
 		t.Fatal(err)

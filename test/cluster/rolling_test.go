@@ -14,7 +14,7 @@ func TestRollingRestartCausesNoProducerErrors(t *testing.T) {
 	t.Parallel()
 	c := Start(t)
 	adm := admin(t, c)
-	work := underLoad(t, c, 12)
+	work := underLoad(t, c, 12, traffic.Dense)
 	var longest time.Duration
 	for _, n := range c.All() {
 		work.Gap()

@@ -18,7 +18,8 @@ func TestClientsOfASecureClusterLogIn(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
 	const password = `a "b\`
-	c := Start(t, Room(0), Users(map[string]string{"admin": password, "ann": "c"}), SuperUsers("admin"))
+	c := Start(t, Room(0), Users(map[string]string{"admin": password, "ann": "c"}), SuperUsers("admin"),
+		Set("offsets.topic.num.partitions", "3"))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	connect := func(url, user, password string) (client.Client, error) {

@@ -16,8 +16,9 @@ import (
 	"github.com/troupe/troupe/test/program"
 )
 
-var sickRows = flag.String("cluster.sick", "hung disk,recreated node",
-	"the faults for TestSickNodeLosesNothingAndHeals, separated by commas, or all")
+const usualSickRows = "hung disk,recreated node"
+
+var sickRows = flag.String("cluster.sick", usualSickRows, "the faults for TestSickNodeLosesNothingAndHeals, separated by commas, or all")
 
 // Each fault must be named by everything that reports health, its remedy must work, and then nothing may be reported any more.
 //
@@ -58,7 +59,11 @@ func (f sickFault) start(t *testing.T) *monitored {
 
 func (f sickFault) measure(t *testing.T) (row string) {
 	m := f.start(t)
-	work, sick := underLoad(t, m.Cluster, 3), m.last()
+	pace := traffic.Dense // to fill segments, and to measure pauses
+	if *sickRows == usualSickRows {
+		pace = traffic.Light
+	}
+	work, sick := underLoad(t, m.Cluster, 3, pace), m.last()
 	leads := func() (some bool) {
 		for _, p := range m.admin.partitions(t, traffic.Topic) {
 			some = some || p.Leader == sick.ID

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"errors"
 	"math/rand/v2"
 	"net"
@@ -137,8 +138,8 @@ func (w *wires) pass(to, from net.Conn, along way) {
 	go w.arrive(to, from, along, pieces)
 	lost := false
 	var sent time.Time // when the last piece has left, at the bandwidth
+	buffer := make([]byte, 16<<10)
 	for {
-		buffer := make([]byte, 16<<10)
 		n, err := from.Read(buffer)
 		if n > 0 {
 			later, open := w.open(along)
@@ -150,7 +151,7 @@ func (w *wires) pass(to, from net.Conn, along way) {
 					sent = now
 				}
 				sent = sent.Add(w.timeToSend(along, n))
-				pieces <- piece{buffer[:n], sent.Add(later)}
+				pieces <- piece{bytes.Clone(buffer[:n]), sent.Add(later)}
 			}
 		}
 		if err != nil {
@@ -201,13 +202,13 @@ func (w *wires) open(along way) (later time.Duration, open bool) {
 	}
 }
 
-func (w *wires) timeToSend(along way, bytes int) time.Duration {
+func (w *wires) timeToSend(along way, size int) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.bandwidth[along] <= 0 {
 		return 0
 	}
-	return time.Duration(bytes) * time.Second / time.Duration(w.bandwidth[along])
+	return time.Duration(size) * time.Second / time.Duration(w.bandwidth[along])
 }
 
 func (w *wires) isSilent(along way) bool {

@@ -64,7 +64,7 @@ func startWith(t *testing.T, s security) *securedNode {
 		n.tls, args = makeCertificates(t, dir), append(args, "--tls", dir)
 	}
 	n.addresses["http"] = process.Start(t, process.Dir(scratch.Dir(t)), process.Listeners(listeners...), process.Args(args...)).HTTP
-	n.web = &http.Client{Transport: &http.Transport{TLSClientConfig: n.tls}, Timeout: bystanderDeadline,
+	n.web = &http.Client{Transport: &http.Transport{TLSClientConfig: n.tls, MaxIdleConnsPerHost: probesAtOnce}, Timeout: bystanderDeadline,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	t.Cleanup(n.web.CloseIdleConnections)
 	for _, name := range []string{existing, secret} {

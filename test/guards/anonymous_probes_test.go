@@ -29,9 +29,11 @@ type probe struct {
 	send            func() outcome
 }
 
+const probesAtOnce = 32
+
 // sendProbes sends several at a time, since a node delays each rejection.
 func sendProbes(all []probe) []outcome {
-	outcomes, slots := make([]outcome, len(all)), make(chan struct{}, 32)
+	outcomes, slots := make([]outcome, len(all)), make(chan struct{}, probesAtOnce)
 	var sending sync.WaitGroup
 	for i, p := range all {
 		slots <- struct{}{}

@@ -3,6 +3,7 @@
 package guards
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -100,11 +101,24 @@ func (c class) serves(admits, permits, permitsOther bool) bool {
 		authorized: admits && permits}[c]
 }
 
+var allSecurities = flag.Bool("anonymous.all", false, "test clients without credentials with every combination of settings")
+
+// isDistinct selects each set of listeners once, and the other settings with one listener that authenticates and one that does not,
+// which is all that expect asks of listeners. They have no TLS, since each probe pays for a handshake. A client without a certificate
+// is also tried where NATS admits it and Kafka does not.
+func isDistinct(s security) bool {
+	return !slices.ContainsFunc(s.listeners, usesTLS) ||
+		!s.everyone && (s.natsAuth == "auto" || s.natsAuth == "optional" && s.listeners[0] == mutualTLS)
+}
+
 func TestClientsWithoutCredentialsGetOnlyWhatTheManualSays(t *testing.T) {
 	apis, routes := advertisedAPIs(t), httpRoutes(t)
 	for _, listeners := range [][]string{{"SASL_PLAINTEXT"}, {"PLAINTEXT"}, {"SSL"}, {mutualTLS}, {"PLAINTEXT", "SASL_SSL"}} {
 		for _, natsAuth := range []string{"auto", "on", "optional", "off"} {
 			for _, everyone := range []bool{false, true} {
+				if !*allSecurities && !isDistinct(security{listeners, natsAuth, everyone}) {
+					continue
+				}
 				t.Run(fmt.Sprintf("%s/nats_%s/everyone_%v", strings.Join(listeners, "_"), natsAuth, everyone), func(t *testing.T) {
 					if listeners[0] != "SASL_PLAINTEXT" || natsAuth != "auto" || everyone {
 						long.Test(t)
@@ -136,7 +150,11 @@ func testWithoutCredentials(t *testing.T, s security, apis []api, routes []strin
 	if s.natsAuth != "auto" { // which concerns no other listener
 		probes = slices.DeleteFunc(probes, func(p probe) bool { return p.listener != "nats" })
 	}
-	for _, name := range slices.Sorted(maps.Keys(policies)) {
+	names := slices.Sorted(maps.Keys(policies))
+	if n.tls != nil && !*allSecurities {
+		names = []string{"no ACLs", "off", "wildcard"} // which tell whether a listener counts as one that authenticates
+	}
+	for _, name := range names {
 		n.enforce(t, policies[name])
 		for i, got := range sendProbes(probes) {
 			p := probes[i]

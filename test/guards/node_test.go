@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
@@ -109,12 +110,17 @@ func makeCertificates(t *testing.T, dir string) *tls.Config {
 // await repeats a step of the setup until it succeeds.
 func await(t *testing.T, what string, step func() outcome) {
 	t.Helper()
-	deadline := time.Now().Add(bystanderDeadline)
+	awaitWithin(t, bystanderDeadline, what, step)
+}
+
+func awaitWithin(t *testing.T, deadline time.Duration, what string, step func() outcome) {
+	t.Helper()
+	begun := time.Now()
 	for got := step(); got.verdict != succeeded; got = step() {
-		if time.Now().After(deadline) {
+		if time.Now().After(begun.Add(deadline)) {
 			t.Fatalf("%s: got %v, want success", what, got)
 		}
-		time.Sleep(20 * time.Millisecond)
+		poll.Pause(begun)
 	}
 }
 
@@ -184,7 +190,7 @@ func (n *node) peak() (mib int64, alive bool) {
 }
 
 func (n *node) watchMemory() {
-	for tick := time.Tick(10 * time.Millisecond); ; {
+	for tick := time.Tick(50 * time.Millisecond); ; {
 		select {
 		case <-n.Exited():
 			return

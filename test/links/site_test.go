@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/parallel"
 	"github.com/troupe/troupe/test/program"
@@ -107,12 +108,12 @@ func check(t *testing.T, err error) {
 // await repeats try until it returns nil.
 func await(t *testing.T, try func() error) {
 	t.Helper()
-	deadline := time.Now().Add(hangAfter)
+	begun := time.Now()
 	for err := try(); err != nil; err = try() {
-		if time.Now().After(deadline) {
+		if time.Now().After(begun.Add(hangAfter)) {
 			t.Fatalf("after %s: %v", hangAfter, err)
 		}
-		time.Sleep(100 * time.Millisecond)
+		poll.Pause(begun)
 	}
 }
 

@@ -89,6 +89,9 @@ func order() *kgo.Record {
 		Headers: []kgo.RecordHeader{{Key: "h", Value: []byte{1}}}, Timestamp: time.Now().Add(-time.Duration(rand.IntN(20*24)) * time.Hour)}
 }
 
+// writePause limits the records, each of which is copied twice and read several times.
+const writePause = 100 * time.Millisecond
+
 // write writes to all topics but balances until the context ends: with each codec, and in transactions of which every third is
 // aborted.
 func write(ctx context.Context, t *testing.T, at string) {
@@ -98,7 +101,7 @@ func write(ctx context.Context, t *testing.T, at string) {
 	for _, codec := range codecs {
 		cl := client(t, at, kgo.ProducerBatchCompression(codec), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		writers.Go(func() {
-			for ctx.Err() == nil {
+			for ; ctx.Err() == nil; time.Sleep(writePause) {
 				stamped := order()
 				stamped.Topic = "stamped"
 				produce(t, cl, order(), order(), order(), order(), order(), stamped)
@@ -108,6 +111,7 @@ func write(ctx context.Context, t *testing.T, at string) {
 	transactional := client(t, at, kgo.TransactionalID("mover"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	writers.Go(func() {
 		for n := 0; ctx.Err() == nil; n++ {
+			time.Sleep(writePause)
 			if err := transactional.BeginTransaction(); err != nil {
 				t.Error(err)
 				return

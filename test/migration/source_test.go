@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/kafka"
+	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/internal/process"
 )
 
@@ -31,8 +32,8 @@ group.share.heartbeat.interval.ms=500
 // await waits for an event.
 func await(t *testing.T, event string, happened func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(4 * time.Minute); !happened(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
+	for begun := time.Now(); !happened(); poll.Pause(begun) {
+		if time.Now().After(begun.Add(4 * time.Minute)) {
 			t.Fatalf("after 4 minutes it is not true that %s", event)
 		}
 	}

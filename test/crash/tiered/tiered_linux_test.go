@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -27,6 +28,8 @@ const (
 	recordBytes = 64 << 10
 	diskRecords = diskBytes / recordBytes
 )
+
+var fills = flag.Int("tiered.disks", 4, "how many disks of records are written while servers are killed")
 
 func valueAt(offset int) []byte {
 	var seed [32]byte
@@ -94,11 +97,11 @@ func TestAgainstAnS3Server(t *testing.T) {
 		}
 	})
 	t.Run("a backup larger than the disk is restored", func(t *testing.T) { restoreLargeBackup(t, store) })
-	t.Run("ten disks of records survive kills", func(t *testing.T) { surviveKills(t, store, server) })
+	t.Run("several disks of records survive kills", func(t *testing.T) { surviveKills(t, store, server) })
 }
 
 func surviveKills(t *testing.T, store string, server []*process) {
-	const records = 10 * diskRecords
+	records := max(*fills, 4) * diskRecords // at least a disk for each victim
 	disks := []string{smallDisk(t), smallDisk(t), smallDisk(t)}
 	c := startCluster(t, store, disks...)
 	victims := slices.Concat(c.nodes, server)

@@ -13,9 +13,15 @@ import (
 
 const producers = 4
 
-// producerPause follows 50 records, so that a producer sends up to 10,000 a second. Faults meet records in flight at any
-// time then, and the brokers and other tests keep most of the processors.
-const producerPause = 5 * time.Millisecond
+// Pace is the pause of a producer after 50 records.
+type Pace time.Duration
+
+const (
+	// Dense keeps records in flight at any time, for faults of a moment, such as a kill. It takes about one processor.
+	Dense = Pace(5 * time.Millisecond)
+	// Light is for faults that last, which meet records at any pace.
+	Light = Pace(200 * time.Millisecond)
+)
 
 // maxWaiting limits the records of one producer that wait for one partition. An unavailable partition gets no more, so
 // that the others continue. The client's own buffer limit would block all partitions.
@@ -102,7 +108,7 @@ func (t *Traffic) produce(ctx context.Context, name string) error {
 	p := &producer{t: t, cl: cl, name: name, waiting: make([]int32, partitions)}
 	for ctx.Err() == nil {
 		if !p.next(ctx) || p.number%50 == 0 {
-			time.Sleep(producerPause)
+			time.Sleep(time.Duration(t.Pace))
 		}
 	}
 	return nil

@@ -24,6 +24,8 @@ type place struct {
 
 // Traffic holds what was acknowledged to the producers, over all rounds.
 type Traffic struct {
+	// Pace is Dense, unless it is set before Run.
+	Pace      Pace
 	bootstrap []string
 
 	mu    sync.Mutex
@@ -43,7 +45,7 @@ type Traffic struct {
 // New returns a Traffic for the broker or cluster at these addresses.
 func New(bootstrap ...string) *Traffic {
 	return &Traffic{bootstrap: bootstrap, acked: map[place]string{}, behind: map[int32]int64{}, waits: map[int32]*waiting{},
-		read: map[place]string{}}
+		read: map[place]string{}, Pace: Dense}
 }
 
 // Continued returns a Traffic with the acknowledgements of t, to be verified through other addresses.
@@ -51,7 +53,7 @@ func Continued(t *Traffic, bootstrap ...string) *Traffic {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return &Traffic{bootstrap: bootstrap, acked: t.acked, behind: t.behind, count: t.count, waits: map[int32]*waiting{}, read: t.read,
-		changed: t.changed}
+		changed: t.changed, Pace: t.Pace}
 }
 
 func (t *Traffic) client(opts ...kgo.Opt) (*kgo.Client, error) {
