@@ -48,7 +48,8 @@ func (w *workload) startFeatures(earlier string) {
 func (w *workload) produceOnce(transactional bool) worker {
 	return func(ctx context.Context, s *session) error {
 		return w.publish(ctx, s, payments, func(value string) error {
-			options := []kgo.Opt{kgo.SeedBrokers(w.bootstrap[s.node]), kgo.MetadataMinAge(50 * time.Millisecond), kgo.ProducerLinger(0)}
+			options := []kgo.Opt{kgo.SeedBrokers(w.bootstrap[s.node]), kgo.MetadataMinAge(50 * time.Millisecond), kgo.ProducerLinger(0),
+				kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond })}
 			if transactional {
 				options = append(options, kgo.TransactionalID(value), kgo.TransactionTimeout(10*time.Second))
 			}

@@ -124,7 +124,7 @@ func (w *workload) publishRESTWithKeys(ctx context.Context, s *session) error {
 
 // fetchREST keeps its position through all errors, so it must get each record of the topic once.
 func (w *workload) fetchREST(ctx context.Context, s *session) error {
-	for query := ""; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+	for query := ""; ctx.Err() == nil; time.Sleep(workPause) {
 		var page struct {
 			Events []struct{ Value string }
 			After  string
@@ -155,7 +155,7 @@ func (w *workload) joinREST(ctx context.Context, s *session) error {
 	}
 	defer func() { _ = call(w.Context(), http.MethodDelete, created.URI, "", nil, "Content-Type", v2) }()
 	err := call(ctx, http.MethodPost, created.URI+"/subscription", `{"topics": ["`+orders+`"]}`, nil, "Content-Type", v2)
-	for ; err == nil; time.Sleep(50 * time.Millisecond) {
+	for ; err == nil; time.Sleep(workPause) {
 		var records []struct{ Value string }
 		err = call(ctx, http.MethodGet, created.URI+"/records?timeout=500", "", &records, "Accept", "application/vnd.kafka.json.v2+json")
 		for _, r := range records {
@@ -167,7 +167,7 @@ func (w *workload) joinREST(ctx context.Context, s *session) error {
 
 // registerSchemas registers schemas that differ in their names.
 func (w *workload) registerSchemas(ctx context.Context, s *session) error {
-	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+	for ; ctx.Err() == nil; time.Sleep(workPause) {
 		name := fmt.Sprint("Schema", w.values.Add(1))
 		schema := fmt.Sprintf(`{"type":"record","name":%q,"fields":[]}`, name)
 		var registered struct{ ID int }

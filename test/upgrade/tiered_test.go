@@ -28,7 +28,7 @@ func objectStore(t *testing.T) process.Option {
 
 // startTiering has leaders of both releases extend each other's manifests, and read each other's objects.
 func (w *workload) startTiering() {
-	createTopic(w.T, w.bootstrap, history, int32(len(w.nodes)), map[string]*string{"segment.ms": new("250")})
+	createTopic(w.T, w.bootstrap, history, int32(len(w.nodes)), map[string]*string{"segment.ms": new("1000")})
 	c := w.connect()
 	defer c.Close()
 	w.await(func() error { // this is rejected until all nodes have found the store's marker

@@ -23,6 +23,8 @@ const (
 	orders = "orders"
 	// patience is how long all clients may take to make progress. A group may first have to give up a member of a restarted node.
 	patience = 3 * time.Minute
+	// workPause is the time between the steps of a client. There are dozens, so some request is nearly always in flight.
+	workPause = 300 * time.Millisecond
 	// noNode is the index of no node.
 	noNode = -1
 )
@@ -111,7 +113,7 @@ func (w *workload) start(workers map[string]worker) (stop func()) {
 			s := &session{name: fmt.Sprintf("%s of node %d", name, node+1), node: node}
 			w.clients = append(w.clients, s)
 			running.Go(func() {
-				for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+				for ; ctx.Err() == nil; time.Sleep(workPause) {
 					if err := work(ctx, s); err != nil {
 						s.lastError.Store(err.Error())
 					}
@@ -125,7 +127,7 @@ func (w *workload) start(workers map[string]worker) (stop func()) {
 
 // publish calls send with new values for a topic until it fails.
 func (w *workload) publish(ctx context.Context, s *session, topic string, send func(value string) error) error {
-	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+	for tick := time.Tick(workPause); ctx.Err() == nil; <-tick {
 		value := fmt.Sprintf("%d from %s", w.values.Add(1), s.name)
 		if err := send(value); err != nil {
 			return err
