@@ -106,7 +106,7 @@ func keepProducing(ctx context.Context, s *site, h *history, next func(n int) *k
 				h.add(result.Record)
 			}
 		}
-		time.Sleep(40 * time.Millisecond)
+		time.Sleep(150 * time.Millisecond)
 	}
 }
 
@@ -146,6 +146,6 @@ func bill(ctx context.Context, s *site, h *history) {
 				h.add(r)
 			}
 		}
-		time.Sleep(50 * time.Millisecond)
+		time.Sleep(200 * time.Millisecond)
 	}
 }

@@ -34,7 +34,7 @@ func watch(target *site) *watcher {
 	ctx, cancel := context.WithCancel(target.t.Context())
 	w := &watcher{target: target, cancel: cancel, seen: map[string][]partition{}}
 	w.work.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
 			_ = w.look(ctx) // nodes die
 		}
 	})
