@@ -17,9 +17,16 @@ import (
 var prepared = map[string]func(*testing.T, *cluster.Cluster){"transactions": openTransaction, "links": startSource,
 	"queues": rejectJobs}
 
+// startCluster starts one with small internal topics, whose 150 replicas each would cost more than most tests.
+func startCluster(t *testing.T, opts ...cluster.Option) *cluster.Cluster {
+	t.Helper()
+	return cluster.Start(t, append(opts, cluster.Direct(), cluster.Set("offsets.topic.num.partitions", "3"),
+		cluster.Set("transaction.state.log.num.partitions", "3"), cluster.Set("group.initial.rebalance.delay.ms", "0"))...)
+}
+
 // startSource starts a cluster that a link can copy from.
 func startSource(t *testing.T, _ *cluster.Cluster) {
-	source := cluster.Start(t).Node(1)
+	source := startCluster(t, cluster.Nodes(1)).Node(1)
 	t.Setenv("SOURCE_KAFKA", source.Kafka)
 	t.Setenv("SOURCE_HTTP", "http://"+source.HTTP)
 }
@@ -33,7 +40,7 @@ func TestPagesInBrowser(t *testing.T) {
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".test.mjs")
 		t.Run(name, func(t *testing.T) {
-			c := cluster.Start(t, cluster.Nodes(3))
+			c := startCluster(t, cluster.Nodes(3))
 			if prepare := prepared[name]; prepare != nil {
 				prepare(t, c)
 			}
@@ -44,7 +51,7 @@ func TestPagesInBrowser(t *testing.T) {
 
 func TestPeopleLogInAndOut(t *testing.T) {
 	path := long.NeedBrowser(t)
-	c := cluster.Start(t, cluster.Nodes(3), cluster.Users(map[string]string{"ann": "secret"}), cluster.SuperUsers("ann"))
+	c := startCluster(t, cluster.Nodes(3), cluster.Users(map[string]string{"ann": "secret"}), cluster.SuperUsers("ann"))
 	run(t, "testdata/login.secured.mjs", "CHROMIUM="+path, "CONSOLE=https://"+c.Node(1).HTTP, "OTHER=https://"+c.Node(2).HTTP)
 }
 

@@ -19,7 +19,7 @@ import (
 // Eve may describe a classic group and a transactional id, but not the topic that they use.
 func TestNoPageNamesATopicThatItsUserMayNotDescribe(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
+	c := startCluster(t, cluster.Nodes(1), cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
 	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLSConfig()}}
 	send := func(user, method, path, body string) string {
 		q, err := http.NewRequest(method, "https://"+c.Node(1).HTTP+"/console/api/"+path, strings.NewReader(body))

@@ -16,7 +16,7 @@ import (
 
 // A refusal must not say whether the topic exists.
 func TestMessagesNeedTheRightToReadTheirTopic(t *testing.T) {
-	c := cluster.Start(t, cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
+	c := startCluster(t, cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
 	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLSConfig()}}
 	send := func(user, method, path, body string) (status int, answer string) {
 		q, err := http.NewRequest(method, "https://"+c.Node(1).HTTP+"/console/api/topics"+path, strings.NewReader(body))
@@ -75,7 +75,7 @@ func TestMessagesNeedTheRightToReadTheirTopic(t *testing.T) {
 
 // The node that serves the page asks the other nodes in the name of its user.
 func TestPagesShowWhatTheirUserMaySee(t *testing.T) {
-	c := cluster.Start(t, cluster.Nodes(3), cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
+	c := startCluster(t, cluster.Nodes(3), cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
 	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLSConfig()}}
 	type node struct {
 		Bytes int64
@@ -127,7 +127,7 @@ func TestPagesShowWhatTheirUserMaySee(t *testing.T) {
 
 // These requests have no counterpart in Kafka's protocol, so the console checks the rights itself.
 func TestChangesOfTheClusterNeedRights(t *testing.T) {
-	c := cluster.Start(t, cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
+	c := startCluster(t, cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
 	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLSConfig()}}
 	for _, request := range []string{
 		"POST nodes/1/drain", "POST nodes/1/undrain", "POST balance", "POST leaders", "GET groups/billing/why", "GET transactions/mover",

@@ -49,7 +49,7 @@ func holdBack(t *testing.T, c *cluster.Cluster, login ...kgo.Opt) {
 func TestTransactionsAreNamedOnlyToThoseWhoCanDescribeThem(t *testing.T) {
 	long.Test(t) // the landing page reports a transaction after 15 s
 	t.Parallel()
-	c := cluster.Start(t, cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
+	c := startCluster(t, cluster.Users(map[string]string{"ops": "secret", "eve": "secret"}), cluster.SuperUsers("ops"))
 	browser := &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: c.TLSConfig()}}
 	send := func(user, method, path, body string) string {
 		q, err := http.NewRequest(method, "https://"+c.Node(1).HTTP+"/console/api/"+path, strings.NewReader(body))
