@@ -23,7 +23,7 @@ import (
 )
 
 // publishPause is how long a login pauses after each record, so that there are processors left for the others.
-const publishPause = 100 * time.Millisecond
+const publishPause = 400 * time.Millisecond
 
 // goClient is a login of a Go library.
 type goClient struct {

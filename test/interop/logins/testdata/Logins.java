@@ -56,7 +56,7 @@ public class Logins {
         for (int n = 0; !ended; n++) {
             producer.send(new ProducerRecord<>(topic, 0, null, String.valueOf(n))).get();
             System.out.println("acked " + topic + " " + n);
-            Thread.sleep(100);
+            Thread.sleep(400);
         }
         System.out.println("done " + topic);
     }

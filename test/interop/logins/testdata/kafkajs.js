@@ -55,7 +55,7 @@ async function run(login) {
   for (let n = 0; !ended; n++) {
     await forever(() => producer.send({ topic, acks: -1, messages: [{ value: String(n), partition: 0 }] }));
     console.log("acked", topic, n);
-    await pause(100);
+    await pause(400);
   }
   console.log("done", topic);
 }

@@ -59,7 +59,7 @@ def publish(login, send):
                 return say("done", login)
             send(str(n).encode())
             say("acked", login, n)
-            time.sleep(0.1)
+            time.sleep(0.4)
 
     forever(work)
 

@@ -58,7 +58,7 @@ async function run(login) {
       if (m.headers?.get("Troupe-Error")) throw new Error(m.string());
     });
     console.log("acked", topic, n);
-    await pause(100);
+    await pause(400);
   }
   console.log("done", topic);
 }
