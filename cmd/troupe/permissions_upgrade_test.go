@@ -16,7 +16,7 @@ func TestOperatorsMissNothingHiddenBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
 	kafka, http, peers := ports.Free(t, 2), ports.Free(t, 2), ports.Free(t, 2)
 	serve := func(binary string, i int) {
-		cmd := exec.CommandContext(t.Context(), binary, "serve", "--id", fmt.Sprint(i+1), "--data", scratch.Dir(t), "--http", http[i],
+		cmd := exec.CommandContext(t.Context(), binary, "serve", "--node-id", fmt.Sprint(i+1), "--data", scratch.Dir(t), "--http", http[i],
 			"--kafka", "SASL_PLAINTEXT="+kafka[i], "--peer", peers[i], "--seeds", peers[0], "--nats", "off", "--nats-routes", "off",
 			"--set", "sasl.oauthbearer.unsecured.tokens=true", "--set", "super.users=User:admin",
 			"--set", "transaction.state.log.num.partitions=1")
