@@ -178,6 +178,9 @@ func TestOperatorsNeedOnlyTheManualsPermissionsAndMissNothingHidden(t *testing.T
 	}
 	s.await("hidden", "cluster status", " 1 without a leader")
 	s.await("hidden", "partition recover --leaderless --node 3 --unsafe --yes", "ACLs hide topics")
+	if got := s.readConsole("admin", "topics/shop.single"); !strings.Contains(got, `"in_sync":[`) {
+		t.Errorf("got %s, want a list as the ISR of a partition without a leader, since the page fails on null", got)
+	}
 }
 
 // startACLCluster is newACLShell with three nodes and an object store.
@@ -250,14 +253,20 @@ func (s aclShell) beginTransaction(id, topic string) string {
 // wantInConsole checks the data of the console's first page, which must name none of the topics of shop.
 func (s aclShell) wantInConsole(who, want string) {
 	s.Helper()
-	q, _ := http.NewRequestWithContext(s.Context(), http.MethodGet, "http://"+s.env["TROUPE_OPERATOR"]+"/console/api/cluster", nil)
+	if got := s.readConsole(who, "cluster"); !strings.Contains(got, want) || strings.Contains(got, "shop.") {
+		s.Errorf("the console for %s: got %s, want %s, and no name of a topic", who, got, want)
+	}
+}
+
+func (s aclShell) readConsole(who, path string) string {
+	s.Helper()
+	q, _ := http.NewRequestWithContext(s.Context(), http.MethodGet, "http://"+s.env["TROUPE_OPERATOR"]+"/console/api/"+path, nil)
 	q.Header.Set("Authorization", "Bearer "+unsignedTokenOf(who))
 	r, err := http.DefaultClient.Do(q)
 	if err != nil {
 		s.Fatal(err)
 	}
 	defer r.Body.Close()
-	if got, _ := io.ReadAll(r.Body); !strings.Contains(string(got), want) || strings.Contains(string(got), "shop.") {
-		s.Errorf("the console for %s: got %s, want %s, and no name of a topic", who, got, want)
-	}
+	body, _ := io.ReadAll(r.Body)
+	return string(body)
 }
