@@ -10,7 +10,7 @@ import (
 var headlines = []struct{ label, section, row, kafka string }{
 	{"One producer, batches of 16 KiB: MiB/s", durability, "6 x 16 KiB x 1: MiB/s", kafkaCaching},
 	{"The same, when Kafka syncs too: MiB/s", durability, "6 x 16 KiB x 1: MiB/s", kafkaSyncing},
-	{"Four producers, batches of 1 KiB, 96 partitions: MiB/s", "stream", "96 x 1 KiB x 4: MiB/s", kafkaCaching},
+	{"Two producers, records of 900 kB: MiB/s", "shapes", "records of 900 kB: MiB/s", kafkaCaching},
 	{"Four transactional producers: transactions/s", "transactions", "4 producers: transactions/s", kafkaCaching},
 	{"1,000 records per second: p99 latency in ms", "latency", "1000/s over 4: p99 ms", kafkaCaching},
 	{"A light client beside eight bulk producers: p99 latency in ms", "crowd", "8 producers: light client p99 ms", kafkaCaching},
