@@ -132,13 +132,7 @@ func (s *settings) declare(f *pflag.FlagSet) {
 		"names by which clients may reach the schema registry and the REST API, `HOST,…`, beside private ones and those that --kafka "+
 			"advertises; other Host headers are rejected, to prevent DNS rebinding; https://HOST is a site that a proxy makes "+
 			"of this node")
-	f.StringVar(&s.openIDIssuer, "openid-issuer", "",
-		"`URL` of an OpenID Connect (OIDC) provider, at which people can log in with their browser")
-	f.StringVar(&s.openIDClient, "openid-client", "", "client `ID` that this provider has given to the cluster")
-	f.StringVar(&s.openIDSecret, "openid-secret", "", "`FILE` with the secret of this client, if it has one")
-	f.StringSliceVar(&s.openIDScopes, "openid-scopes", nil,
-		"`SCOPES` to request from this provider beside openid, with commas (default: those of its scopes that may have the user's "+
-			"name and groups)")
+	s.declareOpenID(f)
 	f.StringSliceVar(&s.seeds, "seeds", nil,
 		"--peer addresses of nodes of the cluster to join, `HOST:PORT,…`; empty nodes with the same seeds found a cluster together "+
 			"(default: an empty node founds a cluster of its own)")

@@ -3,9 +3,21 @@ package main
 import (
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/http/session"
 )
+
+func (s *settings) declareOpenID(f *pflag.FlagSet) {
+	f.StringVar(&s.openIDIssuer, "openid-issuer", "",
+		"`URL` of an OpenID Connect (OIDC) provider, at which people can log in with their browser")
+	f.StringVar(&s.openIDClient, "openid-client", "", "client `ID` that this provider has given to the cluster")
+	f.StringVar(&s.openIDSecret, "openid-secret", "", "`FILE` with the secret of this client, if it has one")
+	f.StringSliceVar(&s.openIDScopes, "openid-scopes", nil,
+		"`SCOPES` to request from this provider beside openid, with commas (default: those of its scopes that may have the user's "+
+			"name and groups)")
+}
 
 // openID returns the provider of identities at which people log in, nil if there is none.
 func (s *settings) openID() *session.OpenID {

@@ -162,8 +162,8 @@ func (q *request) describeTopics(listed []*metadata.Topic, names ...string) ([]T
 			Policy: policy(name), RetentionMs: ms(name), RetentionBytes: bytes(name)}
 		list[i].Parts = make([]Partition, len(t.Partitions))
 		for n, p := range t.Partitions {
-			list[i].Parts[n] = Partition{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: append([]int32{}, p.ISR...),
-				Start: -1, End: -1, Bytes: -1}
+			list[i].Parts[n] = Partition{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas,
+				InSync: append([]int32{}, p.ISR...), Start: -1, End: -1, Bytes: -1}
 		}
 	}
 	measureLogs(q.Context(), cl, found.Brokers, list)
