@@ -60,7 +60,7 @@ func (n *node) fill(t *testing.T, topic string, partitions int32, batch []byte) 
 // awaitWithinMemory repeats a step until it succeeds, or the node has exceeded its memory.
 func (n *node) awaitWithinMemory(t *testing.T, what string, step func() outcome) {
 	t.Helper()
-	awaitWithin(t, requestDeadline/2, what, func() outcome {
+	await(t, what, func() outcome {
 		got := step()
 		peak, alive := n.peak()
 		if !alive || peak >= memoryMiB {

@@ -110,14 +110,9 @@ func makeCertificates(t *testing.T, dir string) *tls.Config {
 // await repeats a step of the setup until it succeeds.
 func await(t *testing.T, what string, step func() outcome) {
 	t.Helper()
-	awaitWithin(t, bystanderDeadline, what, step)
-}
-
-func awaitWithin(t *testing.T, deadline time.Duration, what string, step func() outcome) {
-	t.Helper()
 	begun := time.Now()
 	for got := step(); got.verdict != succeeded; got = step() {
-		if time.Now().After(begun.Add(deadline)) {
+		if time.Now().After(begun.Add(bystanderDeadline)) {
 			t.Fatalf("%s: got %v, want success", what, got)
 		}
 		poll.Pause(begun)
@@ -190,7 +185,7 @@ func (n *node) peak() (mib int64, alive bool) {
 }
 
 func (n *node) watchMemory() {
-	for tick := time.Tick(50 * time.Millisecond); ; {
+	for tick := time.Tick(10 * time.Millisecond); ; {
 		select {
 		case <-n.Exited():
 			return
