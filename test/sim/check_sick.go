@@ -62,6 +62,9 @@ func (k *oneSick) look() {
 		within = slowWithin
 	}
 	within += 10 * (c.knobs.roundTrip + 2*c.knobs.stepDelay)
+	if k.since < c.burstsUntil {
+		within = max(within, progressWithin)
+	}
 	for _, p := range c.clients.all {
 		if replicas := c.placed(p.to); len(replicas) >= 3 && slices.Contains(replicas, n) && !c.clients.quiet {
 			k.lookAtProducer(p, n, within)

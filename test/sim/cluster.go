@@ -69,6 +69,8 @@ type Cluster struct {
 	// suffered counts the faults that have happened, by kind.
 	suffered map[string]int
 	marks    [marksEnd]int
+	// burstsUntil is when the fault "bursts" ends.
+	burstsUntil time.Duration
 	// healed cancels the faults that are still planned.
 	healed bool
 	// stepped counts the steps that actors have made.

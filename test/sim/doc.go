@@ -76,6 +76,7 @@
 //	                 faults_replication.go has those of single replicas and kinds of messages, faults_network.go
 //	                 links that are half broken
 //	production.go    the knobs, works and faults of ProductionSeeds
+//	overload.go      OverloadSeeds, and the faults of busy processors
 //	plan.go          a run as text: a seed, knobs (knobs.go), works and faults; play.go runs it
 //	check_*.go       the checkers, one per file; porcupine checks that the creation of topics is linearizable
 //
@@ -100,11 +101,13 @@
 //	read-only A                        the disk becomes read-only
 //	lose-disk A                        the disk is replaced, even if it has the majority of a partition of the works rf1 and rf2
 //	starve A                           actors wait for a processor
+//	bursts                             every 3 s, the actors and entries of all nodes wait for up to 1.5 s, while pings pass
 //	lull                               the clients stop writing, so that logs are closed
 //	heal                               the faults so far end, and nodes that are down start
 //
 // The simulator replaces dialing, name lookups, the exchange of addresses, NATS routes, and nodes with several disks. It shows only their
-// effect on links (no-dial, bus-cut), and the tests of real processes cover the code.
+// effect on links (no-dial, bus-cut), and the tests of real processes cover the code. Nor does it run the dispatcher's gates or the pacing
+// of produce requests: bursts shows only the delays that these leave.
 //
 // # Real files
 //
@@ -126,7 +129,7 @@
 //	troupe sim run --seeds 1000000000..1000009999 --for 60s
 //
 // Seeds from 1000000000 on (TransactionSeeds) have clients with transactions, in place of the others.
-// The million from 8000000000 on are ProductionSeeds.
+// The million from 8000000000 on are ProductionSeeds, and those from 8100000000 on OverloadSeeds.
 // The million from 9000000000 on have tiered topics, and a bucket with faults. Those from 9100000000 on also take restore points.
 //
 // If a seed breaks a promise, shrink it to a plan (troupe sim shrink). Keep the plan as a file in testdata/plans, which

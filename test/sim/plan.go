@@ -39,7 +39,7 @@ type Plan struct {
 // faults and work, so that some seeds show what a common kind would hide (swarm testing).
 func Draw(seed uint64, nodes int, during time.Duration) *Plan {
 	r := stream(seed, streamPlan)
-	sizes, production := []int{3, 3, 3, 3, 4, 5}, seed >= ProductionSeeds && seed < productionSeedsEnd
+	sizes, production := []int{3, 3, 3, 3, 4, 5}, seed >= ProductionSeeds && seed < productionSeedsEnd || hasBursts(seed)
 	if production {
 		sizes = []int{3, 3, 3, 4, 5, 5, 6, 7}
 	}

@@ -149,7 +149,10 @@ func (p *Plan) drawProductionFaults(r *rand.Rand) {
 	}
 	part := func(percent int) time.Duration { return (p.For * time.Duration(percent) / 100).Round(time.Millisecond) }
 	until := p.For
-	if r.IntN(2) == 0 {
+	if hasBursts(p.Seed) {
+		p.Faults = append(p.Faults, Fault{At: part(10), Kind: "bursts", For: part(90)})
+	}
+	if r.IntN(2) == 0 || hasBursts(p.Seed) {
 		until = part(50)
 		f := drawFault(lastingKinds, r, p.Nodes, part(50+r.IntN(6)))
 		f.For = p.For - f.At

@@ -24,7 +24,8 @@ var (
 
 // seedsToRun returns that many seeds, or a few more. Those with production's settings take more than half of the time.
 func seedsToRun(seeds uint64) (all []uint64) {
-	for _, kind := range []struct{ first, percent uint64 }{{0, 28}, {sim.TransactionSeeds, 7}, {sim.ProductionSeeds, 65}} {
+	kinds := []struct{ first, percent uint64 }{{0, 28}, {sim.TransactionSeeds, 7}, {sim.ProductionSeeds, 50}, {sim.OverloadSeeds, 15}}
+	for _, kind := range kinds {
 		for n := range (seeds*kind.percent + 99) / 100 {
 			all = append(all, kind.first+*fromSeed+n)
 		}

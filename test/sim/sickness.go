@@ -21,25 +21,6 @@ var sickFaults = []faultKind{
 	{"freeze", 1, func(c *Cluster, f Fault) { c.freezeDisk(f.A, f.For) }, nil},
 }
 
-// overloadFault has the actors of all nodes but A lag behind their pings, as a burst of writes does. No seed draws it.
-var overloadFault = faultKind{"overload", 1, (*Cluster).overloadOthers, nil}
-
-// overloadOthers holds writes back for overloadLag at a time, until the fault ends.
-func (c *Cluster) overloadOthers(f Fault) {
-	const overloadLag = 3 * time.Second
-	c.logFault("all nodes but %d are overloaded for %v", f.A, f.For)
-	for after := time.Duration(0); after < f.For; after += overloadLag + msg.Tick {
-		c.clock.AfterFunc(after, func() {
-			for _, n := range c.nodes {
-				if int(n.id) != f.A && n.running() {
-					n.life.do(func() { n.inside.Monitor().NoteOverload() })
-					n.disk.blockWrites(min(overloadLag, f.For-after))
-				}
-			}
-		})
-	}
-}
-
 // setClock also has retention come at the worst moment, before the node can compare its clock.
 func (c *Cluster) setClock(id int, ahead time.Duration) {
 	n := c.node(id)
