@@ -304,15 +304,8 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 			r.send(c, m)
 		}
 	}
-	if len(rd.Frames) > 0 {
-		r.awaitDescriptor()
-	}
-	defer r.host.o.Health.End(r.host.o.Health.Begin())
 	if err := r.appendFrames(rd); err != nil {
 		return err
-	}
-	if len(rd.Frames) > 0 {
-		r.evictUnread()
 	}
 	for _, a := range rd.Aborted {
 		r.log.AddAborted(a)
@@ -324,6 +317,9 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 		r.log.Sync(rd.HardState, r.synced.done)
 	case replica.SyncLater:
 		r.log.SyncLater(rd.HardState)
+	}
+	if rd.Roll || rd.DropBefore > 0 || rd.DropBelow > 0 { // otherwise no system call follows
+		defer r.host.o.Health.End(r.host.o.Health.Begin())
 	}
 	if rd.Roll {
 		if err := r.log.Roll(); err != nil {
@@ -366,12 +362,14 @@ func (r *replicaActor) appendFrames(rd replica.Ready) error {
 	if len(rd.Frames) == 0 {
 		return nil
 	}
+	r.awaitDescriptor()
+	r.countAppended(rd.Frames)
+	defer r.host.o.Health.End(r.host.o.Health.Begin())
 	if rd.First <= r.log.LastIndex() {
 		if err := r.log.TruncateBack(rd.First - 1); err != nil {
 			return fmt.Errorf("truncating the log behind entry %d: %w", rd.First-1, err)
 		}
 	}
-	r.countAppended(rd.Frames)
 	r.allowBuffering()
 	written := 0
 	appendUpTo := func(n int) error {
@@ -390,7 +388,11 @@ func (r *replicaActor) appendFrames(rd replica.Ready) error {
 			return fmt.Errorf("rolling the log: %w", err)
 		}
 	}
-	return appendUpTo(len(rd.Frames))
+	if err := appendUpTo(len(rd.Frames)); err != nil {
+		return err
+	}
+	r.evictUnread()
+	return nil
 }
 
 // evictUnread leaves the page cache to the logs that are read: those of leaders, and those that the cleaner compacts.

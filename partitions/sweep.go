@@ -87,9 +87,6 @@ func (s *sweeper) sweep() {
 	now := s.host.o.System.Clock().Now()
 	patience := replica.OverdueAfter(s.host.o.TickInterval, s.host.o.Farthest())
 	excused := s.excusedSweeps()
-	if excused > 0 { // all members are late then, and messages are rarely lost
-		patience += 2 * s.host.LinkPatience()
-	}
 	limit := max(leastWakeups, wakeupsPerSweep-s.host.tickers.Load())
 	overdue, probes := wakeups{before: s.stamp(now) - int64(patience), left: limit}, wakeups{before: s.stamp(now), left: limit}
 	watched = slices.DeleteFunc(watched, func(w *watch) bool {
@@ -111,14 +108,12 @@ func (s *sweeper) sweep() {
 	}
 }
 
-// excusedSweeps returns for how many more sweeps a step may run because the node is overloaded. With very many replicas the garbage
-// collector holds up steps for seconds, also while none waits at a gate.
+// excusedSweeps returns for how many more sweeps a step may run, because it may be waiting for one of this node's processors.
 func (s *sweeper) excusedSweeps() int32 {
-	o, patience := &s.host.o, s.host.LinkPatience()
-	if !o.System.Overloaded() && (patience == 0 || !o.Health.Overloaded(o.Node)) {
-		return 0
+	if s.host.o.System.Overloaded() {
+		return overloadedSweeps - stuckSweeps
 	}
-	return overloadedSweeps - stuckSweeps + int32(2*patience/o.TickInterval)
+	return 0
 }
 
 // wakeups are those of one sweep for one reason.

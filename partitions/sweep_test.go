@@ -46,31 +46,3 @@ func testFewLeadersResumeTicks(t *testing.T, due func(*watch) *atomic.Int64) {
 	sweep("while those tick", true, leastWakeups)
 	sweep("when their members have caught up", false, wakeupsPerSweep)
 }
-
-type overloadedHealth struct{ Health }
-
-func (overloadedHealth) Overloaded(msg.NodeID) bool { return true }
-
-func TestOverloadedNodeWithVeryManyReplicasWaitsLongerForStepsAndMembers(t *testing.T) {
-	for replicas, want := range map[int]time.Duration{impatientReplicas: 0, 100_000: 9 * time.Second} {
-		virtual := clock.NewVirtual(time.Unix(0, 0))
-		h := NewHostWithStore(HostOptions{System: actors.NewSystem(actors.Options{Clock: virtual})}, nil)
-		h.o.Health = overloadedHealth{h.o.Health}
-		for range replicas {
-			h.occupancy.openCount.Add(1)
-		}
-		s, w := &h.sweeper, (&hosted{host: h}).ensureWatch()
-		s.host, s.base = h, virtual.Now()
-		w.waitsSince.Store(s.stamp(s.base))
-		s.add(w)
-		for w.waitsSince.Load() != 0 {
-			virtual.Advance(msg.Tick)
-		}
-		if got := virtual.Passed().Truncate(time.Second); got != want {
-			t.Errorf("%d replicas: got heartbeats after %v, want them after %v", replicas, got, want)
-		}
-		if got := time.Duration(s.excusedSweeps()) * msg.Tick; got < want || want == 0 && got != 0 {
-			t.Errorf("%d replicas: got steps excused for %v, want at least %v, and not at all if that is 0", replicas, got, want)
-		}
-	}
-}

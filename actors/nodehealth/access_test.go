@@ -23,8 +23,8 @@ func TestOnlyTheNetworksOwnFaultsAreASickness(t *testing.T) {
 	}{
 		"slow":              {func(_ int, all []*machine) { all[0].lag = time.Second }, msg.BrokenNetwork},
 		"flapping":          {func(_ int, all []*machine) { relink(all) }, msg.BrokenNetwork},
-		"overloaded":        {func(_ int, all []*machine) { all[0].NoteOverload(); all[0].lag = time.Second; relink(all) }, 0},
-		"others overloaded": {func(_ int, all []*machine) { all[1].NoteOverload(); all[2].NoteOverload(); relink(all) }, 0},
+		"overloaded":        {func(_ int, all []*machine) { all[0].NoteOverload(); all[0].lag = time.Second }, msg.BrokenNetwork},
+		"others overloaded": {func(_ int, all []*machine) { all[1].NoteOverload(); all[2].NoteOverload(); relink(all) }, msg.BrokenNetwork},
 		"distant":           {func(_ int, all []*machine) { all[0].lag = 500 * time.Millisecond }, 0},
 		"others down":       {func(s int, all []*machine) { all[1].down, all[2].down = s < 8, s < 8 }, 0},
 		"starved":           {func(_ int, all []*machine) { pause(all[0]); relink(all) }, 0},

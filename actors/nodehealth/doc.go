@@ -9,7 +9,7 @@
 //	operations.go  notices disk operations that don't return
 //	paths.go       judges the path to each other node, and compares them with the paths between the others
 //	store.go       compares the probes of the object store with those of the others
-//	overload.go    what is no sickness while the processors are overloaded
+//	overload.go    tells the other nodes that the processors are overloaded
 //	recovery.go    how long a node stays sick after the cause has gone
 //	defects.go     faults that are reported, and are no sickness
 //	report.go      the frame between nodes

@@ -39,8 +39,6 @@ type Hooks struct {
 	Defects func() Defects
 	// Overloaded reports whether the work of clients queues for the processors. It must not block, and may be nil.
 	Overloaded func() bool
-	// Replicas returns how many are open. It must not block, and may be nil.
-	Replicas func() int
 	// Act is called again and again while this node has to hand over its leaderships or is strained, or another one has a slow disk.
 	Act func(Handover)
 }
@@ -78,7 +76,6 @@ type Monitor struct {
 	network         network
 	store           storeAccess
 	overloadedUntil time.Time
-	slowDisk        excuse
 	// The times of the last report, of the last call of Act, and when the clock was last confirmed; zero after a warning.
 	reported, acted, confirmed time.Time
 }
@@ -237,7 +234,7 @@ func (m *Monitor) examine(now time.Time) (symptoms msg.Sickness) {
 	}
 	m.status.Overloaded = now.Before(m.overloadedUntil)
 	stalls := m.Operations.check()
-	if stalls >= slowStalls && (!m.status.Overloaded || m.Operations.hangs() || !m.slowDisk.holds(now, m.longestExcuse())) {
+	if stalls >= slowStalls {
 		symptoms |= msg.SlowDisk
 	}
 	symptoms |= m.examineAccess(now)

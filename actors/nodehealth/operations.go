@@ -51,6 +51,3 @@ func (o *Operations) check() int {
 	}
 	return bits.OnesCount32(o.stalls)
 }
-
-// hangs reports whether one operation alone has made the disk slow.
-func (o *Operations) hangs() bool { return o.outlasted >= stallChecks+slowStalls-1 }

@@ -45,7 +45,6 @@ type path struct {
 	// answered is when the latest report was sent that got a response. It stands in for pings, which are not relayed.
 	answered time.Time
 	warned   time.Time
-	excuse   excuse
 }
 
 func (n *network) path(node msg.NodeID) *path {
@@ -93,9 +92,6 @@ func (m *Monitor) checkPaths(now time.Time) {
 			p.late, p.relinks = 0, 0
 		}
 		state := p.observe(now.Sub(echo) < msg.LeaseTicks*msg.Tick, now.Sub(last.at) < silentAfter)
-		if state == msg.PathFaulty && (m.status.Overloaded || last.Overloaded) && p.excuse.holds(now, m.longestExcuse()) {
-			state = msg.PathUncertain
-		}
 		if n.resuming == 0 {
 			states = appendPathState(states, node, state)
 		}

@@ -41,7 +41,6 @@ func (n *Node) openLinks(context.Context) error {
 		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.network.dialer.Dial, Security: n.peerSecurity(),
 		Answer: n.network.joining.Answer, DialTunnel: n.dialTunnel, Up: n.linkUp, Started: n.notifyReachable, Down: n.linkDown,
 		Gone: n.processEnded, Patience: n.linkPatience,
-		Overloaded: func(peer msg.NodeID) bool { return n.monitor.Overloaded(peer) || n.monitor.Overloaded(n.o.ID) },
 	})
 	n.network.relay = relay.New(relay.Options{
 		Self: n.o.ID, Links: n.network.links, Clock: n.o.Clock, Down: n.notifyPeerDown,

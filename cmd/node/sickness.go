@@ -31,7 +31,7 @@ func (n *Node) startMonitor() {
 		Echo:     n.deps.transport.Echo,
 		DiskFull: n.diskFull, Act: n.leaveSickNodes,
 		Corrupt: func() bool { return len(n.actors.host.Corrupt()) > 0 },
-		Defects: n.defects, Overloaded: n.overloaded, Replicas: n.actors.host.OpenReplicas,
+		Defects: n.defects, Overloaded: n.overloaded,
 	})
 	if n.o.ObjectStore != nil && n.directories != nil { // a simulation has no directories
 		n.watchSpace(time.Time{})

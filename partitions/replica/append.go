@@ -257,19 +257,9 @@ func (d *draft) proposeProducer(b record.Batch, index uint64) error {
 // admit decides about a request: err is why it is refused, dup the batch that it repeats. If both are nil, it is to be
 // appended.
 func (c *Core) admit(a *msg.Append, ms int64, now time.Time) (dup *producedBatch, err error) {
-	notServing := c.checkServes(a.LeaderEpoch, "appending", now)
-	if notServing != nil && !c.appendsWithoutLease(a, now) {
-		return nil, notServing
+	if err := c.checkServes(a.LeaderEpoch, "appending", now); err != nil {
+		return nil, err
 	}
-	dup, err = c.checkAppend(a, ms, now)
-	if err != nil && notServing != nil { // another leader may know better
-		return nil, notServing
-	}
-	return dup, err
-}
-
-// checkAppend is admit at a leader.
-func (c *Core) checkAppend(a *msg.Append, ms int64, now time.Time) (dup *producedBatch, err error) {
 	if err := c.checkWriter(a); err != nil {
 		return nil, err
 	}

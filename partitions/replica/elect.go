@@ -79,7 +79,7 @@ func (c *Core) AwaitsTurn() bool { return c.quiesced && c.leaderless() }
 func (c *Core) leaderless() bool { return c.rn != nil && c.rn.BasicStatus().Lead == raft.None }
 
 // ComesFirst reports whether this replica campaigns before the other voters that are left.
-func (c *Core) ComesFirst() bool { return c.place() == 0 && !c.isSick(c.Self) }
+func (c *Core) ComesFirst() bool { return c.place() == 0 && !c.comesLast() }
 
 // PeerGone reports, after PeerDown, that no leader on the node can hold a lease based on this replica's answers any
 // more: its process has ended, or nothing has come from it for longer than a lease lasts. It returns the delay before
@@ -111,7 +111,7 @@ func (c *Core) campaignDelay() time.Duration {
 	if place < 0 || c.promised() {
 		return 0
 	}
-	if c.isSick(c.Self) { // it comes last, but may be the only one with all entries
+	if c.comesLast() { // it may be the only one with all entries
 		place += len(c.members.conf.Voters)
 	}
 	return firstCampaignDelay + time.Duration(place)*max(nextCampaignDelay, c.electionSpan())

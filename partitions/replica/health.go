@@ -16,7 +16,6 @@ type Health interface {
 	Path(from, to msg.NodeID) msg.PathState
 	Stalled(node msg.NodeID) bool
 	Overloaded(node msg.NodeID) bool
-	LongestExcuse() time.Duration
 	NoteStall(lasts time.Duration)
 }
 
@@ -31,7 +30,6 @@ func (Unmonitored) ReachesStore(msg.NodeID) bool             { return false }
 func (Unmonitored) Path(_, _ msg.NodeID) msg.PathState       { return msg.PathUncertain }
 func (Unmonitored) Stalled(msg.NodeID) bool                  { return false }
 func (Unmonitored) Overloaded(msg.NodeID) bool               { return false }
-func (Unmonitored) LongestExcuse() time.Duration             { return 0 }
 func (Unmonitored) NoteStall(time.Duration)                  {}
 
 // isSick reports whether the node of a member is sick in a way that concerns this partition, or cut off from its majority.
@@ -50,6 +48,9 @@ func (c *Core) isHealthier(p *peer) bool {
 	}
 	return c.isSick(c.Self) && !c.isSick(p.id) && c.Health.ReachesStore(p.node)
 }
+
+// comesLast reports whether this replica should lead only if no other one can.
+func (c *Core) comesLast() bool { return c.isSick(c.Self) || c.Health.Stalled(c.members.node(c.Self)) }
 
 // stallsAlone reports whether leaders have lately stalled on a node, and not on this one.
 func (c *Core) stallsAlone(node msg.NodeID) bool {

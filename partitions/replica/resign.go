@@ -91,21 +91,22 @@ func (c *Core) tickStall(now time.Time) {
 	}
 	// Busy actors, slow disks and file transfers would hold up the next leader as well.
 	ready := func(p *peer) bool {
-		return now.Sub(p.acked) < leaseTicks*c.TickInterval && !p.full && c.Health.Fit(p.node) && !c.awaitsSnapshot(p.id)
+		keepsUp := now.Sub(p.acked) < leaseTicks*c.TickInterval || p.fortified() && !c.Health.Overloaded(p.node)
+		return keepsUp && !p.full && c.Health.Fit(p.node) && !c.awaitsSnapshot(p.id)
 	}
-	if c.stall.matches != before.matches || !slices.ContainsFunc(c.peers, func(p peer) bool { return c.couldLead(&p, ready) }) {
+	if c.stall.matches != before.matches {
 		return
 	}
-	c.stall.ticks = before.ticks + 1
+	c.stall.ticks = before.ticks
+	if !slices.ContainsFunc(c.peers, func(p peer) bool { return c.couldLead(&p, ready) }) {
+		return
+	}
+	c.stall.ticks++
 	if c.stall.ticks >= stalledTicks {
 		c.Health.NoteStall(resignTicks * c.TickInterval)
 	}
 	doesBetter := func(p peer) bool { return !c.Health.Stalled(p.node) && c.couldLead(&p, ready) }
-	patience := resignTicks
-	if slices.ContainsFunc(c.peers, func(p peer) bool { return c.isOverloaded(&p) }) {
-		patience = int(c.Health.LongestExcuse() / msg.Tick)
-	}
-	if c.stall.ticks >= patience && slices.ContainsFunc(c.peers, doesBetter) {
+	if c.stall.ticks >= resignTicks && slices.ContainsFunc(c.peers, doesBetter) {
 		c.Logger.Warn().Msg("the followers respond but acknowledge no records, so this leader resigns: check this node's bandwidth")
 		c.Health.NoteStall(stallProbation)
 		c.resign()

@@ -1,13 +1,10 @@
 package sim
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"testing"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
@@ -131,103 +128,6 @@ func TestFortifiedLeaderIsReplacedInTime(t *testing.T) {
 			c.Run(within)
 			if got := c.Leader("orders", 0); got == 0 || got == old || c.broken != nil {
 				t.Errorf("after %v: got leader %d and violation %v, want another leader than %d", within, got, c.Broken(), old)
-			}
-		})
-	}
-}
-
-func TestLeaderWaitsForOverloadedFollowersButNotForHungOnes(t *testing.T) {
-	for kind, keepsLeading := range map[string]bool{"overload": true, "freeze": false} {
-		t.Run(kind, func(t *testing.T) {
-			c, _ := newIdleCluster(t, 1)
-			leader := c.Leader("orders", 0)
-			before := c.state(c.node(leader), "orders", 0).Epoch
-			faults := []Fault{{At: c.Now(), Kind: kind, A: leader, For: 12 * time.Second}}
-			if kind == "freeze" {
-				faults = append(faults, faults[0])
-				faults[0].A, faults[1].A = leader%3+1, (leader+1)%3+1
-			}
-			c.Suffer(faults)
-			c.ProduceEvery("orders", 1, 50*time.Millisecond)
-			for _, wait := range []time.Duration{2900 * time.Millisecond, 9 * time.Second} {
-				c.Run(wait)
-				s := c.state(c.node(leader), "orders", 0)
-				if got := s.Role == msg.Leader && s.Epoch == before; got != keepsLeading {
-					t.Errorf("at %v: got %v in epoch %d, want a leader in %d: %t", c.Now(), s.Role, s.Epoch, before, keepsLeading)
-				}
-			}
-			c.Run(10 * time.Second)
-			c.Check()
-		})
-	}
-}
-
-type keptResponse struct{ err *error }
-
-func (k keptResponse) Appended(a *msg.Append) { *k.err = a.Err }
-
-func TestOverloadedLeaderWithLatePongsTakesOnlyAppendsThatNeedNoLease(t *testing.T) {
-	c, all := newIdleCluster(t, 1)
-	leader := c.Leader("orders", 0)
-	n := c.node(leader)
-	before := c.state(n, "orders", 0).Epoch
-	runOverloaded := func(seconds int) {
-		for range seconds {
-			n.life.do(func() { n.inside.Monitor().NoteOverload() })
-			c.Run(time.Second)
-		}
-	}
-	runOverloaded(1)
-	c.Suffer([]Fault{{At: c.Now(), Kind: "lag", A: leader, For: 20*time.Second + 400*time.Millisecond}})
-	runOverloaded(4)
-	for _, step := range []struct {
-		acks int16
-		want error
-	}{{-1, nil}, {1, kerr.NotLeaderForPartition}, {-1, nil}} {
-		got := errors.New("no response")
-		p, _ := n.partition(all[0])
-		batches := []record.Batch{replicatest.Batch(-1, 0, 0, 1, 1)}
-		a := &msg.Append{Batches: batches, Acks: step.acks, LeaderEpoch: -1, Sink: keptResponse{&got}}
-		if err := p.Post(a); err != nil {
-			t.Fatal(err)
-		}
-		runOverloaded(4)
-		if !errors.Is(got, step.want) {
-			t.Errorf("acks=%d: got %v, want %v", step.acks, got, step.want)
-		}
-	}
-	c.Run(10 * time.Second)
-	if s := c.state(n, "orders", 0); s.Role != msg.Leader || s.Epoch != before {
-		t.Errorf("got %v in epoch %d, want the leader in %d", s.Role, s.Epoch, before)
-	}
-	c.Check()
-}
-
-func TestOverloadKeepsALeaderThatCannotCommitForOnlyAMinute(t *testing.T) {
-	for name, kinds := range map[string][]string{"no acknowledgements": {"drop-entries"}, "no responses": {"drop-entries", "drop-raft"}} {
-		t.Run(name, func(t *testing.T) {
-			c, all := newIdleCluster(t, 1)
-			leader := c.Leader("orders", 0)
-			n := c.node(leader)
-			before := c.state(n, "orders", 0).Epoch
-			leadsAfter := func(seconds int) bool {
-				for range seconds {
-					n.life.do(func() { n.inside.Monitor().NoteOverload() })
-					c.Run(time.Second)
-				}
-				s := c.state(n, "orders", 0)
-				return s.Role == msg.Leader && s.Epoch == before
-			}
-			leadsAfter(1)
-			for _, kind := range kinds {
-				for _, to := range []int{leader%3 + 1, (leader+1)%3 + 1} {
-					c.Suffer([]Fault{{At: c.Now(), Kind: kind, A: leader, B: to, For: 70 * time.Second}})
-				}
-			}
-			c.Run(time.Millisecond)
-			c.appendOne(all[0])
-			if early, late := leadsAfter(55), leadsAfter(10); !early || late {
-				t.Errorf("got the same leader after 55 s: %t, and after 65 s: %t, want true and false", early, late)
 			}
 		})
 	}

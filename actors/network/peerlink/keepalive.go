@@ -14,7 +14,7 @@ import (
 //   - a reader has waited on a lane for DeadAfter without receiving a byte: the other side or the path from it is down;
 //   - no ping has been answered for twice DeadAfter: the path to the other side is down, or it no longer reads.
 //
-// Options.Patience extends the first limit, and pongsPatience times the second. An overload extends both, except on the urgent lane.
+// Options.Patience extends the first limit, and pongsPatience times the second.
 type keepalive struct {
 	mu sync.Mutex
 	// sent holds the times of the last pings, indexed by ping number modulo its length. last is the number of the
@@ -76,16 +76,8 @@ func (p *keepalive) pongReceived(number uint64, now time.Time) {
 // follows a broken link would put it further behind. If the path to it is down, it hears nothing, and ends the link itself.
 const pongsPatience = 12
 
-// overloadExcuse is how many times DeadAfter an overloaded side that still sends may be later. It is short enough that a path which drops
-// large packets still breaks often enough to count as faulty.
-const overloadExcuse = 2
-
 // check returns an error if the link is dead. steps are the current values of the lanes' readers.
-func (p *keepalive) check(now time.Time, steps [lanes]uint64, deadAfter, patience time.Duration, isOverloaded bool) error {
-	var excuse [lanes]time.Duration
-	if isOverloaded {
-		excuse[Bulk] = overloadExcuse * deadAfter
-	}
+func (p *keepalive) check(now time.Time, steps [lanes]uint64, deadAfter, patience time.Duration) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.busy = p.busy<<1 | uint8(1-steps[Urgent]%2)
@@ -93,11 +85,11 @@ func (p *keepalive) check(now time.Time, steps [lanes]uint64, deadAfter, patienc
 		h := &p.reads[l]
 		if n != h.steps || n%2 == 0 {
 			h.steps, h.at = n, now
-		} else if silent := now.Sub(h.at); silent >= deadAfter+patience+excuse[l] {
+		} else if silent := now.Sub(h.at); silent >= deadAfter+patience {
 			return fmt.Errorf("nothing was heard on the %s lane for %v", Lane(l), silent.Round(time.Millisecond))
 		}
 	}
-	if unanswered := now.Sub(p.lastAlive); unanswered >= 2*deadAfter+pongsPatience*patience+excuse[Bulk] {
+	if unanswered := now.Sub(p.lastAlive); unanswered >= 2*deadAfter+pongsPatience*patience {
 		return fmt.Errorf("no ping got a response for %v", unanswered.Round(time.Millisecond))
 	}
 	return nil
@@ -131,8 +123,7 @@ func (s *session) checkAndPing() {
 	if s.o.Patience != nil {
 		patience = s.o.Patience()
 	}
-	isOverloaded := s.o.Overloaded != nil && s.o.Overloaded(s.peer.Node)
-	if err := s.keepalive.check(s.o.Clock.Now(), s.steps(), s.o.DeadAfter, patience, isOverloaded); err != nil {
+	if err := s.keepalive.check(s.o.Clock.Now(), s.steps(), s.o.DeadAfter, patience); err != nil {
 		s.fail(err)
 		return
 	}

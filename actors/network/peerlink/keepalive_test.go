@@ -103,7 +103,7 @@ func TestKeepaliveDetectsDeadLink(t *testing.T) {
 			if c.answers(b-1) && b > 1 {
 				p.pongReceived(uint64(b-1), now)
 			}
-			if why = p.check(now, c.steps(b), dead, 0, false); why != nil {
+			if why = p.check(now, c.steps(b), dead, 0); why != nil {
 				died = b
 				break
 			}
@@ -193,11 +193,11 @@ func TestPatienceKeepsALinkWhosePongsAreLateButNotASilentOne(t *testing.T) {
 		if number := p.next(now); number > lateBeats {
 			p.pongReceived(number-lateBeats, now)
 		}
-		if err := p.check(now, steps, time.Second, patience, false); err != nil {
+		if err := p.check(now, steps, time.Second, patience); err != nil {
 			t.Fatalf("got %q at beat %d, want the link to last", err, beat)
 		}
 	}
-	if err := p.check(now.Add(time.Second+patience), steps, time.Second, patience, false); err == nil {
+	if err := p.check(now.Add(time.Second+patience), steps, time.Second, patience); err == nil {
 		t.Errorf("got no error after a silence of %v, want the end of the link", time.Second+patience)
 	}
 }
@@ -219,19 +219,19 @@ func TestNodeIsBehindOnlyWhileItsUrgentReaderIsBusy(t *testing.T) {
 	})
 }
 
-func TestOverloadExcusesAPeerThatStillSendsButNotASilentOne(t *testing.T) {
+func TestLinkEndsSoonerForSilenceThanForLatePongs(t *testing.T) {
 	for name, c := range map[string]struct {
 		sends [lanes]bool
 		want  time.Duration
 	}{
-		"late pongs":         {[lanes]bool{Urgent: true, Bulk: true}, 4 * time.Second},
-		"a silent bulk lane": {[lanes]bool{Urgent: true}, 3 * time.Second},
+		"late pongs":         {[lanes]bool{Urgent: true, Bulk: true}, 2 * time.Second},
+		"a silent bulk lane": {[lanes]bool{Urgent: true}, time.Second},
 		"a silent peer":      {[lanes]bool{}, time.Second},
 	} {
 		var p keepalive
 		began, steps, got := time.Now(), [lanes]uint64{1, 1}, time.Duration(0)
 		p.start(began)
-		for ; p.check(began.Add(got), steps, time.Second, 0, true) == nil; got += 100 * time.Millisecond {
+		for ; p.check(began.Add(got), steps, time.Second, 0) == nil; got += 100 * time.Millisecond {
 			for l, sends := range c.sends {
 				if sends {
 					steps[l] += 2

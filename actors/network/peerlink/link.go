@@ -57,8 +57,6 @@ type Options struct {
 	// Patience returns what is added to DeadAfter at the moment. A peer that still sends gets many times as much for its pongs. It must
 	// not block. Nil adds nothing.
 	Patience func() time.Duration
-	// Overloaded reports whether a peer or this node is late because work queues for its processors. It must not block, and may be nil.
-	Overloaded func(peer msg.NodeID) bool
 }
 
 // PeerStatus is the state of the link to one peer.
