@@ -66,7 +66,7 @@ func TestMetadataLeaderDropsAssignmentOfEarlierTerm(t *testing.T) {
 func TestOldAssignmentDoesNotRestoreBannedMembers(t *testing.T) {
 	g := newGroup(t, 1, 2, 3)
 	g.elect(1)
-	g.cut[2], g.cut[3] = true, true
+	g.isolate(2, 3)
 	g.run(3 * electionTicks)
 	if err := g.recoverUnsafe(1); err != nil {
 		t.Fatal(err)

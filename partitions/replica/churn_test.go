@@ -31,7 +31,7 @@ type churn struct {
 	asked         []*request
 	wanted        []int
 	moves         int
-	quiescedSteps int
+	ticklessSteps int
 	served        map[uint64]int
 	crashes       bool
 }
@@ -51,24 +51,31 @@ type timer struct {
 	do func()
 }
 
-func newChurn(t *testing.T, seed uint64) *churn {
+func newChurn(g *group, seed uint64) *churn {
 	c := &churn{
-		group: newGroup(t, 1, 2, 3), rng: rand.New(rand.NewPCG(seed, 2)), ids: []uint64{1, 2, 3, 4, 5},
+		group: g, rng: rand.New(rand.NewPCG(seed, 2)), ids: []uint64{1, 2, 3, 4, 5},
 		links: map[[2]uint64]*simulatedLink{}, ticks: map[uint64]time.Time{}, paused: map[uint64]time.Time{}, busy: map[uint64]time.Time{},
 		held:   map[uint64][]func(){},
 		wanted: []int{1, 2, 3}, served: map[uint64]int{},
 	}
+	c.join(4, 5)
 	for i, a := range c.ids {
 		for _, b := range c.ids[i+1:] {
-			c.links[[2]uint64{a, b}] = &simulatedLink{up: true, heard: c.now}
+			c.links[between(a, b)] = &simulatedLink{}
+			c.linkUp(a, b)
 		}
 	}
-	c.join(4, 5)
 	for _, id := range c.ids {
 		c.connect(id)
 		c.ticks[id] = c.now.Add(time.Duration(c.rng.IntN(100)) * time.Millisecond)
 	}
 	return c
+}
+
+func (c *churn) linkUp(a, b uint64) {
+	l, _ := c.link(a, b)
+	l.up, l.heard = true, c.now
+	c.beginSession(a, b, func() time.Time { return l.heard })
 }
 
 // connect gives a member its node's pings.
@@ -151,11 +158,15 @@ func (c *churn) step() {
 		}
 	}
 	c.deliverDue()
+	c.deliverNotices()
 	for _, id := range c.ids {
 		if !c.ticks[id].After(c.now) && !c.waits(id) {
 			c.ticks[id] = c.now.Add(tickTime)
 			if c.members[id].core.Ticking() {
 				c.atMember(id, func() { c.members[id].core.Tick(c.now) })
+			}
+			if membersAreDue(c.members[id].core, c.now) {
+				c.atMember(id, func() { c.members[id].core.CheckMembers(c.now) })
 			}
 		}
 		if c.rng.IntN(3) > 0 && !c.waits(id) {
@@ -171,6 +182,9 @@ func (c *churn) deliverDue() {
 	for i, a := range c.ids {
 		for _, b := range c.ids[i+1:] {
 			l, _ := c.link(a, b)
+			if c.fortifies && c.now.Sub(l.heard) > msg.LinkTimeout { // nothing else ends the promises to a paused leader
+				c.breakLink(a, b)
+			}
 			if !l.up || c.stopped(a) || c.stopped(b) {
 				continue
 			}
@@ -198,6 +212,38 @@ func (c *churn) deliverDue() {
 	}
 }
 
+// deliverNotices delivers some notices, in any order. A release is recorded at once, also for a busy member.
+func (c *churn) deliverNotices() {
+	arrives := func(n Notice) bool {
+		l, dir := c.link(n.From, n.To)
+		return !l.mute[dir] && !c.stopped(n.From) && !c.stopped(n.To) && c.rng.IntN(20) == 0
+	}
+	for _, n := range c.takeNotices(arrives) {
+		if n.Release {
+			c.members[n.To].core.Promises.Release(n.From, n.Term, n.Number, c.now)
+			c.checkPromises(n.To)
+		} else {
+			c.atMember(n.To, func() { _ = c.members[n.To].receive(commitHeartbeat(n), c.now) })
+		}
+	}
+}
+
+func (c *churn) checkPromises(id uint64) {
+	c.atMember(id, func() { c.scheduleCampaign(id, c.members[id].core.CheckPromises(c.now)) })
+}
+
+// stall makes a member's step take a while. If that is long, the sweeper releases its followers.
+func (c *churn) stall(id uint64, d time.Duration) {
+	const stuckAfter = 5 * tickTime
+	c.busy[id] = c.now.Add(d)
+	c.schedule(stuckAfter, func() {
+		if core := c.members[id].core; core.Fortifying() && c.waits(id) && !c.stopped(id) {
+			core.Promises.ReleaseFollowers(c.now)
+			c.checkPromises(id)
+		}
+	})
+}
+
 // breakLink breaks a link: the messages on it are lost, both nodes are notified, and a new link follows after a while.
 func (c *churn) breakLink(a, b uint64) {
 	l, _ := c.link(a, b)
@@ -205,6 +251,7 @@ func (c *churn) breakLink(a, b uint64) {
 		return
 	}
 	*l = simulatedLink{breaks: l.breaks + 1}
+	c.endSession(a, b)
 	for _, side := range [][2]uint64{{a, b}, {b, a}} {
 		c.schedule(time.Duration(c.rng.IntN(4))*time.Millisecond, func() {
 			c.atMember(side[0], func() {
@@ -216,7 +263,7 @@ func (c *churn) breakLink(a, b uint64) {
 		if l.up {
 			return
 		}
-		l.up, l.heard = true, c.now
+		c.linkUp(a, b)
 		for _, side := range [][2]uint64{{a, b}, {b, a}} {
 			c.atMember(side[0], func() {
 				c.scheduleCampaign(side[0], c.members[side[0]].core.PeerUp(msg.NodeID(side[1]), c.now))
@@ -249,8 +296,8 @@ func (c *churn) checkOneLeader() {
 		}
 		serves = id
 		c.served[id]++
-		if c.members[id].core.quiesced {
-			c.quiescedSteps++
+		if core := c.members[id].core; !core.Ticking() && !core.OnlyMember() {
+			c.ticklessSteps++
 		}
 	}
 }
@@ -284,7 +331,7 @@ func (c *churn) injectFault() {
 			})
 		}
 	case n < 82:
-		c.busy[id] = c.now.Add(time.Duration(c.rng.IntN(2000)) * time.Millisecond)
+		c.stall(id, time.Duration(c.rng.IntN(2000))*time.Millisecond)
 	case n < 86:
 		c.paused[id] = c.now.Add(time.Duration(c.rng.IntN(3000)) * time.Millisecond)
 	case n < 90 && id != other:
@@ -297,10 +344,13 @@ func (c *churn) injectFault() {
 	}
 }
 
-// isolateBusyLeader breaks all links of a quiesced leader that is too busy to notice it.
-func (c *churn) isolateBusyLeader() {
+// loseBusyLeader breaks all links of an idle leader that is too busy to notice it. A fortified one may only be stuck instead.
+func (c *churn) loseBusyLeader() {
 	id := c.leader()
-	c.busy[id] = c.now.Add(time.Duration(c.rng.IntN(4000)) * time.Millisecond)
+	c.stall(id, time.Duration(c.rng.IntN(4000))*time.Millisecond)
+	if c.fortifies && c.rng.IntN(2) == 0 {
+		return
+	}
 	for _, other := range c.ids {
 		if other != id {
 			c.breakLink(id, other)
@@ -343,7 +393,7 @@ func (c *churn) crash(id uint64) {
 	c.send(id)
 }
 
-// heal ends all faults, and lets the group quiesce.
+// heal ends all faults, and lets the group become idle.
 func (c *churn) heal() {
 	clear(c.paused)
 	clear(c.busy)
@@ -375,15 +425,16 @@ func (c *churn) heal() {
 func TestChurn(t *testing.T) {
 	runs := long.Size[uint64](6, 20)
 	for seed := range runs {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { runChurn(t, seed) })
+		t.Run(fmt.Sprint("fortified/seed=", seed), func(t *testing.T) { runChurn(t, newGroup, seed) })
+		t.Run(fmt.Sprint("quiescing/seed=", seed), func(t *testing.T) { runChurn(t, newQuiescingGroup, seed) })
 	}
 }
 
-func runChurn(t *testing.T, seed uint64) {
+func runChurn(t *testing.T, found func(*testing.T, ...uint64) *group, seed uint64) {
 	real := cryptorand.Reader
 	defer func() { cryptorand.Reader = real }()
 	cryptorand.Reader = seededReader{rand.NewChaCha8([32]byte{byte(seed), 1})}
-	c := newChurn(t, seed)
+	c := newChurn(found(t, 1, 2, 3), seed)
 	c.crashes = seed%2 == 1
 	calm := 0
 	for range 8000 {
@@ -393,13 +444,13 @@ func runChurn(t *testing.T, seed uint64) {
 			continue
 		}
 		if calm == 0 && c.leader() != 0 {
-			c.isolateBusyLeader()
+			c.loseBusyLeader()
 		}
 		switch n := c.rng.IntN(1000); {
 		case n < 60:
 			c.injectFault()
 		case n == 999:
-			calm = 1200 // long enough to quiesce
+			calm = 1200 // long enough for the ticks to stop
 		}
 	}
 	c.heal()
@@ -407,8 +458,8 @@ func runChurn(t *testing.T, seed uint64) {
 	if leader == 0 {
 		for _, id := range c.ids {
 			k := c.members[id].core
-			t.Logf("%d: role %d lead %d term %d settled %v quiesced %v last %d commit %d applied %d conf %v transfer %v wanted %v done "+
-				"%v unheard %d", id, k.role, k.lead, k.term, k.settled, k.quiesced, k.last, k.commit, k.applied, k.Members(), k.transfer.to,
+			t.Logf("%d: role %d lead %d term %d settled %v ticks %v last %d commit %d applied %d conf %v transfer %v wanted %v done "+
+				"%v unheard %d", id, k.role, k.lead, k.term, k.settled, k.Ticking(), k.last, k.commit, k.applied, k.Members(), k.transfer.to,
 				k.move.wanted, k.move.done, k.unheardTicks)
 		}
 		t.Fatal("there is no leader")
@@ -423,19 +474,17 @@ func runChurn(t *testing.T, seed uint64) {
 	}
 	c.voters = voters
 	c.checkSame()
+	c.wantWithoutTicks(voters...)
 	c.members[1] = c.members[leader] // whose log is held against what was acknowledged
 	c.verify(c.asked)
-	if !c.members[leader].core.OnlyMember() && !c.members[leader].core.quiesced {
-		t.Fatal("an idle group does not quiesce")
-	}
 	refused := map[string]int{}
 	for _, r := range c.asked {
 		if r.answered && r.Err != nil {
 			refused[kerrName(r.Err)]++
 		}
 	}
-	t.Logf("%d moves were asked for, epoch %d; steps served by each: %v, quiesced %d; refused: %v", c.moves, c.members[leader].core.Epoch(),
-		c.served, c.quiescedSteps, refused)
+	t.Logf("%d moves were asked for, epoch %d; steps served by each: %v, without ticks %d; refused: %v", c.moves, c.members[leader].core.Epoch(),
+		c.served, c.ticklessSteps, refused)
 }
 
 func kerrName(err error) string {

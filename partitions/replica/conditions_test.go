@@ -139,6 +139,7 @@ func TestWithdrawnProposalLeavesNoKey(t *testing.T) {
 func TestLookupNeedsTheLease(t *testing.T) {
 	g := newKeyedGroup(t)
 	g.lookUp()
+	g.cut[1] = true
 	g.now = g.now.Add(10 * electionTicks * msg.Tick)
 	if found := g.lookUp(); !errors.Is(found.err, kerr.NotLeaderForPartition) {
 		t.Errorf("got %+v, want NOT_LEADER_OR_FOLLOWER", found)

@@ -30,6 +30,8 @@ type driver struct {
 	quarantineReports int
 	questions         []*msg.AddToTransaction
 	trace             func(format string, args ...any)
+	// campaignAt is when the core wants TryCampaign to be called, or zero.
+	campaignAt time.Time
 }
 
 // countedFrames counts the frames that are taken and released.
@@ -58,8 +60,12 @@ func (d *driver) receive(m *raftpb.Message, now time.Time) error {
 	return d.core.Step(proto.CloneOf(m), msg.NodeID(m.GetFrom()), now)
 }
 
-// newDriver opens a replica over a log. Voters are raft ids, which are also the numbers of their nodes.
+// newDriver opens a replica over a log, on a node without links. Voters are raft ids, which are also the numbers of their nodes.
 func newDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.TopicConfig, now time.Time) (*driver, error) {
+	return newLinkedDriver(self, voters, log, cfg, Links{Fortifies: func() bool { return true }}, now)
+}
+
+func newLinkedDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.TopicConfig, l Links, now time.Time) (*driver, error) {
 	d := &driver{log: log, now: now, frames: &countedFrames{}, trace: func(string, ...any) {}}
 	own := *cfg // a test may change that of one member
 	spec := Spec{ID: replicatest.Partition, Topic: "t", Self: self, TopicConfig: &own}
@@ -67,8 +73,24 @@ func newDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.Topi
 		spec.Voters = append(spec.Voters, Voter{Node: msg.NodeID(v), RaftID: v})
 	}
 	var err error
-	d.core, err = New(Config{Spec: spec, Log: log, Owner: log.Owner(), Frames: d.frames, Logger: new(zerolog.Nop())}, now)
+	d.core, err = New(Config{Spec: spec, Links: l, Log: log, Owner: log.Owner(), Frames: d.frames, Logger: new(zerolog.Nop())}, now)
 	return d, err
+}
+
+// campaignAfter notes a delay that the core has returned. An earlier campaign takes its place.
+func (d *driver) campaignAfter(delay time.Duration, now time.Time) {
+	if at := now.Add(delay); delay > 0 && (d.campaignAt.IsZero() || at.Before(d.campaignAt)) {
+		d.campaignAt = at
+	}
+}
+
+// tick ticks, after a campaign that is due. That wakes the core, so its ticks take care of further attempts.
+func (d *driver) tick(now time.Time) {
+	if !d.campaignAt.IsZero() && !now.Before(d.campaignAt) {
+		d.campaignAt = time.Time{}
+		d.core.TryCampaign(now)
+	}
+	d.core.Tick(now)
 }
 
 // drive proposes what waits, and does what the core wants done; syncs wait for flush.
@@ -77,6 +99,9 @@ func (d *driver) drive() error {
 	for err == nil && d.core.CanPropose() {
 		d.core.Propose(d.now)
 		err = d.drain()
+	}
+	if err == nil {
+		d.core.AnnounceCommits(d.now)
 	}
 	return err
 }

@@ -10,25 +10,10 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// steadySession is a link on which every ping is answered at once.
-type steadySession struct {
-	group *group
-	id    uint64
-}
-
-func (s steadySession) ID() uint64      { return s.id }
-func (s steadySession) Echo() time.Time { return s.group.now }
-func (steadySession) Ended() time.Time  { return time.Time{} }
-
-// newFortifyingGroup returns a group that 1 leads, before it asks for promises. Notices are lost.
+// newFortifyingGroup returns a group that 1 leads, before it asks for promises.
 func newFortifyingGroup(t *testing.T) *group {
 	g := newGroup(t, 1, 2, 3)
-	g.answerPings(nil)
-	for _, d := range g.members {
-		d.core.Fortifies, d.core.Announce = func() bool { return true }, func(Notice) {}
-		d.core.Session = func(msg.NodeID) Session { return steadySession{g, 1} }
-	}
-	g.elect(1)
+	g.winElection(1)
 	return g
 }
 
@@ -57,8 +42,11 @@ func TestFortifiedFollowerIgnoresCandidatesAndNewsOfOtherSessions(t *testing.T) 
 
 func TestOutdatedRequestGetsNoPromise(t *testing.T) {
 	for name, outdate := range map[string]func(*group, *Core){
-		"another session": func(g *group, c *Core) { c.Session = func(msg.NodeID) Session { return steadySession{g, 2} } },
-		"released":        func(g *group, c *Core) { c.Promises.Release(1, c.term, 0, g.now) },
+		"another session": func(g *group, c *Core) {
+			other := &testSession{id: g.lastSession + 1, echo: g.pings(1, 2)}
+			c.Session = func(msg.NodeID) Session { return other }
+		},
+		"released": func(g *group, c *Core) { c.Promises.Release(1, c.term, 0, g.now) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newFortifyingGroup(t)
@@ -112,23 +100,17 @@ func TestIdleLeaderProbesASilentMemberWithoutTicking(t *testing.T) {
 	g := newFortifyingGroup(t)
 	g.run(2)
 	c := g.members[1].core
-	g.cut[3] = true
+	g.silent[3] = true
 	c.PeerDown(3, g.now)
 	c.PeerUp(3, g.now)
 	g.wantWithoutTicks(1, 2, 3)
-	sweep := func(ticks int) {
-		for range ticks {
-			c.CheckMembers(g.now)
-			g.run(1)
-		}
-	}
 	g.lost = nil
-	sweep(3 * (probeTicks + 1))
+	g.run(3 * (probeTicks + 1))
 	if got := len(g.lost); got != 3 {
 		t.Errorf("got %d heartbeats to the silent member, want 3", got)
 	}
-	g.cut[3] = false
-	sweep(2 * probeTicks)
+	g.silent[3] = false
+	g.run(2 * probeTicks)
 	g.wantWithoutTicks(1, 2, 3)
 	if got := c.State(g.now).InSync; len(got) != 3 {
 		t.Errorf("got the ISR %v, want all members", got)
@@ -137,9 +119,8 @@ func TestIdleLeaderProbesASilentMemberWithoutTicking(t *testing.T) {
 
 func TestQuiescedGroupIsFortifiedAfterAnUpgrade(t *testing.T) {
 	g, _ := newQuiescedGroup(t)
+	g.fortifies = true
 	for _, d := range g.members {
-		d.core.Fortifies = func() bool { return true }
-		d.core.Session = func(msg.NodeID) Session { return steadySession{g, 1} }
 		d.core.CheckPromises(g.now)
 	}
 	g.run(2)

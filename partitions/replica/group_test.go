@@ -21,7 +21,7 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// group is a partition with several replicas and a network between them that a test controls.
+// group is a partition with several replicas and a network between them that a test controls. group_links_test.go has its links.
 type group struct {
 	t        *testing.T
 	founders []uint64
@@ -30,27 +30,54 @@ type group struct {
 	logs     map[uint64]*replicatest.Log
 	wire     []*raftpb.Message
 	lost     []*raftpb.Message     // what the cuts have swallowed
-	cut      map[uint64]bool       // members that neither send nor receive
+	cut      map[uint64]bool       // members whose nodes neither send nor receive, so that their links time out
+	silent   map[uint64]bool       // members whose messages are lost both ways, while their nodes answer pings
 	broken   map[msg.NodeID]uint64 // how often the links to a node have broken
 	now      time.Time
 	config   *msg.TopicConfig
+
+	fortifies   bool
+	sessions    map[[2]uint64]*testSession // of the links that are up, by the lower id first
+	lastSession uint64
+	notices     []Notice // announced, and not yet delivered
 }
 
+// newGroup returns a group whose leaders fortify.
 func newGroup(t *testing.T, voters ...uint64) *group {
-	g := &group{
-		t: t, founders: voters, voters: voters, members: map[uint64]*driver{}, logs: map[uint64]*replicatest.Log{}, cut: map[uint64]bool{},
-		now: time.UnixMilli(1_000_000), config: replicatest.TopicConfig(),
-	}
-	for _, id := range voters {
-		g.logs[id] = replicatest.NewLog()
-		g.open(id)
-	}
+	g := newEmptyGroup(t, voters)
+	g.join(voters...)
 	return g
 }
 
+// newQuiescingGroup returns a group at a feature level before fortification. The test itself reports what happens to its links.
+func newQuiescingGroup(t *testing.T, voters ...uint64) *group {
+	g := newEmptyGroup(t, voters)
+	g.fortifies = false
+	g.join(voters...)
+	return g
+}
+
+// inBothModes runs a test with a group of 1, 2 and 3 that fortifies, and with one that does not.
+func inBothModes(t *testing.T, test func(*testing.T, *group)) {
+	t.Run("fortified", func(t *testing.T) { test(t, newGroup(t, 1, 2, 3)) })
+	t.Run("quiescing", func(t *testing.T) { test(t, newQuiescingGroup(t, 1, 2, 3)) })
+}
+
+// newEmptyGroup returns a group whose founders have yet to join.
+func newEmptyGroup(t *testing.T, founders []uint64) *group {
+	return &group{
+		t: t, founders: founders, members: map[uint64]*driver{}, logs: map[uint64]*replicatest.Log{},
+		cut: map[uint64]bool{}, silent: map[uint64]bool{}, fortifies: true, sessions: map[[2]uint64]*testSession{},
+		now: time.UnixMilli(1_000_000), config: replicatest.TopicConfig(),
+	}
+}
+
+// open opens a member in a new process, whose links come up with the next tick or deliverAll.
 func (g *group) open(id uint64) {
 	g.t.Helper()
-	d, err := newDriver(id, g.founders, g.logs[id], g.config, g.now)
+	g.members[id] = nil
+	g.disconnect(id, g.voters...)
+	d, err := newLinkedDriver(id, g.founders, g.logs[id], g.config, g.linksOf(id), g.now)
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -85,7 +112,7 @@ func (g *group) deliver(i int) {
 	m := g.wire[i]
 	g.wire = slices.Delete(g.wire, i, i+1)
 	d := g.members[m.GetTo()]
-	if d == nil || g.cut[m.GetFrom()] || g.cut[m.GetTo()] {
+	if d == nil || g.cut[m.GetFrom()] || g.cut[m.GetTo()] || g.silent[m.GetFrom()] || g.silent[m.GetTo()] {
 		g.lost = append(g.lost, m)
 		return
 	}
@@ -97,6 +124,7 @@ func (g *group) deliver(i int) {
 // deliverAll delivers everything, and makes everything durable, until nothing moves.
 func (g *group) deliverAll() {
 	g.t.Helper()
+	g.updateLinks()
 	for quiet := false; !quiet; {
 		quiet = true
 		for len(g.wire) > 0 {
@@ -115,15 +143,34 @@ func (g *group) deliverAll() {
 func (g *group) tick(id uint64, n int) {
 	for range n {
 		if d := g.members[id]; d != nil {
-			d.core.Tick(g.now)
+			g.updateLinks()
+			d.tick(g.now)
 			g.drive(id)
+			g.sweep(id)
 		}
 	}
 }
 
-// elect makes id the leader, if enough members hear it.
+// elect makes id the leader, if enough members hear it, and lets it fortify them. No time passes.
 func (g *group) elect(id uint64) {
 	g.t.Helper()
+	g.winElection(id)
+	if g.members[id].core.Fortifying() {
+		for range 2 { // one tick asks for promises, and the next one is the last
+			g.tick(id, 1)
+			g.deliverAll()
+		}
+	}
+}
+
+// winElection makes id a leader that has not asked for promises yet.
+func (g *group) winElection(id uint64) {
+	g.t.Helper()
+	for _, other := range g.voters {
+		if d := g.members[other]; other != id && (d == nil || d.core.Elected()) {
+			g.disconnect(other, g.voters...) // which ends the promises to it
+		}
+	}
 	for _, other := range g.voters {
 		if d := g.members[other]; d != nil && !g.cut[other] && !d.core.Leads() {
 			g.tick(other, electionTicks) // so that no lease holds its vote back
@@ -261,7 +308,8 @@ func TestInSyncReplicasFollowReplicaLag(t *testing.T) {
 		t.Fatalf("all are caught up, in sync are %v", got)
 	}
 	g.members[1].core.TopicConfig.MinInsyncReplicas = 3
-	g.cut[3] = true
+	g.silent[3] = true
+	g.append(1, -1, 0, 1) // a fortified member that lacks nothing stays in sync
 	g.run(int(inSyncLag/tickTime) / 2)
 	if got := in(); !slices.Equal(got, []msg.NodeID{1, 2, 3}) {
 		t.Fatalf("3 has not been away for long, in sync are %v", got)
@@ -281,7 +329,7 @@ func TestInSyncReplicasFollowReplicaLag(t *testing.T) {
 		t.Fatalf("appended with too few in sync: %v", a.Err)
 	}
 	// What a leader knew is not what the next one knows.
-	g.cut[3] = false
+	g.silent[3] = false
 	g.elect(2)
 	g.cut[2] = true
 	g.elect(1)
@@ -326,6 +374,7 @@ func TestLeaderWithoutAQuorumStepsDown(t *testing.T) {
 	r := g.append(1, 5, 0, 1)
 	g.flush(1, -1)
 	epoch := g.members[1].core.Epoch()
+	g.isolate(1)
 	g.tick(1, 2*electionTicks)
 	if s := g.members[1].core.State(g.now); s.Role != msg.Follower || s.Leader != msg.NoNode || s.Epoch != epoch {
 		t.Fatalf("an isolated leader: %+v", s)
@@ -348,10 +397,8 @@ func TestProposalRefusedByRaftIsWithdrawn(t *testing.T) {
 	if !errors.Is(refused.Err, kerr.NotLeaderForPartition) || !errors.Is(late.Err, kerr.NotLeaderForPartition) || dup.answered {
 		t.Fatalf("while leadership moves: %v, %v; the repeated one: %v, %v", refused.Err, late.Err, dup.answered, dup.Err)
 	}
-	for range electionTicks { // the transfer is given up
-		g.tick(1, 1)
-		g.deliverAll()
-	}
+	g.members[1].core.rn.TransferLeader(1) // raft gives the transfer up
+	g.deliverAll()
 	next, other := g.append(1, 5, 1, 1), g.append(1, 6, 0, 2)
 	g.deliverAll()
 	if first.Base != 0 || dup.Err != nil || dup.Base != 0 || next.Err != nil || next.Base != 1 || other.Err != nil || other.Base != 2 {
@@ -509,6 +556,9 @@ func runUnreliableGroup(t *testing.T, seed uint64) {
 			asked = append(asked, g.appendNext(g.leaderKnownTo(id), int64(rng.IntN(2)), asked, rng))
 		case n == 97:
 			g.cut[id] = !g.cut[id] && rng.IntN(2) == 0
+			if g.cut[id] { // too little time passes here for links to time out
+				g.isolate(id)
+			}
 		case n == 98 && len(g.wire) > 0:
 			g.wire = g.wire[1:]
 		case rng.IntN(3) == 0:

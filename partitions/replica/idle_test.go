@@ -58,7 +58,7 @@ func (g *group) appendWithOneAck(id uint64) *request {
 // resume opens a member again that was closed while it led alone.
 func (g *group) resume(id uint64) *driver {
 	g.t.Helper()
-	d, err := newDriver(id, g.founders, g.logs[id], g.config, g.now)
+	d, err := newLinkedDriver(id, g.founders, g.logs[id], g.config, g.linksOf(id), g.now)
 	if err != nil {
 		g.t.Fatal(err)
 	}

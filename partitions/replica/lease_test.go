@@ -24,24 +24,25 @@ func (g *group) leaseLeft(id uint64) time.Duration {
 const leaseTime = leaseTicks * tickTime
 
 func TestMajorityRenewsLease(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
-	g.elect(1)
-	if got := g.leaseLeft(1); got != leaseTime {
-		t.Fatalf("a new leader whom all have heard has a lease of %v", got)
-	}
-	if g.members[2].core.State(g.now).Lease != nil {
-		t.Fatal("a follower has a lease")
-	}
-	g.cut[3] = true
-	g.run(20)
-	if got := g.leaseLeft(1); got != leaseTime {
-		t.Fatalf("heard by 2 of 3 the lease lasts %v", got)
-	}
-	g.cut[2] = true
-	g.run(3)
-	if got := g.leaseLeft(1); got != leaseTime-3*tickTime {
-		t.Fatalf("after three ticks without answers, the lease lasts %v", got)
-	}
+	inBothModes(t, func(t *testing.T, g *group) {
+		g.elect(1)
+		if got := g.leaseLeft(1); got != leaseTime {
+			t.Fatalf("a new leader whom all have heard has a lease of %v", got)
+		}
+		if g.members[2].core.State(g.now).Lease != nil {
+			t.Fatal("a follower has a lease")
+		}
+		g.cut[3] = true
+		g.run(20)
+		if got := g.leaseLeft(1); got != leaseTime {
+			t.Fatalf("heard by 2 of 3 the lease lasts %v", got)
+		}
+		g.cut[2] = true
+		g.run(3)
+		if got := g.leaseLeft(1); got != leaseTime-3*tickTime {
+			t.Fatalf("after three ticks without answers, the lease lasts %v", got)
+		}
+	})
 }
 
 // A node whose link has been silent for msg.LinkTimeout votes at once, where it would otherwise wait for the lease to expire.
@@ -53,6 +54,7 @@ func TestSilentLinkOutlastsLease(t *testing.T) {
 		t.Errorf("got a lease of %v by a fast clock, want less than the links' timeout of %v", got, msg.LinkTimeout)
 	}
 	follower := g.members[2].core
+	g.endSession(1, 2)
 	follower.PeerDown(1, g.now)
 	if follower.mustWithholdVote(g.now.Add(msg.LinkTimeout)) {
 		t.Errorf("got a vote withheld for more than %v, want no longer than a silent link ends that", msg.LinkTimeout)
@@ -62,6 +64,7 @@ func TestSilentLinkOutlastsLease(t *testing.T) {
 // The answer took half a second.
 func TestLeaseCountsFromSendingOfHeartbeat(t *testing.T) {
 	g := newGroup(t, 1, 2, 3)
+	g.members[1].core.Session = func(msg.NodeID) Session { return nil } // as over a relay, where no pings renew the lease
 	g.elect(1)
 	g.now = g.now.Add(tickTime)
 	g.tick(1, 1)
@@ -95,6 +98,7 @@ func TestPausedLeaderServesNothingWhenItResumes(t *testing.T) {
 	if s.Expired(g.now) {
 		t.Fatal("the lease has expired under a leader that is heard")
 	}
+	g.cut[1] = true
 	g.now = g.now.Add(30 * time.Second)
 	if !s.Expired(g.now) {
 		t.Fatal("the lease of a paused leader has not expired")
@@ -109,7 +113,9 @@ func TestPausedLeaderServesNothingWhenItResumes(t *testing.T) {
 		}
 	}
 	// Without another leader, it serves again once it is heard, with the same view.
-	if g.run(1); s.Expired(g.now) {
+	g.cut[1] = false
+	g.run(1)
+	if s.Expired(g.now) {
 		t.Fatal("the lease was not renewed")
 	}
 }
@@ -130,14 +136,16 @@ func TestLeaseEndsWithItsTerm(t *testing.T) {
 
 // A member behind a broken link may vote for another candidate at once, or be another process soon.
 func TestBrokenLinkEndsItsShareOfLease(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
-	g.elect(1)
-	g.cut[3] = true
-	g.run(20)
-	g.members[1].core.PeerDown(2, g.now)
-	if got := g.leaseLeft(1); got != 0 {
-		t.Fatalf("the lease lasts %v", got)
-	}
+	inBothModes(t, func(t *testing.T, g *group) {
+		g.elect(1)
+		g.cut[3] = true
+		g.run(20)
+		g.endSession(1, 2)
+		g.members[1].core.PeerDown(2, g.now)
+		if got := g.leaseLeft(1); got != 0 {
+			t.Fatalf("the lease lasts %v", got)
+		}
+	})
 }
 
 func TestJointLeaseNeedsBothMajorities(t *testing.T) {

@@ -154,6 +154,7 @@ func TestFormerLeaderHoldsNoLentFrames(t *testing.T) {
 	g := ledGroup(t)
 	g.cut[1] = true
 	g.append(1, 5, 1, 1)
+	g.isolate(1)
 	g.tick(1, 3*electionTicks)
 	if got := g.members[1].core.loans.bytes; got != 0 {
 		t.Errorf("%d bytes are lent, want 0", got)

@@ -18,13 +18,16 @@ import (
 // tickTime is the interval of raft's ticks.
 const tickTime = 100 * time.Millisecond
 
-// join starts an empty replica that is not among the founders.
+// join starts empty replicas, on nodes that are linked to the others already.
 func (g *group) join(ids ...uint64) {
 	g.t.Helper()
 	for _, id := range ids {
 		g.logs[id] = replicatest.NewLog()
-		g.voters = append(slices.Clone(g.voters), id)
 		g.open(id)
+		for _, other := range g.voters {
+			g.beginSession(id, other, g.pings(id, other))
+		}
+		g.voters = append(slices.Clone(g.voters), id)
 	}
 }
 

@@ -29,15 +29,9 @@ func (g *group) loseAcknowledged(ids ...uint64) {
 }
 
 func newCachedGroup(t *testing.T, voters ...uint64) *group {
-	g := &group{
-		t: t, founders: voters, voters: voters, members: map[uint64]*driver{}, logs: map[uint64]*replicatest.Log{}, cut: map[uint64]bool{},
-		now: time.UnixMilli(1_000_000), config: replicatest.TopicConfig(),
-	}
+	g := newEmptyGroup(t, voters)
 	g.config.WriteCaching = true
-	for _, id := range voters {
-		g.logs[id] = replicatest.NewLog()
-		g.open(id)
-	}
+	g.join(voters...)
 	return g
 }
 
@@ -73,9 +67,11 @@ func TestForgetfulReplicaIsQuarantined(t *testing.T) {
 	if err := g.recoverUnsafe(2); !errors.Is(err, kerr.ElectionNotNeeded) {
 		t.Fatalf("a group that has a leader: %v", err)
 	}
-	g.now = g.now.Add(2 * time.Second)
-	g.tick(1, 1)
-	g.deliverAll()
+	for range 2 { // the leader stops its ticks, and then probes the member
+		g.now = g.now.Add(time.Second)
+		g.tick(1, 1)
+		g.deliverAll()
+	}
 	if g.members[2].quarantineReports != 2 {
 		t.Fatalf("asked %d times to be replaced, in two seconds", g.members[2].quarantineReports)
 	}

@@ -43,7 +43,7 @@ const quiesceTime = awayTicks + 3
 // newQuiescedGroup returns a quiesced group that 1 leads, and the nodes that answer no pings.
 func newQuiescedGroup(t *testing.T) (*group, map[msg.NodeID]bool) {
 	t.Helper()
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	away := map[msg.NodeID]bool{}
 	g.answerPings(away)
 	g.elect(1)
@@ -79,7 +79,7 @@ func TestIdleGroupQuiesces(t *testing.T) {
 }
 
 func TestGroupDoesNotQuiesceWithoutPings(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	g.elect(1)
 	g.run(9)
 	if got := g.quiesced(); len(got) != 0 {
@@ -88,7 +88,7 @@ func TestGroupDoesNotQuiesceWithoutPings(t *testing.T) {
 }
 
 func TestGroupDoesNotQuiesceWhileMemberIsBehind(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	away := map[msg.NodeID]bool{}
 	g.answerPings(away)
 	g.elect(1)
@@ -125,7 +125,7 @@ func TestGroupDoesNotQuiesceWhileMemberIsBehind(t *testing.T) {
 
 // The member answers over a third node, as its own has no link to the leader's.
 func TestGroupDoesNotQuiesceWhileMemberHasNoLink(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	away := map[msg.NodeID]bool{3: true}
 	g.answerPings(away)
 	g.elect(1)
@@ -142,7 +142,7 @@ func TestGroupDoesNotQuiesceWhileMemberHasNoLink(t *testing.T) {
 
 // The leader has just lost its link to the member's node, and has not heard yet that the member answers over a third one.
 func TestLeaderKeepsMemberWhoseLinkHasBroken(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	g.answerPings(nil)
 	g.elect(1)
 	g.deliverAll()
@@ -167,7 +167,7 @@ func TestLeaderKeepsMemberWhoseLinkHasBroken(t *testing.T) {
 }
 
 func TestGroupDoesNotQuiesceWithoutMajority(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	g.answerPings(nil)
 	g.elect(1)
 	c := g.members[1].core
@@ -268,7 +268,7 @@ func TestMessageThatWaitsHoldsLeaseOfQuiescedLeader(t *testing.T) {
 // askToQuiesce returns a group whose leader, 1, has not handled its members' answers yet.
 func askToQuiesce(t *testing.T) *group {
 	t.Helper()
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	g.answerPings(nil)
 	g.elect(1)
 	for g.members[1].core.askedAt.IsZero() {
@@ -320,7 +320,7 @@ func (g *group) quiescedLeaders() int {
 
 // Member 3 does not receive the heartbeat that asks it to quiesce. It may soon vote for another leader.
 func TestLeaderQuiescesAfterAllItsMembers(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	g.answerPings(nil)
 	g.elect(1)
 	for g.members[1].core.askedAt.IsZero() {
@@ -345,7 +345,7 @@ func TestLeaderQuiescesAfterAllItsMembers(t *testing.T) {
 // The nodes of the members are linked again, and the members follow another leader, before a busy leader knows that its
 // links were broken.
 func TestPingsOverLaterLinkDontRenewLease(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	g.answerPings(nil)
 	c := g.members[1].core
 	g.elect(1)
@@ -365,7 +365,7 @@ func TestPingsOverLaterLinkDontRenewLease(t *testing.T) {
 // The member has an entry that its leader does not count as committed there.
 func TestMemberQuiescesOnlyWithLeadersLog(t *testing.T) {
 	for name, other := range map[string]uint64{"as much": 0, "less": 1} {
-		g := newGroup(t, 1, 2, 3)
+		g := newQuiescingGroup(t, 1, 2, 3)
 		g.answerPings(nil)
 		g.elect(1)
 		g.deliverAll()
@@ -388,7 +388,7 @@ func TestMemberQuiescesOnlyWithLeadersLog(t *testing.T) {
 
 // The leader's last message may arrive after the news of its broken link.
 func TestMemberDoesNotQuiesceForLostLeader(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	away := map[msg.NodeID]bool{}
 	g.answerPings(away)
 	g.elect(1)
@@ -435,7 +435,7 @@ func TestAppendWakesIsolatedLeader(t *testing.T) {
 // The member had everything when its node went away, and a quiesced group has no ticks that measure for how long it has
 // been away.
 func TestAbsentMemberOfQuiescedGroupIsNotInSync(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	g := newQuiescingGroup(t, 1, 2, 3)
 	g.answerPings(map[msg.NodeID]bool{3: true})
 	g.elect(1)
 	g.cut[3] = true

@@ -238,7 +238,10 @@ func TestRefusalsDuringTransferWaitForNewLeader(t *testing.T) {
 // The member that is to take over was paused, and gets the request long after the transfer was given up. By then, the
 // third member's answers have given the leader a lease again.
 func TestLateTransferDoesNotBreakLease(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
+	inBothModes(t, testLateTransfer)
+}
+
+func testLateTransfer(t *testing.T, g *group) {
 	g.elect(1)
 	g.append(1, 5, 0, 1)
 	g.deliverAll()

@@ -45,6 +45,7 @@ func TestUnsafeRecoveryKeepsSurvivorsLog(t *testing.T) {
 	g.append(1, 5, 1, 1)
 	g.assign(1, 4)
 	g.flush(1, -1)
+	g.isolate(2, 3, 4)
 	for range 3 * electionTicks {
 		g.tick(1, 1)
 	}
@@ -123,7 +124,7 @@ func TestMinISRDoesNotFallWithTheVotersOfARecoveredGroup(t *testing.T) {
 	g.config.MinInsyncReplicas = 2
 	g.elect(1)
 	g.deliverAll()
-	g.cut[2], g.cut[3] = true, true
+	g.isolate(2, 3)
 	g.run(3 * electionTicks)
 	if err := g.recoverUnsafe(1); err != nil {
 		t.Fatal(err)

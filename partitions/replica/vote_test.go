@@ -178,7 +178,8 @@ func TestReopenedVoterRespectsEarlierLease(t *testing.T) {
 				return at
 			}
 			g.now = g.now.Add(tt.after)
-			g.cut[1] = true
+			g.isolate(1)
+			g.members[3].core.TryCampaign(g.now)
 			g.tick(3, 2*electionTicks)
 			g.deliverAll()
 			if got := g.members[3].core.Leads(); got != tt.votes {
