@@ -64,7 +64,7 @@ func TestFollowerWithoutReadersGetsNewsOfCommitsOncePerTick(t *testing.T) {
 
 func TestGroupQuiescesAtTheFirstRequestAfterALoneRecord(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
-		c.tick = msg.Tick
+		c.tick, c.quiesces = msg.Tick, true
 		c.up(1, 2, 3)
 		c.fill(0, 1)
 		time.Sleep(20 * c.tick)

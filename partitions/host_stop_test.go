@@ -15,16 +15,6 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// broken notifies the other nodes that the link to a node is broken, and that its process has ended.
-func (c *cluster) broken(id msg.NodeID) {
-	for other, h := range c.nodes {
-		if other != id {
-			h.host.PeerDown(id)
-			h.host.PeerGone(id)
-		}
-	}
-}
-
 // slowTick is much longer than an election that needs no timeout.
 const slowTick = 500 * time.Millisecond
 
@@ -66,6 +56,7 @@ func TestCleanStopTransfersLeadership(t *testing.T) {
 		c.tick = slowTick
 		c.up(1, 2, 3)
 		c.fill(0, 1)
+		c.awaitQuiet()
 		old := c.leader()
 		stopping := c.nodes[old]
 		p, _ := stopping.host.Partition(clusterPartition)
@@ -93,11 +84,11 @@ func TestStopDoesNotWaitForAbsentMembers(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 1)
+		c.awaitQuiet()
 		old := c.leader()
 		for id := range c.nodes {
 			if id != old {
 				c.down(id)
-				c.broken(id)
 			}
 		}
 		began := time.Now()
@@ -138,20 +129,14 @@ func TestBrokenLinkStartsElectionWithoutTicks(t *testing.T) {
 		c.tick = slowTick
 		c.up(1, 2, 3)
 		c.fill(0, 1)
+		c.awaitQuiet()
 		old := c.leader()
 		defer c.nodes[old].stop()
+		began := time.Now()
+		c.isolate(old)
 		c.mu.Lock()
 		delete(c.nodes, old)
 		c.mu.Unlock()
-		c.tamperWith(func(from, _ msg.NodeID, _ peerlink.Kind, p []byte) []byte {
-			if from == old {
-				return nil // what it still sends is not heard any more
-			}
-			return p
-		})
-		eventually(t, "no frame from before is on its way", func() bool { return c.delivering.Load() == 0 })
-		began := time.Now()
-		c.broken(old)
 		c.fill(1, 1)
 		if took := time.Since(began); took >= slowTick {
 			t.Errorf("the next append took %v, want less than a tick of %v", took, slowTick)

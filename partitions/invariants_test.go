@@ -18,9 +18,9 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// The group has quiesced, so its followers would not notice by themselves that the leader is gone.
+// The group has no ticks, so its followers would not notice by themselves that the leader is gone.
 func TestFailedAssertionOfLeaderMovesLeadership(t *testing.T) {
-	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+	inBothModes(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 5)
 		c.awaitQuiet()

@@ -11,7 +11,7 @@ import (
 // The leader has no tick after the last answer if it handles both together. The test lets that happen often.
 func TestMembersOfQuiescedGroupStayCaughtUpWhenLeaderWasBusy(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
-		c.tick = 20 * time.Millisecond
+		c.tick, c.quiesces = 20*time.Millisecond, true
 		c.up(1, 2, 3)
 		c.fill(0, 1)
 		leader := c.leader()

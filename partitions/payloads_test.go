@@ -86,7 +86,11 @@ func TestEntriesStayIntactOnceTheyAreSentOn(t *testing.T) {
 		})
 		p, _ := c.nodes[old].host.Partition(clusterPartition)
 		oldTerm := uint64(p.View().State().Epoch)
-		if err := appendTo(p, replicatest.Batch(7, 0, batchRecords, batchRecords, 1)).Err; err == nil {
+		failed := make(chan error, 1)
+		go func() { failed <- appendTo(p, replicatest.Batch(7, 0, batchRecords, batchRecords, 1)).Err }()
+		c.eventually("the entry to arrive", func() bool { return len(arrived) > 0 })
+		c.isolate(old)
+		if err := <-failed; err == nil {
 			t.Fatal("the entry was committed")
 		}
 		c.down(old)
@@ -104,7 +108,6 @@ func TestEntriesStayIntactOnceTheyAreSentOn(t *testing.T) {
 		c.mu.Unlock()
 		c.up(behind)
 		c.fill(1, 1)
-		c.nodes[heir].host.PeerDown(old) // or it keeps the entries for that one
 		c.fill(2, 2)
 		c.awaitSame(behind)
 		c.down(behind)

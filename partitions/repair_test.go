@@ -74,7 +74,6 @@ func TestCorruptReplicaVotesAndRemembersAfterACrash(t *testing.T) {
 		release := c.dropFrames(transfer.EntriesData{})
 		away := 6 - sick - c.leader()
 		c.down(away)
-		c.broken(away)
 		c.corrupt(sick, 1)
 		c.scrub(sick)
 		c.kill(sick)
@@ -136,7 +135,6 @@ func TestWholeLogIsFetchedOnceTheGroupCanSpareTheVote(t *testing.T) {
 		c.dropFrames(transfer.EntriesData{})
 		away := c.follower()
 		c.down(away)
-		c.broken(away)
 		c.corrupt(sick, 1)
 		c.scrub(sick)
 		time.Sleep(200 * c.tick)
@@ -166,7 +164,6 @@ func testSuspendedVoteReturns(t *testing.T, moves bool) {
 			synctest.Wait()
 		}
 		c.down(leader)
-		c.broken(leader)
 		c.fill(30, 5)
 		c.awaitCaughtUp(sick)
 	})

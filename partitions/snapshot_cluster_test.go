@@ -29,7 +29,7 @@ import (
 )
 
 // cluster is a few nodes in one process, with real logs and links in memory. The raft id of a node's replica is its
-// number.
+// number. Leaders fortify, unless a test sets quiesces.
 type cluster struct {
 	t      testing.TB
 	base   string
@@ -42,6 +42,8 @@ type cluster struct {
 	farthest time.Duration
 	// patches is whether the nodes call EnablePatches.
 	patches bool
+	// quiesces holds the nodes at a feature level before fortification.
+	quiesces bool
 	// idleAfter is HostOptions.IdleAfter.
 	idleAfter time.Duration
 	voters    []replica.Voter
@@ -51,8 +53,7 @@ type cluster struct {
 	uploadMemory int64
 	health       Health
 
-	// delivering counts the frames that are being delivered.
-	delivering atomic.Int64
+	lastSession uint64
 
 	mu sync.Mutex
 	// tamper, if not nil, sees every frame before it is delivered, and returns what is; nil for nothing.
@@ -71,6 +72,7 @@ type clusterNode struct {
 	logs     *failingStore
 	peers    *Peers
 	released atomic.Int64 // bytes of payloads
+	sessions sync.Map     // msg.NodeID → *instantSession, while there is a link
 	mu       sync.Mutex
 	handlers map[peerlink.Kind]func(msg.NodeID, []byte)
 }
@@ -125,6 +127,17 @@ func (d *fullDisk) set(full bool) {
 func inVirtualTime(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *cluster)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { test(t, buildCluster(t, voters)) })
+}
+
+// inBothModes is inVirtualTime with leaders that fortify, and again with groups that quiesce.
+func inBothModes(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *cluster)) {
+	t.Run("fortified", func(t *testing.T) { inVirtualTime(t, voters, test) })
+	t.Run("quiescing", func(t *testing.T) {
+		inVirtualTime(t, voters, func(t *testing.T, c *cluster) {
+			c.quiesces = true
+			test(t, c)
+		})
+	})
 }
 
 // goroutinePerStep keeps actors in their bubble. The default dispatcher shares its goroutines with all other tests.
@@ -183,25 +196,30 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 	h.node = &node{t: c.t, dir: dir, sys: sys, store: store}
 	h.peers = NewPeers(h, func() *Host { return h.host })
 	h.logs = &failingStore{DiskStore: OnDisk(store)}
-	h.host = NewHostWithStore(HostOptions{System: sys, Node: id, Log: log, Transport: h.peers, Files: h,
+	h.host = NewHostWithStore(HostOptions{System: sys, Node: id, Log: log, Transport: clusterTransport{h.peers, h}, Files: h,
 		Objects: c.objects, UploadMemory: c.uploadMemory, Health: c.health,
 		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: 50 * time.Millisecond}, h.logs)
+	if !c.quiesces {
+		h.host.EnableFortification()
+	}
 	if c.patches {
 		h.host.EnablePatches()
 	}
 	c.mu.Lock()
 	c.nodes[id] = h
 	c.mu.Unlock()
+	c.connect(h)
 	spec := replica.Spec{ID: clusterPartition, Topic: "t", Self: uint64(id), Voters: c.voters, TopicConfig: c.config}
 	if err := h.host.Start(spec); err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// down stops a node cleanly; kill copies its directory as it is, then stops it, and goes on with the copy.
+// down breaks a node's links and stops it cleanly; kill copies its directory as it is, then stops it, and goes on with the copy.
 func (c *cluster) down(id msg.NodeID) {
 	c.t.Helper()
+	c.isolate(id)
 	c.mu.Lock()
 	h := c.nodes[id]
 	delete(c.nodes, id)
@@ -229,15 +247,13 @@ func (h *clusterNode) Handle(k peerlink.Kind, f func(msg.NodeID, []byte)) {
 }
 
 func (h *clusterNode) Send(to msg.NodeID, _ peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool {
-	h.cluster.delivering.Add(1)
-	defer h.cluster.delivering.Add(-1)
 	h.cluster.mu.Lock()
 	other, spoil := h.cluster.nodes[to], h.cluster.tamper
 	if h.cluster.sending != nil {
 		h.cluster.sending(h.id, payload)
 	}
 	h.cluster.mu.Unlock()
-	if other == nil {
+	if other == nil || h.sessionWith(to) == nil {
 		return false
 	}
 	p := bytes.Join(payload, nil)
@@ -266,8 +282,7 @@ func (h *clusterNode) Release(payload []byte) {
 	h.released.Add(int64(len(payload)))
 }
 
-func (h *clusterNode) Echo(msg.NodeID) time.Time { return time.Now() }
-
+// Session is never called: clusterTransport has the sessions.
 func (*clusterNode) Session(msg.NodeID) *peerlink.Session { return nil }
 
 func (*clusterNode) RoundTrip(msg.NodeID) time.Duration { return 0 }

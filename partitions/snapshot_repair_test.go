@@ -168,11 +168,11 @@ func TestDamagedReplicaFetchesLog(t *testing.T) {
 	})
 }
 
-// awaitQuiet waits until the group has quiesced. Then the members have no ticks, and don't miss their leader. All of them count as
+// awaitQuiet waits until the group is idle. Then the members have no ticks, and don't miss their leader. All of them count as
 // caught up at the moment of asking.
 func (c *cluster) awaitQuiet() {
 	c.t.Helper()
-	c.eventually("the group to quiesce", func() bool {
+	c.eventually("the ticks to stop", func() bool {
 		for _, h := range c.nodes {
 			if p, _ := h.host.Partition(clusterPartition); p.(*hosted).ticking.Load() {
 				return false
@@ -286,7 +286,6 @@ func TestDamagedVoterKeepsVotingWhileOtherOneIsAway(t *testing.T) {
 		c.awaitSame(sick)
 		other := c.leader()
 		c.down(other)
-		c.broken(other) // a group that has quiesced would not notice
 		c.eventually("the follower to notice", func() bool { return c.state(sick).Leader == msg.NoNode })
 		c.corrupt(sick, 1)
 		c.findDamage(sick)

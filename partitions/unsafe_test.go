@@ -14,8 +14,6 @@ func TestUnsafeRecoveryWithRealLog(t *testing.T) {
 		c.awaitSame(1)
 		c.down(2)
 		c.down(3)
-		c.broken(2)
-		c.broken(3)
 		ask := func() error {
 			done := make(chan error, 1)
 			q := &msg.RecoverUnsafe{Completion: msg.Completion{Done: func(err error) { done <- err }}}
