@@ -430,6 +430,22 @@ func TestChurn(t *testing.T) {
 	}
 }
 
+// The leader's node keeps answering pings. Few runs of TestChurn leave its followers in peace for long enough to elect another one.
+func TestStuckLeaderIsReplacedAfterItsLease(t *testing.T) {
+	c := newChurn(newGroup(t, 1, 2, 3), 0)
+	c.elect(1)
+	c.stall(1, time.Minute)
+	for !c.members[2].core.Leads() && !c.members[3].core.Leads() {
+		if !c.waits(1) {
+			t.Fatal("got no other leader while 1 was stuck, want 2 or 3")
+		}
+		c.step()
+	}
+	if got := c.leaseLeft(1); got != 0 {
+		t.Errorf("got a lease of %v at the stuck leader, want none", got)
+	}
+}
+
 func runChurn(t *testing.T, found func(*testing.T, ...uint64) *group, seed uint64) {
 	real := cryptorand.Reader
 	defer func() { cryptorand.Reader = real }()
@@ -459,8 +475,8 @@ func runChurn(t *testing.T, found func(*testing.T, ...uint64) *group, seed uint6
 		for _, id := range c.ids {
 			k := c.members[id].core
 			t.Logf("%d: role %d lead %d term %d settled %v ticks %v last %d commit %d applied %d conf %v transfer %v wanted %v done "+
-				"%v unheard %d", id, k.role, k.lead, k.term, k.settled, k.Ticking(), k.last, k.commit, k.applied, k.Members(), k.transfer.to,
-				k.move.wanted, k.move.done, k.unheardTicks)
+				"%v unheard %d", id, k.role, k.lead, k.term, k.settled, k.Ticking(), k.last, k.commit, k.applied, k.Members(),
+				k.transfer.to, k.move.wanted, k.move.done, k.unheardTicks)
 		}
 		t.Fatal("there is no leader")
 	}
@@ -483,8 +499,8 @@ func runChurn(t *testing.T, found func(*testing.T, ...uint64) *group, seed uint6
 			refused[kerrName(r.Err)]++
 		}
 	}
-	t.Logf("%d moves were asked for, epoch %d; steps served by each: %v, without ticks %d; refused: %v", c.moves, c.members[leader].core.Epoch(),
-		c.served, c.ticklessSteps, refused)
+	t.Logf("%d moves were asked for, epoch %d; steps served by each: %v, without ticks %d; refused: %v", c.moves,
+		c.members[leader].core.Epoch(), c.served, c.ticklessSteps, refused)
 }
 
 func kerrName(err error) string {
