@@ -33,7 +33,7 @@ NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./
 	./gateway/mirror/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./wal/invariants ./wal/record \
 	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile \
 	./gateway/mirror/kraft ./gateway/ops/kafkaclient ./gateway/ops/top ./cmd/demo/revenue ./gateway/broker/queue ./partitions/keyindex ./gateway/due ./gateway/spelling ./gateway/broker/delay%
-NO_GOROUTINES += ./cmd/node/declared ./cmd/troupe/providers ./partitions/repair ./partitions/transfer ./coordinator/points
+NO_GOROUTINES += ./cmd/node/declared ./cmd/troupe/providers ./partitions/repair ./partitions/leadership ./partitions/transfer ./coordinator/points
 # Nor in these tests of other packages.
 ONE_GOROUTINE = Released.*Stay Sim ReferenceIsCurrent CommandLinesOfTheManualParse EntriesAroundDamageAreReadable PagedMap.* \
 	HelpSetsConnectionFlagsApartAndHidesSpellings EverySpellingIsAcceptedOrRejectedByEveryCommand LoggedRefusalsAreBounded \

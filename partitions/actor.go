@@ -175,7 +175,7 @@ func (r *replicaActor) tick(now time.Time) {
 	r.tickScheduled = false
 	r.host.ticked.Add(1)
 	r.core.Tick(now)
-	if r.core.AskedToQuiesce(now) {
+	if r.core.Leadership().AskedToQuiesce(now) {
 		// That heartbeat has the commit index, and the response to a held message would cancel the request.
 		r.commits.Release(func(*raftpb.Message) {})
 	}

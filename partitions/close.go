@@ -11,7 +11,7 @@ import (
 func (r *replicaActor) Stopped(c *actors.Context) {
 	r.setTicking(false)
 	if r.core != nil {
-		r.core.EndLease() // first, as the rest may wait for the disk
+		r.core.Leadership().EndLease() // first, as the rest may wait for the disk
 	}
 	r.setInUse(false)
 	if f := r.finishing; f != nil {

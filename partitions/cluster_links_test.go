@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // instantSession answers every ping at once until it ends, whatever a test does to frames. Unlike a peerlink.Session, it needs no timer.
@@ -36,9 +36,9 @@ type clusterTransport struct {
 	node *clusterNode
 }
 
-func (t clusterTransport) Session(to msg.NodeID) replica.Session { return t.node.sessionWith(to) }
+func (t clusterTransport) Session(to msg.NodeID) leadership.Session { return t.node.sessionWith(to) }
 
-func (h *clusterNode) sessionWith(to msg.NodeID) replica.Session {
+func (h *clusterNode) sessionWith(to msg.NodeID) leadership.Session {
 	if s, linked := h.sessions.Load(to); linked {
 		return s.(*instantSession)
 	}

@@ -251,7 +251,7 @@ func (r *replicaActor) endOpening() {
 func (r *replicaActor) expectFirstElection(c *actors.Context) {
 	after := r.core.Opened()
 	if after > 0 && !othersNeedIt(r.spec) && r.host.elections.crowded() {
-		r.core.AwaitTurn()
+		r.core.Leadership().AwaitTurn()
 		r.host.elections.waitOpened(r.hosted, r.core.ComesFirst())
 		return
 	}
@@ -261,7 +261,7 @@ func (r *replicaActor) expectFirstElection(c *actors.Context) {
 // replaceCandidate has a replica that waits for its turn take that of a candidate whose log is behind, as is common after all nodes were
 // stopped. The turn would otherwise last until an election timeout.
 func (r *replicaActor) replaceCandidate(c *actors.Context, m *raftpb.Message) {
-	if m.GetType() == raftpb.MsgPreVote && r.core.AwaitsTurn() && m.GetIndex() < r.log.LastIndex() {
+	if m.GetType() == raftpb.MsgPreVote && r.core.Leadership().AwaitsTurn() && m.GetIndex() < r.log.LastIndex() {
 		r.scheduleCampaign(c, r.core.Opened())
 	}
 }

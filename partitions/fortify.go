@@ -4,14 +4,14 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // SessionTransport is a Transport over which leaders can fortify their followers.
 type SessionTransport interface {
 	Transport
 	// Session returns the session of the direct link to a node, or nil.
-	Session(node msg.NodeID) replica.Session
+	Session(node msg.NodeID) leadership.Session
 	// SendNotices sends a frame to the sweeper of another node. It does not block, and the frame may be lost.
 	SendNotices(to msg.NodeID, frame []byte)
 }
@@ -60,7 +60,7 @@ func (h *hosted) writtenWithin(d time.Duration) bool {
 
 // beginStep has the sweeper watch a step of a leader whose followers would not notice if it were stuck.
 func (r *replicaActor) beginStep() {
-	if r.core.Fortifying() {
+	if r.core.Leadership().Fortifying() {
 		w := r.watch.Load()
 		w.steps++
 		w.step.Store(w.steps)
@@ -90,14 +90,14 @@ func (r *replicaActor) updateWatch(now time.Time) {
 		return
 	}
 	w, s := r.watch.Load(), &r.host.sweeper
-	waitsSince, probeAt := r.core.Outstanding()
+	waitsSince, probeAt := r.core.Leadership().Outstanding()
 	w.waitsSince.Store(s.stamp(waitsSince))
 	w.probeAt.Store(s.stamp(probeAt))
-	w.writtenAt.Store(s.stamp(r.core.WrittenAt()))
-	if r.core.Tickless() {
+	w.writtenAt.Store(s.stamp(r.core.Leadership().WrittenAt()))
+	if r.core.Leadership().Tickless() {
 		s.add(w)
 		r.commits.DropUnread()
-		r.core.AnnounceCommits(now)
+		r.core.Leadership().AnnounceCommits(now)
 		r.updateProgress()
 	}
 }

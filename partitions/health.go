@@ -7,17 +7,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/partitions/replica"
 )
 
 // Health is the part of nodehealth.Monitor that partitions use.
 type Health interface {
-	replica.Health
+	leadership.Health
 	Begin() (generation uint32)
 	End(generation uint32)
 }
 
-type unmonitored struct{ replica.Unmonitored }
+type unmonitored struct{ leadership.Unmonitored }
 
 func (unmonitored) Begin() uint32 { return 0 }
 func (unmonitored) End(uint32)    {}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/partitions/replica"
 )
 
@@ -36,27 +37,21 @@ func (h *Host) reaches(node msg.NodeID) bool {
 	return up || node == h.o.Node || h.o.Transport != nil && !h.o.Transport.Echo(node).IsZero()
 }
 
-// Each open replica beyond impatientReplicas extends the timeout of links by patiencePerReplica, about a tenth of its failover.
-const (
-	impatientReplicas  = 10_000
-	patiencePerReplica = 50 * time.Microsecond
-)
-
 // LinkPatience returns how much longer than usual this node should wait for a silent peer. Nodes with very many replicas stall for
 // seconds when they are busy, and the elections after a broken link would make them stall again. Leases don't get longer by it.
 func (h *Host) LinkPatience() time.Duration {
-	return time.Duration(max(0, h.occupancy.countOpen()-impatientReplicas)) * patiencePerReplica
+	return time.Duration(max(0, h.occupancy.countOpen()-msg.ImpatientReplicas)) * msg.PatiencePerReplica
 }
 
 // OpenReplicas returns how many replicas have their logs open.
 func (h *Host) OpenReplicas() int { return h.occupancy.countOpen() }
 
 // links returns what replicas know of this node's links.
-func (h *Host) links() replica.Links {
+func (h *Host) links() leadership.Links {
 	if h.o.Transport == nil {
-		return replica.Links{}
+		return leadership.Links{}
 	}
-	l := replica.Links{Echo: h.o.Transport.Echo, RoundTrip: h.o.Transport.RoundTrip, Farthest: h.o.Farthest, Breaks: h.linkBreaks}
+	l := leadership.Links{Echo: h.o.Transport.Echo, RoundTrip: h.o.Transport.RoundTrip, Farthest: h.o.Farthest, Breaks: h.linkBreaks}
 	if h.sweeper.links != nil {
 		l.Fortifies, l.Session, l.Announce = h.fortifies.Load, h.sweeper.links.Session, h.sweeper.announce
 	}
@@ -74,12 +69,12 @@ func (h *Host) linkBreaks(node msg.NodeID) uint64 {
 // order, so that a simulation can be repeated. Idle ones without members on other nodes need no news.
 func (h *Host) notifyAll(m msg.Message) {
 	var inUse, quiet, others []*hosted
-	lately := h.o.System.Clock().Now().Add(-replica.RecentUse).UnixNano()
+	lately := h.o.System.Clock().Now().Add(-leadership.RecentUse).UnixNano()
 	for _, p := range h.open() {
 		switch {
 		case h.isBusy(p):
 			inUse = append(inUse, p)
-		case p.quietFrom.Load() > lately, p.writtenWithin(replica.RecentUse):
+		case p.quietFrom.Load() > lately, p.writtenWithin(leadership.RecentUse):
 			quiet = append(quiet, p)
 		default:
 			others = append(others, p)
@@ -132,11 +127,11 @@ func (r *replicaActor) handleLinkChange(c *actors.Context, m msg.Message) {
 // waits for its turn, unless the others need it: the cluster's metadata, for example.
 func (r *replicaActor) expectElection(c *actors.Context, after time.Duration) {
 	r.scheduleCampaign(c, after)
-	if after == 0 || r.core.AwaitsTurn() {
+	if after == 0 || r.core.Leadership().AwaitsTurn() {
 		return
 	}
 	if !r.host.elections.expect(r.hosted, c.Now().Add(after)) && !othersNeedIt(r.spec) {
-		r.core.AwaitTurn()
+		r.core.Leadership().AwaitTurn()
 		r.urgent = true
 	}
 }
@@ -169,7 +164,7 @@ func (r *replicaActor) handleCampaign(c *actors.Context, m msg.Message) {
 	}
 	urgent := r.urgent
 	r.campaignAt, r.urgent = time.Time{}, false
-	if r.core.AwaitsTurn() {
+	if r.core.Leadership().AwaitsTurn() {
 		r.host.elections.wait(r.hosted, urgent, r.core.ComesFirst())
 		return
 	}

@@ -36,11 +36,11 @@ func TestFollowerDefersBulkEntriesAndNeverHeartbeatsOrVotes(t *testing.T) {
 }
 
 func TestSlowStepOfAnOverloadedLeaderCountsAsStuckOnlyLater(t *testing.T) {
-	for excused, want := range map[int32]int{0: stuckSweeps, overloadedSweeps - stuckSweeps: overloadedSweeps} {
+	for excused, want := range map[int32]int{0: msg.StuckTicks, msg.QueuedStuckTicks - msg.StuckTicks: msg.QueuedStuckTicks} {
 		w := &watch{partition: &hosted{}}
 		w.step.Store(1)
 		sweeps := 0
-		for ; w.seenFor < stuckSweeps; sweeps++ {
+		for ; w.seenFor < msg.StuckTicks; sweeps++ {
 			w.checkStuck(time.Now(), excused)
 		}
 		if sweeps != want {

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
-	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // PeerLinks is what Peers needs of a node's links; *peerlink.Links implements it.
@@ -123,7 +123,7 @@ func (p *Peers) receiveBulk(from msg.NodeID, payload []byte) {
 }
 
 // Session returns the links' Session.
-func (p *Peers) Session(node msg.NodeID) replica.Session {
+func (p *Peers) Session(node msg.NodeID) leadership.Session {
 	if s := p.links.Session(node); s != nil {
 		return s
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
-	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -113,7 +113,7 @@ func TestReleasedSnapshotDescriptionKeepsItsBytes(t *testing.T) {
 
 // The bytes are those of release 9afeb794.
 func TestReleasedNoticesKeepTheirBytes(t *testing.T) {
-	q := &noticeQueue{session: peerlink.NewSession("a", "b", 7), waiting: []replica.Notice{
+	q := &noticeQueue{session: peerlink.NewSession("a", "b", 7), waiting: []leadership.Notice{
 		{Partition: releasedID, To: 1, From: 2, Term: 3, CommitTerm: 4, Shared: 5, Commit: 6},
 		{Partition: releasedID, To: 1, From: 2, Term: 3, Release: true, Number: 7},
 	}}

@@ -6,14 +6,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 const (
-	// stuckSweeps is for how many sweeps a leader's step may run until its followers are released.
-	stuckSweeps = 5
-	// overloadedSweeps is the same on an overloaded node, where a step may wait that long for a processor.
-	overloadedSweeps = 8 * stuckSweeps
 	// wakeupsPerSweep limits the leaders that resume their ticks for overdue members, and separately those that probe members. On an
 	// overloaded node all are overdue, and their heartbeats would add to the load. They tick until their members catch up, so the replicas
 	// that tick already count against the limit, down to leastWakeups.
@@ -38,7 +35,7 @@ type sweeper struct {
 // watch is what a replica shows to the sweeper. It outlasts the replica's actors.
 type watch struct {
 	partition *hosted
-	promises  replica.Promises
+	promises  leadership.Promises
 	// step is the number of the leader's step that runs, or 0. steps counts them, and belongs to the actor.
 	step  atomic.Uint64
 	steps uint64
@@ -85,7 +82,7 @@ func (s *sweeper) sweep() {
 	s.mu.Unlock()
 
 	now := s.host.o.System.Clock().Now()
-	patience := replica.OverdueAfter(s.host.o.TickInterval, s.host.o.Farthest())
+	patience := leadership.OverdueAfter(s.host.o.TickInterval, s.host.o.Farthest())
 	excused := s.excusedSweeps()
 	limit := max(leastWakeups, wakeupsPerSweep-s.host.tickers.Load())
 	overdue, probes := wakeups{before: s.stamp(now) - int64(patience), left: limit}, wakeups{before: s.stamp(now), left: limit}
@@ -111,7 +108,7 @@ func (s *sweeper) sweep() {
 // excusedSweeps returns for how many more sweeps a step may run, because it may be waiting for one of this node's processors.
 func (s *sweeper) excusedSweeps() int32 {
 	if s.host.o.System.Overloaded() {
-		return overloadedSweeps - stuckSweeps
+		return msg.QueuedStuckTicks - msg.StuckTicks
 	}
 	return 0
 }
@@ -145,9 +142,9 @@ func (w *watch) checkStuck(now time.Time, excused int32) {
 		return
 	}
 	w.seenFor++
-	if w.seenFor%stuckSweeps == 0 { // again, since the step may still ask for promises
+	if w.seenFor%msg.StuckTicks == 0 { // again, since the step may still ask for promises
 		w.promises.ReleaseFollowers(now)
-		if w.step.Load() != step || w.seenFor == stuckSweeps {
+		if w.step.Load() != step || w.seenFor == msg.StuckTicks {
 			_ = w.partition.postRunning(promiseNews{}) // a stopped partition does not lead
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/partitions/replica"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // A frame of notices (peerlink.Notices) is repeated until the other node returns its head alone, or the session ends:
@@ -24,8 +24,8 @@ const noticeWindow = 64
 // noticeQueue has the notices of one session.
 type noticeQueue struct {
 	node    msg.NodeID
-	session replica.Session
-	waiting []replica.Notice
+	session leadership.Session
+	waiting []leadership.Notice
 	commits map[noticeKey]int // positions in waiting
 	sent    []noticeFrame
 }
@@ -44,7 +44,7 @@ type noticeFrame struct {
 func (q *noticeQueue) busy() bool { return len(q.waiting)+len(q.sent) > 0 }
 
 // announce queues a notice for the next sweep.
-func (s *sweeper) announce(n replica.Notice) {
+func (s *sweeper) announce(n leadership.Notice) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.schedule()
@@ -103,7 +103,7 @@ func (s *sweeper) encodeWaiting(q *noticeQueue) {
 	clear(q.commits)
 }
 
-func appendNotice(b []byte, n *replica.Notice) []byte {
+func appendNotice(b []byte, n *leadership.Notice) []byte {
 	kind, index := raftpb.MsgHeartbeat, n.Shared
 	if n.Release {
 		kind, index = raftpb.MsgForgetLeader, n.Number
@@ -147,7 +147,7 @@ func (s *sweeper) deliver(from msg.NodeID, r *received) {
 		p.ensureWatch().promises.Release(r.from, r.term, r.index, s.host.o.System.Clock().Now())
 		_ = p.postRunning(promiseNews{})
 	case raftpb.MsgHeartbeat:
-		replica.MarkCommitNotice(&r.message)
+		leadership.MarkCommitNotice(&r.message)
 		r.step.From = from
 		_ = p.postRunning(&r.step)
 	}

@@ -13,12 +13,7 @@ import (
 )
 
 const (
-	checkInterval = 250 * time.Millisecond
-	// reportInterval is the time between two reports without news, and reportLifetime how long one counts.
-	reportInterval = time.Second
-	reportLifetime = 5 * time.Second
-	// handoverDelay is how long a sick node keeps its leaderships. If the cause has struck the others too, they have reported it by then.
-	handoverDelay = time.Second
+	checkInterval = msg.HealthCheck
 	// actInterval is the least time between two calls of Hooks.Act.
 	actInterval = 2 * checkInterval
 	// warnAfter is how long a clock may be unconfirmed before that is logged. It is at every start.
@@ -200,12 +195,12 @@ func (m *Monitor) check() {
 	symptoms := m.examine(now)
 	m.status.Corrupt = m.hooks.Corrupt != nil && m.hooks.Corrupt()
 	m.status.Defects = Defects(m.defects.Load())
-	if m.status != before || m.network.states != paths || m.status.ClockUnconfirmed || now.Sub(m.reported) >= reportInterval {
+	if m.status != before || m.network.states != paths || m.status.ClockUnconfirmed || now.Sub(m.reported) >= msg.HealthReport {
 		m.report(now)
 	}
 	handover := Handover{CutOff: m.network.cutOff()}
 	// A node on probation keeps what it has. Otherwise the first to recover from a common cause would get all leaders.
-	if now.Sub(m.recovery.changed) >= handoverDelay {
+	if now.Sub(m.recovery.changed) >= msg.HandoverDelay {
 		handover.Causes = symptoms &^ msg.BrokenNetwork
 	}
 	acts := now.Sub(m.acted) >= actInterval && m.anyOther(func(s Status) bool {
@@ -299,7 +294,7 @@ func (m *Monitor) statusOf(node msg.NodeID) (s Status, known bool) {
 	if node == m.node {
 		return m.status, true
 	}
-	if h, ok := m.heard[node]; ok && m.clocks.Clock.Now().Sub(h.at) < reportLifetime {
+	if h, ok := m.heard[node]; ok && m.clocks.Clock.Now().Sub(h.at) < msg.HealthReportLifetime {
 		return h.Status, true
 	}
 	return Status{}, false

@@ -90,7 +90,7 @@ func TestJumpCountsOnlyOnceAMajorityConfirmsIt(t *testing.T) {
 		v.Advance(10 * time.Millisecond)
 	}
 	all[1].ahead = day
-	v.Advance(firstProbation + 2*reportInterval)
+	v.Advance(msg.FirstProbation + 2*msg.HealthReport)
 	if m.verdict() != "T" || m.shows() != day {
 		t.Errorf("got %s with a clock %d s ahead, want T and a day", m.verdict(), m.shows())
 	}
@@ -143,7 +143,7 @@ func TestRelapsesLengthenTheProbation(t *testing.T) {
 	now := time.Unix(0, 0)
 	for _, want := range []int{10, 20, 40, 80, 160, 300, 300, 10} {
 		if want == 10 {
-			now = now.Add(relapseWithin)
+			now = now.Add(msg.RelapseWithin)
 		}
 		got := 0
 		for r.observe(msg.FullDisk, now); r.sick != 0; got++ {

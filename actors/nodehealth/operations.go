@@ -3,6 +3,8 @@ package nodehealth
 import (
 	"math/bits"
 	"sync/atomic"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // Operations counts the disk operations in progress. It reads no clock: that keeps it cheap, and a process that was paused does not
@@ -20,12 +22,9 @@ type Operations struct {
 }
 
 const (
-	// stallChecks is half a second.
-	stallChecks = 2
-	// slowStalls among the last 32 checks make a disk slow: one operation of 4.5 s, or a series that take a second each.
-	slowStalls = 16
-	// strainedStalls make a disk no better than a slow one. Disks that become slow together don't reach slowStalls together.
-	strainedStalls = 4
+	stallChecks    = int(msg.DiskStall / checkInterval)
+	slowStalls     = int(msg.SlowStalling / checkInterval)
+	strainedStalls = int(msg.StrainedStalling / checkInterval)
 )
 
 // Begin counts an operation until End is called with the result.

@@ -7,18 +7,16 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// The limits for a sound and a faulty path are far apart, so that a cause which strikes all paths within two seconds, or leaves them,
-// never shows one as faulty beside a sound one.
 const (
 	// A path is late at a check if the other node is heard, but no lease could rest on its responses. Of the last 32 checks:
-	soundLate, faultyLate = 4, 12
+	soundLate, faultyLate = int(msg.SoundLateness / checkInterval), int(msg.FaultyLateness / checkInterval)
 	// How many of the last 64 checks have found a new link:
-	soundRelinks, faultyRelinks = 1, 3
+	soundRelinks, faultyRelinks = 1, msg.FaultyRelinks
 	// A faulty path was late within lateChecks, or got a new link within relinkChecks. A sound one got none within steadyChecks.
 	lateChecks, relinkChecks, steadyChecks = 4, 24, 12
 
 	// silentAfter is the time without a report after which a node counts as down, which is no sickness.
-	silentAfter = reportInterval * 3 / 2
+	silentAfter = msg.HealthReport * 3 / 2
 	// pausedAfter is the time between two checks which shows that this process was paused or starved. For resumeChecks after that, and
 	// after a start, neither end blames the network for anything.
 	pausedAfter  = 3 * checkInterval

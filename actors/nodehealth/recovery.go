@@ -6,14 +6,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// A node stays sick for firstProbation after the last symptom. Each relapse within relapseWithin doubles that, up to longestProbation:
-// a disk that is slow only under the load of leaders would otherwise get them back again and again.
-const (
-	firstProbation   = 10 * time.Second
-	longestProbation = 5 * time.Minute
-	relapseWithin    = 10 * time.Minute
-)
-
 // recovery turns the symptoms of each check into a sickness that does not flap.
 type recovery struct {
 	sick msg.Sickness
@@ -37,10 +29,10 @@ func (r *recovery) observe(symptoms msg.Sickness, now time.Time) {
 	case wasSick == (r.sick != 0):
 		return
 	case wasSick:
-	case now.Sub(r.changed) < relapseWithin:
-		r.probation = min(2*r.probation, longestProbation)
+	case now.Sub(r.changed) < msg.RelapseWithin:
+		r.probation = min(2*r.probation, msg.LongestProbation)
 	default:
-		r.probation = firstProbation
+		r.probation = msg.FirstProbation
 	}
 	r.changed = now
 }

@@ -10,7 +10,7 @@ import (
 const (
 	// After doubtChecks without a successful probe of the object store, the other nodes probe it too. After lostChecks, this node is sick
 	// if one of them succeeds.
-	doubtChecks, lostChecks = 8, 24
+	doubtChecks, lostChecks = 8, int(msg.StoreLost / checkInterval)
 	// proofLifetime is how long a probe counts from its beginning. It is shorter than lostChecks, so one from before an outage never does.
 	proofLifetime = 4 * time.Second
 )
@@ -59,7 +59,7 @@ func (m *Monitor) lacksStore(now time.Time) bool {
 		s.doubted = now
 	}
 	// Without the probation, the first node to notice the end of an outage would get all leaders.
-	m.status.StoreWorks = now.Sub(s.proven) < proofLifetime && now.Sub(s.doubted) >= firstProbation
+	m.status.StoreWorks = now.Sub(s.proven) < proofLifetime && now.Sub(s.doubted) >= msg.FirstProbation
 	return s.checks >= lostChecks && m.anyOther(func(s Status) bool { return s.StoreWorks })
 }
 

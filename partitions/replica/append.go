@@ -74,7 +74,7 @@ func (c *Core) Queued() int { return c.queue.bytes }
 // CanPropose reports whether requests wait, in-flight proposals leave room for more, leadership is not changing, and no key index has to
 // be loaded first.
 func (c *Core) CanPropose() bool {
-	return len(c.queue.waiting()) > 0 && c.proposals.bytes < inflightLimit && !c.leadershipMoves() && !c.awaitsKeys()
+	return len(c.queue.waiting()) > 0 && c.proposals.bytes < inflightLimit && !c.leadership.Moves() && !c.awaitsKeys()
 }
 
 // Propose proposes the waiting requests, or as many of them as one frame takes. Call it when no more requests are at
@@ -328,7 +328,7 @@ func (c *Core) checkServes(epoch int32, doing string, now time.Time) error {
 	if err := c.checkLeads(epoch, doing); err != nil {
 		return err
 	}
-	if c.leaseExpired(now) {
+	if c.leadership.LeaseExpired(now) {
 		return msg.Errorf(kerr.NotLeaderForPartition,
 			"%s to partition %s of %s: this replica has not heard a majority of its group lately, and another may lead it; "+
 				"nothing was appended, try again",

@@ -24,7 +24,8 @@ func (c *Core) commitTo(index uint64, now time.Time) error {
 	if invariants.Enabled {
 		c.assertMajority(index)
 	}
-	c.commit, c.noticesDue = index, true
+	c.commit = index
+	c.leadership.NoteCommit()
 	c.highWater = max(c.highWater, next)
 	c.completeProposals(c.countInSync(now) >= c.minInSync())
 	return nil
@@ -43,7 +44,7 @@ func (c *Core) apply(m *raftpb.Message, now time.Time) error {
 		c.maintenance.unsavedBytes += appliedSize(e)
 		if e.GetTerm() == c.term && !c.settled {
 			c.settled = true
-			c.publishLeadershipMoves()
+			c.leadership.PublishMoves()
 		}
 	}
 	// Raft subtracts the entries' sizes from what is being applied, so they must still be whole.
@@ -71,8 +72,8 @@ func appliedSize(e *raftpb.Entry) int {
 func (c *Core) trimRing() {
 	upTo := c.applied
 	for i := range c.peers {
-		if p := &c.peers[i]; !p.down {
-			upTo = min(upTo, p.match)
+		if p := &c.peers[i]; !p.Down() {
+			upTo = min(upTo, p.Match())
 		}
 	}
 	c.store.ring.drop(upTo)

@@ -28,7 +28,7 @@ func TestLeaderIsRemovedWhileRemainingVoterIsDown(t *testing.T) {
 	g.elect(1)
 	g.join(4, 5)
 	g.cut[2] = true
-	g.now = g.now.Add(2 * freshInterval)
+	g.now = g.now.Add(2 * msg.FreshInterval)
 	g.assign(2, 4, 5)
 	g.run(40)
 	leader := g.leader()

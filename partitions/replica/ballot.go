@@ -19,7 +19,7 @@ type ballot struct {
 	refused  []uint64 // the voters that have refused this replica their vote
 	// yieldsUntil is until when this replica leaves the next election to another one (yield.go).
 	yieldsUntil time.Time
-	// abstains is for how many more ticks this replica does not campaign, as it has resigned (resign.go).
+	// abstains is for how many more ticks this replica does not campaign, as it has resigned (package leadership).
 	abstains int
 }
 
@@ -46,7 +46,7 @@ func (c *Core) awaitsVotes() bool {
 		return c.linkedTo(c.vote)
 	}
 	winnable := true
-	c.members.quorums(func(voters []uint64) {
+	c.members.voters().Quorums(func(voters []uint64) {
 		possible := 0
 		for _, id := range voters {
 			if id == c.Self || c.linkedTo(id) && !slices.Contains(c.ballot.refused, id) {

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -202,7 +203,7 @@ func (c *churn) deliverDue() {
 					}
 					m := l.queues[dir][0]
 					l.queues[dir] = l.queues[dir][1:]
-					if lease := c.members[to].core.lease; lease != nil {
+					if lease, has := c.members[to].core.leadership.Lease().(interface{ HoldQuiesced() }); has {
 						lease.HoldQuiesced()
 					}
 					c.atMember(to, func() { _ = c.members[to].receive(m, c.now) })
@@ -214,7 +215,7 @@ func (c *churn) deliverDue() {
 
 // deliverNotices delivers some notices, in any order. A release is recorded at once, also for a busy member.
 func (c *churn) deliverNotices() {
-	arrives := func(n Notice) bool {
+	arrives := func(n leadership.Notice) bool {
 		l, dir := c.link(n.From, n.To)
 		return !l.mute[dir] && !c.stopped(n.From) && !c.stopped(n.To) && c.rng.IntN(20) == 0
 	}
@@ -237,7 +238,7 @@ func (c *churn) stall(id uint64, d time.Duration) {
 	const stuckAfter = 5 * tickTime
 	c.busy[id] = c.now.Add(d)
 	c.schedule(stuckAfter, func() {
-		if core := c.members[id].core; core.Fortifying() && c.waits(id) && !c.stopped(id) {
+		if core := c.members[id].core; core.leadership.Fortifying() && c.waits(id) && !c.stopped(id) {
 			core.Promises.ReleaseFollowers(c.now)
 			c.checkPromises(id)
 		}
@@ -361,12 +362,12 @@ func (c *churn) loseBusyLeader() {
 // delayAnswers makes a leader busy that has just asked its members to quiesce, and has one of them wake again meanwhile.
 func (c *churn) delayAnswers() {
 	for _, id := range c.ids {
-		if core := c.members[id].core; core.askedAt.IsZero() || c.waits(id) || c.rng.IntN(4) > 0 {
+		if core := c.members[id].core; core.leadership.State() != leadership.Quiescing || c.waits(id) || c.rng.IntN(4) > 0 {
 			continue
 		}
 		c.busy[id] = c.now.Add(time.Duration(1000+c.rng.IntN(4000)) * time.Millisecond)
 		other := c.ids[c.rng.IntN(len(c.ids))]
-		c.schedule(100*time.Millisecond, func() { c.atMember(other, func() { c.members[other].core.wake(c.now) }) })
+		c.schedule(100*time.Millisecond, func() { c.atMember(other, func() { c.members[other].core.leadership.Wake(c.now) }) })
 	}
 }
 
@@ -475,8 +476,8 @@ func runChurn(t *testing.T, found func(*testing.T, ...uint64) *group, seed uint6
 		for _, id := range c.ids {
 			k := c.members[id].core
 			t.Logf("%d: role %d lead %d term %d settled %v ticks %v last %d commit %d applied %d conf %v transfer %v wanted %v done "+
-				"%v unheard %d", id, k.role, k.lead, k.term, k.settled, k.Ticking(), k.last, k.commit, k.applied, k.Members(),
-				k.transfer.to, k.move.wanted, k.move.done, k.unheardTicks)
+				"%v state %v", id, k.role, k.lead, k.term, k.settled, k.Ticking(), k.last, k.commit, k.applied, k.Members(),
+				k.transfer.to, k.move.wanted, k.move.done, k.leadership.State())
 		}
 		t.Fatal("there is no leader")
 	}

@@ -40,10 +40,8 @@ func (c *Core) announceShared(now time.Time) {
 		return
 	}
 	before := c.shared
-	c.noticesDue = true
-	if c.updateShared(now); c.quiesced && c.shared > before {
-		c.wake(now)
-	}
+	c.updateShared(now)
+	c.leadership.NoteShared(c.shared > before, now)
 }
 
 // updateShared looks up, at a leader, which entries all members have that count.
@@ -51,14 +49,12 @@ func (c *Core) updateShared(now time.Time) {
 	index, wait := c.commit, c.TopicConfig.AbsentReplicaWait
 	for i := range c.peers {
 		p := &c.peers[i]
-		switch silent := now.Sub(later(later(p.heard, p.lostAt), c.lease.base)); {
-		case c.quiesced && !p.down, p.complete():
-			index = min(index, p.match)
+		switch silent := c.leadership.Silence(p.Follower, now); {
 		case silent > wait: // it no longer counts
-		case p.heard.IsZero() && silent > electionTicks*c.TickInterval && c.TopicConfig.Compact:
+		case p.Heard().IsZero() && silent > electionTicks*c.TickInterval && c.TopicConfig.Compact:
 			index = min(index, c.sealedBefore(now.Add(-wait)))
 		default:
-			index = min(index, p.match)
+			index = min(index, p.Match())
 		}
 	}
 	c.shared = max(c.shared, index)
@@ -76,13 +72,6 @@ func (c *Core) sealedBefore(t time.Time) (index uint64) {
 		index = s.FirstIndex - 1
 	}
 	return index
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // LastBatches calls do with each idempotent producer, its epoch, and the last offset of its last batch. Without sequence

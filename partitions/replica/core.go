@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/keyindex"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -27,7 +28,7 @@ type Config struct {
 	// Room returns why a producer may not add n bytes to the disk, or nil if it may. Without Room there is no limit.
 	Room func(n int) error
 	// Health is Unmonitored if it is nil.
-	Health Health
+	Health leadership.Health
 	// Frames provides the memory for frames; nil means the heap.
 	Frames Frames
 	// Snapshots offers the log up to the last applied entry to a member, or returns
@@ -37,9 +38,9 @@ type Config struct {
 	Throttle Throttle
 	// Tolerates reports whether all damage of the log is in the content of entries up to an index. nil means never.
 	Tolerates func(applied uint64) bool
-	Links
+	leadership.Links
 	// Promises must be the same for all cores of a replica in one process. nil means that there is only this one.
-	Promises *Promises
+	Promises *leadership.Promises
 	// TickInterval is how often Tick is called; 0 means msg.Tick.
 	TickInterval time.Duration
 	// ProducerExpiry is producer.id.expiration.ms; 0 means Kafka's default of a day.
@@ -79,9 +80,6 @@ const (
 	electionTicks  = msg.ElectionTicks
 	heartbeatTicks = 1
 	maxInflight    = 64 // among near nodes
-
-	// inSyncLag is replica.lag.time.max.ms: a member in sync was caught up no longer ago than that.
-	inSyncLag = 30 * time.Second
 )
 
 // Core is a replica of a partition: it drives the raft group, assigns offsets, tracks producers, and decides about
@@ -114,10 +112,7 @@ type Core struct {
 	unknownSenders []msg.Placed // replicas that have sent a message and are not known as members, the latest last
 	move           move
 	transfer       transfer
-	stall          stall
-	leases
-	quiescing
-	fortification
+	leadership     leadership.Core
 
 	queue             queue
 	proposals         proposals
@@ -144,8 +139,6 @@ type termState struct {
 	ledTerm uint64
 	ballot  ballot
 	role    msg.Role
-	// leaderHasLease: the leader holds a lease by this replica's answers, and is not transferring leadership.
-	leaderHasLease bool
 	// settled: an entry of term is committed and applied here, and so is everything of earlier terms. Until then, a
 	// leader neither takes proposals nor answers for offsets.
 	settled bool
@@ -166,20 +159,6 @@ type progress struct {
 	logStart int64 // <= highWater; advanced by applied entries only
 }
 
-// leases are this replica's lease as a leader, and those of other leaders that it has supported.
-type leases struct {
-	lease     *lease    // of the term in which this replica leads, or has last led
-	leaseFrom time.Time // answers to messages sent earlier don't count for the lease
-	// priorLeaseEnd is when the last lease ends that this replica's answers can have supported before it was opened. It
-	// is zero if there is none.
-	priorLeaseEnd time.Time
-	// lostLeaderLeaseEnd is when the last lease ends that a leader behind a broken link can have by this replica's
-	// answers, and lostLeader is the node of that leader. lostLeaderLeaseEnd is zero once that leader is known to serve
-	// no longer.
-	lostLeaderLeaseEnd time.Time
-	lostLeader         msg.NodeID
-}
-
 // New recovers a replica from its log. The first Readys replay the committed entries after the saved state.
 func New(cfg Config, now time.Time) (*Core, error) {
 	if err := cfg.Check(); err != nil {
@@ -195,13 +174,13 @@ func New(cfg Config, now time.Time) (*Core, error) {
 		cfg.Frames = freshFrames{}
 	}
 	if cfg.Health == nil {
-		cfg.Health = Unmonitored{}
+		cfg.Health = leadership.Unmonitored{}
 	}
 	if cfg.Census == nil {
 		cfg.Census = &Census{}
 	}
 	if cfg.Promises == nil {
-		cfg.Promises = &Promises{}
+		cfg.Promises = &leadership.Promises{}
 	}
 	if cfg.Expired == nil {
 		cfg.Expired = func(Expiry) {}
@@ -214,6 +193,10 @@ func New(cfg Config, now time.Time) (*Core, error) {
 		producers: newProducers(cfg.ProducerExpiry.Milliseconds(), maxProducers, cfg.Census),
 	}
 	c.producers.health = cfg.Health
+	c.leadership = leadership.New(leadership.Config{
+		ID: c.ID, Topic: c.Topic, Self: c.Self, Reopened: c.Reopened, TickInterval: c.TickInterval, Links: &c.Links, Health: c.Health,
+		Promises: c.Promises, Logger: c.Logger,
+	}, led{c})
 	if err := c.recover(now); err != nil {
 		c.producers.leaveCensus()
 		return nil, fmt.Errorf("opening partition %s of %s: %w", cfg.ID, cfg.Topic, err)
@@ -242,7 +225,7 @@ func (c *Core) recover(now time.Time) error {
 		c.commit = last
 	}
 	if c.term > c.FirstTerm && !c.onlyMember && !c.neverVoted() {
-		c.priorLeaseEnd = now.Add(withholdTicks * c.TickInterval)
+		c.leadership.AwaitPriorLease(now)
 	}
 	c.recoverLogStart(saved)
 	c.maintenance.deletableBelow, c.maintenance.savedAt, c.maintenance.storedIndex = saved.logStart, now, saved.index
@@ -279,8 +262,8 @@ func (c *Core) recover(now time.Time) error {
 	if err := c.startRaft(); err != nil {
 		return err
 	}
-	c.inheritPromise(now)
-	c.wakeUnknownLeader()
+	c.leadership.InheritPromise(now)
+	c.leadership.WakeUnknownLeader(c.members.places)
 	return nil
 }
 
@@ -383,34 +366,6 @@ func (c *Core) Campaign() error {
 	return c.rn.Campaign()
 }
 
-// Tick advances raft's clock. Call it every tick interval while the replica is Ticking.
-func (c *Core) Tick(now time.Time) {
-	if c.damage != nil {
-		c.tickQuarantined(now)
-		return
-	}
-	c.tickRegistrations(now)
-	if c.promised() {
-		c.tickPromised()
-		return
-	}
-	if c.quiesced {
-		c.tickQuiesced()
-		return
-	}
-	if c.stopTicks(now) || c.tickIdle(now) {
-		return
-	}
-	if c.rn != nil && !c.tickBallot() {
-		c.tickRaft(now)
-	}
-	c.tickTransfer(now)
-	c.advanceMove(now)
-	c.renewLease(now)
-	c.tickUnheard()
-	c.tickStall(now)
-}
-
 // Leads reports whether the replica leads, and has committed and applied everything of earlier terms.
 func (c *Core) Leads() bool { return c.role == msg.Leader && c.settled }
 
@@ -469,10 +424,10 @@ func (c *Core) State(now time.Time) msg.State {
 	if c.Leads() {
 		s.Role = msg.Leader
 		if !c.onlyMember {
-			s.Lease = c.lease
+			s.Lease = c.leadership.Lease()
 		}
-	} else if c.leadershipMoves() {
-		s.Lease = c.lease
+	} else if c.leadership.Moves() {
+		s.Lease = c.leadership.Lease()
 	}
 	s.Replicas, s.InSync = c.members.nodes, c.members.nodes
 	if !c.onlyMember {

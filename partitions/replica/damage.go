@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -26,7 +27,7 @@ func damagedError(s Spec, d wal.Damage, onlyMember bool) error {
 // it is repaired.
 func (c *Core) Dispensable() bool {
 	enough := !c.onlyMember
-	c.members.quorums(func(voters []uint64) {
+	c.members.voters().Quorums(func(voters []uint64) {
 		others := 0
 		for _, id := range voters {
 			if id != c.Self {
@@ -75,7 +76,7 @@ func (c *Core) CanRelieve(id uint64, now time.Time) bool {
 	if c.damage != nil || len(c.Log.Damage()) > 0 {
 		return false
 	}
-	return !c.Elected() || c.isMajority(func(p *peer) bool { return p.id != id && c.caughtUpRecently(p.id, now) })
+	return !c.Elected() || c.leadership.IsMajority(func(p *leadership.Follower) bool { return p.ID() != id && c.leadership.CaughtUpRecently(p.ID(), now) })
 }
 
 // openDamaged continues with a damaged log. For a sole voter the log is all there is: everything in it may have been

@@ -19,5 +19,5 @@ func IsDistant(roundTrip time.Duration) bool { return WindowScale(roundTrip) > 1
 // inflightMessages returns how many messages with entries a member may have unacknowledged. Raft fixes that when it starts. Their
 // bytes are limited alike at any distance.
 func (c *Core) inflightMessages() int {
-	return maxInflight * WindowScale(c.farthest())
+	return maxInflight * WindowScale(c.FarthestTrip())
 }

@@ -10,7 +10,7 @@
 //   - nothing below the last stable offset belongs to an open transaction, and the log knows all aborted ones up to there.
 //
 // The package must never look into records beyond their batch headers, except for transaction markers, and never start a
-// goroutine, read a clock, or write a file. It reads the log through History. Other goroutines may use a Census, Promises,
+// goroutine, read a clock, or write a file. It reads the log through History. Other goroutines may use a Census
 // and the lease in a State; everything else belongs to the goroutine that drives the Core.
 //
 // # How a Core is driven
@@ -55,8 +55,8 @@
 //			drain()
 //			upload(next) // ends with core.UploadDone or core.UploadFailed
 //		}
-//		core.AnnounceCommits(now)
-//		watch(core.Outstanding()) // calls core.CheckMembers when that is due
+//		core.Leadership().AnnounceCommits(now)
+//		watch(core.Leadership().Outstanding()) // calls core.CheckMembers when that is due
 //	}
 //
 //	func drain() {
@@ -122,21 +122,15 @@
 //
 //	members.go     the members and their nodes, which change by committed entries only
 //	move.go        changes the members to those that the node assigns
-//	peers.go       what a leader knows of the other members, and which of them are in sync
+//	leadership.go  calls package leadership, which owns the lease, promises, ticking and resigning
+//	peers.go       the ISR, and the progress of members as clients see it
 //	joining.go     keeps a new voter out of the ISR until the others know of its vote
 //	transfer.go    leadership transfer, also before a node stops
 //	health.go      leaders on sick nodes step aside
-//	resign.go      leaders that can't renew their lease or commit give way to a majority that can
-//	overload.go    leaders wait for members that are only late, and append meanwhile
 //	space.go       what a follower does while its disk is full
 //	elect.go       who campaigns when a leader's node is lost
 //	ballot.go      how long an election may take before the next one
 //	yield.go       which of two voters goes on if their campaigns cross
-//	heartbeat.go   how long a leader may answer as one
-//	fortify.go     a leader asks for promises; promise.go is the follower's part, and support.go the lease that they give
-//	tickless.go    when a fortified leader does without ticks; notices.go is what it sends instead of heartbeats
-//	quiesce.go     idle groups quiesce, until all nodes know fortification
-//	links.go       what a replica knows of its node's links
 //	compact.go     how far a replica may compact its log
 //	idle.go        closes an idle replica without other members, and has it lead in the same term again
 //	owner.go       which replica a log belongs to, and whether it was written without syncs
@@ -144,39 +138,6 @@
 //	pair.go        lets the healthy one of two voters continue without the other
 //	fork.go        partitions that begin with the records of others
 //	unsafe.go      an operator's last resort when the majority is lost
-//
-// # Fortification
-//
-// A leader asks each caught-up, directly linked follower for a promise, in a heartbeat that names its term, the number of its round,
-// and the link's session. A follower that consents replicates as before, but neither ticks, campaigns nor votes. So the pongs of that
-// session can renew the lease, and a lost message can only delay an election.
-//
-//	a promise ends with                  the leader before that                 the follower then
-//	its session                          gets no pong to a later ping           waits for a lease's length, or PeerGone
-//	a release, as the leader is stuck    has stopped counting pings             waits for a lease's length
-//	a release, as it no longer leads     has ended its lease                    campaigns
-//	a heartbeat with a higher number     has stopped counting pings             ticks, with a whole election timeout left
-//	a leader of a higher term            has lost its majority                  follows that one
-//
-// Every electing majority includes the leader, which ends its lease before it votes, or a supporter of the lease. The number rises
-// with each release, change of members, and beginning or end of a transfer, and outdated heartbeats and consents are ignored. Nothing is
-// stored, since a new process has new sessions. promise_model_test.go explores all states of a small model of this.
-//
-// # What a lease assumes
-//
-// A leader answers for offsets only while its lease lasts, and no other leader is elected before the lease has expired:
-// a follower neither campaigns nor votes for as long as a leader may count on one of its answers (heartbeat.go,
-// elect.go). This assumes of a node that
-//
-//   - its monotonic clock continues while the process is stopped, and never runs a tenth faster or slower than another
-//     node's. The clock may stop while the machine is suspended, or a virtual machine is paused: such a leader can
-//     answer from an old lease when it resumes, until it notices that its links are broken, or for as long as the lease
-//     had left;
-//   - Core.PeerGone is called only if the node's process has ended, or nothing came from it for longer than a lease. That is
-//     why leases and msg.LinkTimeout derive from one value, msg.Tick.
-//
-// Nothing is assumed of the network, nor of anything that answers in a node's place: a link that breaks, and
-// connections that are refused, reset or closed, only start the wait for the end of the lease.
 //
 // # What recovery does
 //

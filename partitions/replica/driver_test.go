@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
@@ -62,10 +63,10 @@ func (d *driver) receive(m *raftpb.Message, now time.Time) error {
 
 // newDriver opens a replica over a log, on a node without links. Voters are raft ids, which are also the numbers of their nodes.
 func newDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.TopicConfig, now time.Time) (*driver, error) {
-	return newLinkedDriver(self, voters, log, cfg, Links{Fortifies: func() bool { return true }}, now)
+	return newLinkedDriver(self, voters, log, cfg, leadership.Links{Fortifies: func() bool { return true }}, now)
 }
 
-func newLinkedDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.TopicConfig, l Links, now time.Time) (*driver, error) {
+func newLinkedDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.TopicConfig, l leadership.Links, now time.Time) (*driver, error) {
 	d := &driver{log: log, now: now, frames: &countedFrames{}, trace: func(string, ...any) {}}
 	own := *cfg // a test may change that of one member
 	spec := Spec{ID: replicatest.Partition, Topic: "t", Self: self, TopicConfig: &own}
@@ -101,7 +102,7 @@ func (d *driver) drive() error {
 		err = d.drain()
 	}
 	if err == nil {
-		d.core.AnnounceCommits(d.now)
+		d.core.leadership.AnnounceCommits(d.now)
 	}
 	return err
 }

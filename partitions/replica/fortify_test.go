@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"encoding/binary"
 	"slices"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // newFortifyingGroup returns a group that 1 leads, before it asks for promises.
@@ -44,7 +46,7 @@ func TestOutdatedRequestGetsNoPromise(t *testing.T) {
 	for name, outdate := range map[string]func(*group, *Core){
 		"another session": func(g *group, c *Core) {
 			other := &testSession{id: g.lastSession + 1, echo: g.pings(1, 2)}
-			c.Session = func(msg.NodeID) Session { return other }
+			c.Session = func(msg.NodeID) leadership.Session { return other }
 		},
 		"released": func(g *group, c *Core) { c.Promises.Release(1, c.term, 0, g.now) },
 	} {
@@ -85,9 +87,9 @@ func TestLateMessagesOfAnAbortedTransferElectNobody(t *testing.T) {
 		late := g.wire
 		g.wire = nil
 		if !promisesAgain {
-			c.Session = func(msg.NodeID) Session { return nil }
+			c.Session = func(msg.NodeID) leadership.Session { return nil }
 		}
-		g.run(transferTicks + 4)
+		g.run(msg.TransferTicks + 4)
 		g.wire = late
 		g.deliverAll()
 		if got := g.members[2].core.term; got != term || g.leaseLeft(1) <= 0 {
@@ -105,12 +107,12 @@ func TestIdleLeaderProbesASilentMemberWithoutTicking(t *testing.T) {
 	c.PeerUp(3, g.now)
 	g.wantWithoutTicks(1, 2, 3)
 	g.lost = nil
-	g.run(3 * (probeTicks + 1))
+	g.run(3 * (msg.ProbeTicks + 1))
 	if got := len(g.lost); got != 3 {
 		t.Errorf("got %d heartbeats to the silent member, want 3", got)
 	}
 	g.silent[3] = false
-	g.run(2 * probeTicks)
+	g.run(2 * msg.ProbeTicks)
 	g.wantWithoutTicks(1, 2, 3)
 	if got := c.State(g.now).InSync; len(got) != 3 {
 		t.Errorf("got the ISR %v, want all members", got)
@@ -170,13 +172,16 @@ func TestHeartbeatsBeforeALeadersFirstReadyBelongToItsNewTerm(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.tick(1, 1)
-	g.deliverAll()
-	want := round{term: winner.core.term}
-	for _, id := range []uint64{2, 3} {
-		if got := g.members[id].core.Promises.latest; got != want {
-			t.Errorf("member %d: got the round %+v, want %+v", id, got, want)
+	var numbers []uint64
+	for _, m := range g.wire {
+		if m.GetType() == raftpb.MsgHeartbeat && m.GetTerm() == winner.core.term {
+			numbers = append(numbers, binary.BigEndian.Uint64(m.GetContext()[9:]))
 		}
 	}
+	if want := []uint64{0, 0}; !slices.Equal(numbers, want) {
+		t.Errorf("got heartbeats of the rounds %v, want %v", numbers, want)
+	}
+	g.deliverAll()
 	g.run(electionTicks)
 	g.wantWithoutTicks(1, 2, 3)
 }

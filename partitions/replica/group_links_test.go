@@ -1,12 +1,14 @@
 package replica
 
 import (
+	"encoding/binary"
 	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // testSession is one life of a link. It ends at both nodes at once.
@@ -29,11 +31,11 @@ func (s *testSession) Echo() time.Time {
 func between(a, b uint64) [2]uint64 { return [2]uint64{min(a, b), max(a, b)} }
 
 // linksOf returns the links of a member's node. A group that does not fortify has no pings until answerPings is called.
-func (g *group) linksOf(id uint64) Links {
-	l := Links{
+func (g *group) linksOf(id uint64) leadership.Links {
+	l := leadership.Links{
 		Fortifies: func() bool { return g.fortifies },
-		Announce:  func(n Notice) { g.notices = append(g.notices, n) },
-		Session: func(node msg.NodeID) Session {
+		Announce:  func(n leadership.Notice) { g.notices = append(g.notices, n) },
+		Session: func(node msg.NodeID) leadership.Session {
 			if s := g.sessions[between(id, uint64(node))]; s != nil {
 				return s
 			}
@@ -129,7 +131,7 @@ func (g *group) sweep(id uint64) {
 		c.CheckMembers(g.now)
 		g.drive(id)
 	}
-	for _, n := range g.takeNotices(func(n Notice) bool { return n.From == id && g.reaches(id, n.To) && !g.silent[n.To] }) {
+	for _, n := range g.takeNotices(func(n leadership.Notice) bool { return n.From == id && g.reaches(id, n.To) && !g.silent[n.To] }) {
 		d := g.members[n.To]
 		if n.Release {
 			d.core.Promises.Release(n.From, n.Term, n.Number, g.now)
@@ -142,13 +144,13 @@ func (g *group) sweep(id uint64) {
 }
 
 func membersAreDue(c *Core, now time.Time) bool {
-	waitsSince, probeAt := c.Outstanding()
-	return !waitsSince.IsZero() && now.Sub(waitsSince) >= OverdueAfter(tickTime, 0) || !probeAt.IsZero() && !now.Before(probeAt)
+	waitsSince, probeAt := c.leadership.Outstanding()
+	return !waitsSince.IsZero() && now.Sub(waitsSince) >= leadership.OverdueAfter(tickTime, 0) || !probeAt.IsZero() && !now.Before(probeAt)
 }
 
 // takeNotices returns the notices that arrive now. The others wait for as long as their session lasts.
-func (g *group) takeNotices(arrives func(Notice) bool) (taken []Notice) {
-	g.notices = slices.DeleteFunc(g.notices, func(n Notice) bool {
+func (g *group) takeNotices(arrives func(leadership.Notice) bool) (taken []leadership.Notice) {
+	g.notices = slices.DeleteFunc(g.notices, func(n leadership.Notice) bool {
 		if !n.Session.Ended().IsZero() {
 			return true
 		}
@@ -161,11 +163,32 @@ func (g *group) takeNotices(arrives func(Notice) bool) (taken []Notice) {
 	return taken
 }
 
-func commitHeartbeat(n Notice) *raftpb.Message {
+func commitHeartbeat(n leadership.Notice) *raftpb.Message {
 	m := &raftpb.Message{
 		Type: raftpb.MsgHeartbeat.Enum(), From: &n.From, To: &n.To, Term: &n.Term,
 		LogTerm: &n.CommitTerm, Index: &n.Shared, Commit: &n.Commit,
 	}
-	MarkCommitNotice(m)
+	leadership.MarkCommitNotice(m)
 	return m
+}
+
+// heartbeatKind is the first byte of a heartbeat's context on the wire.
+type heartbeatKind byte
+
+const (
+	heartbeatWithoutLease heartbeatKind = iota
+	heartbeatQuiesce
+	heartbeatAwake
+	heartbeatWithLease
+)
+
+func (k heartbeatKind) context(since time.Duration) []byte {
+	return binary.BigEndian.AppendUint64([]byte{byte(k)}, uint64(since))
+}
+
+func newHeartbeat(c *Core, what raftpb.MessageType, to uint64, k heartbeatKind, since time.Duration) *raftpb.Message {
+	return &raftpb.Message{
+		Type: what.Enum(), To: new(to), From: new(c.Self), Term: new(c.term), Commit: new(c.commit), LogTerm: new(c.termAt(c.commit)),
+		Context: k.context(since),
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal"
@@ -39,7 +40,7 @@ type group struct {
 	fortifies   bool
 	sessions    map[[2]uint64]*testSession // of the links that are up, by the lower id first
 	lastSession uint64
-	notices     []Notice // announced, and not yet delivered
+	notices     []leadership.Notice // announced, and not yet delivered
 }
 
 // newGroup returns a group whose leaders fortify.
@@ -155,7 +156,7 @@ func (g *group) tick(id uint64, n int) {
 func (g *group) elect(id uint64) {
 	g.t.Helper()
 	g.winElection(id)
-	if g.members[id].core.Fortifying() {
+	if g.members[id].core.leadership.Fortifying() {
 		for range 2 { // one tick asks for promises, and the next one is the last
 			g.tick(id, 1)
 			g.deliverAll()
@@ -310,12 +311,12 @@ func TestInSyncReplicasFollowReplicaLag(t *testing.T) {
 	g.members[1].core.TopicConfig.MinInsyncReplicas = 3
 	g.silent[3] = true
 	g.append(1, -1, 0, 1) // a fortified member that lacks nothing stays in sync
-	g.run(int(inSyncLag/tickTime) / 2)
+	g.run(int(msg.InSyncLag/tickTime) / 2)
 	if got := in(); !slices.Equal(got, []msg.NodeID{1, 2, 3}) {
 		t.Fatalf("3 has not been away for long, in sync are %v", got)
 	}
 	a := g.append(1, -1, 0, 1)
-	g.now = g.now.Add(inSyncLag/2 + time.Second)
+	g.now = g.now.Add(msg.InSyncLag/2 + time.Second)
 	g.deliverAll()
 	if got := in(); !slices.Equal(got, []msg.NodeID{1, 2}) {
 		t.Fatalf("3 has fallen behind, in sync are %v", got)

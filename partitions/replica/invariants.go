@@ -152,10 +152,10 @@ func (c *Core) assertMajority(index uint64) {
 		return // it may have learnt of the commit from another leader
 	}
 	enough := true
-	c.members.quorums(func(voters []uint64) {
+	c.members.voters().Quorums(func(voters []uint64) {
 		have := 0
 		for _, id := range voters {
-			if p := c.peers.find(id); p != nil && p.match >= index || id == c.Self && (c.cached || c.witness.durable.index >= index) {
+			if p := c.peers.find(id); p != nil && p.Match() >= index || id == c.Self && (c.cached || c.witness.durable.index >= index) {
 				have++
 			}
 		}
@@ -187,25 +187,8 @@ func (c *Core) assertState(s *msg.State, now time.Time) {
 	}
 	if invariants.Enabled {
 		invariants.Equal(len(c.aborted), 0, "the log lists an aborted transaction before readers pass it")
-		c.assertLease(now)
+		c.leadership.AssertLease(now)
 	}
-}
-
-// assertLease checks that a leader's lease ends before any member that has answered can time out.
-func (c *Core) assertLease(now time.Time) {
-	if c.role != msg.Leader || c.onlyMember || c.lease == nil {
-		return
-	}
-	until, heard := c.lease.Until(), now
-	byPings := c.lease.quiescedUntil.Load() != nil || c.lease.backers.Load() != nil
-	for i := 0; i < len(c.peers) && byPings; i++ { // pings go on while this runs
-		echo := c.Echo(c.peers[i].node)
-		if echo.IsZero() {
-			return // the link may have broken a moment after a ping
-		}
-		heard = later(heard, echo)
-	}
-	invariants.AtMost(until.Sub(heard), (electionTicks-1)*c.TickInterval, "a lease ends before the election timeout")
 }
 
 // maxListedProducers bounds the time that assertListed takes.
@@ -244,7 +227,7 @@ func (p *producer) assertContinues(b record.Batch) {
 func (c *Core) LogState(e *zerolog.Event) {
 	e.Uint64("term", c.term).Uint64("vote", c.vote).Uint64("leader", c.lead).Bool("elected", c.Elected()).Bool("settled", c.settled).
 		Uints64("voters", c.members.conf.GetVoters()).Bool("joint", c.members.joint()).Bool("alone", c.alone.active).
-		Bool("quiesced", c.quiesced).Bool("write_caching", c.cached).
+		Stringer("leadership", c.leadership.State()).Bool("write_caching", c.cached).
 		Uint64("last_index", c.last).Uint64("durable_index", c.witness.durable.index).Uint64("commit_index", c.commit).
 		Uint64("applied_index", c.applied).Uint64("applied_term", c.appliedTerm).
 		Int64("log_start", c.logStart).Int64("last_stable", c.stable).Int64("high_watermark", c.highWater).Int64("next_offset", c.next).

@@ -16,7 +16,7 @@ func (c *Core) markJoining(before []uint64, inSync int) {
 	grows := len(c.members.conf.Voters) > inSync
 	for i := range c.peers {
 		p := &c.peers[i]
-		p.joining = c.members.votes(p.id) && (p.joining || !c.settled || grows && !slices.Contains(before, p.id))
+		p.joining = c.members.votes(p.ID()) && (p.joining || !c.settled || grows && !slices.Contains(before, p.ID()))
 	}
 }
 
@@ -26,7 +26,7 @@ func (c *Core) hasJoining() bool {
 
 // admitJoining lets the joining voters into the ISR once all that are caught up know their configuration. It needs ticks.
 func (c *Core) admitJoining(now time.Time) {
-	if !c.hasJoining() || c.members.joint() || !c.changeIsKnown(now, func(p *peer) bool { return c.caughtUpRecently(p.id, now) }) {
+	if !c.hasJoining() || c.members.joint() || !c.changeIsKnown(now, func(p *peer) bool { return c.leadership.CaughtUpRecently(p.ID(), now) }) {
 		return
 	}
 	for i := range c.peers {

@@ -9,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 )
 
@@ -21,7 +22,7 @@ func (g *group) leaseLeft(id uint64) time.Duration {
 	return max(0, s.Lease.Until().Sub(g.now))
 }
 
-const leaseTime = leaseTicks * tickTime
+const leaseTime = msg.LeaseTicks * tickTime
 
 func TestMajorityRenewsLease(t *testing.T) {
 	inBothModes(t, func(t *testing.T, g *group) {
@@ -56,7 +57,7 @@ func TestSilentLinkOutlastsLease(t *testing.T) {
 	follower := g.members[2].core
 	g.endSession(1, 2)
 	follower.PeerDown(1, g.now)
-	if follower.mustWithholdVote(g.now.Add(msg.LinkTimeout)) {
+	if follower.leadership.MustWithholdVote(g.now.Add(msg.LinkTimeout)) {
 		t.Errorf("got a vote withheld for more than %v, want no longer than a silent link ends that", msg.LinkTimeout)
 	}
 }
@@ -64,7 +65,7 @@ func TestSilentLinkOutlastsLease(t *testing.T) {
 // The answer took half a second.
 func TestLeaseCountsFromSendingOfHeartbeat(t *testing.T) {
 	g := newGroup(t, 1, 2, 3)
-	g.members[1].core.Session = func(msg.NodeID) Session { return nil } // as over a relay, where no pings renew the lease
+	g.members[1].core.Session = func(msg.NodeID) leadership.Session { return nil } // as over a relay, where no pings renew the lease
 	g.elect(1)
 	g.now = g.now.Add(tickTime)
 	g.tick(1, 1)
@@ -154,12 +155,12 @@ func TestJointLeaseNeedsBothMajorities(t *testing.T) {
 	base := time.UnixMilli(1000)
 	at := map[uint64]time.Time{1: base.Add(9), 2: base.Add(8), 3: base.Add(7), 4: base.Add(2), 5: base.Add(1)}
 	f := func(id uint64) time.Time { return at[id] }
-	if got, ok := m.quorumTime(f); !ok || got != base.Add(2) {
+	if got, ok := m.voters().QuorumTime(f); !ok || got != base.Add(2) {
 		t.Fatalf("heard %v, %v", got, ok)
 	}
 	delete(at, 4)
 	delete(at, 5)
-	if _, ok := m.quorumTime(f); ok {
+	if _, ok := m.voters().QuorumTime(f); ok {
 		t.Fatal("the majority that goes was never heard")
 	}
 }

@@ -95,8 +95,8 @@ func (c *Core) oldestLoanEnded() (ended, reusable bool) {
 	reusable = !oldest.resent
 	for _, id := range oldest.sentTo {
 		switch p := c.peers.find(id); {
-		case p != nil && p.match >= oldest.index:
-		case p == nil || p.down:
+		case p != nil && p.Match() >= oldest.index:
+		case p == nil || p.Down():
 			reusable = false
 		default:
 			return false, false

@@ -80,8 +80,10 @@ func TestFrameThatMayWaitForALinkIsNotReused(t *testing.T) {
 			g.cut[3] = true
 			g.deliverAll()
 			c := g.members[1].core
-			c.peers.find(3).match = c.last
-			c.trimRing()
+			ack := &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), From: new(uint64(3)), To: &c.Self, Term: new(c.term), Index: new(c.last)}
+			if err := c.Step(ack, 3, g.now); err != nil {
+				g.t.Fatal(err)
+			}
 			g.drive(1)
 		},
 		"the member is slow": func(g *group) {

@@ -94,8 +94,8 @@ func (c *Core) firstNeededEntry(now time.Time) uint64 {
 	}
 	needed := uint64(math.MaxUint64)
 	for i := range c.peers {
-		if p := &c.peers[i]; !p.down && !p.full && now.Sub(p.heard) < inSyncLag && !c.diskFull() {
-			needed = min(needed, p.match+1)
+		if p := &c.peers[i]; !p.Down() && !p.Full() && now.Sub(p.Heard()) < msg.InSyncLag && !c.diskFull() {
+			needed = min(needed, p.Match()+1)
 		}
 	}
 	return needed

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // membership is a group's configuration, and the nodes of its members. Both change together, by committed entries only,
@@ -62,7 +63,11 @@ func (m *membership) has(id uint64) bool {
 
 // votes reports whether a member's vote counts, in the incoming or the outgoing configuration.
 func (m *membership) votes(id uint64) bool {
-	return slices.Contains(m.conf.Voters, id) || slices.Contains(m.conf.VotersOutgoing, id)
+	return m.voters().Has(id)
+}
+
+func (m *membership) voters() leadership.Voters {
+	return leadership.Voters{Incoming: m.conf.Voters, Outgoing: m.conf.VotersOutgoing}
 }
 
 // joint reports whether the configuration is joint: then the outgoing voters have to agree, too.
@@ -87,14 +92,6 @@ func (m *membership) node(id uint64) msg.NodeID {
 // voterIndex returns a voter's position among the voters, from 0 on, or -1 if it is none. It spreads over time what all
 // voters would otherwise do at once.
 func (m *membership) voterIndex(id uint64) int { return slices.Index(m.conf.Voters, id) }
-
-// quorums calls f with each set of voters that needs a majority: one, or two while the configuration is joint.
-func (m *membership) quorums(f func(voters []uint64)) {
-	f(m.conf.Voters)
-	if m.joint() {
-		f(m.conf.VotersOutgoing)
-	}
-}
 
 // newMemberChange returns an entry that changes the members. Its context lists the future members as JSON, so that
 // every replica that applies it knows their nodes.
@@ -151,12 +148,15 @@ func (c *Core) applyMembers(e *raftpb.Entry, now time.Time) error {
 // handleMemberChange updates what depends on the configuration after it has changed.
 func (c *Core) handleMemberChange(now time.Time) {
 	c.move.done = false
-	c.beginRound(now)
+	c.leadership.BeginRound(now)
 	if c.transfer.to != 0 && !c.members.votes(c.transfer.to) {
 		c.endTransfer(now) // raft ends the transfer, too, but not while a vote of the outgoing configuration counts
 	}
 	c.onlyMember = c.members.isOnlyMember(c.Self)
-	c.peers.updateMembers(&c.members, c.Self)
+	if c.peers != nil {
+		c.leadership.SetMembers(c.members.places)
+		c.updatePeers()
+	}
 }
 
 // ProposeMembers proposes a membership change. Its outcome shows in Members.

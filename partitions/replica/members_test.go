@@ -201,7 +201,7 @@ func TestMembersStayUntilNewOnesAreCaughtUp(t *testing.T) {
 	g.cut[4] = true
 	g.append(1, 5, 0, 1)
 	g.deliverAll()
-	g.now = g.now.Add(2 * freshInterval)
+	g.now = g.now.Add(2 * msg.FreshInterval)
 	g.assign(1, 2, 4)
 	g.run(1)
 	if got := g.membership(1); got != "[1 2 3] [4]" {
@@ -278,22 +278,6 @@ func TestPendingMemberChangeIsNotProposedAgain(t *testing.T) {
 	}
 	if got := g.logs[1].LastIndex(); got != last+1 {
 		t.Fatalf("%d entries for one change", got-last)
-	}
-}
-
-// The other members always commit entries that 3 is about to get. It never has everything, and lags only by a moment.
-func TestMemberUnderLoadCountsAsCaughtUp(t *testing.T) {
-	var p peer
-	now := time.UnixMilli(1_000_000)
-	for i := range uint64(100) {
-		p.recordMatch(i, i+1, now.Add(time.Duration(i)*time.Second))
-	}
-	if late := now.Add(99 * time.Second).Sub(p.caughtUp); late != time.Second {
-		t.Fatalf("it was caught up %v ago", late)
-	}
-	p.recordMatch(0, 1000, now.Add(200*time.Second))
-	if late := now.Add(200 * time.Second).Sub(p.caughtUp); late < 100*time.Second {
-		t.Fatalf("it has stopped, and was caught up %v ago", late)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -38,13 +39,10 @@ type move struct {
 	jointTicks int
 }
 
-// freshInterval is how recently a member must have been caught up to be given a vote or the leadership.
-const freshInterval = 2 * time.Second
-
 // Assign sets the members that the group is to have. A repeated Assign is reported again once the group has them.
 func (c *Core) Assign(a *msg.Assign, now time.Time) {
 	c.move.factor = len(a.Members)
-	c.dropFromISR(func(p *peer) bool { return slices.Contains(a.Gone, p.id) }, now)
+	c.leadership.DropFromISR(func(p *leadership.Follower) bool { return slices.Contains(a.Gone, p.ID()) }, now)
 	why := invalidMembers(a.Members)
 	if slices.ContainsFunc(a.Members, func(p msg.Placed) bool { return c.members.banned(p.RaftID) }) {
 		why = "an unsafe recovery has left one of them behind; it can only come back under another raft id"
@@ -58,7 +56,7 @@ func (c *Core) Assign(a *msg.Assign, now time.Time) {
 	}
 	c.move.wanted, c.move.number, c.move.done = a.Members, a.Move, false
 	if c.advanceMove(now); !c.move.done && c.role == msg.Leader {
-		c.resumeTicks(now) // the remaining steps need ticks
+		c.leadership.ResumeTicks(now) // the remaining steps need ticks
 	}
 }
 
@@ -92,16 +90,16 @@ func (c *Core) advanceMove(now time.Time) {
 		return
 	}
 	c.move.jointTicks = 0
-	next := planMove(&c.members, c.move.wanted, c.Self, func(id uint64) bool { return c.caughtUpRecently(id, now) })
+	next := planMove(&c.members, c.move.wanted, c.Self, func(id uint64) bool { return c.leadership.CaughtUpRecently(id, now) })
 	if next.steps != nil { // the check starts only now, so that its result is recent when members are removed
 		next = planMove(&c.members, c.move.wanted, c.Self, func(id uint64) bool {
-			return c.caughtUpRecently(id, now) &&
+			return c.leadership.CaughtUpRecently(id, now) &&
 				c.answeredCheck(id, now)
 		})
 	}
 	switch {
 	case next.done:
-		if c.changeIsKnown(now, func(p *peer) bool { return now.Sub(p.heard) <= freshInterval }) {
+		if c.changeIsKnown(now, func(p *peer) bool { return now.Sub(p.Heard()) <= msg.FreshInterval }) {
 			c.move.done, c.move.reportDue = true, true
 		}
 	case c.isJoining(next.leader):
@@ -120,7 +118,7 @@ func (c *Core) advanceMove(now time.Time) {
 // that is away or not awaited is not waited for, but a majority is: it may lack entries that others have, and then
 // could not lead them.
 func (c *Core) changeIsKnown(now time.Time, awaited func(*peer) bool) bool {
-	learned, ok := c.members.quorumTime(func(id uint64) time.Time { return c.ackedWithChange(id, now) })
+	learned, ok := c.members.voters().QuorumTime(func(id uint64) time.Time { return c.ackedWithChange(id, now) })
 	switch {
 	case c.onlyMember, !ok:
 		return ok
@@ -129,8 +127,8 @@ func (c *Core) changeIsKnown(now time.Time, awaited func(*peer) bool) bool {
 		return false
 	}
 	for i := range c.peers {
-		if p := &c.peers[i]; !p.down && c.members.votes(p.id) && awaited(p) &&
-			!c.ackedWithChange(p.id, now).After(c.move.majorityHasChange) {
+		if p := &c.peers[i]; !p.Down() && c.members.votes(p.ID()) && awaited(p) &&
+			!c.ackedWithChange(p.ID(), now).After(c.move.majorityHasChange) {
 			return false
 		}
 	}
@@ -146,8 +144,8 @@ func (c *Core) ackedWithChange(id uint64, now time.Time) time.Time {
 		}
 		return time.Time{}
 	}
-	if p := c.peers.find(id); p != nil && p.match >= c.move.changeIndex {
-		return p.acked
+	if p := c.peers.find(id); p != nil && p.Match() >= c.move.changeIndex {
+		return p.Acked()
 	}
 	return time.Time{}
 }
@@ -180,24 +178,15 @@ func (c *Core) knowsChange() bool {
 	return c.syncs.durable >= c.syncs.memberChange && c.applied >= min(c.move.lastChangeInLog, c.commit)
 }
 
-// caughtUpRecently reports whether a member has had everything committed within the last moments (freshInterval).
-func (c *Core) caughtUpRecently(id uint64, now time.Time) bool {
-	if id == c.Self {
-		return true
-	}
-	p := c.peers.find(id)
-	return p != nil && !p.down && !p.caughtUp.IsZero() && (c.quiesced || p.complete() || now.Sub(p.caughtUp) <= freshInterval)
-}
-
 // answeredCheck reports whether a member has answered a message that was sent since the check began. Until it has, it
 // may just have lost its disk, and the replicas about to be removed would be missed. The check begins anew when the
 // answers take long.
 func (c *Core) answeredCheck(id uint64, now time.Time) bool {
-	if c.move.checkStarted.IsZero() || now.Sub(c.move.checkStarted) > freshInterval {
+	if c.move.checkStarted.IsZero() || now.Sub(c.move.checkStarted) > msg.FreshInterval {
 		c.move.checkStarted = now
 	}
 	p := c.peers.find(id)
-	return id == c.Self || p != nil && p.acked.After(c.move.checkStarted)
+	return id == c.Self || p != nil && p.Acked().After(c.move.checkStarted)
 }
 
 // leaveJoint leaves a joint configuration that raft did not leave by itself, for example because leadership was being

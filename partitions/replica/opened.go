@@ -2,8 +2,6 @@ package replica
 
 import (
 	"time"
-
-	"go.etcd.io/raft/v3/raftpb"
 )
 
 // nextFounderDelay is the delay between two founders of a new group. It gives the first one, the preferred leader, time
@@ -14,7 +12,7 @@ const nextFounderDelay = 150 * time.Millisecond
 // group elects its first founder, and the members of a group that was stopped as a whole need not wait for an election
 // timeout. If there is a leader, the replica hears it before that.
 func (c *Core) Opened() time.Duration {
-	if c.damage != nil || c.onlyMember || c.promised() {
+	if c.damage != nil || c.onlyMember || c.leadership.Promised() {
 		return 0
 	}
 	place := c.members.voterIndex(c.Self)
@@ -25,17 +23,4 @@ func (c *Core) Opened() time.Duration {
 		return firstCampaignDelay + time.Duration(place)*nextFounderDelay
 	}
 	return RetryCampaignDelay + time.Duration(place)*nextCampaignDelay
-}
-
-// wakeUnknownLeader has a replica that was opened again wake the leader of a group that may have quiesced. The pings that this node
-// answers renew that leader's lease, and this replica may soon vote for another one.
-func (c *Core) wakeUnknownLeader() {
-	if !c.Reopened || c.priorLeaseEnd.IsZero() {
-		return
-	}
-	for _, p := range c.members.places {
-		if p.RaftID != c.Self {
-			c.outbox = append(c.outbox, c.newHeartbeat(raftpb.MsgHeartbeatResp, p.RaftID, heartbeatAwake, 0))
-		}
-	}
 }

@@ -31,7 +31,7 @@ import (
 
 // partners returns the other voter of each set of two voters that includes this replica.
 func (c *Core) partners() (others []uint64) {
-	c.members.quorums(func(voters []uint64) {
+	c.members.voters().Quorums(func(voters []uint64) {
 		if at := slices.Index(voters, c.Self); at >= 0 && len(voters) == 2 {
 			others = append(others, voters[1-at])
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/wal/invariants"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -29,7 +30,7 @@ type producers struct {
 	expiry     int64 // milliseconds after which an idle producer is forgotten (producer.id.expiration.ms)
 	maxSettled int   // limit of len(settled): the producer that has been idle for the longest is forgotten first
 	census     *Census
-	health     Health // no producer expires by a clock that is not trusted
+	health     leadership.Health // no producer expires by a clock that is not trusted
 
 	nextLimitLog int64 // when a producer beyond max.producer.ids.per.partition is logged again, in milliseconds
 }
@@ -72,7 +73,7 @@ type producedBatch struct {
 func newProducers(expiry int64, maxSettled int, census *Census) *producers {
 	return &producers{
 		census:     census,
-		health:     Unmonitored{},
+		health:     leadership.Unmonitored{},
 		expiry:     expiry,
 		maxSettled: maxSettled,
 	}

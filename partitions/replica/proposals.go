@@ -173,7 +173,7 @@ func (c *Core) replacedError() error {
 
 // Abort ends the lease and fails all pending requests with err, before the replica is closed.
 func (c *Core) Abort(err error) {
-	c.EndLease()
+	c.leadership.EndLease()
 	c.failProposals(err)
 	c.failRegistrations(err)
 	c.failLookups(err)

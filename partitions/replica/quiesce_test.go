@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // answerPings gives every member the pings of its node. Nodes in away don't answer.
@@ -38,7 +39,7 @@ func (g *group) quiesced() []uint64 {
 }
 
 // quiesceTime is the number of ticks after which an idle group has quiesced.
-const quiesceTime = awayTicks + 3
+const quiesceTime = msg.AwayTicks + 3
 
 // newQuiescedGroup returns a quiesced group that 1 leads, and the nodes that answer no pings.
 func newQuiescedGroup(t *testing.T) (*group, map[msg.NodeID]bool) {
@@ -166,18 +167,6 @@ func TestLeaderKeepsMemberWhoseLinkHasBroken(t *testing.T) {
 	}
 }
 
-func TestGroupDoesNotQuiesceWithoutMajority(t *testing.T) {
-	g := newQuiescingGroup(t, 1, 2, 3)
-	g.answerPings(nil)
-	g.elect(1)
-	c := g.members[1].core
-	c.PeerDown(2, g.now)
-	c.PeerDown(3, g.now)
-	if c.canQuiesce(g.now) {
-		t.Fatal("it would stay quiesced, and not notice that it has lost its majority")
-	}
-}
-
 // The link to the leader of a quiesced group breaks. Its members forget the leader. As soon as they know that its
 // process has ended, they campaign one after the other.
 func TestLostLeaderOfQuiescedGroupIsReplaced(t *testing.T) {
@@ -250,7 +239,7 @@ func TestMessageThatWaitsHoldsLeaseOfQuiescedLeader(t *testing.T) {
 			t.Errorf("%v after the message came, the lease lasts %v, want %v", after, got, want)
 		}
 	}
-	wakes := c.newHeartbeat(raftpb.MsgHeartbeatResp, 1, heartbeatAwake, 0)
+	wakes := newHeartbeat(c, raftpb.MsgHeartbeatResp, 1, heartbeatAwake, 0)
 	wakes.From = new(uint64(2))
 	if err := c.Step(wakes, 2, g.now); err != nil {
 		t.Fatal(err)
@@ -271,7 +260,7 @@ func askToQuiesce(t *testing.T) *group {
 	g := newQuiescingGroup(t, 1, 2, 3)
 	g.answerPings(nil)
 	g.elect(1)
-	for g.members[1].core.askedAt.IsZero() {
+	for g.members[1].core.leadership.State() != leadership.Quiescing {
 		g.deliverAll()
 		g.now = g.now.Add(tickTime)
 		g.tick(1, 1)
@@ -311,7 +300,7 @@ func TestLeaderDoesNotQuiesceWithOldAnswers(t *testing.T) {
 func (g *group) quiescedLeaders() int {
 	n := 0
 	for _, m := range g.members {
-		if m.core.quiesced && m.core.Elected() {
+		if m.core.leadership.Asleep() && m.core.Elected() {
 			n++
 		}
 	}
@@ -323,10 +312,10 @@ func TestLeaderQuiescesAfterAllItsMembers(t *testing.T) {
 	g := newQuiescingGroup(t, 1, 2, 3)
 	g.answerPings(nil)
 	g.elect(1)
-	for g.members[1].core.askedAt.IsZero() {
+	for g.members[1].core.leadership.State() != leadership.Quiescing {
 		g.now = g.now.Add(tickTime)
 		g.tick(1, 1)
-		if !g.members[1].core.askedAt.IsZero() {
+		if g.members[1].core.leadership.State() == leadership.Quiescing {
 			g.wire = slices.DeleteFunc(g.wire, func(m *raftpb.Message) bool { return m.GetTo() == 3 })
 		}
 		g.deliverAll()
@@ -334,7 +323,7 @@ func TestLeaderQuiescesAfterAllItsMembers(t *testing.T) {
 	if got := g.quiesced(); !slices.Equal(got, []uint64{2}) {
 		t.Fatalf("quiesced are %v, want 2", got)
 	}
-	if g.run(answerTicks); len(g.quiesced()) != 0 {
+	if g.run(msg.SilentTicks); len(g.quiesced()) != 0 {
 		t.Fatalf("without an answer of member 3 quiesced are %v, want none", g.quiesced())
 	}
 	if g.run(quiesceTime); len(g.quiesced()) != 3 {
@@ -357,7 +346,7 @@ func TestPingsOverLaterLinkDontRenewLease(t *testing.T) {
 	if g.broken[3]++; g.leaseLeft(1) != 0 {
 		t.Errorf("after both links were replaced the lease lasts %v, want 0", g.leaseLeft(1))
 	}
-	if c.wake(g.now); g.leaseLeft(1) != 0 {
+	if c.leadership.Wake(g.now); g.leaseLeft(1) != 0 {
 		t.Errorf("woken, the lease lasts %v before a member has answered, want 0", g.leaseLeft(1))
 	}
 }
@@ -380,7 +369,7 @@ func TestMemberQuiescesOnlyWithLeadersLog(t *testing.T) {
 			t.Errorf("asked to quiesce with %s than it has, it ticks: %v", name, c.Ticking())
 		}
 		answer := g.wire[len(g.wire)-1]
-		if what, _, _ := decodeHeartbeat(answer); (what == heartbeatAwake) != (other > 0) {
+		if what := heartbeatKind(answer.GetContext()[0]); (what == heartbeatAwake) != (other > 0) {
 			t.Errorf("it answers %v", what)
 		}
 	}
@@ -509,13 +498,13 @@ func TestReplicaFollowsItsLeaderAgainAfterBrokenLink(t *testing.T) {
 	g, _ := newQuiescedGroup(t)
 	c := g.members[2].core
 	c.PeerDown(1, g.now)
-	heartbeat := g.members[1].core.newHeartbeat(raftpb.MsgHeartbeat, 2, heartbeatWithLease, 0)
+	heartbeat := newHeartbeat(g.members[1].core, raftpb.MsgHeartbeat, 2, heartbeatWithLease, 0)
 	if err := c.Step(heartbeat, 1, g.now); err != nil {
 		t.Fatal(err)
 	}
 	g.drive(2)
-	if got := c.State(g.now).Leader; got != 1 || c.AwaitsTurn() || c.TryCampaign(g.now) {
-		t.Errorf("the leader is %d, want 1; the replica awaits its turn: %v", got, c.AwaitsTurn())
+	if got := c.State(g.now).Leader; got != 1 || c.leadership.AwaitsTurn() || c.TryCampaign(g.now) {
+		t.Errorf("the leader is %d, want 1; the replica awaits its turn: %v", got, c.leadership.AwaitsTurn())
 	}
 }
 
@@ -526,7 +515,7 @@ func TestIdleReplicaAwaitsItsTurnWithoutLeader(t *testing.T) {
 		name  string
 		after time.Duration // since the last write
 		waits bool
-	}{{"just written", 0, false}, {"idle", RecentUse, true}} {
+	}{{"just written", 0, false}, {"idle", leadership.RecentUse, true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			g, away := newQuiescedGroup(t)
 			g.now = g.now.Add(tt.after)
@@ -535,8 +524,8 @@ func TestIdleReplicaAwaitsItsTurnWithoutLeader(t *testing.T) {
 				c := g.members[id].core
 				c.PeerDown(1, g.now)
 				c.PeerGone(1)
-				if c.AwaitsTurn() != tt.waits || c.Ticking() == tt.waits || c.ComesFirst() != (id == 2) {
-					t.Errorf("member %d awaits its turn: %v, ticks: %v, comes first: %v", id, c.AwaitsTurn(), c.Ticking(), c.ComesFirst())
+				if c.leadership.AwaitsTurn() != tt.waits || c.Ticking() == tt.waits || c.ComesFirst() != (id == 2) {
+					t.Errorf("member %d awaits its turn: %v, ticks: %v, comes first: %v", id, c.leadership.AwaitsTurn(), c.Ticking(), c.ComesFirst())
 				}
 				g.drive(id)
 			}

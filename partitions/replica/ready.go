@@ -144,7 +144,7 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 			apply = m
 		case m.GetType() == raftpb.MsgVote:
 			voteRequests = append(voteRequests, m)
-		case c.completeMessage(m):
+		case c.leadership.CompleteMessage(m):
 			out.Messages = append(out.Messages, m)
 		}
 	}
@@ -162,7 +162,7 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 	// number of an earlier term, they would make a follower ignore all later ones as outdated.
 	elected := rd.SoftState != nil && rd.SoftState.RaftState == raft.StateLeader
 	if !elected {
-		c.stampHeartbeats(out.Messages, now)
+		c.leadership.StampHeartbeats(out.Messages, now)
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
 		if err := c.commitTo(rd.HardState.GetCommit(), now); err != nil {
@@ -174,7 +174,7 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 		c.followLeadership(rd.SoftState, now)
 	}
 	if elected {
-		c.stampHeartbeats(out.Messages, now)
+		c.leadership.StampHeartbeats(out.Messages, now)
 	}
 	if apply != nil {
 		if err := c.apply(apply, now); err != nil {
@@ -188,33 +188,14 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 	return nil
 }
 
-// completeMessage completes a message to another member, and reports whether it is to be sent. The response to a heartbeat that asks
-// to quiesce or to promise tells whether this replica did.
-func (c *Core) completeMessage(m *raftpb.Message) bool {
-	if m.GetType() != raftpb.MsgHeartbeatResp {
-		return true
-	}
-	what, since, _ := decodeHeartbeat(m)
-	if what == heartbeatQuiesce && !c.quiesced {
-		m.Context = heartbeatAwake.context(since)
-	} else if what == heartbeatFortify {
-		c.consent(m, since)
-	}
-	return what != heartbeatCommit
-}
-
 // startAppend makes frames of the entries to append, and holds the answers back until the frames are durable.
 func (c *Core) startAppend(m *raftpb.Message, out *Ready, now time.Time) error {
 	entries := m.GetEntries()
 	if len(entries) > 0 {
-		c.wake(now)
-		c.unheardTicks = 0 // the leader can't quiesce before this member has responded
-		c.expectAcks(now)
+		last := entries[len(entries)-1]
+		c.leadership.NoteAppend(last.GetType() == raftpb.EntryNormal && len(last.GetData()) > 0, now)
 		if err := c.makeFrames(entries, out); err != nil {
 			return err
-		}
-		if last := entries[len(entries)-1]; last.GetType() == raftpb.EntryNormal && len(last.GetData()) > 0 {
-			c.writtenAt = now
 		}
 	}
 	changes := changesMembers(entries)
@@ -223,7 +204,7 @@ func (c *Core) startAppend(m *raftpb.Message, out *Ready, now time.Time) error {
 	}
 	if m.Term != nil && (m.GetTerm() != c.term || m.GetVote() != c.vote) {
 		c.vote, c.ballot = m.GetVote(), ballot{}
-		if c.vote != raft.None && c.leaderless() {
+		if c.vote != raft.None && c.leadership.Leaderless() {
 			c.ballot.patience = electionTicks
 		}
 		out.HardState = &wal.HardState{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}
@@ -340,8 +321,8 @@ func (c *Core) deliver(m *raftpb.Message) {
 // Step takes a message from another member, on the node from. It verifies the checksums of the entries. An error says
 // what is wrong with the message, which then has changed nothing.
 func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
-	if c.quiesced && c.role == msg.Leader {
-		c.wake(now) // the member does not know that its group has quiesced, or has left it
+	if c.leadership.Asleep() && c.role == msg.Leader {
+		c.leadership.Wake(now) // the member does not know that its group has quiesced, or has left it
 	}
 	if c.damage != nil {
 		c.noteLeader(m, now)
@@ -371,55 +352,30 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 	}
 	c.rememberSender(m.GetFrom(), from)
 	asksForVote := m.GetType() == raftpb.MsgVote || m.GetType() == raftpb.MsgPreVote
-	if asksForVote && c.mustWithholdVote(now) || c.ignores(m, now) || c.yields(m, now) {
+	if asksForVote && c.leadership.MustWithholdVote(now) || c.leadership.Ignores(m, now) || c.yields(m, now) {
 		return nil
 	}
 	if err := c.checkSpace(m, now); err != nil {
 		return err
 	}
-	return c.stepRaft(m, from, now)
+	if err := c.stepRaft(m, from, now); err != nil {
+		return fmt.Errorf("partition %s of %s: %s from member %d: %w", c.ID, c.Topic, m.GetType(), m.GetFrom(), err)
+	}
+	return nil
 }
 
-// stepRaft passes a message to raft, and takes from it what concerns leases.
 func (c *Core) stepRaft(m *raftpb.Message, from msg.NodeID, now time.Time) error {
-	what, since, _ := decodeHeartbeat(m)
-	context := m.GetContext()
-	switch m.GetType() {
-	case raftpb.MsgHeartbeatResp:
-		m.Context = nil // raft would take it for a context of its own
-	case raftpb.MsgHeartbeat:
-		if m.GetTerm() >= c.term && (what == heartbeatWithoutLease || what == heartbeatWithLease || what == heartbeatFortify) {
-			c.leaderHasLease = what != heartbeatWithoutLease
-		}
+	if m.GetType() == raftpb.MsgHeartbeat {
 		c.shared = max(c.shared, m.GetIndex())
-	case raftpb.MsgVote:
-		c.respectLease(m)
-	}
-	if m.GetFrom() == c.lead {
-		c.unheardTicks = 0
 	}
 	if err := c.startRaftAgain(); err != nil {
-		return fmt.Errorf("partition %s of %s: %s from member %d: %w", c.ID, c.Topic, m.GetType(), m.GetFrom(), err)
+		return err
 	}
-	if err := c.rn.Step(m); err != nil {
-		return fmt.Errorf("partition %s of %s: %s from member %d: %w", c.ID, c.Topic, m.GetType(), m.GetFrom(), err)
-	}
-	m.Context = context
-	c.updatePromise(m, what, from)
-	switch {
-	case m.GetType() == raftpb.MsgHeartbeat && what == heartbeatQuiesce:
-		c.quiesceWithLeader(m, now)
-	case m.GetType() != raftpb.MsgHeartbeatResp || what == heartbeatAwake:
-		c.wake(now)
+	if err := c.leadership.Step(m, from, now); err != nil {
+		return err
 	}
 	c.noteRefusal(m)
-	c.recordAnswer(m, now)
-	if c.needsTicks(m, what) {
-		c.resumeTicks(now)
-	}
-	if m.GetType() == raftpb.MsgHeartbeatResp && what == heartbeatQuiesce && c.role == msg.Leader {
-		c.memberQuiesced(m.GetFrom(), c.lease.base.Add(since), now)
-	}
+	c.noteAcknowledged(m)
 	return nil
 }
 
@@ -454,12 +410,9 @@ func (c *Core) followLeadership(s *raft.SoftState, now time.Time) {
 	if s.RaftState == raft.StateLeader && c.role == msg.Leader && c.ledTerm == c.term {
 		return // raft has started again (alone.go)
 	}
-	if s.Lead != c.lead {
-		c.leaderHasLease = true // until its heartbeats say otherwise
-	}
+	c.leadership.NoteLeader(s.Lead)
 	if c.lead = s.Lead; c.lead != raft.None {
-		// It leads again, or another member was elected by a majority on which no lease depended.
-		c.lostLeaderLeaseEnd, c.ledTerm, c.ballot = time.Time{}, c.term, ballot{}
+		c.ledTerm, c.ballot = c.term, ballot{}
 	}
 	if s.RaftState == raft.StateLeader {
 		c.role = msg.Leader
@@ -469,8 +422,8 @@ func (c *Core) followLeadership(s *raft.SoftState, now time.Time) {
 			// out of date.
 			c.move.wanted = nil
 		}
-		c.peers.reset(&c.members, c.Self, c.Echo)
-		c.beginLease(now)
+		c.leadership.Lead(c.members.places, now)
+		c.resetPeers()
 		return
 	}
 	if c.role == msg.Leader {
@@ -480,9 +433,8 @@ func (c *Core) followLeadership(s *raft.SoftState, now time.Time) {
 
 // stepDown ends this replica's leadership. Another leader may still commit the in-flight proposals, or replace them.
 func (c *Core) stepDown() {
-	c.role, c.peers, c.inSyncNodes, c.askedAt = msg.Follower, nil, nil, time.Time{}
-	c.loans, c.tickless = loans{}, false
-	c.lease.end()
+	c.role, c.peers, c.inSyncNodes, c.loans = msg.Follower, nil, nil, loans{}
+	c.leadership.StepDown()
 	decided := len(c.answers)
 	c.failRegistrations(msg.Errorf(kerr.NotLeaderForPartition,
 		"appending to partition %s of %s: this replica stopped leading before it knew of the transaction; nothing was appended, look up "+
@@ -492,5 +444,4 @@ func (c *Core) stepDown() {
 			"look up the leader and try again",
 		c.ID, c.Topic))
 	c.holdRefusals(decided)
-	c.publishLeadershipMoves()
 }

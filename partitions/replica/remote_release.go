@@ -37,7 +37,7 @@ func (c *Core) NoteLocalStart(q *msg.ReportLocalStart) {
 		return
 	}
 	if q.LocalStart > c.logStart && q.LocalStart != p.localStart.offset {
-		c.Logger.Info().Str("topic", c.Topic).Int32("replica", p.node).Int64("local_start", q.LocalStart).
+		c.Logger.Info().Str("topic", c.Topic).Int32("replica", p.Node()).Int64("local_start", q.LocalStart).
 			Msg("tiering is off, but the objects stay until the log start has reached the first file of this replica")
 	}
 	p.localStart, c.tier.planned = localStartReport{q.Index, q.LocalStart}, false

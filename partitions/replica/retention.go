@@ -261,7 +261,9 @@ const usualDelay = time.Minute
 func (c *Core) causeOfAge(s wal.Segment, now time.Time) ExpiryCause {
 	written := s.Created
 	if s.NextOffset == c.next {
-		written = later(written, time.UnixMilli(c.maintenance.proposedAt))
+		if proposed := time.UnixMilli(c.maintenance.proposedAt); !written.After(proposed) {
+			written = proposed
+		}
 	}
 	if s.MaxTimestamp >= 0 && written.Sub(time.UnixMilli(s.MaxTimestamp)) > usualDelay && !c.exceedsRetentionTime(written, now) {
 		return ExpiredByOldTimestamps

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -124,14 +125,14 @@ func (c *Core) addSpaceNews(messages []*raftpb.Message) []*raftpb.Message {
 }
 
 func (c *Core) hasFullFollower() bool {
-	return slices.ContainsFunc(c.peers, func(p peer) bool { return p.full })
+	return slices.ContainsFunc(c.peers, func(p peer) bool { return p.Full() })
 }
 
 // checkRoomInGroup returns an error if this leader has no room for n bytes, or would need a follower that has none.
 func (c *Core) checkRoomInGroup(n int, now time.Time) error {
 	if c.hasFullFollower() &&
-		!c.isMajority(func(p *peer) bool { return !p.full && c.inSync(p.id, now) }) {
-		c.resumeTicks(now) // only heartbeats find out that there is room again
+		!c.leadership.IsMajority(func(p *leadership.Follower) bool { return !p.Full() && c.leadership.InSync(p.ID(), now) }) {
+		c.leadership.ResumeTicks(now) // only heartbeats find out that there is room again
 		return errFollowersFull
 	}
 	return c.Room(n)

@@ -19,9 +19,6 @@ type transfer struct {
 	heldRefusals []answer
 }
 
-// transferTicks is how long a leadership transfer may take. Raft gives it up after an election timeout.
-const transferTicks = electionTicks + 2
-
 // Transfer handles a request to transfer leadership.
 func (c *Core) Transfer(t *msg.Transfer, now time.Time) {
 	to, err := c.successor(t.To, now)
@@ -47,14 +44,14 @@ func (c *Core) successor(node msg.NodeID, now time.Time) (uint64, error) {
 		if at := c.members.node(id); id == c.Self && at == node {
 			return 0, msg.Errorf(kerr.ElectionNotNeeded, "transferring leadership of partition %s of %s to node %d: it leads already", c.ID,
 				c.Topic, node)
-		} else if id == c.Self || !c.caughtUpRecently(id, now) || node != msg.NoNode && at != node {
+		} else if id == c.Self || !c.leadership.CaughtUpRecently(id, now) || node != msg.NoNode && at != node {
 			continue
 		}
-		if (c.isSick(id) || c.stallsAlone(node)) && !c.isSick(c.Self) {
+		if c.leadership.IsWorse(id, node) {
 			continue
 		}
-		if p := c.peers.find(id); p != nil && (best == 0 || p.match > maxMatch) {
-			best, maxMatch = id, p.match
+		if p := c.peers.find(id); p != nil && (best == 0 || p.Match() > maxMatch) {
+			best, maxMatch = id, p.Match()
 		}
 	}
 	if best == 0 || c.transfer.to != 0 && c.transfer.to != best {
@@ -67,12 +64,8 @@ func (c *Core) successor(node msg.NodeID, now time.Time) (uint64, error) {
 }
 
 func (c *Core) transferLeadership(to uint64, now time.Time) {
-	c.resumeTicks(now)
-	c.beginRound(now)
+	c.leadership.BeginTransfer(now)
 	c.transfer = transfer{to: to}
-	c.lease.moves.Store(true)
-	c.revokeLease(now)
-	c.announceTransfer(now)
 	c.rn.TransferLeader(to)
 }
 
@@ -81,7 +74,7 @@ func (c *Core) tickTransfer(now time.Time) {
 	if c.transfer.to == 0 {
 		return
 	}
-	if c.transfer.ticks++; c.transfer.ticks > transferTicks {
+	if c.transfer.ticks++; c.transfer.ticks > msg.TransferTicks {
 		c.endTransfer(now)
 	}
 }
@@ -109,22 +102,7 @@ func (c *Core) endTransfer(now time.Time) {
 		c.answers = append(c.answers, answer{transfer: t, err: err})
 	}
 	c.transfer = transfer{}
-	c.publishLeadershipMoves()
-	c.beginRound(now)        // members ignore an announcement that comes late
-	c.leaseFrom = now.Add(1) // heartbeats of this very moment may have announced the transfer
-}
-
-// leadershipMoves reports whether this replica is transferring leadership, or was elected and has not committed
-// anything in its term yet.
-func (c *Core) leadershipMoves() bool {
-	return c.transfer.to != 0 || c.role == msg.Leader && !c.settled
-}
-
-// publishLeadershipMoves publishes leadershipMoves to those that hold a view of this replica.
-func (c *Core) publishLeadershipMoves() {
-	if c.lease != nil {
-		c.lease.moves.Store(c.leadershipMoves())
-	}
+	c.leadership.EndTransfer(now)
 }
 
 // refuseTransfers fails the requests for a transfer that will not take place, and releases the refusals that were held
@@ -135,5 +113,5 @@ func (c *Core) refuseTransfers(err error) {
 		c.answers = append(c.answers, answer{transfer: t, err: err})
 	}
 	c.transfer = transfer{}
-	c.publishLeadershipMoves()
+	c.leadership.AbortTransfer()
 }

@@ -71,7 +71,7 @@ func TestFailedTransferEndsLeaseAtItsStart(t *testing.T) {
 	if got := g.leaseLeft(1); got != 0 {
 		t.Fatalf("the lease lasts %v", got)
 	}
-	g.run(transferTicks)
+	g.run(msg.TransferTicks)
 	if h.answered || r.answered || g.leaseLeft(1) != 0 {
 		t.Fatalf("%v, %v, lease %v", h.answered, r.answered, g.leaseLeft(1))
 	}
@@ -86,7 +86,7 @@ func TestTransferChoosesCaughtUpMember(t *testing.T) {
 	g.elect(1)
 	g.cut[2] = true
 	g.append(1, 5, 0, 1)
-	g.run(int(freshInterval/tickTime) + 1)
+	g.run(int(msg.FreshInterval/tickTime) + 1)
 	if h := g.transfer(1, 2); !errors.Is(h.err, kerr.PreferredLeaderNotAvailable) {
 		t.Fatalf("to a member that is behind: %v", h.err)
 	}
@@ -130,31 +130,6 @@ func TestRemovalOfOtherMembersEndsTransfer(t *testing.T) {
 	g.deliverAll()
 	if r.Err != nil || !r.answered {
 		t.Fatalf("append: %v, %v", r.answered, r.Err)
-	}
-}
-
-// Late answers to messages from before or during the transfer don't count for the new lease.
-func TestFailedTransferStartsNewLease(t *testing.T) {
-	g := newGroup(t, 1, 2, 3)
-	g.elect(1)
-	c := g.members[1].core
-	p := c.peers.find(2)
-	pass := func() time.Time {
-		g.now = g.now.Add(10 * time.Millisecond)
-		return g.now
-	}
-	before := pass()
-	c.transferLeadership(2, pass())
-	if c.recordAck(p, before, g.now); !p.acked.IsZero() {
-		t.Fatal("what was sent before the transfer counts")
-	}
-	during := pass()
-	c.endTransfer(pass())
-	if c.recordAck(p, during, g.now); !p.acked.IsZero() {
-		t.Fatal("what was sent during the transfer counts")
-	}
-	if c.recordAck(p, pass(), g.now); p.acked.IsZero() {
-		t.Fatal("what is sent now does not count")
 	}
 }
 
@@ -249,7 +224,7 @@ func testLateTransfer(t *testing.T, g *group) {
 	toSleeper := func(m *raftpb.Message) bool { return m.GetTo() == 2 }
 	late := slices.Clone(slices.DeleteFunc(slices.Clone(g.wire), func(m *raftpb.Message) bool { return !toSleeper(m) }))
 	g.wire = slices.DeleteFunc(g.wire, toSleeper)
-	for range transferTicks + 3 {
+	for range msg.TransferTicks + 3 {
 		g.now = g.now.Add(tickTime)
 		g.tick(1, 1)
 		g.tick(3, 1)

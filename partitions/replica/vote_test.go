@@ -160,8 +160,8 @@ func TestReopenedVoterRespectsEarlierLease(t *testing.T) {
 		{"linked to the candidate", 0, []msg.NodeID{3}, false, false},
 		{"linked to all", 0, []msg.NodeID{1, 3}, false, true},
 		{"linked to all since before it was opened", 0, []msg.NodeID{1, 3}, true, false},
-		{"just before the lease ends", withholdTicks*100*time.Millisecond - 1, nil, false, false},
-		{"when the lease has ended", withholdTicks * 100 * time.Millisecond, nil, false, true},
+		{"just before the lease ends", msg.WithholdTicks*100*time.Millisecond - 1, nil, false, false},
+		{"when the lease has ended", msg.WithholdTicks * 100 * time.Millisecond, nil, false, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			g := newGroup(t, 1, 2, 3)

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // electionSpan returns how long after the start of a campaign its requests for votes have reached all voters, if nobody is busy: a round
@@ -14,7 +16,7 @@ func (c *Core) electionSpan() time.Duration {
 	var farthest time.Duration
 	if c.RoundTrip != nil {
 		for _, node := range c.members.nodes {
-			if trip := c.RoundTrip(node); trip < leaseTicks*c.TickInterval {
+			if trip := c.RoundTrip(node); trip < msg.LeaseTicks*c.TickInterval {
 				farthest = max(farthest, trip)
 			}
 		}

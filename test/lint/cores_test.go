@@ -20,11 +20,11 @@ var cores = []string{
 	"coordinator/metadata/configs/*.go",
 	"coordinator/controller/*.go", "!coordinator/controller/actor.go", "coordinator/planner/*.go",
 	"coordinator/group/*.go", "coordinator/txn/*.go", "coordinator/statelog/core.go",
-	"partitions/repair/*.go", "partitions/replica/*.go",
+	"partitions/leadership/*.go", "partitions/repair/*.go", "partitions/replica/*.go",
 	// The actors of a node share a Census, and readers look at a lease that the core renews.
-	"!partitions/replica/census.go", "!partitions/replica/lease.go",
+	"!partitions/replica/census.go", "!partitions/leadership/lease.go",
 	// Promises are released while a core is stuck or closed.
-	"!partitions/replica/support.go", "!partitions/replica/promise_record.go",
+	"!partitions/leadership/support.go", "!partitions/leadership/promise_record.go",
 	// They collect the answers of several nodes for a core, and the reports of a node's cores.
 	"!coordinator/group/lag_logs.go", "!coordinator/group/backlog_reports.go",
 	// The coordinators of a node share a Meter.

@@ -29,7 +29,7 @@ var wireNames = map[string][]string{
 	"coordinator/controller":  {"answersHeader"},
 	"gateway/broker/queue":    {"Outcome"},
 	"partitions/transfer":     {"fileFrameKind"},
-	"partitions/replica":      {"heartbeatKind"},
+	"partitions/leadership":   {"heartbeatKind"},
 	"wal":                     {"Kind"},
 }
 

@@ -160,7 +160,7 @@ func (r *Relay) apply(event func(*routes)) {
 		r.o.Up(node)
 	}
 	if r.timer == nil && r.routes.needsTick() {
-		r.timer = r.o.Clock.AfterFunc(beatInterval, r.tick)
+		r.timer = r.o.Clock.AfterFunc(msg.RelayBeat, r.tick)
 	}
 }
 

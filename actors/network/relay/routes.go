@@ -9,12 +9,8 @@ import (
 )
 
 const (
-	// beatInterval is the interval at which two nodes without a link send each other beats over their route.
-	beatInterval = 250 * time.Millisecond
-	// routeTimeout is how long a route is valid after its last beat. rerouteAfter is how long the route's beats must be
-	// missing before a beat that came over another node changes the route.
-	routeTimeout = time.Second
-	rerouteAfter = 2 * beatInterval
+	// rerouteAfter is how long a route's beats must be missing before a beat that came over another node changes the route.
+	rerouteAfter = 2 * msg.RelayBeat
 	// maxForwarders is the maximum number of nodes over which a beat is sent at the same time.
 	maxForwarders = 3
 )
@@ -114,7 +110,7 @@ func (r *routes) beatReceived(from, via msg.NodeID, now time.Time) {
 // tick sends the beats that are due, and drops routes that received none for too long.
 func (r *routes) tick(now time.Time) {
 	for _, node := range slices.Sorted(maps.Keys(r.routes)) {
-		if now.Sub(r.routes[node].lastBeat) >= routeTimeout {
+		if now.Sub(r.routes[node].lastBeat) >= msg.RelayTimeout {
 			r.drop(node)
 		}
 	}

@@ -54,13 +54,13 @@ func TestRouteEnds(t *testing.T) {
 		{"when the link is back, without a report", func(r *routes) { r.linkUp(2) }, nil},
 		{"when the third node loses its link to the other end", func(r *routes) { r.neighboursOf(3, []msg.NodeID{1}) }, []msg.NodeID{2}},
 		{"when the third node is lost", func(r *routes) { r.linkDown(3) }, []msg.NodeID{2}},
-		{"a second after its last beat", func(r *routes) { r.tick(noon.Add(routeTimeout)) }, []msg.NodeID{2}},
+		{"a second after its last beat", func(r *routes) { r.tick(noon.Add(msg.RelayTimeout)) }, []msg.NodeID{2}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := threeNodes()
 			r.linkDown(2)
 			r.beatReceived(2, 3, noon)
-			r.tick(noon.Add(routeTimeout - 1))
+			r.tick(noon.Add(msg.RelayTimeout - 1))
 			if got := r.take().down; got != nil {
 				t.Fatalf("it ended before: %v", got)
 			}

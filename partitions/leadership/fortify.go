@@ -1,4 +1,4 @@
-package replica
+package leadership
 
 import (
 	"time"
@@ -12,8 +12,7 @@ import (
 type fortification struct {
 	// number is that of this leader's round. It lags behind its lease's after Promises.ReleaseFollowers.
 	number uint64
-	// tickless: this leader needs no ticks (tickless.go). Otherwise it needs at least ticksOwed more.
-	tickless  bool
+	// ticksOwed is how many more ticks this leader needs at least.
 	ticksOwed int
 	// probeAt is when a tickless leader has to look for a member that does not respond, or zero.
 	probeAt time.Time
@@ -28,14 +27,13 @@ type fortification struct {
 
 // steady reports whether this replica leads, and neither its leadership nor its members are changing.
 func (c *Core) steady() bool {
-	return c.Leads() && c.transfer.to == 0 && !c.members.joint() && (c.move.wanted == nil || c.move.done) &&
-		c.applied >= c.move.proposedIndex && c.members.votes(c.Self) && !c.hasJoining()
+	return c.replica.Elected() && !c.Moves() && c.replica.HasStableMembers()
 }
 
 // askForPromise makes a heartbeat ask for a promise, if its member is caught up, directly linked, and has given none.
 func (c *Core) askForPromise(m *raftpb.Message, now time.Time) {
-	p := c.peers.find(m.GetTo())
-	if p == nil || p.fortified() || m.GetTerm() != c.term || !c.fortifies() || !c.steady() || !c.caughtUpRecently(p.id, now) {
+	p := c.follower(m.GetTo())
+	if p == nil || p.fortified() || m.GetTerm() != c.replica.Term() || !c.fortifies() || !c.steady() || !c.CaughtUpRecently(p.id, now) {
 		return
 	}
 	s := c.session(p.node)
@@ -43,22 +41,22 @@ func (c *Core) askForPromise(m *raftpb.Message, now time.Time) {
 		return
 	}
 	c.Promises.lease.Store(c.lease)
-	c.lease.noteAsked(Notice{Partition: c.ID, Node: p.node, Session: s, From: c.Self, To: p.id, Term: c.term, Release: true})
+	c.lease.noteAsked(Notice{Partition: c.ID, Node: p.node, Session: s, From: c.Self, To: p.id, Term: c.replica.Term(), Release: true})
 	m.Context = heartbeatFortify.numbered(now.Sub(c.lease.base), c.number, s.ID())
 }
 
 // acceptPromise has the pings of a member's node count for the lease, unless its consent is outdated.
-func (c *Core) acceptPromise(p *peer, m *raftpb.Message, now time.Time) {
+func (c *Core) acceptPromise(p *Follower, m *raftpb.Message, now time.Time) {
 	r, sessionID := decodeRound(m)
 	s := c.session(p.node)
 	if r.number != c.number || s == nil || s.ID() != sessionID || s == p.session {
 		return
 	}
 	p.session, p.notifiedCommit, p.notifiedShared = s, 0, 0
-	p.noteProgress(c.last, now)
-	b := &backers{needed: len(c.members.conf.Voters) / 2, lasts: leaseTicks * c.TickInterval}
-	for i := range c.peers {
-		if p := &c.peers[i]; p.fortified() && c.members.votes(p.id) {
+	p.noteProgress(c.replica.Last(), now)
+	b := &backers{needed: len(c.replica.Voters().Incoming) / 2, lasts: msg.LeaseTicks * c.TickInterval}
+	for _, p := range c.followers {
+		if p.fortified() && c.replica.Voters().Has(p.id) {
 			b.sessions = append(b.sessions, p.session)
 		}
 	}
@@ -70,13 +68,13 @@ func (c *Core) acceptPromise(p *peer, m *raftpb.Message, now time.Time) {
 	}
 }
 
-// beginRound stops counting on the members' promises. The next heartbeats end them.
-func (c *Core) beginRound(now time.Time) {
-	if c.role != msg.Leader || !c.fortifies() {
+// BeginRound stops counting on the members' promises. The next heartbeats end them.
+func (c *Core) BeginRound(now time.Time) {
+	if !c.replica.Elected() || !c.fortifies() {
 		return
 	}
-	for i := range c.peers {
-		if p := &c.peers[i]; p.fortified() {
+	for _, p := range c.followers {
+		if p.fortified() {
 			// The lease continues without a gap: a ping from before any release is as good as a heartbeat.
 			if echo := p.session.Echo(); c.lease.currentNumber() == c.number {
 				c.recordAck(p, earlier(echo, now), now)
@@ -91,62 +89,62 @@ func (c *Core) checkSupport(now time.Time) {
 	if !c.Fortifying() {
 		return
 	}
-	if number := c.lease.currentNumber(); number != c.number || c.quiesced {
+	if number := c.lease.currentNumber(); number != c.number || c.Asleep() {
 		c.dropPromises(number, now)
 	}
 }
 
 func (c *Core) dropPromises(number uint64, now time.Time) {
 	c.number = number
-	for i := range c.peers {
-		c.peers[i].unfortify(c.commit, now)
+	for i := range c.followers {
+		c.followers[i].unfortify(c.replica.Commit(), now)
 	}
-	c.resumeTicks(now)
+	c.ResumeTicks(now)
 }
 
 // Fortifying reports whether this replica leads, and members may depend on it for a release.
-func (c *Core) Fortifying() bool { return c.role == msg.Leader && !c.onlyMember && c.fortifies() }
-
-// EndLease ends the lease and releases the members. The core must get no further events except for closing it.
-func (c *Core) EndLease() {
-	if c.lease != nil {
-		c.lease.end()
-	}
+func (c *Core) Fortifying() bool {
+	return c.replica.Elected() && !c.replica.OnlyMember() && c.fortifies()
 }
 
-func (p *peer) fortified() bool { return p.session != nil }
+func (p *Follower) fortified() bool { return p.session != nil }
 
 // complete reports whether a member is fortified and has all entries. It is caught up then, though it sends nothing.
-func (p *peer) complete() bool { return p.fortified() && p.waitsSince.IsZero() }
+func (p *Follower) complete() bool { return p.fortified() && p.waitsSince.IsZero() }
 
 // noteComplete records that a complete member was caught up until now.
-func (p *peer) noteComplete(commit uint64, now time.Time) {
+func (p *Follower) noteComplete(commit uint64, now time.Time) {
 	if p.complete() {
 		p.heard, p.caughtUp, p.mark, p.markAt = now, now, commit, now
 	}
 }
 
-func (p *peer) unfortify(commit uint64, now time.Time) {
+func (p *Follower) unfortify(commit uint64, now time.Time) {
 	p.noteComplete(commit, now)
 	p.session = nil
 }
 
 // noteProgress restarts the wait for a member's acknowledgements, or ends it.
-func (p *peer) noteProgress(last uint64, now time.Time) {
+func (p *Follower) noteProgress(last uint64, now time.Time) {
 	p.waitsSince = time.Time{}
 	if p.match < last {
 		p.waitsSince = now
 	}
 }
 
-// expectAcks begins the wait for the acknowledgements of new entries.
-func (c *Core) expectAcks(now time.Time) {
-	for i := range c.peers {
-		if p := &c.peers[i]; p.complete() {
-			p.noteComplete(c.commit, now)
+// NoteAppend wakes a replica that has new entries. A leader begins the wait for their acknowledgements.
+func (c *Core) NoteAppend(hasRecords bool, now time.Time) {
+	c.Wake(now)
+	c.unheardTicks = 0 // the leader can't quiesce before this member has responded
+	if hasRecords {
+		c.writtenAt = now
+	}
+	for _, p := range c.followers {
+		if p.complete() {
+			p.noteComplete(c.replica.Commit(), now)
 			p.waitsSince = now
 		} else if !p.fortified() && c.probeAt.IsZero() {
-			c.probeAt = now.Add(unlinkedProbeTicks * c.TickInterval)
+			c.probeAt = now.Add(msg.UnlinkedProbeTicks * c.TickInterval)
 		}
 	}
 }
@@ -154,6 +152,13 @@ func (c *Core) expectAcks(now time.Time) {
 // earlier returns the earlier of two times.
 func earlier(a, b time.Time) time.Time {
 	if a.Before(b) {
+		return a
+	}
+	return b
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
 		return a
 	}
 	return b

@@ -1,4 +1,4 @@
-package replica
+package leadership
 
 import (
 	"math"
@@ -27,57 +27,33 @@ import (
 // too busy to know that the link was broken. A group does not quiesce while a member's node has no link to the leader's
 // and is reached over a third node, as there are no pings between the two.
 type quiescing struct {
-	quiesced  bool
 	idleTicks int // ticks for which the leader has had nothing to do
 	// settling is how many ticks a quiesced leader still needs. After two it has handled all messages that came before it
 	// quiesced: the second one is scheduled after the first one.
 	settling int
-	// askedAt is when the leader has asked the members to quiesce. It is zero unless it waits for their answers.
+	// askedAt is when the leader has asked the members to quiesce. It counts only while it is Quiescing.
 	askedAt time.Time
 	// unheardTicks counts the ticks since a follower heard its leader.
 	unheardTicks int
 	writtenAt    time.Time // when records were last appended here
 }
 
-const (
-	awayTicks   = 3 // idle ticks in which a member without a link can answer over a third node, before its group quiesces without it
-	answerTicks = 5 // ticks within which the members answer; until then their leader sends them no heartbeats
-	silentTicks = 5 // ticks within which reachable members have heard their leader, and the leader has heard them
-)
-
-// Ticking reports whether the replica needs Ticks. A leader without other members needs none, unless it has to add
-// some.
-func (c *Core) Ticking() bool {
-	if c.quarantine.active {
-		return !c.quarantine.leaderHeard.IsZero()
-	}
-	if c.registrations.waiting() {
-		return true
-	}
-	if c.onlyMember && c.role == msg.Leader && (c.move.wanted == nil || c.move.done) {
-		return false
-	}
-	if c.promised() {
-		return c.awaitsHeartbeat
-	}
-	return c.damage == nil && !c.tickless && (!c.quiesced || c.settling > 0)
-}
-
 // tickIdle asks the members of a group to quiesce when its leader is idle. That costs no more than the heartbeats of one tick. It
 // reports whether they have been asked, and still have time to answer. A heartbeat would wake them.
 func (c *Core) tickIdle(now time.Time) bool {
-	if c.role != msg.Leader {
+	if !c.replica.Elected() {
 		return false
 	}
-	if !c.askedAt.IsZero() && now.Sub(c.askedAt) < answerTicks*c.TickInterval {
+	if c.state == Quiescing && now.Sub(c.askedAt) < msg.SilentTicks*c.TickInterval {
 		return true
 	}
-	c.askedAt = time.Time{}
+	c.state = Ticking
 	if !c.canQuiesce(now) {
 		c.idleTicks = 0
 		return false
 	}
-	if c.idleTicks++; c.idleTicks < awayTicks && slices.ContainsFunc(c.peers, func(p peer) bool { return c.away(&p) }) {
+	c.idleTicks++
+	if c.idleTicks < msg.AwayTicks && slices.ContainsFunc(c.followers, func(p *Follower) bool { return c.away(p) }) {
 		return false
 	}
 	c.idleTicks = 0
@@ -87,75 +63,66 @@ func (c *Core) tickIdle(now time.Time) bool {
 
 // tickUnheard wakes a leader that this follower does not hear.
 func (c *Core) tickUnheard() {
-	if c.role == msg.Leader {
+	if c.replica.Elected() {
 		return
 	}
-	if c.unheardTicks++; c.unheardTicks >= silentTicks && c.lead != raft.None {
-		c.outbox = append(c.outbox, c.newHeartbeat(raftpb.MsgHeartbeatResp, c.lead, heartbeatAwake, 0))
+	c.unheardTicks++
+	if c.unheardTicks >= msg.SilentTicks && c.replica.Leader() != raft.None {
+		c.replica.Send(c.newHeartbeat(raftpb.MsgHeartbeatResp, c.replica.Leader(), heartbeatAwake, 0))
 	}
 }
 
 // canQuiesce reports whether a leader has nothing to do, and all members with reachable nodes have everything.
 func (c *Core) canQuiesce(now time.Time) bool {
-	if c.Echo == nil || c.fortifies() || !c.Leads() || c.Busy() || c.transfer.to != 0 || c.members.joint() ||
-		c.move.wanted != nil && !c.move.done || c.applied != c.last || c.hasJoining() {
+	if c.Echo == nil || c.fortifies() || !c.steady() || c.replica.Busy() || c.replica.Applied() != c.replica.Last() {
 		return false
 	}
-	for i := range c.peers {
-		p := &c.peers[i]
+	for _, p := range c.followers {
 		if c.away(p) {
 			continue
 		}
-		if p.down || p.match != c.last || now.Sub(p.heard) > silentTicks*c.TickInterval || c.Echo(p.node).IsZero() {
+		if p.down || p.match != c.replica.Last() || now.Sub(p.heard) > msg.SilentTicks*c.TickInterval || c.Echo(p.node).IsZero() {
 			return false
 		}
 	}
-	return c.isMajority(func(p *peer) bool { return !p.down })
+	return c.IsMajority(func(p *Follower) bool { return !p.down })
 }
 
 // away reports whether there is no link to a member's node, and the member does not answer over a third node either.
-func (c *Core) away(p *peer) bool { return p.down && c.Echo(p.node).IsZero() }
-
-// isMajority reports whether this leader and the other members that count are a majority of the voters.
-func (c *Core) isMajority(counts func(*peer) bool) bool {
-	return c.members.isMajority(func(id uint64) bool {
-		p := c.peers.find(id)
-		return p == nil || counts(p)
-	})
-}
+func (c *Core) away(p *Follower) bool { return p.down && c.Echo(p.node).IsZero() }
 
 // askToQuiesce asks the members to quiesce, except those whose nodes are away.
 func (c *Core) askToQuiesce(now time.Time) {
-	c.updateShared(now)
-	c.askedAt = now
-	for i := range c.peers {
-		p := &c.peers[i]
+	c.replica.UpdateShared(now)
+	c.state, c.askedAt = Quiescing, now
+	for _, p := range c.followers {
 		p.quiesced, p.breaks = false, c.breaks(p.node)
 		if !p.down {
-			c.outbox = append(c.outbox, c.newHeartbeat(raftpb.MsgHeartbeat, p.id, heartbeatQuiesce, now.Sub(c.lease.base)))
+			c.replica.Send(c.newHeartbeat(raftpb.MsgHeartbeat, p.id, heartbeatQuiesce, now.Sub(c.lease.base)))
 		}
 	}
 }
 
 // AskedToQuiesce reports whether the Tick at that time has asked the members to quiesce.
-func (c *Core) AskedToQuiesce(at time.Time) bool { return c.askedAt.Equal(at) }
+func (c *Core) AskedToQuiesce(at time.Time) bool { return c.state == Quiescing && c.askedAt.Equal(at) }
 
 // memberQuiesced notes the answer of a member that has quiesced as it was asked to at a given time. The leader quiesces
 // when it has the last answer.
 func (c *Core) memberQuiesced(id uint64, asked, now time.Time) {
-	p := c.peers.find(id)
-	if p == nil || c.askedAt.IsZero() || !asked.Equal(c.askedAt) {
+	p := c.follower(id)
+	if p == nil || c.state != Quiescing || !asked.Equal(c.askedAt) {
 		return
 	}
 	p.quiesced = true
-	for i := range c.peers {
-		if p := &c.peers[i]; !p.down && !p.quiesced {
+	for _, p := range c.followers {
+		if !p.down && !p.quiesced {
 			return
 		}
 	}
 	// A member that has waited for longer may follow another leader by now.
-	until := asked.Add(leaseTicks * c.TickInterval)
-	if c.askedAt = (time.Time{}); now.Before(until) && c.canQuiesce(now) {
+	until := asked.Add(msg.LeaseTicks * c.TickInterval)
+	c.state = Ticking
+	if now.Before(until) && c.canQuiesce(now) {
 		c.quiesce(until)
 	}
 }
@@ -163,29 +130,28 @@ func (c *Core) memberQuiesced(id uint64, asked, now time.Time) {
 // quiesce quiesces this leader, whose members' answers give it a lease until a given time. A member whose node is away is
 // no longer in sync: there will be no ticks to measure how long it has been away.
 func (c *Core) quiesce(until time.Time) {
-	for i := range c.peers {
-		if p := &c.peers[i]; p.down {
+	for _, p := range c.followers {
+		if p.down {
 			p.caughtUp = time.Time{}
 		}
 	}
-	c.quiesced, c.settling = true, 2
+	c.state, c.settling = Settling, 2
 	c.lease.quiesce(c.leaseByPings(), until)
 }
 
-// tickQuiesced has the pings renew a leader's lease once they may.
-func (c *Core) tickQuiesced() {
+// tickSettling has the pings renew a leader's lease once they may.
+func (c *Core) tickSettling() {
+	c.settling--
 	if c.settling == 0 {
-		return
-	}
-	if c.settling--; c.settling == 0 {
+		c.state = Quiesced
 		c.lease.settle()
 	}
 }
 
 // quiescesWithout has a quiesced leader do without a member whose node is lost, and reports whether it can: the others that
 // have quiesced must be a majority with it. They don't notice.
-func (c *Core) quiescesWithout(lost *peer) bool {
-	if !c.isMajority(func(p *peer) bool { return p != lost && !p.down && p.quiesced }) {
+func (c *Core) quiescesWithout(lost *Follower) bool {
+	if !c.IsMajority(func(p *Follower) bool { return p != lost && !p.down && p.quiesced }) {
 		return false
 	}
 	lost.quiesced, lost.caughtUp = false, time.Time{}
@@ -200,14 +166,14 @@ func (c *Core) leaseByPings() func() time.Time {
 		node       msg.NodeID
 	}
 	var quiesced []member
-	for i := range c.peers {
-		if p := &c.peers[i]; p.quiesced {
+	for _, p := range c.followers {
+		if p.quiesced {
 			quiesced = append(quiesced, member{p.id, p.breaks, p.node})
 		}
 	}
-	members, base, self, links, lasts := c.members, c.lease.base, c.Self, c.Links, leaseTicks*c.TickInterval
+	members, base, self, links, lasts := c.replica.Voters(), c.lease.base, c.Self, *c.Links, msg.LeaseTicks*c.TickInterval
 	return func() time.Time {
-		heard, ok := members.quorumTime(func(id uint64) time.Time {
+		heard, ok := members.QuorumTime(func(id uint64) time.Time {
 			if id == self {
 				return base.Add(math.MaxInt64 / 2)
 			}
@@ -223,39 +189,40 @@ func (c *Core) leaseByPings() func() time.Time {
 	}
 }
 
-// newHeartbeat makes a heartbeat, or the answer to one, that raft does not know of.
-func (c *Core) newHeartbeat(what raftpb.MessageType, to uint64, k heartbeatKind, since time.Duration) *raftpb.Message {
-	return &raftpb.Message{
-		Type: what.Enum(), To: new(to), From: new(c.Self), Term: new(c.term), Commit: new(c.commit), LogTerm: new(c.termAt(c.commit)),
-		Index: new(c.shared), Context: k.context(since),
-	}
-}
-
 // quiesceWithLeader quiesces a follower if it has everything that its leader has, and wakes it if not. Without a link to
 // the leader's node it stays awake: the message may have arrived after PeerDown, which is not called again.
 func (c *Core) quiesceWithLeader(m *raftpb.Message, now time.Time) {
-	linked := c.Echo != nil && !c.Echo(c.NodeOf(m.GetFrom())).IsZero()
-	if linked && c.role == msg.Follower && m.GetTerm() == c.term && m.GetFrom() == c.lead && m.GetCommit() == c.last && !c.Busy() {
-		c.quiesced = true
+	linked := c.Echo != nil && !c.Echo(c.replica.NodeOf(m.GetFrom())).IsZero()
+	if linked && !c.replica.Elected() && m.GetTerm() == c.replica.Term() && m.GetFrom() == c.replica.Leader() && m.GetCommit() == c.replica.Last() && !c.replica.Busy() {
+		c.sleep()
 		return
 	}
-	c.wake(now)
+	c.Wake(now)
 }
 
-// wake makes a quiesced replica active again.
-func (c *Core) wake(now time.Time) {
-	c.idleTicks, c.askedAt = 0, time.Time{}
-	if !c.quiesced {
+// sleep stops the ticks of a replica that does not lead.
+func (c *Core) sleep() {
+	if !c.Asleep() {
+		c.state = Quiesced
+	}
+}
+
+// Wake makes a quiesced replica active again.
+func (c *Core) Wake(now time.Time) {
+	c.idleTicks = 0
+	if c.state == Quiescing {
+		c.state = Ticking
+	}
+	if !c.Asleep() {
 		return
 	}
-	c.quiesced, c.settling, c.unheardTicks = false, 0, silentTicks
-	if c.role != msg.Leader {
+	c.state, c.unheardTicks = Ticking, msg.SilentTicks
+	if !c.replica.Elected() {
 		return
 	}
-	answered := c.lease.Until().Add(-leaseTicks * c.TickInterval) // by a majority, before a message that woke this leader
-	c.lease.quiescedUntil.Store(nil)
-	for i := range c.peers {
-		p := &c.peers[i]
+	answered := c.lease.Until().Add(-msg.LeaseTicks * c.TickInterval) // by a majority, before a message that woke this leader
+	c.lease.byPings.Store(nil)
+	for _, p := range c.followers {
 		echo := c.answered(p.node, p.breaks)
 		if p.down || echo.IsZero() {
 			continue
@@ -272,4 +239,17 @@ func (c *Core) wake(now time.Time) {
 		}
 	}
 	c.renewLease(now)
+}
+
+// WakeUnknownLeader has a replica that was opened again wake the leader of a group that may have quiesced. The pings that this node
+// answers renew that leader's lease, and this replica may soon vote for another one.
+func (c *Core) WakeUnknownLeader(members []msg.Placed) {
+	if !c.Reopened || c.priorLeaseEnd.IsZero() {
+		return
+	}
+	for _, p := range members {
+		if p.RaftID != c.Self {
+			c.replica.Send(c.newHeartbeat(raftpb.MsgHeartbeatResp, p.RaftID, heartbeatAwake, 0))
+		}
+	}
 }

@@ -1,4 +1,4 @@
-package replica
+package leadership
 
 import (
 	"time"
@@ -42,7 +42,8 @@ func (l *Links) session(node msg.NodeID) Session {
 	return l.Session(node)
 }
 
-func (l *Links) farthest() time.Duration {
+// FarthestTrip returns Farthest, or 0.
+func (l *Links) FarthestTrip() time.Duration {
 	if l.Farthest == nil {
 		return 0
 	}

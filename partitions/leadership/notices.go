@@ -1,4 +1,4 @@
-package replica
+package leadership
 
 import (
 	"time"
@@ -30,20 +30,30 @@ func MarkCommitNotice(m *raftpb.Message) { m.Context = commitContext }
 
 // AnnounceCommits passes to Links.Announce what the members of a tickless leader don't know yet. Call it after the last Ready.
 func (c *Core) AnnounceCommits(now time.Time) {
-	if !c.tickless || !c.noticesDue {
+	if c.state != Tickless || !c.noticesDue {
 		return
 	}
 	c.noticesDue = false
-	c.updateShared(now)
-	for i := range c.peers {
-		p := &c.peers[i]
-		commit := min(p.match, c.commit) // with more, the member would believe that it has lost entries
-		if p.fortified() && (commit > p.notifiedCommit || c.shared > p.notifiedShared) {
-			p.notifiedCommit, p.notifiedShared = commit, c.shared
+	c.replica.UpdateShared(now)
+	for _, p := range c.followers {
+		commit := min(p.match, c.replica.Commit()) // with more, the member would believe that it has lost entries
+		if p.fortified() && (commit > p.notifiedCommit || c.replica.Shared() > p.notifiedShared) {
+			p.notifiedCommit, p.notifiedShared = commit, c.replica.Shared()
 			c.Announce(Notice{
-				Partition: c.ID, Node: p.node, Session: p.session, From: c.Self, To: p.id, Term: c.term,
-				Commit: commit, CommitTerm: c.termAt(commit), Shared: c.shared,
+				Partition: c.ID, Node: p.node, Session: p.session, From: c.Self, To: p.id, Term: c.replica.Term(),
+				Commit: commit, CommitTerm: c.replica.TermAt(commit), Shared: c.replica.Shared(),
 			})
 		}
+	}
+}
+
+// NoteCommit reports that the commit index has advanced.
+func (c *Core) NoteCommit() { c.noticesDue = true }
+
+// NoteShared reports that Replica.Shared was looked up. The members of a quiesced group learn of an advance from heartbeats only.
+func (c *Core) NoteShared(hasAdvanced bool, now time.Time) {
+	c.noticesDue = true
+	if hasAdvanced && c.Asleep() {
+		c.Wake(now)
 	}
 }

@@ -1,0 +1,218 @@
+package leadership
+
+import (
+	"time"
+
+	"github.com/rs/zerolog"
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// State says whether a replica has ticks, and what takes their place. The package documentation has the transitions.
+type State uint8
+
+const (
+	// Ticking is plain raft: a leader sends heartbeats, and the others run their election timers.
+	Ticking State = iota
+	// Tickless is a leader whose followers have promised. Pings renew its lease.
+	Tickless
+	// Promised is a follower that neither ticks, campaigns nor votes.
+	Promised
+	// AwaitingTurn has no leader, and no ticks that would start an election.
+	AwaitingTurn
+	// Quiescing is a leader that has asked its followers to quiesce.
+	Quiescing
+	// Settling is a leader whose followers have quiesced. A message that wakes it may already be waiting.
+	Settling
+	// Quiesced is a member of an idle group without promises.
+	Quiesced
+)
+
+func (s State) String() string {
+	return [...]string{"ticking", "tickless", "promised", "awaiting turn", "quiescing", "settling", "quiesced"}[s]
+}
+
+// Replica is what a Core needs of its replica. Role, term and leader are those of raft's last Ready.
+type Replica interface {
+	// Raft is nil while the replica leads without other members, or is corrupt.
+	Raft() *raft.RawNode
+	Elected() bool
+	Term() uint64
+	Leader() uint64
+	// Settled reports whether an entry of the term is applied, and Busy whether requests or writes are unfinished.
+	Settled() bool
+	Busy() bool
+
+	Last() uint64
+	Commit() uint64
+	Applied() uint64
+	TermAt(index uint64) uint64
+	// Shared returns the last entry that all members have, as of the last UpdateShared.
+	Shared() uint64
+	UpdateShared(now time.Time)
+	// NeedsStore reports whether the partition's leader has to reach the object store.
+	NeedsStore() bool
+
+	Voters() Voters
+	OnlyMember() bool
+	// HasStableMembers reports whether this replica votes, and no change of members is wanted or unfinished.
+	HasStableMembers() bool
+	// NodeOf returns the node of a member, or of a replica that was passed to RememberSender, or msg.NoNode.
+	NodeOf(id uint64) msg.NodeID
+	RememberSender(id uint64, node msg.NodeID)
+	Send(*raftpb.Message)
+}
+
+// Config is what a Core is made of. All fields are required.
+type Config struct {
+	ID    msg.TopicPartition
+	Topic string
+	Self  uint64 // raft id
+	// Reopened is true if this process has had the replica open before.
+	Reopened     bool
+	TickInterval time.Duration
+	*Links
+	Health   Health
+	Promises *Promises
+	Logger   *zerolog.Logger
+}
+
+// Core owns a replica's lease, promises, ticking and resigning. It is not safe for concurrent use.
+type Core struct {
+	Config
+	replica Replica
+	// state is never Promised, since a promise outlasts the Core, nor AwaitingTurn, since raft knows the leader.
+	state State
+	// isTransferring outlasts the leadership, until the successor serves.
+	isTransferring bool
+	followers      []*Follower // nil unless this replica leads
+	stall          stall
+	leases
+	quiescing
+	fortification
+}
+
+// New returns a Core that is Ticking, or Promised.
+func New(cfg Config, r Replica) Core { return Core{Config: cfg, replica: r} }
+
+// State returns the current state.
+func (c *Core) State() State {
+	switch {
+	case c.Promised():
+		return Promised
+	case c.state == Quiesced && c.Leaderless():
+		return AwaitingTurn
+	}
+	return c.state
+}
+
+// Asleep reports whether the replica has quiesced, or awaits its turn.
+func (c *Core) Asleep() bool { return c.state == Settling || c.state == Quiesced }
+
+// NeedsTicks reports whether BeginTick has to be called in every tick interval.
+func (c *Core) NeedsTicks() bool {
+	if c.Promised() {
+		return c.awaitsHeartbeat
+	}
+	return c.state != Tickless && c.state != Quiesced
+}
+
+// BeginTick reports whether the replica has to continue with TickRaft and EndTick.
+func (c *Core) BeginTick(now time.Time) bool {
+	switch c.State() {
+	case Ticking, Quiescing:
+		return !c.stopTicks(now) && !c.tickIdle(now)
+	case Promised:
+		c.tickPromised()
+	case Settling:
+		c.tickSettling()
+	case Tickless, Quiesced, AwaitingTurn:
+	}
+	return false
+}
+
+// EndTick completes a tick.
+func (c *Core) EndTick(now time.Time) (resigned bool) {
+	c.renewLease(now)
+	c.tickUnheard()
+	return c.tickStall(now)
+}
+
+// NoteLeader is called before Replica.Leader changes, possibly to raft.None.
+func (c *Core) NoteLeader(id uint64) {
+	if id != c.replica.Leader() {
+		c.leaderHasLease = true // until its heartbeats say otherwise
+	}
+	if id != raft.None {
+		// The lost leader leads again, or another member was elected by a majority on which no lease depended.
+		c.lostLeaderLeaseEnd = time.Time{}
+	}
+}
+
+// Lead begins a leader's term. There is no lease yet, as no member has responded.
+func (c *Core) Lead(members []msg.Placed, now time.Time) {
+	c.endTerm()
+	c.lease, c.leaseFrom = &lease{base: now, support: support{announce: c.Announce}}, now
+	c.fortification = fortification{}
+	c.SetMembers(members)
+	for _, p := range c.followers {
+		if c.Echo != nil && c.Echo(p.node).IsZero() { // PeerDown came before this term
+			p.down, c.ticksOwed = true, msg.AwayTicks
+		}
+	}
+	c.PublishMoves()
+}
+
+// StepDown ends the lease, and then releases the followers.
+func (c *Core) StepDown() {
+	c.endTerm()
+	c.PublishMoves()
+}
+
+func (c *Core) endTerm() {
+	c.EndLease()
+	c.followers = nil
+	if !c.Asleep() {
+		c.state = Ticking
+	}
+}
+
+// Step passes a message to raft, and takes from it what concerns leases.
+func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
+	what, since, _ := decodeHeartbeat(m)
+	context := m.GetContext()
+	switch m.GetType() {
+	case raftpb.MsgHeartbeatResp:
+		m.Context = nil // raft would take it for a context of its own
+	case raftpb.MsgHeartbeat:
+		if m.GetTerm() >= c.replica.Term() && (what == heartbeatWithoutLease || what == heartbeatWithLease || what == heartbeatFortify) {
+			c.leaderHasLease = what != heartbeatWithoutLease
+		}
+	case raftpb.MsgVote:
+		c.respectLease(m)
+	}
+	if m.GetFrom() == c.replica.Leader() {
+		c.unheardTicks = 0
+	}
+	if err := c.replica.Raft().Step(m); err != nil {
+		return err
+	}
+	m.Context = context
+	c.updatePromise(m, what, from)
+	switch {
+	case m.GetType() == raftpb.MsgHeartbeat && what == heartbeatQuiesce:
+		c.quiesceWithLeader(m, now)
+	case m.GetType() != raftpb.MsgHeartbeatResp || what == heartbeatAwake:
+		c.Wake(now)
+	}
+	c.recordAnswer(m, now)
+	if c.needsHeartbeats(m, what) {
+		c.ResumeTicks(now)
+	}
+	if m.GetType() == raftpb.MsgHeartbeatResp && what == heartbeatQuiesce && c.replica.Elected() {
+		c.memberQuiesced(m.GetFrom(), c.lease.base.Add(since), now)
+	}
+	return nil
+}
