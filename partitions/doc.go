@@ -122,7 +122,7 @@
 //     group members of NATS and HTTP on any node, and gateway/broker/member decides what to deliver and what to repeat. Batches that expand
 //     to more than 24 MiB are decoded in the background (gateway/broker/expand).
 //
-// A leader answers as long as its lease lasts (partitions/replica/lease.go). Pongs from a majority renew it. A leader that was paused or
+// A leader answers as long as its lease lasts (partitions/leadership). Pongs from a majority renew it. A leader that was paused or
 // cut off answers NOT_LEADER_OR_FOLLOWER before another one can lead. A follower that needs entries which the log no longer has receives
 // the log's files (snapshot.go). An interrupted transfer resumes.
 //

@@ -24,7 +24,7 @@ func TestOpenedReplicasCampaignInOrder(t *testing.T) {
 		{"a member that has voted", Core{Config: self(11), members: three, termState: termState{term: 2}}, RetryCampaignDelay},
 	}
 	for _, c := range cases {
-		c.core.Promises = &leadership.Promises{}
+		c.core.leadership.Promises = &leadership.Promises{}
 		if got := c.core.Opened(); got != c.want {
 			t.Errorf("%s campaigns after %s, want %s", c.name, got, c.want)
 		}
