@@ -105,7 +105,7 @@ const longestElection = 2 * ElectionTicks * Tick
 
 // The relations between the times. A negative difference does not compile.
 const (
-	// Whoever votes has outwaited the lease, also by a clock that runs a tenth faster.
+	// A voter has outwaited the lease, also by a clock that runs a tenth faster.
 	_ = uint64(10*WithholdTicks - 11*LeaseTicks)
 	_ = uint64(ElectionTicks - 1 - WithholdTicks)
 	_ = uint64(LinkTimeout - WithholdTicks*Tick)

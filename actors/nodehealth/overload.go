@@ -2,7 +2,7 @@ package nodehealth
 
 import "github.com/troupe/troupe/actors/msg"
 
-// overloadMemory is how long Status.Overloaded outlasts an overload. No judgement here depends on that flag. It is for operators, the pacing
+// overloadMemory is how long Status.Overloaded outlasts an overload. No verdict here depends on that flag. It is for operators, the pacing
 // of producers, and nodes of 0.5.0, which need it for as long as the history by which they judge disks and paths.
 const overloadMemory = msg.HealthHistory
 

@@ -108,8 +108,8 @@ func (c *Core) State() State {
 	return c.state
 }
 
-// Asleep reports whether the replica has quiesced, or awaits its turn.
-func (c *Core) Asleep() bool { return c.state == Settling || c.state == Quiesced }
+// Quiesced reports whether the replica has quiesced, or awaits its turn.
+func (c *Core) Quiesced() bool { return c.state == Settling || c.state == Quiesced }
 
 // NeedsTicks reports whether BeginTick has to be called in every tick interval.
 func (c *Core) NeedsTicks() bool {
@@ -174,7 +174,7 @@ func (c *Core) StepDown() {
 func (c *Core) endTerm() {
 	c.EndLease()
 	c.followers = nil
-	if !c.Asleep() {
+	if !c.Quiesced() {
 		c.state = Ticking
 	}
 }

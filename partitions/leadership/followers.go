@@ -171,7 +171,7 @@ func (c *Core) InSync(id uint64, now time.Time) bool {
 	if p == nil || p.caughtUp.IsZero() || (p.down || p.returning) && p.match < c.replica.Last() {
 		return false
 	}
-	return c.Asleep() || p.complete() || now.Sub(p.caughtUp) <= msg.InSyncLag
+	return c.Quiesced() || p.complete() || now.Sub(p.caughtUp) <= msg.InSyncLag
 }
 
 // DropFromISR takes members out of a leader's ISR, even if they lack no entry. It sends them heartbeats, so if the news was outdated,
@@ -195,7 +195,7 @@ func (c *Core) CaughtUpRecently(id uint64, now time.Time) bool {
 		return true
 	}
 	p := c.follower(id)
-	return p != nil && !p.down && !p.caughtUp.IsZero() && (c.Asleep() || p.complete() || now.Sub(p.caughtUp) <= msg.FreshInterval)
+	return p != nil && !p.down && !p.caughtUp.IsZero() && (c.Quiesced() || p.complete() || now.Sub(p.caughtUp) <= msg.FreshInterval)
 }
 
 // markPeerDown notes, at the leader, that the link to a node is broken. Earlier answers of the members there no longer
@@ -203,10 +203,10 @@ func (c *Core) CaughtUpRecently(id uint64, now time.Time) bool {
 func (c *Core) markPeerDown(node msg.NodeID, now time.Time) {
 	for _, p := range c.followers {
 		if p.node == node {
-			if c.Asleep() && !p.down {
+			if c.Quiesced() && !p.down {
 				p.lostAt = now
 			}
-			if !c.Asleep() || !c.quiescesWithout(p) {
+			if !c.Quiesced() || !c.quiescesWithout(p) {
 				c.Wake(now)
 			}
 			p.unfortify(c.replica.Commit(), now)
@@ -224,7 +224,7 @@ func (c *Core) markPeerDown(node msg.NodeID, now time.Time) {
 
 // Silence returns for how long a member has been away in this term. It is 0 while pings stand in for its responses.
 func (c *Core) Silence(p *Follower, now time.Time) time.Duration {
-	if c.Asleep() && !p.down || p.complete() {
+	if c.Quiesced() && !p.down || p.complete() {
 		return 0
 	}
 	return now.Sub(later(later(p.heard, p.lostAt), c.lease.base))

@@ -89,7 +89,7 @@ func (c *Core) checkSupport(now time.Time) {
 	if !c.Fortifying() {
 		return
 	}
-	if number := c.lease.currentNumber(); number != c.number || c.Asleep() {
+	if number := c.lease.currentNumber(); number != c.number || c.Quiesced() {
 		c.dropPromises(number, now)
 	}
 }

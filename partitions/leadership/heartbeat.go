@@ -99,8 +99,9 @@ func (c *Core) StampHeartbeats(messages []*raftpb.Message, now time.Time) {
 // newHeartbeat makes a heartbeat, or the answer to one, that raft does not know of.
 func (c *Core) newHeartbeat(what raftpb.MessageType, to uint64, k heartbeatKind, since time.Duration) *raftpb.Message {
 	return &raftpb.Message{
-		Type: what.Enum(), To: new(to), From: new(c.Self), Term: new(c.replica.Term()), Commit: new(c.replica.Commit()), LogTerm: new(c.replica.TermAt(c.replica.Commit())),
-		Index: new(c.replica.Shared()), Context: k.context(since),
+		Type: what.Enum(), To: new(to), From: new(c.Self), Term: new(c.replica.Term()), Commit: new(c.replica.Commit()),
+		LogTerm: new(c.replica.TermAt(c.replica.Commit())),
+		Index:   new(c.replica.Shared()), Context: k.context(since),
 	}
 }
 
@@ -111,7 +112,7 @@ func (c *Core) CompleteMessage(m *raftpb.Message) bool {
 		return true
 	}
 	what, since, _ := decodeHeartbeat(m)
-	if what == heartbeatQuiesce && !c.Asleep() {
+	if what == heartbeatQuiesce && !c.Quiesced() {
 		m.Context = heartbeatAwake.context(since)
 	} else if what == heartbeatFortify {
 		c.consent(m, since)

@@ -66,20 +66,20 @@ const RecentUse = 30 * time.Second
 
 // inUse reports whether clients are likely to wait for this partition.
 func (c *Core) inUse(now time.Time) bool {
-	return !c.Asleep() || msg.InternalTopic(c.Topic) || now.Sub(c.writtenAt) < RecentUse
+	return !c.Quiesced() || msg.InternalTopic(c.Topic) || now.Sub(c.writtenAt) < RecentUse
 }
 
 // AwaitTurn stops the ticks of a replica without a leader, which would start an election, until TryCampaign is called or
 // another member sends something.
 func (c *Core) AwaitTurn() {
 	if c.Leaderless() {
-		c.sleep()
+		c.quiesceFollower()
 	}
 }
 
 // AwaitsTurn reports whether this replica has lost its leader while its group was idle. It is still quiesced, and has no
 // ticks that would start an election. Its owner has to call TryCampaign when it is its turn.
-func (c *Core) AwaitsTurn() bool { return c.Asleep() && c.Leaderless() }
+func (c *Core) AwaitsTurn() bool { return c.Quiesced() && c.Leaderless() }
 
 // Leaderless reports whether no leader is known, also before the next Ready, which updates lead.
 func (c *Core) Leaderless() bool {

@@ -53,7 +53,7 @@ func (c *Core) NoteCommit() { c.noticesDue = true }
 // NoteShared reports that Replica.Shared was looked up. The members of a quiesced group learn of an advance from heartbeats only.
 func (c *Core) NoteShared(hasAdvanced bool, now time.Time) {
 	c.noticesDue = true
-	if hasAdvanced && c.Asleep() {
+	if hasAdvanced && c.Quiesced() {
 		c.Wake(now)
 	}
 }

@@ -48,7 +48,7 @@ func (c *Core) CheckPromises(now time.Time) Loss {
 		return NoLoss
 	}
 	c.Promises.given = promise{}
-	c.sleep() // an idle replica has no ticks until its turn
+	c.quiesceFollower() // an idle replica has no ticks until its turn
 	c.forgetLeader(node, later(at, now))
 	if leaseOver {
 		return c.PeerGone(node)

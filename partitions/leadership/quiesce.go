@@ -193,16 +193,17 @@ func (c *Core) leaseByPings() func() time.Time {
 // the leader's node it stays awake: the message may have arrived after PeerDown, which is not called again.
 func (c *Core) quiesceWithLeader(m *raftpb.Message, now time.Time) {
 	linked := c.Echo != nil && !c.Echo(c.replica.NodeOf(m.GetFrom())).IsZero()
-	if linked && !c.replica.Elected() && m.GetTerm() == c.replica.Term() && m.GetFrom() == c.replica.Leader() && m.GetCommit() == c.replica.Last() && !c.replica.Busy() {
-		c.sleep()
+	if linked && !c.replica.Elected() && m.GetTerm() == c.replica.Term() && m.GetFrom() == c.replica.Leader() &&
+		m.GetCommit() == c.replica.Last() && !c.replica.Busy() {
+		c.quiesceFollower()
 		return
 	}
 	c.Wake(now)
 }
 
-// sleep stops the ticks of a replica that does not lead.
-func (c *Core) sleep() {
-	if !c.Asleep() {
+// quiesceFollower stops the ticks of a replica that does not lead.
+func (c *Core) quiesceFollower() {
+	if !c.Quiesced() {
 		c.state = Quiesced
 	}
 }
@@ -213,7 +214,7 @@ func (c *Core) Wake(now time.Time) {
 	if c.state == Quiescing {
 		c.state = Ticking
 	}
-	if !c.Asleep() {
+	if !c.Quiesced() {
 		return
 	}
 	c.state, c.unheardTicks = Ticking, msg.SilentTicks

@@ -76,7 +76,9 @@ func (c *Core) CanRelieve(id uint64, now time.Time) bool {
 	if c.damage != nil || len(c.Log.Damage()) > 0 {
 		return false
 	}
-	return !c.Elected() || c.leadership.IsMajority(func(p *leadership.Follower) bool { return p.ID() != id && c.leadership.CaughtUpRecently(p.ID(), now) })
+	return !c.Elected() || c.leadership.IsMajority(func(p *leadership.Follower) bool {
+		return p.ID() != id && c.leadership.CaughtUpRecently(p.ID(), now)
+	})
 }
 
 // openDamaged continues with a damaged log. For a sole voter the log is all there is: everything in it may have been

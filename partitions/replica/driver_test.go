@@ -66,7 +66,8 @@ func newDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.Topi
 	return newLinkedDriver(self, voters, log, cfg, leadership.Links{Fortifies: func() bool { return true }}, now)
 }
 
-func newLinkedDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.TopicConfig, l leadership.Links, now time.Time) (*driver, error) {
+func newLinkedDriver(self uint64, voters []uint64, log *replicatest.Log, cfg *msg.TopicConfig, l leadership.Links,
+	now time.Time) (*driver, error) {
 	d := &driver{log: log, now: now, frames: &countedFrames{}, trace: func(string, ...any) {}}
 	own := *cfg // a test may change that of one member
 	spec := Spec{ID: replicatest.Partition, Topic: "t", Self: self, TopicConfig: &own}

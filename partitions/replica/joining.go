@@ -26,7 +26,8 @@ func (c *Core) hasJoining() bool {
 
 // admitJoining lets the joining voters into the ISR once all that are caught up know their configuration. It needs ticks.
 func (c *Core) admitJoining(now time.Time) {
-	if !c.hasJoining() || c.members.joint() || !c.changeIsKnown(now, func(p *peer) bool { return c.leadership.CaughtUpRecently(p.ID(), now) }) {
+	if !c.hasJoining() || c.members.joint() ||
+		!c.changeIsKnown(now, func(p *peer) bool { return c.leadership.CaughtUpRecently(p.ID(), now) }) {
 		return
 	}
 	for i := range c.peers {

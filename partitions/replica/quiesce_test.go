@@ -300,7 +300,7 @@ func TestLeaderDoesNotQuiesceWithOldAnswers(t *testing.T) {
 func (g *group) quiescedLeaders() int {
 	n := 0
 	for _, m := range g.members {
-		if m.core.leadership.Asleep() && m.core.Elected() {
+		if m.core.leadership.Quiesced() && m.core.Elected() {
 			n++
 		}
 	}
@@ -525,7 +525,8 @@ func TestIdleReplicaAwaitsItsTurnWithoutLeader(t *testing.T) {
 				c.PeerDown(1, g.now)
 				c.PeerGone(1)
 				if c.leadership.AwaitsTurn() != tt.waits || c.Ticking() == tt.waits || c.ComesFirst() != (id == 2) {
-					t.Errorf("member %d awaits its turn: %v, ticks: %v, comes first: %v", id, c.leadership.AwaitsTurn(), c.Ticking(), c.ComesFirst())
+					t.Errorf("member %d awaits its turn: %v, ticks: %v, comes first: %v", id, c.leadership.AwaitsTurn(), c.Ticking(),
+						c.ComesFirst())
 				}
 				g.drive(id)
 			}

@@ -84,7 +84,7 @@ var mutants = []mutant{
 	{"check-quorum", []cut{{"partitions/replica/core.go", "CheckQuorum:               true", "CheckQuorum: !GONE"}}, ""},
 	{"pre-vote", []cut{{"partitions/replica/core.go", "PreVote:                   true", "PreVote: !GONE"}}, "isolate"},
 	{"lease shorter than election", []cut{{"partitions/leadership/renew.go", "c.lease.renew(heard.Add(msg.LeaseTicks * c.TickInterval))",
-		"if GONE { heard = heard.Add(3 * msg.ElectionTicks * c.TickInterval) }\nc.lease.renew(heard.Add(msg.LeaseTicks * c.TickInterval))"}},
+		"if GONE { heard = heard.Add(3 * msg.LinkTimeout) }\nc.lease.renew(heard.Add(msg.LeaseTicks * c.TickInterval))"}},
 		"pause isolate"},
 	{"lease behind a broken link", []cut{{"partitions/leadership/loss.go", "if now.Before(c.lostLeaderLeaseEnd) {",
 		"if !GONE && now.Before(c.lostLeaderLeaseEnd) {"}}, "pause break"},
