@@ -17,6 +17,9 @@ func (n *Node) observe() *clusterhealth.Observer {
 	o := &clusterhealth.Observer{
 		Node: n.o.ID, Now: n.o.Clock.Now(), Image: image, Status: n.monitor.Status, Path: n.monitor.Path,
 		MinISR: func(topic string) int { return configs.Topic(n.configs().Topic(image, topic)).MinInsyncReplicas },
+		Unlinked: func(from, to msg.NodeID) bool { // a simulation has no relay of its own
+			return n.network.relay != nil && n.network.relay.Unlinked(from, to)
+		},
 		Announced: func(id msg.TopicPartition) msg.Leadership {
 			l, _ := n.network.announcer.Table.Get(id)
 			return l

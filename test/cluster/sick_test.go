@@ -16,11 +16,12 @@ import (
 	"github.com/troupe/troupe/test/program"
 )
 
-const usualSickRows = "hung disk,recreated node"
+const usualSickRows = "hung disk,recreated node,one cut link"
 
 var sickRows = flag.String("cluster.sick", usualSickRows, "the faults for TestSickNodeLosesNothingAndHeals, separated by commas, or all")
 
 // Each fault must be named by everything that reports health, its remedy must work, and then nothing may be reported any more.
+// If `troupe cluster check` passes in spite of a fault, writes must continue without another node.
 //
 // The test prints what each fault costs. The time to heal lasts from the start of the remedy until no node knows of a fault. Bytes
 // fetched are those of file transfers, and not of ordinary replication.
@@ -92,11 +93,17 @@ func (f sickFault) measure(t *testing.T) (row string) {
 			await(t, "the other nodes are ready", func() bool { return n.passes("/readyz?scope=node&replicas=in-sync") })
 		}
 	}
+	var gap time.Duration
+	if !f.blocks {
+		gap = work.Gap()
+		m.restartAfterCheck(m.Node(1), work.Traffic)
+		work.Gap() // that pause is not the fault's
+	}
 	causes, healed := f.heal(m, sick, reported)
 	lost, pause, fetched := "-", "until the remedy", int64(0)
 	if !f.fatal {
 		must(t, awaitFlow(work.Traffic))
-		pause, fetched = fmt.Sprintf("%.2f s", work.Gap().Seconds()), fetchedBy(sick)
+		pause, fetched = fmt.Sprintf("%.2f s", max(gap, work.Gap()).Seconds()), fetchedBy(sick)
 		work.stopAndVerify()
 		lost = fmt.Sprint("0 of ", work.Count())
 	}
@@ -107,6 +114,16 @@ func (f sickFault) measure(t *testing.T) (row string) {
 	}
 	return fmt.Sprintf("| %s | %s | %s | %s | %.1f s | %d |", f.name, lost, pause, cmp.Or(strings.Join(causes, ", "), "-"),
 		healed.Seconds(), fetched)
+}
+
+// restartAfterCheck stops a node as soon as the check allows that, and starts it when all partitions have taken writes without it.
+func (m *monitored) restartAfterCheck(n *Node, work *traffic.Traffic) {
+	check := func() { m.run("cluster check --wait %s %s", hangAfter, n.HTTP) }
+	check()
+	must(m.t, n.Stop())
+	must(m.t, awaitFlow(work))
+	n.Start()
+	check()
 }
 
 // heal applies the remedies, and waits for their effect.

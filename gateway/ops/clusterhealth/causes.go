@@ -14,6 +14,7 @@ const (
 	NodeUnheard         Cause = "node_unheard"
 	NoResponse          Cause = "no_response"
 	FaultyLink          Cause = "faulty_link"
+	RelayedLink         Cause = "relayed_link"
 	WrongClock          Cause = "wrong_clock"
 	OfflineDisk         Cause = "offline_disk"
 	CorruptLog          Cause = "corrupt_log"
@@ -44,7 +45,7 @@ const (
 type kind struct {
 	cause           Cause
 	severity, check string
-	// blocks is Fault.BlocksRestart. For the causes about partitions, it depends on the partition.
+	// blocks is Fault.BlocksRestart. For the causes about partitions and for FaultyLink, it depends on the layout.
 	blocks       bool
 	text, remedy string
 }
@@ -65,6 +66,8 @@ var kinds = []kind{
 	{NodeUnheard, Warning, "nodes", true, "node {node} does not report its health", "check whether its process hangs"},
 	{FaultyLink, Warning, "nodes", false, "node {node} has a link to another node that is slow or keeps breaking",
 		"check the latency, packet loss and MTU between the nodes that report this"},
+	{RelayedLink, Warning, "nodes", true, "node {node} has no link to {peers}, so another node has to relay their traffic",
+		"check the route and the firewall between their peer ports, and --peer-advertise"},
 	{NoResponse, Problem, "nodes", false, "node {node} does not respond to this client",
 		"if it runs, check the network and --kafka-advertise"},
 	{WrongClock, Problem, "clocks", false, sickNode + "its clock is far from the majority's", "synchronize it"},

@@ -1,6 +1,7 @@
 package clusterhealth
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -51,9 +52,7 @@ func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 			j.entry(Cause(cause), n.ID).blocks = false
 		}
 	}
-	if o.hasFaultyLink(n.ID) {
-		j.AddNode(FaultyLink, n.ID)
-	}
+	o.compareLinks(j, n.ID)
 	for defect, cause := range defectCauses {
 		if status.Defects&defect != 0 {
 			j.AddNode(cause, n.ID)
@@ -61,6 +60,19 @@ func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 	}
 	if status.Defects&nodehealth.MissingStore != 0 && o.hasTieredReplica(n.ID) {
 		j.AddNode(MissingStore, n.ID)
+	}
+}
+
+// compareLinks finds the links whose ends are no majority without a third node. Two nodes survive no restart anyway.
+func (o *Observer) compareLinks(j *Judgement, node msg.NodeID) {
+	if o.hasFaultyLink(node) {
+		j.entry(FaultyLink, node).blocks = len(o.Image.Nodes()) > 2
+	}
+	for _, to := range o.Image.Nodes() {
+		if to.ID > node && o.reaches(node) && o.reaches(to.ID) && (o.Unlinked(node, to.ID) || o.Unlinked(to.ID, node)) {
+			e := j.entry(RelayedLink, node)
+			e.peers = append(e.peers, fmt.Sprint("node ", to.ID))
+		}
 	}
 }
 

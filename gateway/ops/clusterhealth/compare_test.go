@@ -22,6 +22,7 @@ type world struct {
 	Observer
 	t         testing.TB
 	paths     map[[2]msg.NodeID]msg.PathState
+	unlinked  [2]msg.NodeID
 	status    map[msg.NodeID]nodehealth.Status
 	announced map[msg.TopicPartition]msg.Leadership
 	local     map[msg.TopicPartition]*msg.State
@@ -47,6 +48,7 @@ func newWorld(t testing.TB) *world {
 			s, heard := w.status[n]
 			return s, heard
 		},
+		Unlinked:  func(from, to msg.NodeID) bool { return w.unlinked == [2]msg.NodeID{from, to} },
 		Path:      func(from, to msg.NodeID) msg.PathState { return w.paths[[2]msg.NodeID{from, to}] },
 		Announced: func(id msg.TopicPartition) msg.Leadership { return w.announced[id] },
 		Local:     func(id msg.TopicPartition) *msg.State { return w.local[id] },
@@ -114,7 +116,15 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 		"routes":                       {has(nodehealth.MissingRoute | nodehealth.BlockedRoute), "missing_route@3 blocked_route@3"},
 		"a certificate":                {has(nodehealth.UnusableCertificate), "unusable_certificate@3!"},
 		"no store, and no need for it": {has(nodehealth.MissingStore), ""},
-		"a slow link":                  {func(w *world) { w.paths = slowLink }, "faulty_link@2 faulty_link@3"},
+		"a slow link":                  {func(w *world) { w.paths = slowLink }, "faulty_link@2! faulty_link@3!"},
+		"a relayed link":               {func(w *world) { w.unlinked = [2]msg.NodeID{3, 2} }, "relayed_link@2!"},
+		"no link to a dead node": {func(w *world) {
+			w.unlinked, w.Reached = [2]msg.NodeID{2, 3}, []msg.NodeID{2, 4}
+		}, "node_down@3! out_of_sync@3!"},
+		"a slow link between the only two nodes": {func(w *world) {
+			w.Image, w.paths = metadata.Empty(), map[[2]msg.NodeID]msg.PathState{{1, 2}: msg.PathFaulty}
+			w.apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel}, registered(1, "disk"), registered(2, "disk"))
+		}, "faulty_link@1"},
 		"a slow link of a sick node": {func(w *world) {
 			w.paths, w.status[3] = slowLink, nodehealth.Status{Sick: msg.BrokenNetwork}
 		}, "broken_network@3!"},

@@ -58,6 +58,8 @@ type entry struct {
 	partitions int
 	// examples has the first affected partition of each topic.
 	examples []example
+	// peers names the other ends of the affected links.
+	peers []string
 }
 
 type example struct {
@@ -154,7 +156,7 @@ func (e *entry) placeholders(node msg.NodeID, sees func(string) bool) *strings.R
 		topics += fmt.Sprintf(" and %d more", more)
 	}
 	return strings.NewReplacer("{node}", fmt.Sprint(node), "{topics}", topics+" ("+counted(e.partitions, "partition")+")",
-		"{describe}", describe, "{include}", e.includeFlags())
+		"{describe}", describe, "{include}", e.includeFlags(), "{peers}", strings.Join(e.peers, " and "))
 }
 
 // includeFlags names the topics that `troupe partition recover --lost` would otherwise leave offline.

@@ -19,6 +19,8 @@ type Observer struct {
 
 	// Reached are the other nodes to which there is a link, or a way through a third node.
 	Reached []msg.NodeID
+	// Unlinked reports whether a node is known to have no link to another one.
+	Unlinked func(from, to msg.NodeID) bool
 	// Status returns false for a node that has not reported lately.
 	Status func(msg.NodeID) (nodehealth.Status, bool)
 	// Path returns what a node reports of its way to another one.
