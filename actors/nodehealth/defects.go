@@ -23,4 +23,6 @@ const (
 	FailingLogOutput
 	// UnusableProvider means that the node can't fetch the keys of an identity provider. Release 0.5.0 ignores this bit.
 	UnusableProvider
+	// LastingOverload means that Status.Overloaded has outlasted a burst. Release 0.5.0 ignores this bit.
+	LastingOverload
 )

@@ -50,7 +50,7 @@ func (n *Node) faults(sees func(topic string) bool) []clusterhealth.Fault {
 	return n.observe().Compare().Faults(sees)
 }
 
-// defects returns what the node tells the others about its disks, object store, routes, certificates, log and identity provider.
+// defects returns what the node tells the others about its disks, object store, routes, certificates, log, identity provider and load.
 func (n *Node) defects() (all nodehealth.Defects) {
 	if n.stage() < actorsStarted {
 		return 0
@@ -70,6 +70,7 @@ func (n *Node) defects() (all nodehealth.Defects) {
 	add(nodehealth.UnusableCertificate, len(n.certificateFaults()) > 0)
 	add(nodehealth.FailingLogOutput, n.o.LogQueue.Err() != nil)
 	add(nodehealth.UnusableProvider, n.providerFault.Load() != nil)
+	add(nodehealth.LastingOverload, n.overload.observe(n.monitor.Overloaded(n.o.ID), n.o.Clock.Now()))
 	return all
 }
 

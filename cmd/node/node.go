@@ -53,6 +53,7 @@ type Node struct {
 	gateways  gateways
 	startup   startup
 	lifetime  lifetime
+	overload  overloadPeriod
 
 	// providerFault is why the last check of the identity providers has failed, or nil.
 	providerFault atomic.Pointer[string]

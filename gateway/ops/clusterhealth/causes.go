@@ -26,6 +26,7 @@ const (
 	BlockedRoute        Cause = "blocked_route"
 	FailingLogOutput    Cause = "failing_log_output"
 	UnusableProvider    Cause = "unusable_provider"
+	Overloaded          Cause = "overloaded"
 	NoController        Cause = "no_controller"
 	ClockUnconfirmed    Cause = "clock_unconfirmed"
 	LostPartitions      Cause = "lost_partitions"
@@ -96,6 +97,9 @@ var kinds = []kind{
 		"node {node} can't fetch the keys of the identity provider, so tokens or single sign-on may be rejected",
 		"check the provider, sasl.oauthbearer.jwks.endpoint.url and --openid-issuer; for a private CA, restart the node with that " +
 			"CA's PEM file in the variable SSL_CERT_FILE; the node's log has the error"},
+	{Overloaded, Warning, "limits", false, "node {node} has been overloaded for more than a minute, so requests queue for its processors",
+		"limit the busiest clients of `troupe top --once`, or add processors or nodes; see " +
+			"docs/operate/troubleshooting.md#a-node-is-overloaded"},
 	{NoController, Problem, "nodes", true, "no leader of the metadata log responds",
 		"start the nodes that are down; if they are lost, see `troupe cluster recover --help`"},
 	{ClockUnconfirmed, Problem, "clocks", false,

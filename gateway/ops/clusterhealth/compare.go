@@ -35,7 +35,7 @@ func (o *Observer) Compare() *Judgement {
 var defectCauses = map[nodehealth.Defects]Cause{
 	nodehealth.OfflineDisk: OfflineDisk, nodehealth.FailingStore: FailingStore, nodehealth.MissingRoute: MissingRoute,
 	nodehealth.BlockedRoute: BlockedRoute, nodehealth.UnusableCertificate: UnusableCertificate, nodehealth.LostObject: LostObject,
-	nodehealth.FailingLogOutput: FailingLogOutput, nodehealth.UnusableProvider: UnusableProvider,
+	nodehealth.FailingLogOutput: FailingLogOutput, nodehealth.UnusableProvider: UnusableProvider, nodehealth.LastingOverload: Overloaded,
 }
 
 func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {

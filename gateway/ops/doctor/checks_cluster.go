@@ -48,6 +48,26 @@ func (all *findings) checkNodes(e *Examination) {
 	}
 }
 
+// testedReplicas is the number of replicas per node up to which failovers and overload are tested.
+const testedReplicas = 20_000
+
+func (all *findings) checkReplicaCount(c *overview.Cluster) {
+	counts := map[int32]int{}
+	for _, t := range c.AllTopics() {
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				counts[id]++
+			}
+		}
+	}
+	for _, n := range c.Nodes {
+		if counts[n.ID] > testedReplicas {
+			all.add(Warning, "limits", fmt.Sprintf("%d replicas per node exceed the tested %d, so failovers may be slow", counts[n.ID],
+				testedReplicas), "add nodes, or delete topics", n.ID)
+		}
+	}
+}
+
 func (all *findings) checkRacks(c *overview.Cluster) {
 	racks := map[string]int{}
 	for _, n := range c.Nodes {

@@ -25,3 +25,23 @@ func TestReplicasBeyondMemoryAndAMissingCheckAreFindings(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestReplicasBeyondTheTestedNumberAreAWarning(t *testing.T) {
+	for count, want := range map[int]string{
+		20_000: "",
+		20_001: "warning [0 1 2] 20001 replicas per node exceed the tested 20000, so failovers may be slow",
+	} {
+		e := soundCluster()
+		for _, n := range e.nodes {
+			n.report.Memory *= 2
+		}
+		e.cluster.Topics[0].Partitions = slices.Repeat(e.cluster.Topics[0].Partitions, count)
+		got := ""
+		for _, f := range e.Findings() {
+			got += fmt.Sprint(f.Severity, " ", f.Nodes, " ", f.Text)
+		}
+		if got != want {
+			t.Errorf("%d replicas: got %q, want %q", count, got, want)
+		}
+	}
+}

@@ -60,6 +60,7 @@ func (e *Examination) Findings() []Finding {
 	f.checkQueues(e)
 	f.checkCosts(e)
 	f.checkReplicaMemory(e)
+	f.checkReplicaCount(e.cluster)
 	f.checkACLs(e)
 	f.checkDifferences(e.nodes)
 	for _, n := range e.nodes {

@@ -77,7 +77,7 @@ groups:
           runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#the-metadata-has-lost-its-quorum
           summary: "{{ $value }} nodes are the active controller, instead of one"
           description: Without one, topics can't be changed, and no node can start. Most voters of the metadata log are down or cut off.
-      # The other causes have alerts of their own.
+      # The other causes have alerts of their own, except for overloaded, which a batch job may cause on purpose.
       - alert: TroupeClusterFault
         expr: >-
           max by (job, namespace, cause) (troupe_cluster_faults{
