@@ -119,3 +119,15 @@ func (c *clocks) agree(offsets []time.Duration, n int) bool {
 	}
 	return false
 }
+
+// KnowsTime reports whether a majority of the nodes is known to agree on the time, with or without this machine.
+func (m *Monitor) KnowsTime() bool {
+	v := m.clocks.verdict.Load()
+	return v.trusted || v.wrong
+}
+
+// awaitsFirstTimes reports whether a node has had no chance yet to tell its time, as at every start. That is no fault.
+func (m *Monitor) awaitsFirstTimes(now time.Time) bool {
+	unheard := func(node msg.NodeID) bool { return m.clocks.samples[node].at.IsZero() }
+	return !m.hasCluster || now.Sub(m.othersSince) < longestTrip && slices.ContainsFunc(m.others, unheard)
+}

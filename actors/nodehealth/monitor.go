@@ -63,9 +63,11 @@ type Monitor struct {
 	// others are the nodes with which this one compares itself. They are known once hasCluster is set.
 	others     []msg.NodeID
 	hasCluster bool
-	heard      map[msg.NodeID]heardStatus
-	status     Status
-	recovery   recovery
+	// othersSince is when they last changed.
+	othersSince time.Time
+	heard       map[msg.NodeID]heardStatus
+	status      Status
+	recovery    recovery
 	// comparesAccess is set once network and store are judged.
 	comparesAccess  bool
 	network         network
@@ -132,6 +134,7 @@ func (m *Monitor) SetCluster(others []msg.NodeID) {
 	m.others, m.hasCluster = others, true
 	m.shared.Store(len(others) > 0)
 	now := m.clocks.Clock.Now()
+	m.othersSince = now
 	m.compareClocks(now)
 	m.report(now)
 }
@@ -160,7 +163,7 @@ func (m *Monitor) Receive(from msg.NodeID, frame []byte) {
 	} else if trip := now.Sub(m.started) - r.asked; trip >= 0 && trip <= longestTrip {
 		m.network.path(from).answered = now.Add(-trip)
 		m.clocks.samples[from] = sample{r.wall.Add(trip / 2), now}
-		if m.status.ClockUnconfirmed {
+		if !m.KnowsTime() {
 			m.compareClocks(now)
 		}
 	}
@@ -171,9 +174,8 @@ func (m *Monitor) compareClocks(now time.Time) *verdict {
 	if m.hasCluster {
 		m.clocks.compare(m.others, now)
 	}
-	v := m.clocks.verdict.Load()
-	m.status.ClockUnconfirmed = !v.trusted && !v.wrong
-	return v
+	m.status.ClockUnconfirmed = !m.KnowsTime() && !m.awaitsFirstTimes(now)
+	return m.clocks.verdict.Load()
 }
 
 // report sends this node's status to all others, which respond with their time.
@@ -195,7 +197,7 @@ func (m *Monitor) check() {
 	symptoms := m.examine(now)
 	m.status.Corrupt = m.hooks.Corrupt != nil && m.hooks.Corrupt()
 	m.status.Defects = Defects(m.defects.Load())
-	if m.status != before || m.network.states != paths || m.status.ClockUnconfirmed || now.Sub(m.reported) >= msg.HealthReport {
+	if m.status != before || m.network.states != paths || !m.KnowsTime() || now.Sub(m.reported) >= msg.HealthReport {
 		m.report(now)
 	}
 	handover := Handover{CutOff: m.network.cutOff()}
@@ -255,7 +257,7 @@ func (m *Monitor) examineAccess(now time.Time) (symptoms msg.Sickness) {
 
 // warnsOfClock reports true once for each time that the clock stays unconfirmed.
 func (m *Monitor) warnsOfClock(now time.Time) bool {
-	if !m.status.ClockUnconfirmed || !m.hasCluster {
+	if m.KnowsTime() || !m.hasCluster {
 		m.confirmed = now
 	}
 	if m.confirmed.IsZero() || now.Sub(m.confirmed) < warnAfter {

@@ -13,7 +13,7 @@ type Status struct {
 	Sick msg.Sickness
 	// Strained means that a disk has stalled lately, though perhaps not enough to be slow.
 	Strained bool
-	// ClockUnconfirmed means that no majority of the nodes is known to agree on the time.
+	// ClockUnconfirmed means that no majority of the nodes is known to agree on the time, although they had time to respond.
 	ClockUnconfirmed bool
 	// Corrupt means that a log has corruption that is not repaired yet. That is no Sickness, as it affects no other partition.
 	Corrupt bool

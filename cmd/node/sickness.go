@@ -92,7 +92,7 @@ const clockTimeout = time.Second
 
 // awaitClock keeps clients waiting until the node knows the time with which it stamps their records.
 func (n *Node) awaitClock(ctx context.Context) (err error) {
-	for until := n.o.Clock.Now().Add(clockTimeout); err == nil && n.ownStatus().ClockUnconfirmed && n.o.Clock.Now().Before(until); {
+	for until := n.o.Clock.Now().Add(clockTimeout); err == nil && !n.monitor.KnowsTime() && n.o.Clock.Now().Before(until); {
 		err = n.sleep(ctx, readyPollInterval)
 	}
 	return err
@@ -164,7 +164,7 @@ func (c sicknessCollector) Collect(to chan<- prometheus.Metric) {
 	for _, cause := range (^msg.Sickness(0)).Causes() {
 		to <- prometheus.MustNewConstMetric(sickDesc, gauge, boolValue(slices.Contains(s.Sick.Causes(), cause)), cause)
 	}
-	to <- prometheus.MustNewConstMetric(clockUnconfirmedDesc, gauge, boolValue(s.ClockUnconfirmed))
+	to <- prometheus.MustNewConstMetric(clockUnconfirmedDesc, gauge, boolValue(!c.n.monitor.KnowsTime()))
 	to <- prometheus.MustNewConstMetric(overloadedDesc, gauge, boolValue(s.Overloaded))
 	to <- prometheus.MustNewConstMetric(clockOffsetDesc, gauge, c.n.monitor.ClockAhead().Seconds())
 }
