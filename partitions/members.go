@@ -35,6 +35,7 @@ func (r *replicaActor) updateListing(now time.Time) {
 	l := &listing{places: r.core.Places(), self: r.spec.Self, quiesced: !r.core.Ticking()}
 	if r.core.Elected() {
 		l.members = r.core.MemberList(now)
+		r.markBehind(l.members)
 	}
 	r.listing.Store(l)
 }
@@ -51,9 +52,34 @@ func (r *replicaActor) updateProgress() {
 	l := r.listing.Load()
 	members := append(make([]msg.Member, 0, 5), l.members...)
 	r.core.UpdateProgress(members) // without the lock, as it may read the log
+	r.markBehind(members)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	copy(l.members, members)
+}
+
+// markBehind sets Behind in the members of the next listing. A leader knows nothing of a member that has been away since the election,
+// and forgets when a member was caught up once it stops ticking.
+func (r *replicaActor) markBehind(members []msg.Member) {
+	for i := range members {
+		m := &members[i]
+		m.Behind = nil
+		if m.LastCaughtUp.IsZero() || m.LogEnd < 0 {
+			m.Behind = r.findBehind(m.RaftID)
+		}
+	}
+}
+
+// findBehind returns what the last listing has for a member, or else the present.
+func (r *replicaActor) findBehind(raftID uint64) *msg.Behind {
+	if l := r.listing.Load(); l != nil {
+		for _, m := range l.members {
+			if m.RaftID == raftID && m.Behind != nil {
+				return m.Behind
+			}
+		}
+	}
+	return &msg.Behind{Since: r.host.o.System.Clock().Now(), LogEnd: r.published.LogEnd}
 }
 
 // members returns the group as last listed, with this replica's current state. It may be called from any goroutine.

@@ -253,6 +253,15 @@ type Member struct {
 	LastCaughtUp time.Time `json:"LastCaughtUp"`
 	// Doing is the leader's replication state for this member: "" (replicating), probing, snapshot, paused or Joining.
 	Doing string `json:"Doing"`
+	// Behind is set in a leader's view while LastCaughtUp or LogEnd is unknown.
+	Behind *Behind `json:"-"`
+}
+
+// Behind is the moment from which a member's lag counts if its progress is unknown. It is immutable.
+type Behind struct {
+	Since time.Time
+	// LogEnd is what the leader had then.
+	LogEnd int64
 }
 
 // Joining is what a voter is Doing until the other members know of its vote. It can't stand in for the leader yet.

@@ -66,7 +66,8 @@ var partitionMetrics = metrics[partitionSums]{
 		func(s *partitionSums) float64 { return float64(s.Taken) }},
 	{newDesc("replicas", "lagging", "Followers of partitions led by this node that have not been caught up for 5 s or longer."), gauge,
 		func(s *partitionSums) float64 { return float64(s.lagging) }},
-	{newDesc("replicas", "lag_seconds", "The longest time for which a follower of a partition led by this node has not been caught up."),
+	{newDesc("replicas", "lag_seconds", "The longest time for which a follower of a partition led by this node has not been caught up. "+
+		"For a follower that the leader has never heard from, both lags count from the election."),
 		gauge,
 		func(s *partitionSums) float64 { return s.lag.Seconds() }},
 	{newDesc("replicas", "lag_records", "The largest lag of a follower of a partition led by this node, in records."), gauge,
@@ -185,17 +186,18 @@ func (s *partitionSums) addHeldBack(state *msg.State) {
 // addFollowers adds the lag of a partition's followers. The leader is also in members, and is never behind.
 func (s *partitionSums) addFollowers(members []msg.Member, end int64, now time.Time) {
 	for _, m := range members {
+		if m.LastCaughtUp.IsZero() || now.Sub(m.LastCaughtUp) > lagThreshold {
+			s.lagging++
+		}
 		if m.LogEnd >= 0 {
 			s.lagRecords = max(s.lagRecords, end-m.LogEnd)
+		} else if m.Behind != nil {
+			s.lagRecords = max(s.lagRecords, end-m.Behind.LogEnd)
 		}
-		if m.LastCaughtUp.IsZero() {
-			s.lagging++
-			continue
+		if !m.LastCaughtUp.IsZero() {
+			s.lag = max(s.lag, now.Sub(m.LastCaughtUp))
+		} else if m.Behind != nil {
+			s.lag = max(s.lag, now.Sub(m.Behind.Since))
 		}
-		behind := now.Sub(m.LastCaughtUp)
-		if behind > lagThreshold {
-			s.lagging++
-		}
-		s.lag = max(s.lag, behind)
 	}
 }

@@ -24,6 +24,8 @@ func TestFollowerLagIsSummed(t *testing.T) {
 		{"far behind", msg.Member{LogEnd: 0, LastCaughtUp: now.Add(-time.Minute)},
 			partitionSums{lagging: 1, lag: time.Minute, lagRecords: 100}},
 		{"not heard yet", msg.Member{LogEnd: -1}, partitionSums{lagging: 1}},
+		{"away since the election", msg.Member{LogEnd: -1, Behind: &msg.Behind{Since: now.Add(-time.Minute), LogEnd: 70}},
+			partitionSums{lagging: 1, lag: time.Minute, lagRecords: 30}},
 	} {
 		var s partitionSums
 		s.addFollowers([]msg.Member{leader, c.other}, 100, now)
