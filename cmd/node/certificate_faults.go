@@ -19,10 +19,7 @@ const trustInterval = 2 * time.Second
 // certificateFaults returns why the node would not start again, or not rejoin the others, with the certificate files that it has now.
 // It does not block.
 func (n *Node) certificateFaults() (faults []string) {
-	for _, store := range append([]*certificates.Store{n.o.TLS}, n.listeners.ownCertificates()...) {
-		if store == nil {
-			continue
-		}
+	for _, store := range n.allCertificates() {
 		if fault := store.Fault(); fault != "" && !slices.Contains(faults, fault) { // listeners may share files
 			faults = append(faults, fault)
 		}

@@ -7,6 +7,7 @@ import (
 	"runtime/pprof"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/rs/zerolog"
@@ -38,6 +39,12 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 	}
 	if n.o.TLS != nil {
 		r.CertificateExpires = n.o.TLS.Expires()
+	}
+	r.ListenerCertificates = map[string]time.Time{}
+	for _, store := range n.listeners.ownCertificates() { // listeners may share a source, and differ in their CAs
+		if other, listed := r.ListenerCertificates[store.Source()]; !listed || store.Expires().Before(other) {
+			r.ListenerCertificates[store.Source()] = store.Expires()
+		}
 	}
 	if n.directories != nil { // a simulation has none
 		for _, d := range n.directories.Status() {

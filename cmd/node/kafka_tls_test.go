@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -132,5 +133,23 @@ func TestListenerWithoutAProtocolIsRefused(t *testing.T) {
 		if err := o.Check(); (err != nil) != refused || err != nil && !strings.Contains(err.Error(), "CLIENTS") {
 			t.Errorf("%q: got %v, want an error about CLIENTS: %v", protocols, err, refused)
 		}
+	}
+}
+
+func TestExpiryOfAListenersOwnCertificateIsReported(t *testing.T) {
+	t.Parallel()
+	file, _, _, _ := issue(t)
+	o := options(t, t.TempDir())
+	o.Kafka = []Listener{{Name: "SSL", Bind: "127.0.0.1:0"}}
+	o.Static = map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": file}
+	n := start(t, o)
+	expires := n.listeners.ownCertificates()[0].Expires()
+	want := fmt.Sprint("troupe_tls_certificate_expiry_timestamp_seconds ", float64(expires.Unix()))
+	if _, got := get(t, n, "/metrics"); !strings.Contains(got, want) {
+		t.Errorf("got the metrics %s, want %s", got, want)
+	}
+	want = fmt.Sprintf("%q:%q", file, expires.Format(time.RFC3339))
+	if got := string(n.doctorReport(false, func(string) bool { return true })); !strings.Contains(got, want) {
+		t.Errorf("got the report %s, want %s", got, want)
 	}
 }

@@ -109,11 +109,8 @@ func (n *Node) registerMetrics() {
 		directoryCollector{n},
 		clusterLinkCollector{n},
 		delayCollector{n},
-		misplacedCollector{n}, garbageMeter{n},
+		misplacedCollector{n}, garbageMeter{n}, expiryCollector{n},
 	)
-	if n.o.TLS != nil {
-		n.registry.MustRegister(n.newExpiryGauge())
-	}
 	n.registry.MustRegister(n.o.Collectors...)
 }
 

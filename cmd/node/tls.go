@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
@@ -88,10 +90,27 @@ func (n *Node) peerSecurity() peerlink.Security {
 	return peerlink.Security{Certificates: n.o.TLS, Required: n.o.PeerTLS != PeerTLSAccept}
 }
 
-// newExpiryGauge returns the metric for the expiry of the node's certificate.
-func (n *Node) newExpiryGauge() prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Namespace: "troupe", Subsystem: "tls", Name: "certificate_expiry_timestamp_seconds",
-		Help: "When the node's certificate, or its authority's, expires, in seconds since 1970.",
-	}, func() float64 { return float64(n.o.TLS.Expires().Unix()) })
+// allCertificates returns those of Options.TLS, and those that listeners have opened so far.
+func (n *Node) allCertificates() []*certificates.Store {
+	if n.o.TLS == nil {
+		return n.listeners.ownCertificates()
+	}
+	return append([]*certificates.Store{n.o.TLS}, n.listeners.ownCertificates()...)
+}
+
+var expiryDesc = newDesc("tls", "certificate_expiry_timestamp_seconds",
+	"When the first of the certificates of the node, its listeners and their CAs expires, in seconds since 1970.")
+
+// expiryCollector collects nothing from a node without certificates.
+type expiryCollector struct{ n *Node }
+
+// Describe implements prometheus.Collector.
+func (expiryCollector) Describe(to chan<- *prometheus.Desc) { to <- expiryDesc }
+
+// Collect implements prometheus.Collector.
+func (c expiryCollector) Collect(to chan<- prometheus.Metric) {
+	if all := c.n.allCertificates(); len(all) > 0 {
+		first := slices.MinFunc(all, func(a, b *certificates.Store) int { return a.Expires().Compare(b.Expires()) })
+		to <- prometheus.MustNewConstMetric(expiryDesc, gauge, float64(first.Expires().Unix()))
+	}
 }

@@ -111,6 +111,9 @@ func (s *Store) Close() {
 // Expires returns when the certificate, or one of the authorities that it depends on, expires.
 func (s *Store) Expires() time.Time { return s.now.Load().expires }
 
+// Source names the file or the config that has the certificate.
+func (s *Store) Source() string { return s.files.Certificate }
+
 // Reloads returns how often changed files were loaded.
 func (s *Store) Reloads() uint64 { return s.reloads.Load() }
 

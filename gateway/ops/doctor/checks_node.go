@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -57,14 +58,23 @@ func (all *findings) checkSecurity(n *node) {
 }
 
 func (all *findings) checkCertificate(n *node, now time.Time) {
-	const remedy = "replace the files of --tls, which needs no restart; see docs/secure/securing.md"
-	switch end := n.report.CertificateExpires.UTC(); {
-	case end.IsZero():
+	check := func(what string, end time.Time, remedy string) {
+		remedy += "; see docs/secure/securing.md"
+		switch day := end.UTC().Format(time.DateOnly); {
+		case end.Before(now):
+			all.add(Problem, "certificates", what+" or its CA has expired on "+day, remedy, n.id)
+		case end.Before(now.Add(renewalPeriod)):
+			all.add(Warning, "certificates", what+" or its CA expires on "+day, remedy, n.id)
+		}
+	}
+	r := n.report
+	if r.CertificateExpires.IsZero() {
 		all.add(Warning, "certificates", "there is no certificate", "create one with `troupe cert`, and give it with --tls", n.id)
-	case end.Before(now):
-		all.add(Problem, "certificates", "the certificate or its CA has expired on "+end.Format(time.DateOnly), remedy, n.id)
-	case end.Before(now.Add(renewalPeriod)):
-		all.add(Warning, "certificates", "the certificate or its CA expires on "+end.Format(time.DateOnly), remedy, n.id)
+	} else {
+		check("the certificate", r.CertificateExpires, "replace the files of --tls, which needs no restart")
+	}
+	for _, source := range slices.Sorted(maps.Keys(r.ListenerCertificates)) {
+		check("a listener's certificate in "+source, r.ListenerCertificates[source], "replace it, which for a file needs no restart")
 	}
 }
 

@@ -118,6 +118,7 @@ func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 		"warning security [1] another password":  func() { r.OtherPasswords = []string{"ann"} },
 		"warning certificates [1]":               func() { r.CertificateExpires = e.at.Add(time.Hour) },
 		"problem certificates [1]":               func() { r.CertificateExpires = e.at.Add(-time.Hour) },
+		"warning certificates [1] a listener's":  func() { r.ListenerCertificates = map[string]time.Time{"a.jks": e.at.Add(time.Hour)} },
 		"warning configs [0 1 2 3] a misspelled": set("auto.create.topics.enable", ""),
 		"warning configs [0 1 2 3] the replicas": set("balancer.dead.node.timeout.ms", ""),
 		"warning configs [1] with an empty":      func() { r.Seeds = nil },

@@ -19,9 +19,11 @@ type Report struct {
 	// ClockAhead is relative to the median of the nodes.
 	ClockAhead time.Duration `json:"clock_ahead_ns"`
 	// CertificateExpires is zero without TLS.
-	CertificateExpires time.Time   `json:"certificate_expires,omitzero"`
-	Seeds              []string    `json:"seeds"`
-	Directories        []Directory `json:"directories"`
+	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
+	// ListenerCertificates has the expiry of those that Kafka listeners have of their own, by their file or config.
+	ListenerCertificates map[string]time.Time `json:"listener_certificates_expire,omitempty"`
+	Seeds                []string             `json:"seeds"`
+	Directories          []Directory          `json:"directories"`
 	// Topics counts those of the cluster, also if the user may not describe them.
 	Topics             int  `json:"topics"`
 	ObjectStoreFailing bool `json:"object_store_failing"`
