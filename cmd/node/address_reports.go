@@ -52,7 +52,7 @@ func (n *Node) reportAddress(round int) {
 		}
 	}
 	if round == 0 || len(linked) == 0 || searches && round%seedRounds == 0 {
-		addresses = append(addresses, n.seeds()...)
+		addresses = slices.Concat(addresses, n.seeds(), n.discovered())
 	}
 	slices.Sort(addresses)
 	for _, address := range slices.Compact(addresses) {

@@ -34,7 +34,7 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	}
 	f := bootstrap.Search{Self: id, Seeds: n.seeds()}
 	for pause := minSeedPause; ; pause = min(2*pause, maxSeedPause) {
-		f.Answers = n.network.joining.AskSeeds(ctx)
+		f.Answers = n.network.joining.AskSeeds(ctx, n.discovered()...)
 		v := f.Decide()
 		if v.Identity.IsMember() {
 			return n.becomeFounder(v.Identity)
@@ -76,6 +76,13 @@ func (n *Node) saveMembership(id bootstrap.Identity) error {
 // seeds returns the configured seed addresses, sorted and without duplicates.
 func (n *Node) seeds() []string {
 	return slices.Compact(slices.Sorted(slices.Values(n.o.Seeds)))
+}
+
+func (n *Node) discovered() []string {
+	if n.o.Discovered == nil {
+		return nil
+	}
+	return n.o.Discovered()
 }
 
 // sendRequest implements joining.Options.Send.

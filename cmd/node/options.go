@@ -82,6 +82,9 @@ type Options struct {
 	// Seeds holds the HOST:PORT of other nodes' Peer listeners. The node joins their cluster, or founds one with them.
 	// An empty node without seeds founds a cluster of its own.
 	Seeds []string
+	// Discovered returns further such addresses, which may change. The node looks for its cluster there, but founds none with them.
+	// It must not block, and may be nil.
+	Discovered func() []string
 
 	// TLS holds the node's certificates, for all listeners and for connections to other nodes. Nil means no TLS. The caller
 	// closes it after the node has stopped.

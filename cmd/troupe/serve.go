@@ -227,6 +227,9 @@ func (s *settings) options() node.Options {
 		Seeds: s.seeds, Users: s.firstUsers(), PeerTLS: node.PeerTLS(s.peerTLS), HTTPTLS: node.HTTPTLS(s.httpTLS),
 		ManagesUsers: s.container != nil && s.users == "" && !s.container.UsersUnread,
 	}
+	if s.container != nil && s.container.Broker != nil {
+		o.Discovered = s.container.Broker.Discovered
+	}
 	for _, address := range []*string{&o.HTTP, &o.Peer, &o.Routes, &o.NATS, &o.NATSWebSocket} {
 		if strings.EqualFold(*address, "off") {
 			*address = ""

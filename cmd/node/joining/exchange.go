@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,18 +51,23 @@ type Exchange struct {
 func New(o Options) *Exchange { return &Exchange{o: o} }
 
 // AskSeeds asks all seeds at the same time which cluster they belong to. Seeds that do not answer are missing in the
-// result.
-func (e *Exchange) AskSeeds(ctx context.Context) map[string]bootstrap.Answer {
+// result. So are the nodes at further addresses unless they have a cluster, since only seeds may found one.
+func (e *Exchange) AskSeeds(ctx context.Context, further ...string) map[string]bootstrap.Answer {
 	ctx, cancel := context.WithTimeout(ctx, SeedTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	answers := map[string]bootstrap.Answer{}
 	var requests sync.WaitGroup
-	for _, address := range e.o.Seeds {
+	addresses := slices.Concat(e.o.Seeds, further)
+	slices.Sort(addresses)
+	for _, address := range slices.Compact(addresses) {
 		requests.Go(func() {
 			answer, err := e.Ask(ctx, address, bootstrap.ClusterRequest)
 			if err != nil {
 				e.logSeedError(address, err)
+				return
+			}
+			if answer.Cluster == "" && !slices.Contains(e.o.Seeds, address) {
 				return
 			}
 			mu.Lock()

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -127,6 +128,14 @@ func (c *Controller) introduce(a announcement, now time.Time) ([]string, error) 
 type Broker struct {
 	id                    int32
 	peer, dir, controller string
+	// brokers is the controller's last response, a []string.
+	brokers atomic.Value
+}
+
+// Discovered returns the addresses that the controller has for the brokers now. They change when containers are re-created.
+func (b *Broker) Discovered() []string {
+	addresses, _ := b.brokers.Load().([]string)
+	return addresses
 }
 
 // errNoRendezvous means that the controller has accepted the connection but not the request, as a node does.
@@ -164,6 +173,7 @@ func (b *Broker) keepAnnouncing(ctx context.Context, controllers []string, found
 			log.Info().Err(err).Msg("waiting for the controller")
 		case seeds != nil:
 			rejected = 0
+			b.brokers.Store(seeds)
 			once.Do(func() { found <- seeds })
 		}
 		if !sleep(ctx, announceInterval) {
