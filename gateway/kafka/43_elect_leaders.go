@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -36,8 +37,10 @@ type election struct {
 	unclean bool
 	all     bool
 	resp    *kmsg.ElectLeadersResponse
-	// elected maps the partitions whose leadership was transferred to their new leaders.
+	// elected maps the partitions whose leadership was transferred, or is changing anyway, to their preferred leaders.
 	elected map[msg.TopicPartition]msg.NodeID
+	// overtaken sets the results of the latter, once the new leaders are known.
+	overtaken []func()
 }
 
 func (s *Server) electLeaders(c *conn.Call, req *kmsg.ElectLeadersRequest) {
@@ -120,12 +123,11 @@ func (e *election) elect(g *route.Gather, t *metadata.Topic, number int32, set f
 	case e.unclean:
 		set(msg.Errorf(kerr.EligibleLeadersNotAvailable,
 			"partition %d of %s has no leader, and an unclean election could lose acknowledged records", number, t.Name))
-	case leadership.Leader == msg.NoNode:
-		set(msg.Errorf(kerr.PreferredLeaderNotAvailable, "partition %d of %s has no leader that could transfer its leadership to node %d",
-			number, t.Name, preferred))
 	case !e.image.Alive(preferred):
 		set(msg.Errorf(kerr.PreferredLeaderNotAvailable, "node %d, the preferred leader of partition %d of %s, is not available", preferred,
 			number, t.Name))
+	case leadership.Leader == msg.NoNode:
+		g.Expect()(func() { e.follow(id, preferred, set) }) // in turn with the results of transfers
 	default:
 		e.transfer(g, id, leadership.Leader, preferred, set)
 	}
@@ -137,14 +139,31 @@ func (e *election) transfer(g *route.Gather, id msg.TopicPartition, leader, to m
 	q := &msg.Transfer{To: to}
 	q.Done = func(err error) {
 		deliver(func() {
-			if set(err); err == nil {
+			set(err)
+			if err == nil {
 				e.elected[id] = to
+			} else if errors.Is(err, kerr.NotLeaderForPartition) {
+				e.follow(id, to, set)
 			}
 		})
 	}
 	if err := e.server.At(leader, msg.PartitionName(id)).Post(q); err != nil {
 		q.Refuse(err)
 	}
+}
+
+// follow handles a partition that is between two leaders. The controller returns leaderships too, as after the end of a drain.
+func (e *election) follow(id msg.TopicPartition, preferred msg.NodeID, set func(error)) {
+	e.elected[id] = preferred
+	e.overtaken = append(e.overtaken, func() {
+		if e.server.Broker.Leadership(id).Leader == preferred {
+			set(kerr.ElectionNotNeeded)
+			return
+		}
+		t, _ := e.image.TopicByID(id.Topic)
+		set(msg.Errorf(kerr.PreferredLeaderNotAvailable, "partition %d of %s has no leader that could transfer its leadership to node %d",
+			id.Partition, t.Name, preferred))
+	})
 }
 
 // awaitNewLeaders runs f when this node knows the new leaders, because the client is likely to request them from this
@@ -160,6 +179,9 @@ func (e *election) awaitNewLeaders(deadline time.Time, f func()) {
 
 // reply sends the answer. If all partitions were requested, those that needed no election are left out.
 func (e *election) reply(c *conn.Call) {
+	for _, conclude := range e.overtaken {
+		conclude()
+	}
 	topics := e.resp.Topics
 	e.resp.Topics = nil
 	for _, t := range topics {

@@ -43,6 +43,7 @@ func TestElectLeaders(t *testing.T) {
 		{"the preferred leader leads", newElectLeadersRequest(2, 0, "well"), "well-0:84"},
 		{"another leads", newElectLeadersRequest(2, 0, "turned"), "turned-0:0"},
 		{"in the first version", newElectLeadersRequest(0, 0, "turned"), "turned-0:0"},
+		{"leadership has just returned", newElectLeadersRequest(2, 0, "returned"), "returned-0:84"},
 		{"the leader refuses", newElectLeadersRequest(2, 0, "behind"), "behind-0:80"},
 		{"the preferred leader is fenced", newElectLeadersRequest(2, 0, "fenced"), "fenced-0:80"},
 		{"nobody leads", newElectLeadersRequest(2, 0, "lost"), "lost-0:80"},
@@ -53,12 +54,14 @@ func TestElectLeaders(t *testing.T) {
 		{"unclean, all", newElectLeadersRequest(2, 1), "lost-0:83"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			env := newFiveNodeEnv(t)
 			env.setLeader(2, 7, env.createRemoteTopic("well", 2, 3), 2, 3)
 			turned := env.createRemoteTopic("turned", 2, 3)
 			env.setLeader(3, 7, turned, 2, 3)
 			env.setLeader(2, 7, env.createRemoteTopic("behind", 3, 2), 2)
 			env.setLeader(2, 7, env.createRemoteTopic("fenced", 4, 2), 2)
+			env.setLeader(3, 7, env.createRemoteTopic("returned", 2, 3), 2, 3)
 			env.createRemoteTopic("lost", 2, 3)
 			_, addr := env.startServer()
 			resp := roundTrip[*kmsg.ElectLeadersResponse](dial(t, addr), tt.req)

@@ -203,6 +203,10 @@ func (p remotePartition) Post(m msg.Message) error {
 		return nil
 	}
 	p.env.setLeader(q.To, 9, p.id, q.To)
+	if t, _ := p.env.Image().TopicByID(p.id.Topic); t.Name == "returned" { // by an earlier transfer
+		q.Refuse(kerr.NotLeaderForPartition)
+		return nil
+	}
 	q.Answer(nil)
 	return nil
 }
