@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/ops/elections"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -36,7 +37,8 @@ func (s shell) partitionRecover() *cobra.Command {
 			"The replica on NODE becomes the only one. Acknowledged records that it lacks are lost, so choose the node whose replica\n" +
 			"has the most. First stop the nodes of the other replicas that still run: together they could be a majority, and\n" +
 			"continue by themselves. When the other nodes return, they get new replicas from NODE; their old ones are not used\n" +
-			"again. --leaderless recovers every partition that has no leader and has a replica on NODE.\n" + lostHelp,
+			"again. --leaderless recovers every partition that has no leader and has a replica on NODE.\n" +
+			"A partition with a majority on running nodes is recovered only after no election has succeeded for 10 s.\n" + lostHelp,
 	}
 	c.Args, c.ValidArgsFunction = o.checkArguments, completeTopics(&o.remote)
 	c.RunE = func(c *cobra.Command, args []string) error { return o.run(c, args) }
@@ -131,7 +133,7 @@ func (o *recovery) withoutLeader(ctx context.Context, says io.Writer) ([]chosen,
 	}
 	defer client.Close()
 	var all []chosen
-	var pending elections
+	var pending elections.Progress
 	until := time.Now().Add(o.timeout)
 	err = progress(ctx, says, func(ctx context.Context) (step, error) {
 		v, err := o.view(ctx, client)
@@ -149,7 +151,7 @@ func (o *recovery) withoutLeader(ctx context.Context, says io.Writer) ([]chosen,
 		if v.Uncounted || slices.ContainsFunc(all, func(p chosen) bool { return overview.IsHidden(p.topic) }) {
 			return step{err: fmt.Errorf("nothing was changed, as the leaderless partitions can't be listed: %w", errHiddenTopics)}, nil
 		}
-		if n := pending.observe(v.withRunningMajority(all), time.Now()); n > 0 {
+		if n := pending.Observe(v.withRunningMajority(all), time.Now()); n > 0 {
 			return step{says: "waiting for elections in " + counted(int64(n), "partition") + " with a majority on running nodes"}, nil
 		}
 		if len(all) == 0 {
@@ -193,30 +195,9 @@ func (v *clusterView) withRunningMajority(partitions []chosen) (count int) {
 				running++
 			}
 		}
-		if running > max(1, len(p.Replicas)/2) {
+		if elections.Possible(running, len(p.Replicas)) {
 			count++
 		}
-	}
-	return count
-}
-
-// electionPatience is how long no election may succeed before the remaining ones count as hopeless.
-const electionPatience = 10 * time.Second
-
-// elections follows the partitions that may still elect a leader, as after the start of a node. A forced recovery of those would
-// discard records that a running replica has. But a running node may have lost its replicas, so the wait ends when progress does.
-type elections struct {
-	fewest int
-	until  time.Time
-}
-
-// observe takes the number of such partitions, and returns how many are worth waiting for.
-func (e *elections) observe(count int, now time.Time) int {
-	if e.until.IsZero() || count < e.fewest {
-		e.fewest, e.until = count, now.Add(electionPatience)
-	}
-	if now.After(e.until) {
-		return 0
 	}
 	return count
 }

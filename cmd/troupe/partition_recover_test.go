@@ -3,7 +3,6 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -23,15 +22,6 @@ func TestForcedRecoveryWaitsOnlyForPartitionsWithARunningMajority(t *testing.T) 
 		}}
 		if got := v.withRunningMajority([]chosen{{"orders", 0}}); got != c.want {
 			t.Errorf("replicas on %v: got %d, want %d", c.replicas, got, c.want)
-		}
-	}
-}
-
-func TestForcedRecoveryWaitsWhileElectionsSucceed(t *testing.T) {
-	var pending elections
-	for _, c := range []struct{ second, leaderless, want int }{{0, 900, 900}, {9, 900, 900}, {15, 7, 7}, {24, 8, 8}, {26, 7, 0}} {
-		if got := pending.observe(c.leaderless, time.Unix(int64(c.second), 0)); got != c.want {
-			t.Errorf("%d partitions without a leader after %d s: got %d to wait for, want %d", c.leaderless, c.second, got, c.want)
 		}
 	}
 }

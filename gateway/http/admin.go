@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
+	"github.com/troupe/troupe/gateway/ops/elections"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
@@ -94,6 +95,7 @@ type administration struct {
 	recoverMetadata func(context.Context) error
 	faults          func(sees func(topic string) bool) []clusterhealth.Fault
 	store           ObjectStore
+	elections       elections.Guard
 	redrive         *redrive.Sender
 	verifyLogs      func(ctx context.Context, rate int64, report func(Verified)) error
 }
@@ -134,7 +136,8 @@ func (a *administration) routes() []route {
 		{"POST /admin/topics/{topic}/release", alterCluster, "", a.audited("release-placement", releaseTopic)},
 		{"POST /admin/partitions/{topic}/{number}/release", alterCluster, "", a.audited("release-placement", releasePartition)},
 		{"GET /admin/partitions/{topic}/{number}", need{rights.DescribeTopic, "topic"}, "", describePartition},
-		{"POST /admin/partitions/{topic}/{number}/recover-unsafe", alterCluster, "", a.audited("recover-partition-unsafe", recoverUnsafe)},
+		{"POST /admin/partitions/{topic}/{number}/recover-unsafe", alterCluster, "",
+			a.audited("recover-partition-unsafe", a.recoverUnsafe)},
 		{"POST /admin/partitions/{topic}/{number}/recover-lost", alterCluster, "", a.audited("recover-lost-partition", recoverLost)},
 		{"GET /admin/lost-partitions", describeCluster, "", lostPartitions},
 		{"POST /admin/topics/{topic}/replication-factor", alterCluster, "", setReplicationFactor},

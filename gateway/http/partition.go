@@ -58,7 +58,7 @@ func askPartition(c *admin.Client, node msg.NodeID, id msg.TopicPartition, q adm
 	return <-answered
 }
 
-func recoverUnsafe(c *admin.Client, q *http.Request) (any, error) {
+func (a *administration) recoverUnsafe(c *admin.Client, q *http.Request) (any, error) {
 	topic, id, err := named(c, q)
 	if err != nil {
 		return nil, err
@@ -92,6 +92,10 @@ func recoverUnsafe(c *admin.Client, q *http.Request) (any, error) {
 			r = done
 		}
 		return r, err
+	}
+	leads := func(node msg.NodeID) bool { return askPartition(c, node, id, &msg.DescribePartition{}) == nil }
+	if err := a.elections.Await(q.Context(), c, id, leads); err != nil {
+		return nil, err
 	}
 	return r, askPartition(c, r.Node, id, &msg.RecoverUnsafe{})
 }
