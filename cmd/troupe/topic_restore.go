@@ -6,12 +6,14 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/mirror/backup"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
@@ -129,6 +131,9 @@ func (r *restoring) create(ctx context.Context) error {
 
 // fork implements backup.RestoreOptions.Fork.
 func (r *restoring) fork(ctx context.Context, staging string, configs map[string]string, validateOnly bool) error {
-	_, err := r.api().Fork(ctx, staging, adminapi.Fork{Topic: r.name, Configs: configs, OnlyConfigs: true, ValidateOnly: validateOnly})
+	forked, err := r.api().Fork(ctx, staging, adminapi.Fork{Topic: r.name, Configs: configs, OnlyConfigs: true, ValidateOnly: validateOnly})
+	if slices.Contains(forked.Warnings, admin.MissingReplicasWarning) { // the others are about the staging topic
+		fmt.Fprintln(r.says, "warning:", admin.MissingReplicasWarning)
+	}
 	return err
 }

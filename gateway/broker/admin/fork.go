@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,8 +62,7 @@ const (
 	// prepareLimit is how long the logs of a fork may take together. The nodes delete them ten minutes after they were made
 	// if no topic was created with them.
 	prepareLimit = 5 * time.Minute
-	// laggardWait is how long a fork waits for further replicas once most of them are ready. The others copy the records
-	// later.
+	// laggardWait is how long a fork waits for sick or lagging replicas once most are ready. They copy the records later.
 	laggardWait = 300 * time.Millisecond
 	// concurrentForks limits how many partitions are forked at the same time.
 	concurrentForks = 64
@@ -73,7 +71,7 @@ const (
 )
 
 // Fork creates a topic that shares the records of another one. Either the whole topic is created, or nothing. It blocks
-// until then. ctx ends only the search for the point, which may read the whole source.
+// until then. ctx ends only the search for the point, which may read the whole source, and the wait for missing replicas.
 func (c *Client) Fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	for attempt := 1; ; attempt++ {
 		forked, err := c.fork(ctx, q)
@@ -138,7 +136,7 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	if err != nil {
 		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
 	}
-	forked.Warnings = warnings
+	forked.Warnings = append(warnings, c.awaitCopies(ctx, forked)...)
 	return forked, nil
 }
 
@@ -282,26 +280,26 @@ func (f *partitionFork) prepare() (p msg.PreparedPartition, err error) {
 	f.request.Point = first.Point
 	p.Beginning = msg.Beginning{Last: first.Last, End: first.Point.End}
 	ready := []msg.NodeID{leader}
-	others := 0
+	var awaited []msg.NodeID
 	for _, node := range f.nodes {
 		if node != leader && f.client.Image().Alive(node) {
 			f.ask(node, answers)
-			others++
+			awaited = append(awaited, node)
 		}
 	}
-	late := make(chan struct{})
-	var enough sync.Once
-	for ; others > 0; others-- {
-		if len(ready) > len(f.nodes)/2 {
-			enough.Do(func() { f.client.Clock.AfterFunc(laggardWait, func() { close(late) }) })
+	var late <-chan struct{}
+	for len(awaited) > 0 {
+		if late == nil && len(ready) > len(f.nodes)/2 {
+			late = f.client.after(laggardWait)
 		}
 		select {
 		case a := <-answers:
+			awaited = slices.DeleteFunc(awaited, func(node msg.NodeID) bool { return node == a.node })
 			if a.err == nil && a.Last == first.Last && a.Term == first.Term {
 				ready = append(ready, a.node)
 			}
 		case <-late:
-			others = 1
+			awaited, late = slices.DeleteFunc(awaited, f.lags), nil
 		}
 	}
 	for _, node := range f.nodes { // in the order of the assignment: the preferred leader first

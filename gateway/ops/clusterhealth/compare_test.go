@@ -132,6 +132,13 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 			has(nodehealth.MissingStore)(w)
 			w.apply(metadata.ConfigSet{Resource: "topic", Name: "orders", Key: "remote.storage.enable", Value: "true"})
 		}, "missing_store@3"},
+		"a fork that lacks its third replica": {func(w *world) {
+			id := msg.TopicID{3}
+			w.apply(metadata.TopicCreated{ID: id, Name: "fork"}, metadata.PartitionCreated{Topic: id, Replicas: replicasOn(2, 3)},
+				metadata.PartitionBegun{Topic: id, Beginning: msg.Beginning{Last: 1}},
+				metadata.PartitionMoving{Topic: id, Target: replicasOn(2, 3, 4)})
+			w.announce(msg.TopicPartition{Topic: id}, 2, 3)
+		}, "out_of_sync@4!"},
 		"a move to the observer, which has not heard of the leader yet": {func(w *world) {
 			w.apply(metadata.PartitionMoving{Topic: single.Topic, Target: replicasOn(1)})
 			w.local[single] = &msg.State{Leader: msg.NoNode}

@@ -67,11 +67,13 @@ func (o *Observer) leader(s sighting) msg.NodeID {
 
 // required returns the replicas that a healthy partition has in sync. Those that a move adds are optional, unless the partition
 // has continued with one survivor: its lost replicas are no longer listed, and their replacements join only if all their nodes are up.
+// The same holds for a fork or a restored partition that began with too few replicas to lose one.
 //
 // The metadata does not say why a partition has one replica. A pair always counts as recovered, as it recovers without an operator.
 func (o *Observer) required(p *metadata.Partition) []metadata.Replica {
 	recovered := len(p.Replicas) == 1 && (len(p.Target) == 2 || len(p.Target) > 2 && len(p.Founders) > 1)
-	if recovered && !slices.ContainsFunc(p.Target, func(r metadata.Replica) bool { return !o.Image.Alive(r.Node) }) {
+	incomplete := p.Beginning.Last > 0 && len(p.Replicas) < min(3, len(p.Target)) && slices.Equal(p.Replicas, p.Founders)
+	if (recovered || incomplete) && !slices.ContainsFunc(p.Target, func(r metadata.Replica) bool { return !o.Image.Alive(r.Node) }) {
 		return p.Target
 	}
 	return p.Replicas
