@@ -97,7 +97,7 @@ func (f sickFault) measure(t *testing.T) (row string) {
 	if !f.blocks {
 		gap = work.Gap()
 		m.restartAfterCheck(m.Node(1), work.Traffic)
-		work.Gap() // that pause is not the fault's
+		t.Logf("the longest pause during the restart of another node: %s", work.Gap().Round(time.Millisecond))
 	}
 	causes, healed := f.heal(m, sick, reported)
 	lost, pause, fetched := "-", "until the remedy", int64(0)
