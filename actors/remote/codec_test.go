@@ -178,6 +178,9 @@ var errorType = reflect.TypeFor[error]()
 
 // set gives v a value, all through.
 func (f *filler) set(v reflect.Value) {
+	if v.Type() == reflect.TypeFor[*msg.Behind]() { // only the metrics of its own node read it
+		return
+	}
 	switch v.Kind() {
 	case reflect.Bool:
 		v.SetBool(true)
