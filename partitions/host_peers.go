@@ -43,9 +43,6 @@ func (h *Host) LinkPatience() time.Duration {
 	return time.Duration(max(0, h.occupancy.countOpen()-msg.ImpatientReplicas)) * msg.PatiencePerReplica
 }
 
-// OpenReplicas returns how many replicas have their logs open.
-func (h *Host) OpenReplicas() int { return h.occupancy.countOpen() }
-
 // links returns what replicas know of this node's links.
 func (h *Host) links() leadership.Links {
 	if h.o.Transport == nil {

@@ -104,8 +104,8 @@ func (c *Core) awaitsSnapshot(member uint64) (awaits bool) {
 // resign makes the next Ready step down. Raft has no call for that, but a check of the quorum forgets who was active, so a second fails.
 func (c *Core) resign() {
 	for range 2 {
-		if err := c.replica.Raft().Step(&raftpb.Message{Type: raftpb.MsgCheckQuorum.Enum(),
-			From: new(raft.LocalAppendThread)}); err != nil {
+		check := &raftpb.Message{Type: raftpb.MsgCheckQuorum.Enum(), From: new(raft.LocalAppendThread)}
+		if err := c.replica.Raft().Step(check); err != nil {
 			c.Logger.Error().Err(err).Msg("the leader can't resign")
 		}
 	}

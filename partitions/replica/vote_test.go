@@ -170,7 +170,7 @@ func TestReopenedVoterRespectsEarlierLease(t *testing.T) {
 			g.logs[2].Crash(0)
 			g.open(2)
 			opened := g.members[2].core
-			opened.Reopened = tt.again
+			opened.leadership.Reopened = tt.again
 			opened.Echo = func(node msg.NodeID) (at time.Time) {
 				if slices.Contains(tt.linked, node) {
 					at = g.now
