@@ -2,12 +2,12 @@ package backup
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"time"
 
+	"github.com/troupe/troupe/gateway/mirror/orphans"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -22,8 +22,8 @@ type partitionCopy struct {
 	began  time.Time
 	// unverified is set if records were missing after others had been copied.
 	unverified bool
-	// stale has the hashes of the keys whose last record in the backup is a value that the source no longer has.
-	stale  map[[sha256.Size]byte]bool
+	// stale has the keys whose last record in the backup is a value that the source no longer has.
+	stale  orphans.Set[struct{}]
 	filter *record.Filter
 	// shownEnd is the end in the last line of progress.
 	shownEnd int64
@@ -113,7 +113,7 @@ func (b *backingUp) copyPartition(ctx context.Context, c *partitionCopy, tail *p
 
 func (c *partitionCopy) add(b record.Batch) error {
 	if len(c.stale) > 0 {
-		if err := c.filter.Select(b, func(e record.Entry) bool { delete(c.stale, sha256.Sum256(e.Key)); return false }); err != nil {
+		if err := c.filter.Select(b, func(e record.Entry) bool { c.stale.Replace(orphans.KeyOf(e.Key)); return false }); err != nil {
 			return fmt.Errorf("reading the keys at offset %d: %w", b.BaseOffset(), err)
 		}
 	}
@@ -144,9 +144,10 @@ func (b *backingUp) verifyDeletions(ctx context.Context, copies []partitionCopy)
 	return complete, nil
 }
 
-// findStaleKeys compares the files of a partition with what the source has now.
+// findStaleKeys compares the files of a partition with what the source has now. It fails if retention has passed their start, so no
+// key that it finds has only expired.
 func (b *backingUp) findStaleKeys(ctx context.Context, c *partitionCopy) error {
-	c.stale = map[[sha256.Size]byte]bool{}
+	c.stale = orphans.Set[struct{}]{}
 	read := partitionRead{partition: c.p.Partition, next: c.p.Start, to: c.p.End}
 	var source []record.Batch // the rest of a response
 	compare := func(copied record.Batch) error {
@@ -186,10 +187,10 @@ func (c *partitionCopy) noteStaleKeys(copied, left record.Batch) error {
 		}
 	}
 	return c.filter.Select(copied, func(e record.Entry) bool {
-		if kept[e.Offset] || e.Tombstone {
-			delete(c.stale, sha256.Sum256(e.Key))
+		if kept[e.Offset] {
+			c.stale.Replace(orphans.KeyOf(e.Key))
 		} else if e.Key != nil {
-			c.stale[sha256.Sum256(e.Key)] = true
+			c.stale.Add(orphans.KeyOf(e.Key), e.Offset, e.Tombstone, struct{}{})
 		}
 		return false
 	})

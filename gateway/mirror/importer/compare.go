@@ -2,11 +2,10 @@ package importer
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
+
+	"github.com/troupe/troupe/gateway/mirror/orphans"
 )
 
 // policy is what cleanup.policy says in either cluster.
@@ -89,15 +88,8 @@ type walk struct {
 	policy       policy
 	source, here *cursor
 	last         *position
-	// open are the values that only one log has, and that no later record has replaced, by the hash of their key.
-	open map[keyHash]position
-}
-
-type keyHash [16]byte
-
-func hashOf(key []byte) keyHash {
-	sum := sha256.Sum256(key)
-	return keyHash(sum[:len(keyHash{})])
+	// open are the values that only one log has, and that no later record has replaced, each with that log.
+	open orphans.Set[*cursor]
 }
 
 // position is where a record is. only is nil if both logs have it.
@@ -108,7 +100,7 @@ type position struct {
 
 func (c *comparison) walkFrom(offset int64) *walk {
 	return &walk{policy: c.policy, source: newCursor(c.source, offset, c.memory), here: newCursor(c.here, offset, c.memory),
-		open: map[keyHash]position{}}
+		open: orphans.Set[*cursor]{}}
 }
 
 // merge compares the records before end.
@@ -160,10 +152,8 @@ func (w *walk) single(only *cursor, r *summary) error {
 	case r.offset < w.here.start: // the log start of a new leader may be lower; checkEnd judges the last record
 	case !w.policy.compacts:
 		return w.unmatched(*w.last)
-	case r.tombstone:
-		w.replace(r)
 	case r.hasKey: // compaction removes records without a key
-		w.open[r.key] = *w.last
+		w.open.Add(r.key, r.offset, r.tombstone, only)
 	}
 	return nil
 }
@@ -171,7 +161,7 @@ func (w *walk) single(only *cursor, r *summary) error {
 // replace notes that a record replaces earlier ones with its key. It reports whether values remain open.
 func (w *walk) replace(r *summary) bool {
 	if r.hasKey && len(w.open) > 0 {
-		delete(w.open, r.key)
+		w.open.Replace(r.key)
 	}
 	return len(w.open) > 0
 }
@@ -193,18 +183,18 @@ func (w *walk) confirm(ctx context.Context) error {
 	if len(w.open) == 0 {
 		return nil
 	}
-	open := slices.SortedFunc(maps.Values(w.open), func(a, b position) int { return int(a.offset - b.offset) })
 	start, _, err := w.source.log.bounds(ctx)
 	if err != nil {
 		return err
 	}
-	again := map[*cursor]*cursor{}
-	for _, c := range []*cursor{w.source, w.here} {
-		again[c] = newCursor(c.log, open[0].offset, c.memory)
+	if !w.policy.deletes { // the copy can't follow the source's log start
+		start = 0
 	}
-	for _, p := range open {
-		if w.policy.deletes && p.offset < start {
-			continue
+	again := map[*cursor]*cursor{}
+	for _, v := range w.open.Deleted(start) {
+		p := position{v.Offset, v.Detail}
+		if again[p.only] == nil {
+			again[p.only] = newCursor(p.only.log, p.offset, p.only.memory)
 		}
 		found, err := again[p.only].has(ctx, p.offset)
 		if err != nil {

@@ -3,13 +3,14 @@ package importer
 import (
 	"hash/maphash"
 
+	"github.com/troupe/troupe/gateway/mirror/orphans"
 	"github.com/troupe/troupe/wal/record"
 )
 
 // summary is what a comparison keeps of a record, whatever its size. Equal records have equal summaries within a process.
 type summary struct {
 	offset, timestamp int64
-	key               keyHash
+	key               orphans.Key
 	// content is a hash of the value and the headers.
 	content           uint64
 	hasKey, tombstone bool
@@ -21,7 +22,7 @@ func summarize(r *record.Record) summary {
 	s := summary{offset: r.Offset, timestamp: r.Timestamp, hasKey: r.Key != nil, tombstone: r.Value == nil,
 		content: maphash.Bytes(contentSeed, r.Value)}
 	if s.hasKey {
-		s.key = hashOf(r.Key)
+		s.key = orphans.KeyOf(r.Key)
 	}
 	type chained struct {
 		before, value uint64
