@@ -22,6 +22,8 @@ type cursor struct {
 	caughtUp bool
 	// hole is the first offset from which the log has lost records, or never.
 	hole int64
+	// aborted counts the records of aborted transactions that were fetched.
+	aborted int64
 
 	batches []record.Batch // fetched, and not decoded yet
 	records []summary
@@ -141,6 +143,8 @@ func (c *cursor) fetch(ctx context.Context, end int64) error {
 		}
 		if c.next = b.LastOffset() + 1; visible {
 			c.batches = append(c.batches, b)
+		} else if !b.Control() {
+			c.aborted += int64(b.Count())
 		}
 		return nil
 	})

@@ -63,8 +63,13 @@ func (f Filter) SkipsFork(topic string) bool {
 	})
 }
 
-// excludesGroup reports whether to leave out a group. Unlike in a path, * also matches the slashes in its name.
 func (f Filter) excludesGroup(group string) bool {
-	plain := strings.NewReplacer("/", "\x00").Replace
-	return slices.ContainsFunc(f.ExcludedGroups, func(pattern string) bool { ok, _ := path.Match(plain(pattern), plain(group)); return ok })
+	return slices.ContainsFunc(f.ExcludedGroups, func(pattern string) bool { return MatchesGroup(pattern, group) })
+}
+
+// MatchesGroup reports whether a pattern matches a group. Unlike in a path, * also matches the slashes in its name.
+func MatchesGroup(pattern, group string) bool {
+	plain := func(name string) string { return strings.ReplaceAll(name, "/", "\x00") }
+	ok, _ := path.Match(plain(pattern), plain(group))
+	return ok
 }

@@ -59,7 +59,12 @@ func (e *ending) advance(ctx context.Context) (done bool, err error) {
 	if topics = i.copied(); !ready || !isCopied(topics, now) {
 		return false, nil // there is a new topic, partition, record or leader
 	}
-	if i.FinalEnds != nil {
+	unfinished, err := i.copiesIn(ctx, Importing, false)
+	if err != nil {
+		return false, fmt.Errorf("%w\nthe import is not finished, and its topics take no producers yet", err)
+	}
+	// The ledger stays while other copies need the source's revocations.
+	if i.FinalEnds != nil || slices.ContainsFunc(unfinished, func(name string) bool { return !i.Selected(name) }) {
 		return true, e.open(ctx, topics)
 	}
 	// From now on clients depend on the ACLs here, so a later import must not delete them when they are revoked in the source.

@@ -74,7 +74,7 @@ type Importer struct {
 	ledger         *ledger
 	sourceLedger   *ledger // that of the source's links, if sourceHasLinks
 	moves          *ledger // that of the links here
-	movedGroups    atomic.Pointer[map[string]bool]
+	movedGroups    atomic.Pointer[Ownership]
 	sourceHasLinks atomic.Bool
 	verdicts       atomic.Pointer[verdicts]
 	limit          *rate.Limiter

@@ -18,8 +18,8 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// The ledgers are compacted topics of the target, which are created with their first entry. That of imports is deleted when one
-// finishes. All links share the other.
+// The ledgers are compacted topics of the target, which are created with their first entry. That of imports is deleted when the last
+// topics finish. All links share the other.
 const (
 	importLedger = "__troupe_import"
 	linkLedger   = msg.LinkLedgerTopic
@@ -98,7 +98,13 @@ func (l *ledger) find(ctx context.Context) (*remoteLog, error) {
 	}
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = []kmsg.MetadataRequestTopic{{Topic: new(l.topic)}}
-	response, err := l.cluster.request(ctx, l.client, nodes[rand.IntN(len(nodes))].NodeID, q)
+	var response kmsg.Response
+	for _, n := range rand.Perm(len(nodes)) { // a node is still listed for a while after it has stopped
+		response, err = l.cluster.request(ctx, l.client, nodes[n].NodeID, q)
+		if err == nil {
+			break
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

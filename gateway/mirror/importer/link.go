@@ -25,7 +25,7 @@ type Link struct {
 	Progress func() []msg.CopyProgress
 	// Copies returns the topics that the link has copies of, by their names in the source.
 	Copies func() []string
-	// Opened returns the topics that have failed over.
+	// Opened returns the topics for which IsOpened holds, whichever link or import has copied them.
 	Opened func() []string
 	// Encrypted is set if the connections to the source use TLS.
 	Encrypted bool

@@ -20,6 +20,16 @@ type Move struct {
 	TransactionalIDs []string              `json:"transactional_ids,omitempty"`
 	// Offsets are those that the way back has to carry.
 	Offsets []Translation `json:"offsets,omitempty"`
+	// Deleted are the topics that the way back leaves out, since one of the clusters has deleted what had moved.
+	Deleted []string `json:"deleted,omitempty"`
+	// Aborted has what interrupted runs of the way back have left in the source, by TOPIC:PARTITION.
+	Aborted map[string]Aborted `json:"aborted,omitempty"`
+}
+
+// Aborted counts the records of aborted transactions before the offset End.
+type Aborted struct {
+	Records int64 `json:"records"`
+	End     int64 `json:"end"`
 }
 
 // MoveState says where an application is.
@@ -40,6 +50,8 @@ type MovedTopic struct {
 	// ID is that of the topic here, and Shared has the offsets at which its partitions ended in both clusters.
 	ID     msg.TopicID `json:"id"`
 	Shared []int64     `json:"shared"`
+	// Returned has the offsets here up to which the source has got the records back, once it has got all.
+	Returned []int64 `json:"returned,omitempty"`
 }
 
 // SharedIn returns 0 for a partition that was added after the move.

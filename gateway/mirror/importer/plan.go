@@ -52,8 +52,17 @@ type plan struct {
 	closed bool
 }
 
-// plans compares all selected topics, sorted by name.
+// plans is planAll for the topics that may be copied.
 func (i *Importer) plans(ctx context.Context) ([]plan, error) {
+	all, err := i.planAll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return i.withoutMoved(ctx, all), nil
+}
+
+// planAll compares all selected topics, sorted by name.
+func (i *Importer) planAll(ctx context.Context) ([]plan, error) {
 	from, err := i.viewSource(ctx)
 	if err = cmp.Or(i.confirm(ctx), err); err != nil {
 		return nil, fmt.Errorf("looking at the topics of the source: %w", err)

@@ -23,6 +23,8 @@ type rules[R comparable] struct {
 	covers func(name string) bool
 	// leads reports whether the source's value counts even if one of its links has copied the rule from here. It may be nil.
 	leads func(name string) bool
+	// claims are the changes of the ledger that record which rules no longer follow the source.
+	claims map[string]string
 }
 
 // missing describes the rules that this cluster lacks, or has with another value.
@@ -90,7 +92,7 @@ func (k ruleKind[R]) follow(ctx context.Context, i *Importer) error {
 	}
 	d := k.compare(i, r, entries, theirs)
 	i.warn(k.name, d.warnings...)
-	if len(r.source)+len(r.here)+len(entries) == 0 {
+	if len(r.source)+len(r.here)+len(entries)+len(r.claims) == 0 {
 		return nil
 	}
 	if ledgerErr == nil {
@@ -120,6 +122,7 @@ type ruleChanges[R comparable] struct {
 
 func (k ruleKind[R]) compare(i *Importer, r rules[R], entries, theirs map[string]string) ruleChanges[R] {
 	d := ruleChanges[R]{before: map[string]string{}, after: map[string]string{}}
+	maps.Copy(d.before, r.claims)
 	prefix, versions := rulePrefix(k.name, i.sourceCluster), rulePrefix(k.name+versionSuffix, i.sourceCluster)
 	isCopy := func(name string) bool { return entries[prefix+name] != "" || theirs[name] == handedOver }
 	for _, name := range sortedKeys(r.source) {

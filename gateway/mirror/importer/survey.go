@@ -27,7 +27,7 @@ type Topic struct {
 
 // Topics returns the selected topics by name.
 func (i *Importer) Topics(ctx context.Context) (map[string]Topic, error) {
-	plans, err := i.plans(ctx)
+	plans, err := i.planAll(ctx)
 	all := map[string]Topic{}
 	for _, p := range plans {
 		all[p.name] = Topic{State: p.state, Source: p.from, Here: p.to, Link: p.owner, Compacted: p.policy.compacts, Configs: p.differ,
@@ -93,4 +93,19 @@ func (l Log) Each(ctx context.Context, from, end int64, visit func(*record.Recor
 		}
 	}
 	return c.hole < end, nil
+}
+
+// Start returns the log start offset.
+func (l Log) Start(ctx context.Context) (int64, error) {
+	start, _, err := l.log.bounds(ctx)
+	return start, err
+}
+
+// CountAborted counts from an offset at least up to end, which must be stable.
+func (l Log) CountAborted(ctx context.Context, from, end int64) (_ Aborted, err error) {
+	c := newCursor(l.log, from, nil)
+	for c.next < end && err == nil {
+		err = c.fetch(ctx, end)
+	}
+	return Aborted{Records: c.aborted, End: c.next}, err
 }

@@ -64,14 +64,11 @@ func (m *Manager) markMoved(ctx context.Context, link *msg.ClusterLink, s *linka
 	if err != nil {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("it is not known whether applications have migrated here: %v", err))
 	}
-	for _, move := range slices.DeleteFunc(moves, func(move importer.Move) bool { return move.State == importer.MovedBack }) {
-		s.Consumers = slices.DeleteFunc(s.Consumers, func(c linkapi.Consumer) bool {
-			return !c.InSource && slices.Contains(move.Groups, c.Group)
-		})
-		for n, t := range s.Topics {
-			if t.Source != nil && move.Topics[t.Topic].ID == t.ID {
-				s.Topics[n].Application = move.Name
-			}
+	owners := importer.DecideOwnership(moves, nil)
+	s.Consumers = slices.DeleteFunc(s.Consumers, func(c linkapi.Consumer) bool { return !c.InSource && owners.Group(c.Group).Move != nil })
+	for n, t := range s.Topics {
+		if t.Source != nil {
+			s.Topics[n].Application = owners.Application(t.Topic, t.ID)
 		}
 	}
 }

@@ -74,10 +74,19 @@ func (c *change) create(ctx context.Context) error {
 	}
 	planned, notes, err := c.plan(ctx)
 	if err == nil {
+		if c.exists() && encoded(before.Settings) == encoded(c.link.Settings) { // a failed topic must not prevent new credentials
+			for n := range planned {
+				planned[n].Obstacle = planned[n].Unreadable
+			}
+		}
 		err = c.checkPlan(planned)
 	}
 	if err != nil {
 		return rejected("link %s is not created or changed: %v", c.link.Name, err)
+	}
+	if was, now := before.Settings, c.link.Settings; len(was.Topics)+len(was.Excluded) > 0 && len(now.Topics)+len(now.Excluded) == 0 {
+		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf("the link loses --topic %q and --exclude %q, and copies ALL TOPICS: "+
+			"`troupe link rotate` changes only the credentials", was.Topics, was.Excluded))
 	}
 	verb := map[bool]string{false: "create", true: "change"}[c.exists()]
 	c.out.Changes, c.out.Topics = nil, nil

@@ -97,6 +97,8 @@ func (c *change) prepareFailback(ctx context.Context) error {
 	i, closeAll, err := c.m.newImporter(ctx, &following, zerolog.Nop())
 	if err == nil {
 		defer closeAll()
+		opened := slices.DeleteFunc(i.Link.Opened(), func(topic string) bool { return listed[topic] }) // these are about to be closed
+		i.Link.Opened = func() []string { return opened }
 		c.out.Warnings, err = i.PrepareFailback(ctx, func(topic string) bool { return listed[topic] }, c.DryRun)
 	}
 	if err != nil {
@@ -205,10 +207,10 @@ func (c *change) unconfirmed(topics []*metadata.Topic, version int64) string {
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			for _, r := range slices.Concat(p.Replicas, p.Target, p.Dropped) {
-				if report, responds := reports.byNode[r.Node]; !responds {
+				if report, responds := reports.byNode[r.Node]; !responds && c.needsAllNodes() {
 					return fmt.Sprintf("node %d of %s has a replica of %s, and does not respond: start it, or decommission it",
 						r.Node, c.cluster(), t.Name)
-				} else if report.Version < version {
+				} else if responds && report.Version < version {
 					return fmt.Sprintf("node %d of %s does not know yet that %s is closed", r.Node, c.cluster(), t.Name)
 				}
 			}

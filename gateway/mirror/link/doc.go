@@ -5,7 +5,8 @@
 //
 // Configs decide who writes to a topic (msg.CopyConfigs). They change in the same batch as the link, and the leader checks them again when
 // it assigns offsets. A replica learns of them through the metadata, and not through its own log. So closing a topic counts only when all
-// nodes with replicas have confirmed it. Opening needs no such barrier: a late leader only rejects producers a little longer.
+// nodes with replicas have confirmed it (but see way_back.go). Opening needs no such barrier:
+// a late leader only rejects producers a little longer.
 //
 // # Reversing a link
 //

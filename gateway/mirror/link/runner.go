@@ -123,8 +123,9 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 			return slices.Collect(maps.Values(m.gather(msg.AskLink{Name: link.Name}).progress()))
 		},
 		Opened: func() []string {
-			return slices.DeleteFunc(slices.Collect(maps.Keys(link.Topics)), func(name string) bool {
-				return stateOf(m.image(), link, name) != msg.TopicFailedOver
+			image := m.image()
+			return slices.DeleteFunc(namesOf(image.Topics()), func(name string) bool {
+				return !importer.IsOpened(image.Overrides(msg.TopicResource, name), link.SourceCluster)
 			})
 		},
 		Copies: func() (names []string) {

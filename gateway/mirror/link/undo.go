@@ -106,17 +106,19 @@ func (u *undo) spareMoved(ctx context.Context) error {
 		return rejected("the moved applications can't be looked up; run the command again: %v", err)
 	}
 	const stays = "application %q has moved here, so its topics stay open: `troupe migrate back` returns it to the source"
-	for _, m := range moves {
-		owns := func(name string) bool { return m.Topics[name].ID == u.link.Topics[name].ID }
-		if m.State == importer.MovedBack || !slices.ContainsFunc(u.names, owns) {
-			continue
+	owners := importer.DecideOwnership(moves, nil)
+	var others []string
+	for _, name := range u.names {
+		switch application := owners.Application(name, u.link.Topics[name].ID); {
+		case application == "":
+			others = append(others, name)
+		case u.Topics != nil:
+			return rejected(stays, application)
+		default:
+			u.warn(stays, application)
 		}
-		if u.Topics != nil {
-			return rejected(stays, m.Name)
-		}
-		u.names = slices.DeleteFunc(u.names, owns)
-		u.warn(stays, m.Name)
 	}
+	u.names = others
 	return nil
 }
 

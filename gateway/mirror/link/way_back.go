@@ -36,10 +36,19 @@ func (c *change) checkWayBack() error {
 	return c.checkSource()
 }
 
+// needsAllNodes reports whether closing waits for nodes that don't respond. An application's way back must work without them, so the word
+// of the leaders has to do until the rewind. Should such a node lead before it learns of the closing, the command finds other ends.
+func (c *change) needsAllNodes() bool {
+	return !strings.HasPrefix(c.link.Name, linkapi.WayBackPrefix) || c.Handover == nil || c.Handover.Whole
+}
+
 // closeMoved closes topics to producers, and returns their ends once these are final.
 func (c *change) closeMoved(ctx context.Context) error {
 	if err := c.checkWayBack(); err != nil {
 		return err
+	}
+	if c.Handover.Whole { // it only confirms: a failover may have opened the topics while the command was waiting
+		return c.confirmClosed(ctx)
 	}
 	c.link.SourceCluster, c.link.Paused, c.link.Settings.Excluded = c.Handover.Target, true, []string{"*"}
 	open, configs, err := c.closeTopics()
@@ -47,9 +56,6 @@ func (c *change) closeMoved(ctx context.Context) error {
 		return err
 	}
 	if len(open) > 0 {
-		if waitsFor := c.unconfirmed(open, 0); waitsFor != "" {
-			return rejected("%s", waitsFor)
-		}
 		for _, t := range open { // for those that have to be copied anew
 			c.link.Settings.ReplicationFactor = max(c.link.Settings.ReplicationFactor, int16(len(t.Partitions[0].Replicas)))
 		}
@@ -57,6 +63,10 @@ func (c *change) closeMoved(ctx context.Context) error {
 			return err
 		}
 	}
+	return c.confirmClosed(ctx)
+}
+
+func (c *change) confirmClosed(ctx context.Context) (err error) {
 	c.out.Pending, err = c.await(ctx, c.drain)
 	return err
 }
@@ -70,9 +80,19 @@ func (c *change) rewindMoved(ctx context.Context) error {
 	closed := slices.DeleteFunc(slices.Clone(c.Handover.Topics), func(p linkapi.Point) bool {
 		return c.link.Topics[p.Topic].State != msg.TopicClosed
 	})
+	var topics []*metadata.Topic
 	for _, p := range closed {
+		t, _ := c.image.Topic(p.Topic)
+		topics = append(topics, t)
+	}
+	c.Handover.Whole = true // a fork must have all that any node has accepted
+	c.out.Pending = c.unconfirmed(topics, c.link.Version)
+	if c.out.Pending != "" {
+		return nil
+	}
+	for n, p := range closed {
 		entry := c.link.Topics[p.Topic]
-		if t, _ := c.image.Topic(p.Topic); len(p.Ends) == len(t.Partitions) {
+		if len(p.Ends) == len(topics[n].Partitions) {
 			entry.Shared = p.Ends
 		}
 		entry.State, entry.Origin, entry.Fork = msg.TopicRewinding, originOf(c.Handover, &p), auth.FailbackForkName(p.Topic)

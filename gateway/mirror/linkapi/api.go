@@ -40,7 +40,8 @@ const (
 	Demote Action = "demote"
 	// Promote opens the copies once they have reached these ends. In a failback they are open, and it recovers the source's schemas.
 	Promote Action = "promote"
-	// Abort makes sure that no Promote succeeds which was sent before. It fails if one has.
+	// Abort makes sure that no Promote succeeds which was sent before. It fails if one has. It restarts the link, so a dry run
+	// without topics checks that the link can connect again.
 	Abort Action = "abort"
 	// Reopen reverts Demote.
 	Reopen Action = "reopen"
@@ -85,7 +86,8 @@ type Handover struct {
 	Target string `json:"target"`
 	// Version is the one that the link must have, in the target for Promote and in the source for Reopen.
 	Version int64 `json:"version,omitempty"`
-	// Whole is set for the failback of a link that has failed over as a whole.
+	// Whole is set for the failback of a link that has failed over as a whole. With it, Close only waits until all nodes know
+	// what is closed.
 	Whole bool `json:"whole,omitempty"`
 	// Planned is set for a switchover: the topics must be all that the link selects.
 	Planned bool    `json:"planned,omitempty"`
