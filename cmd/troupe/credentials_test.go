@@ -38,6 +38,7 @@ var commandLines = map[string]string{
 	"schema compatibility set": "orders-value --level NONE", "schema delete": "orders-value", "schema references": "orders-value",
 	"migrate plan": "--from localhost:1", "migrate move": "shop --from localhost:1", "migrate back": "shop --from localhost:1",
 	"link create": "dr --from localhost:1", "link delete": "dr", "link failover": "dr", "link pause": "dr", "link resume": "dr",
+	"link rotate": "dr --from-config DIR/client.properties",
 	"link status": "dr", "link failback": "dr --source-operator localhost:1", "link switchover": "dr --source-operator localhost:1",
 	"topic produce": "orders", "topic consume": "orders", "topic delayed": "orders", "lookup": "orders k",
 	"group alter": "billing --set share.ordering=key", "group configs": "billing", "group delete-offsets": "billing --topic orders",

@@ -22,7 +22,7 @@ func (s shell) link() *cobra.Command {
 	}
 	c.AddCommand(s.linkCreate(), s.linkList(), s.linkStatus(), s.linkFailover(), s.linkSwitchover(), s.linkFailback(),
 		s.linkAction(linkapi.Pause, "Stop copying until the link is resumed", "The copies stay read-only."),
-		s.linkResume(),
+		s.linkResume(), s.linkRotate(),
 		s.linkAction(linkapi.Delete, "Delete a link, and keep its topics",
 			"The copies stay read-only: fail over first to open them. A new link from the same source continues them. Topics that have\n"+
 				"failed over can't fail back afterwards."))

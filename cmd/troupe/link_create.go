@@ -43,7 +43,7 @@ func (s shell) linkCreate() *cobra.Command {
 	f.StringVar(&l.from, "from", "", "Kafka listeners of the source, `HOST:PORT,…`")
 	f.StringVar(&l.fromConfig, "from-config", "", "`FILE` with the properties of a Kafka client, with the credentials for the source")
 	f.StringVar(&l.prefix, "prefix", "", "`TEXT` that precedes the names of the copies; such a link copies no ACLs or quotas, and can't be reversed")
-	f.BoolVar(&l.replace, "replace", false, "replace all settings and the credentials of an existing link")
+	f.BoolVar(&l.replace, "replace", false, "replace all settings and the credentials of an existing link; see also link rotate")
 	copyFlags(f, &l.filter, &l.replicas, &l.maxRate)
 	return c
 }

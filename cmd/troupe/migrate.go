@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -82,7 +84,8 @@ func (s shell) migrateMove() *cobra.Command {
 		Short: "Give a stopped application's topics and groups to this cluster",
 		Long: "Waits for the last records, opens the topics to producers, and gives the groups their last offsets. From then on their\n" +
 			"configs and ACLs no longer follow the source. The command fails while anything reads or writes these topics there, so\n" +
-			"readers move first. You choose the name. Without --topic and --group, the application moves as it did before.",
+			"readers move first. You choose the name. Without --topic and --group, the application moves as it did before.\n" +
+			"Patterns leave out what has moved already, so --topic '*' --group '*' moves the rest.",
 		Example: "  troupe migrate move billing --from old:9092 --topic invoices --group billing",
 		Args:    arguments(cobra.ExactArgs(1)),
 	}
@@ -106,7 +109,7 @@ func (s shell) migrateMove() *cobra.Command {
 	c.Flags().StringArrayVar(&requested.Topics, "topic", nil,
 		"a topic that the application writes, `PATTERN` with * and ?; repeat for more")
 	c.Flags().StringArrayVar(&requested.Groups, "group", nil,
-		"the `NAME` of one of its groups, which brings the internal topics of Kafka Streams; repeat for more")
+		"the `NAME` of one of its groups, or a pattern; a group brings the internal topics of Kafka Streams; repeat for more")
 	return c
 }
 
@@ -114,45 +117,91 @@ func (s shell) migrateMove() *cobra.Command {
 type movingBack struct {
 	migrating
 	yes, force, cancel bool
+	groups             []string
 }
 
 func (s shell) migrateBack() *cobra.Command {
 	var m movingBack
 	c := &cobra.Command{
-		Use:   "back APPLICATION --from HOST:PORT",
+		Use:   "back APPLICATION… --from HOST:PORT",
 		Short: "Give a stopped application back to the source, with the records that it has written here",
 		Long: "Shows what it will write, closes the application's topics here, appends what was committed since the move to the\n" +
 			"source in transactions, and translates the groups' offsets. Then it rewinds the copies, which follow the source again.\n" +
-			"Writers move back first, and readers that stay here must pause meanwhile.",
+			"Writers move back first, and readers that stay here must pause meanwhile. Name applications together if they read each\n" +
+			"other's topics. Ctrl-C lets the open transaction commit, and the same command continues.",
 		Example: "  troupe migrate back billing --from old:9092 --dry-run",
-		Args:    arguments(cobra.ExactArgs(1)),
+		Args:    arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := waves.CheckName(args[0]); err != nil {
-			return misuse{err}
+		for n, name := range args {
+			if err := waves.CheckName(name); err != nil {
+				return misuse{err}
+			}
+			if slices.Contains(args[:n], name) {
+				return misusef("application %s is named twice", name)
+			}
+		}
+		if m.groups != nil && m.cancel {
+			return misusef("--cancel gives no group back: leave out --group")
 		}
 		if m.force && m.cancel {
 			return misusef("--cancel writes nothing that --force could allow: give one of them")
 		}
-		return m.with(c, func(ctx context.Context, migration *waves.Migration) error { return m.run(ctx, c, migration, args[0]) })
+		return m.with(c, func(ctx context.Context, migration *waves.Migration) error { return m.run(ctx, c, migration, args) })
 	}
 	s.linkFlags(c, &m.linking)
 	m.sourceFlags(c)
+	c.Flags().StringArrayVar(&m.groups, "group", nil,
+		"the `NAME` of a group that the first application has got since its move; repeat for more")
 	c.Flags().BoolVar(&m.yes, "yes", false, "do not prompt for confirmation")
 	c.Flags().BoolVar(&m.force, "force", false,
-		"continue although others have written to the source's topics, or it lacks schemas or topics")
+		"continue although others have written to the source's topics, it lacks schemas or topics, or a busy group loses offsets")
 	c.Flags().BoolVar(&m.cancel, "cancel", false, "open the topics here again, after a run that has failed before it wrote anything")
 	return c
 }
 
-func (m *movingBack) run(ctx context.Context, c *cobra.Command, migration *waves.Migration, name string) error {
-	if m.cancel {
-		result, err := migration.CancelBack(ctx, name)
-		if err != nil {
-			return printableError(err)
-		}
-		return m.print(c.OutOrStdout(), result, "start "+name+" with the address of this cluster")
+func (m *movingBack) runCancel(ctx context.Context, c *cobra.Command, migration *waves.Migration, names []string) (err error) {
+	var result waves.Result
+	for n := 0; n < len(names) && err == nil; n++ {
+		result, err = migration.CancelBack(ctx, names[n])
 	}
+	printWarnings(c.ErrOrStderr(), result.Warnings)
+	if err != nil {
+		return printableError(err)
+	}
+	return m.print(c.OutOrStdout(), result, "start "+strings.Join(names, ", ")+" with the address of this cluster")
+}
+
+// interruptOnSignal calls interrupt at the first signal before ctx ends. The second one ends the process.
+func interruptOnSignal(ctx context.Context, says io.Writer, interrupt context.CancelCauseFunc) {
+	signals, pipe := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+		signal.Notify(signals, syscall.SIGHUP)
+	}
+	signal.Notify(pipe, syscall.SIGPIPE) // Ctrl-C also ends the reader of the output
+	go func() {
+		defer signal.Stop(pipe)
+		defer signal.Stop(signals)
+		select {
+		case <-signals:
+			signal.Stop(signals)
+			interrupt(waves.ErrInterrupted)
+			fmt.Fprintln(says, "stopping after the open transaction, if there is one; another Ctrl-C would abort it")
+			<-ctx.Done()
+		case <-ctx.Done():
+		}
+	}()
+}
+
+func (m *movingBack) run(ctx context.Context, c *cobra.Command, migration *waves.Migration, names []string) error {
+	if m.cancel {
+		return m.runCancel(ctx, c, migration, names)
+	}
+	running, end := context.WithCancel(ctx)
+	defer end()
+	ctx, interrupt := context.WithCancelCause(running)
+	defer interrupt(nil)
 	var shown waves.Result
 	show := func(r waves.Result) (err error) {
 		if shown.Topics == nil && r.Topics != nil {
@@ -162,16 +211,21 @@ func (m *movingBack) run(ctx context.Context, c *cobra.Command, migration *waves
 		shown = r
 		return err
 	}
-	result, err := migration.Back(ctx, name, waves.BackOptions{Force: m.force, Confirm: func(r waves.Result) error {
-		if err := show(r); err != nil || m.yes {
-			return err
+	result, err := migration.Back(ctx, names, waves.BackOptions{Force: m.force, Groups: m.groups, Confirm: func(r waves.Result) error {
+		err := show(r)
+		if word := "the name of the application"; err == nil && !m.yes {
+			if len(names) > 1 {
+				word = "the name of the first application"
+			}
+			err = confirmByTyping(c, "The source gets the application's records and offsets", word, names[0])
 		}
-		return confirmByTyping(c, "The source gets the application's records and offsets", "the name of the application", name)
+		interruptOnSignal(running, c.ErrOrStderr(), interrupt) // not before, so that Ctrl-C ends the prompt
+		return err
 	}})
 	if err := errors.Join(show(result), err); err != nil {
 		return printableError(err)
 	}
-	return m.print(c.OutOrStdout(), result, "start "+name+" with the address of the source")
+	return m.print(c.OutOrStdout(), result, "start "+strings.Join(names, ", ")+" with the address of the source")
 }
 
 func (m *movingBack) printBacklog(c *cobra.Command, topics []waves.Backlog) error {

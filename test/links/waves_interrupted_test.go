@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,7 +82,7 @@ func (m migration) dieAt(name, last string) {
 	}
 	run := m.open(dies)
 	defer run.Close()
-	_, err := run.Back(ctx, name, waves.BackOptions{Confirm: func(waves.Result) error { return nil }})
+	_, err := run.Back(ctx, []string{name}, waves.BackOptions{Confirm: func(waves.Result) error { return nil }})
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) {
 		m.t.Fatalf("got %v, want an interruption %s", err, last)
 	}
@@ -104,13 +105,15 @@ func testInterruptedWayBack(t *testing.T, old, here *site) {
 
 	m.dieAt(name, "before EndTxn")
 	m.refuses("move shaky", "is on its way back")
-	m.run("back shaky --cancel")
+	m.run("back shaky --dry-run", "as of a killed run: 3;")
+	m.run("back shaky --cancel", "as of a killed run: 3;")
 	here.produce(name, "after the cancellation")
 	want := here.read(name)
 	for _, moment := range []string{"after close", "after EndTxn", "before TxnOffsetCommit", "before EndTxn", "before OffsetCommit"} {
 		m.dieAt(name, moment)
 	}
 	m.refuses("back shaky --cancel", "has records of application shaky already")
+	m.run("back shaky --dry-run", "as of a killed run: 9;")
 	m.dieAt(name, "after rewind")
 	m.run("back shaky --yes")
 
@@ -176,7 +179,33 @@ func testInterruptedMove(t *testing.T, old, here *site) {
 	here.produce(name, "still open")
 
 	here.deleteTopic(name)
-	here.awaitFollowing(name, name)
-	m.refuses("move busy", "follows the source again")
+	here.awaitWarning(name, "topic busy is not copied again")
+	here.create(name, 1)
+	here.produce(name, "after the reset")
+	here.link("create", name, "--from", old.kafka, "--topic", name, "--replace") // it rejects a topic that is in the way
+	here.deleteTopic(name)
 	m.run("back busy", "give up the move")
+	here.awaitCopy(name, old)
+}
+
+func testGracefulInterrupt(t *testing.T, old, here *site) {
+	const name = "stopped"
+	old.create(name, 1)
+	m := follow(t, old, here, name, name)
+	m.run("move stopped --topic stopped")
+	here.produce(name, slices.Repeat([]string{strings.Repeat("x", 16<<10)}, 2)...) // each fills a first transaction
+	ctx, interrupt := context.WithCancelCause(here.ctx())
+	defer interrupt(nil)
+	run := m.open(func(moment string) bool {
+		if moment == "after Produce" {
+			interrupt(waves.ErrInterrupted)
+		}
+		return false
+	})
+	defer run.Close()
+	_, err := run.Back(ctx, []string{name}, waves.BackOptions{Confirm: func(waves.Result) error { return nil }})
+	contains(t, fmt.Sprint(err), "interrupted", "run the command again")
+	m.run("back stopped --yes")
+	got := old.read(name)
+	check(t, errors.Join(equal("the records", len(got[0].entries), 2), equal("the end with two markers", endsOf(got), []int{4})))
 }

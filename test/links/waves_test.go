@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
@@ -169,17 +170,30 @@ func TestOpenedTopicKeepsItsACLsAndStaleGroupsAreNamed(t *testing.T) {
 	contains(t, here.troupe("import", "--from", old.kafka, "--topic", "finished", "--finish"), "before you start one: "+billing)
 }
 
-func TestWayBackNamesMissingPermissionsBeforeItWrites(t *testing.T) {
+func TestMigrationNamesMissingPermissionsAndOutdatedCredentialsFirst(t *testing.T) {
 	p := startPair(t, 1, cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin"))
 	old, here := visitSecurely(t, p.East), visitSecurely(t, p.West)
 	old.create(orders, 1)
 	old.commit(billing, orders, 0)
 	m, login := migration{t, old.site, here.site}, old.forLink()
-	here.link("create", "old", "--from", old.kafka, "--skip", "users", "--from-config", login)
+	here.link("create", "old", "--from", old.kafka, "--skip", "users", "--exclude", "*-test", "--from-config", login)
 	here.awaitFollowing("old", orders)
 	m.run("move shop --topic orders --group " + billing + " --from-config " + login)
 	m.refuses("back shop --dry-run --from-config "+login, "Write on topic orders", `Read on group "troupe-migrate-shop"`,
-		`Read on group "`+billing)
+		`Read on group "`+billing, `Write on transactional id "troupe-migrate-shop"`)
+
+	old.create("payments", 1)
+	here.awaitFollowing("old", "payments")
+	changed, err := old.admin.AlterUserSCRAMs(old.ctx(), nil,
+		[]kadm.UpsertSCRAM{{User: "link", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "the-second-password"}})
+	check(t, errors.Join(err, changed.Error()))
+	login = old.properties("SCRAM-SHA-512", "link", "the-second-password")
+	m.refuses("move pay --topic payments --from-config "+login, "troupe link rotate old --from-config")
+	settings := here.status("old").Settings
+	here.link("rotate", "old", "--from-config", login)
+	check(t, equal("the settings", here.status("old").Settings, settings))
+	m.run("move pay --topic payments --from-config " + login)
+	contains(t, here.link("create", "old", "--from", old.kafka, "--from-config", login, "--replace", "--dry-run"), "copies ALL TOPICS")
 }
 
 func TestWayBack(t *testing.T) {
@@ -192,6 +206,10 @@ func TestWayBack(t *testing.T) {
 		"fails if a failover has opened its topics":      testReopenedWayBack,
 		"moves a group whose input has failed over":      testMoveAfterItsInput,
 		"rejects a group that was tested here":           testMoveOfTestedGroup,
+		"commits its open transaction at an interrupt":   testGracefulInterrupt,
+		"writes no tombstones for expired keys":          testExpiredKeys,
+		"takes services that read each other together":   testCyclicWayBack,
+		"restores the other groups if one is busy":       testBusyGroup,
 	})
 }
 
@@ -230,12 +248,14 @@ func testLongWayBack(t *testing.T, old, here *site) {
 	m := follow(t, old, here, name, name)
 	m.run("move bulk --topic bulk")
 	check(t, here.alter(name, "max.message.bytes", "1000000"))
-	here.produce(name, slices.Repeat([]string{strings.Repeat("x", 256<<10)}, 18)...) // 16 fill a transaction
+	here.produce(name, slices.Repeat([]string{strings.Repeat("x", 256<<10)}, 18)...)
 	here.commit("bulk-reader", name, 16)
 	m.refuses("back bulk --yes", "raise max.message.bytes there to 524388")
 	check(t, old.alter(name, "max.message.bytes", "524388"))
 	m.run("back bulk --yes")
-	check(t, errors.Join(equal("the ends", endsOf(old.read(name)), []int{20}), here.hasCommitted("bulk-reader", name, 17)))
+	got := old.read(name)[0].entries
+	check(t, errors.Join(equal("the records", len(got), 18), equal("the offset after the first transaction", got[1].offset, 2),
+		here.hasCommitted("bulk-reader", name, got[16].offset)))
 }
 
 func testRefusedWayBack(t *testing.T, old, here *site) {
@@ -283,7 +303,7 @@ func testCleanedWayBack(t *testing.T, old, here *site) {
 		here.produce(changelog, "new")
 		return equal("the key is left", strings.Contains(fmt.Sprint(here.read(changelog)), "deleted"), false)
 	})
-	m.run("back job --yes", "state.dir", "1 in "+changelog+":0")
+	m.run("back job --yes", "state.dir", "deleted and compacted here: 1", "1 in "+changelog+":0")
 	check(t, equal("the source's last values", valuesOf([]partition{{entries: lastOfKeys(old.read(changelog)[0].entries)}}),
 		[]string{"kept", "new", ""}))
 	old.awaitValues(purged, "a", "b", "c")

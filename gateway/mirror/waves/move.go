@@ -27,7 +27,7 @@ type arrival struct {
 	shared offsets
 }
 
-// Move gives an application's topics and groups to this cluster. The topics may be patterns. Without topics and groups, they are those of
+// Move gives an application's topics and groups to this cluster. Both may be patterns. Without topics and groups, they are those of
 // its last move.
 func (m *Migration) Move(ctx context.Context, name string, requested importer.Usage) (Result, error) {
 	a := &arrival{Migration: m, earlier: m.recorded(name), move: importer.Move{Name: name}}
@@ -41,7 +41,7 @@ func (a *arrival) run(ctx context.Context, requested importer.Usage) error {
 		return err
 	}
 	a.evidence = a.gather(ctx, groups)
-	if err := a.choose(requested); err != nil {
+	if err := a.choose(ctx, requested); err != nil {
 		return err
 	}
 	if a.earlier.State == importer.Moved {
@@ -68,6 +68,9 @@ func (a *arrival) run(ctx context.Context, requested importer.Usage) error {
 		if err := a.take(ctx); err != nil {
 			return a.giveUp(ctx, err)
 		}
+		if err := a.importer.KeepACLs(ctx, &a.move); err != nil {
+			a.warn("prefixed ACLs may still follow the source, so keep them there: %v", err)
+		}
 	}
 	a.did("open to producers here", a.usage.Topics)
 	a.did("take over groups with their last offsets", a.usage.Groups)
@@ -79,18 +82,14 @@ func (a *arrival) run(ctx context.Context, requested importer.Usage) error {
 }
 
 // choose determines the topics and groups. A group brings its internal topics.
-func (a *arrival) choose(requested importer.Usage) error {
+func (a *arrival) choose(ctx context.Context, requested importer.Usage) error {
 	name, state, last := a.move.Name, a.earlier.State, usageOf(&a.earlier)
 	if len(resourcesOf(requested)) == 0 {
 		requested = last
 	}
-	u := importer.Usage{Groups: distinct(requested.Groups)}
-	for _, pattern := range requested.Topics {
-		matched := those(sortedKeys(a.topics), importer.Filter{Topics: []string{pattern}}.Selects)
-		if len(matched) == 0 && state != importer.Moved {
-			return fmt.Errorf("--topic %q: the source lists no such topic; nothing was changed", pattern)
-		}
-		u.Topics = append(u.Topics, matched...)
+	u, err := a.expand(ctx, requested)
+	if err != nil {
+		return err
 	}
 	u.Topics = distinct(append(u.Topics, those(sortedKeys(a.topics), func(topic string) bool {
 		processor := processorOf(topic, a.evidence.groups)
@@ -105,6 +104,8 @@ func (a *arrival) choose(requested importer.Usage) error {
 	case state == importer.Moved && len(a.following(last.Topics)) > 0:
 		return fmt.Errorf("application %s has moved, but %s follows the source again: run `troupe migrate back %[1]s` first", name,
 			importer.SomeOf(a.following(last.Topics)))
+	case len(resourcesOf(u)) == 0 && state != importer.Moved:
+		return errors.New("all that the patterns match has moved already, or is not copied; nothing was changed")
 	case state != importer.Moving && state != importer.Moved:
 	case slices.ContainsFunc(resourcesOf(u), func(r resource) bool { return !slices.Contains(resourcesOf(last), r) }):
 		return fmt.Errorf("application %s is %s with other topics or groups: move the additional ones under another name", name, state)
@@ -142,7 +143,7 @@ func (a *arrival) check(ctx context.Context) (obstacles []string, _ error) {
 	add := func(format string, args ...any) { obstacles = append(obstacles, fmt.Sprintf(format, args...)) }
 	for _, name := range slices.Concat(a.usage.Topics, inputOf(a.usage, a.seen.groups)) {
 		switch t, exists := a.topics[name]; {
-		case !exists: // it was deleted since a group has read it
+		case !exists, a.wasReset(name): // it was deleted since a group has read it
 		case t.Err != nil:
 			add("%v", t.Err)
 		case t.State == importer.Missing || t.State == importer.Unrelated:
@@ -186,15 +187,23 @@ func (a *arrival) aheadHere(here map[string]group) (obstacles []string) {
 }
 
 func (a *arrival) checkLink(ctx context.Context) error {
+	for _, name := range distinct(append(a.linksOf(inputOf(a.usage, a.seen.groups)), a.move.Link)) {
+		if err := a.checkRestart(ctx, name); err != nil {
+			return err
+		}
+	}
 	l, err := a.link(ctx, a.move.Link)
 	switch {
 	case err != nil || a.move.Link == "":
 		return err
-	case l == nil || l.State == linkapi.Paused || l.State == linkapi.FailedOver:
+	case !runs(l):
 		return fmt.Errorf("link %s does not follow the source: resume it, or create it again", a.move.Link)
 	case l.Level < metadata.RestoreLevel:
 		return fmt.Errorf("the cluster has feature level %d, and moving an application needs %d: upgrade all nodes", l.Level,
 			metadata.RestoreLevel)
+	}
+	for _, problem := range l.Problems {
+		a.warn("link %s has a problem: %s", l.Name, problem)
 	}
 	_, err = a.promote(ctx, true)
 	return err
@@ -326,13 +335,14 @@ func (a *arrival) commitOffsets(ctx context.Context) error {
 		g := group{share: a.seen.groups[name].share}
 		for _, o := range a.seen.groups[name].offsets {
 			o.At = a.continuation(o)
-			if _, exists := a.topics[o.Topic]; exists {
+			if _, exists := a.topics[o.Topic]; exists && !a.wasReset(o.Topic) {
 				g.offsets = append(g.offsets, o)
 			}
 		}
 		due[name] = g
 	}
-	return a.here.commit(ctx, due)
+	_, err := a.here.commit(ctx, due)
+	return err
 }
 
 // giveUp lets the groups follow the source again after a failure, unless a topic is open already.

@@ -18,7 +18,9 @@ func (a *arrival) compareOpenInput(ctx context.Context) error {
 	a.shared = offsets{}
 	var unrecorded []string
 	for _, topic := range inputOf(a.usage, a.seen.groups) {
-		if owner := a.ownerOf(resource{name: topic}); owner != nil && owner.State == importer.Moved {
+		if owner := a.ownerOf(resource{name: topic}); a.wasReset(topic) {
+			a.warn("%s was deleted since its move, so the groups get no offsets in it", topic)
+		} else if owner != nil && owner.State == importer.Moved {
 			a.shared[topic] = owner.Topics[topic].Shared
 		} else if a.topics[topic].State == importer.Finished {
 			unrecorded = append(unrecorded, topic)

@@ -67,7 +67,7 @@ func (m *Migration) gather(ctx context.Context, groups map[string]group) *eviden
 }
 
 func (m *Migration) remains(r resource) bool {
-	return m.ownerOf(r) == nil && (r.isGroup || m.topics[r.name].State != importer.Finished)
+	return m.ownerOf(r) == nil && (r.isGroup || !m.owners.Topic(r.name).Open)
 }
 
 // Plan watches the source, and changes nothing.
@@ -78,7 +78,7 @@ func (m *Migration) Plan(ctx context.Context) (*Plan, error) {
 	}
 	e := m.gather(ctx, groups)
 	p := &Plan{Applications: m.applications(e), Uncopied: those(e.topics, func(name string) bool {
-		return m.topics[name].State == importer.Missing || m.topics[name].State == importer.Unrelated
+		return (m.topics[name].State == importer.Missing || m.topics[name].State == importer.Unrelated) && !m.wasReset(name)
 	})}
 	for _, name := range sortedKeys(m.topics) {
 		if err := m.topics[name].Err; err != nil {
@@ -153,7 +153,7 @@ func (m *Migration) watchWrites(ctx context.Context, e *evidence) ([]Written, er
 	now, err := m.source.ends(ctx, e.topics)
 	all := []Written{}
 	for _, topic := range e.topics {
-		w := Written{Topic: topic, Moved: m.topics[topic].State == importer.Finished && m.topics[topic].Link == ""}
+		w := Written{Topic: topic, Moved: m.owners.Topic(topic).Open && m.topics[topic].Link == "" || m.wasReset(topic)}
 		for p, end := range now[topic] {
 			w.Offsets += max(end-before.at(topic, int32(p)), 0)
 		}

@@ -2,16 +2,13 @@ package waves
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
-	"strconv"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/importer"
@@ -27,26 +24,58 @@ type Backlog struct {
 	Records int64  `json:"records"`
 	// Bytes is the size of their keys, values and headers.
 	Bytes int64 `json:"bytes"`
+	// Tombstones counts those of the records that stand for tombstones which compaction has removed here.
+	Tombstones int64 `json:"restored_tombstones,omitempty"`
 }
 
 // preview reads all that has to be written, and refuses what would fail or do harm. It changes nothing.
-func (d *departure) preview(ctx context.Context) (err error) {
+func (p party) preview(ctx context.Context) (refused error) {
+	if err := p.each(ctx, (*departure).begin); err != nil {
+		return err
+	}
+	if err := p[0].pause(ctx); err != nil {
+		return err
+	}
+	for _, d := range p {
+		for _, other := range those(p, func(other *departure) bool { return other != d }) {
+			d.suppliers = append(d.suppliers, &other.move)
+		}
+		for _, move := range those(d.moves, func(move importer.Move) bool { return move.State == importer.Rewinding }) {
+			d.suppliers = append(d.suppliers, &move)
+		}
+		refused = errors.Join(refused, d.check(ctx))
+		d.did("close here, and append the new records in the source", d.usage.Topics)
+		d.did("give groups back with their offsets", d.usage.Groups)
+	}
+	if refused != nil || !p[0].DryRun {
+		return refused
+	}
+	return p.each(ctx, (*departure).countAborted)
+}
+
+// begin takes the first look at this cluster.
+func (d *departure) begin(ctx context.Context) error {
 	if err := refusal(d.move.Name, d.checkTopics()); err != nil {
 		return err
 	}
-	if _, err := d.Admin.Links(ctx); err != nil { // the later steps need that listener
-		return err
-	}
-	d.seen, err = d.here.observe(ctx, d.usage)
+	links, err := d.Admin.Links(ctx) // the later steps need that listener
 	if err != nil {
 		return err
 	}
-	if err := inTurn(ctx, d.pause, d.readProgress, d.readSourceEnds); err != nil {
+	if here := d.importer.TargetCluster(); len(links) > 0 && links[0].Cluster != here {
+		return fmt.Errorf("--operator leads to cluster %s, and the application is in %s", links[0].Cluster, here)
+	}
+	d.seen, err = d.here.observe(ctx, d.usage)
+	return err
+}
+
+func (d *departure) check(ctx context.Context) error {
+	if err := inTurn(ctx, d.readProgress, d.readSourceEnds); err != nil {
 		return err
 	}
 	var obstacles []string
-	for _, check := range []func(context.Context) ([]string, error){d.checkGroups, d.checkSourceGroups, d.checkSourceTopics,
-		d.foreignRecords, d.countRecords} {
+	for _, check := range []func(context.Context) ([]string, error){d.checkGroups, d.checkSourceGroups, d.checkSourceInput,
+		d.checkTransactions, d.checkSourceBroker, d.checkSourceTopics, d.checkLink, d.checkSize, d.foreignRecords, d.countRecords} {
 		found, err := check(ctx)
 		if err != nil {
 			return err
@@ -69,7 +98,10 @@ func (d *departure) checkTopics() (obstacles []string) {
 			obstacles = append(obstacles, d.unlessForced("topic %s was deleted in one of the clusters since the move, so "+
 				"what it has got here does not reach the source", name)...)
 			delete(d.move.Topics, name)
-			d.usage = usageOf(&d.move)
+			d.usage, d.move.Deleted = usageOf(&d.move), append(d.move.Deleted, name)
+			if t.State == importer.Unrelated {
+				d.warn("delete %s here after the way back: until then the source's topic can't be copied", name)
+			}
 		case len(t.Source.Partitions) != len(t.Here.Partitions):
 			obstacles = append(obstacles, fmt.Sprintf("topic %s has %d partitions here, and %d in the source: add the missing ones", name,
 				len(t.Here.Partitions), len(t.Source.Partitions)))
@@ -95,15 +127,16 @@ func (d *departure) checkGroups(ctx context.Context) ([]string, error) {
 	if err := errors.Join(errHere, errTopics, errThere); err != nil {
 		return nil, err
 	}
-	obstacles := append(d.activity(ctx, now), membersIn(d.source.name, there, d.usage.Groups)...)
+	obstacles := slices.Concat(d.activity(ctx, now), membersIn(d.source.name, there, d.usage.Groups),
+		d.checkOtherGroups(now.groups, there))
 	internal := those(topics.Names(), func(topic string) bool { return slices.Contains(d.usage.Groups, processorOf(topic, now.groups)) })
 	for _, name := range append(inputOf(d.usage, now.groups), internal...) {
 		_, isFork := msg.StemOfFork(name)
 		switch owner := d.ownerOf(resource{name: name}); {
-		case slices.Contains(d.usage.Topics, name) || isFork:
-		case owner != nil && owner.Name != d.move.Name:
-			obstacles = append(obstacles, fmt.Sprintf("it reads %s, which application %s writes here: move that back first", name,
-				owner.Name))
+		case slices.Contains(d.usage.Topics, name) || isFork || d.supplierOf(name) != nil:
+		case owner != nil && owner.State != importer.Rewinding && !slices.Contains(d.names, owner.Name):
+			obstacles = append(obstacles, fmt.Sprintf("it reads %s, which application %s writes here: move that back first, or together "+
+				"with `troupe migrate back %s %[2]s`", name, owner.Name, strings.Join(d.names, " ")))
 		case d.topics[name].State != importer.Importing:
 			obstacles = append(obstacles, d.unlessForced("it uses %s, which is no copy of a topic in the source, and stays here", name)...)
 		}
@@ -114,7 +147,11 @@ func (d *departure) checkGroups(ctx context.Context) ([]string, error) {
 	}
 	for _, name := range d.usage.Groups {
 		d.warnOfRepeats(name, now.groups[name])
+		if g, exists := there[name]; exists && len(now.groups[name].offsets) > 0 && g.share != now.groups[name].share {
+			obstacles = append(obstacles, fmt.Sprintf("group %q has another type in the source: delete it there", name))
+		}
 		for _, o := range now.groups[name].offsets {
+			d.warnOfLateReads(name, o)
 			if at, _ := there[name].offsetIn(o.Topic, o.Partition); at > o.At && d.topics[o.Topic].State == importer.Importing {
 				d.warn("group %q has read more of %s in the source than here, and reads that again", name, o.Topic)
 			}
@@ -135,23 +172,30 @@ func (d *departure) warnOfNewTopics(here []string) {
 	}
 }
 
-// checkSourceGroups finds a denial before records are written. A heartbeat without a member needs the permission of a commit, also if the
-// group does not exist, and changes nothing.
-func (d *departure) checkSourceGroups(ctx context.Context) (obstacles []string, _ error) {
-	groups := slices.Clone(d.usage.Groups)
-	if len(d.usage.Topics) > 0 {
-		groups = append(groups, d.progressID())
+// checkLink checks that the link can take the copies over again.
+func (d *departure) checkLink(ctx context.Context) ([]string, error) {
+	if len(d.usage.Topics) == 0 {
+		return nil, nil
 	}
-	for _, name := range groups {
-		r, err := (&kmsg.HeartbeatRequest{Group: name}).RequestWith(ctx, d.source.client)
-		if err == nil {
-			err = kerr.ErrorForCode(r.ErrorCode)
-		}
-		if errors.Is(err, kerr.GroupAuthorizationFailed) {
-			obstacles = append(obstacles, fmt.Sprintf("the source denies the user of --from-config Read on group %q: grant it", name))
-		}
+	if err := d.checkRestart(ctx, d.move.Link); err != nil {
+		return d.unlessForced("the copies would not follow the source again: %v", err), ctx.Err()
 	}
-	return obstacles, ctx.Err()
+	return nil, nil
+}
+
+// checkSize checks that the move will fit into its record.
+func (d *departure) checkSize(ctx context.Context) ([]string, error) {
+	const roomPerPartition, room = 20, 4 << 10 // for the final ends, and for longer offsets and counts of aborted records
+	move := d.move
+	move.Offsets = d.positions()
+	encoded, _ := json.Marshal(move) // strings and numbers always encode
+	size := int64(len(encoded) + roomPerPartition*len(d.partitions) + room)
+	configs, err := kafkaclient.ConfigsOfTopic(ctx, d.here.admin, msg.LinkLedgerTopic)
+	if size > limitOf(configs, "max.message.bytes") {
+		return []string{fmt.Sprintf("the groups have too many offsets: raise max.message.bytes of topic %s here to %d", msg.LinkLedgerTopic,
+			size)}, nil
+	}
+	return nil, err
 }
 
 // unlessForced returns an obstacle, or makes a warning of it.
@@ -161,33 +205,6 @@ func (d *departure) unlessForced(format string, args ...any) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf(format, args...) + "; --force continues anyway"}
-}
-
-// checkSourceTopics checks that the source takes the records, and sets the batch limits.
-func (d *departure) checkSourceTopics(ctx context.Context) (obstacles []string, _ error) {
-	d.batchLimits = map[string]int32{}
-	for _, name := range d.usage.Topics {
-		described, err := d.source.admin.ListTopics(kadm.WithAuthorizedOps(ctx), name)
-		configs, errConfigs := kafkaclient.ConfigsOfTopic(ctx, d.source.admin, name)
-		if err := errors.Join(err, errConfigs); err != nil {
-			return nil, fmt.Errorf("describing topic %s in the source: %w", name, err)
-		}
-		if allowed := described[name].AuthorizedOperations; len(allowed) > 0 && !slices.Contains(allowed, kadm.OpWrite) {
-			obstacles = append(obstacles, fmt.Sprintf("the source denies the user of --from-config Write on topic %s: grant it, or remove "+
-				"the DENY", name))
-		}
-		limit, stamps := configs["max.message.bytes"], configs["message.timestamp.type"]
-		if bytes, err := strconv.Atoi(limit.MaybeValue()); err == nil {
-			d.batchLimits[name] = int32(min(bytes, maxBatchBytes))
-		}
-		if stamps.MaybeValue() == "LogAppendTime" {
-			d.warn("the records of %s get new timestamps in the source, where it has message.timestamp.type=LogAppendTime", name)
-		}
-		for _, c := range d.topics[name].Configs {
-			d.warn("%s has %s=%s here, and keeps %q in the source", name, c.Config, c.Here, c.Source)
-		}
-	}
-	return obstacles, nil
 }
 
 // foreignRecords names what others have written to the source since the move. Aborted attempts of the way back are invisible.
@@ -221,12 +238,12 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 	}
 	d.reported = d.Clusters.Clock.Now()
 	for _, topic := range d.usage.Topics {
-		b, largest, local := Backlog{Topic: topic}, 0, map[string]bool{}
+		b, found, local := Backlog{Topic: topic}, extremes{oldest: math.MaxInt64}, map[string]bool{}
 		count := func(r *record.Record) error {
-			read++
+			read = min(read+1, atMost)
 			d.report("%d of at most %d new records are checked", read, atMost)
 			b.Records, b.Bytes = b.Records+1, b.Bytes+int64(sizeOf(r))
-			largest = max(largest, sizeOf(r)+batchOverhead+headerOverhead*len(r.Headers))
+			found.add(r)
 			for _, part := range [...]schemaid.Part{schemaid.Key(r), schemaid.Value(r)} {
 				if id, _, named := part.Schema(); named && isLocal(id) {
 					local[id.String()] = true
@@ -234,22 +251,37 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 			}
 			return nil
 		}
+		expired := 0
 		for _, p := range those(d.partitions, func(p *partition) bool { return p.topic == topic }) {
-			if _, err := p.here.Each(ctx, p.next, d.seen.stable.at(topic, p.number), count); err != nil {
+			holes, err := p.here.Each(ctx, p.next, d.seen.stable.at(topic, p.number), count)
+			if copied := b.Records; err == nil && d.mayLackTombstones(p, holes) {
+				var keys int
+				keys, err = d.eachLostTombstone(ctx, p, count)
+				b.Tombstones, expired = b.Tombstones+b.Records-copied, expired+keys
+			}
+			if err != nil {
 				return nil, fmt.Errorf("reading %s: %w", p, err)
 			}
 		}
-		d.result.Topics = append(d.result.Topics, b)
-		if largest > int(d.batchLimit(topic)) {
-			obstacles = append(obstacles, fmt.Sprintf("a record of %s is too large for the source: raise max.message.bytes there to %d",
-				topic, largest))
-		}
+		d.announce(b, expired)
+		obstacles = append(obstacles, d.limits[topic].obstacles(topic, found, d.Clusters.Clock.Now())...)
 		if len(local) > 0 {
 			obstacles = append(obstacles, d.unlessForced("records of %s use schemas that were registered only here: import them into the "+
 				"source's registry with %s", topic, schemas.ListIDs(slices.Sorted(maps.Keys(local))))...)
 		}
 	}
 	return obstacles, nil
+}
+
+func (d *departure) announce(b Backlog, expired int) {
+	d.result.Topics, d.announced = append(d.result.Topics, b), d.announced+b.Records
+	if b.Tombstones > 0 {
+		d.warn("the records of %s include tombstones for keys that were deleted and compacted here: %d", b.Topic, b.Tombstones)
+	}
+	if expired > 0 {
+		d.warn("keys of %s that are gone here, but may only have expired, get no tombstone and keep their old value in the source: %d",
+			b.Topic, expired)
+	}
 }
 
 // localSchemas returns what reports whether the source's registry lacks a schema of this one, or has another under its id.

@@ -26,6 +26,8 @@ type partition struct {
 	// shared is where both logs ended at the move. next and written are the offsets after the last record that was written back, here
 	// and in the source.
 	shared, next, written int64
+	// resumed is set if an earlier run has written some of its records.
+	resumed bool
 	// sourceEnd is the offset that the next record should get in the source.
 	sourceEnd int64
 	// waiting are the offsets of groups that are translated with a later record, in ascending order.
@@ -45,7 +47,7 @@ func (p *partition) resume(offset int64, metadata string) {
 	p.next, p.written = p.shared, p.shared
 	text, ours := strings.CutPrefix(metadata, p.progressTag())
 	if next, err := strconv.ParseInt(text, 10, 64); ours && err == nil {
-		p.next, p.written = next, offset
+		p.next, p.written, p.resumed = next, offset, true
 	}
 }
 
@@ -91,27 +93,45 @@ func (d *departure) readSourceEnds(ctx context.Context) error {
 	return err
 }
 
+// countAborted adds what the last runs have left after their progress to the move, and warns of the sum. A dry run fences nobody, so it
+// also counts the transaction that is still open.
+func (d *departure) countAborted(ctx context.Context) error {
+	ends, err := d.source.ends(ctx, d.usage.Topics)
+	if err != nil {
+		return err
+	}
+	all, byTopic := map[string]importer.Aborted{}, map[string]int64{}
+	for _, p := range d.partitions {
+		earlier := d.move.Aborted[p.String()]
+		found, err := p.source.CountAborted(ctx, max(p.written, earlier.End), p.sourceEnd)
+		if err != nil {
+			return fmt.Errorf("reading %s: %w", p, err)
+		}
+		found.Records += earlier.Records
+		if d.DryRun {
+			found.Records += max(ends.at(p.topic, p.number)-found.End, 0)
+		}
+		if found.Records > 0 {
+			all[p.String()] = found
+			byTopic[p.topic] += found.Records
+		}
+	}
+	d.move.Aborted = all
+	for _, topic := range sortedKeys(byTopic) {
+		d.warn("aborted records in the source's %s, as of a killed run: %d; consumers get them in addition unless they have "+
+			"isolation.level=read_committed", topic, byTopic[topic])
+	}
+	return nil
+}
+
 // locate finds out where to continue. Earlier runs must be fenced.
 func (d *departure) locate(ctx context.Context) error {
-	if err := inTurn(kadm.RequireStable(ctx), d.readProgress, d.readSourceEnds); err != nil {
+	if err := inTurn(kadm.RequireStable(ctx), d.readProgress, d.readSourceEnds, d.countAborted); err != nil {
 		return err
 	}
 	earlier := d.move.Offsets
-	d.move.Offsets = nil
-	for _, name := range sortedKeys(d.seen.groups) {
-		g, own := d.seen.groups[name], slices.Contains(d.usage.Groups, name)
-		for _, o := range g.offsets {
-			if slices.Contains(d.usage.Topics, o.Topic) || own && d.topics[o.Topic].State == importer.Importing {
-				d.move.Offsets = append(d.move.Offsets, importer.Translation{Group: name, Share: g.share, Topic: o.Topic,
-					Partition: o.Partition, Here: o.At, Source: o.At, Metadata: []byte(o.Metadata)})
-			}
-		}
-	}
+	d.move.Offsets = d.positions()
 	for _, p := range d.partitions {
-		if p.sourceEnd > p.written+1 && !d.Force {
-			d.warn("the source's %s has aborted records, as of an interrupted run: consumers skip them only with "+
-				"isolation.level=read_committed", p.topic)
-		}
 		for _, name := range p.prepare(d.move.Offsets, earlier) {
 			d.warn("group %q has committed in %s since the way back was interrupted, and reads some records again", name, p.topic)
 		}

@@ -179,9 +179,10 @@ func (s side) tryOffsets(ctx context.Context, all map[string]group, names []stri
 	return failed
 }
 
-// commit sets the offsets of groups, which must have no members.
-func (s side) commit(ctx context.Context, groups map[string]group) (err error) {
+// commit sets the offsets of groups, which must have no members. It tries all of them, and returns those that have failed.
+func (s side) commit(ctx context.Context, groups map[string]group) (failed []string, all error) {
 	for _, name := range sortedKeys(groups) {
+		var err error
 		switch due := kadm.OffsetsList(groups[name].offsets).Offsets(); {
 		case len(due) == 0:
 		case groups[name].share:
@@ -190,10 +191,11 @@ func (s side) commit(ctx context.Context, groups map[string]group) (err error) {
 			err = s.admin.CommitAllOffsets(ctx, name, due)
 		}
 		if err != nil {
-			return fmt.Errorf("setting the offsets of group %q in %s, which needs Read on the group, and no members: %w", name, s.name, err)
+			err = fmt.Errorf("setting the offsets of group %q in %s, which needs Read on the group, and no members: %w", name, s.name, err)
+			failed, all = append(failed, name), errors.Join(all, err)
 		}
 	}
-	return nil
+	return failed, all
 }
 
 // producer is an idempotent or transactional producer that a cluster remembers. It may have ended.

@@ -45,6 +45,7 @@ type Migration struct {
 	source, here side
 	topics       map[string]importer.Topic
 	moves        []importer.Move
+	owners       importer.Ownership
 	result       Result
 }
 
@@ -80,6 +81,8 @@ func (m *Migration) Close() {
 
 func (m *Migration) lookAtTopics(ctx context.Context) (err error) {
 	m.topics, err = m.importer.Topics(ctx)
+	opened := those(sortedKeys(m.topics), func(name string) bool { return m.topics[name].State == importer.Finished })
+	m.owners = importer.DecideOwnership(m.moves, opened)
 	return err
 }
 
@@ -111,17 +114,16 @@ func (m *Migration) recorded(name string) importer.Move {
 
 // ownerOf returns the application with which a topic or a group has left the source, or nil.
 func (m *Migration) ownerOf(r resource) *importer.Move {
-	for n := range m.moves {
-		move := &m.moves[n]
-		_, has := move.Topics[r.name]
-		if r.isGroup {
-			has = slices.Contains(move.Groups, r.name)
-		}
-		if has && move.State != importer.MovedBack {
-			return move
-		}
+	if r.isGroup {
+		return m.owners.Group(r.name).Move
 	}
-	return nil
+	return m.owners.Topic(r.name).Move
+}
+
+// wasReset reports whether a topic has moved, and was deleted since. The source's offsets mean nothing in it.
+func (m *Migration) wasReset(topic string) bool {
+	owner, state := m.owners.Topic(topic).Move, m.topics[topic].State
+	return owner != nil && owner.State == importer.Moved && (state == importer.Missing || state == importer.Unrelated)
 }
 
 func usageOf(move *importer.Move) importer.Usage {
@@ -179,11 +181,31 @@ func (m *Migration) link(ctx context.Context, name string) (*linkapi.Status, err
 
 // restartLink has a link look at both clusters anew, and ends what it has in flight.
 func (m *Migration) restartLink(ctx context.Context, name string) error {
+	return m.abort(ctx, name, false)
+}
+
+// checkRestart fails if a link would not survive a restart, which would stop the input of all moved applications.
+func (m *Migration) checkRestart(ctx context.Context, name string) error {
+	if l, err := m.link(ctx, name); !runs(l) {
+		return err
+	}
+	return m.abort(ctx, name, true)
+}
+
+func runs(l *linkapi.Status) bool {
+	return l != nil && l.State != linkapi.Paused && l.State != linkapi.FailedOver
+}
+
+func selects(l *linkapi.Status, topic string) bool {
+	return importer.Filter{Topics: l.Settings.Topics, Excluded: l.Settings.Excluded}.Selects(topic)
+}
+
+func (m *Migration) abort(ctx context.Context, name string, dryRun bool) error {
 	if name == "" {
 		return nil
 	}
 	h := &linkapi.Handover{Source: m.importer.SourceCluster(), Target: m.importer.TargetCluster()}
-	_, err := m.Admin.ChangeLink(ctx, name, linkapi.Abort, linkapi.Change{Handover: h})
+	_, err := m.Admin.ChangeLink(ctx, name, linkapi.Abort, linkapi.Change{DryRun: dryRun, Handover: h})
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,46 +19,33 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-const (
-	// A transaction ends with the record that reaches one of these limits.
-	transactionBytes, transactionRecords = 8 << 20, 50_000
-	transactionTimeout                   = time.Minute
-	// defaultBatchBytes is the limit of a source that reveals none, and maxBatchBytes stays below Kafka's limit for a request.
-	defaultBatchBytes, maxBatchBytes = 1_000_000, 96 << 20
-	// batchOverhead and headerOverhead are at least what the encoding adds to a single record, and to each of its headers.
-	batchOverhead, headerOverhead = 100, 10
-)
-
-func sizeOf(r *record.Record) int {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value)
-	}
-	return size
-}
-
-func (d *departure) batchLimit(topic string) int32 {
-	return cmp.Or(d.batchLimits[topic], defaultBatchBytes)
-}
+func (d *departure) batchLimit(topic string) int32 { return d.limits[topic].batchBytes() }
 
 // writer appends to the source, one partition after the other.
 type writer struct {
 	*departure
 	// producer is nil if the application has no topics.
 	producer *kgo.Client
-	// records are those of the next transaction, and origins their offsets here, or noOrigin.
-	records []*kgo.Record
-	origins []int64
-	bytes   int
-	// done counts the records that this run has committed, and total those that it has to.
-	done, total int64
+	pace     pace
+	// queue has the records that are read and not committed, and queued is their size.
+	queue  []outgoing
+	queued int
+	// done counts the records that this run has committed.
+	done int64
+}
+
+type outgoing struct {
+	*kgo.Record
+	// origin is its offset here, or noOrigin.
+	origin int64
+	size   int
 }
 
 const noOrigin = -1
 
 // newWriter fences earlier runs, which ends their last transaction.
 func (d *departure) newWriter(ctx context.Context) (w *writer, err error) {
-	w = &writer{departure: d}
+	w = &writer{departure: d, pace: pace{clock: d.Clusters.Clock, bytes: leastTransactionBytes}}
 	if len(d.usage.Topics) == 0 {
 		return w, nil
 	}
@@ -65,7 +53,7 @@ func (d *departure) newWriter(ctx context.Context) (w *writer, err error) {
 	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 4) // later ones need transaction.version 2 in the source
 	w.producer, err = d.Clusters.Source(ctx, kgo.TransactionalID(d.progressID()), kgo.TransactionTimeout(transactionTimeout),
 		kgo.MaxVersions(versions), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytesFn(d.batchLimit),
-		kgo.MaxBufferedRecords(transactionRecords))
+		kgo.MaxBufferedRecords(defaultBatchBytes/recordOverhead), kgo.WithHooks(&w.pace))
 	if err != nil {
 		return nil, err
 	}
@@ -83,9 +71,6 @@ func (w *writer) close() {
 }
 
 func (w *writer) writeAll(ctx context.Context) error {
-	for _, b := range w.result.Topics {
-		w.total += b.Records
-	}
 	for _, p := range w.partitions {
 		if err := w.write(ctx, p); err != nil {
 			return fmt.Errorf("writing %s to the source: %w", p, err)
@@ -102,53 +87,27 @@ func (w *writer) writeAll(ctx context.Context) error {
 }
 
 func (w *writer) write(ctx context.Context, p *partition) error {
-	end, resumed := w.seen.ends.at(p.topic, p.number), p.next > p.shared
-	holes, err := p.here.Each(ctx, p.next, end, func(r *record.Record) error { return w.add(ctx, p, r) })
+	add := func(r *record.Record) error { return w.add(ctx, p, r) }
+	holes, err := p.here.Each(ctx, p.next, w.seen.ends.at(p.topic, p.number), add)
 	if err == nil {
-		err = w.flush(ctx, p)
+		err = w.flush(ctx, p, 1)
 	}
-	if err != nil || !w.topics[p.topic].Compacted || !holes && !resumed {
+	if err != nil || !w.mayLackTombstones(p, holes) {
 		return err
 	}
-	return w.deleteKeys(ctx, p, end)
-}
-
-// deleteKeys writes tombstones for the keys that have a value in the source, and no record here any more.
-func (w *writer) deleteKeys(ctx context.Context, p *partition, end int64) error {
 	if err := w.awaitStable(ctx); err != nil {
 		return err
 	}
-	w.Waiting(fmt.Sprintf("the keys of %s are being compared", p))
-	stale := map[string]bool{}
-	_, err := p.source.Each(ctx, 0, max(p.written, p.sourceEnd), func(r *record.Record) error {
-		if mayBeForeign := w.Force && r.Offset >= p.shared; r.Value == nil || mayBeForeign {
-			delete(stale, string(r.Key))
-		} else if r.Key != nil {
-			stale[string(r.Key)] = true
-		}
-		return nil
-	})
-	if err != nil {
-		return err
+	// The keys are compared again, since compaction may have removed a tombstone that the preview has counted as a record.
+	before := w.done
+	_, err = w.eachLostTombstone(ctx, p, add)
+	if err == nil {
+		err = w.flush(ctx, p, 1)
 	}
-	_, err = p.here.Each(ctx, 0, end, func(r *record.Record) error {
-		delete(stale, string(r.Key))
-		return nil
-	})
-	if err != nil {
-		return err
+	if w.done > before {
+		w.did("write the tombstones that compaction has removed here", []string{fmt.Sprintf("%d in %s", w.done-before, p)})
 	}
-	w.total += int64(len(stale))
-	now := w.Clusters.Clock.Now().UnixMilli()
-	for _, key := range sortedKeys(stale) {
-		if err := w.add(ctx, p, &record.Record{Offset: noOrigin, Timestamp: now, Key: []byte(key)}); err != nil {
-			return err
-		}
-	}
-	if len(stale) > 0 {
-		w.did("write the tombstones that compaction has removed here", []string{fmt.Sprintf("%d in %s", len(stale), p)})
-	}
-	return w.flush(ctx, p)
+	return err
 }
 
 func (w *writer) add(ctx context.Context, p *partition, r *record.Record) error {
@@ -156,47 +115,86 @@ func (w *writer) add(ctx context.Context, p *partition, r *record.Record) error 
 	for _, h := range r.Headers {
 		out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
 	}
-	w.records, w.origins, w.bytes = append(w.records, out), append(w.origins, r.Offset), w.bytes+sizeOf(r)
-	if w.bytes < transactionBytes && len(w.records) < transactionRecords {
-		return nil
-	}
-	return w.flush(ctx, p)
+	size := encodedSizeOf(r)
+	w.queue, w.queued = append(w.queue, outgoing{out, r.Offset, size}), w.queued+size
+	return w.flush(ctx, p, w.pace.bytes)
 }
 
-// flush commits the records with the progress. After an error the writer must not be used again.
-func (w *writer) flush(ctx context.Context, p *partition) error {
-	if len(w.records) == 0 {
-		return nil
+// flush commits transactions while the queue has at least some bytes. After an error the writer must not be used again.
+func (w *writer) flush(ctx context.Context, p *partition, least int) error {
+	for w.queued >= least {
+		if delay := w.pace.delay(); delay > 0 {
+			w.report("%d of %d records are written to the source, whose quota delays the rest", w.done, w.announced)
+			clock.Sleep(ctx, w.Clusters.Clock, delay)
+		}
+		w.report("%d of %d records are written to the source", w.done, w.announced)
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		if err := w.transact(ctx, p); err != nil {
+			return err
+		}
 	}
-	w.report("%d of %d records are written to the source", w.done, w.total)
+	return nil
+}
+
+// transact commits the first records of the queue with the progress.
+func (w *writer) transact(command context.Context, p *partition) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(command), transactionTimeout)
+	defer cancel()
+	defer context.AfterFunc(command, func() {
+		if !errors.Is(context.Cause(command), ErrInterrupted) {
+			cancel()
+		}
+	})()
 	if err := w.producer.BeginTransaction(); err != nil {
 		return err
 	}
-	if err := w.fill(ctx, p); err != nil {
+	count, err := w.fill(ctx, p)
+	if err == nil {
+		err = w.advance(ctx, p, w.queue[:count])
+	}
+	if err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.Clusters.Timeout)
 		defer cancel()
 		_ = w.producer.EndTransaction(ctx, kgo.TryAbort) // otherwise its timeout or the next run aborts it
+		w.warn("a transaction in the source's %s has failed: the next run counts the aborted records", p)
 		return err
 	}
-	w.done += int64(len(w.records))
-	w.records, w.origins, w.bytes = nil, nil, 0
+	w.queue, w.done = slices.Delete(w.queue, 0, count), w.done+int64(count)
 	p.sourceEnd = p.written + 1 // the marker
 	return w.producer.EndTransaction(ctx, kgo.TryCommit)
 }
 
-func (w *writer) fill(ctx context.Context, p *partition) error {
-	ctx, cancel := context.WithTimeout(ctx, transactionTimeout)
-	defer cancel()
-	if err := w.produce(ctx); err != nil {
-		return err
+// fill sends one batch at a time, so that the transaction can end early if the source has become slower. It returns the number of records.
+func (w *writer) fill(ctx context.Context, p *partition) (count int, _ error) {
+	began, sent := w.Clusters.Clock.Now(), 0
+	took := func() time.Duration { return w.Clusters.Clock.Now().Sub(began) }
+	room := min(int(w.batchLimit(p.topic)), defaultBatchBytes) - batchOverhead
+	hasMore := func() bool { return count < len(w.queue) && sent < w.pace.bytes }
+	for count == 0 || hasMore() && took()+w.pace.delay() < 2*transactionTime {
+		var batch []*kgo.Record
+		for full := sent + room; batch == nil || hasMore() && sent+w.queue[count].size <= full; count++ {
+			batch, sent = append(batch, w.queue[count].Record), sent+w.queue[count].size
+		}
+		if err := w.produce(ctx, batch); err != nil {
+			return 0, err
+		}
 	}
+	w.queued -= sent
+	w.pace.measure(sent, took())
+	return count, nil
+}
+
+// advance translates offsets with the records of the open transaction, and adds the progress to it.
+func (w *writer) advance(ctx context.Context, p *partition, records []outgoing) error {
 	translated := false
-	for n, r := range w.records {
+	for n, r := range records {
 		if want := p.sourceEnd + int64(n); r.Offset < want || r.Offset > want && !w.Force {
 			return fmt.Errorf("a record has got offset %d, want %d: another producer may be writing there", r.Offset, want)
 		}
-		translated = p.translate(w.origins[n], r.Offset) || translated
-		p.next, p.written = max(p.next, w.origins[n]+1), r.Offset+1
+		translated = p.translate(r.origin, r.Offset) || translated
+		p.next, p.written = max(p.next, r.origin+1), r.Offset+1
 	}
 	if translated {
 		if err := w.importer.StoreMove(ctx, &w.move); err != nil {
@@ -214,8 +212,8 @@ func (w *writer) fill(ctx context.Context, p *partition) error {
 }
 
 // produce returns when ctx ends, while the client would retry a batch in flight for ever.
-func (w *writer) produce(ctx context.Context) error {
-	done, records := make(chan error, 1), w.records
+func (w *writer) produce(ctx context.Context, records []*kgo.Record) error {
+	done := make(chan error, 1)
 	go func() { done <- w.producer.ProduceSync(ctx, records...).FirstErr() }()
 	select {
 	case err := <-done:

@@ -1,0 +1,144 @@
+package waves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/troupe/troupe/gateway/mirror/importer"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/wal/record"
+)
+
+func (d *departure) rewind(ctx context.Context) error {
+	held, err := d.holder(ctx)
+	if held == nil || err != nil {
+		return err
+	}
+	d.Waiting("the application can start in the source now, while the copies here catch up")
+	points := offsets{}
+	for _, t := range those(held.Topics, func(t linkapi.TopicStatus) bool { return t.State == linkapi.Closed }) {
+		points[t.Topic], err = d.rewindPoint(ctx, t.Topic)
+		if err != nil {
+			return err
+		}
+	}
+	if err := d.awaitAllNodes(ctx, points); err != nil {
+		return err
+	}
+	outcome, err := d.send(ctx, linkapi.Rewind, points)
+	d.result.Changes = append(d.result.Changes, outcome.Changes...)
+	return err
+}
+
+// awaitAllNodes waits until the nodes that were down know that some topics are closed, and names what they have accepted before that.
+func (d *departure) awaitAllNodes(ctx context.Context, closed offsets) error {
+	if len(closed) == 0 {
+		return nil
+	}
+	outcome, err := d.send(ctx, linkapi.Close, closed)
+	for _, p := range outcome.Points {
+		if returned := d.move.Topics[p.Topic].Returned; err == nil && returned != nil && !slices.Equal(p.Ends, returned) {
+			d.warn("%s has got records after it was closed, which are MISSING in the source: its fork has them from the offsets %v",
+				p.Topic, returned)
+		}
+	}
+	if err == nil {
+		_, err = d.holder(ctx)
+	}
+	return err
+}
+
+// holder returns the link that holds the topics, or nil. It fails if a failover has opened a topic
+// between its last record's way back and the rewind.
+func (d *departure) holder(ctx context.Context) (*linkapi.Status, error) {
+	held, err := d.link(ctx, linkapi.WayBackPrefix+d.move.Name)
+	if err == nil {
+		err = d.lookAtTopics(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	open := those(d.usage.Topics, func(topic string) bool {
+		isHeld := func(t linkapi.TopicStatus) bool { return t.Topic == topic && t.State != linkapi.FailedOver }
+		return d.topics[topic].State == importer.Finished && (held == nil || !slices.ContainsFunc(held.Topics, isHeld))
+	})
+	if len(open) == 0 {
+		return held, nil
+	}
+	return nil, fmt.Errorf("a failover has opened %s here again, and newer records have not gone back: keep them with "+
+		"`troupe topic fork`, and delete the topic here", importer.SomeOf(open))
+}
+
+var errFound = errors.New("found")
+
+// firstRecord returns the offset of the first committed record in a range, or -1.
+func firstRecord(ctx context.Context, l importer.Log, from, end int64) (int64, error) {
+	first := int64(-1)
+	_, err := l.Each(ctx, from, end, func(r *record.Record) error {
+		first = r.Offset
+		return errFound
+	})
+	if first >= 0 {
+		return first, nil
+	}
+	return first, err
+}
+
+// rewindPoint returns nil for a topic that has to be copied anew. An importer continues a copy only if it has the last shared record,
+// which a purge or retention may have deleted here.
+func (d *departure) rewindPoint(ctx context.Context, topic string) ([]int64, error) {
+	t, shared := d.topics[topic], d.move.Topics[topic].Shared
+	starts, err := d.here.starts(ctx, []string{topic})
+	if err != nil {
+		return nil, err
+	}
+	for p := range int32(len(shared)) {
+		if start := starts.at(topic, p); start > 0 {
+			_, here := d.importer.Logs(&t, p)
+			if first, err := firstRecord(ctx, here, start, shared[p]); first < 0 {
+				return nil, err
+			}
+		}
+	}
+	return shared, nil
+}
+
+// catchUp waits until the copies have what was written back. It copies that itself unless a link does.
+func (d *departure) catchUp(ctx context.Context) error {
+	if len(d.usage.Topics) == 0 {
+		return nil
+	}
+	needed, err := d.source.stableEnds(ctx, d.usage.Topics)
+	if err != nil {
+		return err
+	}
+	l, err := d.link(ctx, d.move.Link)
+	if err != nil {
+		return err
+	}
+	if !runs(l) || slices.ContainsFunc(d.usage.Topics, func(topic string) bool { return !selects(l, topic) }) {
+		d.warn("the copies follow the source only while an import or a link copies them")
+		return d.importUntil(ctx, d.usage.Topics, nil, func() (string, error) { return d.lagging(ctx, needed), nil })
+	}
+	if err := d.checkRestart(ctx, l.Name); err != nil {
+		return err
+	}
+	if err := d.restartLink(ctx, l.Name); err != nil {
+		return err
+	}
+	return d.await(ctx, func() (string, error) {
+		now, err := d.Admin.Link(ctx, l.Name)
+		copies := those(now.Topics, func(t linkapi.TopicStatus) bool { return needed[t.Topic] != nil })
+		for _, t := range copies {
+			if t.Failure != "" {
+				return t.Failure, nil
+			}
+		}
+		if len(copies) < len(needed) {
+			return fmt.Sprintf("link %s has to take over the copies%s", l.Name, aside(now.Problems)), err
+		}
+		return d.lagging(ctx, needed), nil
+	})
+}

@@ -1,0 +1,70 @@
+package waves
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// stoppedClock only tells the time.
+type stoppedClock struct{ clock.Clock }
+
+func (stoppedClock) Now() time.Time { return time.Unix(0, 0) }
+
+func TestTransactionsFollowTheThroughput(t *testing.T) {
+	for name, c := range map[string]struct {
+		sent           int
+		took, throttle time.Duration
+		want           int
+	}{
+		"fast":      {1 << 20, time.Millisecond, 0, 2 << 20},
+		"short":     {100, time.Millisecond, 0, 1 << 20},
+		"slow":      {1 << 20, 4 * time.Second, 0, 256 << 10},
+		"throttled": {1 << 20, 0, 8 * time.Second, 128 << 10},
+		"stalled":   {1 << 20, time.Hour, 0, leastTransactionBytes},
+		"large":     {64 << 20, 0, 0, transactionBytes},
+	} {
+		p := pace{clock: stoppedClock{}, bytes: 1 << 20}
+		p.OnBrokerThrottle(kgo.BrokerMetadata{}, c.throttle, true)
+		p.measure(c.sent, c.took)
+		if p.bytes != c.want {
+			t.Errorf("%s: got %d bytes, want %d", name, p.bytes, c.want)
+		}
+	}
+}
+
+func TestWhatTheSourceWouldRejectIsAnObstacle(t *testing.T) {
+	now, found := time.Unix(1e9, 0), extremes{oldest: math.MaxInt64}
+	found.add(&record.Record{Timestamp: now.Add(-time.Hour).UnixMilli(), Value: make([]byte, 1000)})
+	found.add(&record.Record{Timestamp: now.Add(time.Minute).UnixMilli(), Key: []byte{}})
+	topic := kadm.TopicDetail{Partitions: kadm.PartitionDetails{0: {Replicas: []int32{1, 2}, ISR: []int32{1}}}}
+	for configs, want := range map[string]string{
+		"cleanup.policy=delete min.insync.replicas=1 max.message.bytes=1100":    "[]",
+		"message.timestamp.after.max.ms=0 message.timestamp.type=LogAppendTime": "[]",
+		"cleanup.policy=compact,delete":                                         "has no key",
+		"max.message.bytes=1099":                                                "max.message.bytes there to 1100",
+		"segment.bytes=1024":                                                    "raise segment.bytes",
+		"message.timestamp.before.max.ms=3600000":                               "before.max.ms",
+		"message.timestamp.after.max.ms=59999":                                  "after.max.ms",
+		"message.timestamp.difference.max.ms=60000":                             "difference.max.ms",
+		"min.insync.replicas=2":                                                 "in-sync replicas",
+		"accept.stored.batches=true":                                            "read-only",
+	} {
+		l := topicLimits{}
+		for config := range strings.FieldsSeq(configs) {
+			name, value, _ := strings.Cut(config, "=")
+			l[name] = kadm.Config{Value: &value}
+		}
+		if got := fmt.Sprint(append(l.unwritable(topic), l.obstacles("t", found, now)...)); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", configs, got, want)
+		}
+	}
+}
