@@ -109,6 +109,10 @@ func (c *Core) resign() {
 			c.Logger.Error().Err(err).Msg("the leader can't resign")
 		}
 	}
+	if c.fortifies() {
+		// The released followers take turns to campaign, which wakes this replica. With ticks, thousands would compete with them.
+		c.AwaitTurn()
+	}
 }
 
 // TickRaft advances raft's clock, except at a leader whose majority is only late. Raft would step down after an election timeout without
