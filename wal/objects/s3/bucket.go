@@ -67,7 +67,8 @@ func (p provider) RetrieveWithCredContext(c *credentials.CredContext) (credentia
 
 // Put implements objects.Store.
 func (b *Bucket) Put(ctx context.Context, key string, parts ...[]byte) error {
-	return b.explain(objects.Put, key, b.put(ctx, key, parts, b.checksumOf(ctx, key, parts)))
+	sum := b.checksumOf(ctx, key, parts)
+	return b.explain(objects.Put, key, retryWrite(ctx, func() error { return b.put(ctx, key, parts, sum) }))
 }
 
 func (b *Bucket) put(ctx context.Context, key string, parts [][]byte, sum checksum) error {
@@ -161,7 +162,9 @@ func (b *Bucket) List(ctx context.Context, prefix string, visit func(objects.Inf
 
 // Delete implements objects.Store.
 func (b *Bucket) Delete(ctx context.Context, key string) error {
-	err := b.client.RemoveObject(ctx, b.at.Bucket, b.at.Prefix+key, minio.RemoveObjectOptions{})
+	err := retryWrite(ctx, func() error {
+		return b.client.RemoveObject(ctx, b.at.Bucket, b.at.Prefix+key, minio.RemoveObjectOptions{})
+	})
 	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
 		return nil
 	}

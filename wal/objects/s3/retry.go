@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// readAttempts is the most requests that one read sends.
-	readAttempts = 5
+	// maxAttempts is the most requests that one read or write sends.
+	maxAttempts = 5
 	// The next attempt begins about firstBackoff after a failure, or when no byte has arrived for firstPatience. Both double each time.
 	firstBackoff  = 100 * time.Millisecond
 	firstPatience = 2 * time.Second
@@ -51,12 +51,12 @@ func retry[T any](ctx context.Context, stalled func(), read func(attempt) (T, er
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results, progress, next := make(chan result, readAttempts), make(chan struct{}, 1), time.NewTimer(0)
+	results, progress, next := make(chan result, maxAttempts), make(chan struct{}, 1), time.NewTimer(0)
 	defer next.Stop()
 	for begun, failed, patience := 0, 0, firstPatience; ; {
 		select {
 		case <-next.C:
-			if begun == readAttempts {
+			if begun == maxAttempts {
 				continue
 			}
 			if begun > failed {
@@ -78,17 +78,36 @@ func retry[T any](ctx context.Context, stalled func(), read func(attempt) (T, er
 			if ctx.Err() != nil || !isTransient(r.err) {
 				return r.value, r.err
 			}
-			backoff := firstBackoff << failed
 			failed++
-			if failed == readAttempts {
+			if failed == maxAttempts {
 				return r.value, fmt.Errorf("%w: %w", objects.ErrUnavailable, r.err)
 			}
-			next.Reset(backoff/2 + rand.N(backoff))
+			next.Reset(backoff(failed))
 		case <-ctx.Done():
 			var none T
 			return none, ctx.Err()
 		}
 	}
+}
+
+// retryWrite repeats a write after transient failures. It does not hedge, since a large upload is silent while it makes progress.
+func retryWrite(ctx context.Context, write func() error) error {
+	for attempts := 1; ; attempts++ {
+		err := write()
+		if attempts == maxAttempts || !isTransient(err) {
+			return err
+		}
+		select {
+		case <-time.After(backoff(attempts)):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+func backoff(failures int) time.Duration {
+	mean := firstBackoff << (failures - 1)
+	return mean/2 + rand.N(mean)
 }
 
 // isTransient reports whether a request may succeed if it is sent again. That holds for all failures without a complete response.

@@ -103,8 +103,26 @@ func TestEveryReadSurvivesOneFault(t *testing.T) {
 	}
 }
 
-func TestOnlyTransientFailuresOfReadsAreRetried(t *testing.T) {
-	for status, attempts := range map[int]int32{http.StatusServiceUnavailable: readAttempts, http.StatusForbidden: 1} {
+func TestRepeatedWriteSendsAllBytesAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var bodies []string
+		b := bucketInMemory(t, "", func(w http.ResponseWriter, q *http.Request) {
+			body, _ := io.ReadAll(q.Body)
+			bodies = append(bodies, string(body))
+			if len(bodies) == 1 {
+				reject(w, q, http.StatusServiceUnavailable, "SlowDown")
+			} else {
+				setObjectHeaders(w)
+			}
+		})
+		if err := b.Put(t.Context(), "x", []byte("a"), []byte("bc")); err != nil || fmt.Sprint(bodies) != "[abc abc]" {
+			t.Errorf("got %v and the bodies %q, want success and abc twice", err, bodies)
+		}
+	})
+}
+
+func TestOnlyTransientFailuresAreRetried(t *testing.T) {
+	for status, attempts := range map[int]int32{http.StatusServiceUnavailable: maxAttempts, http.StatusForbidden: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			var requests atomic.Int32
 			got := callAll(t.Context(), bucketInMemory(t, "", func(w http.ResponseWriter, q *http.Request) {
@@ -114,7 +132,7 @@ func TestOnlyTransientFailuresOfReadsAreRetried(t *testing.T) {
 			for _, err := range got {
 				expectText(t, err, "TheCause")
 			}
-			if want := 2 + 2*attempts; requests.Load() != want || errors.Is(got[objects.Get], objects.ErrUnavailable) != (attempts > 1) {
+			if want := 4 * attempts; requests.Load() != want || errors.Is(got[objects.Get], objects.ErrUnavailable) != (attempts > 1) {
 				t.Errorf("status %d: got %v and %d requests, want %d", status, got[objects.Get], requests.Load(), want)
 			}
 		})
