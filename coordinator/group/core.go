@@ -36,7 +36,8 @@ type core struct {
 	// position is that of the last offset that was written to the log.
 	position int64
 	// rewoundTo is the image's LastRestart at the last rewindRestarted.
-	rewoundTo int64
+	rewoundTo     int64
+	memberRecords memberRecords
 	// producers are the transactional producers that are known, by id.
 	producers     map[int64]*producer
 	registrations registrations
@@ -55,7 +56,7 @@ type core struct {
 
 func newCore(random randomness) *core {
 	return &core{random: random, image: metadata.Empty(), groups: map[string]*group{}, producers: map[int64]*producer{},
-		retention: retention{horizons: map[msg.TopicPartition]*horizon{}}}
+		retention: retention{horizons: map[msg.TopicPartition]*horizon{}}, memberRecords: memberRecords{}}
 }
 
 // TakeEffects returns the effects since the previous call.

@@ -44,5 +44,5 @@
 //     and lag_history.go remembers that for an hour. backlog.go and backlog_reports.go make the metrics per group from it.
 //   - Limits: limits.go, memory.go, classic_memory.go, consumer_memory.go.
 //   - The log: record.go and record_*.go show the format of the records, and replay.go and replay_*.go read them.
-//     coordinators.go connects the core to package statelog.
+//     coordinators.go connects the core to package statelog. restored.go removes the members that a restore has brought.
 package group

@@ -85,6 +85,8 @@ type classicRequests interface {
 type lifecycle interface {
 	// resume starts the sessions of a group that was read from the log.
 	resume(c *core, g *group)
+	// removeRestored follows resume, and removes the members whose records came from a restore point (restored.go).
+	removeRestored(c *core, g *group, isRestored func(member string) bool)
 	// deadline returns the earliest time at which something is due in the group, or zero.
 	deadline() time.Time
 	// expire handles the deadlines that have passed.

@@ -32,6 +32,7 @@ func (c *core) replay(r record.Record) error {
 	if !k.Ok() {
 		return fmt.Errorf("the key of a group's record: %w", k.Complete())
 	}
+	c.memberRecords.note(version, id, k, r)
 	var err error
 	switch version {
 	case offsetKeyOld, offsetKey:
@@ -121,4 +122,5 @@ func (c *core) finishLoading(now time.Time) {
 	for _, g := range c.sorted() {
 		g.kind.resume(c, g)
 	}
+	c.removeRestoredMembers()
 }

@@ -77,7 +77,7 @@ func TestClustersAreRestoredFromPointsOfEarlierReleases(t *testing.T) {
 			check(t, n, 1)
 			checkFeatures(t, n, sasl)
 			checkTiered(t, n)
-			checkStreamsGroup(t, n)
+			expectStreamsGroup(t, n, "Empty in epoch 3")
 			checkBounds(t, n)
 			checkBilled(t, n, 1)
 

@@ -39,17 +39,22 @@ func writeStreamsGroup(t *testing.T, n *process.Node) {
 // checkStreamsGroup compares the group's description, and has its member continue without joining again.
 func checkStreamsGroup(t *testing.T, n *process.Node) {
 	t.Helper()
+	epoch := expectStreamsGroup(t, n, "Stable in epoch 2", "thread of process at shop:80", "zone=a", "runs 0 [0 1]")
+	heartbeat(t, n, &kmsg.StreamsGroupHeartbeatRequest{MemberEpoch: epoch, RebalanceTimeoutMillis: -1})
+}
+
+func expectStreamsGroup(t *testing.T, n *process.Node, state string, members ...string) (epoch int32) {
+	t.Helper()
 	q := &kmsg.StreamsGroupDescribeRequest{Groups: []string{application}}
 	response, err := q.RequestWith(patience(t), client(t, n).Broker(1))
 	must(t, err)
 	g := response.Groups[0]
 	must(t, kerr.ErrorForCode(g.ErrorCode))
-	want := []string{"Stable in epoch 2", "0 reads [plain]", "writes " + changelog,
-		"thread of process at shop:80", "zone=a", "runs 0 [0 1]"}
+	want := append([]string{state, "0 reads [plain]", "writes " + changelog}, members...)
 	if got := describeStreamsGroup(g); !slices.Equal(got, want) {
 		t.Fatalf("the streams group:\n got %q\nwant %q", got, want)
 	}
-	heartbeat(t, n, &kmsg.StreamsGroupHeartbeatRequest{MemberEpoch: g.Epoch, RebalanceTimeoutMillis: -1})
+	return g.Epoch
 }
 
 func describeStreamsGroup(g kmsg.StreamsGroupDescribeResponseGroup) (facts []string) {

@@ -89,7 +89,7 @@ var (
 	Jobs = &Kind{"finished jobs and delivery counts", row{
 		Link: with("if both clusters run Troupe 0.4 or later"), Switchover: yes, Failover: lags, Failback: yes,
 		Import: onlyStarts, Backup: onlyStarts, Fork: noGroups, Restore: yes}}
-	Members = &Kind{"group members", local("clients join again", shared, with("until their sessions time out"))}
+	Members = &Kind{"group members", local("clients join again", shared, no("clients join again"))}
 )
 
 // The kinds that belong to the cluster.
