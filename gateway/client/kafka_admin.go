@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // kafkaAdmin implements Admin over Kafka's protocol.
@@ -135,11 +136,16 @@ func (a *kafkaAdmin) SetTopicConfigs(ctx context.Context, topic string, configs 
 func (a *kafkaAdmin) Cluster(ctx context.Context) (ClusterInfo, error) {
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
-	m, err := a.cl.BrokerMetadata(ctx)
+	q := kmsg.NewPtrMetadataRequest() // franz-go's cache may be from before a restore
+	q.Topics = []kmsg.MetadataRequestTopic{}
+	m, err := q.RequestWith(ctx, a.franz)
 	if err != nil {
 		return ClusterInfo{}, wrapError("describing the cluster", err)
 	}
-	info := ClusterInfo{ID: m.Cluster, Controller: m.Controller}
+	info := ClusterInfo{Controller: m.ControllerID}
+	if m.ClusterID != nil {
+		info.ID = *m.ClusterID
+	}
 	for _, b := range m.Brokers {
 		n := NodeInfo{ID: b.NodeID, Address: fmt.Sprintf("%s:%d", b.Host, b.Port)}
 		if b.Rack != nil {

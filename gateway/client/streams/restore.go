@@ -51,14 +51,36 @@ func (s *session) openCopy(spec *storeSpec, name string, ends map[int32]int64) (
 		}
 		found = found || data != nil
 	}
+	cluster, err := store.Get(tagCluster)
+	if err != nil {
+		return nil, fmt.Errorf("reading the store %s: %w", name, err)
+	}
+	if len(cluster) > 0 && string(cluster) != s.cluster { // earlier releases have stored none
+		reason = "it is from another cluster, or from before a restore"
+	}
 	if reason == "" {
 		c.assign()
-		return c, nil
+		return c, c.write([]Entry{c.clusterEntry()})
 	}
 	if found {
 		s.log.Info("local state is discarded, as "+reason, "store", name)
 	}
 	return c, c.restart()
+}
+
+func (c *logCopy) clusterEntry() Entry { return Entry{tagCluster, []byte(c.session.cluster)} }
+
+// checkCluster ends a session that has outlived its cluster. A restored one has the same topic ids, and other records at the same offsets.
+func (s *session) checkCluster() error {
+	now, err := s.app.client.Admin().Cluster(s.base)
+	switch {
+	case s.base.Err() != nil:
+	case err != nil:
+		return sendError{err}
+	case now.ID != s.cluster:
+		return sendError{fmt.Errorf("the cluster's id has changed from %s to %s", s.cluster, now.ID)}
+	}
+	return nil
 }
 
 func (at *cursor) key() string { return tagCheckpoint + number(int64(at.partition)) }
@@ -93,7 +115,7 @@ func (c *logCopy) isStale(at *cursor) bool {
 }
 
 func (c *logCopy) restart() error {
-	var checkpoints []Entry
+	checkpoints := []Entry{c.clusterEntry()}
 	for _, at := range c.cursors {
 		at.next, at.asOf = 0, c.session.now
 		checkpoints = append(checkpoints, c.checkpoint(at))

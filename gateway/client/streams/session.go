@@ -158,6 +158,11 @@ func (s *session) await(busy bool) error {
 	}
 	select {
 	case r := <-s.rebalances:
+		if len(r.assigned) > 0 { // a restored group has no members, so nothing is committed before this
+			if err := s.checkCluster(); err != nil {
+				return err
+			}
+		}
 		return s.rebalance(r)
 	case <-s.member.Done():
 		return sendError{s.member.Err()}

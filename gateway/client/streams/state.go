@@ -8,9 +8,11 @@ import (
 	"strings"
 )
 
-// The first byte of a key says what the entry is. All but checkpoints are in the changelog with the same key and value, so this is a
+// The first byte of a key says what the entry is. All but the first two are in the changelog with the same key and value, so this is a
 // stored format. Numbers have eight bytes, big-endian.
 const (
+	// tagCluster is the only key of its kind. Its value is the id of the cluster that the checkpoints refer to.
+	tagCluster = "b"
 	// tagCheckpoint precedes a partition number (restore.go).
 	tagCheckpoint = "c"
 	// tagHeader is the only key of its kind. Its value is the clocks and then the signature of the step.

@@ -14,6 +14,7 @@ import (
 
 // layout is the topics of an application as a session has found them.
 type layout struct {
+	cluster    string
 	topics     map[string]client.TopicDetails
 	partitions map[*part]int32
 }
@@ -30,7 +31,11 @@ const futureLimit = "message.timestamp.after.max.ms"
 
 // prepareTopics checks the topics of the application's owner, and creates the internal ones.
 func (a *App) prepareTopics(ctx context.Context, parts []*part) (*layout, error) {
-	l := &layout{topics: map[string]client.TopicDetails{}, partitions: map[*part]int32{}}
+	cluster, err := a.client.Admin().Cluster(ctx)
+	if err != nil {
+		return nil, sendError{err}
+	}
+	l := &layout{cluster: cluster.ID, topics: map[string]client.TopicDetails{}, partitions: map[*part]int32{}}
 	for _, name := range a.externalTopics() {
 		details, err := a.awaitTopic(ctx, name)
 		if errors.Is(err, client.ErrUnknownTopic) {

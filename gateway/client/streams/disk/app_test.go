@@ -22,12 +22,16 @@ func TestAnInstanceThatRestartsRestoresOnlyWhatItsDirectoryLacks(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	for i, run := range []struct {
 		dir      string
+		cluster  string
 		restores bool
-	}{{first, false}, {first, false}, {second, true}, {first, true}} {
+	}{
+		{first, "", false}, {first, "", false}, {second, "", true}, {first, "", true},
+		{first, "original", false}, {first, "restored", true}, {first, "restored", false}, // a store without an id is trusted
+	} {
 		_, err := c.Publisher().Publish(t.Context(), client.Message{Topic: "words", Key: []byte("word"), Value: []byte{}})
 		must(t, err)
 		storage := openSmall(t, run.dir)
-		app := streams.New(c, topology, streams.WithStorage(storage), streams.CommitEvery(10*time.Millisecond))
+		app := streams.New(inCluster{c, run.cluster}, topology, streams.WithStorage(storage), streams.CommitEvery(10*time.Millisecond))
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() { ended <- app.Run(ctx) }()
@@ -44,4 +48,22 @@ func TestAnInstanceThatRestartsRestoresOnlyWhatItsDirectoryLacks(t *testing.T) {
 				run.restores)
 		}
 	}
+}
+
+// inCluster gives a client's cluster another id.
+type inCluster struct {
+	client.Client
+	id string
+}
+
+func (c inCluster) Unwrap() client.Client { return c.Client }
+func (c inCluster) Admin() client.Admin   { return adminInCluster{c.Client.Admin(), c.id} }
+
+type adminInCluster struct {
+	client.Admin
+	id string
+}
+
+func (a adminInCluster) Cluster(context.Context) (client.ClusterInfo, error) {
+	return client.ClusterInfo{ID: a.id}, nil
 }
