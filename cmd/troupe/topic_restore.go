@@ -80,12 +80,15 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 		r.name = r.backup.Topic
 	}
 	r.warnOfGaps()
-	if !r.dryRun {
+	if r.dryRun {
+		err = r.backup.WarnOfRetention(r.says, r.dir, r.backup.Configs, r.configs)
+	} else {
 		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		if err := r.create(ctx); err != nil {
-			return err
-		}
+		err = r.create(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	if r.asJSON {
 		return printJSON(out, struct {

@@ -71,9 +71,14 @@ type File struct {
 // Bytes returns the size of the files with records.
 func (b *Backup) Bytes() (n int64) {
 	for _, p := range b.Partitions {
-		for _, f := range p.Files {
-			n += f.Bytes
-		}
+		n += p.bytes()
+	}
+	return n
+}
+
+func (p *Partition) bytes() (n int64) {
+	for _, f := range p.Files {
+		n += f.Bytes
 	}
 	return n
 }

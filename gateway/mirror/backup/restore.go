@@ -86,7 +86,8 @@ func (r *restoring) create(ctx context.Context) (err error) {
 		return err
 	}
 	partitions := int32(len(r.backup.Partitions))
-	err = created(r.cluster.ValidateCreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(configs), r.Name))
+	validated, err := r.cluster.ValidateCreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(configs), r.Name)
+	err = created(validated, err)
 	if errors.Is(err, kerr.TopicAlreadyExists) && r.Name == msg.SchemasTopic {
 		return r.completeRegistry(ctx, err)
 	}
@@ -94,6 +95,9 @@ func (r *restoring) create(ctx context.Context) (err error) {
 		return err
 	}
 	if err := errors.Join(r.restoreSchemas(ctx, true), r.warnOfSchemas()); err != nil {
+		return err
+	}
+	if err := r.backup.WarnOfRetention(r.Says, r.Dir, configs, effectiveConfigs(validated[r.Name])); err != nil {
 		return err
 	}
 	staging := r.Name + auth.RestoringSuffix
