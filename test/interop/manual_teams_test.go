@@ -25,6 +25,7 @@ func TestManualSetsUpATeam(t *testing.T) {
 	m := newTerminal(t, []string{"TROUPE_BOOTSTRAP=" + listener, "TROUPE_OPERATOR=" + node.HTTP, "TROUPE_REGISTRY=http://" + node.HTTP,
 		"TROUPE_USER=admin", "TROUPE_PASSWORD=password-of-all", "TROUPE_NEW_PASSWORD=password-of-all"}, nil)
 	recipe := example(t, "secure/teams", "set-up-a-team", "sh")
+	recipe = strings.ReplaceAll(recipe, "replication.factor=3", "replication.factor=1") // for a single node
 	m.run(t, recipe+strings.ReplaceAll(recipe, "shop", "hr"))
 
 	m.env = append(m.env, "TROUPE_USER=shop")
