@@ -78,7 +78,7 @@ func (s *Store) Fork(name string, from *Offer, p ForkPlan) (last, term uint64, e
 		err = f.complete()
 	}
 	if err == nil {
-		err = f.install(name)
+		err = f.install(name, 0)
 	}
 	if err != nil {
 		return 0, 0, errors.Join(fmt.Errorf("forking %s: %w", from.log.name, err), s.Discard(staged))
@@ -262,7 +262,7 @@ func (f *fork) complete() error {
 }
 
 // install puts the log in place, as if another replica had sent it.
-func (f *fork) install(name string) error {
+func (f *fork) install(name string, firstTerm uint64) error {
 	state, err := f.state()
 	if err != nil {
 		return err
@@ -284,7 +284,7 @@ func (f *fork) install(name string) error {
 	if err := in.Seal(); err != nil {
 		return err
 	}
-	return f.store.Install(name, f.m, HardState{Term: f.m.Term, Commit: f.m.Last})
+	return f.store.Install(name, f.m, HardState{Term: max(f.m.Term, firstTerm), Commit: f.m.Last})
 }
 
 // state returns the aborted transactions that end before the fork does, and the owner's state.

@@ -25,6 +25,8 @@ type FoundPlan struct {
 	Compacted int64
 	// Term is that of the last entry if there are no frames.
 	Term uint64
+	// FirstTerm is the least term of the log's hard state, so that its first leader gets a higher one.
+	FirstTerm uint64
 	// State is that of a ForkPlan.
 	State func(last, term uint64) ([]byte, error)
 }
@@ -43,7 +45,7 @@ func (s *Store) Found(name string, p FoundPlan) (last uint64, err error) {
 	}
 	if err == nil {
 		f.describe()
-		err = f.install(name)
+		err = f.install(name, p.FirstTerm)
 	}
 	if err != nil {
 		return 0, errors.Join(err, s.Discard(staged))

@@ -43,6 +43,10 @@ type FoundLogs struct {
 	// Tiered leaves the records in the object store. Otherwise they are downloaded into files of at most SegmentBytes.
 	Tiered       bool  `json:"tiered,omitempty"`
 	SegmentBytes int64 `json:"segmentBytes,omitempty"`
+	// Epoch precedes the partitions' first leader epoch. Only the first request for a topic sets it.
+	Epoch int32 `json:"epoch,omitempty"`
+	// AllowGaps leaves out the records of objects that are missing or corrupt.
+	AllowGaps bool `json:"allowGaps,omitempty"`
 	// Logs is the response, in the order of Partitions.
 	Logs []FoundedLog `json:"-"`
 }
@@ -52,4 +56,7 @@ type FoundedLog struct {
 	// Last is the index of its last entry once it is durable, and 0 before.
 	Last       uint64 `json:"last,omitempty"`
 	Downloaded int64  `json:"downloaded,omitempty"`
+	// Epoch is the FoundLogs.Epoch that applies. Gaps are the offsets that were left out, once Last is set.
+	Epoch int32         `json:"epoch,omitempty"`
+	Gaps  []OffsetRange `json:"gaps,omitempty"`
 }

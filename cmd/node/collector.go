@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -96,7 +97,7 @@ func (m garbageMeter) Collect(to chan<- prometheus.Metric) {
 // restorePoints reads the metadata, so all nodes report the same, except for what only the controller knows.
 func (n *Node) restorePoints() doctor.RestorePoints {
 	image := n.Image()
-	p := doctor.RestorePoints{HasStore: image.StorageID() != "", AgeSeconds: -1,
+	p := doctor.RestorePoints{HasStore: image.StorageID() != "", Unclaimed: n.objects.isUnclaimed(), AgeSeconds: -1,
 		IntervalSeconds: n.configs().PointSchedule(image).Interval.Seconds()}
 	if newest := image.Collector().Point; newest.ID != "" {
 		p.AgeSeconds = n.o.Clock.Now().Sub(time.UnixMilli(newest.Time)).Abs().Seconds()
@@ -105,4 +106,17 @@ func (n *Node) restorePoints() doctor.RestorePoints {
 		p.Corrupt = published.PointsCorrupt
 	}
 	return p
+}
+
+// maxNamedObstacles bounds the doctor's findings when a node with many topics is down.
+const maxNamedObstacles = 5
+
+// topicsThatPreventPoints returns none for a cluster that takes no restore points.
+func (n *Node) topicsThatPreventPoints(sees func(topic string) bool) []string {
+	image := n.Image()
+	if image.Collector().Point.ID == "" && n.configs().PointSchedule(image).Interval == 0 {
+		return nil
+	}
+	names := slices.DeleteFunc(garbage.LeaderlessTopics(image, n.actors.host), func(name string) bool { return !sees(name) })
+	return names[:min(len(names), maxNamedObstacles)]
 }

@@ -32,6 +32,7 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		DeletionSuspended: n.Image().Collector().Suspended != "", RestorePoints: n.restorePoints(),
 		AwaitsAdoption: n.Image().Collector().RestoredFrom != "", UnseenGroupsClaims: n.authority.UnseenGroupsClaims(),
 	}
+	r.RestorePoints.Leaderless = n.topicsThatPreventPoints(sees)
 	for _, other := range n.Image().Nodes() {
 		if other.Draining && !other.Leaving {
 			r.Drained = append(r.Drained, other.ID)

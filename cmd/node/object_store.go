@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -115,6 +116,9 @@ func (s *objectStore) scheduleCheck(c clock.Clock, pause time.Duration, inDoubt 
 func (n *Node) noteStore(err error) {
 	switch {
 	case n.lifetime.running.Err() != nil:
+	case errors.Is(err, errUnclaimed) && !n.objects.isUnclaimed():
+		n.objects.failure.Store(&err)
+		n.log.Warn().Msg(err.Error())
 	case err != nil && n.objects.failure.Swap(&err) == nil:
 		n.log.Warn().Err(err).Msg("the object store can't be used: tiered records stay on the disk, and readers of older ones wait")
 	case err == nil && n.objects.failure.Swap(nil) != nil:
@@ -139,6 +143,9 @@ func (n *Node) checkStore(ctx context.Context, image *metadata.Image) error {
 	}
 	if !n.storeIsReported(image) {
 		n.reportStore(id)
+	}
+	if err := n.checkClaim(ctx); err != nil {
+		return err
 	}
 	return s.bound.ProbeWrites(ctx)
 }

@@ -46,6 +46,8 @@ type Options struct {
 	// RestoreFrom, unless it is zero, is the restore point in ObjectStore with which a new cluster begins, without the topics RestoreSkip.
 	RestoreFrom restore.Source
 	RestoreSkip []string
+	// RestoreAllowGaps and RestoreReadOnly are AllowGaps and ReadOnly of restore.ClusterOptions.
+	RestoreAllowGaps, RestoreReadOnly bool
 	// Kafka holds the listeners for Kafka clients, at least one.
 	Kafka []Listener
 	// HTTP is the HOST:PORT of the HTTP listener for operators, "" for none. Pprof enables profiles there.

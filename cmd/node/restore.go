@@ -20,6 +20,8 @@ func (o *Options) checkRestore() error {
 		return errors.New("--restore-from needs the --object-store that has the restore points")
 	case !o.restores() && len(o.RestoreSkip) > 0:
 		return errors.New("--restore-skip has no effect without --restore-from")
+	case !o.restores() && (o.RestoreAllowGaps || o.RestoreReadOnly):
+		return errors.New("--restore-allow-gaps and --restore-read-only have no effect without --restore-from")
 	}
 	return nil
 }
@@ -71,6 +73,7 @@ func (n *Node) restoreCluster(ctx context.Context) error {
 		return errors.New("the cluster is being restored, so this node needs its --object-store")
 	}
 	c := n.actors.restorer.Cluster(restore.ClusterOptions{From: n.o.RestoreFrom, Store: n.o.ObjectStore, Skip: n.o.RestoreSkip,
+		AllowGaps: n.o.RestoreAllowGaps, ReadOnly: n.o.RestoreReadOnly,
 		Directory: n.member.identity.Load().Directory, CheckAccess: n.o.checkAccess})
 	running, end := context.WithCancel(context.Background())
 	result := make(chan error, 1)

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/points"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -48,8 +48,8 @@ func (o *Options) recordAccess() string {
 	for _, l := range o.Kafka {
 		a.Kafka = append(a.Kafka, recordedListener{l.Name, l.Bind, o.protocolOf(l)})
 	}
-	for name, value := range o.Static {
-		if key, known := configs.Lookup(msg.BrokerResource, name); known && !key.Sensitive && accessConfig.MatchString(name) {
+	for name, value := range points.PublicConfigs(o.Static) {
+		if accessConfig.MatchString(name) {
 			a.Static[name] = value
 		}
 	}

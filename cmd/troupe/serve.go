@@ -177,7 +177,7 @@ func (s *settings) node(logs io.Writer) (node.Options, error) {
 			return o, fmt.Errorf("invalid --restore-from: %w", err)
 		}
 	}
-	o.RestoreSkip = input.Split(s.restoreSkip, ",")
+	o.RestoreSkip, o.RestoreAllowGaps, o.RestoreReadOnly = input.Split(s.restoreSkip, ","), s.restoreAllowGaps, s.restoreReadOnly
 	if o.CommitLogBytes, err = parseCommitLogSize(s.commitLogSize); err != nil {
 		return o, err
 	}

@@ -56,9 +56,12 @@ type settings struct {
 	objectStore   string
 	restoreFrom   string
 	restoreSkip   string
-	superUsers    string
-	users         string
-	kafkaConfig   map[string]string
+
+	restoreAllowGaps, restoreReadOnly bool
+
+	superUsers  string
+	users       string
+	kafkaConfig map[string]string
 
 	// origins holds the source of each setting in force. The names of Kafka configs are prefixed with "set.".
 	origins map[string]origin
@@ -354,4 +357,8 @@ func (s *settings) declareStore(f *pflag.FlagSet) {
 	f.StringVar(&s.restoreFrom, "restore-from", "",
 		"begin a new cluster with a restore point in --object-store, `ID[@POINT]`: a storage id, and a point's id or its latest time")
 	f.StringVar(&s.restoreSkip, "restore-skip", "", "the topics that --restore-from leaves out, `TOPIC,…`")
+	f.BoolVar(&s.restoreAllowGaps, "restore-allow-gaps", false,
+		"if objects of the restore point are missing or corrupt, restore the other records, and log the gaps")
+	f.BoolVar(&s.restoreReadOnly, "restore-read-only", false,
+		"restore without a claim in the store, so that nothing keeps a running original from deleting the objects")
 }

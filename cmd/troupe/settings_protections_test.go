@@ -102,7 +102,8 @@ func TestEverySettingIsClassifiedByWhetherItProtects(t *testing.T) {
 	// These may name other addresses, credentials or providers, but none turns authentication or TLS off.
 	harmless := strings.Fields(`config node-id data rack seeds kafka-advertise http http-hosts pprof peer peer-advertise nats nats-routes
 		nats-routes-advertise nats-websocket nats-connections nats-origins openid-issuer openid-client openid-secret openid-scopes users
-		log-level log-format memory memory-limit commit-log-size object-store restore-from restore-skip`)
+		log-level log-format memory memory-limit commit-log-size object-store restore-from restore-skip
+		restore-allow-gaps restore-read-only`)
 	examples := map[string]bool{}
 	for _, c := range weakenings {
 		examples[c.setting] = true

@@ -48,7 +48,7 @@ func (o *operator) adoptStore(c *cobra.Command, yes bool) (adminapi.Deletion, er
 	if yes {
 		return o.api().AdoptStore(c.Context(), "")
 	}
-	state, err := o.api().Deletion(c.Context())
+	state, err := o.api().CheckDeletion(c.Context())
 	if err != nil || state.Suspended == "" {
 		return state, err
 	}

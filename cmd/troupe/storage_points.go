@@ -58,16 +58,23 @@ func (s shell) storagePoints() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		var failures []error // of one cluster, which must not hide the others
 		for _, text := range sources {
 			from, err := restore.ParseSource(text)
 			if err != nil {
 				return misuse{err}
 			}
-			if err := l.add(c.Context(), store, from); err != nil {
-				return err
+			err = l.add(c.Context(), store, from)
+			if errors.Is(err, restore.ErrMoved) && len(sources) > 1 {
+				fmt.Fprintf(l.notes, "storage id %s is left out, since it was moved to another store\n", from.Storage)
+			} else if err != nil {
+				failures = append(failures, err)
 			}
 		}
-		return l.print(c.OutOrStdout())
+		if len(l.rows) > 0 || failures == nil {
+			failures = append(failures, l.print(c.OutOrStdout()))
+		}
+		return errors.Join(failures...)
 	}
 	c.Flags().BoolVar(&l.verify, "verify", false, "check that all objects of the points exist")
 	c.Flags().BoolVar(&l.deep, "verify-records", false, "also download all records, tiered ones too, and check their checksums")

@@ -21,7 +21,8 @@ func (s shell) storageRestore() *cobra.Command {
 		Short: "Bring a deleted or spoiled topic back from a restore point",
 		Long: "The topic gets the records, offsets and configs that it had in the newest point that has it. It appears when it is\n" +
 			"complete, and never replaces another one. The offsets of groups and the states of queues are not restored. If the command\n" +
-			"is interrupted, the node gives up after a minute. For the whole cluster, see serve --restore-from.",
+			"is interrupted, the node gives up after a minute. If the points are not one history, as when the topic was created again,\n" +
+			"it lists them, and needs --at. For the whole cluster, see serve --restore-from.",
 		Example: "  troupe storage restore orders\n  troupe storage restore orders --at 3h --as orders-before",
 		Args:    arguments(cobra.ExactArgs(1)),
 	}
@@ -55,6 +56,7 @@ func (s shell) storageRestore() *cobra.Command {
 	c.Flags().StringVar(&q.At, "at", "",
 		"the id of a `POINT`, or the latest time for one: 2006-01-02T15:04:05Z, or a duration ago such as 3h")
 	c.Flags().Var(assignments{&q.Configs}, "set", "a topic config that replaces that of the point, `KEY=VALUE`"+unitsHelp)
+	c.Flags().BoolVar(&q.AllowGaps, "allow-gaps", false, "if objects are missing or corrupt, restore the other records, and name the gaps")
 	return c
 }
 

@@ -166,6 +166,7 @@ func (a *actor) finish(c *actors.Context) {
 	before, newest, losses := a.core.garbage, a.core.state.Point, a.core.stats.PointLosses
 	a.core.schedule.trustsClock = a.TrustsClock()
 	err := a.core.finish(a.running.step, a.running.err, c.Now())
+	_, inherited := a.running.step.effect.(readResult)
 	a.running = nil
 	if err != nil && err.Error() != a.failure {
 		a.failure = err.Error()
@@ -177,7 +178,7 @@ func (a *actor) finish(c *actors.Context) {
 	if p := a.core.state.Point; p != newest {
 		c.Log().Info().Str("point", p.ID).Int("partitions", p.Partitions).Dur("pause_ms", p.Pause).Msg("took a restore point")
 	}
-	if garbage := a.core.garbage; garbage != before {
+	if garbage := a.core.garbage; garbage != before && !inherited {
 		a.failure = ""
 		c.Log().Info().Int("objects", len(garbage.objects)).Int("due", len(a.core.doomed)).Msg("marked the object store's garbage")
 		if a.Marked != nil {

@@ -33,7 +33,7 @@ func (c *core) nextOfClaim(now time.Time) *step {
 	}
 	switch {
 	case k.token == "":
-		return c.commitToken()
+		return c.commitToken(now)
 	case !k.stored:
 		return &step{put{claimsPrefix + k.token}, func(time.Time) error {
 			k.stored = true
@@ -42,14 +42,14 @@ func (c *core) nextOfClaim(now time.Time) *step {
 	case k.listedAt.IsZero():
 		return c.listClaims()
 	case now.Sub(k.listedAt) >= min(c.grace/4, time.Hour):
-		return c.commitToken()
+		return c.commitToken(now)
 	}
 	return nil
 }
 
 // commitToken comes before the PUT, or the next controller would take the claim for another cluster's.
-func (c *core) commitToken() *step {
-	state, token := c.state, c.newToken()
+func (c *core) commitToken(now time.Time) *step {
+	state, token := c.state, c.newToken()+c.handoverSuffix(now)
 	state.Claims = slices.Concat(state.Claims[max(0, len(state.Claims)+1-knownClaims):], []string{token})
 	return c.change(commit{state: state}, func() { c.claim = claim{token: token} })
 }
@@ -60,8 +60,7 @@ func (c *core) listClaims() *step {
 		k, known := &c.claim, c.state.Claims
 		k.listedAt, k.found = now, slices.Contains(keys, claimsPrefix+k.token)
 		for _, key := range keys {
-			// An interrupted write to a directory leaves a suffix.
-			at := slices.IndexFunc(known, func(token string) bool { return strings.HasPrefix(key, claimsPrefix+token) })
+			at := indexOfClaim(known, key)
 			if at < 0 {
 				k.foreign = append(k.foreign, key)
 			} else if k.found && at < len(known)-keptClaims && len(k.outdated) < requestsAtOnce {
@@ -70,6 +69,15 @@ func (c *core) listClaims() *step {
 		}
 		return nil
 	}}
+}
+
+// indexOfClaim returns the position of a claim's token, or -1. An interrupted write to a directory leaves a suffix.
+func indexOfClaim(tokens []string, key string) int {
+	return slices.IndexFunc(tokens, func(token string) bool { return strings.HasPrefix(key, claimsPrefix+token) })
+}
+
+func describeForeign(claims []string) string {
+	return fmt.Sprintf("the store has the unknown claim %q: a copy of this cluster uses it, or this cluster is a copy", slices.Min(claims))
 }
 
 // actOnClaims returns the steps that follow from a listing of the claims.
@@ -87,8 +95,7 @@ func (c *core) actOnClaims() *step {
 		state.Adopting = false
 		return c.change(commit{state: state}, func() { c.claim = claim{} })
 	case deletes && len(k.foreign) > 0:
-		return c.suspend(fmt.Sprintf("the store has the unknown claim %q: a copy of this cluster uses it, or this cluster is a copy",
-			slices.Min(k.foreign)))
+		return c.suspend(describeForeign(k.foreign))
 	case deletes && !k.found:
 		return c.suspend("the store's listing lacks the claim that was just written: it is incomplete, or a copy has adopted the store")
 	case len(k.outdated) > 0:

@@ -1,6 +1,7 @@
 package collector
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -19,6 +20,9 @@ type core struct {
 	garbage  *listing
 	markedAt time.Time
 	doomed   []string
+	// overdue is the id of the last point that this round would have expired, had its collector not been new.
+	overdue  string
+	handover handover
 	// failedAt is when a step last failed, and abandonedAt when a round last ended without a result.
 	failedAt, abandonedAt time.Time
 	// activeSince is when this node last became the controller. It is zero on other nodes.
@@ -61,11 +65,14 @@ func (c *core) next(now time.Time, image *metadata.Image) *step {
 	if c.activeSince.IsZero() {
 		c.activeSince = now
 	}
-	c.follow(image.Collector())
+	c.follow(image.Collector(), now)
 	if now.Sub(c.failedAt) < c.retryPause() {
 		return nil
 	}
 	if s := c.nextOfClaim(now); s != nil {
+		return s
+	}
+	if s := c.nextOfHandover(); s != nil {
 		return s
 	}
 	switch {
@@ -94,17 +101,26 @@ func (c *core) next(now time.Time, image *metadata.Image) *step {
 }
 
 // follow takes over what another collector, the controller or an operator has changed.
-func (c *core) follow(state msg.CollectorState) {
+func (c *core) follow(state msg.CollectorState, now time.Time) {
 	if state.Version == c.state.Version {
 		return
 	}
 	if state.Adoptions != c.state.Adoptions {
-		c.garbage, c.doomed, c.markedAt, c.stats.Garbage = nil, nil, time.Time{}, 0
+		c.forgetRound()
+	}
+	if n := len(state.Claims); n > 0 && !slices.Contains(c.state.Claims, state.Claims[n-1]) {
+		c.inherit(state.Claims[n-1], now)
 	}
 	if state.Marks != c.state.Marks || state.Point != c.state.Point || state.Declaring.ID != "" {
 		c.taking, c.entries = nil, nil
 	}
 	c.state, c.claim, c.round = state, claim{}, nil
+}
+
+// forgetRound discards the result of the last round, so that the next one is due, and deletes nothing.
+func (c *core) forgetRound() {
+	c.garbage, c.doomed, c.markedAt, c.stats.Garbage = nil, nil, time.Time{}, 0
+	c.overdue, c.handover = "", handover{}
 }
 
 // standBy notes that another node is the controller.
@@ -122,7 +138,7 @@ func (c *core) finish(s *step, err error, now time.Time) error {
 		c.taking.fail(err)
 		return nil
 	}
-	if c.schedule.wanted != 0 && c.round == nil { // a claim or a declaration holds up the point
+	if c.schedule.wanted != 0 && (c.round == nil || c.state.Declaring.ID != "") { // a claim or a declaration holds up the point
 		c.notePointFailure(err)
 	}
 	c.failedAt, c.stalled = now, true

@@ -18,11 +18,12 @@ const day = 24 * time.Hour
 // world carries out the steps of a core, for one partition whose manifest lists nothing. test/sim has the rules that need a cluster.
 type world struct {
 	*testing.T
-	core   core
-	now    time.Time
-	image  *metadata.Image
-	keys   []string
-	leader msg.ObjectReport
+	core    core
+	now     time.Time
+	image   *metadata.Image
+	keys    []string
+	leader  msg.ObjectReport
+	results map[string]result
 	// before is called with each effect, and may make it fail.
 	before func(effect any) error
 }
@@ -34,7 +35,7 @@ func keyOf(sequence int) string {
 func newWorld(t *testing.T, keys ...string) *world {
 	w := &world{T: t, now: time.Unix(0, 0), image: metadata.Empty(), keys: keys, before: func(any) error { return nil }}
 	w.core = core{grace: day, newToken: func() string { return fmt.Sprintf("%016d", w.image.Collector().Version) }}
-	w.leader.ID.Topic = msg.TopicID{7}
+	w.leader.ID.Topic, w.results = msg.TopicID{7}, map[string]result{}
 	w.apply(metadata.ClusterFounded{ClusterID: "c", Level: 1}, metadata.NodeRegistered{Registration: msg.Registration{ID: 1}},
 		metadata.RaftIDsIssued{Next: 2}, metadata.TopicCreated{ID: w.leader.ID.Topic, Name: "t"},
 		metadata.PartitionCreated{Topic: w.leader.ID.Topic, Replicas: []metadata.Replica{{Node: 1, RaftID: 1}}})
@@ -82,6 +83,10 @@ func (w *world) perform(effect any) {
 		for _, m := range e.manifests {
 			e.visit(m.Key)
 		}
+	case writeResult:
+		w.keys, w.results[e.stored.Key] = append(w.keys, e.stored.Key), *e.result
+	case readResult:
+		*e.into = w.results[e.stored.Key]
 	case remove:
 		w.keys = slices.DeleteFunc(w.keys, func(key string) bool { return slices.Contains(e.keys, key) })
 	}
@@ -89,7 +94,7 @@ func (w *world) perform(effect any) {
 
 func (w *world) wantObjects(want ...string) {
 	w.Helper()
-	got := slices.DeleteFunc(slices.Clone(w.keys), func(key string) bool { return strings.HasPrefix(key, claimsPrefix) })
+	got := slices.DeleteFunc(slices.Clone(w.keys), func(key string) bool { return strings.HasPrefix(key, claimsPrefix) || isResult(key) })
 	if !slices.Equal(got, want) {
 		w.Fatalf("got the objects %v, want %v", got, want)
 	}

@@ -12,8 +12,8 @@
 //     in flight, is garbage. What was not listed may be lost (losses.go).
 //  5. Check the claims, and delete what was garbage in the previous round, too.
 //
-// The next round begins a grace period later, by this process' monotonic clock. Garbage is remembered only in memory, so a new
-// controller waits a whole period. Since garbage stays garbage, the late DELETE of a deposed controller is harmless.
+// The next round begins a grace period later, by monotonic clocks. A new controller takes over the last result, and waits for the rest
+// of its period (handover.go). Since garbage stays garbage, the late DELETE of a deposed controller is harmless.
 //
 // # Claims
 //
@@ -31,9 +31,9 @@
 //  2. The nodes upload what the last point lacks (partitions/upload/point.go).
 //  3. Write the root (package points), commit it as Declaring, declare it in the store, and commit it as Point.
 //
-// A point is taken between two rounds, and the mark of another collector fails it. So nothing that it writes or shares can be taken for
-// garbage before it is declared. From then on it is live until its declaration is deleted, whichever cluster has written that. Points
-// continue while deletion is suspended, and none expires.
+// A point is taken between two rounds, or while one only reads, and the mark of another collector fails it. So nothing that it writes or
+// shares can be taken for garbage before it is declared. From then on it is live until its declaration is deleted, whichever cluster has
+// written that. Points continue while deletion is suspended, and none expires.
 //
 // Reading order: steps.go has the effects; core.go chooses the next one, from claims.go or round.go; listing.go is a round's memory.
 // schedule.go begins and expires points, and taking.go has their steps. actor.go, perform.go and perform_points.go carry steps out.

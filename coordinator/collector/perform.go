@@ -77,6 +77,14 @@ func (o *Options) perform(r *running) {
 		for _, key := range e.keys {
 			job(func() error { return o.Store.Delete(o.Context, key) })
 		}
+	case writeResult:
+		job(func() (err error) {
+			put := func(key string, data []byte) error { return o.Store.Put(o.Context, key, data) }
+			*e.stored, err = remote.WriteJSON(remote.From(o.Context, o.Store), put, resultMagic, e.stored.Key, e.result)
+			return err
+		})
+	case readResult:
+		job(func() error { return remote.ReadJSON(remote.From(o.Context, o.Store), resultMagic, e.stored, e.into) })
 	default:
 		o.performForPoints(r, job)
 	}

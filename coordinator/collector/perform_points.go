@@ -2,7 +2,6 @@ package collector
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -79,13 +78,14 @@ func (o *Options) send(node msg.NodeID, actor string, q request, done func(error
 // runBarrier holds commits, has the stages report, and releases commits whatever has happened. It is one effect, so that nothing else of
 // the collector can prolong the pause.
 func (o *Options) runBarrier(b *barrier, done func(error)) {
-	for _, id := range slices.Concat(b.coordinators, slices.Concat(b.stages...)) {
-		l, known := o.Directory.Leadership(id)
-		if !known || l.Leader == msg.NoNode {
-			done(failureOf(o.Image(), id, errors.New("it has no leader")))
+	image := o.Image()
+	for _, id := range b.partitions() {
+		leader, lives := leaderOf(image, o.Directory, id)
+		if !lives {
+			done(leaderlessError(image, id))
 			return
 		}
-		b.leaders[id] = l.Leader
+		b.leaders[id] = leader
 	}
 	release := func(failure error) {
 		o.askCoordinators(b, msg.HoldCommits{Point: b.point, Release: true}, func(err error) { done(cmp.Or(failure, err)) })

@@ -3,6 +3,7 @@ package collector
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -222,5 +223,28 @@ func TestLostManifestOfAPointStopsDeletionButNotTheSearchForLosses(t *testing.T)
 	err := o.auditManifest(&running{}, e, remote.Ref{Key: remote.Key{}.String(), Size: 100})
 	if err != nil || e.audit.lostManifest == nil {
 		t.Errorf("got %v for the step and %v for the round, want an error only for the round", err, e.audit.lostManifest)
+	}
+}
+
+// staleLeaders names node 1 as every leader.
+type staleLeaders struct{ msg.Directory }
+
+func (staleLeaders) Leadership(msg.TopicPartition) (msg.Leadership, bool) {
+	return msg.Leadership{Leader: 1}, true
+}
+
+func TestPointNamesTheTopicWhoseOnlyNodeIsDown(t *testing.T) {
+	w := newPointWorld(t)
+	w.apply(metadata.NodeFenced{Node: 1})
+	o := Options{Image: func() *metadata.Image { return w.image }, Directory: staleLeaders{}}
+	var got error
+	o.runBarrier(newBarrier(1, w.image), func(err error) { got = err })
+	if want := "`troupe topic alter t --set restore.points.exclude=true`"; !strings.Contains(fmt.Sprint(got), want) {
+		t.Errorf("got %v, want %s", got, want)
+	}
+	before := LeaderlessTopics(w.image, o.Directory)
+	w.apply(metadata.SetConfig(msg.TopicResource, "t", "restore.points.exclude", "true"))
+	if after := LeaderlessTopics(w.image, o.Directory); len(before) != 1 || len(after) != 0 {
+		t.Errorf("got %v, and %v after the remedy, want t and then none", before, after)
 	}
 }

@@ -12,8 +12,14 @@ import (
 	"github.com/troupe/troupe/wal/remote"
 )
 
-// deletionsPerRound bounds the memory for keys. The other garbage is left to later rounds.
 const deletionsPerRound = 1 << 20
+
+// maxDeletions bounds the memory for keys, and leaves the other garbage to later rounds. It grows with the listing, so no rate of garbage
+// can outgrow it.
+func maxDeletions(listed int) int { return deletionsPerRound + listed/4 }
+
+// maxUnread is the number of manifests from which on they are read before the next point adds its own.
+const maxUnread = 16 * requestsAtOnce
 
 // round is one search for garbage, from the end of its listing on.
 type round struct {
@@ -22,6 +28,8 @@ type round struct {
 	audit   audit
 	// candidates are the listed keys that were garbage in the previous round.
 	candidates []string
+	// results are the keys of what earlier rounds have handed over.
+	results []string
 	// terms has the greatest term in each partition's keys. ahead describes one that its leader has not reached.
 	terms        map[msg.TopicPartition]uint64
 	ahead        string
@@ -33,10 +41,11 @@ type round struct {
 	marked   bool
 
 	// hasPoints is set until the restore points are listed. declared are those that have yet to be read, or as the first expired ones
-	// to be deleted. shared are the keys of their manifests.
+	// to be deleted. shared are the keys of the last one's manifests.
 	hasPoints bool
 	declared  []points.Declaration
 	expired   int
+	overdue   string // see core.overdue
 	shared    map[string]bool
 	lost      map[msg.TopicPartition]int64 // see core.lost
 }
@@ -59,6 +68,9 @@ func (c *core) beginRound(now time.Time) *step {
 // add takes a listed key. One that no upload has written is left alone: it may be a user's, or a later release's.
 func (r *round) add(key string, garbage *listing) {
 	r.hasPoints = r.hasPoints || strings.HasPrefix(key, points.Prefix)
+	if isResult(key) && len(r.results) < requestsAtOnce {
+		r.results = append(r.results, key)
+	}
 	k, ok := remote.ParseKey(key)
 	if !ok {
 		return
@@ -66,13 +78,20 @@ func (r *round) add(key string, garbage *listing) {
 	r.listing.add(key, k.Prefix())
 	id := msg.TopicPartition{Topic: k.Topic, Partition: k.Partition}
 	r.terms[id] = max(r.terms[id], k.Term)
-	if garbage.has(key) && len(r.candidates) < deletionsPerRound {
+	if garbage.has(key) && len(r.candidates) < maxDeletions(len(r.listing.objects)) {
 		r.candidates = append(r.candidates, key)
 	}
 }
 
+// onlyReads reports whether the round's result is settled, and merely has to be read from immutable objects. A point that is taken now
+// can share no more than one after the round.
+func (r *round) onlyReads() bool { return r.marked && !r.hasPoints && r.expired == 0 }
+
 func (c *core) nextOfRound(image *metadata.Image) *step {
 	r := c.round
+	if r.onlyReads() && len(r.unread) > maxUnread {
+		return c.readManifests()
+	}
 	if r.marked {
 		if s := c.nextOfDeclared(); s != nil {
 			return s
@@ -167,7 +186,8 @@ func (c *core) endRound(now time.Time) {
 	r := c.round
 	c.round, c.garbage, c.markedAt = nil, r.listing.rest(r.uploads), now
 	c.doomed = slices.DeleteFunc(r.candidates, func(key string) bool { return !c.garbage.has(key) })
-	c.stats.Garbage = len(c.garbage.objects)
+	c.stats.Garbage, c.overdue = len(c.garbage.objects), r.overdue
+	c.handover = handover{unwritten: c.stats.Garbage > len(c.doomed) || c.overdue != "", outdated: r.results}
 	if len(c.doomed) > 0 {
 		c.claim = claim{} // another cluster has had the whole grace period to show itself
 	}

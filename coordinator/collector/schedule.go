@@ -19,7 +19,7 @@ const (
 	// The pause after a failed attempt doubles between these, since each attempt may hold commits. An operator waits only for the first.
 	firstPointBackoff = 2 * time.Second
 	lastPointBackoff  = 5 * time.Minute
-	// collectorsTurn is how long deletions may delay the next point after an attempt, so that slow points don't starve them.
+	// collectorsTurn is how long a round may delay the next point after an attempt, so that slow points don't starve it.
 	collectorsTurn = time.Minute
 )
 
@@ -64,12 +64,12 @@ func (c *core) request(q *msg.TakePoint, now time.Time, image *metadata.Image) e
 	return nil
 }
 
-// pointIsDue reports whether an attempt begins now. A round that makes progress ends first.
+// pointIsDue reports whether an attempt begins now. It waits for a round that makes progress, until that only reads.
 func (c *core) pointIsDue(now time.Time, image *metadata.Image) bool {
 	s := &c.schedule
 	paused := now.Sub(s.endedAt)
 	hasGarbage := c.state.Suspended == "" && (len(c.doomed) > 0 || now.Sub(c.markedAt) >= c.grace)
-	if !c.stalled && (c.round != nil || hasGarbage && paused < collectorsTurn) {
+	if !c.stalled && (c.round != nil && !c.round.onlyReads() || hasGarbage && paused < collectorsTurn) {
 		return false
 	}
 	requested := s.wanted != 0 && s.wanted != now.UnixMilli()+1 && paused >= min(s.backoff, firstPointBackoff)
@@ -92,6 +92,7 @@ func (c *core) nextOfDeclared() *step {
 	case r.hasPoints:
 		return &step{listPoints{&r.declared}, func(now time.Time) error {
 			r.hasPoints, r.expired = false, c.countExpired(r.declared, now)
+			c.deferExpiry(now)
 			return nil
 		}}
 	case len(r.declared) == 0:
@@ -112,15 +113,24 @@ func (c *core) nextOfDeclared() *step {
 }
 
 // countExpired returns how many of the oldest points have expired. The store's newest point stays, and so does this cluster's.
-// As for objects, a new collector first waits for the claims of others: it may run on a fresh copy of another cluster's disks.
 func (c *core) countExpired(declared []points.Declaration, now time.Time) int {
-	if len(declared) == 0 || !c.schedule.trustsClock || now.Sub(c.activeSince) < c.grace {
+	if len(declared) == 0 || !c.schedule.trustsClock {
 		return 0
 	}
 	return slices.IndexFunc(declared, func(d points.Declaration) bool {
 		isNewest := d == declared[len(declared)-1] || d.ID == c.state.Point.ID
 		return isNewest || now.Sub(d.Time) < c.schedule.Retention
 	})
+}
+
+// deferExpiry has a new collector wait for the claims of others, as for objects: it may run on a fresh copy of another cluster's disks.
+// It expires only the points that the previous round has found expired too, a grace period ago.
+func (c *core) deferExpiry(now time.Time) {
+	r := c.round
+	for now.Sub(c.activeSince) < c.grace && r.expired > 0 && r.declared[r.expired-1].ID > c.overdue {
+		r.expired--
+		r.overdue = max(r.overdue, r.declared[r.expired].ID)
+	}
 }
 
 func (r *round) keepPoint(point msg.RestorePoint, root *points.Root) {
@@ -139,16 +149,18 @@ func (c *core) keepEntries() {
 
 // keepManifests has the manifests of a point read. Most of them are also those of the next point.
 func (r *round) keepManifests(root *points.Root) {
+	own := map[string]bool{}
 	for _, manifest := range root.Manifests() {
+		own[manifest.Key] = true
 		if !r.shared[manifest.Key] {
-			r.shared[manifest.Key] = true
 			r.unread = append(r.unread, manifest)
 			r.keep(manifest.Key)
 		}
 	}
+	r.shared = own
 }
 
-// keep takes a key that is in use. No point is taken during a round, so the listing must have all keys of points.
+// keep takes a key that is in use. A round reads only points from before its listing, so that must have all their keys.
 func (r *round) keep(key string) {
 	if r.listing.has(key) {
 		r.listing.keep(key)

@@ -40,6 +40,15 @@ type (
 		audit     *audit
 	}
 	remove struct{ keys []string }
+	// writeResult sets the size in stored.
+	writeResult struct {
+		stored *remote.Ref
+		result *result
+	}
+	readResult struct {
+		stored remote.Ref
+		into   *result
+	}
 )
 
 // The effects of restore points.

@@ -40,9 +40,12 @@ type taking struct {
 	failure  error
 }
 
-// beginPoint cancels a stalled round, since its reports could omit a manifest that the point shares.
+// beginPoint cancels a stalled round, since its reports could omit a manifest that the point shares. One that only reads is paused.
 func (c *core) beginPoint() {
-	c.taking, c.round, c.stalled = &taking{random: hash(c.newToken())}, nil, false
+	if c.stalled {
+		c.round = nil
+	}
+	c.taking, c.stalled = &taking{random: hash(c.newToken())}, false
 	if c.entries == nil {
 		c.entries = map[msg.TopicPartition]msg.PointPartition{}
 	}
@@ -148,6 +151,10 @@ func newBarrier(point uint64, image *metadata.Image) *barrier {
 	}
 	return &barrier{point: point, coordinators: coordinators, stages: [][]msg.TopicPartition{offsets, records, schemas},
 		leaders: map[msg.TopicPartition]msg.NodeID{}}
+}
+
+func (b *barrier) partitions() []msg.TopicPartition {
+	return slices.Concat(b.coordinators, slices.Concat(b.stages...))
 }
 
 func (b *barrier) byLeader(partitions []msg.TopicPartition) map[msg.NodeID][]msg.TopicPartition {

@@ -53,6 +53,19 @@ func TestRootHasNoSecrets(t *testing.T) {
 	}
 }
 
+func TestRootHasNoCredentialsOfURLs(t *testing.T) {
+	const url = "https://user:hush@idp.invalid/keys?key=hush"
+	draft := metadata.Empty().Draft()
+	must(t, draft.Apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.RestoreLevel}))
+	must(t, draft.Apply(metadata.SetConfig(msg.BrokerResource, "", configs.LinkTokenURLs, url)))
+	must(t, draft.Apply(metadata.LinkSet{ClusterLink: msg.ClusterLink{Name: "l", Credentials: msg.LinkCredentials{TokenURL: url}}}))
+	static := map[string]string{"sasl.oauthbearer.jwks.endpoint.url": url, "listener.name.a.sasl.oauthbearer.jwks.endpoint.url": url}
+	text, err := json.Marshal(NewRoot(draft.Image(), configs.Node{Static: static}, nil))
+	if err != nil || strings.Contains(string(text), "hush") {
+		t.Errorf("got %s, %v, want no secret", text, err)
+	}
+}
+
 // Never change testdata/v1: see docs/CONTRIBUTING.md.
 func TestNewAndStoredPointsAreRead(t *testing.T) {
 	dir, at := *writeTo, time.UnixMilli(1_800_000_000_123)

@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/redact"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/wal/objects"
@@ -39,12 +41,7 @@ type encodedRecord struct {
 
 // NewRoot returns the root of a point that a node has taken.
 func NewRoot(image *metadata.Image, node configs.Node, partitions []msg.PointPartition) *Root {
-	root := &Root{Node: node.ID, Static: map[string]string{}, Partitions: partitions}
-	for name, value := range node.Static {
-		if isPublic(name) {
-			root.Static[name] = value
-		}
-	}
+	root := &Root{Node: node.ID, Static: PublicConfigs(node.Static), Partitions: partitions}
 	for _, r := range image.Snapshot() {
 		if kept := withoutSecrets(r); kept != nil {
 			encoded := metadata.Encode(kept)
@@ -54,10 +51,21 @@ func NewRoot(image *metadata.Image, node configs.Node, partitions []msg.PointPar
 	return root
 }
 
-// isPublic reports whether a broker config is known to be no secret.
-func isPublic(name string) bool {
-	key, known := configs.Lookup(msg.BrokerResource, name)
-	return known && !key.Sensitive
+// PublicConfigs returns the broker configs that are known to be no secrets, without the credentials in their URLs.
+func PublicConfigs(all map[string]string) map[string]string {
+	public := map[string]string{}
+	for name, value := range all {
+		if key, known := configs.Lookup(msg.BrokerResource, name); known && !key.Sensitive {
+			public[name] = key.Redact(value)
+		}
+	}
+	return public
+}
+
+// isPublic reports whether all of a broker config is public. A restore must not set a part of a value.
+func isPublic(name, value string) bool {
+	config := map[string]string{name: value}
+	return maps.Equal(PublicConfigs(config), config)
 }
 
 // withoutSecrets returns what a root has of a record, or nil.
@@ -68,9 +76,10 @@ func withoutSecrets(r metadata.Record) metadata.Record {
 		return r
 	case metadata.LinkSet:
 		r.Credentials.Password, r.Credentials.Key, r.Credentials.Extensions = "", "", ""
+		r.Credentials.TokenURL, r.Settings.Bootstrap = redact.URLs(r.Credentials.TokenURL), redact.URLs(r.Settings.Bootstrap)
 		return r
 	case metadata.ConfigSet:
-		if r == metadata.SetConfig(msg.BrokerResource, r.Name, r.Key, r.Value) && !isPublic(r.Key) {
+		if r == metadata.SetConfig(msg.BrokerResource, r.Name, r.Key, r.Value) && !isPublic(r.Key, r.Value) {
 			return nil
 		}
 	case metadata.TokenIssued, metadata.CollectorChanged:

@@ -14,23 +14,28 @@ import (
 // adoptAttempts is how often an adoption is tried if the collector changes its state at the same time.
 const adoptAttempts = 10
 
-func describeDeletion(c *admin.Client, _ *http.Request) (any, error) {
+// describeDeletion needs the store only with the parameter "check".
+func (s ObjectStore) describeDeletion(c *admin.Client, q *http.Request) (any, error) {
+	if q.URL.Query().Has("check") {
+		state, err := s.CheckDeletion(q.Context())
+		return adminapi.Deletion{Suspended: state.Suspended}, err
+	}
 	return adminapi.Deletion{Suspended: c.Image().Collector().Suspended}, nil
 }
 
-// adoptStore resumes deletion. With the parameter "reason", it does so only if the operator has seen every reason not to.
-func adoptStore(c *admin.Client, q *http.Request) (any, error) {
+// adopt resumes deletion. With the parameter "reason", it does so only if the operator has seen every reason not to.
+func (s ObjectStore) adopt(c *admin.Client, q *http.Request) (any, error) {
 	confirmed := q.URL.Query().Get("reason")
 	for attempt := 1; ; attempt++ {
-		state := c.Image().Collector()
-		if state.Suspended == "" {
-			return adminapi.Deletion{}, nil
+		state, err := s.CheckDeletion(q.Context())
+		if err != nil || state.Suspended == "" {
+			return adminapi.Deletion{}, err
 		}
 		if confirmed != "" && confirmed != state.Suspended {
 			return nil, msg.Errorf(kerr.InvalidRequest, "nothing was changed, since the reason is not the one that was confirmed; "+
 				"check it and try again: deletion is suspended because %s", state.Suspended)
 		}
-		_, err := admin.Await(c, adminTimeout, func() *msg.AlterCollector { return &msg.AlterCollector{State: state.Adopted()} })
+		_, err = admin.Await(c, adminTimeout, func() *msg.AlterCollector { return &msg.AlterCollector{State: state.Adopted()} })
 		if attempt == adoptAttempts || !errors.Is(err, kerr.InvalidUpdateVersion) {
 			return adminapi.Deletion{Suspended: state.Suspended}, err
 		}

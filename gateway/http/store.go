@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
@@ -13,6 +14,8 @@ type ObjectStore struct {
 	Describe func() adminapi.Store
 	// Replace has the contract of adminapi.Client.ReplaceStore.
 	Replace func(context.Context) error
+	// CheckDeletion returns the collector's state as it will be once the collector has seen the store's present claims.
+	CheckDeletion func(context.Context) (msg.CollectorState, error)
 }
 
 func (s ObjectStore) describe(*admin.Client, *http.Request) (any, error) { return s.Describe(), nil }

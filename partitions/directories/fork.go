@@ -35,7 +35,8 @@ func (s *Set) Found(log string, p wal.FoundPlan) (last uint64, err error) {
 	d, _, err := s.locate(log)
 	isNew := d == nil
 	if err == nil && isNew {
-		d, err = s.create(log)
+		d, err = s.create(log, p.Bytes)
+		defer d.founding.Add(-p.Bytes)
 	}
 	if err != nil {
 		return 0, err

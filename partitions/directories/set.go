@@ -66,9 +66,11 @@ type Set struct {
 // directory is a Directory in use. The store is nil if it could not be opened.
 type directory struct {
 	Directory
-	store  *wal.Store
-	logs   atomic.Int64
-	failed atomic.Pointer[error]
+	store *wal.Store
+	logs  atomic.Int64
+	// founding is the size of the logs that Found is making.
+	founding atomic.Int64
+	failed   atomic.Pointer[error]
 }
 
 // err returns why the directory can't be used, or nil.
@@ -273,24 +275,25 @@ func (s *Set) Open(log string) (partitions.Log, error) {
 	case lost:
 		return s.openMissing(log)
 	case d == nil:
-		if d, err = s.create(log); err != nil {
+		if d, err = s.create(log, 0); err != nil {
 			return nil, err
 		}
 	}
 	return partitions.OnDisk(d.store).Open(log)
 }
 
-// create chooses the directory of a new log. The caller holds the log's lock.
-func (s *Set) create(log string) (*directory, error) {
+// create chooses the directory of a new log, and adds its initial size to founding. The caller holds the log's lock.
+func (s *Set) create(log string, bytes int64) (*directory, error) {
 	s.mu.Lock()
 	d := s.wanted[log]
 	delete(s.wanted, log)
 	if log == s.o.Pinned {
 		d = s.dirs[0]
 	} else if d == nil || d.err() != nil {
-		d = s.choose()
+		d = s.choose(bytes)
 	}
 	d.logs.Add(1) // at once, as others are created at the same time
+	d.founding.Add(bytes)
 	s.mu.Unlock()
 	if d == s.dirs[0] {
 		return d, nil
@@ -298,7 +301,7 @@ func (s *Set) create(log string) (*directory, error) {
 	return d, s.placement.record(log, d.ID)
 }
 
-func (s *Set) choose() *directory {
+func (s *Set) choose(bytes int64) *directory {
 	var usable []*directory
 	var from []candidate
 	for _, d := range s.dirs {
@@ -308,6 +311,9 @@ func (s *Set) choose() *directory {
 		c := candidate{logs: int(d.logs.Load())}
 		if d.store.Room(1) == nil {
 			c.free, _, _ = s.o.Disk.Space(d.Path) // 0 after an error: full
+		}
+		if bytes > 0 {
+			c.free -= d.store.Reserve() + d.founding.Load() + bytes
 		}
 		usable, from = append(usable, d), append(from, c)
 	}
@@ -395,7 +401,7 @@ func (s *Set) storeOf(log string) (*wal.Store, error) {
 		return nil, err
 	}
 	if d == nil && !lost {
-		d, err = s.create(log)
+		d, err = s.create(log, 0)
 	}
 	if d == nil || err != nil {
 		return nil, errors.Join(fmt.Errorf("the data directory of %s is missing", log), err)

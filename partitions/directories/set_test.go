@@ -337,3 +337,15 @@ func TestLogOfMissingDirectoryIsKnownToBeLost(t *testing.T) {
 		t.Errorf("there are the logs %v, want only one copy of each", logs)
 	}
 }
+
+func TestRestoredLogGoesToADirectoryWithRoomForIt(t *testing.T) {
+	m := boot(t, t.TempDir(), "a", "b")
+	defer m.Close()
+	m.disk.set(func() { m.disk.free = map[string]int{"b": 500} })
+	for _, log := range []string{"x-0", "x-1"} {
+		_, err := m.Found(log, wal.FoundPlan{Bytes: 50 << 20, Term: 1, State: func(_, _ uint64) ([]byte, error) { return []byte{1}, nil }})
+		if err != nil || m.at(log) != "b" {
+			t.Errorf("%s: got %v and the directory %s, want b", log, err, m.at(log))
+		}
+	}
+}

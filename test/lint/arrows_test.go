@@ -40,7 +40,7 @@ var arrows = []struct {
 		"partitions/upload", "partitions/repair", "partitions/leadership"}},
 	{"coordinator/metadata", []string{"actors", "wal/record", "coordinator/metadata"}},
 	{"coordinator/collector", []string{"actors", "wal/objects", "wal/remote", "coordinator/metadata", "coordinator/points"}},
-	{"coordinator/points", []string{"actors/msg", "wal/objects", "wal/record", "wal/remote", "coordinator/metadata"}},
+	{"coordinator/points", []string{"actors/msg", "actors/redact", "wal/objects", "wal/record", "wal/remote", "coordinator/metadata"}},
 	{"coordinator", []string{"actors", "wal/record", "coordinator/metadata", "coordinator/statelog", "coordinator/planner"}},
 	{"gateway/broker/model", []string{"actors/msg", "wal/record"}},
 	{"gateway/broker/activity", []string{"actors", "gateway/auth"}},

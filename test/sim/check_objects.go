@@ -19,9 +19,9 @@ type objectsKept struct {
 	needs  map[msg.TopicPartition]needed
 	// dropped are the topics whose deletion was requested.
 	dropped map[msg.TopicID]bool
-	// garbage are the keys that the original has ever marked, and marks has when each process first did.
+	// garbage are the keys that the original has ever marked, and marks has when a collector first did since an adoption.
 	garbage map[string]bool
-	marks   map[markOf]markedAt
+	marks   map[markOf]time.Time
 	// onlyCopies hold what a rollback has lost. They must stay until an adoption.
 	onlyCopies []string
 	// claims counts the original's new claims since it was copied.
@@ -44,12 +44,7 @@ type needed struct {
 }
 
 type markOf struct {
-	by  *life
-	key string
-}
-
-type markedAt struct {
-	time      time.Time
+	key       string
 	adoptions int64
 }
 
@@ -58,7 +53,7 @@ const bystander = "notes.txt"
 
 func newObjectsKept(b *bucket) objectsKept {
 	return objectsKept{bucket: b, needs: map[msg.TopicPartition]needed{}, dropped: map[msg.TopicID]bool{}, garbage: map[string]bool{},
-		marks: map[markOf]markedAt{}, lost: map[string]int64{}, localStarts: map[tieredReplica]int64{}}
+		marks: map[markOf]time.Time{}, lost: map[string]int64{}, localStarts: map[tieredReplica]int64{}}
 }
 
 // saw is called with each partition that has published a view, in the original and in its copy.
@@ -162,14 +157,14 @@ func (k *objectsKept) put(by *node, key string, data []byte) {
 
 // marked is called with the result of a collector's round.
 func (k *objectsKept) marked(by *life, isGarbage func(string) bool) {
-	c, now := k.bucket.cluster, markedAt{by.node.now(), by.node.inside.Image().Collector().Adoptions}
+	c, adoptions := k.bucket.cluster, by.node.inside.Image().Collector().Adoptions
 	for _, key := range k.bucket.keys() {
 		key = strings.TrimPrefix(key, k.prefix)
 		if !isGarbage(key) {
 			continue
 		}
-		if first, ok := k.marks[markOf{by, key}]; !ok || first.adoptions != now.adoptions {
-			k.marks[markOf{by, key}] = now
+		if _, ok := k.marks[markOf{key, adoptions}]; !ok {
+			k.marks[markOf{key, adoptions}] = c.clock.Now()
 		}
 		if by.node.cluster != c {
 			continue
@@ -181,11 +176,12 @@ func (k *objectsKept) marked(by *life, isGarbage func(string) bool) {
 	}
 }
 
-// deleting is called when a process sends a DELETE.
+// deleting is called when a process sends a DELETE. Several controllers may have shared the wait, each by its drifting clock.
 func (k *objectsKept) deleting(by *life, key string) {
-	first, marked := k.marks[markOf{by, strings.TrimPrefix(key, k.prefix)}]
-	if waited := by.node.now().Sub(first.time); marked && waited < garbageGrace {
-		k.bucket.cluster.violated("grace", "node %d deletes %s %v after marking it, want %v", by.node.id, key, waited, garbageGrace)
+	c := k.bucket.cluster
+	first, marked := k.marks[markOf{strings.TrimPrefix(key, k.prefix), by.node.inside.Image().Collector().Adoptions}]
+	if waited := c.clock.Now().Sub(first); marked && waited+time.Duration(c.knobs.drift*float64(waited)) < garbageGrace {
+		c.violated("grace", "node %d deletes %s %v after it was marked, want %v", by.node.id, key, waited, garbageGrace)
 	}
 }
 

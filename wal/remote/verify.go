@@ -89,3 +89,32 @@ func Verify(get Get, ref Ref, from, to int64, lost func(from, to int64)) (damage
 	}
 	return damage, nil
 }
+
+// ListRemaining returns the objects that end after the offset from, without those of a manifest or a page whose loss it has confirmed.
+func ListRemaining(get Get, ref Ref, from int64) (list []Object, _ error) {
+	unlessLost := func(read func(Get) error) error {
+		if err := Confirm(get, read); !IsLost(err) {
+			return err
+		}
+		return nil
+	}
+	var m Manifest
+	err := unlessLost(func(get Get) (err error) {
+		m, err = ReadManifest(get, ref)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range pagesFrom(m.root.Pages, from) {
+		err := unlessLost(func(get Get) error {
+			some, err := readPage(get, p)
+			list = append(list, some...)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return objectsFrom(append(list, m.root.Tail...), from), nil
+}

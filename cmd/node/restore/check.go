@@ -74,6 +74,9 @@ func (p *Point) Check(ctx context.Context, store objects.Store, topics []*metada
 			if listed && found[i] == nil {
 				err = check(o)
 			}
+			if listed && err != nil {
+				err = fmt.Errorf("offsets %d to %d: %w", o.Start, o.End-1, err)
+			}
 			if remote.IsLost(err) {
 				found[i] = &Damage{t.Name, parts[i].ID.Partition, err.Error(), listed && p.isTiered(t)}
 			} else if err != nil {

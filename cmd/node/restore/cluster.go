@@ -25,6 +25,8 @@ type ClusterOptions struct {
 	Store objects.Store
 	// Skip names the topics that are left out.
 	Skip []string
+	// AllowGaps restores what remains of partitions with lost objects. ReadOnly does not wait for a claim.
+	AllowGaps, ReadOnly bool
 	// Directory is the id of the node's data directory.
 	Directory string
 	// CheckAccess returns an error if the node is more open than the one that wrote points.Root.Access.
@@ -119,7 +121,8 @@ func (c *Cluster) read(ctx context.Context, from Source) (_ *Point, err error) {
 	if !c.o.From.At.selects(newest.ID, newest.Time) {
 		return nil, msg.Errorf(kerr.InvalidConfig, "--restore-from asks for %s, but the restore has begun already", c.o.From.At)
 	}
-	return Read(ctx, c.store, newest)
+	among := choice{flag: "--restore-from " + from.Storage + "@"}
+	return among.choose(ctx, c.store, declared)
 }
 
 func (c *Cluster) check(ctx context.Context, p *Point) error {
@@ -139,13 +142,14 @@ func (c *Cluster) check(ctx context.Context, p *Point) error {
 	var lost []string
 	for _, d := range damage {
 		c.r.o.Log.Error().Stringer("cause", d).Msg("the restore point has lost records, which can't be read after a restore")
-		if !d.Restorable {
+		if !d.Restorable && !c.o.AllowGaps {
 			lost = append(lost, d.Topic)
 		}
 	}
 	if lost != nil {
 		return msg.Errorf(kerr.InvalidRecord, "point %s has missing or corrupt objects: choose one that passes `troupe storage points "+
-			"--verify`, or start all nodes with --restore-skip=%s", p.ID, strings.Join(slices.Compact(lost), ","))
+			"--verify`, or start all nodes with --restore-allow-gaps to get the remaining records, or with --restore-skip=%s",
+			p.ID, strings.Join(slices.Compact(lost), ","))
 	}
 	return nil
 }
@@ -158,12 +162,13 @@ func (c *Cluster) send(ctx context.Context, q msg.RestoreCluster) error {
 
 // awaitClaim succeeds once a living original will delete nothing of the point: it looks for claims after the point has expired.
 func (c *Cluster) awaitClaim(ctx context.Context) error {
-	claimed, err := collector.HasClaim(ctx, c.store, c.state())
+	claims, err := collector.ListClaims(ctx, c.store)
 	if err != nil {
 		return err
 	}
-	if !claimed {
-		return errors.New("the cluster's claim is not in the store yet, which needs the permission to write")
+	if !claims.HasOwn(c.state()) && !c.o.ReadOnly {
+		return errors.New("the cluster's claim is not in the store yet, which needs the permission to write; if the store is " +
+			"read-only, start all nodes with --restore-read-only")
 	}
 	_, err = At(c.point.ID).List(ctx, c.store)
 	return err
@@ -202,16 +207,20 @@ func (c *Cluster) writeRecords(ctx context.Context) error {
 }
 
 func (c *Cluster) restoreTopics(ctx context.Context) error {
-	var first, last []*topicRestore
+	var all, first, last []*topicRestore
 	for _, source := range c.topics {
 		t := &topicRestore{Restorer: c.r, point: c.point, source: source, id: source.ID, name: source.Name, ofCluster: true,
-			configs: c.point.configsOf(source, kinds.Restore), shown: &c.shown}
+			configs: c.point.configsOf(source, kinds.Restore), allowGaps: c.o.AllowGaps, shown: &c.shown}
 		if c.point.excludes(source) {
 			t.id[len(t.id)-1]++ // its offsets begin at 0, so what groups have stored for the old id must not apply
 			c.r.o.Log.Warn().Str("topic", t.name).Msg("the topic was excluded from restore points, and begins empty")
 		}
 		c.shown.bytes.Add(t.bytes())
-		if source.Internal {
+		all = append(all, t)
+	}
+	placeTogether(all...)
+	for _, t := range all {
+		if t.source.Internal {
 			last = append(last, t)
 		} else {
 			first = append(first, t)
@@ -220,7 +229,7 @@ func (c *Cluster) restoreTopics(ctx context.Context) error {
 	c.total.Store(int64(len(c.topics)))
 	for _, some := range [][]*topicRestore{first, last} {
 		if err := inParallel(ctx, len(some), func(ctx context.Context, i int) error { return some[i].run(ctx) }); err != nil {
-			return fmt.Errorf("%w; --restore-skip leaves a topic out", err)
+			return fmt.Errorf("%w; --restore-skip leaves a topic out, and --restore-allow-gaps only its lost records", err)
 		}
 	}
 	return nil

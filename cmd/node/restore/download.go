@@ -59,55 +59,82 @@ func readAhead(get remote.Get, o remote.Object) remote.Get {
 	}
 }
 
-// framesOf iterates over a partition's frames, and then one that aborts its open transactions. It ends after an error.
-//
-// A fork leaves these markers to its first leader. But a group coordinator may load its log before that, and would wait for them forever.
-func framesOf(get remote.Get, p *msg.PointPartition, taken time.Time) iter.Seq2[wal.Frame, error] {
-	return func(yield func(wal.Frame, error) bool) {
-		term := uint64(1)
-		for o, err := range objectsOf(get, p) {
-			if err != nil {
-				yield(nil, err)
+// download reads the records of one partition, once.
+type download struct {
+	get remote.Get
+	*msg.PointPartition
+	taken time.Time
+	// gaps are the offsets that remainingFrames has left out.
+	gaps []msg.OffsetRange
+}
+
+// allFrames iterates over the partition's frames. It ends after an error.
+func (d *download) allFrames(yield func(wal.Frame, error) bool) {
+	for o, err := range objectsOf(d.get, d.PointPartition) {
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		for frame, err := range o.Frames(readAhead(d.get, o), d.LogStart, d.End) {
+			if !yield(frame, err) || err != nil {
 				return
 			}
-			for frame, err := range o.Frames(readAhead(get, o), p.LogStart, p.End) {
-				if !yield(frame, err) || err != nil {
-					return
-				}
-				term = frame.Term()
-			}
-		}
-		if len(p.Open) > 0 {
-			yield(abortsOf(p, term, taken), nil)
 		}
 	}
 }
 
-func abortsOf(p *msg.PointPartition, term uint64, at time.Time) wal.Frame {
+// withAborts adds a frame that aborts the partition's open transactions.
+//
+// A fork leaves these markers to its first leader. But a group coordinator may load its log before that, and would wait for them forever.
+func (d *download) withAborts(frames iter.Seq2[wal.Frame, error]) iter.Seq2[wal.Frame, error] {
+	return func(yield func(wal.Frame, error) bool) {
+		term := uint64(1)
+		for frame, err := range frames {
+			if !yield(frame, err) || err != nil {
+				return
+			}
+			term = frame.Term()
+		}
+		if len(d.Open) > 0 {
+			yield(abortsOf(d.Open, d.End, term, d.taken), nil)
+		}
+	}
+}
+
+func abortsOf(open []msg.OpenTransaction, offset int64, term uint64, at time.Time) wal.Frame {
 	frame := wal.NewFrame(0)
-	for i, t := range p.Open {
+	for i, t := range open {
 		b := record.BuildMarker(record.Marker{ProducerID: t.ProducerID, ProducerEpoch: t.Epoch, CoordinatorEpoch: t.CoordinatorEpoch}, at)
-		b.Stamp(p.End+int64(i), int32(term))
+		b.Stamp(offset+int64(i), int32(term))
 		frame = append(frame, b...)
 	}
-	frame.Seal(wal.KindRecords, term, p.End, uint32(len(p.Open)), at.UnixMilli())
+	frame.Seal(wal.KindRecords, term, offset, uint32(len(open)), at.UnixMilli())
 	return frame
 }
 
-// planLog returns how to make the log of a partition.
-func planLog(get remote.Get, q *msg.FoundLogs, p *msg.PointPartition) wal.FoundPlan {
-	// Even an empty partition keeps its epoch: consumers ignore a leader whose epoch is below that of their committed offset.
-	plan := wal.FoundPlan{Start: p.LogStart, End: p.End, Compacted: p.Compacted, SegmentBytes: q.SegmentBytes,
-		Term: uint64(max(p.Origin.Epoch, 1))}
-	state := &msg.ForkPoint{LogStart: p.LogStart, End: p.End}
-	switch {
-	case !hasRecords(p):
-	case q.Tiered:
-		state, plan.Term = &p.ForkPoint, uint64(max(p.Remote.EpochAt(p.End-1), 1))
-	default:
-		plan.Frames, plan.Bytes = framesOf(get, p, time.UnixMilli(q.Point.Time)), p.Remote.Bytes
-		plan.End += int64(len(p.Open))
-	}
+// planLog returns how to make the partition's log.
+func (d *download) planLog(q *msg.FoundLogs) (wal.FoundPlan, error) {
+	plan := wal.FoundPlan{Start: d.LogStart, End: d.End, Compacted: d.Compacted, SegmentBytes: q.SegmentBytes,
+		Term: uint64(max(d.Origin.Epoch, 1)), FirstTerm: uint64(q.Epoch)}
+	state, frames, tiered := &msg.ForkPoint{LogStart: d.LogStart, End: d.End}, d.allFrames, q.Tiered
 	plan.State = func(last, term uint64) ([]byte, error) { return replica.ForkState(state, last, term) }
-	return plan
+	if !hasRecords(d.PointPartition) {
+		return plan, nil
+	}
+	if q.AllowGaps {
+		_, err := remote.ListObjects(d.get, upload.ManifestOf(d.Remote), d.LogStart, d.End)
+		if err != nil && !remote.IsLost(err) {
+			return plan, err
+		}
+		frames, tiered = d.remainingFrames, tiered && err == nil // a log can't refer to a manifest that is lost
+	}
+	if tiered {
+		state, plan.Term = &d.ForkPoint, uint64(max(d.Remote.EpochAt(d.End-1), 1))
+		return plan, nil
+	}
+	plan.Frames, plan.End = d.withAborts(frames), d.End+int64(len(d.Open))
+	if !q.Tiered { // or else little of it may remain
+		plan.Bytes = d.Remote.Bytes
+	}
+	return plan, nil
 }

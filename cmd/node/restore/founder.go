@@ -87,7 +87,7 @@ func (r *Restorer) foundLogs(q *msg.FoundLogs, now time.Time) (failure error) {
 	for _, number := range q.Partitions {
 		log := f.logs[number]
 		if log == nil {
-			log = &foundedLog{}
+			log = &foundedLog{FoundedLog: msg.FoundedLog{Epoch: f.order.Epoch}}
 			f.logs[number] = log
 			f.workers.Go(func() { r.foundLog(f, number, log) })
 		}
@@ -165,10 +165,11 @@ func (r *Restorer) inSlot(ctx context.Context, f func() error) error {
 func (r *Restorer) persist(f *founding, log *foundedLog, step func() error) error {
 	for pause := firstPause; f.ctx.Err() == nil; pause = min(2*pause, failurePause) {
 		err := step()
-		r.locked(func() { log.failure = err })
 		if err == nil || isFinal(err) {
+			r.locked(func() { log.failure = nil })
 			return err
 		}
+		r.locked(func() { log.failure = err })
 		clock.Sleep(f.ctx, r.o.Admin.Clock, pause)
 	}
 	return f.ctx.Err()
@@ -182,23 +183,28 @@ func (r *Restorer) foundLog(f *founding, number int32, log *foundedLog) {
 		r.locked(func() { log.Downloaded += size })
 		return data, err
 	}
-	_ = r.persist(f, log, func() error { // the log keeps the failure
+	err := r.persist(f, log, func() error {
 		return r.inSlot(f.ctx, func() error {
 			r.locked(func() { log.Downloaded = 0 })
-			last, err := r.writeLog(f, number, get)
-			r.locked(func() { log.Last = last })
+			last, gaps, err := r.writeLog(f, number, get)
+			r.locked(func() { log.Last, log.Gaps = last, gaps })
 			return err
 		})
 	})
+	r.locked(func() { log.failure = err })
 }
 
-func (r *Restorer) writeLog(f *founding, number int32, get remote.Get) (last uint64, _ error) {
+func (r *Restorer) writeLog(f *founding, number int32, get remote.Get) (last uint64, gaps []msg.OffsetRange, _ error) {
 	point, err := f.point.read(remote.From(f.ctx, r.o.Store), f.order.Point)
 	if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	id := msg.TopicPartition{Topic: f.order.Topic, Partition: number}
-	plan := planLog(get, &f.order, new(point.partition(f.order.Source, number)))
+	d := &download{get: get, PointPartition: new(point.partition(f.order.Source, number)), taken: time.UnixMilli(point.Time)}
+	plan, err := d.planLog(&f.order)
+	if err != nil {
+		return 0, nil, err
+	}
 	state := plan.State
 	// If the topic was created without this node, its replica here may have a log by now. No log is opened between this check and the
 	// installation.
@@ -208,5 +214,13 @@ func (r *Restorer) writeLog(f *founding, number int32, get remote.Get) (last uin
 		}
 		return state(last, term)
 	}
-	return r.o.Logs.Found(id.String(), plan)
+	last, err = r.o.Logs.Found(id.String(), plan)
+	if err != nil {
+		return 0, nil, err
+	}
+	for _, gap := range d.gaps {
+		source, _ := point.image.TopicByID(f.order.Source)
+		r.o.Log.Error().Str("gap", describeGap(source.Name, number, gap)).Msg("a partition is restored with a gap")
+	}
+	return last, d.gaps, nil
 }

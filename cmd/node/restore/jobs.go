@@ -18,13 +18,13 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
-	"github.com/troupe/troupe/wal/remote"
 )
 
 const (
 	// jobPatience is how long a job lasts without a request for its status.
 	jobPatience = time.Minute
 	maxJobs     = 8
+	lossRemedy  = "try another point with --at, or restore the remaining records with --allow-gaps"
 )
 
 // job restores one topic into a running cluster. Restorer.mu guards the fields from status on.
@@ -116,7 +116,7 @@ func (r *Restorer) Status(name string) (adminapi.Restoring, error) {
 }
 
 func (r *Restorer) runJob(ctx context.Context, name string, j *job) (err error) {
-	t := &topicRestore{Restorer: r, name: name, shown: &j.shown}
+	t := &topicRestore{Restorer: r, name: name, allowGaps: j.request.AllowGaps, shown: &j.shown}
 	if t.id, err = admin.NewTopicID(); err != nil {
 		return err
 	}
@@ -135,7 +135,18 @@ func (r *Restorer) runJob(ctx context.Context, name string, j *job) (err error) 
 		s := &j.status
 		s.Point, s.Partitions, s.Bytes, s.Warnings = t.point.ID, len(t.source.Partitions), t.bytes(), warnings
 	})
-	return t.run(ctx)
+	placeTogether(t)
+	err = t.run(ctx)
+	if errors.Is(err, kerr.InvalidRecord) && !t.allowGaps {
+		return msg.Errorf(kerr.InvalidRecord, "%v; %s", err, lossRemedy)
+	}
+	for number, log := range t.logs {
+		for _, gap := range log.Gaps {
+			warnings = append(warnings, describeGap(name, int32(number), gap))
+		}
+	}
+	r.locked(func() { j.status.Warnings = warnings })
+	return err
 }
 
 // findSource chooses the newest of the requested points that has the topic.
@@ -144,31 +155,30 @@ func (t *topicRestore) findSource(ctx context.Context, q *adminapi.Restore) erro
 	if err != nil {
 		return err
 	}
-	for _, d := range slices.Backward(declared) {
-		t.point, err = Read(ctx, t.o.Store, d)
-		if remote.IsLost(err) { // an older one is the operator's choice, as it has fewer records
-			return msg.Errorf(kerr.InvalidRecord, "restore point %s is corrupt, so try another with --at: %v", d.ID, err)
-		}
-		if err != nil {
-			return err
-		}
-		source, exists := t.point.image.Topic(q.Source)
-		if !exists {
-			continue
-		}
-		if t.point.excludes(source) {
-			return msg.Errorf(kerr.ResourceNotFound, "topic %s was excluded from restore point %s", q.Source, d.ID)
-		}
-		t.source, t.configs = source, t.point.configsOf(source, kinds.Backup)
-		maps.Copy(t.configs, q.Configs)
-		return nil
+	among := choice{topic: q.Source, anyID: q.At != "", cluster: t.o.Admin.Image().ClusterID(), flag: "--at "}
+	t.point, err = among.choose(ctx, t.o.Store, declared)
+	if err != nil {
+		return err
 	}
-	return msg.Errorf(kerr.ResourceNotFound, "no restore point from %s to %s has a topic %s", declared[0].ID, declared[len(declared)-1].ID,
-		q.Source)
+	if t.point == nil {
+		return msg.Errorf(kerr.ResourceNotFound, "no restore point from %s to %s has a topic %s", declared[0].ID,
+			declared[len(declared)-1].ID, q.Source)
+	}
+	t.source, _ = t.point.image.Topic(q.Source)
+	if t.point.excludes(t.source) {
+		return msg.Errorf(kerr.ResourceNotFound, "topic %s was excluded from restore point %s", q.Source, t.point.ID)
+	}
+	t.configs = t.point.configsOf(t.source, kinds.Backup)
+	maps.Copy(t.configs, q.Configs)
+	return nil
 }
 
 // review returns how the topic will differ from its source, or an error if it can't be restored.
-func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore) (warnings []string, _ error) {
+func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore) ([]string, error) {
+	warnings, err := t.adjustRetention(q.Configs)
+	if err != nil {
+		return nil, err
+	}
 	if _, err := t.request(ctx, nil); err != nil {
 		return nil, err
 	}
@@ -177,15 +187,10 @@ func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore) (warning
 		return nil, err
 	}
 	for _, d := range damage {
-		if !d.Restorable || !t.staysInStore() {
-			return nil, msg.Errorf(kerr.InvalidRecord, "restore point %s has lost records, so try another with --at: %s", t.point.ID, d)
+		if !t.allowGaps && (!d.Restorable || !t.staysInStore()) {
+			return nil, msg.Errorf(kerr.InvalidRecord, "restore point %s has lost records: %s; %s", t.point.ID, d, lossRemedy)
 		}
 		warnings = append(warnings, "some records are lost, and can't be read: "+d.String())
-	}
-	if _, chosen := q.Configs["retention.ms"]; !chosen && t.hasExpiredRecords() {
-		t.configs["retention.ms"] = "-1"
-		warnings = append(warnings, "the topic gets retention.ms=-1, since retention would delete restored records at once: "+
-			"set it again with `troupe topic alter`")
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.point.image.Overrides(msg.TopicResource, q.Source))) {
 		if _, kept := t.configs[key]; !kept {
@@ -197,11 +202,4 @@ func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore) (warning
 			auth.OperationName(acl.Operation), q.Source, t.name))
 	}
 	return warnings, nil
-}
-
-func (t *topicRestore) hasExpiredRecords() bool {
-	config, now, parts := t.config(), t.o.Admin.Clock.Now(), t.point.partitions[t.source.ID]
-	return config.Delete && config.RetentionTime >= 0 && slices.ContainsFunc(parts, func(p msg.PointPartition) bool {
-		return hasRecords(&p) && now.Sub(time.UnixMilli(p.Remote.OldestTime)) > config.RetentionTime
-	})
 }

@@ -40,12 +40,15 @@ func ParseSource(text string) (Source, error) {
 	return Source{id, At(at)}, At(at).Check()
 }
 
+// ErrMoved is the error of Open for a cluster that has left the store.
+var ErrMoved = msg.Errorf(kerr.ResourceNotFound, "it was moved to another store: give that as --object-store")
+
 // Open returns the part of a store below the storage id.
 func (s Source) Open(ctx context.Context, store objects.Store) (*objects.Bound, error) {
 	bound := objects.Bind(store)
 	switch err := bound.Verify(ctx, s.Storage); {
 	case errors.Is(err, objects.ErrMoved):
-		return nil, msg.Errorf(kerr.ResourceNotFound, "storage id %s was moved to another store: give that as --object-store", s.Storage)
+		return nil, fmt.Errorf("storage id %s: %w", s.Storage, ErrMoved)
 	case errors.Is(err, objects.ErrUnverified) && s.hasPoints(ctx, store):
 		return nil, msg.Errorf(kerr.ResourceNotFound, "storage id %s has restore points, but no marker: if `troupe storage move` was "+
 			"copying to this store, finish that; otherwise put the id, without a newline, into the object %[1]s/marker", s.Storage)

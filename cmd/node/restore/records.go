@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/points"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/schema/catalog"
@@ -82,9 +82,10 @@ func (c *Cluster) brokerConfigs() map[string]string {
 	}) {
 		set[configs.DelayedDelivery] = "false"
 	}
-	for _, key := range slices.Sorted(maps.Keys(original.Static)) {
-		if _, replaced := set[key]; !replaced && static[key] != original.Static[key] {
-			c.r.o.Log.Warn().Str("config", key).Str("original", original.Static[key]).Str("here", static[key]).
+	there, here := points.PublicConfigs(original.Static), points.PublicConfigs(static)
+	for _, key := range slices.Sorted(maps.Keys(there)) {
+		if _, replaced := set[key]; !replaced && here[key] != there[key] {
+			c.r.o.Log.Warn().Str("config", key).Str("original", there[key]).Str("here", here[key]).
 				Msg("the original was started with another value of this config")
 		}
 	}
@@ -94,17 +95,25 @@ func (c *Cluster) brokerConfigs() map[string]string {
 const (
 	// skippedSchemaIDs is how many ids the original may have given after the point. Clients and other systems may still know them.
 	skippedSchemaIDs = 100_000
-	// assumedSchemaID stands for the last id of a registry that is skipped.
+	// assumedSchemaID stands for the last id of a registry that is skipped, or has a gap.
 	assumedSchemaID  = 100_000_000
 	maxFirstSchemaID = 1_000_000_000
 )
 
+// minSchemaID grows with each restore, so it also tells a restored cluster from its ancestors.
+func (p *Point) minSchemaID() int { return configs.MinSchemaIDOf(p.original().Broker(p.image)) }
+
 func (c *Cluster) firstSchemaID(get remote.Get) (int, error) {
-	schemas, last := catalog.New(), configs.MinSchemaIDOf(c.point.original().Broker(c.point.image))
+	schemas, last := catalog.New(), c.point.minSchemaID()
 	if slices.Contains(c.o.Skip, msg.SchemasTopic) {
 		last = max(last, assumedSchemaID)
 	} else if t, exists := c.point.image.Topic(msg.SchemasTopic); exists {
-		for frame, err := range framesOf(get, new(c.point.partition(t.ID, 0)), time.Time{}) {
+		d := &download{get: get, PointPartition: new(c.point.partition(t.ID, 0))}
+		for frame, err := range d.allFrames {
+			if c.o.AllowGaps && remote.IsLost(err) {
+				last = max(last, assumedSchemaID)
+				break
+			}
 			if err == nil {
 				err = replica.EachBatch(frame, func(b record.Batch) error { return applySchemas(schemas, b) })
 			}

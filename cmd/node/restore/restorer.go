@@ -150,3 +150,18 @@ func decide[Q admin.Request](ctx context.Context, c *admin.Client, build func() 
 		return none, context.Cause(ctx)
 	}
 }
+
+// call sends a request, and waits for its response. After an error, the request must not be read.
+func call(ctx context.Context, to msg.Target, q admin.Request) error {
+	done := make(chan error, 1)
+	q.Slot().Done = func(err error) { done <- err }
+	if err := to.Post(q); err != nil {
+		return err
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -24,9 +24,15 @@ type topicRestore struct {
 	name      string
 	configs   map[string]string
 	ofCluster bool
+	allowGaps bool
 	shown     *progress
+	placement *placement
 
 	placed [][]msg.NodeID
+	// epoch is msg.FoundLogs.Epoch. All nodes that restore a cluster take that of the first founder, so the replicas begin with the same.
+	epoch int32
+	// logs has a complete log of each partition, as of the last attempt.
+	logs []msg.FoundedLog
 	// downloaded is this topic's part of shown.downloaded.
 	downloaded int64
 }
@@ -60,6 +66,11 @@ func (t *topicRestore) config() msg.TopicConfig {
 
 // run returns when this node's image has the topic.
 func (t *topicRestore) run(ctx context.Context) error {
+	var known int32
+	for _, p := range t.point.partitions[t.source.ID] {
+		known = max(known, p.Origin.Epoch)
+	}
+	t.epoch = msg.EpochAfterLoss(known, t.o.Admin.Clock.Now())
 	err := t.retry(ctx, t.shown, func() error {
 		if t.isDone() {
 			return nil
@@ -102,7 +113,10 @@ func (t *topicRestore) attempt(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		t.placed = q.Placed
+		t.placed, err = t.placement.place(ctx, t, q.Placed)
+		if err != nil {
+			return err
+		}
 	}
 	prepared, err := t.prepare(ctx)
 	if err != nil {
@@ -118,13 +132,17 @@ func (t *topicRestore) attempt(ctx context.Context) error {
 	return err
 }
 
-func (t *topicRestore) request(ctx context.Context, prepared *msg.PreparedTopic) (*msg.RestoreTopic, error) {
+func (t *topicRestore) factor() int16 {
 	factor := 0
 	for _, p := range t.source.Partitions {
 		factor = max(factor, len(p.Members()))
 	}
+	return cmp.Or(t.source.WantedFactor, int16(factor))
+}
+
+func (t *topicRestore) request(ctx context.Context, prepared *msg.PreparedTopic) (*msg.RestoreTopic, error) {
 	topic := msg.NewTopic{ID: t.id, Name: t.name, Partitions: int32(len(t.source.Partitions)), Assignment: t.placed, Prepared: prepared,
-		ReplicationFactor: cmp.Or(t.source.WantedFactor, int16(factor)), Configs: map[string]*string{}}
+		ReplicationFactor: t.factor(), Configs: map[string]*string{}}
 	for key, value := range t.configs {
 		topic.Configs[key] = &value
 	}
@@ -149,6 +167,7 @@ func (t *topicRestore) prepare(ctx context.Context) (*msg.PreparedTopic, error) 
 	}
 	var downloaded int64
 	var pending error
+	complete := make([]msg.FoundedLog, len(t.placed))
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		registered, _ := image.Node(node)
 		prepared.Incarnations[node] = registered.Incarnation
@@ -162,28 +181,26 @@ func (t *topicRestore) prepare(ctx context.Context) (*msg.PreparedTopic, error) 
 			downloaded += min(logs[i].Downloaded, t.bytesOf(int(number))) / int64(len(p.Founders))
 			if p.Last == 0 {
 				pending = errPending
+				continue
 			}
+			if other := complete[number]; other.Last != 0 && (other.Last != p.Last || !slices.Equal(other.Gaps, logs[i].Gaps)) {
+				return nil, msg.Errorf(kerr.InvalidRecord, "the replicas of partition %d have got different records, since the store has "+
+					"lost or regained objects meanwhile: begin again", number)
+			}
+			complete[number] = logs[i]
 		}
 	}
+	t.logs = complete
 	t.show(downloaded)
 	return prepared, pending
 }
 
 func (t *topicRestore) askFounder(ctx context.Context, node msg.NodeID, partitions []int32) ([]msg.FoundedLog, error) {
 	q := &msg.FoundLogs{Point: t.point.RestorePoint, Source: t.source.ID, Topic: t.id, Partitions: partitions, Tiered: t.staysInStore(),
-		SegmentBytes: t.config().SegmentBytes}
-	done := make(chan error, 1)
-	q.Done = func(err error) { done <- err }
-	if err := t.o.Admin.At(node, msg.FounderName).Post(q); err != nil {
+		SegmentBytes: t.config().SegmentBytes, Epoch: t.epoch, AllowGaps: t.allowGaps}
+	if err := call(ctx, t.o.Admin.At(node, msg.FounderName), q); err != nil {
 		return nil, err
 	}
-	select {
-	case err := <-done:
-		if err != nil {
-			return nil, err
-		}
-		return q.Logs, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
+	t.epoch = cmp.Or(q.Logs[0].Epoch, t.epoch)
+	return q.Logs, nil
 }

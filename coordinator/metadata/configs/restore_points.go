@@ -60,3 +60,12 @@ func ExcludesPoints(overrides map[string]string) bool {
 func InPoints(d Dynamic, topic string) bool {
 	return topic != msg.TransactionsTopic && !ExcludesPoints(d.Overrides(msg.TopicResource, topic))
 }
+
+// LeaderlessRemedy says how points can continue while a topic has a partition without a leader.
+func LeaderlessRemedy(topic string) string {
+	const remedy = "start the nodes with its replicas"
+	if Unbounded(topic) {
+		return remedy
+	}
+	return remedy + ", or leave its records out of restore points with `troupe topic alter " + topic + " --set restore.points.exclude=true`"
+}

@@ -16,6 +16,11 @@ func (c Client) Deletion(ctx context.Context) (Deletion, error) {
 	return get[Deletion](ctx, c, "storage/deletion")
 }
 
+// CheckDeletion is Deletion after a look at the store, which may have a claim that the cluster has yet to notice.
+func (c Client) CheckDeletion(ctx context.Context) (Deletion, error) {
+	return get[Deletion](ctx, c, "storage/deletion?check")
+}
+
 // AdoptStore resumes deletion if it is suspended, and returns the former state. If a reason is given, it fails unless that is the
 // present one.
 func (c Client) AdoptStore(ctx context.Context, reason string) (Deletion, error) {

@@ -9,10 +9,13 @@ import (
 type Restore struct {
 	// Source is the topic's name in the point.
 	Source string `json:"source"`
-	// At is the id of a point, or a time in RFC 3339 after which points are ignored. The newest one that has the topic is used.
+	// At is the id of a point, or a time in RFC 3339 after which points are ignored. The newest one that has the topic is used,
+	// if they are one history.
 	At string `json:"at,omitempty"`
 	// Configs replace those of the source with the same names.
 	Configs map[string]string `json:"configs,omitempty"`
+	// AllowGaps restores the remaining records if objects are missing or corrupt. The warnings name the gaps.
+	AllowGaps bool `json:"allow_gaps,omitempty"`
 }
 
 // Restoring is the progress of a Restore.

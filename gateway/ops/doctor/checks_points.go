@@ -14,6 +14,10 @@ type RestorePoints struct {
 	IntervalSeconds float64 `json:"interval_seconds"`
 	// Corrupt is set by the controller if its last search for garbage has found that points lack objects.
 	Corrupt bool `json:"corrupt,omitempty"`
+	// Leaderless are some of the topics that prevent points.
+	Leaderless []string `json:"leaderless,omitempty"`
+	// Unclaimed is set if the cluster was restored, and has no claim in the store.
+	Unclaimed bool `json:"unclaimed,omitempty"`
 }
 
 // manualPointSeconds is the interval that is expected of points which an operator's own schedule takes.
@@ -21,6 +25,10 @@ const manualPointSeconds = 24 * 60 * 60
 
 // checkRestorePoints warns of a store from which the cluster could not be restored, or only to an old state.
 func (all *findings) checkRestorePoints(e *Examination) {
+	if slices.ContainsFunc(e.nodes, func(n *node) bool { return n.report != nil && n.report.RestorePoints.Unclaimed }) {
+		all.add(Problem, "disks", "the restored cluster has no claim in the object store, so the original may delete objects that it needs",
+			"allow the nodes to write to the store; until then, keep the original stopped")
+	}
 	at := slices.IndexFunc(e.nodes, func(n *node) bool { return n.report != nil && n.report.RestorePoints.HasStore })
 	lacksStore := func(n *node) bool {
 		return n.report != nil && (n.report.ObjectStoreMissing || n.report.ObjectStoreFailing)
@@ -31,6 +39,10 @@ func (all *findings) checkRestorePoints(e *Examination) {
 	if slices.ContainsFunc(e.nodes, func(n *node) bool { return n.report != nil && n.report.RestorePoints.Corrupt }) {
 		all.add(Warning, "disks", "restore points have lost objects",
 			"run `troupe cluster backup`, then `troupe storage points --verify`; see docs/reference/taking-points.md#corrupt-points")
+	}
+	for _, topic := range e.nodes[at].report.RestorePoints.Leaderless {
+		all.add(Warning, "disks", "no restore point can be taken, since topic "+topic+" has a partition without a leader",
+			configs.LeaderlessRemedy(topic))
 	}
 	p, remedy := e.nodes[at].report.RestorePoints, "run `troupe cluster backup`, which shows its progress or the obstacle"
 	if p.IntervalSeconds == 0 {

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"errors"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/scratch"
+)
+
+// newOrders returns a running cluster with the topic orders.
+func newOrders(t *testing.T) *pointCluster {
+	t.Parallel()
+	c := newPointCluster(t, scratch.Dir(t))
+	c.must(c.start())
+	c.expect("topic create orders -p 1")
+	return c
+}
+
+func (c *pointCluster) connect(options ...kgo.Opt) *kgo.Client {
+	cl, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.node.KafkaAddr()), kgo.DefaultProduceTopic("orders"),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	c.must(err)
+	c.Cleanup(cl.Close)
+	return cl
+}
+
+func (c *pointCluster) send(cl *kgo.Client, value string) error {
+	return cl.ProduceSync(c.Context(), kgo.StringRecord(value)).FirstErr()
+}
+
+func TestRestoredPartitionsTellClientsWhereTheLostHistoryBegan(t *testing.T) {
+	c := fromStoredPoint(t)
+	c.must(c.start())
+	admin := kadm.NewClient(c.connect())
+	for topic, end := range map[string]int64{"orders": 7, "history": 6, "empty": 0, "cache": 0} {
+		c.expect("produce " + topic + " -p 0 < new")
+		ends, err := admin.OffsetForLeaderEpoch(t.Context(), kadm.OffsetForLeaderEpochRequest{topic: {0: 1000}})
+		if got := ends[topic][0]; err != nil || got.Err != nil || got.EndOffset != end {
+			t.Errorf("%s: got %+v, %v for an epoch of the original, want the end %d", topic, got, err, end)
+		}
+	}
+}
+
+func TestClientsThatOutliveTheirClusterSkipNothingAndCommitNoHalf(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := newPointCluster(t, scratch.Dir(t))
+	c.options.Kafka[0].Bind = ports.Free(t, 1)[0]
+	c.must(c.start())
+	c.expect("topic create orders -p 1")
+	plain, shop := c.connect(), c.connect(kgo.TransactionalID("shop"), kgo.TransactionTimeout(10*time.Minute))
+	member := c.connect(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+		kgo.SessionTimeout(20*time.Minute))
+	c.must(c.send(plain, "kept"))
+	c.must(member.CommitRecords(t.Context(), member.PollFetches(t.Context()).Records()...))
+	c.expect("cluster backup")
+	c.must(shop.BeginTransaction())
+	c.must(errors.Join(c.send(plain, "lost"), c.send(shop, "first half")))
+	lost := kmsg.NewPtrOffsetCommitRequest()
+	lost.MemberID, lost.Generation = member.GroupMetadata()
+	orders, _ := c.node.Image().Topic("orders")
+	lost.Group, lost.Topics = "billing", []kmsg.OffsetCommitRequestTopic{
+		{Topic: "orders", TopicID: orders.ID, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 2, LeaderEpoch: -1}}}}
+	member.Close() // the point still has it
+	c.must(c.node.Stop(t.Context()))
+
+	restored := restoredFrom(t, c.store)
+	restored.options.ID, restored.options.Kafka = c.options.ID, c.options.Kafka
+	c.must(restored.start())
+	committed, err := lost.RequestWith(t.Context(), restored.connect())
+	c.must(err)
+	if err := kerr.ErrorForCode(committed.Topics[0].Partitions[0].ErrorCode); !errors.Is(err, kerr.UnknownMemberID) {
+		t.Errorf("committing a lost position: got %v, want UNKNOWN_MEMBER_ID", err)
+	}
+	c.must(c.send(plain, "new"))
+	if err := errors.Join(c.send(shop, "second half"), shop.EndTransaction(t.Context(), kgo.TryCommit)); err == nil {
+		t.Error("committing a transaction across the restore: got no error, want one")
+	}
+	c.must(c.send(plain, "last"))
+	restored.expect("consume orders --group billing --read-committed --count 2", "^new\nlast\n")
+}
+
+func TestAmbiguousPointsAreListedForAChoice(t *testing.T) {
+	long.Test(t)
+	old := newOrders(t)
+	old.expect("cluster backup")
+	successor := restoredFrom(t, old.store)
+	old.must(successor.start())
+	for _, line := range []string{"storage adopt --yes", "produce orders < new", "cluster backup", "storage restore orders --as plain"} {
+		successor.expect(line)
+	}
+	old.expect("cluster backup")
+	restoredFrom(t, old.store).expectFailedStart("not one history")
+	said := successor.run("storage restore orders --as chosen")
+	choices := regexp.MustCompile(`--at [-.\w]+`).FindAllString(said, -1)
+	if len(choices) != 3 {
+		t.Fatalf("got %s, want three choices", said)
+	}
+	successor.expect("storage restore orders --as chosen " + choices[1])
+	successor.expect("consume chosen --until-end", "^new\n")
+}

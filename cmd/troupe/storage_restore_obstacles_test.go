@@ -1,0 +1,149 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/scratch"
+	"github.com/troupe/troupe/wal/objects"
+)
+
+// spoil changes the objects that contain a text, or removes them if the replacement is empty.
+func (c *pointCluster) spoil(text, replacement string) {
+	files, _ := filepath.Glob(filepath.Join(c.store, "*", "*", "0", "*"))
+	for _, file := range files {
+		switch data, _ := os.ReadFile(file); {
+		case !strings.Contains(string(data), text):
+		case replacement == "":
+			c.must(os.Remove(file))
+		default:
+			c.must(os.WriteFile(file, []byte(strings.Replace(string(data), text, replacement, 1)), 0o600))
+		}
+	}
+}
+
+func TestRestoreWithGapsNamesThemAndRevealsNothingAborted(t *testing.T) {
+	long.Test(t)
+	c := newOrders(t)
+	shop := c.connect(kgo.TransactionalID("shop"), kgo.TransactionTimeout(10*time.Minute))
+	c.expect("produce orders < missing-head")
+	c.expect("cluster backup")
+	c.must(errors.Join(shop.BeginTransaction(), c.send(shop, "aborted")))
+	c.expect("cluster backup")
+	c.must(errors.Join(shop.EndTransaction(t.Context(), kgo.TryAbort), shop.BeginTransaction(), c.send(shop, "flipped")))
+	c.expect("cluster backup")
+	c.must(errors.Join(c.send(shop, "committed"), shop.EndTransaction(t.Context(), kgo.TryCommit)))
+	c.expect("cluster backup")
+	c.expect("produce orders < missing-tail")
+	c.expect("cluster backup")
+
+	c.spoil("flipped", "flopped")
+	c.expect("storage restore orders --as rest", "--allow-gaps", "exit 1")
+	c.spoil("missing-", "")
+	c.expect("storage restore orders --as rest", "--allow-gaps", "exit 1")
+	c.expect("storage restore orders --as rest --allow-gaps", "the offsets 0 to 0", "the offsets 2 to 3", "the offsets 6 to 6")
+	c.expect("consume rest --read-committed --until-end", "^committed\n$")
+
+	restored := restoredFrom(t, c.store)
+	restored.expectFailedStart("--restore-allow-gaps")
+	restored.options.RestoreAllowGaps = true
+	c.must(restored.start())
+	restored.expect("produce orders < new")
+	restored.expect("consume orders --read-committed --until-end", "^committed\nnew\n$")
+	restored.expect("log verify")
+}
+
+func TestPartitionsWithoutManifestsAreRestoredEmptyOnRequest(t *testing.T) {
+	c := fromStoredPoint(t)
+	c.spoil("TRM1", "")
+	c.options.RestoreAllowGaps = true
+	c.must(c.start())
+	for _, topic := range []string{"orders", "history"} {
+		c.expect("produce " + topic + " < new")
+		c.expect("consume "+topic+" --group billing --read-committed --count 1", "^new\n")
+	}
+}
+
+// vault rejects writes until it is unlocked.
+type vault struct {
+	objects.Store
+	unlocked atomic.Bool
+}
+
+func (v *vault) Put(ctx context.Context, key string, parts ...[]byte) error {
+	if !v.unlocked.Load() {
+		return os.ErrPermission
+	}
+	return v.Store.Put(ctx, key, parts...)
+}
+
+func TestRestoreFromAReadOnlyStoreIsAFaultUntilItHasClaimed(t *testing.T) {
+	c := fromStoredPoint(t)
+	store := &vault{Store: c.options.ObjectStore}
+	c.options.ObjectStore, c.options.RestoreReadOnly = store, true
+	c.must(c.start())
+	c.expectRestored("orders")
+	c.expectRestored("history")
+	c.await("cluster doctor", "has no claim")
+	c.await("cluster status", "can't use the object store")
+	store.unlocked.Store(true)
+	for late := time.Now().Add(hangAfter); strings.Contains(c.run("cluster doctor"), "has no claim"); time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(late) {
+			t.Fatal("got the finding with a writable store, want none")
+		}
+	}
+}
+
+func TestAdoptFindsAClaimBeforeTheCollectorDoes(t *testing.T) {
+	long.Test(t)
+	c := newOrders(t)
+	c.expect("cluster backup")
+	c.expect("cluster config --set remote.log.gc.grace.ms=86400000")
+	c.expect("cluster backup") // from now on the collector looks once an hour
+	c.expect("storage adopt < no", "not suspended")
+	c.must(c.options.ObjectStore.Put(t.Context(), c.node.Image().StorageID()+"/claims/drill", []byte("drill")))
+	c.expect("storage adopt < no", "claims/drill", "exit 1")
+	c.expect("storage adopt < adopt", "deletion resumes")
+	c.expect("cluster backup") // the collector checks the claims first
+	c.expect("storage adopt < no", "not suspended")
+}
+
+func TestOtherClustersOfAStoreHideNoPoints(t *testing.T) {
+	c, other := fromStoredPoint(t), strings.Repeat("0", 24)
+	c.must(c.options.ObjectStore.Put(t.Context(), other+"/points/p", []byte("p")))
+	c.expect("storage points", c.options.RestoreFrom.Storage+"@", "no marker", "exit 1")
+	c.must(c.options.ObjectStore.Put(t.Context(), other+"/marker", []byte(other)))
+	c.expect("storage move --from " + c.store + " --to " + scratch.Dir(t) + " --storage-id " + other)
+	c.expect("storage points")
+	c.expect("storage points", c.options.RestoreFrom.Storage+"@", "was moved")
+}
+
+func TestRestoresDoNotLetRetentionDeleteRecordsUnnoticed(t *testing.T) {
+	t.Parallel()
+	c, dir := newPointCluster(t, scratch.Dir(t)), filepath.Join(scratch.Dir(t), "backup")
+	c.options.Static["log.retention.check.interval.ms"] = "3600000"
+	c.must(c.start())
+	c.expect("topic create orders -p 1 --set retention.ms=-1")
+	c.must(c.connect().ProduceSync(t.Context(), &kgo.Record{Value: []byte("old"), Timestamp: time.Now().AddDate(0, 0, -10)}).FirstErr())
+	for _, line := range []string{"cluster backup", "topic backup orders --to " + dir, "bounds set wide. retention.ms=..30d",
+		"bounds set tight. retention.ms=..1d"} {
+		c.expect(line)
+	}
+	c.expect("storage restore orders --as wide.a", "gets retention.ms=2592000000", "restored wide.a")
+	c.expect("storage restore orders --as tight.a", "--set retention.ms=86400000", "exit 1")
+	c.expect("storage restore orders --as tight.a --set retention.ms=86400000")
+
+	c.expect("topic restore "+dir+" --dry-run", "^the backup is intact")
+	c.expect("topic restore "+dir+" --dry-run --set retention.ms=1000", "--set retention.ms=-1")
+	c.expect("cluster config --set log.retention.bytes=1")
+	c.expect("topic restore "+dir+" --as b --set retention.ms=1000", "--set retention.ms=-1", "--set retention.bytes=-1")
+}
