@@ -18,16 +18,16 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/redact"
-	"github.com/troupe/troupe/cmd/troupe/input"
-	sdk "github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/sim"
 )
 
 // appSearch holds the flags of sim app.
 type appSearch struct {
 	sim.Command
-	seeds, samples, keySeparator string
-	asJSON, verbose              bool
+	appInput
+	outputs         repeatedString
+	seeds           string
+	asJSON, verbose bool
 }
 
 // appSearchReport is what sim app prints.
@@ -53,10 +53,11 @@ func simApp() *cobra.Command {
 			"publishes records, and kills, stops, pauses and disconnects instances at the worst moments. If a record is lost, it\n" +
 			"prints that record's story. A seed repeats the faults, and not their timing.\n" +
 			"After each record, the application prints `processed TOPIC PARTITION OFFSET`, or posts that line to TROUPE_SIM_URL.\n" +
-			"With --output, its results in that topic count instead.\n" +
+			"With --output, its results in that topic count instead, and with --stored, the rows of its database.\n" +
 			"The exit code is 1 if a guarantee is violated, 2 if the application can't be tested, and 130 after an interrupt.",
-		Example: "  troupe sim app --topic orders -- python consumer.py\n" +
-			"  troupe sim app --topic orders --output invoices --exactly-once -- java -jar billing.jar",
+		Example: "  troupe sim app --strict --topic orders -- python consumer.py\n" +
+			"  troupe sim app --strict --topic orders --stored 'psql -Atc \"select id from invoices\"' --reset ./empty.sh -- ./billing\n" +
+			"  troupe sim app --strict --topic orders --output invoices --exactly-once -- java -jar billing.jar",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	a.flags(c)
@@ -66,7 +67,14 @@ func simApp() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(a.check(first == last), a.readSamples()); err != nil {
+		if c.Flags().Changed("replays") && (a.Faults == "" || a.Faults == "none") {
+			return misusef("--replays needs --faults with the numbers of faults")
+		}
+		if err := a.check(first == last); err != nil {
+			return misuse{err}
+		}
+		a.Output = a.outputs.String()
+		if err := a.applyInput(&a.Command); err != nil {
 			return misuse{err}
 		}
 		signals := []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGQUIT}
@@ -92,20 +100,22 @@ func simApp() *cobra.Command {
 func (a *appSearch) flags(c *cobra.Command) {
 	f := c.Flags()
 	f.SetInterspersed(false)
-	f.StringVar(&a.Topic, "topic", "", "the `TOPIC` that the application reads")
+	a.inputFlags(f)
 	f.IntVar(&a.Partitions, "partitions", 4, "number of partitions of each topic")
-	f.StringVar(&a.Output, "output", "", "the `TOPIC` to which the application writes a result for each record")
-	f.StringVar(&a.samples, "samples", "", "`FILE` with a record per line, in which {{id}}, {{n}} and {{key}} are replaced (default: JSON)")
-	f.StringVar(&a.keySeparator, "key-separator", "", "the text between key and value in a sample (default: keys are generated)")
-	f.StringArrayVar(&a.Env, "env", nil, "a variable for the application, `NAME=VALUE`; here and in COMMAND, {{bootstrap}} and {{instance}} "+
-		"are replaced; repeat for more")
+	f.Var(&a.outputs, "output", "the `TOPIC` to which the application writes its results, each with the ids of its records")
+	f.StringArrayVar(&a.DeadLetters, "dead-letters", nil, "a `TOPIC` for records that the application gives up on; repeat for more")
+	f.StringArrayVar(&a.Env, "env", nil, "a variable for the application, `NAME=VALUE`; here and in COMMAND, {{bootstrap}}, {{registry}} "+
+		"and {{instance}} are replaced; repeat for more")
 	f.StringVar(&a.Reset, "reset", "", "a shell `COMMAND` that precedes each run, for example to empty the application's database")
-	f.StringVar(&a.Lookup, "lookup", "", "a shell `COMMAND` that gets the id, topic, partition and offset of a record that a killed "+
-		"instance has not reported, and exits with 0 if the application's database has it, and with 1 if not")
+	f.StringVar(&a.Stored, "stored", "", "a shell `COMMAND` that prints a line with the id of each record in the application's database")
+	f.StringVar(&a.Lookup, "lookup", "", "a shell `COMMAND` that gets a record's id, topic, partition and offset, and exits with 0 if the "+
+		"application's database has it, and with 1 if not; it checks unreported records, and a sample of the others")
+	f.BoolVar(&a.Strict, "strict", false, "add a large backlog, and fail instead of warning if offsets move back, a commit follows a "+
+		"handover, or an instance stays out of its group")
 	f.BoolVar(&a.ExactlyOnce, "exactly-once", false, "also fail if a record is processed twice")
 	f.BoolVar(&a.Ordered, "ordered", false, "also fail if the records of a key are processed out of order")
 	f.BoolVar(&a.ReadCommitted, "read-committed", false, "also fail if a record of an aborted transaction is processed")
-	f.BoolVar(&a.AllowLag, "allow-lag", false, "don't require commits, as for an application that stores its offsets elsewhere")
+	f.BoolVar(&a.AllowLag, "allow-lag", false, "don't judge commits and rewinds, as for an application that stores its offsets elsewhere")
 	f.BoolVar(&a.NoGaps, "no-gaps", false, "publish without transactions, so that offsets are consecutive")
 	f.BoolVar(&a.NoFailedWrites, "no-failed-writes", false, "never reject a result, or a report over HTTP")
 	f.BoolVar(&a.AllowLatest, "allow-latest", false, "begin with committed offsets in all partitions, for auto.offset.reset=latest")
@@ -113,21 +123,23 @@ func (a *appSearch) flags(c *cobra.Command) {
 	f.DurationVar(&a.ProgressTimeout, "progress-timeout", time.Minute, "how long the application may take to start, process or commit")
 	f.StringVar(&a.seeds, "seeds", "1..2", "the seeds to run: a number, or `FIRST..LAST`")
 	f.StringVar(&a.Faults, "faults", "", "inject only these of a seed's faults: `NUMBERS` with commas, or none")
+	f.IntVar(&a.Replays, "replays", 3, "repeat --faults until a bug shows, or they have struck at their moments in this many runs")
 	f.DurationVar(&a.Shrink, "shrink", 30*time.Second, "how long to repeat a failure with fewer faults")
 	f.BoolVar(&a.verbose, "verbose", false, "also show what the instances print")
 	jsonFlag(c, &a.asJSON)
 }
 
 func (a *appSearch) check(oneSeed bool) error {
-	switch {
-	case a.Topic == "":
+	switch err := errors.Join(checkTopicFlag("topic", a.topics), checkTopicFlag("output", a.outputs),
+		checkTopicFlag("dead-letters", a.DeadLetters)); {
+	case err != nil:
+		return err
+	case len(a.topics) == 0:
 		return errors.New("name the topic that the application reads with --topic, before the command")
-	case !msg.ValidTopicName(a.Topic):
-		return fmt.Errorf("invalid --topic: %w", msg.CheckTopicName(a.Topic))
-	case a.Output != "" && !msg.ValidTopicName(a.Output):
-		return fmt.Errorf("invalid --output: %w", msg.CheckTopicName(a.Output))
-	case a.Output == a.Topic:
-		return fmt.Errorf("invalid --output: got %q, want another topic than --topic", a.Output)
+	case len(a.outputs) > 1:
+		return fmt.Errorf("invalid --output: got %s, want one topic; name others whose records count with --dead-letters", &a.outputs)
+	case a.Replays < 1:
+		return fmt.Errorf("invalid --replays: got %d, want at least 1", a.Replays)
 	case a.Partitions < 1 || a.Partitions > maxSearchPartitions:
 		return fmt.Errorf("invalid --partitions: got %d, want 1 to %d", a.Partitions, maxSearchPartitions)
 	case a.ProgressTimeout <= 0:
@@ -136,8 +148,6 @@ func (a *appSearch) check(oneSeed bool) error {
 		return fmt.Errorf("invalid --shrink: got %v, want 0 or more", a.Shrink)
 	case a.ReadCommitted && a.NoGaps:
 		return errors.New("--read-committed has no effect with --no-gaps; give only one of them")
-	case a.keySeparator != "" && a.samples == "":
-		return errors.New("--key-separator needs --samples")
 	case a.Faults != "" && !oneSeed:
 		return errors.New("--faults needs a single seed, as in --seeds 1")
 	case slices.ContainsFunc(a.Env, func(v string) bool { return strings.Index(v, "=") < 1 }):
@@ -149,30 +159,11 @@ func (a *appSearch) check(oneSeed bool) error {
 	return nil
 }
 
-func (a *appSearch) readSamples() error {
-	if a.samples == "" {
-		return nil
-	}
-	text, err := input.ReadTextFile(a.samples)
-	if err != nil {
-		return fmt.Errorf("reading --samples: %w", err)
-	}
-	for n, line := range input.NumberedLines(text) {
-		key, value, hasKey := strings.Cut(line, a.keySeparator)
-		switch {
-		case strings.TrimSpace(line) == "":
-		case a.Output != "" && !strings.Contains(line, "{{id}}"):
-			return fmt.Errorf("line %d of --samples has no {{id}}: put it in a field that the application copies to its result", n)
-		case a.keySeparator == "":
-			a.Samples = append(a.Samples, sdk.Message{Value: []byte(line)})
-		case hasKey:
-			a.Samples = append(a.Samples, sdk.Message{Key: []byte(key), Value: []byte(value)})
-		default:
-			return fmt.Errorf("line %d of --samples lacks the --key-separator %q", n, a.keySeparator)
+func checkTopicFlag(flag string, topics []string) error {
+	for _, topic := range topics {
+		if err := msg.CheckTopicName(topic); err != nil {
+			return fmt.Errorf("invalid --%s: %w", flag, err)
 		}
-	}
-	if len(a.Samples) == 0 {
-		return errors.New("--samples is empty: want a record per line")
 	}
 	return nil
 }
@@ -207,8 +198,11 @@ func (a *appSearch) search(ctx context.Context, first, last uint64, progress io.
 		if r.Failure != nil {
 			return appSearchReport{"failed", "", results}, broke
 		}
-		a.Progress(fmt.Sprintf("seed %d passes: %s, %s, %s", seed, counted(int64(r.Faults), "fault"), counted(int64(r.Records), "record"),
-			counted(int64(r.Repeats), "repeat")))
+		counts := []string{counted(int64(r.Faults), "fault"), counted(int64(r.Records), "record"), counted(int64(r.Repeats), "repeat")}
+		if len(a.DeadLetters) > 0 {
+			counts = append(counts, counted(int64(r.DeadLetters), "dead letter"))
+		}
+		a.Progress(fmt.Sprintf("seed %d passes: %s", seed, strings.Join(counts, ", ")))
 		if seed == last {
 			return appSearchReport{"passed", "", results}, nil
 		}
@@ -221,7 +215,8 @@ func (a *appSearch) describe(report appSearchReport) string {
 	case "failed":
 		r := report.Seeds[len(report.Seeds)-1]
 		f := r.Failure
-		text := fmt.Sprintf("timeline:\n%s\n\n%s\nreplay it by adding: --seeds %d --faults %s\n", f.Timeline, f.Text, r.Seed, f.Replay)
+		text := fmt.Sprintf("timeline:\n%s\n\n%s\n%sreplay it by adding: --seeds %d --faults %s\n",
+			f.Timeline, f.Text, describeAppReplay(r), r.Seed, f.Replay)
 		if f.Hint != "" {
 			text += "hint: " + f.Hint + ".\n"
 		}
@@ -230,13 +225,42 @@ func (a *appSearch) describe(report appSearchReport) string {
 		held := map[string]bool{
 			"at-least-once": !a.ExactlyOnce, "exactly-once": a.ExactlyOnce, "order per key": a.Ordered, "read-committed": a.ReadCommitted,
 			"progress": true, "no lag": !a.AllowLag, "no crash": a.AllowExits != "always",
+			"no rewind": a.Strict && !a.AllowLag, "no late commit": a.Strict && !a.AllowLag, "membership": a.Strict,
 		}
 		names := slices.DeleteFunc(sortedKeys(held), func(name string) bool { return !held[name] })
 		text := fmt.Sprintf("no bug found in %s; checked: %s\n", counted(int64(len(report.Seeds)), "seed"), strings.Join(names, ", "))
-		if slices.ContainsFunc(report.Seeds, func(r sim.CommandResult) bool { return len(r.Warnings) > 0 }) {
-			text += "read the warnings above: they may point to a bug that could not be verified\n"
+		return describeAppReplay(report.Seeds[0]) + text + describeAppWarnings(report.Seeds)
+	}
+	return ""
+}
+
+func describeAppReplay(r sim.CommandResult) string {
+	if r.Runs == 0 {
+		return ""
+	}
+	found := 0
+	if r.Failure != nil || len(r.Violated) > 0 {
+		found = 1
+	}
+	return fmt.Sprintf("the replay had a finding in %d of %s; its faults struck at their moments in %d (--replays)\n",
+		found, counted(int64(r.Runs), "run"), r.Struck)
+}
+
+// describeAppWarnings returns the last line of a pass with warnings.
+func describeAppWarnings(seeds []sim.CommandResult) string {
+	warnings, violated := 0, map[string]bool{}
+	for _, r := range seeds {
+		warnings += len(r.Warnings)
+		for _, guarantee := range r.Violated {
+			violated[guarantee] = true
 		}
-		return text
+	}
+	switch {
+	case len(violated) > 0:
+		return fmt.Sprintf("read the %s above: with --strict, the application fails these checks: %s\n",
+			counted(int64(warnings), "warning"), strings.Join(sortedKeys(violated), ", "))
+	case warnings > 0:
+		return "read the warnings above: they may point to a bug that could not be verified\n"
 	}
 	return ""
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/program"
+	"github.com/troupe/troupe/test/sim"
 )
 
 func TestSimAppNamesWhyItCannotTest(t *testing.T) {
@@ -22,15 +23,21 @@ func TestSimAppNamesWhyItCannotTest(t *testing.T) {
 		t.Fatal(err)
 	}
 	for args, want := range map[string]string{
-		"-- true":                                   `with --topic`,
-		"--topic t -- no-such-program":              `invalid command.*not found`,
-		"--topic t --output t true":                 `another topic`,
-		"--topic t --faults 1 true":                 `needs a single seed`,
-		"--topic t --seeds 1 --faults 0 true":       `invalid --faults.*from 1 to 9`,
-		"--topic t --allow-exits often true":        `want always or never`,
-		"--topic t --reset false true":              `running --reset: exit status 1`,
-		"--topic t --progress-timeout 1s sleep 999": `(?s)has not connected.*KAFKA_BOOTSTRAP_SERVERS`,
-		"--topic t --json echo {{bootstrap}}":       `"result": "error",\s+"error": ".*exited 3 times.*127.0.0.1:\d+.*must keep running`,
+		"-- true":                                     `with --topic`,
+		"--topic t -- no-such-program":                `invalid command.*not found`,
+		"--topic t --output t true":                   `another topic`,
+		"--topic t --faults 1 true":                   `needs a single seed`,
+		"--topic t --seeds 1 --faults 0 true":         `invalid --faults.*from 1 to 9`,
+		"--topic t --allow-exits often true":          `want always or never`,
+		"--topic t --reset false true":                `running --reset: exit status 1`,
+		"--topic t --progress-timeout 1s sleep 999":   `(?s)has not connected.*KAFKA_BOOTSTRAP_SERVERS`,
+		"--topic t --json echo {{bootstrap}}":         `"result": "error",\s+"error": ".*exited 3 times.*127.0.0.1:\d+.*must keep running`,
+		"--topic t --output a --output b true":        `want one topic`,
+		"--topic t --dead-letters t true":             `invalid --dead-letters`,
+		"--topic t --stored a --lookup b true":        `only one of them`,
+		"--topic t --replays 2 true":                  `needs --faults`,
+		"--topic t --schema missing.avsc true":        `is no file`,
+		"--topic t --stored echo${IFS}rec-00001 true": `empty the database in --reset`,
 
 		"--topic t --output o --samples " + samples + " true":        `line 3 of --samples has no {{id}}`,
 		"--topic t --key-separator : --samples " + samples + " true": `line 3 of --samples lacks`,
@@ -69,5 +76,24 @@ func TestInterruptedSimAppLeavesNothingBehind(t *testing.T) {
 	}
 	if left, err := os.ReadDir(dir); len(left) > 0 || err != nil {
 		t.Errorf("got the files %v, %v, want none", left, err)
+	}
+}
+
+func TestSamplesMustNotBeIndentedJSON(t *testing.T) {
+	for text, want := range map[string]string{
+		"[\n {\"n\": {{n}}}\n]\n": "one JSON array", "{\n \"id\": \"{{id}}\"\n}\n{}": "a JSON object",
+		"\n[1]\n[2]\n": "<nil>", "[info] {{id}}\n": "<nil>",
+	} {
+		if got := fmt.Sprint(checkSampleLines(text)); !strings.Contains(got, want) {
+			t.Errorf("%q: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestVerdictOfSimAppEndsWithItsWarnings(t *testing.T) {
+	seeds := []sim.CommandResult{{Warnings: []string{"a", "b"}, Violated: []string{"no rewind"}}, {}}
+	got := new(appSearch).describe(appSearchReport{Result: "passed", Seeds: seeds})
+	if want := `2 warnings.*--strict.*no rewind\n$`; !regexp.MustCompile(want).MatchString(got) {
+		t.Errorf("got %q, want %s", got, want)
 	}
 }

@@ -52,7 +52,7 @@ func TestSimAppFindsBugsAndPassesTheirCorrections(t *testing.T) {
 				if !c.cheap {
 					t.Skip("needs -consumers.all")
 				}
-				bug, fix = bug+" --shrink 0", fix+" --seeds 3 --faults 6,7"
+				bug, fix = bug+" --shrink 0", fix+" --seeds 3 --faults 6,7 --replays 1 --strict"
 			}
 			command := consumerCommand(t, c.program)
 			t.Run("bug", func(t *testing.T) { checkSimApp(t, bug, command, 1, c.want) })
@@ -74,6 +74,7 @@ func TestSimAppJudgesEachWayToRunAndReport(t *testing.T) {
 		{"static", "", "--static; true", 0, noBug},
 		{"consumer_protocol", "", "--consumer-protocol", 0, noBug},
 		{"static_with_consumer_protocol", "", "--consumer-protocol --static", 0, noBug},
+		{"cooperative_with_asynchronous_commits", "", "--cooperative --async", 0, noBug},
 		{"pipeline", "", "--flush | cat", 0, `(?s)passes through a pipe.*` + noBug},
 		{"database", "--exactly-once", "--deduplicate", 0, `(?s)were never reported.*` + noBug},
 		{"database_with_lookup", "--exactly-once --lookup true", "--deduplicate", 0, noBug},
@@ -85,7 +86,33 @@ func TestSimAppJudgesEachWayToRunAndReport(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			command := []string{"sh", "-c", "python3 -B " + consumersDir + "python/variants.py " + tt.arguments}
-			checkSimApp(t, "--seeds 1 --ordered "+tt.flags, command, tt.code, tt.want)
+			checkSimApp(t, "--seeds 1 --ordered --strict "+tt.flags, command, tt.code, tt.want)
+		})
+	}
+}
+
+func TestSimAppJudgesAnUnchangedServiceByItsDatabase(t *testing.T) {
+	long.NeedPython(t, "confluent_kafka")
+	const dir = consumersDir + "python/"
+	const flags = "--strict --exactly-once --seeds 3 --topic refunds --dead-letters dead --schema orders=" + dir + "order.avsc " +
+		"--samples refunds=" + dir + "refunds.txt "
+	for _, tt := range []struct {
+		name, flags string
+		cheap       bool
+		code        int
+		want        string
+	}{
+		{"upsert", "--faults 6 --replays 2", true, 0, `(?s)[1-9]\d dead letters.*a finding in 0 of [2-4] runs.*` + noBug},
+		{"insert", "--faults 6", true, 1, `exactly-once is violated.*is stored 2 times`},
+		{"forget", "--faults none", false, 1, `(?s)is lost.*--stored does not print it`},
+		{"auto-commit", "--faults 7", false, 1, `(?s)is lost.*is killed right after a commit`},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			if !tt.cheap && !*allConsumers {
+				t.Skip("needs -consumers.all")
+			}
+			const service = "python3 -B " + dir + "service.py --"
+			checkSimApp(t, flags+tt.flags, append([]string{"--stored", service + "list"}, strings.Fields(service+tt.name)...), tt.code, tt.want)
 		})
 	}
 }
@@ -114,7 +141,7 @@ func checkSimApp(t *testing.T, flags string, command []string, code int, want st
 	if command[0] != "node" { // its test sets NODE_PATH
 		t.Parallel()
 	}
-	cmd := exec.Command(program.Troupe(t), slices.Concat(strings.Fields("sim app --topic orders "+flags+" --"), command)...)
+	cmd := exec.Command(program.Troupe(t), slices.Concat(strings.Fields("sim app --topic orders "+flags), command)...)
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != code || !regexp.MustCompile(want).Match(out) {
 		t.Errorf("got %v, want exit code %d and %q in:\n%s", err, code, want, out)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,23 +15,33 @@ import (
 // Command describes an application that runs as real processes. It needs Args and Topic. Its fields are the flags of `troupe sim app`,
 // which messages name. docs/build/testing-consumers.md says what the application has to do.
 type Command struct {
-	// Args are the program and its arguments. In these and in Env, {{bootstrap}} and {{instance}} are replaced.
+	// Args are the program and its arguments. In these and in Env, {{bootstrap}}, {{registry}} and {{instance}} are replaced.
 	Args []string
 	// Env has variables, as NAME=VALUE, that are added to those of this process.
 	Env []string
 	// Reset is a shell command that precedes each run, for example to empty a database.
 	Reset string
-	// Lookup is a shell command that tells whether the application has stored a record which an instance did not live to report. It gets
-	// the record's id, topic, partition and offset as $1 to $4, and exits with 0 if the record is stored, and with 1 if it is lost.
+	// Stored is a shell command that prints a line with the id of each record in the application's database. These lines are then judged
+	// for losses and duplicates, and the application need not report.
+	Stored string
+	// Lookup is a shell command that gets a record's id, topic, partition and offset as $1 to $4, and exits with 0 if the record is stored,
+	// and with 1 if not. It is run for the records that an instance did not live to report, and for a sample of the others.
 	Lookup string
 
-	// Topic, Partitions and Output are as in App.
-	Topic      string
-	Partitions int
-	Output     string
+	// Topic, Partitions, Output and DeadLetters are as in App. The records are spread over Topic and MoreTopics.
+	Topic       string
+	MoreTopics  []string
+	Partitions  int
+	Output      string
+	DeadLetters []string
 	// Samples are published in turn. In their keys and values, {{id}}, {{n}} and {{key}} are replaced. A nil key stands for {{key}}.
+	// {{no-result}} is removed, and marks a record that the application may skip. A sample that names an input topic goes only there.
 	Samples []client.Message
+	// NewEncoder, if not nil, is called in each run after Reset, with the URL of the schema registry. encode then changes each record.
+	NewEncoder func(ctx context.Context, registry string) (encode func(*client.Message) error, err error)
 
+	// Strict is as in App.
+	Strict bool
 	// These add checks, or remove a check or a kind of fault.
 	ExactlyOnce, Ordered, ReadCommitted bool
 	AllowLag, NoGaps, NoFailedWrites    bool
@@ -45,6 +54,9 @@ type Command struct {
 
 	// Faults selects faults of the seed, as in Failure.Replay. By default all are injected.
 	Faults string
+	// Replays is in how many runs these Faults must strike at their moments for a pass. It takes at most twice as many runs. By default
+	// there is a single run.
+	Replays int
 	// Shrink is how long a failure is repeated with fewer faults.
 	Shrink time.Duration
 	// Progress is told what the search does, and Printed what the instances print. They may be nil, and must be safe for concurrent use.
@@ -54,23 +66,30 @@ type Command struct {
 // CommandResult is the result of a seed.
 type CommandResult struct {
 	Seed uint64 `json:"seed"`
-	// These count what has happened in the seed's first run. Repeats are the times that a record was processed again.
+	// These count what has happened in the last run before shrinking. Repeats are the times that a record was processed again.
 	Faults  int `json:"faults"`
 	Records int `json:"records"`
 	Repeats int `json:"repeats"`
-	// Warnings say what could not be verified, and what was odd without violating a guarantee.
+	// DeadLetters counts the records that have one.
+	DeadLetters int `json:"dead_letters,omitempty"`
+	// Runs counts the runs of a replay, which ends with the first finding. In Struck of them, the faults struck at their moments.
+	Runs   int `json:"runs,omitempty"`
+	Struck int `json:"struck,omitempty"`
+	// Warnings say what could not be verified, and what was odd. Violated has the guarantees of those that Strict makes failures.
 	Warnings []string `json:"warnings,omitempty"`
+	Violated []string `json:"violated,omitempty"`
 	// Failure is nil if the seed has passed.
 	Failure *Failure `json:"failure,omitempty"`
 }
 
 // Failure is a guarantee that an application has violated.
 type Failure struct {
-	// Guarantee is "at-least-once", "exactly-once", "order per key", "read-committed", "progress", "no lag" or "no crash".
+	// Guarantee is "at-least-once", "exactly-once", "order per key", "read-committed", "progress", "no lag" or "no crash", and with
+	// Command.Strict also "no rewind", "no late commit" or "membership".
 	Guarantee string `json:"guarantee"`
-	// Record is the id of the record, or "" for a crash.
+	// Record is the id of the record, or "" for a failure of an instance.
 	Record string `json:"record,omitempty"`
-	// Text has the record's story and the faults, and Hint the likely cause. They and the Timeline are for people.
+	// Text has the record's story and the faults, and Hint what is known of the cause. They and the Timeline are for people.
 	Text     string `json:"text"`
 	Hint     string `json:"hint,omitempty"`
 	Timeline string `json:"timeline"`
@@ -82,11 +101,8 @@ type Failure struct {
 // It returns an error if ctx ends or the application can't be tested, as when it never connects. It leaves no process or file behind.
 func SearchCommand(ctx context.Context, c Command, seed uint64) (CommandResult, error) {
 	result := CommandResult{Seed: seed}
-	if len(c.Args) == 0 || c.Topic == "" {
-		return result, errors.New("invalid sim.Command: set Args and Topic")
-	}
-	if !slices.Contains([]string{"", "always", "never"}, c.AllowExits) {
-		return result, fmt.Errorf("invalid --allow-exits: got %q, want always or never", c.AllowExits)
+	if err := c.validate(); err != nil {
+		return result, err
 	}
 	var last *commandStage
 	s := seedSearch{seed: seed, shrinkAttempts: 1, run: func(x *trial) scenarioResult {
@@ -94,6 +110,21 @@ func SearchCommand(ctx context.Context, c Command, seed uint64) (CommandResult, 
 		return last.run()
 	}}
 	r := s.try(c.Faults, 1)
+	for c.Faults != "" && c.Faults != noFaults {
+		result.Runs, result.Struck = s.runs, s.struck
+		if r.hung || r.failed() || len(s.warnings) > 0 || len(r.faults) == 0 || s.struck >= c.Replays || s.runs >= 2*c.Replays {
+			break
+		}
+		passed := last
+		passed.announce(fmt.Sprintf("run %d has found nothing; repeating the replay", s.runs))
+		next := s.try(c.Faults, 1)
+		if next.failed() && len(next.faults) == 0 && c.Reset == "" { // the application may remember the first run
+			problem, _, _ := strings.Cut(next.problems[0], "\n")
+			last, result.Warnings = passed, []string{"the replay could not be repeated without --reset: " + problem}
+			break
+		}
+		r = next
+	}
 	if r.hung {
 		return result, context.Cause(ctx)
 	}
@@ -102,11 +133,15 @@ func SearchCommand(ctx context.Context, c Command, seed uint64) (CommandResult, 
 	}
 	result.Faults = len(r.faults)
 	last.summarize(&result, !r.failed())
+	for _, f := range s.warnings {
+		result.Warnings = append(result.Warnings, f.String()+". --strict makes that a failure")
+		result.Violated = append(result.Violated, f.guarantee)
+	}
 	if !r.failed() {
 		return result, nil
 	}
 	hint := last.suggestCause(r)
-	needsTimeout := r.found.guarantee == makesProgress || r.found.guarantee == noLag
+	needsTimeout := slices.Contains([]string{makesProgress, noLag, membership}, r.found.guarantee)
 	if c.Faults == "" && len(r.faults) > 1 && c.Shrink > 0 && (!needsTimeout || c.Shrink > last.trial.app.ProgressTimeout) {
 		last.announce(fmt.Sprintf("%s is violated; trying fewer faults for up to %v", r.found.guarantee, c.Shrink))
 		var cancel context.CancelFunc
@@ -123,25 +158,31 @@ func SearchCommand(ctx context.Context, c Command, seed uint64) (CommandResult, 
 	return result, nil
 }
 
+func (c *Command) validate() error {
+	switch {
+	case len(c.Args) == 0 || c.Topic == "":
+		return errors.New("invalid sim.Command: set Args and Topic")
+	case !slices.Contains([]string{"", "always", "never"}, c.AllowExits):
+		return fmt.Errorf("invalid --allow-exits: got %q, want always or never", c.AllowExits)
+	case c.Stored != "" && c.Lookup != "":
+		return errors.New("--lookup has no effect with --stored; give only one of them")
+	case slices.Contains(c.topics(), c.Output):
+		return fmt.Errorf("invalid --output: got %q, want another topic than --topic", c.Output)
+	}
+	for _, topic := range c.DeadLetters {
+		if topic == c.Output || slices.Contains(c.topics(), topic) {
+			return fmt.Errorf("invalid --dead-letters: got %q, want another topic than --topic and --output", topic)
+		}
+	}
+	return c.checkSamples()
+}
+
 func (c *Command) app() App {
 	app := App{
-		Topic: c.Topic, Partitions: c.Partitions, Record: c.record, Output: c.Output, WriteFaults: true, Gaps: !c.NoGaps,
+		Topic: c.Topic, Partitions: c.Partitions, Output: c.Output, DeadLetters: c.DeadLetters, WriteFaults: true, Gaps: !c.NoGaps,
 		ReadCommitted: c.ReadCommitted, CheckLag: !c.AllowLag, ExactlyOnce: c.ExactlyOnce, AnyOrder: !c.Ordered,
-		ProgressTimeout: cmp.Or(c.ProgressTimeout, time.Minute),
+		ProgressTimeout: cmp.Or(c.ProgressTimeout, time.Minute), Strict: c.Strict,
 	}
 	app.setDefaults()
 	return app
-}
-
-// record implements App.Record. Ids have a fixed length, so that they can be found in results of any format.
-func (c *Command) record(n int) (id string, m client.Message) {
-	id, m = fmt.Sprintf("rec-%05d", n), client.Message{Value: []byte(`{"id":"{{id}}","key":"{{key}}","n":{{n}}}`)}
-	if len(c.Samples) > 0 {
-		m = c.Samples[n%len(c.Samples)]
-	}
-	if m.Key == nil {
-		m.Key = []byte("{{key}}")
-	}
-	fill := strings.NewReplacer("{{id}}", id, "{{n}}", strconv.Itoa(n), "{{key}}", defaultKey(n)).Replace
-	return id, client.Message{Key: []byte(fill(string(m.Key))), Value: []byte(fill(string(m.Value))), Headers: m.Headers}
 }

@@ -37,7 +37,7 @@ func (b *commandBroker) open(dir string) (err error) {
 	x := b.trial
 	b.node, err = product.Start(x.ctx, product.Options{
 		ID: 1, Dir: dir, Kafka: []product.Listener{{Name: "PLAINTEXT", Bind: "127.0.0.1:0"}}, Log: zerolog.Nop(),
-		CommitLogBytes: -1, SegmentBytes: 1 << 20, Reserve: 8 << 20,
+		HTTP: "127.0.0.1:0", CommitLogBytes: -1, SegmentBytes: 1 << 20, Reserve: 8 << 20,
 		Fatal: func(err error) { x.stage.fail("the temporary cluster has failed: %v", err) },
 		Static: map[string]string{
 			"log.write.caching": "true", "num.partitions": strconv.Itoa(x.app.Partitions),
@@ -76,6 +76,8 @@ func (b *commandBroker) close() {
 		_ = b.node.Stop(ctx)
 	}
 }
+
+func (b *commandBroker) registryURL() string { return "http://" + b.node.HTTPAddr() }
 
 func (b *commandBroker) topicName(id msg.TopicID) string {
 	if t, ok := b.node.Image().TopicByID(id); ok {
@@ -120,22 +122,27 @@ func (b *commandBroker) fetchOffsets(from int64) []byte {
 }
 
 // prepareGroup commits offset 0 for a new group, as if it had run before. The partition added gets no offset.
-func (b *commandBroker) prepareGroup(group string, added int32) {
+func (b *commandBroker) prepareGroup(group string, topics []string, added client.TopicPartition) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	t, ok := b.node.Image().Topic(b.trial.app.Topic)
-	if !ok || b.knownGroups[group] || len(t.Partitions) == 1 && added == 0 {
+	if b.knownGroups[group] {
 		return
 	}
 	b.knownGroups[group] = true
 	q := kmsg.NewPtrOffsetCommitRequest()
-	q.Group, q.Topics = group, []kmsg.OffsetCommitRequestTopic{{Topic: t.Name, TopicID: t.ID}}
-	for n := range t.Partitions {
-		if int32(n) == added {
+	q.Group = group
+	for _, name := range topics {
+		t, ok := b.node.Image().Topic(name)
+		if !ok {
 			continue
 		}
-		p := kmsg.OffsetCommitRequestTopicPartition{Partition: int32(n), LeaderEpoch: -1}
-		q.Topics[0].Partitions = append(q.Topics[0].Partitions, p)
+		offsets := kmsg.OffsetCommitRequestTopic{Topic: t.Name, TopicID: t.ID}
+		for n := range int32(len(t.Partitions)) {
+			if name != added.Topic || n != added.Partition {
+				offsets.Partitions = append(offsets.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: n, LeaderEpoch: -1})
+			}
+		}
+		q.Topics = append(q.Topics, offsets)
 	}
 	if _, err := q.RequestWith(b.trial.ctx, b.admin); err != nil {
 		b.trial.stage.fail("creating group %q: %v", group, err)

@@ -29,12 +29,15 @@ func (i *commandInstance) watchCommit(q *kmsg.OffsetCommitRequest, forward func(
 			i.movePosition(p, func(at *readPosition) { at.committed = max(at.committed, part.Offset) })
 		}
 	}
+	if i.stage.writesUnseen() {
+		return i.strikeAtCommit(offsets, forward)
+	}
 	early := i.findEarlyCommit(offsets)
 	if early == nil || !x.hasInjected() || !i.stage.wantsEarlyCommit() {
 		return forward()
 	}
 	defer i.holdWrites()()
-	for n := 0; early != nil && n < reportPolls && (x.app.Output != "" || i.relayed.Load()); n++ {
+	for n := 0; early != nil && n < reportPolls && (i.stage.readsTopics() || i.relayed.Load()); n++ {
 		time.Sleep(time.Millisecond)
 		early = i.findEarlyCommit(offsets)
 	}

@@ -1,10 +1,7 @@
 package sim
 
 import (
-	"errors"
-	"fmt"
 	"maps"
-	"os/exec"
 	"slices"
 )
 
@@ -71,7 +68,7 @@ func (s *commandStage) mayBeReportedByOther(r *inputRecord, i *commandInstance) 
 // prove nothing: one that keeps its offsets in its database repeats them too.
 func (s *commandStage) maySkip() bool {
 	_, _, history := s.trial.records.snapshot()
-	return findDuplicate(s.withoutDelayed(history)) == nil
+	return findDuplicate(s.withoutDelayed(withoutDeadLetters(history))) == nil
 }
 
 func (s *commandStage) withoutDelayed(history []processing) []processing {
@@ -81,6 +78,7 @@ func (s *commandStage) withoutDelayed(history []processing) []processing {
 }
 
 func (s *commandStage) inKnownOrder(history []processing) []processing {
+	history = slices.DeleteFunc(slices.Clone(history), func(p processing) bool { return p.unreported })
 	if s.maySkip() {
 		return s.withoutDelayed(history)
 	}
@@ -91,20 +89,4 @@ func (s *commandStage) inKnownOrder(history []processing) []processing {
 func (s *commandStage) skippedInDoubt() []*inputRecord {
 	_, waiting, history := s.trial.records.snapshot()
 	return slices.DeleteFunc(waiting, func(r *inputRecord) bool { return !s.isInDoubt(r) || !s.trial.isPassedOver(r, history) })
-}
-
-// lookUpSkipped ends the trial with a finding if Command.Lookup does not find one of those.
-func (s *commandStage) lookUpSkipped() {
-	if s.command.Lookup == "" {
-		return
-	}
-	for _, r := range s.skippedInDoubt() {
-		err := s.runScript("--lookup", s.command.Lookup, r.id, r.partition.Topic, fmt.Sprint(r.partition.Partition), fmt.Sprint(r.offset))
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
-			s.trial.report(&finding{guarantee: atLeastOnce, record: r, text: "is lost", at: s.trial.timeline.now(),
-				ending: "--lookup does not find it"})
-		} else if err != nil {
-			s.trial.abort("%v\nhint: it must exit with 0 for a stored record, and with 1 for a lost one", err)
-		}
-	}
 }

@@ -30,10 +30,10 @@ func (i *commandInstance) checkCrashes(exit string) {
 	})
 	switch x, allowed := i.trial, i.stage.command.AllowExits; {
 	case allowed == "never":
-		x.setFinding(finding{guarantee: noCrash})
+		x.setFinding(finding{guarantee: noCrash, instance: i.name})
 		x.abort("instance %s has exited by itself, with %s", i.name, exit)
 	case allowed == "" && len(unexcused) >= maxCrashes:
-		x.setFinding(finding{guarantee: noCrash})
+		x.setFinding(finding{guarantee: noCrash, instance: i.name})
 		x.abort("%d instances have crashed without a fault or an error of their own, last %s with %s", len(unexcused), i.name, exit)
 	}
 }
@@ -47,12 +47,12 @@ func (i *commandInstance) checkFalseStarts(exit string, anyProcessed bool) {
 	if len(runs) < maxFalseStarts || slices.ContainsFunc(runs[len(runs)-maxFalseStarts:], isExplained) {
 		return
 	}
-	hint := "the command must keep running, and connect to the address in KAFKA_BOOTSTRAP_SERVERS"
-	switch {
-	case consumes(i):
-		hint = "the command must keep running. If it needs another format of records, pass some with --samples"
-	case slices.ContainsFunc(i.stage.started(), consumes):
-		hint = "several instances run at once, so each needs its own ports and lock files. TROUPE_SIM_INSTANCE has its name"
+	hint := i.findCause()
+	if hint == "" && i.tree.Wait() == nil {
+		hint = "the command must keep running until it gets a signal"
 	}
-	i.trial.abort("instance %s has exited %d times in a row, last with %s\nhint: %s", i.slot, maxFalseStarts, exit, hint)
+	if !i.connected.Load() {
+		exit += "\nit has never connected to the address in KAFKA_BOOTSTRAP_SERVERS"
+	}
+	i.trial.abort("instance %s has exited %d times in a row, last with %s%s", i.slot, maxFalseStarts, exit, formatHint(hint))
 }

@@ -1,108 +1,186 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func (i *commandInstance) explainLateStart() string {
-	problem, hint := "has not connected", "the application must take the brokers' address from KAFKA_BOOTSTRAP_SERVERS. To pass it "+
-		"otherwise, write {{bootstrap}} in an argument or in --env. If it only starts slowly, raise --progress-timeout"
-	if i.connected.Load() {
-		problem, hint = "has connected, but has neither joined a group nor fetched", "the application must consume "+i.trial.app.Topic+
-			". Create other topics that it needs in --reset"
+// A hint names a cause only if the run has evidence of it. Otherwise it states what the search expects, or is left out.
+
+func formatHint(hint string) string {
+	if hint == "" {
+		return ""
 	}
-	return fmt.Sprintf("instance %s %s within %v%s\nhint: %s", i.name, problem, i.trial.app.ProgressTimeout, i.printed.quote(i.name), hint)
+	return "\nhint: " + hint
+}
+
+func (s *commandStage) instance(name string) *commandInstance {
+	all := s.started()
+	return all[slices.IndexFunc(all, func(i *commandInstance) bool { return i.name == name })]
+}
+
+func (s *commandStage) quoteOutput(instance string) string {
+	return s.instance(instance).printed.quote(instance)
+}
+
+// printedCauses are the errors that an application's own messages prove.
+var printedCauses = []struct {
+	pattern *regexp.Regexp
+	advice  string
+}{
+	{regexp.MustCompile(`(?i)address (already )?in use|EADDRINUSE|port \d+ (is|was) already in use`),
+		"Several instances run at once, so each needs its own ports. TROUPE_SIM_INSTANCE has its name"},
+	{regexp.MustCompile(`(?i)database is locked|lock (wait )?timeout`),
+		"A paused or slow instance keeps its locks: wait longer for them, and report outside of the transaction"},
+	{regexp.MustCompile(`(?i)(unknown|unexpected) magic byte`), "It expects records with a schema: pass that with --schema"},
+	{regexp.MustCompile(`DeserializationException|JSONDecodeError`), "Pass records in its format with --samples"},
+}
+
+// findCause returns what the instance's messages or requests say about its failure, or "".
+func (i *commandInstance) findCause() string {
+	for _, c := range printedCauses {
+		if found := c.pattern.FindString(i.printed.quote(i.name)); found != "" {
+			return fmt.Sprintf("%s has printed %q. %s", i.name, found, c.advice)
+		}
+	}
+	if topic := i.missingTopic.Load(); topic != nil {
+		return fmt.Sprintf("%s has requested the topic %s, which does not exist. Name it with another --topic, or create it in --reset",
+			i.name, *topic)
+	}
+	return ""
+}
+
+func (i *commandInstance) sawTopic(name *string, code int16) {
+	if code == kerr.UnknownTopicOrPartition.Code {
+		i.missingTopic.Store(name)
+	} else if missing := i.missingTopic.Load(); missing != nil && name != nil && *missing == *name {
+		i.missingTopic.CompareAndSwap(missing, nil)
+	}
+}
+
+func (i *commandInstance) sawTopics(response kmsg.Response) {
+	switch r := response.(type) {
+	case *kmsg.MetadataResponse:
+		for _, t := range r.Topics {
+			i.sawTopic(t.Topic, t.ErrorCode)
+		}
+	case *kmsg.DescribeTopicPartitionsResponse:
+		for _, t := range r.Topics {
+			i.sawTopic(t.Topic, t.ErrorCode)
+		}
+	}
+}
+
+const bootstrapHint = "the application must take the brokers' address from KAFKA_BOOTSTRAP_SERVERS. To pass it otherwise, write " +
+	"{{bootstrap}} in an argument or in --env"
+
+func (i *commandInstance) explainLateStart() string {
+	problem, hint := "has not connected", ""
+	if i.connected.Load() {
+		problem = "has connected, but has neither joined a group nor fetched"
+	} else if !slices.ContainsFunc(i.stage.started(), func(i *commandInstance) bool { return i.connected.Load() }) {
+		hint = bootstrapHint
+	}
+	return fmt.Sprintf("instance %s %s within %v (--progress-timeout)%s%s", i.name, problem, i.trial.app.ProgressTimeout,
+		i.printed.quote(i.name), formatHint(cmp.Or(i.findCause(), hint)))
 }
 
 func (s *commandStage) explainSilence() string {
 	c := &s.command
+	all, _, history := s.trial.records.snapshot()
 	problem, hint := "receives records, and reports none", "after each record, print "+reportFormat+" on standard output, and flush it. "+
-		"If the application writes its results to a topic, name that with --output"
+		"Or name the topic of the results with --output, or a query of the database with --stored"
 	switch {
+	case len(history) > 0:
+		problem, hint = "writes only dead letters", "pass records that it accepts with --samples"
 	case !s.trial.delivered.Load():
-		problem, hint = "has received no record of "+c.Topic, "--topic must name a topic that the application reads from its beginning"
+		problem = "has received no record of " + strings.Join(c.topics(), " or ")
+		hint = "--topic must name a topic that the application reads from its beginning. Each run begins at offset 0, after --reset"
 	case c.Output != "":
 		problem = "receives records, and no result appears in " + c.Output
 		hint = "each result must contain its record's id, such as rec-00017, and its transaction must be committed"
+	case c.Stored != "":
+		problem, hint = "receives records, and --stored prints none", storedHint
+	}
+	if topic, ok := s.strayWrites.Load(all[0].id); ok {
+		problem += fmt.Sprintf(", but it writes them to %s", topic)
 	}
 	if unusable := s.unusable.Load(); unusable != nil {
 		problem += ": " + *unusable
 	}
 	i := s.started()[0]
-	return fmt.Sprintf("the application %s%s\nhint: %s. If it needs another format of records, pass some with --samples. If it remembers "+
-		"records or offsets from an earlier run, delete them in --reset", problem, i.printed.quote(i.name), hint)
+	return "the application " + problem + i.printed.quote(i.name) + formatHint(cmp.Or(i.findCause(), hint))
 }
 
-// suggestCause returns the usual causes of a finding, including mistakes in the reports.
+const storedHint = "--stored must print a line with the id of each stored record, such as rec-00017"
+
+// suggestCause returns the hint for a finding, or "".
 func (s *commandStage) suggestCause(r trialResult) string {
-	switch guarantee := r.found.guarantee; {
-	case guarantee == makesProgress:
-		return "--verbose shows what the instances print. If the application is only slow, raise --progress-timeout"
-	case guarantee == exactlyOnce:
+	switch f := r.found; f.guarantee {
+	case noCrash, membership:
+		return s.instance(f.instance).findCause()
+	case makesProgress:
+		if topic := f.record.partition.Topic; !slices.ContainsFunc(s.started(), func(i *commandInstance) bool { return i.reads(topic) }) {
+			return "no instance has fetched from " + topic + ", which --topic names"
+		}
+		return "--verbose shows what the instances print"
+	case exactlyOnce:
+		if s.command.Output == "" && s.command.Stored == "" {
+			return "each report counts as a write. To count the rows of a database instead, as for an upsert, pass --stored"
+		}
 		return "store a result and its record's offset in one transaction, which an instance that has lost the partition can't commit"
-	case guarantee == noCrash:
-		return "each exit causes a rebalance. If the application is meant to exit and be restarted, pass --allow-exits always.\n" +
-			"If it has timed out on a lock, a paused or slow instance has held that: wait longer, and report outside of the transaction"
-	case guarantee == noLag && !s.command.NoGaps:
-		return "commit the offset after the last processed record, and don't wait for each offset: transactions leave gaps (--no-gaps)"
-	case guarantee != atLeastOnce:
-		return ""
-	case r.found.record.offset == 0 && r.found.record.partition.Partition == s.addedPartition() &&
-		!slices.ContainsFunc(s.started(), func(i *commandInstance) bool { return r.timeline.involves(i.name, r.found.record) }):
+	case noLag:
+		if !s.command.NoGaps && s.trial.records.followsGap(f.record) && r.timeline.committedOffset(f.record.partition) < f.record.offset {
+			return "the commits stop at a gap in the offsets, which transactions leave (--no-gaps): don't wait for each offset"
+		}
+	case noRewind, noLateCommit:
+		return "--allow-lag exempts an application that keeps its own offsets"
+	case atLeastOnce:
+		return s.explainLoss(f.record, len(r.faults) > 0)
+	}
+	return ""
+}
+
+func (s *commandStage) explainLoss(r *inputRecord, afterFault bool) string {
+	x := s.trial
+	_, waiting, history := x.records.snapshot()
+	delivered := slices.ContainsFunc(s.started(), func(i *commandInstance) bool { return x.timeline.involves(i.name, r) })
+	topic, strayed := s.strayWrites.Load(r.id)
+	_, rejected := s.rejectedWrites.Load(r.id)
+	switch {
+	case !delivered && r.partition == s.addedPartition() && r == x.records.firstIn(r.partition, 0, r.offset+1):
 		return "the group had no offset for this partition, as after partitions are added to a topic, and began at its end.\n" +
 			"Set auto.offset.reset=earliest or your client's equivalent, or accept that loss with --allow-latest"
-	case s.command.Output != "" && len(r.faults) == 0:
-		return "each record needs a result. If the application filters records, pass only those that it keeps, with --samples"
+	case !delivered:
+		return "no instance has received the record: a seek or a commit has skipped it"
+	case strayed:
+		return fmt.Sprintf("the application has written the record to %s. To count that as processed, pass --dead-letters %[1]s", topic)
+	case rejected:
+		return "the write of the record has failed, and the application has continued without it (--no-failed-writes)"
+	case !s.writesUnseen() && slices.ContainsFunc(history, func(p processing) bool { return p.record == r }):
+		return "the application has reported the record or its result, but the database did not have it"
+	case len(history) == 0:
+		return "no record at all was found. " + storedHint
+	case !hasTopic(history, r.partition.Topic):
+		return "no record of " + r.partition.Topic + " was processed. Mark samples that need no result with {{no-result}}"
+	case !afterFault && slices.Contains(waiting, r):
+		return "each record needs a result or a report. Mark the samples that the application filters with {{no-result}}"
+	case s.wasLeftUnreported(r) && s.command.Lookup == "" && s.command.Stored == "":
+		return "an instance exited while it had the record, and the next owner skipped it. --stored tells whether the database has it"
+	case s.wasLeftUnreported(r):
+		return "an instance exited while it had the record, and the next owner skipped it, although it is not stored"
+	case !x.timeline.isCommitted(r):
+		return ""
 	case s.command.Output != "":
-		return "commit a record only after the broker has acknowledged its result without an error. Automatic commits don't wait for that"
-	case s.isInDoubt(r.found.record) && s.command.Lookup != "":
-		return "store the result and the mark that the record was seen in one transaction"
-	case s.wasLeftUnreported(r.found.record):
-		return "an instance exited while it had the record, and the next owner skipped it. If that was right because the record is in " +
-			"the application's database, report it also when it is found there"
-	case len(r.faults) == 0:
-		return "each record needs a report with its own offset, also one that is skipped on purpose. Flush the output after each line"
+		return "the record was committed without its result: commit only after the broker has acknowledged that"
+	case s.readsLines() && s.command.Stored == "":
+		return "the record was committed before its report was printed: commit an offset only after all records before it are processed"
 	}
-	hint := "commit an offset only after all records before it are processed. Automatic commits may not wait for that"
-	if !s.usesHTTP.Load() {
-		hint += ".\nIf the record was processed, its report came too late: flush it before the commit, without an asynchronous logger"
-	}
-	return hint
-}
-
-// summarize adds the counts of a trial that has ended, and warnings if it has passed.
-func (s *commandStage) summarize(r *CommandResult, passed bool) {
-	all, waiting, history := s.trial.records.snapshot()
-	r.Records = len(all) - len(waiting)
-	r.Repeats = len(history) - r.Records
-	if !passed {
-		return
-	}
-	warn := func(format string, args ...any) { r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...)) }
-	if skipped := s.skippedInDoubt(); len(skipped) > 0 && s.command.Lookup == "" {
-		warn("records were never reported (%d, first %q): an instance exited while it had them, and the next owner skipped them. They "+
-			"are lost unless they are in the application's database, which --lookup checks", len(skipped), skipped[0].id)
-	}
-	if f := findOvertaken(s.inKnownOrder(history), "--ordered makes that a failure"); f != nil && !s.command.Ordered {
-		warn("the order per key is not kept: record %q %s", f.record.id, f.text)
-	}
-	if n := s.broker.countGroups(); n > 1 {
-		warn("the application has joined %d groups, and a report or commit of any of them counts. Instances share the work and "+
-			"rebalance only if they have the same group.id", n)
-	}
-	var crashed []string
-	for _, i := range s.started() {
-		if i.crashed.Load() {
-			crashed = append(crashed, fmt.Sprintf("%s (%s)", i.name, i.exitStatus()))
-		}
-	}
-	if len(crashed) > 0 {
-		warn("instances have exited by themselves, and were restarted: %s. --allow-exits never makes that a failure",
-			strings.Join(crashed, ", "))
-	}
-	if s.readsLines() && slices.ContainsFunc(s.started(), func(i *commandInstance) bool { return i.relayed.Load() }) {
-		warn("the application's output passes through a pipe or a file, so its writes can't be slowed down, and fewer bugs are found")
-	}
+	return "the record was committed before it was written: commit an offset only after all records before it are processed"
 }

@@ -41,6 +41,8 @@ type commandInstance struct {
 	excused atomic.Bool
 	// transactionTimeout is that of its last transactional producer.
 	transactionTimeout atomic.Int64
+	// missingTopic is the last topic that it has requested and not found.
+	missingTopic atomic.Pointer[string]
 
 	mu       sync.Mutex
 	unfreeze func()
@@ -101,7 +103,7 @@ func (i *commandInstance) launch() error {
 	address := i.proxy.Addr()
 	o := subprocess.Options{Port: address.Port, Stdout: i.readLine, Stderr: i.readErrorLine, Env: append(s.environment(address.String()),
 		"TROUPE_SIM_INSTANCE="+i.slot, "TROUPE_SIM_URL=http://"+reports.Addr().String()+"/")}
-	fill := strings.NewReplacer("{{bootstrap}}", address.String(), "{{instance}}", i.slot).Replace
+	fill := strings.NewReplacer("{{bootstrap}}", address.String(), "{{registry}}", s.broker.registryURL(), "{{instance}}", i.slot).Replace
 	for _, arg := range s.command.Args {
 		o.Args = append(o.Args, fill(arg))
 	}
@@ -248,10 +250,12 @@ func (i *commandInstance) thaw() {
 
 // holdWrites holds back whatever makes a record count as processed. Holding relayed output would only delay the reports.
 func (i *commandInstance) holdWrites() (release func()) {
+	open := i.writes.Shut()
 	if !i.stage.readsLines() || i.relayed.Load() {
-		return i.writes.Shut()
+		return open
 	}
-	return i.tree.HoldOutput()
+	resume := i.tree.HoldOutput()
+	return func() { resume(); open() }
 }
 
 func (i *commandInstance) slowDown(d time.Duration) {

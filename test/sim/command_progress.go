@@ -65,17 +65,32 @@ func (s *commandStage) awaitRebalance() {
 // waitingBefore returns the records up to a time that the application still owes, and how often it has processed one.
 func (s *commandStage) waitingBefore(t time.Duration) (waiting []*inputRecord, processed int) {
 	x := s.trial
+	var unstored []*inputRecord
+	if s.command.Stored != "" {
+		unstored = s.unstored()
+	}
 	x.publishing <- struct{}{} // all records have their offsets
 	_, waiting, history := x.records.snapshot()
 	<-x.publishing
-	return slices.DeleteFunc(waiting, func(r *inputRecord) bool {
-		return r.publishedAt > t || s.isInDoubt(r) && x.isPassedOver(r, history)
-	}), len(history)
+	waiting = slices.DeleteFunc(waiting, func(r *inputRecord) bool {
+		return slices.Contains(unstored, r) || s.isInDoubt(r) && x.isPassedOver(r, history)
+	})
+	return slices.DeleteFunc(append(unstored, waiting...), func(r *inputRecord) bool { return r.publishedAt > t }), len(history)
 }
 
 func (s *commandStage) awaitProgress() []*inputRecord {
 	s.awaitStarts()
-	x, began := s.trial, s.trial.timeline.now()
+	began := s.trial.timeline.now()
+	waiting := s.awaitRecords(began)
+	if s.command.Stored != "" {
+		return s.judgeStored(began)
+	}
+	return waiting
+}
+
+// awaitRecords is awaitProgress for the records up to a time.
+func (s *commandStage) awaitRecords(began time.Duration) []*inputRecord {
+	x := s.trial
 	waiting, processed := s.waitingBefore(began)
 	for silence := time.Duration(0); len(waiting) > 0; {
 		waitingThen, processedThen := len(waiting), processed
@@ -127,12 +142,12 @@ func (s *commandStage) progressTimeout() time.Duration {
 // mayStillAppear reports whether a committed record may be in a running instance, or its result on the way from the output topic.
 func (s *commandStage) mayStillAppear(r *inputRecord) bool {
 	return slices.ContainsFunc(s.running(), func(i *commandInstance) bool { return s.trial.timeline.involves(i.name, r) }) ||
-		s.command.Output != ""
+		s.readsTopics()
 }
 
 // hasUnreadOutput reports whether results may be hidden behind an open transaction.
 func (s *commandStage) hasUnreadOutput() bool {
-	return s.command.Output != "" && s.broker.hasOpenTransaction()
+	return s.readsTopics() && s.broker.hasOpenTransaction()
 }
 
 const bufferHint = "if the application buffers its output, flush after each line. If it buffers the records, a crash loses them, so " +
@@ -144,14 +159,25 @@ func (s *commandStage) flush(waiting []*inputRecord, began time.Duration) []*inp
 	s.trial.stopInstances()
 	time.Sleep(deliveryTime)
 	missing, _ := s.waitingBefore(began)
+	if x := s.trial; len(missing) == 0 && s.command.Stored != "" {
+		text := "was committed, but stored only when the application was stopped, so a crash loses it"
+		x.report(&finding{guarantee: atLeastOnce, record: waiting[0], text: text, at: x.timeline.now()})
+	}
 	if len(missing) == 0 {
 		s.trial.abort("%d records were committed, but reported only when the application was stopped, %v later\nhint: %s",
 			len(waiting), lateReportTimeout, bufferHint)
 	}
+	if s.command.Stored != "" {
+		return missing
+	}
 	_, _, history := s.trial.records.snapshot()
-	isBeforeReport := func(r *inputRecord) bool { return hasLaterRecord(history, r) }
-	if s.readsLines() && !s.trial.hasInjected() && len(history) > 0 && !slices.ContainsFunc(missing, isBeforeReport) {
+	isSkipped := func(r *inputRecord) bool { return hasLaterRecord(history, r) || !hasTopic(history, r.partition.Topic) }
+	if s.readsLines() && !s.trial.hasInjected() && !slices.ContainsFunc(missing, isSkipped) {
 		s.trial.abort("the last %d records were committed and never reported, without any fault\nhint: %s", len(missing), bufferHint)
 	}
 	return missing
+}
+
+func hasTopic(history []processing, topic string) bool {
+	return slices.ContainsFunc(history, func(p processing) bool { return p.record.partition.Topic == topic })
 }

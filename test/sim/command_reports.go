@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,7 +36,7 @@ func (s *commandStage) parseReports(text string) (ids []string) {
 		if r := s.trial.records.at(client.TopicPartition{Topic: found[1], Partition: int32(partition)}, offset); r != nil {
 			ids = append(ids, r.id)
 		} else {
-			s.unusable.Store(new(fmt.Sprintf("the report %.300q names no record of %s", found[0], s.command.Topic)))
+			s.unusable.Store(new(fmt.Sprintf("the report %.300q names no record of %s", found[0], strings.Join(s.command.topics(), " or "))))
 		}
 	}
 	return ids
@@ -49,10 +50,12 @@ func (i *commandInstance) readLine(line string) {
 	if !i.stage.readsLines() {
 		return
 	}
-	if mixedReports.MatchString(line) && strings.Contains(line, i.trial.app.Topic) {
+	isInLine := func(topic string) bool { return strings.Contains(line, topic) }
+	if mixedReports.MatchString(line) && slices.ContainsFunc(i.stage.command.topics(), isInLine) {
 		i.stage.fail("the threads of instance %s mix their reports, as in %.200q: print each line as one string", i.name, line)
 	}
 	if ids := i.stage.parseReports(line); len(ids) > 0 {
+		i.stage.printsReports.Store(true)
 		i.trial.countProcessed(i.name, ids...)
 		i.trial.sawWrite(i.name, ids)
 	}
@@ -105,6 +108,9 @@ func (i *commandInstance) awaitWrite(ctx context.Context, ids []string) bool {
 		when := fmt.Sprintf("%s record %q", beforeProcessing, ids[0])
 		if t.fault.action == failWrite {
 			i.excused.Store(true)
+			for _, id := range ids {
+				i.stage.rejectedWrites.Store(id, true)
+			}
 			t.spring(when)
 			return false
 		}
@@ -123,19 +129,28 @@ func (i *commandInstance) noteRecords(ids []string, text string) {
 	i.trial.noteRecords(i.name, ids, text)
 }
 
-// findID implements App.OutputID.
-func (s *commandStage) findID(result client.Message) string {
+// extractIDs returns each id in the parts once, in the order of publication.
+func extractIDs(parts ...[]byte) (ids []string) {
+	for _, part := range parts {
+		for _, id := range idPattern.FindAll(part, -1) {
+			ids = append(ids, strings.ToLower(string(id)))
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// findResultIDs implements App.OutputIDs. It leaves out the records that need no result.
+func (s *commandStage) findResultIDs(result client.Message) []string {
 	parts := [][]byte{result.Value, result.Key}
 	for _, h := range result.Headers {
 		parts = append(parts, h.Value)
 	}
-	for _, part := range parts {
-		if id := idPattern.Find(part); id != nil {
-			return strings.ToLower(string(id))
-		}
+	ids := extractIDs(parts...)
+	if len(ids) == 0 && slices.Contains(s.trial.app.resultTopics(), result.Topic) {
+		s.unusable.Store(new(fmt.Sprintf("the result %.80q has no id", result.Value)))
 	}
-	s.unusable.Store(new(fmt.Sprintf("the result %.80q has no id", result.Value)))
-	return ""
+	return slices.DeleteFunc(ids, func(id string) bool { return !s.trial.records.has(id) })
 }
 
 // findIDs returns the ids in batches of results.
@@ -149,9 +164,7 @@ func (s *commandStage) findIDs(batches []byte) (ids []string) {
 			for _, h := range r.Headers {
 				m.Headers = append(m.Headers, client.Header{Value: h.Value})
 			}
-			if id := s.findID(m); id != "" {
-				ids = append(ids, id)
-			}
+			ids = append(ids, s.findResultIDs(m)...)
 		}
 	}
 	return ids

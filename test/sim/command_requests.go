@@ -27,6 +27,7 @@ const deliveryTime = 300 * time.Millisecond
 // handle implements proxy.Handler.
 func (i *commandInstance) handle(ctx context.Context, request kmsg.Request, forward func() kmsg.Response) kmsg.Response {
 	i.connected.Store(true)
+	i.trial.timeline.sawRequest(i.name, request)
 	switch q := request.(type) {
 	case *kmsg.FetchRequest:
 		return i.fetch(ctx, q, forward)
@@ -57,6 +58,7 @@ func (i *commandInstance) handle(ctx context.Context, request kmsg.Request, forw
 		i.trial.abort("instance %s joins a share or streams group: only the group protocols classic and consumer can be searched", i.name)
 	}
 	response := forward()
+	i.sawTopics(response)
 	switch r := response.(type) {
 	case *kmsg.JoinGroupResponse:
 		q := request.(*kmsg.JoinGroupRequest)
@@ -95,7 +97,7 @@ func (i *commandInstance) sawHeartbeat(q *kmsg.ConsumerGroupHeartbeatRequest, r 
 
 func (i *commandInstance) sawJoin(group string, staticID *string) {
 	s := i.stage
-	s.broker.prepareGroup(group, s.addedPartition())
+	s.broker.prepareGroup(group, s.command.topics(), s.addedPartition())
 	if staticID != nil {
 		s.mu.Lock()
 		slot, taken := s.staticSlots[*staticID]
@@ -129,6 +131,18 @@ func (i *commandInstance) movePosition(p client.TopicPartition, move func(*readP
 	return before
 }
 
+// reads reports whether the instance has a position in a topic.
+func (i *commandInstance) reads(topic string) bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	for p := range i.positions {
+		if p.Topic == topic {
+			return true
+		}
+	}
+	return false
+}
+
 func (i *commandInstance) fetch(ctx context.Context, q *kmsg.FetchRequest, forward func() kmsg.Response) kmsg.Response {
 	i.inspect.Do(i.beginConsuming)
 	for _, t := range q.Topics {
@@ -139,6 +153,7 @@ func (i *commandInstance) fetch(ctx context.Context, q *kmsg.FetchRequest, forwa
 				text := fmt.Sprintf("%s reads the partition from offset %d", i.name, offset)
 				i.trial.timeline.addEvent(timelineEvent{text: text, partitions: []client.TopicPartition{p}, detail: true})
 			}
+			i.trial.timeline.sawRead(i.name, p, offset)
 		}
 	}
 	r, ok := forward().(*kmsg.FetchResponse)
@@ -152,7 +167,9 @@ func (i *commandInstance) fetch(ctx context.Context, q *kmsg.FetchRequest, forwa
 		}
 	}
 	// A printed line is seen only after the write, so this is the last moment that is known to precede it.
-	if len(fresh) > 0 && i.stage.readsLines() {
+	if len(fresh) > 0 && i.stage.writesUnseen() {
+		i.strikeAtDelivery(len(fresh))
+	} else if len(fresh) > 0 && i.stage.readsLines() {
 		if t := i.trial.reach(beforeProcessing, i.name, len(fresh)); t != nil {
 			i.slowDown(t.springAround(string(beforeProcessing)+" a record", deliveryTime))
 		}
@@ -166,7 +183,7 @@ func (i *commandInstance) sawBatches(p client.TopicPartition, batches []byte) []
 	for b, rest, err := record.Next(batches); err == nil; b, rest, err = record.Next(rest) {
 		end = b.LastOffset() + 1
 	}
-	if end == 0 || p.Topic != x.app.Topic {
+	if end == 0 || !slices.Contains(i.stage.command.topics(), p.Topic) {
 		return nil
 	}
 	first := i.movePosition(p, func(at *readPosition) { at.delivered, at.received = end, max(at.received, end) }).requested
@@ -185,8 +202,11 @@ func (i *commandInstance) produce(ctx context.Context, q *kmsg.ProduceRequest, f
 	var ids []string
 	for _, t := range q.Topics {
 		for _, part := range t.Partitions {
-			if i.stage.broker.partition(t.Topic, t.TopicID, part.Partition).Topic == x.app.Output {
-				ids = append(ids, i.stage.findIDs(part.Records)...)
+			topic, found := i.stage.broker.partition(t.Topic, t.TopicID, part.Partition).Topic, i.stage.findIDs(part.Records)
+			if topic == x.app.Output {
+				ids = append(ids, found...)
+			} else {
+				i.sawOtherWrite(ctx, topic, found)
 			}
 		}
 	}
@@ -211,6 +231,25 @@ func (i *commandInstance) produce(ctx context.Context, q *kmsg.ProduceRequest, f
 	defer i.mu.Unlock()
 	i.uncommitted = append(i.uncommitted, ids...)
 	return response
+}
+
+// slowDeadLetters is how many writes of dead letters are slow in a trial, so that a commit which does not wait for them overtakes them.
+const slowDeadLetters = 5
+
+// sawOtherWrite is called before records are written to another topic than the output.
+func (i *commandInstance) sawOtherWrite(ctx context.Context, topic string, ids []string) {
+	s := i.stage
+	i.noteRecords(ids, i.name+" sends it to "+topic)
+	if !slices.Contains(s.command.DeadLetters, topic) {
+		for _, id := range ids {
+			s.strayWrites.Store(id, topic)
+		}
+		return
+	}
+	if i.trial.hasInjected() && s.deadLetterWrites.Add(1) <= slowDeadLetters {
+		time.Sleep(deliveryTime)
+	}
+	i.writes.Pass(ctx)
 }
 
 func (i *commandInstance) sawTransactionEnd(committed bool) {

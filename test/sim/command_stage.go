@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,13 @@ type commandStage struct {
 	flushing atomic.Bool
 	// unusable describes the last report or result that named no record.
 	unusable atomic.Pointer[string]
+	// printsReports is true once a printed report has counted.
+	printsReports atomic.Bool
+	// strayWrites has the topic that no flag names to which a record was written, and rejectedWrites a key if its write has failed, by id.
+	strayWrites, rejectedWrites sync.Map
+	deadLetterWrites            atomic.Int32
+	stored                      storedRows
+	lookupWarning               atomic.Pointer[string]
 
 	mu        sync.Mutex
 	instances []*commandInstance
@@ -58,7 +66,8 @@ func newCommandStage(ctx context.Context, c Command, x *trial) *commandStage {
 	s.broker = &commandBroker{trial: x, knownGroups: map[string]bool{}, producers: map[string]*commandInstance{}}
 	x.ctx, s.end = context.WithCancelCause(ctx)
 	x.stage, x.app, x.over, x.timeline = s, c.app(), x.ctx.Done(), newTimeline(time.Now(), s.broker.topicName)
-	x.records, x.timeline.onRevoking, x.app.OutputID = newRecordBook(x.timeline.now), x.sawRevocation, s.findID
+	x.records, x.timeline.onRevoking, x.app.OutputIDs = newRecordBook(x.timeline.now), x.sawRevocation, s.findResultIDs
+	x.countsRows = c.Stored != ""
 	x.hints = hints{order: "--ordered", progress: "--progress-timeout", lag: "--allow-lag allows that", selection: "--faults"}
 	return s
 }
@@ -93,14 +102,20 @@ func (s *commandStage) play() error {
 	if err := s.broker.open(filepath.Join(dir, "node")); err != nil {
 		return fmt.Errorf("starting the temporary cluster: %w", err)
 	}
-	if err := s.reset(); err != nil {
-		return err
+	for _, prepare := range []func() error{s.reset, s.checkEmptyDatabase, s.prepareRecords} {
+		if err := prepare(); err != nil {
+			return err
+		}
 	}
 	s.announce("starting the application")
 	go func() {
 		defer s.end(errTrialOver)
+		for _, topic := range s.command.MoreTopics {
+			s.ensureTopic(topic)
+		}
+		go s.keepBusy()
 		x.run()
-		s.lookUpSkipped()
+		s.checkDatabase()
 	}()
 	s.showProgress()
 	x.timeline.end()
@@ -109,6 +124,7 @@ func (s *commandStage) play() error {
 		i.tree.Kill()
 		<-i.gone
 	}
+	_, _ = s.readStored() // only waits for a query that is being killed
 	return nil
 }
 
@@ -130,13 +146,13 @@ func (s *commandStage) showProgress() {
 	}
 }
 
-// addedPartition returns the partition in which groups begin without an offset, or -1.
-func (s *commandStage) addedPartition() int32 {
+// addedPartition returns the partition in which groups begin without an offset, if there is one.
+func (s *commandStage) addedPartition() client.TopicPartition {
 	if s.command.AllowLatest {
-		return -1
+		return client.TopicPartition{}
 	}
 	all, _, _ := s.trial.records.snapshot()
-	return all[0].partition.Partition
+	return all[0].partition
 }
 
 // reset runs Command.Reset.
@@ -145,22 +161,22 @@ func (s *commandStage) reset() error {
 		return nil
 	}
 	s.announce("running --reset")
-	return s.runScript("--reset", s.command.Reset)
+	return s.runScript(s.trial.ctx, "--reset", s.command.Reset)
 }
 
-// runScript runs the shell command of a flag until it exits, or the trial is over.
-func (s *commandStage) runScript(flag, script string, args ...string) error {
+// runScript runs the shell command of a flag until it exits, or ctx ends.
+func (s *commandStage) runScript(ctx context.Context, flag, script string, args ...string) error {
 	var printed lastLines
 	tree, err := subprocess.Start(subprocess.Options{
 		Args: append([]string{"sh", "-c", script, flag}, args...), Env: s.environment(s.broker.node.KafkaAddr()),
 		Stdout: printed.add, Stderr: printed.add,
 	})
 	if err == nil {
-		defer context.AfterFunc(s.trial.ctx, tree.Kill)()
+		defer context.AfterFunc(ctx, tree.Kill)()
 		err = tree.Wait()
 	}
 	if err != nil {
-		return fmt.Errorf("running %s: %w%s", flag, err, printed.quote("it"))
+		return fmt.Errorf("running %s: %w%s", flag, cmp.Or(context.Cause(ctx), err), printed.quote("it"))
 	}
 	return nil
 }
@@ -171,10 +187,19 @@ var bootstrapVariables = []string{
 	"SPRING_CLOUD_STREAM_KAFKA_BINDER_BROKERS", "QUARKUS_KAFKA_STREAMS_BOOTSTRAP_SERVERS", "TROUPE_BOOTSTRAP",
 }
 
+// registryVariables are those for the schema registry.
+var registryVariables = []string{"SCHEMA_REGISTRY_URL", "SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL", "TROUPE_REGISTRY"}
+
 func (s *commandStage) environment(bootstrap string) []string {
 	env := append(os.Environ(), "TROUPE_SIM_DIR="+s.shared, "PYTHONUNBUFFERED=1", "TERM=dumb", "NO_COLOR=1", "PAGER=cat")
 	for _, name := range bootstrapVariables {
 		env = append(env, name+"="+bootstrap)
+	}
+	for _, name := range registryVariables {
+		// An application may keep a registry of its own, unless the input has the ids of this one.
+		if os.Getenv(name) == "" || s.command.NewEncoder != nil {
+			env = append(env, name+"="+s.broker.registryURL())
+		}
 	}
 	return env
 }
@@ -213,6 +238,9 @@ func (s *commandStage) holdDeliveries() func() { return s.deliveries.Shut() }
 
 // readsLines reports whether records count as processed by printed lines.
 func (s *commandStage) readsLines() bool { return s.command.Output == "" && !s.usesHTTP.Load() }
+
+// readsTopics reports whether records count as processed when they appear in a topic, which takes some time.
+func (s *commandStage) readsTopics() bool { return len(s.trial.app.resultTopics()) > 0 }
 
 func (s *commandStage) canFailWrites() bool {
 	return !s.command.NoFailedWrites && !s.readsLines()

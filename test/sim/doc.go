@@ -29,11 +29,14 @@
 //	search.go        Search, which shrinks and reports; search_app.go and search_process.go are what the application uses;
 //	                 search_trial.go is one run, search_faults.go and search_moments.go its faults and when they strike,
 //	                 search_records.go what was processed, search_check.go the guarantees, search_publish.go the input;
+//	                 search_results.go reads results and dead letters; search_strict.go judges what timeline_handovers.go has seen;
 //	                 search_stage.go is what a run needs of its environment, and search_simulated.go that in virtual time
 //	command.go       SearchCommand; command_stage.go is the environment of real processes, with a real node (command_broker.go);
 //	                 command_instance.go is a process (internal/subprocess) behind a proxy (internal/proxy), command_requests.go and
 //	                 command_commits.go what happens to its requests, command_reports.go how it reports; command_progress.go tells
-//	                 slow from wrong, command_doubts.go skipped from lost; command_exits.go judges crashes, command_hints.go explains
+//	                 slow from wrong, command_doubts.go skipped from lost; command_exits.go judges crashes, command_hints.go explains;
+//	                 command_samples.go makes the input, command_database.go queries the application's database, command_unseen.go
+//	                 times the faults if nothing is reported, and command_summary.go counts and warns
 //	scenario.go      Test and its scenarios; scenario_run.go runs one, scenario_hang.go explains one that hangs
 //	instance.go      instances of an application and their faults; instance_client.go their Go clients,
 //	                 instance_hooks.go what their clients report

@@ -142,7 +142,11 @@ func (i *Instance) dial(ctx context.Context, network, host string) (net.Conn, er
 		i.scenario.fail("instance %s uses Kafka's protocol: %v", i.name, err)
 		return nil, err
 	}
-	return i.machine.Dial(ctx, network, host)
+	conn, err := i.machine.Dial(ctx, network, host)
+	if err == nil && i.trial != nil && slices.Contains(i.machine.guests.kafkaAddresses, host) {
+		conn = watchedConn{conn, i}
+	}
+	return conn, err
 }
 
 // Kill ends the instance as SIGKILL does. It cuts the connections, so that the instance can neither commit nor leave its groups, and

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"net"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/sim/internal/proxy"
 )
 
 // The hooks of an instance's clients tell the timeline and Search what the application sees. Clients may hold locks meanwhile, so
@@ -115,6 +117,17 @@ func (h franzHooks) Log(_ kgo.LogLevel, message string, fields ...any) {
 	h.instance.sawCallback("enters OnPartitions"+change, partitions, change == "Revoked")
 }
 
+// watchedConn shows an instance's Kafka requests to the timeline. Clients write each one with a single call.
+type watchedConn struct {
+	net.Conn
+	instance *Instance
+}
+
+func (c watchedConn) Write(data []byte) (int, error) {
+	c.instance.scenario.timeline.sawRequest(c.instance.name, proxy.DecodeRequest(data))
+	return c.Conn.Write(data)
+}
+
 func (i *Instance) sawCallback(what string, partitions []client.TopicPartition, revoked bool) {
 	if len(partitions) == 0 || i.alive.Err() != nil {
 		return
@@ -132,7 +145,9 @@ func (i *Instance) sawCallback(what string, partitions []client.TopicPartition, 
 
 func (i *Instance) sawDelivery(topic string, partition int32, offset int64) {
 	if i.trial != nil && i.alive.Err() == nil {
-		i.trial.sawDelivery(i.name, client.TopicPartition{Topic: topic, Partition: partition}, offset, offset+1)
+		p := client.TopicPartition{Topic: topic, Partition: partition}
+		i.trial.sawDelivery(i.name, p, offset, offset+1)
+		i.trial.timeline.sawRead(i.name, p, offset)
 	}
 }
 

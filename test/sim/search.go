@@ -25,7 +25,8 @@ import (
 //
 // setup is called for each run, of which a failing seed has several. It creates all state that instances share, such as a fake database,
 // and may use the scenario, for example to create more topics. The rules of Test apply, but the cluster has one node by default.
-// The faults that a seed draws may change between releases. New tests should set App.WriteFaults, App.Gaps and App.CheckLag.
+// The faults that a seed draws may change between releases. New tests should set App.WriteFaults, App.Gaps, App.CheckLag and App.Strict.
+// Without the last, its findings are warnings in the test's log.
 func Search(t *testing.T, seeds int, setup func(s *Scenario) App, opts ...Option) {
 	t.Helper()
 	if setup == nil {
@@ -36,7 +37,15 @@ func Search(t *testing.T, seeds int, setup func(s *Scenario) App, opts ...Option
 		s := seedSearch{seed: o.seed, shrinkAttempts: 2, replayAttempts: 20, run: func(x *trial) scenarioResult {
 			return runScenario(t, sub, o, func(_ *testing.T, s *Scenario) { runSimulated(x, s, setup(s)) })
 		}}
-		if r := s.search(os.Getenv(replayVariable)); r.failed() {
+		selection := os.Getenv(replayVariable)
+		r := s.search(selection)
+		for _, f := range s.warnings {
+			sub.Logf("warning: %s. App.Strict makes that a failure", f)
+		}
+		if selection != "" {
+			sub.Logf("the faults struck at their moments in %d of %d runs", s.struck, s.runs)
+		}
+		if r.failed() {
 			replay := fmt.Sprintf("%s=%s %s", replayVariable, formatSelection(r.faults), rerunCommand(sub.Name()))
 			sub.Errorf("%s\nreplay it with:\n    %s\ntimeline:\n%s", s.describe(r), replay, r.timeline)
 		}
@@ -53,6 +62,9 @@ type seedSearch struct {
 	shrinkAttempts, replayAttempts int
 	// run runs a trial on a new stage.
 	run func(*trial) scenarioResult
+	// runs counts the trials, and struck those in which no fault has missed its moment. warnings are those of the first that had any.
+	runs, struck int
+	warnings     []finding
 }
 
 // trialResult is how a trial has ended.
@@ -93,6 +105,13 @@ func (s *seedSearch) try(selection string, attempts int) (r trialResult) {
 		ended := s.run(x)
 		x.mu.Lock()
 		r = trialResult{ended, x.drawn, slices.Clone(x.reached), slices.Clone(x.struck), x.found}
+		s.runs++
+		if len(x.reached) > 0 && !x.missed.Load() {
+			s.struck++
+		}
+		if s.warnings == nil {
+			s.warnings = slices.Clone(x.warnings)
+		}
 		x.mu.Unlock()
 	}
 	return r

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -35,6 +36,11 @@ type App struct {
 	Output string
 	// OutputID returns the id of the record that a result stands for, or "" for none. By default it is the result's value.
 	OutputID func(result client.Message) string
+	// OutputIDs replaces OutputID for results that stand for several records.
+	OutputIDs func(result client.Message) []string
+	// DeadLetters are topics for the records that the application gives up on. Search creates them, and counts a record that it finds
+	// there as processed, in any order. It applies OutputID or OutputIDs to each topic concurrently.
+	DeadLetters []string
 
 	// WriteFaults adds faults to each seed in which a write is slow, or in which Process returns ErrWriteFailed. With Output, publishing is
 	// slow instead, while commits are not.
@@ -46,6 +52,9 @@ type App struct {
 
 	// CheckLag makes it a failure if the group has not committed all processed records before the faults, and at the end of a run.
 	CheckLag bool
+	// Strict adds a large backlog to each seed, and turns warnings into failures: that a running instance stays out of its group, and with
+	// CheckLag, that a commit moves back or follows the handover of its partition, or that a new owner reads committed records.
+	Strict bool
 	// ExactlyOnce makes it a failure if a record is processed twice. By default each must be processed at least once.
 	ExactlyOnce bool
 	// AnyOrder allows records with the same key to be processed in any order.
@@ -66,8 +75,12 @@ func (a *App) validate() error {
 		return errors.New("set either Run or RunRaw")
 	case a.RunRaw != nil && (a.Kafka || len(a.ClientOptions) > 0):
 		return errors.New("remove Kafka and ClientOptions, which have no effect on RunRaw")
-	case a.Output == a.Topic, a.Output == "" && a.OutputID != nil:
+	case a.Output == a.Topic, len(a.resultTopics()) == 0 && (a.OutputID != nil || a.OutputIDs != nil):
 		return fmt.Errorf("got Output %q, want the topic of the results, which is not Topic", a.Output)
+	case a.OutputID != nil && a.OutputIDs != nil:
+		return errors.New("set either OutputID or OutputIDs")
+	case slices.Contains(a.DeadLetters, a.Topic), slices.Contains(a.DeadLetters, a.Output):
+		return fmt.Errorf("got DeadLetters %q, want other topics than Topic and Output", a.DeadLetters)
 	case a.ReadCommitted && !a.Gaps:
 		return errors.New("set Gaps, without which ReadCommitted has no effect")
 	case a.Partitions < 0:
@@ -91,8 +104,10 @@ func (a *App) setDefaults() {
 	}
 }
 
+const defaultKeys = 12
+
 // defaultKey gives neighbours the same key, so that even two workers can reorder them.
-func defaultKey(n int) string { return fmt.Sprint("key-", n/2%12) }
+func defaultKey(n int) string { return fmt.Sprint("key-", n/2%defaultKeys) }
 
 func (a *App) main(s *Scenario) instanceMain {
 	switch {

@@ -55,7 +55,11 @@ func TestSearchPassesCorrectedConsumers(t *testing.T) {
 	for _, bug := range consumerBugs {
 		t.Run(bug.name, func(t *testing.T) {
 			skipWithoutTag(t, bug.app(false))
-			sim.Search(t, *correctedSeeds, func(*sim.Scenario) sim.App { return bug.app(false) }, sim.Seed(*fromSeed))
+			sim.Search(t, *correctedSeeds, func(*sim.Scenario) sim.App {
+				app := bug.app(false)
+				app.Strict = true
+				return app
+			}, sim.Seed(*fromSeed))
 		})
 	}
 }

@@ -16,15 +16,23 @@ const (
 	noLag         = "no lag"
 )
 
-// finding is a guarantee that an application has violated for a record.
+// finding is a guarantee that an application has violated, for a record or else in an instance.
 type finding struct {
 	guarantee string
 	record    *inputRecord
-	// text continues a sentence that begins with the record.
+	instance  string
+	// text continues a sentence that begins with the record, if there is one.
 	text string
 	at   time.Duration
 	// other is the id of another record that the story needs, and ending its last line. Both may be "".
 	other, ending string
+}
+
+func (f finding) String() string {
+	if f.record == nil {
+		return f.guarantee + " is violated: " + f.text
+	}
+	return fmt.Sprintf("%s is violated: record %q %s", f.guarantee, f.record.id, f.text)
 }
 
 // check waits until all records are processed, and ends the trial if a guarantee is violated. No fault may be in effect. Order is
@@ -32,7 +40,8 @@ type finding struct {
 func (x *trial) check() {
 	waiting := x.stage.awaitProgress()
 	_, _, history := x.records.snapshot()
-	if len(history) == 0 {
+	accepted := withoutDeadLetters(history)
+	if len(accepted) == 0 {
 		x.abort("%s", x.stage.explainSilence())
 	}
 	if len(waiting) > 0 {
@@ -41,12 +50,14 @@ func (x *trial) check() {
 	if x.app.ReadCommitted {
 		x.report(x.records.findAborted())
 	}
-	if x.app.ExactlyOnce {
+	if x.app.ExactlyOnce && x.app.Output != "" {
 		x.report(findDuplicate(history))
+	} else if x.app.ExactlyOnce && !x.countsRows {
+		x.report(findDuplicate(accepted))
 	}
 	if !x.app.AnyOrder {
-		x.report(findOvertaken(x.stage.inKnownOrder(history), x.hints.order))
-		x.report(findLateWrite(history))
+		x.report(findOvertaken(x.stage.inKnownOrder(accepted), x.hints.order))
+		x.report(findLateWrite(accepted))
 	}
 }
 
@@ -107,12 +118,15 @@ func (x *trial) report(f *finding) {
 	}
 	x.setFinding(*f)
 	r := f.record
+	if r == nil {
+		x.abort("%s%s", f, x.stage.quoteOutput(f.instance))
+	}
 	story := x.timeline.story(r, f.other, f.at)
 	if f.ending != "" {
 		story = append(story, timelineEvent{at: f.at, text: f.ending})
 	}
-	x.abort("%s is violated: record %q %s\nthe story of record %q (key %q, topic %s, partition %d, offset %d):\n%s",
-		f.guarantee, r.id, f.text, r.id, r.key, r.partition.Topic, r.partition.Partition, r.offset, formatEvents(story, storyLines))
+	x.abort("%s\nthe story of record %q (key %q, topic %s, partition %d, offset %d):\n%s",
+		f, r.id, r.key, r.partition.Topic, r.partition.Partition, r.offset, formatEvents(story, storyLines))
 }
 
 // explainWaiting tells a record that the application has passed over from one that it does not get to.

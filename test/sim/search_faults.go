@@ -17,6 +17,8 @@ const (
 	disconnectInstance instanceAction = "is disconnected"
 	joinInstance       instanceAction = "is joined by another instance"
 	failWrite          instanceAction = "has a write that fails"
+	// largeBacklog has no victim and no moment.
+	largeBacklog instanceAction = "has a large backlog"
 )
 
 // instanceFault is a fault of Search. It names a moment instead of a time and an instance, so that it keeps its meaning when other
@@ -40,7 +42,20 @@ type instanceFault struct {
 const (
 	streamInstanceFaults = streamScenario + 1
 	streamWriteFaults    = streamScenario + 2
+	streamLookups        = streamScenario + 3
 )
+
+// drawTrialFaults returns the faults of a seed. An option adds faults without changing the others or their numbers.
+func drawTrialFaults(seed uint64, app *App) []instanceFault {
+	faults := drawInstanceFaults(seed)
+	if app.WriteFaults {
+		faults = append(drawWriteFaults(seed, len(faults)+1, app.ExactlyOnce), faults...)
+	}
+	if app.Strict {
+		faults = append(faults, instanceFault{number: len(faults) + 1, action: largeBacklog})
+	}
+	return faults
+}
 
 // drawInstanceFaults returns one fault of each action. Any four consecutive seeds have each action at each moment.
 func drawInstanceFaults(seed uint64) (faults []instanceFault) {
@@ -86,12 +101,20 @@ func drawDuration(r *rand.Rand, shortest, longest time.Duration) time.Duration {
 // inject waits for a fault's moment, strikes, and starts the recovery.
 func (x *trial) inject(f instanceFault) {
 	if f.action == failWrite && !x.stage.canFailWrites() {
+		x.missed.Store(true)
 		return
 	}
 	x.mu.Lock()
 	x.reached = append(x.reached, f)
 	x.mu.Unlock()
+	if f.action == largeBacklog {
+		x.injectLargeBacklog()
+		return
+	}
 	i, when := x.awaitMoment(f)
+	if i == nil || when == arbitraryMoment {
+		x.missed.Store(true)
+	}
 	if i == nil {
 		return
 	}
@@ -122,6 +145,7 @@ func (x *trial) inject(f instanceFault) {
 		heal = func() { i.Resume(); x.release(i) }
 	case disconnectInstance:
 		x.records.addZombie(i.label())
+		x.timeline.sawDisconnect(i.label())
 		i.Disconnect()
 		heal = func() { i.Reconnect(); x.release(i) }
 	}

@@ -20,7 +20,10 @@ const (
 // momentTimeout is how long a fault waits for its moment. Then it strikes anyway.
 const momentTimeout = 10 * time.Second
 
-const slowWritesNote = "has slow writes for a while"
+const (
+	slowWritesNote  = "has slow writes for a while"
+	arbitraryMoment = "at an arbitrary moment"
+)
 
 // trap is a fault that waits for an instance to reach its moment.
 type trap struct {
@@ -61,7 +64,7 @@ func (x *trial) awaitMoment(f instanceFault) (victim appInstance, when string) {
 	})
 	x.stage.awaitStarts()
 	t := &trap{fault: f, sprung: make(chan string, 1)}
-	timeout, when := momentTimeout, "at an arbitrary moment"
+	timeout, when := momentTimeout, arbitraryMoment
 	switch f.moment {
 	case inBacklog:
 		timeout, when = f.delay, string(inBacklog)

@@ -13,22 +13,24 @@ const abortedRecords = 6
 
 // publishBacklog publishes the next records. With App.Gaps, all backlogs but the first have aborted records and markers in their middle,
 // and end with a marker.
-func (x *trial) publishBacklog() {
+func (x *trial) publishBacklog() { x.publishRecords(backlogRecords, x.app.Gaps) }
+
+func (x *trial) publishRecords(records int, gaps bool) {
 	x.publishing <- struct{}{}
 	defer func() { <-x.publishing }()
 	defer x.reportPanic("App.Record")
 	defer x.stage.holdDeliveries()()
 	x.exitIfOver()
-	plain := backlogRecords
-	if x.app.Gaps && x.published > 0 {
+	plain := records
+	if gaps && x.published > 0 {
 		plain /= 3
 	}
 	if _, err := x.publish(x.publisher.PublishAsync, plain, required, "published"); err != nil {
 		x.abort("%v", err)
 	}
-	if plain < backlogRecords {
+	if plain < records {
 		x.publishTransaction(abortedRecords, aborted, "published in a transaction that is aborted")
-		x.publishTransaction(backlogRecords-plain, required, "published in a transaction, between gaps in the offsets")
+		x.publishTransaction(records-plain, required, "published in a transaction, between gaps in the offsets")
 	}
 }
 

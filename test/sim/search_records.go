@@ -44,8 +44,11 @@ type processing struct {
 	instance        string
 	outputPartition int32
 	// byOwner is true if the instance owned the record's partition. revokedAt is when it had given that up in good order, or 0.
-	byOwner   bool
-	revokedAt time.Duration
+	byOwner    bool
+	revokedAt  time.Duration
+	deadLetter bool
+	// unreported is true if the record was only found in the database, at some time after its write. A report replaces such an entry.
+	unreported bool
 }
 
 // recordBook has a trial's records and their processing. It is safe for concurrent use.
@@ -106,6 +109,29 @@ func (b *recordBook) at(p client.TopicPartition, offset int64) *inputRecord {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.byPosition[recordPosition{p, offset}]
+}
+
+func (b *recordBook) has(id string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.byID[id] != nil
+}
+
+// firstIn returns a partition's first required record from one offset up to but not including another, or nil.
+func (b *recordBook) firstIn(p client.TopicPartition, first, end int64) *inputRecord {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, r := range b.all {
+		if r.fate == required && first <= r.offset && r.offset < end && b.byPosition[recordPosition{p, r.offset}] == r {
+			return r
+		}
+	}
+	return nil
+}
+
+// followsGap reports whether the offset before a record has none that is required.
+func (b *recordBook) followsGap(r *inputRecord) bool {
+	return r.offset > 0 && b.firstIn(r.partition, r.offset-1, r.offset) == nil
 }
 
 func (b *recordBook) setUndecided(ids []string) {
@@ -178,12 +204,27 @@ func (b *recordBook) count(id string, p processing, owned []client.TopicPartitio
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r := b.byID[id]
+	if r.processed {
+		b.history = slices.DeleteFunc(b.history, func(p processing) bool { return p.unreported && p.record == r })
+	}
 	r.processed = true
 	p.record, p.at, p.byOwner = r, b.now(), slices.Contains(owned, r.partition)
 	if !b.zombies[p.instance] {
 		p.revokedAt = b.revokedAt[instancePartition{p.instance, r.partition}]
 	}
 	b.history = append(b.history, p)
+}
+
+// countStored counts the records that have rows, unless they are processed already.
+func (b *recordBook) countStored(rows map[string]int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, r := range b.all {
+		if rows[r.id] > 0 && !r.processed {
+			r.processed = true
+			b.history = append(b.history, processing{record: r, at: b.now(), unreported: true})
+		}
+	}
 }
 
 // snapshot returns all required records, those that are not processed yet, and their history.

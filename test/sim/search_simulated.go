@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"time"
 )
 
 // simulatedStage runs a trial in a scenario. Instances start at once there, and waiting costs nothing.
@@ -20,6 +21,7 @@ func runSimulated(x *trial, s *Scenario, app App) {
 	}
 	x.app.setDefaults()
 	s.inTurn(func() {
+		x.nodesMayFail = len(s.cluster.nodes) > 1
 		s.timeline.onRevoking = x.sawRevocation
 		if s.limit == defaultTimeLimit {
 			s.limit = trialTimeLimit
@@ -52,6 +54,12 @@ func (s simulatedStage) canFailWrites() bool  { return s.trial.app.Output == "" 
 
 func (simulatedStage) inKnownOrder(history []processing) []processing { return history }
 
+func (simulatedStage) quoteOutput(string) string { return "" }
+
+func (s simulatedStage) awaitPatiently(timeout time.Duration, holds func() bool) bool {
+	return s.trial.await(timeout, holds)
+}
+
 // awaitProgress waits for as long as the number of waiting records falls.
 func (s simulatedStage) awaitProgress() []*inputRecord {
 	x := s.trial
@@ -66,6 +74,9 @@ func (s simulatedStage) awaitProgress() []*inputRecord {
 }
 
 func (s simulatedStage) explainSilence() string {
+	if _, _, history := s.trial.records.snapshot(); len(history) > 0 {
+		return "the application writes only dead letters: return records that it accepts from App.Record"
+	}
 	return fmt.Sprintf("no record was processed in %v: %s", s.trial.app.ProgressTimeout, s.guessMistake())
 }
 

@@ -1,5 +1,7 @@
 package sim
 
+import "time"
+
 // stage is where a trial runs: in the simulation for Search, or with real processes for SearchCommand.
 type stage interface {
 	ensureTopic(name string)
@@ -13,12 +15,16 @@ type stage interface {
 	// holdDeliveries is called around publishing, for a stage that must know a record's offset before the application does.
 	holdDeliveries() (release func())
 	canFailWrites() bool
+	// awaitPatiently reports whether a condition holds within a timeout, which may last longer on a busy machine.
+	awaitPatiently(timeout time.Duration, holds func() bool) bool
 	// awaitProgress waits while the application makes progress, and returns the records that it should have processed and has not.
 	awaitProgress() (waiting []*inputRecord)
 	// inKnownOrder leaves out of a history what may have been processed long before it was counted.
 	inKnownOrder(history []processing) []processing
 	// explainSilence names the likely mistake if nothing is processed.
 	explainSilence() string
+	// quoteOutput returns what an instance has printed last, as lines that continue a message.
+	quoteOutput(instance string) string
 	// announce shows the trial's progress.
 	announce(text string)
 	// fail records a problem, which ends the trial.

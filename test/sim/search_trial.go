@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +29,8 @@ type trial struct {
 	publisher client.Publisher
 	ctx       context.Context
 	over      <-chan struct{}
+	// nodesMayFail excuses lost sessions. countsRows is true if the stage finds duplicates in a database, so that reports may repeat.
+	nodesMayFail, countsRows bool
 
 	// publishing is a lock that may be held while time passes. It guards published, the number of calls of App.Record.
 	publishing chan struct{}
@@ -43,6 +44,8 @@ type trial struct {
 	// delivered and lastCrash explain a lack of progress.
 	delivered atomic.Bool
 	lastCrash atomic.Pointer[string]
+	// missed is true if a fault has not struck at its moment.
+	missed atomic.Bool
 
 	// mu may be locked under the timeline's lock.
 	mu sync.Mutex
@@ -53,6 +56,7 @@ type trial struct {
 	drawn, reached []instanceFault
 	struck         []timelineEvent
 	found          finding
+	warnings       []finding
 }
 
 const (
@@ -66,10 +70,7 @@ const (
 
 // run needs the fields that the stage sets.
 func (x *trial) run() {
-	drawn := drawInstanceFaults(x.seed)
-	if x.app.WriteFaults {
-		drawn = append(drawWriteFaults(x.seed, len(drawn)+1, x.app.ExactlyOnce), drawn...)
-	}
+	drawn := drawTrialFaults(x.seed, &x.app)
 	x.mu.Lock()
 	x.drawn = drawn
 	x.mu.Unlock()
@@ -88,13 +89,14 @@ func (x *trial) run() {
 	}
 	for n, f := range faults {
 		x.inject(f)
-		if !f.overlaps || n == len(faults)-1 {
+		if !f.overlaps || n == len(faults)-1 || faults[n+1].action == largeBacklog {
 			x.recoveries.Wait()
 			x.stage.awaitStarts()
 			x.stage.awaitRebalance()
 			// Redeliveries precede these records, and an instance that is stuck leaves them waiting.
 			x.publishBacklog()
 			x.check()
+			x.checkGroup() // before the next fault replaces an instance that has left
 		}
 	}
 	if x.app.CheckLag {
@@ -103,6 +105,7 @@ func (x *trial) run() {
 	if x.app.CheckRecord != nil {
 		x.report(x.findWrongResult())
 	}
+	x.checkGroup()
 }
 
 // begin creates the topics, a backlog, and one to three instances.
@@ -113,9 +116,9 @@ func (x *trial) begin() {
 	if all, _, _ := x.records.snapshot(); len(all) == 0 {
 		x.abort("App.Record has returned no id for the first %d records: want one for each that the application processes", backlogRecords)
 	}
-	if x.app.Output != "" {
-		x.stage.ensureTopic(x.app.Output)
-		go x.readOutput()
+	for _, topic := range x.app.resultTopics() {
+		x.stage.ensureTopic(topic)
+		go x.readResults(topic)
 	}
 	for range 1 + x.seed%3 {
 		x.addInstance()
@@ -156,34 +159,12 @@ func (x *trial) await(timeout time.Duration, holds func() bool) bool {
 	return true
 }
 
-func (x *trial) readOutput() {
-	defer x.reportPanic("App.OutputID")
-	for m, err := range x.client.Consumer(x.app.Output, client.From(client.Earliest()), client.ReadCommitted()).Messages(x.ctx) {
-		if err != nil {
-			x.abort("reading App.Output: %v", err)
-		}
-		id := x.app.OutputID(m)
-		if id == "" {
-			continue
-		}
-		where := fmt.Sprintf("offset %d of partition %d of %s", m.Offset, m.Partition, m.Topic)
-		if err := x.records.checkIDs([]string{id}); err != nil {
-			x.abort("applying App.OutputID to %s: %v", where, err)
-		}
-		x.timeline.addEvent(timelineEvent{text: "processed: a result is at " + where, id: id})
-		x.records.count(id, processing{outputPartition: m.Partition}, nil)
-	}
-}
-
 func (x *trial) addInstance() appInstance {
 	x.named++
 	return x.start(string(rune('a' + (x.named-1)%26)))
 }
 
-func (x *trial) restart(i appInstance) {
-	name, _, _ := strings.Cut(i.label(), "#")
-	x.start(name)
-}
+func (x *trial) restart(i appInstance) { x.start(slotOf(i.label())) }
 
 func (x *trial) start(name string) appInstance {
 	i := x.stage.start(name)

@@ -25,6 +25,9 @@ type timeline struct {
 	groups map[string]*ownedGroup
 	// pending has the offsets of each producer's open transaction.
 	pending map[int64][]offsetCommit
+	// senders has the instances that have sent each commit, whether or not it was accepted.
+	senders      map[sentCommit][]commitSender
+	offsetFaults []offsetFault
 	// onRevoking, if not nil, is called under mu when a coordinator tells an instance to give up partitions.
 	onRevoking func(instance string)
 }
@@ -48,7 +51,10 @@ func (e timelineEvent) concernsRecords() bool { return e.id != "" || e.end > 0 }
 func (e timelineEvent) String() string { return fmt.Sprintf("%9.3fs  %s", e.at.Seconds(), e.text) }
 
 func newTimeline(began time.Time, topicName func(msg.TopicID) string) *timeline {
-	return &timeline{began: began, topicName: topicName, groups: map[string]*ownedGroup{}, pending: map[int64][]offsetCommit{}}
+	return &timeline{
+		began: began, topicName: topicName, groups: map[string]*ownedGroup{}, pending: map[int64][]offsetCommit{},
+		senders: map[sentCommit][]commitSender{},
+	}
 }
 
 func (l *timeline) now() time.Duration { return time.Since(l.began) }
@@ -147,6 +153,7 @@ type ownedGroup struct {
 	committed         map[client.TopicPartition]int64
 	// shown is what the timeline has said last about the owners of each topic.
 	shown map[string]string
+	handovers
 }
 
 // owner is a member of a group.

@@ -50,11 +50,13 @@ func (l *timeline) wrote(b record.Batch) {
 		}
 		switch kind {
 		case offsetKey:
-			c := offsetCommit{group, client.TopicPartition{Topic: key.String(), Partition: key.Int32()}, slices.Clone(r.Value)}
+			p := client.TopicPartition{Topic: key.String(), Partition: key.Int32()}
+			c := offsetCommit{group: group, partition: p, value: slices.Clone(r.Value)}
+			c.late = l.describeLateCommit(c)
 			if b.Transactional() {
 				l.pending[b.ProducerID()] = append(l.pending[b.ProducerID()], c)
 			} else {
-				l.readOffset(c.group, c.partition, c.value)
+				l.readOffset(c)
 			}
 			continue
 		case classicKey:
@@ -73,6 +75,7 @@ func (l *timeline) wrote(b record.Batch) {
 		changed[group] = true
 	}
 	for group := range changed {
+		l.groups[group].followHandovers()
 		l.addChanges(group)
 	}
 }
@@ -82,34 +85,37 @@ type offsetCommit struct {
 	group     string
 	partition client.TopicPartition
 	value     []byte
+	// late is decided when the commit is logged, since its transaction may rightly end after a handover.
+	late string
 }
 
 func (l *timeline) endTransaction(marker record.Batch) {
 	if m, err := marker.Marker(); err == nil && m.Commit {
 		for _, c := range l.pending[m.ProducerID] {
-			l.readOffset(c.group, c.partition, c.value)
+			l.readOffset(c)
 		}
 	}
 	delete(l.pending, marker.ProducerID())
 }
 
-func (l *timeline) readOffset(group string, p client.TopicPartition, value []byte) {
-	g := l.groups[group]
+func (l *timeline) readOffset(c offsetCommit) {
+	g, p := l.groups[c.group], c.partition
 	before := g.committed[p]
 	delete(g.committed, p)
 	v := kmsg.NewOffsetCommitValue()
-	if v.ReadFrom(value) != nil {
+	if v.ReadFrom(c.value) != nil {
 		return
 	}
 	g.committed[p] = v.Offset
 	if v.Offset == before || max(v.Offset, before) <= 0 {
 		return
 	}
-	text := fmt.Sprintf("committed: the offset of group %s moves from %d to %d", group, before, v.Offset)
+	text := fmt.Sprintf("committed: the offset of group %s moves from %d to %d", c.group, before, v.Offset)
 	if v.Offset < before {
 		text = "no longer " + text
 	}
 	l.addLocked(timelineEvent{text: text, partitions: []client.TopicPartition{p}, first: min(before, v.Offset), end: max(before, v.Offset)})
+	l.judgeCommit(c, before, v.Offset)
 }
 
 // setClassicOwners begins a generation. Cooperative members then revoke the partitions that they no longer have.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -64,6 +65,18 @@ func readCall(client io.Reader, clientID string) (*call, error) {
 		_ = request.ReadFrom(r.Src)
 	}
 	return c, nil
+}
+
+// DecodeRequest returns the request in data, or nil unless that is exactly one, with its size.
+func DecodeRequest(data []byte) kmsg.Request {
+	if len(data) < 4 || int(binary.BigEndian.Uint32(data)) != len(data)-4 {
+		return nil
+	}
+	c, err := readCall(bytes.NewReader(data), "")
+	if err != nil {
+		return nil
+	}
+	return c.request
 }
 
 func (c *call) isHandshake() bool { return c.request.Key() == kmsg.ApiVersions.Int16() }

@@ -30,6 +30,8 @@ def main() -> None:
     config = {**app.CONFLUENT_CONFIG, "enable.auto.offset.store": False}
     if "--consumer-protocol" in sys.argv:
         config["group.protocol"] = "consumer"
+    if "--cooperative" in sys.argv:
+        config["partition.assignment.strategy"] = "cooperative-sticky"
     if "--static" in sys.argv:
         config["group.instance.id"] = os.environ["TROUPE_SIM_INSTANCE"]
     consumer = Consumer(config)
@@ -46,6 +48,8 @@ def main() -> None:
             elif "--deduplicate" not in sys.argv or is_new(line):
                 print(line, file=out, flush="--flush" in sys.argv)
             consumer.store_offsets(order)
+            if "--async" in sys.argv:
+                consumer.commit(order)
     consumer.close()
 
 

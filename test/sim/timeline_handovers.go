@@ -1,0 +1,208 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// Commits are judged in the order of the offsets topic, which also has the assignments. So the verdict does not depend on how late the
+// timeline learns of either.
+
+// handovers is what a group's log says about partitions and members that come and go.
+type handovers struct {
+	tenures map[client.TopicPartition]*tenure
+	// members has the instance of each member id. departures counts the members that each instance has lost, and has a key for each
+	// instance that ever had one.
+	members    map[string]string
+	departures map[string]int
+}
+
+// tenure is the time for which one instance owns a partition.
+type tenure struct {
+	owner string
+	// floor is the lowest offset that was committed during the tenure, or at its start.
+	floor int64
+	// disconnected is true once the owner has lost its connections. Clients then retry their asynchronous commits in any order.
+	disconnected bool
+}
+
+// offsetFault is a commit or a fetch that is wrong if there is a record from offset first up to but not including end.
+type offsetFault struct {
+	guarantee  string
+	partition  client.TopicPartition
+	first, end int64
+	at         time.Duration
+	// text continues a sentence that begins with that record.
+	text string
+}
+
+// sentCommit identifies a commit in both a request and the log, together with the topic of a commitSender.
+type sentCommit struct {
+	group     string
+	partition int32
+	offset    int64
+}
+
+// commitSender has either the name or the id of the topic. Only the reader of the log may resolve an id, as it runs in the simulation.
+type commitSender struct {
+	instance, topic string
+	topicID         msg.TopicID
+}
+
+// slotOf returns the name that an instance shares with its restarts, which may take its place as a static member.
+func slotOf(instance string) string {
+	slot, _, _ := strings.Cut(instance, "#")
+	return slot
+}
+
+// followHandovers is called after the members of the group have changed.
+func (g *ownedGroup) followHandovers() {
+	next := handovers{map[client.TopicPartition]*tenure{}, map[string]string{}, map[string]int{}}
+	maps.Copy(next.departures, g.departures)
+	for _, members := range []map[string]*owner{g.classic, g.consumer} {
+		for id, m := range members {
+			next.members[id], next.departures[m.name] = m.name, g.departures[m.name]
+			for _, p := range m.partitions {
+				t := g.tenures[p]
+				if t == nil || t.owner != m.name {
+					t = &tenure{owner: m.name, floor: g.committed[p]}
+				}
+				next.tenures[p] = t
+			}
+		}
+	}
+	for id, name := range g.members {
+		if _, stays := next.members[id]; !stays {
+			next.departures[name]++
+		}
+	}
+	g.handovers = next
+}
+
+// sawRequest notes the sender of a commit, which the log does not name. It must be called before the broker gets the request.
+func (l *timeline) sawRequest(instance string, request kmsg.Request) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	add := func(c sentCommit, s commitSender) { l.senders[c] = append(l.senders[c], s) }
+	switch q := request.(type) {
+	case *kmsg.OffsetCommitRequest:
+		for _, t := range q.Topics {
+			for _, p := range t.Partitions {
+				add(sentCommit{q.Group, p.Partition, p.Offset}, commitSender{instance, t.Topic, t.TopicID})
+			}
+		}
+	case *kmsg.TxnOffsetCommitRequest:
+		for _, t := range q.Topics {
+			for _, p := range t.Partitions {
+				add(sentCommit{q.Group, p.Partition, p.Offset}, commitSender{instance, t.Topic, t.TopicID})
+			}
+		}
+	}
+}
+
+// describeLateCommit returns "" unless the partition has an owner, and only other instances have sent this commit. While it has none, as
+// between the two rounds of a cooperative rebalance, the last owner may still commit.
+func (l *timeline) describeLateCommit(c offsetCommit) string {
+	v, t := kmsg.NewOffsetCommitValue(), l.groups[c.group].tenures[c.partition]
+	if t == nil || v.ReadFrom(c.value) != nil {
+		return ""
+	}
+	var senders []string
+	for _, s := range l.senders[sentCommit{c.group, c.partition.Partition, v.Offset}] {
+		if s.topic == c.partition.Topic || s.topic == "" && l.topicName(s.topicID) == c.partition.Topic {
+			senders = append(senders, s.instance)
+		}
+	}
+	if len(senders) == 0 || slices.ContainsFunc(senders, func(name string) bool { return slotOf(name) == slotOf(t.owner) }) {
+		return ""
+	}
+	return fmt.Sprintf("%s has committed offset %d after the partition was handed over to %s", senders[len(senders)-1], v.Offset, t.owner)
+}
+
+// judgeCommit is called when a commit changes a group's offset.
+func (l *timeline) judgeCommit(c offsetCommit, from, to int64) {
+	t := l.groups[c.group].tenures[c.partition]
+	if t != nil {
+		t.floor = min(t.floor, to)
+	}
+	f := offsetFault{partition: c.partition, first: min(from, to), end: max(from, to), at: l.now()}
+	switch {
+	case c.late != "" && to > from:
+		f.guarantee, f.text = noLateCommit, "was committed by an instance that does not own it: "+c.late
+	case c.late != "":
+		f.guarantee, f.text = noLateCommit, "is no longer committed: "+c.late
+	case to < from && (t == nil || !t.disconnected):
+		f.guarantee = noRewind
+		f.text = fmt.Sprintf("is no longer committed: the offset of group %s has moved back from %d to %d", c.group, from, to)
+	default:
+		return
+	}
+	l.offsetFaults = append(l.offsetFaults, f)
+}
+
+// sawRead judges the offset at which an instance reads. A fetch names no group, so it is not judged if several groups read the topic.
+func (l *timeline) sawRead(instance string, p client.TopicPartition, offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	readers := slices.DeleteFunc(slices.Collect(maps.Values(l.groups)), func(g *ownedGroup) bool { return g.shown[p.Topic] == "" })
+	if len(readers) != 1 {
+		return
+	}
+	if t := readers[0].tenures[p]; t != nil && t.owner == instance && offset < t.floor {
+		text := fmt.Sprintf("is read again: the new owner %s reads from offset %d, although %d was committed", instance, offset, t.floor)
+		l.offsetFaults = append(l.offsetFaults, offsetFault{noRewind, p, offset, t.floor, l.now(), text})
+	}
+}
+
+func (l *timeline) sawDisconnect(instance string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, g := range l.groups {
+		for _, t := range g.tenures {
+			t.disconnected = t.disconnected || slotOf(t.owner) == slotOf(instance)
+		}
+	}
+}
+
+// takeOffsetFaults returns the faults since the last call.
+func (l *timeline) takeOffsetFaults() (faults []offsetFault) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	faults, l.offsetFaults = l.offsetFaults, nil
+	return faults
+}
+
+// findLeftGroup returns a group that continues without an instance that was its member, or "". A group that all have left may have been
+// a temporary one. If not, records are left waiting.
+func (l *timeline) findLeftGroup(instance string) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(l.groups)) {
+		g := l.groups[name]
+		if _, isMember := g.byOwner()[instance]; !isMember && g.departures[instance] > 0 && len(g.members) > 0 {
+			return name
+		}
+	}
+	return ""
+}
+
+// countDepartures returns how many members each instance has lost.
+func (l *timeline) countDepartures() map[string]int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := map[string]int{}
+	for _, g := range l.groups {
+		for instance, n := range g.departures {
+			all[instance] += n
+		}
+	}
+	return all
+}
