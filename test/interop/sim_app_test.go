@@ -112,7 +112,8 @@ func TestSimAppJudgesAnUnchangedServiceByItsDatabase(t *testing.T) {
 				t.Skip("needs -consumers.all")
 			}
 			const service = "python3 -B " + dir + "service.py --"
-			checkSimApp(t, flags+tt.flags, append([]string{"--stored", service + "list"}, strings.Fields(service+tt.name)...), tt.code, tt.want)
+			rest := append([]string{"--stored", service + "list"}, strings.Fields(service+tt.name)...)
+			checkSimApp(t, flags+tt.flags, rest, tt.code, tt.want)
 		})
 	}
 }

@@ -101,7 +101,8 @@ func (s *commandStage) judgeStored(began time.Duration) []*inputRecord {
 	waiting, _ := s.waitingBefore(began)
 	for _, r := range waiting {
 		if rows[r.id] == 0 && x.timeline.isCommitted(r) && x.delivered.Load() {
-			x.report(&finding{guarantee: atLeastOnce, record: r, text: "is lost", at: x.timeline.now(), ending: "--stored does not print it"})
+			x.report(&finding{guarantee: atLeastOnce, record: r, text: "is lost", at: x.timeline.now(),
+				ending: "--stored does not print it"})
 		}
 	}
 	all, _, _ := x.records.snapshot()

@@ -165,7 +165,7 @@ func (s *commandStage) explainLoss(r *inputRecord, afterFault bool) string {
 		return "the write of the record has failed, and the application has continued without it (--no-failed-writes)"
 	case !s.writesUnseen() && slices.ContainsFunc(history, func(p processing) bool { return p.record == r }):
 		return "the application has reported the record or its result, but the database did not have it"
-	case len(history) == 0:
+	case len(withoutDeadLetters(history)) == 0:
 		return "no record at all was found. " + storedHint
 	case !hasTopic(history, r.partition.Topic):
 		return "no record of " + r.partition.Topic + " was processed. Mark samples that need no result with {{no-result}}"

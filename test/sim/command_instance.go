@@ -117,9 +117,13 @@ func (i *commandInstance) launch() error {
 	}
 	i.reports = &http.Server{Handler: http.HandlerFunc(i.serveReport)}
 	go i.reports.Serve(reports)
-	go i.proxy.Serve(proxy.Options{Broker: s.broker.node.KafkaAddr(), ClientID: instanceHost + i.name, Handle: i.handle, Invalid: func() {
-		s.fail("instance %s does not speak Kafka's protocol in plain text: turn TLS off, as with security.protocol=PLAINTEXT", i.name)
-	}})
+	go i.proxy.Serve(proxy.Options{
+		Broker: s.broker.node.KafkaAddr(), ClientID: instanceHost + i.name, Handle: i.handle,
+		Identify: func(clientID string) { s.trial.timeline.sawClient(i.name, clientID) },
+		Invalid: func() {
+			s.fail("instance %s does not speak Kafka's protocol in plain text: turn TLS off, as with security.protocol=PLAINTEXT", i.name)
+		},
+	})
 	go i.awaitExit()
 	return nil
 }

@@ -36,7 +36,8 @@ func (s *commandStage) parseReports(text string) (ids []string) {
 		if r := s.trial.records.at(client.TopicPartition{Topic: found[1], Partition: int32(partition)}, offset); r != nil {
 			ids = append(ids, r.id)
 		} else {
-			s.unusable.Store(new(fmt.Sprintf("the report %.300q names no record of %s", found[0], strings.Join(s.command.topics(), " or "))))
+			topics := strings.Join(s.command.topics(), " or ")
+			s.unusable.Store(new(fmt.Sprintf("the report %.300q names no record of %s", found[0], topics)))
 		}
 	}
 	return ids

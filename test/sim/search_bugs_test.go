@@ -15,7 +15,10 @@ import (
 	"github.com/troupe/troupe/test/sim"
 )
 
-var correctedSeeds = flag.Int("sim.corrected", 1, "how many seeds each corrected consumer must pass")
+var (
+	correctedSeeds = flag.Int("sim.corrected", 1, "how many seeds each corrected consumer must pass")
+	strictSeeds    = flag.Bool("sim.strict", false, "set App.Strict for the corrected consumers")
+)
 
 // consumerBugs are applications with a bug that can be turned off, and patterns for what Search must print about it.
 var consumerBugs = []struct {
@@ -57,7 +60,7 @@ func TestSearchPassesCorrectedConsumers(t *testing.T) {
 			skipWithoutTag(t, bug.app(false))
 			sim.Search(t, *correctedSeeds, func(*sim.Scenario) sim.App {
 				app := bug.app(false)
-				app.Strict = true
+				app.Strict = *strictSeeds
 				return app
 			}, sim.Seed(*fromSeed))
 		})

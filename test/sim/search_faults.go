@@ -141,11 +141,12 @@ func (x *trial) inject(f instanceFault) {
 		heal = func() { i.awaitStop(); x.restart(i) }
 	case pauseInstance:
 		x.records.addZombie(i.label())
+		x.timeline.sawAbsence(i.label(), f.action)
 		i.Pause()
 		heal = func() { i.Resume(); x.release(i) }
 	case disconnectInstance:
 		x.records.addZombie(i.label())
-		x.timeline.sawDisconnect(i.label())
+		x.timeline.sawAbsence(i.label(), f.action)
 		i.Disconnect()
 		heal = func() { i.Reconnect(); x.release(i) }
 	}

@@ -28,6 +28,8 @@ type timeline struct {
 	// senders has the instances that have sent each commit, whether or not it was accepted.
 	senders      map[sentCommit][]commitSender
 	offsetFaults []offsetFault
+	// unaware has the instances whose client does not tell them of rebalances.
+	unaware map[string]bool
 	// onRevoking, if not nil, is called under mu when a coordinator tells an instance to give up partitions.
 	onRevoking func(instance string)
 }
@@ -53,7 +55,7 @@ func (e timelineEvent) String() string { return fmt.Sprintf("%9.3fs  %s", e.at.S
 func newTimeline(began time.Time, topicName func(msg.TopicID) string) *timeline {
 	return &timeline{
 		began: began, topicName: topicName, groups: map[string]*ownedGroup{}, pending: map[int64][]offsetCommit{},
-		senders: map[sentCommit][]commitSender{},
+		senders: map[sentCommit][]commitSender{}, unaware: map[string]bool{},
 	}
 }
 

@@ -23,6 +23,9 @@ type handovers struct {
 	// instance that ever had one.
 	members    map[string]string
 	departures map[string]int
+	// zombies has what instances owned under the consumer protocol (KIP-848) when they were paused or disconnected. Java's client then
+	// joins again in the background, and commits the batch in hand with its new epoch. The application is told only in its next poll.
+	zombies []instancePartition
 }
 
 // tenure is the time for which one instance owns a partition.
@@ -30,8 +33,9 @@ type tenure struct {
 	owner string
 	// floor is the lowest offset that was committed during the tenure, or at its start.
 	floor int64
-	// disconnected is true once the owner has lost its connections. Clients then retry their asynchronous commits in any order.
-	disconnected bool
+	// unordered is true once a zombie has committed, or the owner has lost its connections, after which clients retry their asynchronous
+	// commits in any order.
+	unordered bool
 }
 
 // offsetFault is a commit or a fetch that is wrong if there is a record from offset first up to but not including end.
@@ -65,7 +69,7 @@ func slotOf(instance string) string {
 
 // followHandovers is called after the members of the group have changed.
 func (g *ownedGroup) followHandovers() {
-	next := handovers{map[client.TopicPartition]*tenure{}, map[string]string{}, map[string]int{}}
+	next := handovers{map[client.TopicPartition]*tenure{}, map[string]string{}, map[string]int{}, g.zombies}
 	maps.Copy(next.departures, g.departures)
 	for _, members := range []map[string]*owner{g.classic, g.consumer} {
 		for id, m := range members {
@@ -85,6 +89,16 @@ func (g *ownedGroup) followHandovers() {
 		}
 	}
 	g.handovers = next
+}
+
+// sawClient recognizes kafka-go by its default client id. Its Reader has no rebalance callbacks, and commits the record in hand in
+// whichever generation is current, so each rebalance may make it a zombie.
+func (l *timeline) sawClient(instance, clientID string) {
+	if strings.Contains(clientID, "github.com/segmentio/kafka-go") {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.unaware[instance] = true
+	}
 }
 
 // sawRequest notes the sender of a commit, which the log does not name. It must be called before the broker gets the request.
@@ -108,38 +122,42 @@ func (l *timeline) sawRequest(instance string, request kmsg.Request) {
 	}
 }
 
-// describeLateCommit returns "" unless the partition has an owner, and only other instances have sent this commit. While it has none, as
-// between the two rounds of a cooperative rebalance, the last owner may still commit.
-func (l *timeline) describeLateCommit(c offsetCommit) string {
-	v, t := kmsg.NewOffsetCommitValue(), l.groups[c.group].tenures[c.partition]
-	if t == nil || v.ReadFrom(c.value) != nil {
-		return ""
+// attributeCommit finds out who has sent a commit. It is late if the partition has an owner, and only other instances have sent it. While
+// there is none, as between the two rounds of a cooperative rebalance, the last owner may still commit.
+func (l *timeline) attributeCommit(c *offsetCommit) {
+	g, v := l.groups[c.group], kmsg.NewOffsetCommitValue()
+	if v.ReadFrom(c.value) != nil {
+		return
 	}
 	var senders []string
 	for _, s := range l.senders[sentCommit{c.group, c.partition.Partition, v.Offset}] {
 		if s.topic == c.partition.Topic || s.topic == "" && l.topicName(s.topicID) == c.partition.Topic {
 			senders = append(senders, s.instance)
+			c.byZombie = c.byZombie || l.unaware[s.instance] || slices.Contains(g.zombies, instancePartition{s.instance, c.partition})
 		}
 	}
-	if len(senders) == 0 || slices.ContainsFunc(senders, func(name string) bool { return slotOf(name) == slotOf(t.owner) }) {
-		return ""
+	t := g.tenures[c.partition]
+	if t == nil || len(senders) == 0 || slices.ContainsFunc(senders, func(name string) bool { return slotOf(name) == slotOf(t.owner) }) {
+		return
 	}
-	return fmt.Sprintf("%s has committed offset %d after the partition was handed over to %s", senders[len(senders)-1], v.Offset, t.owner)
+	c.late = fmt.Sprintf("%s has committed offset %d after the partition was handed over to %s", senders[len(senders)-1], v.Offset, t.owner)
 }
 
 // judgeCommit is called when a commit changes a group's offset.
 func (l *timeline) judgeCommit(c offsetCommit, from, to int64) {
 	t := l.groups[c.group].tenures[c.partition]
 	if t != nil {
-		t.floor = min(t.floor, to)
+		t.floor, t.unordered = min(t.floor, to), t.unordered || c.byZombie
 	}
 	f := offsetFault{partition: c.partition, first: min(from, to), end: max(from, to), at: l.now()}
 	switch {
+	case c.byZombie:
+		return
 	case c.late != "" && to > from:
 		f.guarantee, f.text = noLateCommit, "was committed by an instance that does not own it: "+c.late
 	case c.late != "":
 		f.guarantee, f.text = noLateCommit, "is no longer committed: "+c.late
-	case to < from && (t == nil || !t.disconnected):
+	case to < from && (t == nil || !t.unordered):
 		f.guarantee = noRewind
 		f.text = fmt.Sprintf("is no longer committed: the offset of group %s has moved back from %d to %d", c.group, from, to)
 	default:
@@ -162,12 +180,19 @@ func (l *timeline) sawRead(instance string, p client.TopicPartition, offset int6
 	}
 }
 
-func (l *timeline) sawDisconnect(instance string) {
+// sawAbsence is called before an instance is paused or disconnected.
+func (l *timeline) sawAbsence(instance string, action instanceAction) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, g := range l.groups {
-		for _, t := range g.tenures {
-			t.disconnected = t.disconnected || slotOf(t.owner) == slotOf(instance)
+		for p, t := range g.tenures {
+			if slotOf(t.owner) != slotOf(instance) {
+				continue
+			}
+			t.unordered = t.unordered || action == disconnectInstance
+			if len(g.consumer) > 0 {
+				g.zombies = append(g.zombies, instancePartition{instance, p})
+			}
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/sim/internal/proxy"
 )
 
 func TestOnlyWrongCommitsAndReadsAreFindings(t *testing.T) {
@@ -29,6 +30,11 @@ func TestOnlyWrongCommitsAndReadsAreFindings(t *testing.T) {
 		"a disconnects, b owns, b commits 4":   noRewind,
 		"b owns, b reads 4":                    noRewind,
 		"b owns, b reads 5, b owns, b reads 0": noRewind,
+		"a pauses, b owns, a commits 7":        noLateCommit,
+		"a upgrades, b owns, a commits 7":      noLateCommit,
+
+		"a upgrades, a pauses, b owns, a commits 7, b commits 6": "",
+		"a uses-kafka-go, b owns, a commits 3":                   "",
 	} {
 		for _, allowLag := range []bool{false, true} {
 			x := &trial{}
@@ -69,12 +75,19 @@ func playHandovers(l *timeline, script string) {
 		case "reads":
 			l.sawRead(name, p, offset)
 		case "disconnects":
-			l.sawDisconnect(name)
+			l.sawAbsence(name, disconnectInstance)
+		case "pauses":
+			l.sawAbsence(name, pauseInstance)
+		case "uses-kafka-go":
+			l.sawClient(name, "billing@host (github.com/segmentio/kafka-go)")
+		case "upgrades":
+			g.consumer = map[string]*owner{"upgraded": {name: name}}
 		case "sends", "prepares", "commits":
 			topic := kmsg.OffsetCommitRequestTopic{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}
-			l.sawRequest(name, &kmsg.OffsetCommitRequest{Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{topic}})
+			q := &kmsg.OffsetCommitRequest{Version: 9, Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{topic}}
+			l.sawRequest(name, proxy.DecodeRequest(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)))
 			c = offsetCommit{group: "g", partition: p, value: (&kmsg.OffsetCommitValue{Offset: offset}).AppendTo(nil)}
-			c.late = l.describeLateCommit(c)
+			l.attributeCommit(&c)
 		}
 		if verb == "commits" || verb == "completes" {
 			l.readOffset(c)

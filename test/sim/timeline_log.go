@@ -52,7 +52,7 @@ func (l *timeline) wrote(b record.Batch) {
 		case offsetKey:
 			p := client.TopicPartition{Topic: key.String(), Partition: key.Int32()}
 			c := offsetCommit{group: group, partition: p, value: slices.Clone(r.Value)}
-			c.late = l.describeLateCommit(c)
+			l.attributeCommit(&c)
 			if b.Transactional() {
 				l.pending[b.ProducerID()] = append(l.pending[b.ProducerID()], c)
 			} else {
@@ -85,8 +85,9 @@ type offsetCommit struct {
 	group     string
 	partition client.TopicPartition
 	value     []byte
-	// late is decided when the commit is logged, since its transaction may rightly end after a handover.
-	late string
+	// These are decided when the commit is logged, since its transaction may rightly end after a handover.
+	late     string
+	byZombie bool
 }
 
 func (l *timeline) endTransaction(marker record.Batch) {

@@ -14,6 +14,7 @@ import (
 // call is a request and its response. Frames are passed on as they came, so the broker and the client judge them, and not the decoder
 // here. For example, the response to an ApiVersions request that is too new has another version than the request.
 type call struct {
+	sender                      string // the original client id
 	correlation                 int32
 	request                     kmsg.Request
 	response                    kmsg.Response
@@ -52,11 +53,14 @@ func readCall(client io.Reader, clientID string) (*call, error) {
 	r := kbin.Reader{Src: frame}
 	request, version, correlation := kmsg.RequestForKey(r.Int16()), r.Int16(), r.Int32()
 	start := frame[:len(frame)-len(r.Src)]
-	r.NullableString()
+	sender := r.NullableString()
 	if request == nil || !r.Ok() {
 		return nil, errInvalid
 	}
 	c := &call{correlation: correlation, request: request, requestFrame: slices.Concat(start, kbin.AppendString(nil, clientID), r.Src)}
+	if sender != nil {
+		c.sender = *sender
+	}
 	request.SetVersion(version)
 	if request.IsFlexible() {
 		kmsg.SkipTags(&r)

@@ -18,6 +18,8 @@ type Options struct {
 	// Broker is the HOST:PORT of a cluster's only node, which sees ClientID in all requests.
 	Broker, ClientID string
 	Handle           Handler
+	// Identify gets the original client id of each request, before Handle.
+	Identify func(clientID string)
 	// Invalid is called if a client does not speak Kafka's protocol in plain text.
 	Invalid func()
 }
@@ -110,6 +112,7 @@ func (p *Proxy) exchange(ctx context.Context, client, broker net.Conn, o Options
 	if err != nil {
 		return err
 	}
+	o.Identify(c.sender)
 	response := o.Handle(ctx, c.request, func() kmsg.Response {
 		if !p.Traffic.Pass(ctx) {
 			return nil
