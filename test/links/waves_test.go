@@ -3,8 +3,10 @@
 package links
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,8 +25,29 @@ type migration struct {
 	old, here *site
 }
 
-func (m migration) try(line string) string {
-	return m.here.troupe(append(strings.Fields("migrate "+line), "--from", m.old.kafka, "--operator", m.here.http, "--watch", "1s")...)
+func (m migration) arguments(line string) []string {
+	return append(strings.Fields("migrate "+line), "--from", m.old.kafka, "--operator", m.here.http, "--watch", "1s")
+}
+
+func (m migration) try(line string) string { return m.here.troupe(m.arguments(line)...) }
+
+// waitsFor runs a command that must name the reason for which it waits, and succeed after the remedy.
+func (m migration) waitsFor(line, reason string, remedy func()) {
+	m.t.Helper()
+	command := m.here.program(m.arguments(line)...)
+	output, err := command.StderrPipe()
+	check(m.t, errors.Join(err, command.Start()))
+	said, named := "", false
+	for lines := bufio.NewScanner(output); lines.Scan(); said += lines.Text() + "\n" {
+		if !named && strings.HasPrefix(lines.Text(), "waiting: ") && strings.Contains(lines.Text(), reason) {
+			named = true
+			remedy()
+		}
+	}
+	err = command.Wait()
+	if err != nil || !named {
+		m.t.Fatalf("troupe migrate %s: got %s%v, want success after a wait for %q", line, said, err, reason)
+	}
 }
 
 func (m migration) run(line string, want ...string) {
@@ -187,12 +210,16 @@ func TestMigrationNamesMissingPermissionsAndOutdatedCredentialsFirst(t *testing.
 	changed, err := old.admin.AlterUserSCRAMs(old.ctx(), nil,
 		[]kadm.UpsertSCRAM{{User: "link", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "the-second-password"}})
 	check(t, errors.Join(err, changed.Error()))
+	contains(t, here.link("rotate", "old", "--from-config", login), "can't open a new connection")
 	login = old.properties("SCRAM-SHA-512", "link", "the-second-password")
 	m.refuses("move pay --topic payments --from-config "+login, "troupe link rotate old --from-config")
 	settings := here.status("old").Settings
 	here.link("rotate", "old", "--from-config", login)
 	check(t, equal("the settings", here.status("old").Settings, settings))
-	m.run("move pay --topic payments --from-config " + login)
+	denial := kadm.NewACLs().Deny("User:link").DenyHosts("*").Topics("payments").Operations(kadm.OpRead)
+	old.grant(denial)
+	old.produce("payments", "unreadable")
+	m.waitsFor("move pay --topic payments --from-config "+login, "Read on topic payments", func() { old.revoke(denial) })
 	contains(t, here.link("create", "old", "--from", old.kafka, "--from-config", login, "--replace", "--dry-run"), "copies ALL TOPICS")
 }
 
@@ -210,7 +237,22 @@ func TestWayBack(t *testing.T) {
 		"writes no tombstones for expired keys":          testExpiredKeys,
 		"takes services that read each other together":   testCyclicWayBack,
 		"restores the other groups if one is busy":       testBusyGroup,
+		"leaves room for the source's compression":       testRecompressedWayBack,
 	})
+}
+
+func testRecompressedWayBack(t *testing.T, old, here *site) {
+	const name, count = "packed", 40
+	old.create(name, 1, "compression.type=snappy", "max.message.bytes=1000000")
+	m := follow(t, old, here, name, name)
+	m.run("move packed --topic packed")
+	noise := make([]byte, 249_950) // four of these fill a batch
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	for range count {
+		check(t, here.client.ProduceSync(here.ctx(), &kgo.Record{Topic: name, Value: noise}).FirstErr())
+	}
+	m.run("back packed --yes")
+	check(t, equal("the number of records", len(old.read(name)[0].entries), count))
 }
 
 func testMoveAfterItsInput(t *testing.T, old, here *site) {
@@ -269,9 +311,12 @@ func testRefusedWayBack(t *testing.T, old, here *site) {
 		return equal("the status of "+response, status, http.StatusOK)
 	})
 	here.produce("typed", typed)
-	old.produce("typed", "forgotten")
+	forgotten := old.begin("typed", "forgotten")
+	m.refuses("back typed --dry-run", "a transaction is open in the source's typed")
+	check(t, forgotten.EndTransaction(old.ctx(), kgo.TryCommit))
+	old.awaitValues("typed", "forgotten")
 	here.awaitTopic("typed", "typed", "names its application", func(t linkapi.TopicStatus) bool { return t.Application == "typed" })
-	m.run("plan", "typed: 1 offset AFTER ITS MOVE")
+	m.run("plan", "typed: 2 offsets AFTER ITS MOVE")
 	m.run("move typed", "the source has got records in typed since the move")
 	m.refuses("back typed --yes", "others have written to typed:0", "registered only here", "the id 1")
 	here.produce("typed", "still open")

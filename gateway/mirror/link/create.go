@@ -66,6 +66,12 @@ func (c *change) create(ctx context.Context) error {
 	switch {
 	case !c.exists():
 	case encoded(before.Settings) == encoded(c.link.Settings) && before.Credentials == c.link.Credentials:
+		if !c.Replace || c.Handover != nil {
+			return nil
+		}
+		if err := c.checkConnection(ctx); err != nil {
+			c.out.Warnings = append(c.out.Warnings, fmt.Sprintf("the credentials are the same as before, and %v", err))
+		}
 		return nil
 	case !c.Replace:
 		return rejected("link %s exists with other settings or credentials: add --replace to change it", c.link.Name)
@@ -108,6 +114,16 @@ func (c *change) create(ctx context.Context) error {
 		c.out.Warnings = append(c.out.Warnings, warnings...)
 	}
 	return c.store(ctx, nil)
+}
+
+// checkConnection connects to the source anew, since open connections outlast their password.
+func (c *change) checkConnection(ctx context.Context) error {
+	source, err := c.m.connector(&c.link)(ctx)
+	if err != nil {
+		return fmt.Errorf("link %s can't open a new connection: %w", c.link.Name, err)
+	}
+	source.Close()
+	return nil
 }
 
 // plan connects to the source, and returns what the link would copy. It sets the link's SourceCluster, or checks it if it is set.

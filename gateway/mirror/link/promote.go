@@ -116,13 +116,10 @@ func (c *change) abort(ctx context.Context) error {
 		return rejected("topic %s takes producers here already, so the switchover can only be finished: run the command again",
 			c.Handover.Topics[n].Topic)
 	}
-	if c.DryRun && len(c.Handover.Topics) == 0 { // open connections outlast their password
-		source, err := c.m.connector(&c.link)(ctx)
-		if err != nil {
-			return rejected("link %s can't open a new connection: %v; if its credentials have changed, run `troupe link rotate %[1]s "+
-				"--from-config FILE`", c.link.Name, err)
+	if c.DryRun && len(c.Handover.Topics) == 0 {
+		if err := c.checkConnection(ctx); err != nil {
+			return rejected("%v; if its credentials have changed, run `troupe link rotate %s --from-config FILE`", err, c.link.Name)
 		}
-		source.Close()
 	}
 	return c.store(ctx, nil)
 }

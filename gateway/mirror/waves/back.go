@@ -243,15 +243,23 @@ func (d *departure) recheck(ctx context.Context) error {
 	return errors.Join(err, refusal(d.move.Name, obstacles))
 }
 
+// unstableTopics returns the topics that have an open transaction in the source. The ends are read first, so that a producer without
+// transactions does not look like one.
+func (d *departure) unstableTopics(ctx context.Context) ([]string, error) {
+	ends, err := d.source.ends(ctx, d.usage.Topics)
+	if err != nil {
+		return nil, err
+	}
+	stable, err := d.source.stableEnds(ctx, d.usage.Topics)
+	reaches := func(stable, end int64) bool { return stable >= end }
+	return those(d.usage.Topics, func(topic string) bool { return !slices.EqualFunc(stable[topic], ends[topic], reaches) }), err
+}
+
 // awaitStable waits until the source has written the markers of the transactions in the topics.
 func (d *departure) awaitStable(ctx context.Context) error {
 	return d.await(ctx, func() (string, error) {
-		stable, err := d.source.stableEnds(ctx, d.usage.Topics)
-		if err != nil {
-			return "", err
-		}
-		ends, err := d.source.ends(ctx, d.usage.Topics)
-		if open := those(d.usage.Topics, func(topic string) bool { return !slices.Equal(stable[topic], ends[topic]) }); len(open) > 0 {
+		open, err := d.unstableTopics(ctx)
+		if len(open) > 0 {
 			return "a transaction has to end in the source's " + importer.SomeOf(open), err
 		}
 		return "", err

@@ -20,6 +20,8 @@ const (
 	batchOverhead, recordOverhead, headerOverhead = 70, 30, 10
 	// agingMargin is how much older a record is expected to get between the preview and its transaction.
 	agingMargin = 10 * time.Minute
+	// latestTimestamp, in the year 2262, is the last one that the client can send, since it counts in nanoseconds.
+	latestTimestamp = math.MaxInt64 / int64(time.Millisecond)
 )
 
 func sizeOf(r *record.Record) int {
@@ -74,6 +76,22 @@ func (l topicLimits) batchBytes() int32 {
 	return int32(min(limitOf(l, "max.message.bytes"), limitOf(l, "segment.bytes"), maxBatchBytes))
 }
 
+// growth is what the topic's own codec may add to a batch that does not compress. The limits apply after that.
+func (l topicLimits) growth(size int) int {
+	switch l.text("compression.type") {
+	case "", "producer", "uncompressed":
+		return 0
+	}
+	const frame, bytesPerAddedByte = 64, 32
+	return frame + size/bytesPerAddedByte
+}
+
+// room returns how many bytes of records to put into one batch.
+func (l topicLimits) room() int {
+	size := min(int(l.batchBytes()), defaultBatchBytes)
+	return size - l.growth(size) - batchOverhead
+}
+
 // unwritable says why the topic takes no records at all.
 func (l topicLimits) unwritable(t kadm.TopicDetail) (obstacles []string) {
 	if l.text(msg.StoredBatchesConfig) == "true" {
@@ -94,6 +112,7 @@ func (l topicLimits) obstacles(topic string, e extremes, now time.Time) (all []s
 	add := func(format string, args ...any) {
 		all = append(all, "a record of "+topic+" "+fmt.Sprintf(format, args...))
 	}
+	e.largest += l.growth(e.largest)
 	if int64(e.largest) > limitOf(l, "segment.bytes") {
 		add("is too large for the source: raise segment.bytes and max.message.bytes there to at least %d", e.largest)
 	} else if e.largest > int(l.batchBytes()) {

@@ -326,6 +326,9 @@ func (a *arrival) promote(ctx context.Context, dryRun bool) (waitsFor string, _ 
 			return "the link was changed meanwhile", nil
 		}
 	}
+	if outcome.Pending != "" {
+		outcome.Pending += aside(l.Problems)
+	}
 	return outcome.Pending, err
 }
 

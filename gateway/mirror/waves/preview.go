@@ -75,7 +75,8 @@ func (d *departure) check(ctx context.Context) error {
 	}
 	var obstacles []string
 	for _, check := range []func(context.Context) ([]string, error){d.checkGroups, d.checkSourceGroups, d.checkSourceInput,
-		d.checkTransactions, d.checkSourceBroker, d.checkSourceTopics, d.checkLink, d.checkSize, d.foreignRecords, d.countRecords} {
+		d.checkTransactions, d.checkSourceBroker, d.checkSourceTopics, d.checkLink, d.checkSize, d.foreignTransactions, d.foreignRecords,
+		d.countRecords} {
 		found, err := check(ctx)
 		if err != nil {
 			return err
@@ -207,6 +208,19 @@ func (d *departure) unlessForced(format string, args ...any) []string {
 	return []string{fmt.Sprintf(format, args...) + "; --force continues anyway"}
 }
 
+// foreignTransactions names those that hide records from foreignRecords. Once the way back has begun, they may be its own.
+func (d *departure) foreignTransactions(ctx context.Context) ([]string, error) {
+	if d.move.State != importer.Moved {
+		return nil, nil
+	}
+	open, err := d.unstableTopics(ctx)
+	if err != nil || len(open) == 0 {
+		return nil, err
+	}
+	return d.unlessForced("a transaction is open in the source's %s, and the topics would stay closed until it ends: stop its producer, "+
+		"or abort it", importer.SomeOf(open)), nil
+}
+
 // foreignRecords names what others have written to the source since the move. Aborted attempts of the way back are invisible.
 func (d *departure) foreignRecords(ctx context.Context) (obstacles []string, _ error) {
 	for _, p := range d.partitions {
@@ -264,6 +278,9 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 			}
 		}
 		d.announce(b, expired)
+		if found.newest > latestTimestamp {
+			d.warn("records of %s have timestamps after the year 2262, and get one in that year in the source", topic)
+		}
 		obstacles = append(obstacles, d.limits[topic].obstacles(topic, found, d.Clusters.Clock.Now())...)
 		if len(local) > 0 {
 			obstacles = append(obstacles, d.unlessForced("records of %s use schemas that were registered only here: import them into the "+

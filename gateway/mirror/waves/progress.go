@@ -108,7 +108,7 @@ func (d *departure) countAborted(ctx context.Context) error {
 			return fmt.Errorf("reading %s: %w", p, err)
 		}
 		found.Records += earlier.Records
-		if d.DryRun {
+		if d.DryRun && d.move.State == importer.MovingBack {
 			found.Records += max(ends.at(p.topic, p.number)-found.End, 0)
 		}
 		if found.Records > 0 {

@@ -111,7 +111,8 @@ func (w *writer) write(ctx context.Context, p *partition) error {
 }
 
 func (w *writer) add(ctx context.Context, p *partition, r *record.Record) error {
-	out := &kgo.Record{Topic: p.topic, Partition: p.number, Key: r.Key, Value: r.Value, Timestamp: time.UnixMilli(r.Timestamp)}
+	out := &kgo.Record{Topic: p.topic, Partition: p.number, Key: r.Key, Value: r.Value,
+		Timestamp: time.UnixMilli(min(r.Timestamp, latestTimestamp))}
 	for _, h := range r.Headers {
 		out.Headers = append(out.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
 	}
@@ -170,7 +171,7 @@ func (w *writer) transact(command context.Context, p *partition) error {
 func (w *writer) fill(ctx context.Context, p *partition) (count int, _ error) {
 	began, sent := w.Clusters.Clock.Now(), 0
 	took := func() time.Duration { return w.Clusters.Clock.Now().Sub(began) }
-	room := min(int(w.batchLimit(p.topic)), defaultBatchBytes) - batchOverhead
+	room := w.limits[p.topic].room()
 	hasMore := func() bool { return count < len(w.queue) && sent < w.pace.bytes }
 	for count == 0 || hasMore() && took()+w.pace.delay() < 2*transactionTime {
 		var batch []*kgo.Record

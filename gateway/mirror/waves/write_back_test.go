@@ -41,6 +41,16 @@ func TestTransactionsFollowTheThroughput(t *testing.T) {
 	}
 }
 
+func TestFarTimestampDoesNotOverflowInTheClient(t *testing.T) {
+	for given, want := range map[int64]int64{-1: -1, 1.8e12: 1.8e12, 1_798_871_000_000_000: 9_223_372_036_854} {
+		w := writer{pace: pace{bytes: transactionBytes}}
+		err := w.add(t.Context(), &partition{}, &record.Record{Timestamp: given})
+		if got := w.queue[0].Timestamp.UnixNano() / 1e6; got != want || err != nil {
+			t.Errorf("%d: got %d and %v, want %d", given, got, err, want)
+		}
+	}
+}
+
 func TestWhatTheSourceWouldRejectIsAnObstacle(t *testing.T) {
 	now, found := time.Unix(1e9, 0), extremes{oldest: math.MaxInt64}
 	found.add(&record.Record{Timestamp: now.Add(-time.Hour).UnixMilli(), Value: make([]byte, 1000)})
@@ -51,6 +61,8 @@ func TestWhatTheSourceWouldRejectIsAnObstacle(t *testing.T) {
 		"message.timestamp.after.max.ms=0 message.timestamp.type=LogAppendTime": "[]",
 		"cleanup.policy=compact,delete":                                         "has no key",
 		"max.message.bytes=1099":                                                "max.message.bytes there to 1100",
+		"max.message.bytes=1100 compression.type=gzip":                          "max.message.bytes there to 1198",
+		"max.message.bytes=1198 compression.type=gzip":                          "[]",
 		"segment.bytes=1024":                                                    "raise segment.bytes",
 		"message.timestamp.before.max.ms=3600000":                               "before.max.ms",
 		"message.timestamp.after.max.ms=59999":                                  "after.max.ms",
