@@ -25,6 +25,8 @@ type claim struct {
 	foreign, outdated []string
 }
 
+func (c *core) claimInterval() time.Duration { return min(c.grace/4, 30*time.Minute) }
+
 // nextOfClaim returns nil once the claims are checked, and any suspension is committed.
 func (c *core) nextOfClaim(now time.Time) *step {
 	k := &c.claim
@@ -41,7 +43,7 @@ func (c *core) nextOfClaim(now time.Time) *step {
 		}}
 	case k.listedAt.IsZero():
 		return c.listClaims()
-	case now.Sub(k.listedAt) >= min(c.grace/4, time.Hour):
+	case now.Sub(k.listedAt) >= c.claimInterval():
 		return c.commitToken(now)
 	}
 	return nil

@@ -35,8 +35,9 @@ type core struct {
 	stalled bool
 	// entries has each partition's latest upload, also from attempts that failed. Another collector's mark voids them.
 	entries map[msg.TopicPartition]msg.PointPartition
-	// lost has the time of each partition's latest object of a point that the last round found missing.
-	lost map[msg.TopicPartition]int64
+	// lost has the time of each partition's latest object of a point that the latest round has found missing so far. lostBefore is
+	// that of the last round that has read all points, which may have been another collector's.
+	lost, lostBefore map[msg.TopicPartition]int64
 	// declared is the id of the point that this collector has declared last.
 	declared string
 }

@@ -3,10 +3,13 @@ package collector
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/remote"
 )
 
@@ -15,7 +18,8 @@ import (
 // in order, and a collector counts on from when it reads one, so the sum is never more than the time that has passed.
 //
 // A copy of the cluster inherits a result, too. That has only what the original has judged before it was copied, and must be found again
-// by the copy's own round. Whatever fails here costs one grace period.
+// by the copy's own round. But the original may want it back, after a rollback or with a longer retention. So every heir waits
+// somewhat longer than a running original takes to write its next claim. Whatever fails here costs one grace period.
 
 const (
 	resultsPrefix = "garbage/"
@@ -38,6 +42,13 @@ type result struct {
 	// Overdue is core.overdue, and PointsCorrupt that of Stats.
 	Overdue       string `json:"overdue,omitempty"`
 	PointsCorrupt bool   `json:"pointsCorrupt,omitempty"`
+	// Lost is core.lostBefore.
+	Lost []loss `json:"lost,omitempty"`
+}
+
+type loss struct {
+	ID   msg.TopicPartition `json:"id"`
+	Time int64              `json:"time"`
 }
 
 // handover is the state of the last round's result.
@@ -65,7 +76,8 @@ func (c *core) inherit(token string, now time.Time) {
 	_, err := fmt.Sscanf("-"+suffix, suffixFormat, &name, &size, &waited)
 	if stored := (remote.Ref{Key: resultsPrefix + name, Size: size}); err == nil && stored != c.handover.stored {
 		c.forgetRound()
-		c.handover, c.markedAt = handover{stored: stored, unread: true}, now.Add(-time.Duration(waited)*time.Millisecond)
+		counted := min(time.Duration(waited)*time.Millisecond, c.grace-c.claimInterval()*5/4)
+		c.handover, c.markedAt = handover{stored: stored, unread: true}, now.Add(-counted)
 	}
 }
 
@@ -91,6 +103,9 @@ func (c *core) writeResult() *step {
 	for _, o := range c.garbage.objects[:min(len(c.garbage.objects), maxHandedOver)] {
 		found.Garbage = binary.BigEndian.AppendUint64(found.Garbage, o.key)
 	}
+	for _, id := range slices.SortedFunc(maps.Keys(c.lostBefore), msg.TopicPartition.Compare) {
+		found.Lost = append(found.Lost, loss{id, c.lostBefore[id]})
+	}
 	stored := &remote.Ref{Key: resultsPrefix + c.newToken()}
 	return &step{writeResult{stored, found}, func(time.Time) error {
 		c.handover.stored, c.claim = *stored, claim{}
@@ -108,6 +123,10 @@ func (c *core) readResult() *step {
 		c.garbage, c.markedAt, c.overdue, c.handover.stored = &listing{}, markedAt, found.Overdue, stored
 		for rest := found.Garbage; len(rest) >= 8; rest = rest[8:] {
 			c.garbage.objects = append(c.garbage.objects, listed{key: binary.BigEndian.Uint64(rest)})
+		}
+		c.lostBefore = map[msg.TopicPartition]int64{}
+		for _, l := range found.Lost {
+			c.lostBefore[l.ID] = l.Time
 		}
 		c.stats.Garbage, c.stats.PointsCorrupt = len(c.garbage.objects), found.PointsCorrupt
 		return nil

@@ -63,3 +63,48 @@ func TestNewControllerExpiresNoPointOnItsOwnWord(t *testing.T) {
 		t.Errorf("got the oldest point %s, want %s", got.ID, oldest.ID)
 	}
 }
+
+// The original may want to keep what was due when its disks were copied, and shows itself only with its next claim.
+func TestCopyDeletesNothingBeforeARunningOriginalHasClaimed(t *testing.T) {
+	w := newPointWorld(t)
+	w.run(3*day + 12*time.Hour)
+	w.keys = append(w.keys, keyOf(1))
+	w.moveController()
+	w.run(day)
+	w.fails = is[report]
+	w.run(day)
+	oldest := w.declared()[0]
+	w.fails = func(any) bool { return false }
+	w.moveController()
+	w.run(w.core.claimInterval() + 6*time.Minute)
+	w.keys = append(w.keys, claimsPrefix+"original")
+	w.run(day)
+	if got, kept := w.declared()[0], slices.Contains(w.keys, keyOf(1)); got != oldest || !kept {
+		t.Errorf("got the oldest point %s and the object kept %t, want %s and true", got.ID, kept, oldest.ID)
+	}
+}
+
+func TestPointDoesNotBuildOnAKnownLoss(t *testing.T) {
+	for name, meanwhile := range map[string]func(*pointWorld){
+		"the controller moves": (*pointWorld).moveController,
+		"the next round begins": func(w *pointWorld) {
+			for w.core.round == nil {
+				w.run(time.Minute)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newPointWorld(t)
+			w.run(time.Hour)
+			w.keys, w.core.schedule.Interval = append(w.keys, keyOf(1)), 0
+			w.perform(remove{[]string{w.written[w.declared()[0].ID].partitions[0].Remote.Manifest}})
+			w.run(day + time.Hour)
+			meanwhile(w)
+			w.core.schedule.Interval = day
+			w.run(time.Hour)
+			if got := len(w.declared()); got != 2 || w.copies != 2 {
+				t.Errorf("got %d points and %d whole uploads, want 2 and 2", got, w.copies)
+			}
+		})
+	}
+}

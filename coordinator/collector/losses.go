@@ -47,7 +47,7 @@ func (c *core) countPointLosses() {
 		losses = max(losses, 1)
 	}
 	c.stats.PointLosses += int64(losses)
-	c.stats.PointsCorrupt = losses > 0
+	c.stats.PointsCorrupt, c.lostBefore = losses > 0, c.round.lost
 }
 
 // auditManifest carries out a read for one manifest.

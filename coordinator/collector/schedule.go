@@ -93,6 +93,9 @@ func (c *core) nextOfDeclared() *step {
 		return &step{listPoints{&r.declared}, func(now time.Time) error {
 			r.hasPoints, r.expired = false, c.countExpired(r.declared, now)
 			c.deferExpiry(now)
+			if r.expired > 0 {
+				c.claim = claim{} // as before objects are deleted
+			}
 			return nil
 		}}
 	case len(r.declared) == 0:

@@ -224,7 +224,8 @@ func (c *core) uploadSome() *step {
 func (c *core) earlier(id msg.TopicPartition) msg.PointPartition {
 	e := c.entries[id]
 	age := time.Duration(c.taking.point.Time-e.Origin.Since) * time.Millisecond
-	if e.Remote == nil || e.Compacted > e.LogStart && age.Abs() >= c.schedule.Retention || c.lost[id] >= e.Origin.Since {
+	hasLoss := max(c.lost[id], c.lostBefore[id]) >= e.Origin.Since
+	if e.Remote == nil || e.Compacted > e.LogStart && age.Abs() >= c.schedule.Retention || hasLoss {
 		return msg.PointPartition{ID: id}
 	}
 	return e
