@@ -48,6 +48,8 @@ var deletionMutants = []mutant{
 	{"the grace period", []cut{{collectorRound, "if garbage.has(key) &&", "if GONE || garbage.has(key) &&"}}, ""},
 	{"the grace is monotonic", []cut{{collectorCore, "case now.Sub(c.markedAt) >= c.grace:",
 		"case now.Sub(c.markedAt) >= c.grace, GONE && now.Round(0).Sub(c.markedAt) >= c.grace:"}}, "clock"},
+	{"only waited time is inherited", []cut{{"coordinator/collector/handover.go", "counted := min(",
+		"if GONE { waited = c.grace.Milliseconds() }\ncounted := min("}}, "power"},
 	{"an unknown claim suspends", []cut{never(collectorClaims, "deletes && len(k.foreign) > 0")}, "copy"},
 	{"a missing claim suspends", []cut{never(collectorClaims, "deletes && !k.found")}, "copy bucket-hides"},
 	{"claims are repeated", []cut{never(collectorClaims, "now.Sub(k.listedAt) >="), never(collectorRound, "len(c.doomed) > 0")}, "copy"},
