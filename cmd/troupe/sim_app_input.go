@@ -43,9 +43,9 @@ func (in *appInput) inputFlags(f *pflag.FlagSet) {
 	f.Var(&in.samples, "samples", "`[TOPIC=]FILE` with a record per line, in which {{id}}, {{n}} and {{key}} are replaced, and "+
 		"{{no-result}} marks one that is filtered; repeat for more (default: JSON)")
 	f.StringVar(&in.keySeparator, "key-separator", "", "the text between key and value in a sample (default: keys are generated)")
-	f.Var(&in.schemas, "schema", "encode each value from JSON with `[TOPIC=]SCHEMA`: a file, or what --reset has registered, as for "+
-		"produce; repeat for more")
-	f.Var(&in.keySchemas, "key-schema", "encode each key from JSON with `[TOPIC=]SCHEMA`")
+	f.Var(&in.schemas, "schema", "encode each value from JSON with the schema in `[TOPIC=]FILE`, or what --reset has registered, as "+
+		"for produce; repeat for more")
+	f.Var(&in.keySchemas, "key-schema", "encode each key from JSON with the schema in `[TOPIC=]FILE`")
 	f.Var(&in.messages, "message", "the `[TOPIC=]NAME` of the Protobuf message in --schema (default: the file's first)")
 	f.Var(&in.keyMessages, "key-message", "the `[TOPIC=]NAME` of the Protobuf message in --key-schema (default: the file's first)")
 }

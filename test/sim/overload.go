@@ -30,7 +30,9 @@ func (c *Cluster) overloadAll(f Fault) {
 	c.logFault("%v", f)
 	c.burstsUntil = c.Now() + f.For
 	random := c.stream(streamBursts)
-	drawEnd := func() time.Duration { return min(c.Now()+time.Duration(random.Int64N(int64(longestBurst))), c.burstsUntil) }
+	drawEnd := func() time.Duration {
+		return min(c.Now()+time.Duration(random.Int64N(int64(longestBurst))), c.burstsUntil)
+	}
 	for after := time.Duration(0); after < f.For; after += burstInterval {
 		c.clock.AfterFunc(after, func() {
 			for _, n := range c.nodes {

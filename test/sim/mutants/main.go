@@ -34,7 +34,7 @@
 //   - A reopened voter keeps its vote, all members know the end of a move, and a leader without contact is not
 //     replaced. found_test.go tests these, and TestReopenedVoterRespectsEarlierLease in partitions/replica.
 //   - Outdated requests for promises, and late messages of an aborted transfer, are ignored. Simulated lanes keep their order.
-//     fortify_test.go and promise_model_test.go in partitions/replica test these.
+//     partitions/replica/fortify_test.go and partitions/leadership/promise_model_test.go test these.
 //   - Transferred files have checksums. The simulator flips no bits on links. TestDamagedDataIsRequestedAgain in wal
 //     and TestFileTransferSurvivesBadLink in partitions test them.
 //   - The aborted transactions of a log are cut with it. Raft never takes back what was applied, so no fault leads there.
