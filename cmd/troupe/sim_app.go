@@ -25,7 +25,7 @@ import (
 type appSearch struct {
 	sim.Command
 	appInput
-	outputs         repeatedString
+	output          lastString
 	seeds           string
 	asJSON, verbose bool
 }
@@ -73,7 +73,10 @@ func simApp() *cobra.Command {
 		if err := a.check(first == last); err != nil {
 			return misuse{err}
 		}
-		a.Output = a.outputs.String()
+		a.Output = a.output.value
+		if a.output.replaced {
+			c.PrintErrf("warning: only the last --output counts, %q; name other topics whose records count with --dead-letters\n", a.Output)
+		}
 		if err := a.applyInput(&a.Command); err != nil {
 			return misuse{err}
 		}
@@ -102,7 +105,7 @@ func (a *appSearch) flags(c *cobra.Command) {
 	f.SetInterspersed(false)
 	a.inputFlags(f)
 	f.IntVar(&a.Partitions, "partitions", 4, "number of partitions of each topic")
-	f.Var(&a.outputs, "output", "the `TOPIC` to which the application writes its results, each with the ids of its records")
+	f.Var(&a.output, "output", "the `TOPIC` to which the application writes its results, each with the ids of its records")
 	f.StringArrayVar(&a.DeadLetters, "dead-letters", nil, "a `TOPIC` for records that the application gives up on; repeat for more")
 	f.StringArrayVar(&a.Env, "env", nil, "a variable for the application, `NAME=VALUE`; here and in COMMAND, {{bootstrap}}, {{registry}} "+
 		"and {{instance}} are replaced; repeat for more")
@@ -130,14 +133,15 @@ func (a *appSearch) flags(c *cobra.Command) {
 }
 
 func (a *appSearch) check(oneSeed bool) error {
-	switch err := errors.Join(checkTopicFlag("topic", a.topics), checkTopicFlag("output", a.outputs),
-		checkTopicFlag("dead-letters", a.DeadLetters)); {
+	err := errors.Join(checkTopicFlag("topic", a.topics), checkTopicFlag("dead-letters", a.DeadLetters))
+	if a.output.value != "" {
+		err = errors.Join(err, checkTopicFlag("output", []string{a.output.value}))
+	}
+	switch {
 	case err != nil:
 		return err
 	case len(a.topics) == 0:
 		return errors.New("name the topic that the application reads with --topic, before the command")
-	case len(a.outputs) > 1:
-		return fmt.Errorf("invalid --output: got %s, want one topic; name others whose records count with --dead-letters", &a.outputs)
 	case a.Replays < 1:
 		return fmt.Errorf("invalid --replays: got %d, want at least 1", a.Replays)
 	case a.Partitions < 1 || a.Partitions > maxSearchPartitions:

@@ -38,6 +38,21 @@ func (r *repeatedString) Set(value string) error {
 	return nil
 }
 
+// lastString is a string flag that notes whether a later value has replaced another.
+type lastString struct {
+	value    string
+	replaced bool
+}
+
+func (l *lastString) Type() string   { return "string" }
+func (l *lastString) String() string { return l.value }
+
+func (l *lastString) Set(value string) error {
+	l.replaced = l.replaced || l.value != "" && l.value != value
+	l.value = value
+	return nil
+}
+
 func (in *appInput) inputFlags(f *pflag.FlagSet) {
 	f.Var(&in.topics, "topic", "a `TOPIC` that the application reads; repeat for more")
 	f.Var(&in.samples, "samples", "`[TOPIC=]FILE` with a record per line, in which {{id}}, {{n}} and {{key}} are replaced, and "+

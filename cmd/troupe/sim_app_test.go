@@ -32,7 +32,6 @@ func TestSimAppNamesWhyItCannotTest(t *testing.T) {
 		"--topic t --reset false true":                `running --reset: exit status 1`,
 		"--topic t --progress-timeout 1s sleep 999":   `(?s)has not connected.*KAFKA_BOOTSTRAP_SERVERS`,
 		"--topic t --json echo {{bootstrap}}":         `"result": "error",\s+"error": ".*exited 3 times.*127.0.0.1:\d+.*must keep running`,
-		"--topic t --output a --output b true":        `want one topic`,
 		"--topic t --dead-letters t true":             `invalid --dead-letters`,
 		"--topic t --stored a --lookup b true":        `only one of them`,
 		"--topic t --replays 2 true":                  `needs --faults`,
@@ -46,6 +45,22 @@ func TestSimAppNamesWhyItCannotTest(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState.ExitCode() != exitMisused || !regexp.MustCompile(want).Match(out) {
 			t.Errorf("%s: got %v, want exit code 2 and %q in:\n%s", args, err, want, out)
+		}
+	}
+}
+
+func TestSimAppTakesTheLastOutputAndWarns(t *testing.T) {
+	t.Parallel()
+	for flags, want := range map[string]string{
+		"--output a/ --output b":           `(?s)^warning: only the last --output counts, "b".*running --reset`,
+		"--output t --output b --output t": `(?s)^warning: .*another topic`,
+		"--output t --output=":             `(?s)^warning: .*running --reset`,
+		"--output t --output t":            `^troupe: .*another topic`,
+	} {
+		args := strings.Fields("sim app --topic t --reset false " + flags + " true")
+		out, err := exec.Command(program.Troupe(t), args...).CombinedOutput()
+		if !regexp.MustCompile(want).Match(out) {
+			t.Errorf("%s: got %v, want %q in:\n%s", flags, err, want, out)
 		}
 	}
 }
