@@ -44,7 +44,7 @@ func (s *commandStage) summarize(r *CommandResult, passed bool) {
 		}
 	}
 	if len(crashed) > 0 {
-		warn("instances have exited by themselves, and were restarted: %s. --allow-exits never makes that a failure",
+		warn("instances have exited by themselves, and were restarted: %s. To fail then and see their output, pass --allow-exits never",
 			strings.Join(crashed, ", "))
 	}
 	if s.printsReports.Load() && slices.ContainsFunc(s.started(), func(i *commandInstance) bool { return i.relayed.Load() }) {
