@@ -91,6 +91,21 @@ func TestSimAppJudgesEachWayToRunAndReport(t *testing.T) {
 	}
 }
 
+func TestSimAppTellsLostRecordsFromMissingReports(t *testing.T) {
+	long.NeedPython(t, "confluent_kafka")
+	t.Parallel()
+	check := func(t *testing.T, end string, code int, want string) {
+		checkSimApp(t, "--seeds 3 --faults none", []string{"python3", "-B", consumersDir + "python/skips.py", "36", end}, code, want)
+	}
+	t.Run("second_backlog_is_lost", func(t *testing.T) { check(t, "78", 1, `"rec-00036" is lost`) })
+	t.Run("reports_end", func(t *testing.T) {
+		if !*allConsumers {
+			t.Skip("needs -consumers.all")
+		}
+		check(t, "9999", 2, `(?s)never reported.*flush after each line`)
+	})
+}
+
 func TestSimAppJudgesAnUnchangedServiceByItsDatabase(t *testing.T) {
 	long.NeedPython(t, "confluent_kafka")
 	const dir = consumersDir + "python/"

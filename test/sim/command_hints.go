@@ -170,7 +170,8 @@ func (s *commandStage) explainLoss(r *inputRecord, afterFault bool) string {
 	case !hasTopic(history, r.partition.Topic):
 		return "no record of " + r.partition.Topic + " was processed. Mark samples that need no result with {{no-result}}"
 	case !afterFault && slices.Contains(waiting, r):
-		return "each record needs a result or a report. Mark the samples that the application filters with {{no-result}}"
+		return "each record needs a result or a report before its commit, also in a rebalance. If the application filters on purpose, " +
+			"mark those samples with {{no-result}}"
 	case s.wasLeftUnreported(r) && s.command.Lookup == "" && s.command.Stored == "":
 		return "an instance exited while it had the record, and the next owner skipped it. --stored tells whether the database has it"
 	case s.wasLeftUnreported(r):

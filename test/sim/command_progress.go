@@ -156,7 +156,7 @@ const bufferHint = "if the application buffers its output, flush after each line
 // flush stops the instances, which may still hold committed records or their reports, and returns the records that are missing then.
 func (s *commandStage) flush(waiting []*inputRecord, began time.Duration) []*inputRecord {
 	s.flushing.Store(true)
-	s.trial.stopInstances()
+	stopped := s.trial.stopInstances()
 	time.Sleep(deliveryTime)
 	missing, _ := s.waitingBefore(began)
 	if x := s.trial; len(missing) == 0 && s.command.Stored != "" {
@@ -172,10 +172,28 @@ func (s *commandStage) flush(waiting []*inputRecord, began time.Duration) []*inp
 	}
 	_, _, history := s.trial.records.snapshot()
 	isSkipped := func(r *inputRecord) bool { return hasLaterRecord(history, r) || !hasTopic(history, r.partition.Topic) }
-	if s.readsLines() && !s.trial.hasInjected() && !slices.ContainsFunc(missing, isSkipped) {
+	if !s.readsLines() || s.trial.hasInjected() || slices.ContainsFunc(missing, isSkipped) {
+		return missing
+	}
+	if len(stopped) == 0 || !s.probeReports(stopped[0]) {
 		s.trial.abort("the last %d records were committed and never reported, without any fault\nhint: %s", len(missing), bufferHint)
 	}
 	return missing
+}
+
+// probeReports tells lost records from buffered output. It restarts an instance, alone so that no rebalance interferes, and returns true if
+// that reports a new backlog up to its last record.
+func (s *commandStage) probeReports(stopped appInstance) bool {
+	x := s.trial
+	s.announce("committed records are missing: checking whether the application reports new ones")
+	began := x.timeline.now()
+	x.restart(stopped)
+	s.awaitStarts()
+	x.publishBacklog()
+	return s.awaitPatiently(lateReportTimeout, func() bool {
+		_, waiting, _ := x.records.snapshot()
+		return !slices.ContainsFunc(waiting, func(r *inputRecord) bool { return r.publishedAt >= began })
+	})
 }
 
 func hasTopic(history []processing, topic string) bool {
