@@ -24,6 +24,7 @@
 // # States
 //
 //	leader     Ticking ── a majority has promised, nobody is overdue ──▶ Tickless ── a member needs heartbeats ──▶ Ticking
+//	           Ticking or Tickless ── it resigns, outside of a transfer ──▶ AwaitingTurn
 //	follower   Ticking ── it consents ──▶ Promised ── a later round or term ──▶ Ticking
 //	                                      Promised ── a release, or the session ends ──▶ Ticking, or if it is idle:
 //	                                                  AwaitingTurn ── its turn, or a message ──▶ Ticking

@@ -70,9 +70,9 @@ func (c *Core) inUse(now time.Time) bool {
 }
 
 // AwaitTurn stops the ticks of a replica without a leader, which would start an election, until TryCampaign is called or
-// another member sends something.
+// another member sends something. During a transfer the ticks continue: it holds back responses, and its timeout counts ticks.
 func (c *Core) AwaitTurn() {
-	if c.Leaderless() {
+	if c.Leaderless() && !c.isTransferring {
 		c.quiesceFollower()
 	}
 }
