@@ -29,6 +29,9 @@ const FailoverGoal = 10 * time.Second
 
 // Links and relays (actors/network).
 const (
+	// PongTimeouts is for how many times LinkTimeout a node that still sends may respond to no ping. A broken link causes elections even if
+	// all nodes are that late, so the comparison of paths comes first.
+	PongTimeouts = 4
 	// Each open replica beyond ImpatientReplicas extends LinkTimeout by PatiencePerReplica, about a tenth of its failover.
 	ImpatientReplicas  = 10_000
 	PatiencePerReplica = 50 * time.Microsecond
@@ -116,7 +119,11 @@ const (
 	_ = uint64((ResignTicks-StalledTicks)*Tick - 2*HealthReport)
 	_ = uint64(HandoverDelay - HealthReport)
 
+	// A late path is judged before its link breaks.
+	_ = uint64(PongTimeouts*LinkTimeout - (LeaseTicks*Tick + FaultyLateness))
+
 	// Each detector leaves time for an election.
+	_ = uint64(FailoverGoal - longestElection - PongTimeouts*LinkTimeout)
 	_ = uint64(FailoverGoal - longestElection - (LeaseTicks*Tick + FaultyLateness))
 	_ = uint64(FailoverGoal - longestElection - FaultyRelinks*2*LinkTimeout)
 	_ = uint64(FailoverGoal - longestElection - (DiskStall + SlowStalling + HandoverDelay))

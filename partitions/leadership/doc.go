@@ -18,8 +18,8 @@
 //
 // Followers that have promised and are merely late don't depose their leader while they are in the ISR. So overload causes no election.
 // A leader without such a majority steps down by raft's quorum check. A node that has given way is on probation: it campaigns last, and
-// gets no transfers, so load that follows the leader does not drive it around the nodes. A wrong judgement costs an election, and nothing
-// else.
+// gets no transfers, so a stall that follows the leader does not drive it around the nodes. A leader without a lease serves nothing, so it
+// gives way even to nodes on probation. A wrong judgement costs an election, and nothing else.
 //
 // # States
 //

@@ -7,12 +7,14 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // keepalive detects dead links. Every PingInterval each side pings on both lanes, so that no lane is silent for long,
 // and the other side answers the pings of the urgent lane. The link is dead if
 //   - a reader has waited on a lane for DeadAfter without receiving a byte: the other side or the path from it is down;
-//   - no ping has been answered for twice DeadAfter: the path to the other side is down, or it no longer reads.
+//   - no ping has been answered for msg.PongTimeouts times DeadAfter: the path to the other side is down, or it no longer reads.
 //
 // Options.Patience extends the first limit, and pongsPatience times the second.
 type keepalive struct {
@@ -89,7 +91,7 @@ func (p *keepalive) check(now time.Time, steps [lanes]uint64, deadAfter, patienc
 			return fmt.Errorf("nothing was heard on the %s lane for %v", Lane(l), silent.Round(time.Millisecond))
 		}
 	}
-	if unanswered := now.Sub(p.lastAlive); unanswered >= 2*deadAfter+pongsPatience*patience {
+	if unanswered := now.Sub(p.lastAlive); unanswered >= msg.PongTimeouts*deadAfter+pongsPatience*patience {
 		return fmt.Errorf("no ping got a response for %v", unanswered.Round(time.Millisecond))
 	}
 	return nil

@@ -90,9 +90,9 @@ func TestKeepaliveDetectsDeadLink(t *testing.T) {
 		{name: "bulk is busy, and so not listening", steps: func(b int) [lanes]uint64 { return [lanes]uint64{uint64(2*b + 1), 8} },
 			answers: func(int) bool { return true }},
 		{name: "it speaks but does not hear", steps: func(b int) [lanes]uint64 { return [lanes]uint64{uint64(2*b + 1), uint64(2*b + 1)} },
-			answers: func(b int) bool { return b < 5 }, beats: 24, why: "no ping got a response for 2s"},
+			answers: func(b int) bool { return b < 5 }, beats: 44, why: "no ping got a response for 4s"},
 		{name: "it never answers", steps: func(b int) [lanes]uint64 { return [lanes]uint64{uint64(2*b + 1), uint64(2*b + 1)} },
-			answers: func(int) bool { return false }, beats: 20, why: "no ping got a response for 2s"},
+			answers: func(int) bool { return false }, beats: 40, why: "no ping got a response for 4s"},
 	} {
 		var p keepalive
 		p.start(start)
@@ -176,7 +176,7 @@ func TestPatienceDelaysTheEndOfALinkWhosePeerIsStuck(t *testing.T) {
 		a.Send(2, Urgent, blockedKind)
 		began := time.Now()
 		a.awaitEvents("up 2, down 2")
-		if got, want := time.Since(began).Round(time.Second), 2*a.o.DeadAfter+pongsPatience*patience; got != want {
+		if got, want := time.Since(began).Round(time.Second), msg.PongTimeouts*a.o.DeadAfter+pongsPatience*patience; got != want {
 			t.Errorf("got the end of the link after %v, want %v", got, want)
 		}
 	}, func(o *Options) { o.Patience = func() time.Duration { return patience } })
@@ -224,7 +224,7 @@ func TestLinkEndsSoonerForSilenceThanForLatePongs(t *testing.T) {
 		sends [lanes]bool
 		want  time.Duration
 	}{
-		"late pongs":         {[lanes]bool{Urgent: true, Bulk: true}, 2 * time.Second},
+		"late pongs":         {[lanes]bool{Urgent: true, Bulk: true}, 4 * time.Second},
 		"a silent bulk lane": {[lanes]bool{Urgent: true}, time.Second},
 		"a silent peer":      {[lanes]bool{}, time.Second},
 	} {
