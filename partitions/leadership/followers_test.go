@@ -32,15 +32,18 @@ func TestFailedTransferStartsNewLease(t *testing.T) {
 	}
 	before := pass()
 	c.BeginTransfer(pass())
-	if c.recordAck(p, before, g.now); !p.acked.IsZero() {
+	c.recordAck(p, before, g.now)
+	if !p.acked.IsZero() {
 		t.Fatal("what was sent before the transfer counts")
 	}
 	during := pass()
 	c.EndTransfer(pass())
-	if c.recordAck(p, during, g.now); !p.acked.IsZero() {
+	c.recordAck(p, during, g.now)
+	if !p.acked.IsZero() {
 		t.Fatal("what was sent during the transfer counts")
 	}
-	if c.recordAck(p, pass(), g.now); p.acked.IsZero() {
+	c.recordAck(p, pass(), g.now)
+	if p.acked.IsZero() {
 		t.Fatal("what is sent now does not count")
 	}
 }

@@ -323,7 +323,8 @@ func TestLeaderQuiescesAfterAllItsMembers(t *testing.T) {
 	if got := g.quiesced(); !slices.Equal(got, []uint64{2}) {
 		t.Fatalf("quiesced are %v, want 2", got)
 	}
-	if g.run(msg.SilentTicks); len(g.quiesced()) != 0 {
+	g.run(msg.SilentTicks)
+	if len(g.quiesced()) != 0 {
 		t.Fatalf("without an answer of member 3 quiesced are %v, want none", g.quiesced())
 	}
 	if g.run(quiesceTime); len(g.quiesced()) != 3 {
@@ -346,7 +347,8 @@ func TestPingsOverLaterLinkDontRenewLease(t *testing.T) {
 	if g.broken[3]++; g.leaseLeft(1) != 0 {
 		t.Errorf("after both links were replaced the lease lasts %v, want 0", g.leaseLeft(1))
 	}
-	if c.leadership.Wake(g.now); g.leaseLeft(1) != 0 {
+	c.leadership.Wake(g.now)
+	if g.leaseLeft(1) != 0 {
 		t.Errorf("woken, the lease lasts %v before a member has answered, want 0", g.leaseLeft(1))
 	}
 }

@@ -74,7 +74,8 @@ func (c *Core) tickTransfer(now time.Time) {
 	if c.transfer.to == 0 {
 		return
 	}
-	if c.transfer.ticks++; c.transfer.ticks > msg.TransferTicks {
+	c.transfer.ticks++
+	if c.transfer.ticks > msg.TransferTicks {
 		c.endTransfer(now)
 	}
 }
