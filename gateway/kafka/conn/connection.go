@@ -23,6 +23,7 @@ import (
 // exists only while there are answers from actors to write, so that an idle connection costs one small stack and its
 // read buffer.
 type Connection struct {
+	number   uint64 // in the order in which the server has added them
 	server   *Server
 	socket   net.Conn
 	listener Listener

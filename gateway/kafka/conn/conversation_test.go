@@ -83,3 +83,16 @@ func TestConversationAnswersInOrder(t *testing.T) {
 		t.Errorf("the connection was closed %d times, want once", d.closed)
 	}
 }
+
+func TestOldestConnectionComesFirst(t *testing.T) {
+	env := startServer(t)
+	var before []*Connection
+	for range 20 {
+		newConversationDriver(env.Server)
+		got := env.Connections()
+		if !slices.Equal(got[:len(got)-1], before) {
+			t.Fatalf("got %v, want %v and then the new one", got, before)
+		}
+		before = got
+	}
+}

@@ -1,11 +1,14 @@
 package conn
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -64,6 +67,7 @@ type Server struct {
 	mu          sync.Mutex
 	listeners   map[net.Listener]struct{}
 	connections map[*Connection]netip.Addr
+	added       uint64             // numbers them
 	perIP       map[netip.Addr]int // number of connections by address; none is zero
 	// principals has the connections of authenticated clients, and perPrincipal their numbers (shares.go).
 	principals   map[*Connection]auth.Principal
@@ -185,7 +189,8 @@ func (s *Server) startLocked(c *Connection) {
 // addConnectionLocked adds a connection to those that the server knows and counts.
 func (s *Server) addConnectionLocked(c *Connection) {
 	ip := remoteIP(c.socket)
-	s.connections[c] = ip
+	s.added++
+	s.connections[c], c.number = ip, s.added
 	s.perIP[ip]++
 	s.metrics.connections.WithLabelValues(c.listener.Name).Inc()
 }
@@ -210,14 +215,12 @@ func (s *Server) removeConnection(c *Connection) {
 	}
 }
 
-// Connections returns the open connections.
+// Connections returns the open connections, the oldest first, so that a simulation closes and wakes them in a repeatable order.
 func (s *Server) Connections() []*Connection {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	list := make([]*Connection, 0, len(s.connections))
-	for c := range s.connections {
-		list = append(list, c)
-	}
+	list := slices.Collect(maps.Keys(s.connections))
+	s.mu.Unlock()
+	slices.SortFunc(list, func(a, b *Connection) int { return cmp.Compare(a.number, b.number) })
 	return list
 }
 
