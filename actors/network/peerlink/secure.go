@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/actors/network/tlswrite"
 )
 
 // Security says which connections between nodes use TLS. The zero value means none.
@@ -60,7 +61,7 @@ func (s *Security) accept(ctx context.Context, raw net.Conn) (c connection, firs
 	case s.Certificates == nil:
 		return c, nil, errNoCertificates
 	}
-	secured := tls.Server(begunConn{raw, begun}, s.Certificates.Nodes())
+	secured := tls.Server(tlswrite.Socket(begunConn{raw, begun}), s.Certificates.Nodes())
 	if err := secured.HandshakeContext(ctx); err != nil {
 		return c, nil, fmt.Errorf("the handshake of TLS failed: %w", err)
 	}
@@ -90,7 +91,7 @@ func (s *Security) connect(ctx context.Context, dial Dial, address string, self 
 	if err != nil || s.Certificates == nil {
 		return connection{raw, raw}, err
 	}
-	secured := tls.Client(raw, s.Certificates.Nodes())
+	secured := tls.Client(tlswrite.Socket(raw), s.Certificates.Nodes())
 	err = secured.HandshakeContext(ctx)
 	var plain tls.RecordHeaderError
 	switch {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/network/tlswrite"
 )
 
 const (
@@ -45,8 +46,6 @@ type writer struct {
 	// unwritten is the part of pieces that is not written yet. cost is what their frames count in the queue.
 	unwritten net.Buffers
 	cost      int
-	// record is the buffer in which pieces are joined for TLS.
-	record []byte
 }
 
 func newWriter(conn net.Conn, q *queue) *writer {
@@ -174,38 +173,11 @@ func (w *writer) extendScratch(scratch []byte, n int) {
 	w.scratch = scratch
 }
 
-// flush writes the remaining pieces. Over TLS, which has no writev, it joins them to full records first.
+// flush writes the remaining pieces.
 func (w *writer) flush() error {
 	if tcp, ok := w.conn.(*net.TCPConn); ok {
 		_, err := w.unwritten.WriteTo(tcp)
 		return err
 	}
-	return w.flushJoined(w.unwritten)
-}
-
-// recordBytes is the maximum size of a TLS record.
-const recordBytes = 16 << 10
-
-func (w *writer) flushJoined(pieces [][]byte) error {
-	if w.record == nil {
-		w.record = make([]byte, 0, recordBytes)
-	}
-	for _, p := range pieces {
-		for len(p) > 0 {
-			room := min(len(p), recordBytes-len(w.record))
-			w.record, p = append(w.record, p[:room]...), p[room:]
-			if len(w.record) == recordBytes {
-				if err := w.flushRecord(); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return w.flushRecord()
-}
-
-func (w *writer) flushRecord() error {
-	_, err := w.conn.Write(w.record)
-	w.record = w.record[:0]
-	return err
+	return tlswrite.Buffers(w.conn, w.unwritten)
 }

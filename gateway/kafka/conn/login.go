@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/network/tlswrite"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
 )
@@ -108,7 +109,7 @@ func (l Listener) encrypt(socket net.Conn) net.Conn {
 	if l.TLS == nil {
 		return socket
 	}
-	return tls.Server(socket, l.TLS)
+	return tls.Server(tlswrite.Socket(socket), l.TLS)
 }
 
 // maxFrameSize returns the maximum size of the next frame.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/tlswrite"
 	"github.com/troupe/troupe/gateway/broker/activity"
 )
 
@@ -254,6 +255,9 @@ func (c *Connection) sendBytes(o *Outgoing, pieces []piece) ([]piece, error) {
 		}
 		o.portion = append(o.portion, p)
 		remaining -= len(p)
+	}
+	if c.listener.TLS != nil {
+		return pieces, tlswrite.Buffers(c.socket, o.portion)
 	}
 	if len(o.portion) == 1 { // most answers are one piece, for which writev costs more than write
 		_, err := c.socket.Write(o.portion[0])
