@@ -103,6 +103,8 @@ func syncfsReportsOn(dir *os.File) bool {
 	return false
 }
 
+func isOnExt4(f *os.File) bool { return fileSystemType(f) == unix.EXT4_SUPER_MAGIC }
+
 // fileSystemType returns the magic number of f's file system, or 0 if it is not available.
 func fileSystemType(f *os.File) int64 {
 	var st unix.Statfs_t

@@ -18,6 +18,8 @@ func syncFile(f *os.File) error { return f.Sync() }
 // writeBack leaves all the work to the sync.
 func writeBack(*os.File, int64, int64) error { return nil }
 
+func isOnExt4(*os.File) bool { return false }
+
 func isCached(*os.File, int64) bool { return true }
 
 func openForReading(path string) (*os.File, error) { return os.Open(path) }

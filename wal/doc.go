@@ -44,6 +44,12 @@
 //   - One write is in flight at a time, and the journal records the last acknowledged one about once a second. A commit log that ends
 //     before that one, or has a gap, is corrupt and not torn. OpenStore then fails, since any log may lack acknowledged entries.
 //
+// # Group commit
+//
+// Appends that don't use the commit log share cycles of file syncs. One cycle runs at a time, since Linux reports a write error to only
+// one sync of a file. On ext4 with a slow disk, a cycle for logs with a backlog first writes their data back, and admits the requests
+// that arrive meanwhile (group_commit.go). So a producer waits for one commit of the file system's journal, and not for two or more.
+//
 // # Write-behind
 //
 // A log whose requests keep using the commit log collects its small appends in memory, at their final positions, and hands them to

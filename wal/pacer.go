@@ -116,6 +116,13 @@ func (p *pacer) observe(took time.Duration, wasBusy bool, growth int64) {
 
 func (p *pacer) usualLatency() time.Duration { return cmp.Or(p.idleLatency, p.leastLatency) }
 
+// hasWrittenWithin reports whether any small write so far has taken less than d.
+func (p *pacer) hasWrittenWithin(d time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.observations > 0 && p.leastLatency < d
+}
+
 // enter waits until the window has room for a piece.
 func (p *pacer) enter(lane *pacerLane, cost int64) {
 	turn := pacerTurn{cost, make(chan struct{})}

@@ -103,7 +103,9 @@ func (d *queuedDisk) countWriteBacks() int {
 func onQueuedDisk(t *testing.T, d *queuedDisk, test func(*testing.T, *Store), change ...func(*Options)) {
 	dir := scratch.Dir(t)
 	synctest.Test(t, func(t *testing.T) {
-		test(t, openStore(t, dir, slices.Insert(change, 0, withDisk(d), func(o *Options) { o.Reserve = 1 })...))
+		s := openStore(t, dir, slices.Insert(change, 0, withDisk(d), func(o *Options) { o.Reserve = 1 })...)
+		s.syncer.group.isEnabled = true // whichever file system has dir
+		test(t, s)
 	})
 }
 

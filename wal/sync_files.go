@@ -12,7 +12,7 @@ import (
 
 // syncCycle is a set of requests whose files are synced together:
 //
-//  1. Take the urgent requests, except for those whose write-back goes on (write_back.go).
+//  1. Gather the urgent requests (group_commit.go) and take them, except for those whose write-back goes on (write_back.go).
 //  2. Write their buffered entries to the files, and their hard states to the journal.
 //  3. Sync the written files, the changed directories and, if it has new hard states, the journal, all together.
 //  4. Write the new recovery points to the journal. They become durable with a later cycle.
@@ -24,7 +24,9 @@ type syncCycle struct {
 	// withJournal is set if the journal is synced in any case, with mark in it.
 	withJournal bool
 	mark        commitMark
-	leftDirty   int // how many other files have bytes that are not synced
+	leftDirty   int  // how many other files have bytes that are not synced
+	isGroup     bool // the requests are a complete group, so their files are written back
+	gatherTime  time.Duration
 }
 
 // takenRequest is the request of a log in a cycle.
@@ -37,7 +39,7 @@ type takenRequest struct {
 
 // takeSyncs moves urgent requests into c, and reports whether there is anything to do.
 func (y *syncer) takeSyncs(c *syncCycle) bool {
-	allowance := y.writeBack()
+	allowance := y.writeBack(c)
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	clear(c.logs) // the entries belong to logs that may be closed and freed
@@ -253,9 +255,9 @@ func (y *syncer) sync(c *syncCycle) error {
 	}
 	began := time.Now()
 	y.store.pacer.isSyncing.Store(true)
-	whole, err := y.plan.sync(y.store.disk, y.root, c.files, c.leftDirty, &y.store.stats)
+	whole, err := y.syncFiles(c)
 	y.store.pacer.isSyncing.Store(false)
-	y.store.stats.countSync(time.Since(began), len(c.logs))
+	y.store.stats.countSync(c.gatherTime+time.Since(began), len(c.logs))
 	if err != nil {
 		return fmt.Errorf("making the log durable: %w", err)
 	}
@@ -263,4 +265,13 @@ func (y *syncer) sync(c *syncCycle) error {
 		j.markSynced()
 	}
 	return nil
+}
+
+// syncFiles syncs c.files, and reports whether it has synced the whole file system.
+func (y *syncer) syncFiles(c *syncCycle) (whole bool, err error) {
+	if c.isGroup && len(c.files) <= maxGroupFiles {
+		y.store.stats.syncCalls.Add(int64(len(c.files)))
+		return false, concurrently(maxGroupFiles, c.files, y.store.disk.Sync)
+	}
+	return y.plan.sync(y.store.disk, y.root, c.files, c.leftDirty, &y.store.stats)
 }

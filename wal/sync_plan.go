@@ -72,9 +72,12 @@ func average(old, new time.Duration) time.Duration {
 }
 
 // syncEach syncs files, up to maxConcurrentSyncs concurrently, and returns all errors.
-func syncEach(d Disk, files []*os.File) error {
-	if len(files) == 1 {
-		return d.Sync(files[0])
+func syncEach(d Disk, files []*os.File) error { return concurrently(maxConcurrentSyncs, files, d.Sync) }
+
+// concurrently calls do for each item, on up to limit goroutines, and returns all errors.
+func concurrently[T any](limit int, items []T, do func(T) error) error {
+	if len(items) == 1 {
+		return do(items[0])
 	}
 	var (
 		wg   sync.WaitGroup
@@ -88,17 +91,17 @@ func syncEach(d Disk, files []*os.File) error {
 			i := next
 			next++
 			mu.Unlock()
-			if i >= len(files) {
+			if i >= len(items) {
 				return
 			}
-			if err := d.Sync(files[i]); err != nil {
+			if err := do(items[i]); err != nil {
 				mu.Lock()
 				errs = errors.Join(errs, err)
 				mu.Unlock()
 			}
 		}
 	}
-	for range min(len(files), maxConcurrentSyncs) - 1 {
+	for range min(len(items), limit) - 1 {
 		wg.Go(work)
 	}
 	work()

@@ -25,6 +25,7 @@ type syncer struct {
 	plan    syncPlan
 	syncs   *cycleRunner[syncCycle]
 	commits *cycleRunner[commitCycle]
+	group   groupCommit
 
 	mu      sync.Mutex
 	failed  error
@@ -54,6 +55,7 @@ func startSyncer(s *Store, c *commitLog) error {
 		plan: syncPlan{syncAllUnsupported: !sameFileSystem(root, filepath.Join(s.opts.Dir, partitionsDir))}}
 	d := s.opts.Driver
 	y.plan.inOrder = d != nil
+	y.group.isEnabled = d == nil && isOnExt4(root) // a write-back takes none of a driver's time
 	y.syncs = startCycles(d, y.takeSyncs, y.runSyncs, func(c *syncCycle) time.Duration { return d.SyncTakes(c.countFiles()) })
 	y.commits = startCycles(d, y.takeCommits, y.runCommits, func(c *commitCycle) time.Duration { return d.WriteTakes(len(c.buf)) })
 	s.syncer = y

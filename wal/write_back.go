@@ -1,5 +1,7 @@
 package wal
 
+import "time"
+
 // A sync hands all dirty pages of its files to the disk at once, and everybody else waits behind them. So while the pacer is active, the
 // syncer writes large appends back first, a slice at a time. After each slice, a cycle syncs the logs that have little left to write. The
 // others are postponed, so votes and the appends of light clients pass them.
@@ -30,32 +32,56 @@ type dirtyRange struct {
 	from, to int64
 }
 
-// writeBack writes the next slice back, and returns what the cycle after it may leave to its syncs. That is 0 for no limit.
-func (y *syncer) writeBack() (allowance int64) {
-	p := y.store.pacer
-	if !p.isActive() {
-		return 0
+// writeBack gathers a group or writes the next slice back, and returns what the cycle may leave to its syncs. That is 0 for no limit.
+func (y *syncer) writeBack(c *syncCycle) (allowance int64) {
+	if p := y.store.pacer; p.isActive() {
+		allowance, _ = p.state()
 	}
-	window, _ := p.state()
-	job := bulkJob{pacer: p, lane: &p.writes}
-	for _, r := range y.takeSlice(window) {
-		y.store.startWriteBack(&job, r.file.File, r.from, r.to)
+	c.isGroup, c.gatherTime = false, 0
+	if y.triesGroup() {
+		began := time.Now()
+		c.isGroup = y.gatherGroup()
+		c.gatherTime = time.Since(began)
+	} else if allowance > 0 && y.urgentBytes() > allowance {
+		y.writeBackSlice()
 	}
-	if job.wait() != nil { // the store has failed, and the cycle tells all requests
-		return 0
-	}
-	return window
+	return allowance
 }
 
-// takeSlice chooses from the oldest requests. It returns nothing if all fit into the window. The requests keep the files open.
-func (y *syncer) takeSlice(window int64) (slice []dirtyRange) {
+// writeBackSlice writes the oldest requests back. An error fails the store, and the cycle tells all requests.
+func (y *syncer) writeBackSlice() {
+	s := y.store
+	if !s.pacer.isActive() {
+		s.pacer.isSyncing.Store(true)
+		defer s.pacer.isSyncing.Store(false)
+		_ = concurrently(maxGroupFiles, y.takeSlice(greatestWindow), func(r dirtyRange) error {
+			return s.stopOnSyncError(s.disk.WriteBack(r.file.File, r.from, r.to-r.from))
+		})
+		return
+	}
+	window, _ := s.pacer.state()
+	job := bulkJob{pacer: s.pacer, lane: &s.pacer.writes}
+	for _, r := range y.takeSlice(window) {
+		s.startWriteBack(&job, r.file.File, r.from, r.to)
+	}
+	_ = job.wait()
+}
+
+// urgentBytes returns about how much the syncs of all urgent requests would write.
+func (y *syncer) urgentBytes() (total int64) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	total := int64(0)
 	for _, g := range y.urgent {
 		total += g.next.dirtyBytes()
 	}
-	if total <= window || y.refusal() != nil {
+	return total
+}
+
+// takeSlice chooses from the oldest requests. The requests keep the files open.
+func (y *syncer) takeSlice(window int64) (slice []dirtyRange) {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	if y.refusal() != nil {
 		return nil
 	}
 	left := sliceWindows * window
