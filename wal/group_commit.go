@@ -17,9 +17,9 @@ import (
 // Only ext4 gets groups, as it commits one transaction of its journal at a time. XFS overlaps them, and loses throughput by the rounds.
 
 const (
-	// minGroupLatency is what a small write must take for groups to pay. With a faster disk the processors are the limit, and they would
-	// idle during the sync of a complete group.
-	minGroupLatency = 500 * time.Microsecond
+	// minGroupLatency is what a small write must take for groups to pay. A faster disk is about as busy without them, so they
+	// would only idle the processors during the sync, and lengthen the queue in which light clients wait.
+	minGroupLatency = 2 * time.Millisecond
 	// maxGroupRounds is after how many rounds an attempt has failed.
 	maxGroupRounds = 5
 	// maxGroupBackoff is the most cycles between two attempts.
@@ -38,7 +38,7 @@ type groupCommit struct {
 
 // triesGroup decides whether the next cycle gathers a group.
 func (y *syncer) triesGroup() bool {
-	if !y.onlyBacklogsWait() || !y.group.isEnabled || y.store.pacer.hasWrittenWithin(minGroupLatency) {
+	if !y.onlyBacklogsWait() || !y.group.isEnabled || y.store.pacer.fastestWrite() < minGroupLatency {
 		return false
 	}
 	if y.group.skip > 0 {

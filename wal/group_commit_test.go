@@ -15,6 +15,14 @@ const (
 	backlogBatch, backlogLogs = 160 << 10, 6
 )
 
+// onSlowVolume is onQueuedDisk for a store that knows the disk's latency.
+func onSlowVolume(t *testing.T, d *queuedDisk, test func(*testing.T, *Store), change ...func(*Options)) {
+	onQueuedDisk(t, d, func(t *testing.T, s *Store) {
+		s.pacer.observe(d.latency, false, growthPerWrite)
+		test(t, s)
+	}, change...)
+}
+
 // waitingProducers has each of several logs append again soon after its response, and returns their errors.
 func waitingProducers(t *testing.T, s *Store, rounds int) error {
 	var producers sync.WaitGroup
@@ -47,7 +55,7 @@ func steadyProducer(t *testing.T, s *Store, appends int, each func()) {
 func TestProducersThatWaitForResponsesShareOneCycle(t *testing.T) {
 	for _, isPaced := range []bool{false, true} {
 		t.Run(fmt.Sprint("paced ", isPaced), func(t *testing.T) {
-			onQueuedDisk(t, newQueuedDisk(1000, volumeLatency), func(t *testing.T, s *Store) {
+			onSlowVolume(t, newQueuedDisk(1000, volumeLatency), func(t *testing.T, s *Store) {
 				if isPaced {
 					lightClient(t, s)
 				}
@@ -64,23 +72,27 @@ func TestProducersThatWaitForResponsesShareOneCycle(t *testing.T) {
 	}
 }
 
-func TestFastDiskGathersNoGroups(t *testing.T) {
-	d := newQueuedDisk(1000, minGroupLatency/5)
-	onQueuedDisk(t, d, func(t *testing.T, s *Store) {
-		lightClient(t, s)
-		time.Sleep(2 * pacedFor)
-		if err := waitingProducers(t, s, 3); err != nil {
-			t.Fatal(err)
-		}
-		if got := d.countWriteBacks(); got != 0 {
-			t.Errorf("got %d write-backs, want none", got)
-		}
-	})
+func TestDiskThatIsFastOrNotMeasuredGathersNoGroups(t *testing.T) {
+	for _, isMeasured := range []bool{true, false} {
+		d := newQueuedDisk(1000, time.Millisecond)
+		onQueuedDisk(t, d, func(t *testing.T, s *Store) {
+			if isMeasured {
+				lightClient(t, s)
+				time.Sleep(2 * pacedFor)
+			}
+			if err := waitingProducers(t, s, 3); err != nil {
+				t.Fatal(err)
+			}
+			if got := d.countWriteBacks(); got != 0 {
+				t.Errorf("measured %v: got %d write-backs, want none", isMeasured, got)
+			}
+		})
+	}
 }
 
 func TestGroupsThatNeverCompleteAreTriedRarely(t *testing.T) {
 	d := newQueuedDisk(1000, volumeLatency)
-	onQueuedDisk(t, d, func(t *testing.T, s *Store) {
+	onSlowVolume(t, d, func(t *testing.T, s *Store) {
 		steadyProducer(t, s, 200, func() {})
 		attempts, cycles := d.countWriteBacks()/maxGroupRounds, int(s.stats.cycles.Load())
 		if attempts == 0 || attempts > cycles/5 {
@@ -93,7 +105,7 @@ func TestVoteOrOtherClientEndsTheRoundsOfAGroup(t *testing.T) {
 	for name, state := range map[string]*HardState{"vote of a log with a backlog": {Term: 2, Vote: 1}, "small append": nil} {
 		t.Run(name, func(t *testing.T) {
 			d := newQueuedDisk(1000, volumeLatency)
-			onQueuedDisk(t, d, func(t *testing.T, s *Store) {
+			onSlowVolume(t, d, func(t *testing.T, s *Store) {
 				other, rounds := openLog(t, s, "other-0"), make(chan int, 1)
 				other.syncs.hasBacklog = state != nil
 				request := sync.OnceFunc(func() {
@@ -116,7 +128,7 @@ func TestVoteOrOtherClientEndsTheRoundsOfAGroup(t *testing.T) {
 func TestFailedWriteBackOfAGroupIsAFailedSync(t *testing.T) {
 	d := newQueuedDisk(1000, volumeLatency)
 	var fatal error
-	onQueuedDisk(t, d, func(t *testing.T, s *Store) {
+	onSlowVolume(t, d, func(t *testing.T, s *Store) {
 		l := openLog(t, s, "bulk-0")
 		mustProduce(t, l, storeBacklog)
 		want := l.position()

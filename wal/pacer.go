@@ -116,11 +116,11 @@ func (p *pacer) observe(took time.Duration, wasBusy bool, growth int64) {
 
 func (p *pacer) usualLatency() time.Duration { return cmp.Or(p.idleLatency, p.leastLatency) }
 
-// hasWrittenWithin reports whether any small write so far has taken less than d.
-func (p *pacer) hasWrittenWithin(d time.Duration) bool {
+// fastestWrite returns the duration of the fastest small write so far, or 0 before the first.
+func (p *pacer) fastestWrite() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.observations > 0 && p.leastLatency < d
+	return p.leastLatency
 }
 
 // enter waits until the window has room for a piece.
