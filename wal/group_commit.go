@@ -20,8 +20,10 @@ const (
 	// minGroupLatency is what a small write must take for groups to pay. A faster disk is about as busy without them, so they
 	// would only idle the processors during the sync, and lengthen the queue in which light clients wait.
 	minGroupLatency = 2 * time.Millisecond
-	// maxGroupRounds is after how many rounds an attempt has failed.
+	// An attempt has failed after maxGroupRounds, or when more than maxGroupBytes wait. So much keeps the disk busy anyway, and in two
+	// cycles the node receives one half while the other is synced.
 	maxGroupRounds = 5
+	maxGroupBytes  = 10 << 20
 	// maxGroupBackoff is the most cycles between two attempts.
 	maxGroupBackoff = 255
 	// maxGroupFiles is how many files are written back or synced at a time, each on a thread. Only a larger group may sync the file system
@@ -52,6 +54,9 @@ func (y *syncer) triesGroup() bool {
 func (y *syncer) gatherGroup() (isComplete bool) {
 	for range maxGroupRounds {
 		y.writeBackSlice()
+		if y.isGroupTooLarge() {
+			break
+		}
 		if y.urgentBytes() == 0 {
 			y.group.backoff /= 2
 			return true
@@ -62,6 +67,12 @@ func (y *syncer) gatherGroup() (isComplete bool) {
 	}
 	y.group.skip, y.group.backoff = y.group.backoff, min(2*y.group.backoff+1, maxGroupBackoff)
 	return false
+}
+
+func (y *syncer) isGroupTooLarge() bool {
+	y.mu.Lock()
+	defer y.mu.Unlock()
+	return y.waitingBytes > maxGroupBytes
 }
 
 // onlyBacklogsWait reports whether logs with a backlog wait for the next cycle, and no vote or other client, which a group must not delay.

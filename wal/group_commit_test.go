@@ -101,6 +101,19 @@ func TestGroupsThatNeverCompleteAreTriedRarely(t *testing.T) {
 	})
 }
 
+func TestGroupsThatAreTooLargeAreTriedRarely(t *testing.T) {
+	d := newQueuedDisk(1000, volumeLatency)
+	onSlowVolume(t, d, func(t *testing.T, s *Store) {
+		l := openLog(t, s, "bulk-0")
+		for range 7 {
+			mustProduce(t, l, maxGroupBytes)
+		}
+		if got, want := d.countWriteBacks(), 3; got > want {
+			t.Errorf("got %d write-backs for 7 appends, want at most %d", got, want)
+		}
+	}, func(o *Options) { o.SegmentBytes = 1 << 30 })
+}
+
 func TestVoteOrOtherClientEndsTheRoundsOfAGroup(t *testing.T) {
 	for name, state := range map[string]*HardState{"vote of a log with a backlog": {Term: 2, Vote: 1}, "small append": nil} {
 		t.Run(name, func(t *testing.T) {
