@@ -21,6 +21,9 @@ import (
 // an open transaction may change fail with UNSTABLE_OFFSET_COMMIT, and the client asks again. If a client requests all
 // topics by id, the offsets of deleted topics are left out.
 //
+// If the coordinator is on another node, loading or unavailable, each requested partition has the error too. Kafka sets it only for the
+// group, but aiokafka reads only the partitions' errors, and takes a missing partition for one without a committed offset.
+//
 // A partition that is named twice gets one result. A group that is named twice fails with INVALID_REQUEST the second
 // time.
 func init() {
@@ -52,7 +55,14 @@ func (s *Server) offsetFetch(c *conn.Call, req *kmsg.OffsetFetchRequest) {
 	}
 	resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
 	resp.Groups = make([]kmsg.OffsetFetchResponseGroup, len(req.Groups))
-	g := route.NewGather(s.Clock, groupTimeout, func(int) { c.Reply(resp) })
+	g := route.NewGather(s.Clock, groupTimeout, func(int) {
+		for i := range resp.Groups {
+			if out := &resp.Groups[i]; isCoordinatorError(out.ErrorCode) {
+				out.Topics = failedOffsets(req.Groups[i].Topics, out.ErrorCode)
+			}
+		}
+		c.Reply(resp)
+	})
 	seen := map[string]bool{}
 	for i := range req.Groups {
 		requested, out := &req.Groups[i], &resp.Groups[i]
@@ -78,6 +88,27 @@ func (s *Server) offsetFetch(c *conn.Call, req *kmsg.OffsetFetchRequest) {
 		})
 	}
 	g.Seal()
+}
+
+// isCoordinatorError reports whether an error is about the coordinator, and says nothing about the group.
+func isCoordinatorError(code int16) bool {
+	return code == kerr.NotCoordinator.Code || code == kerr.CoordinatorLoadInProgress.Code || code == kerr.CoordinatorNotAvailable.Code
+}
+
+// failedOffsets returns the requested partitions, each with an error.
+func failedOffsets(requested []kmsg.OffsetFetchRequestGroupTopic, code int16) []kmsg.OffsetFetchResponseGroupTopic {
+	var all []kmsg.OffsetFetchResponseGroupTopic
+	for _, t := range requested {
+		out := kmsg.NewOffsetFetchResponseGroupTopic()
+		out.Topic, out.TopicID = t.Topic, t.TopicID
+		for _, number := range t.Partitions {
+			p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
+			p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode = number, -1, -1, new(string), code
+			out.Partitions = append(out.Partitions, p)
+		}
+		all = append(all, out)
+	}
+	return all
 }
 
 // offsetsToFetch returns the request to the coordinator for one group, and the requested topics whose id is unknown:
@@ -123,17 +154,7 @@ func (s *Server) fetchedTopics(q *msg.FetchOffsets, missing []kmsg.OffsetFetchRe
 		p.ErrorCode = msg.Code(o.Err)
 		t.Partitions = append(t.Partitions, p)
 	}
-	for _, m := range missing {
-		t := kmsg.NewOffsetFetchResponseGroupTopic()
-		t.TopicID = m.TopicID
-		for _, n := range m.Partitions {
-			p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-			p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode = n, -1, -1, new(string), kerr.UnknownTopicID.Code
-			t.Partitions = append(t.Partitions, p)
-		}
-		topics = append(topics, t)
-	}
-	return topics
+	return append(topics, failedOffsets(missing, kerr.UnknownTopicID.Code)...)
 }
 
 func newFetchedTopic(image *metadata.Image, o *msg.CommittedOffset) kmsg.OffsetFetchResponseGroupTopic {
@@ -160,7 +181,7 @@ func (s *Server) offsetFetchSingleGroup(c *conn.Call, req *kmsg.OffsetFetchReque
 		resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
 		resp.ErrorCode = msg.Code(err)
 		c.Failed(resp.ErrorCode)
-		if err != nil && c.Version >= 2 {
+		if err != nil && c.Version >= 2 && !isCoordinatorError(resp.ErrorCode) {
 			c.Reply(resp)
 			return
 		}

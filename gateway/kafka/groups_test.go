@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -304,6 +305,39 @@ func TestOffsetFetchInEveryVersion(t *testing.T) {
 			if p := topic.Partitions[0]; p.Offset != 5 || version < 10 && topic.Topic != "t" || version == 10 &&
 				msg.TopicID(topic.TopicID) != topicID("t") {
 				t.Errorf("v%d, all %v: %+v", version, all, resp)
+			}
+		}
+	}
+}
+
+// aiokafka reads only the partitions' errors, and resets the offset of a partition that the response lacks.
+func TestOffsetFetchHasCoordinatorErrorsOnEachPartition(t *testing.T) {
+	for _, want := range []*kerr.Error{kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable} {
+		_, c := startWithCoordinator(t, failWith(msg.Errorf(want, "try again")))
+		for version := int16(1); version <= 10; version++ {
+			req := kmsg.NewPtrOffsetFetchRequest()
+			req.Version, req.Group = version, "g"
+			req.Topics = []kmsg.OffsetFetchRequestTopic{{Topic: "t", Partitions: []int32{0, 1}}}
+			req.Groups = []kmsg.OffsetFetchRequestGroup{{Group: "g", MemberEpoch: -1,
+				Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", TopicID: topicID("t"), Partitions: []int32{0, 1}}}}}
+			resp := roundTrip[*kmsg.OffsetFetchResponse](c, req)
+			ofGroup, ofPartitions := resp.ErrorCode, []int16{}
+			for _, topic := range resp.Topics {
+				for _, p := range topic.Partitions {
+					ofPartitions = append(ofPartitions, p.ErrorCode)
+				}
+			}
+			for _, group := range resp.Groups {
+				ofGroup = group.ErrorCode
+				for _, topic := range group.Topics {
+					for _, p := range topic.Partitions {
+						ofPartitions = append(ofPartitions, p.ErrorCode)
+					}
+				}
+			}
+			if version >= 2 && ofGroup != want.Code || !slices.Equal(ofPartitions, []int16{want.Code, want.Code}) {
+				t.Errorf("v%d: got error %d for the group and %v for its two partitions, want %d for each", version, ofGroup, ofPartitions,
+					want.Code)
 			}
 		}
 	}

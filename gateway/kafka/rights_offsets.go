@@ -106,7 +106,7 @@ func checkOffsetFetch(a *asker, req *kmsg.OffsetFetchRequest) bool {
 	return amend(a, len(req.Groups) > 0 || len(noGroup) == 0, func(resp *kmsg.OffsetFetchResponse) {
 		for i := range resp.Groups {
 			if g := &resp.Groups[i]; g.ErrorCode == 0 {
-				g.Topics = append(a.describable(g.Topics), refusedOffsets(refused[g.Group])...)
+				g.Topics = append(a.describable(g.Topics), failedOffsets(refused[g.Group], noTopicRight)...)
 			}
 		}
 		for _, g := range noGroup {
@@ -122,21 +122,6 @@ func (a *asker) describable(topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.
 	return slices.DeleteFunc(topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
 		return t.Topic != "" && !a.sees(rights.ListedTopic, t.Topic)
 	})
-}
-
-func refusedOffsets(refused []kmsg.OffsetFetchRequestGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
-	var all []kmsg.OffsetFetchResponseGroupTopic
-	for _, t := range refused {
-		out := kmsg.NewOffsetFetchResponseGroupTopic()
-		out.Topic, out.TopicID = t.Topic, t.TopicID
-		for _, number := range t.Partitions {
-			p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-			p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode = number, -1, -1, new(string), noTopicRight
-			out.Partitions = append(out.Partitions, p)
-		}
-		all = append(all, out)
-	}
-	return all
 }
 
 func checkOffsetFetchSingleGroup(a *asker, req *kmsg.OffsetFetchRequest) bool {
