@@ -176,7 +176,7 @@ func TestProducersSurviveRestart(t *testing.T) {
 				}
 			}
 		}
-		for _, s := range v.Producers() {
+		for _, s := range producersOf(t, v) {
 			if s.LastSequence != each-1 {
 				t.Fatalf("producer %d is known up to sequence %d", s.ProducerID, s.LastSequence)
 			}

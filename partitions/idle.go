@@ -126,14 +126,12 @@ func (v *view) open() (*view, error) {
 	return v, v.check()
 }
 
-// orOpened returns the view, or that of the opened partition if it was idle.
-func (v *view) orOpened() *view {
-	if v.idle != nil {
-		if opened, err := v.idle.awaitOpen(); err == nil {
-			return opened
-		}
+// withLog is like open, for what stays true after a leader's lease has ended.
+func (v *view) withLog() (*view, error) {
+	if v.reader != nil {
+		return v, nil
 	}
-	return v
+	return v.open()
 }
 
 // readIdle reads records of an idle partition.

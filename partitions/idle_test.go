@@ -9,9 +9,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
@@ -86,7 +88,7 @@ func TestIdlePartitionAnswersWithoutItsLog(t *testing.T) {
 	if e := v.EpochAt(0); e != 1 {
 		t.Errorf("the record at the log start has epoch %d, want 1", e)
 	}
-	if epoch, end := v.EndOffsetForEpoch(1); epoch != 1 || end != 3 {
+	if epoch, end, _ := v.EndOffsetForEpoch(1); epoch != 1 || end != 3 {
 		t.Errorf("epoch %d ends at %d, want epoch 1 at 3", epoch, end)
 	}
 	if read, err := v.Read(msg.ReadRequest{Offset: 3, MaxBytes: 100}); err != nil || read.Bytes != 0 {
@@ -208,7 +210,7 @@ func TestIdlePartitionIsOpenedWhenNeeded(t *testing.T) {
 			return err
 		},
 		"producers": func() error {
-			if all := p.View().Producers(); len(all) != 1 || all[0].LastSequence != 2 {
+			if all := producersOf(t, p.View()); len(all) != 1 || all[0].LastSequence != 2 {
 				return fmt.Errorf("producers %+v, want one with the last sequence 2", all)
 			}
 			return nil
@@ -501,11 +503,11 @@ func TestProducersAreListedWhileRetentionForgetsThem(t *testing.T) {
 			t.Fatal(a.Err)
 		}
 		_ = p.Post(retainIdle{})
-		p.View().Producers()
+		producersOf(t, p.View())
 	}
 	eventually(t, "all producers are forgotten", func() bool {
 		_ = p.Post(retainIdle{})
-		return len(p.View().Producers()) == 0
+		return len(producersOf(t, p.View())) == 0
 	})
 }
 
@@ -666,4 +668,42 @@ func TestOpenedPartitionIsCountedBeforeItIsUsed(t *testing.T) {
 	if idle, bytes := n.host.Idle(); idle != 0 || bytes != 0 {
 		t.Errorf("%d partitions are idle, with %d bytes, want none", idle, bytes)
 	}
+}
+
+// hangingStore has an idle log with three records of epoch 1, which does not open until release is closed.
+type hangingStore struct {
+	*faultyStore
+	release chan struct{}
+}
+
+func (hangingStore) ClosedLog(string, uint64) (*wal.ClosedLog, bool) {
+	return &wal.ClosedLog{Term: 2, StartTerm: 1, End: 3, Size: 100}, true
+}
+
+func (s hangingStore) Open(string) (Log, error) {
+	<-s.release
+	return nil, errors.New("the volume is gone")
+}
+
+func TestIdlePartitionThatDoesNotOpenInTimeReturnsErrors(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := hangingStore{&faultyStore{}, make(chan struct{})}
+		n := &node{t: t, sys: actors.NewSystem(actors.Options{Node: 1, Log: zerolog.Nop(), Dispatcher: goroutinePerStep{}}),
+			watch: leaders.NewWatch(clock.System())}
+		n.host = NewHost(HostOptions{System: n.sys, Node: 1, Log: zerolog.Nop(), LeadershipChanged: n.leadershipChanged, IdleAfter: time.Hour})
+		n.host.store = store
+		v := n.lead(0).View()
+		_, _, epochErr := v.EndOffsetForEpoch(1)
+		_, producersErr := v.Producers()
+		verifyErr := n.host.Verify(t.Context(), 0, func(Verified) {})
+		for what, err := range map[string]error{"end of an epoch": epochErr, "producers": producersErr, "verify": verifyErr} {
+			if !errors.Is(err, kerr.NotLeaderForPartition) {
+				t.Errorf("%s: got %v, want %v", what, err, kerr.NotLeaderForPartition)
+			}
+		}
+		close(store.release)
+		if err := n.sys.Shutdown(time.Minute); err != nil {
+			t.Error(err)
+		}
+	})
 }

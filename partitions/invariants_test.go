@@ -91,7 +91,7 @@ func TestFailedAssertionLogsStateAndAcknowledgesNothing(t *testing.T) {
 			t.Errorf("an append %s: got %v, want %v", when, a.Err, kerr.KafkaStorageError)
 		}
 	}
-	before.Producers() // blocks if the failure has left the actor's lock held
+	_, _ = before.Producers() // blocks if the failure has left the actor's lock held
 	line := logged.String()
 	t.Log(line)
 	if strings.Count(line, "\n") != 1 || !strings.Contains(line, `"state":{"topic":"t"`) || !strings.Contains(line, `"commit_index"`) ||

@@ -86,13 +86,13 @@ func TestReadersOfCommittedRecordsWaitForTransactions(t *testing.T) {
 		}
 	}
 	check(p)
-	before := p.View().Producers()
+	before := producersOf(t, p.View())
 	n.stop()
 	n = startNode(t, n.dir)
 	defer n.stop()
 	p = n.lead(0)
 	check(p)
-	if after := p.View().Producers(); !reflect.DeepEqual(before, after) {
+	if after := producersOf(t, p.View()); !reflect.DeepEqual(before, after) {
 		t.Errorf("after a restart the producers are %v, before it %v", after, before)
 	}
 }

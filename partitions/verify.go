@@ -40,7 +40,11 @@ func (h *Host) Verify(ctx context.Context, rate int64, report func(Verified)) er
 		}
 		v := p.(*hosted).view.Load()
 		if v.idle != nil && (v.state.Size > 0 || v.state.Tier != nil) {
-			v = v.orOpened()
+			opened, err := v.open()
+			if opened == nil { // otherwise the view has the reason of a failure
+				return fmt.Errorf("verifying partition %s of %s: %w", id, v.topic, err)
+			}
+			v = opened
 		}
 		r := v.files()
 		done := Verified{ID: id, Topic: v.topic}

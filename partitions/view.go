@@ -233,25 +233,26 @@ func (v *view) timedOffset(offset, at int64, ok bool, err error) (msg.TimedOffse
 
 // EndOffsetForEpoch returns the high watermark for the leader's own epoch, as records after it may still be removed. An
 // epoch that is older than all those left in the log ended at the log start, as far as readers can tell.
-func (v *view) EndOffsetForEpoch(epoch int32) (int32, int64) {
+func (v *view) EndOffsetForEpoch(epoch int32) (int32, int64, error) {
 	s := &v.state
-	switch {
-	case v.check() != nil || epoch == -1 || epoch > s.Epoch:
-		return -1, -1
+	switch err := v.check(); {
+	case err != nil || epoch == -1 || epoch > s.Epoch:
+		return -1, -1, err
 	case epoch == s.Epoch:
-		return epoch, s.HighWatermark
+		return epoch, s.HighWatermark, nil
 	case epoch < 0:
-		return epoch, s.LogStart
+		return epoch, s.LogStart, nil
 	}
 	v, err := v.open()
 	if err != nil {
-		return -1, -1
+		return -1, -1, err
 	}
 	found, end, ok := v.reader.EndOffsetForTerm(uint64(epoch))
 	if !ok {
-		return v.remoteEndOfEpoch(epoch)
+		epoch, end = v.remoteEndOfEpoch(epoch)
+		return epoch, end, nil
 	}
-	return int32(found), max(min(end, s.HighWatermark), s.LogStart)
+	return int32(found), max(min(end, s.HighWatermark), s.LogStart), nil
 }
 
 func (v *view) EpochAt(offset int64) int32 {
@@ -266,7 +267,8 @@ func (v *view) EpochAt(offset int64) int32 {
 			return epoch
 		}
 	}
-	if v = v.orOpened(); v.reader == nil {
+	v, err := v.withLog()
+	if err != nil {
 		return -1
 	}
 	if term := v.reader.TermAt(offset); term > 0 {
@@ -275,11 +277,12 @@ func (v *view) EpochAt(offset int64) int32 {
 	return -1
 }
 
-func (v *view) Producers() []msg.ProducerState {
-	if v = v.orOpened(); v.producers == nil {
-		return nil
+func (v *view) Producers() ([]msg.ProducerState, error) {
+	v, err := v.withLog()
+	if err != nil {
+		return nil, err
 	}
-	return v.producers()
+	return v.producers(), nil
 }
 
 func (v *view) Members() []msg.Member {

@@ -31,8 +31,8 @@ func TestAllReplicasShowTheSameLogAfterTheyDropItsFiles(t *testing.T) {
 			v := c.partition(id).View()
 			for offset := int64(0); offset < v.State().HighWatermark; offset += batchRecords {
 				epoch := stale.EpochAt(offset)
-				_, wantEnd := stale.EndOffsetForEpoch(epoch)
-				if found, end := v.EndOffsetForEpoch(epoch); v.EpochAt(offset) != epoch || found != epoch || end != wantEnd {
+				_, wantEnd, _ := stale.EndOffsetForEpoch(epoch)
+				if found, end, _ := v.EndOffsetForEpoch(epoch); v.EpochAt(offset) != epoch || found != epoch || end != wantEnd {
 					t.Fatalf("offset %d: got epochs %d and %d up to %d, want %d up to %d",
 						offset, v.EpochAt(offset), found, end, epoch, wantEnd)
 				}

@@ -73,8 +73,8 @@ func TestViewWithExpiredLeaseServesNothing(t *testing.T) {
 	if _, err := v.MaxTimestamp(); !errors.Is(err, kerr.NotLeaderForPartition) {
 		t.Errorf("greatest time: got %v, want %v", err, kerr.NotLeaderForPartition)
 	}
-	if epoch, _ := v.EndOffsetForEpoch(v.state.Epoch); epoch != -1 {
-		t.Errorf("end of epoch %d: got epoch %d, want -1", v.state.Epoch, epoch)
+	if _, _, err := v.EndOffsetForEpoch(v.state.Epoch); !errors.Is(err, kerr.NotLeaderForPartition) {
+		t.Errorf("end of epoch %d: got %v, want %v", v.state.Epoch, err, kerr.NotLeaderForPartition)
 	}
 }
 
@@ -135,8 +135,8 @@ func TestViewFindsTimesAndEpochs(t *testing.T) {
 		epoch, found int32
 		end          int64
 	}{{-2, -2, 2}, {-1, -1, -1}, {0, 0, 2}, {1, 1, 4}, {2, 2, 4}, {3, 3, 6}, {4, -1, -1}} {
-		if found, end := v.EndOffsetForEpoch(c.epoch); found != c.found || end != c.end {
-			t.Errorf("end of epoch %d: %d, %d; want %d, %d", c.epoch, found, end, c.found, c.end)
+		if found, end, err := v.EndOffsetForEpoch(c.epoch); found != c.found || end != c.end || err != nil {
+			t.Errorf("end of epoch %d: %d, %d, %v; want %d, %d", c.epoch, found, end, err, c.found, c.end)
 		}
 	}
 	for offset, want := range map[int64]int32{1: -1, 2: 1, 3: 1, 4: 3, 5: 3, 6: -1} {
@@ -213,4 +213,13 @@ func TestObjectsDoNotStandInForCompactedFiles(t *testing.T) {
 	if _, err := v.Read(msg.ReadRequest{AtLeastOne: true}); !errors.As(err, new(storageError)) {
 		t.Errorf("got %v, want the error of the file", err)
 	}
+}
+
+func producersOf(t testing.TB, v msg.View) []msg.ProducerState {
+	t.Helper()
+	producers, err := v.Producers()
+	if err != nil {
+		t.Errorf("listing the producers: got %v, want no error", err)
+	}
+	return producers
 }

@@ -233,14 +233,14 @@ type View interface {
 	// EndOffsetForEpoch implements Kafka's OffsetForLeaderEpoch: it returns the greatest epoch not above the requested
 	// one, and the offset after that epoch's last record. If all records of an epoch are deleted, its end offset is the
 	// log start, so that a consumer that was in that epoch can continue. It returns -1, -1 for epoch -1 and for an
-	// epoch that has not begun.
-	EndOffsetForEpoch(epoch int32) (foundEpoch int32, endOffset int64)
+	// epoch that has not begun. Consumers take that for a truncation, so a replica that can't tell returns an error.
+	EndOffsetForEpoch(epoch int32) (foundEpoch int32, endOffset int64, err error)
 	// EpochAt returns the leader epoch of the record at offset, or -1 if there is none.
 	EpochAt(offset int64) int32
 	// Members returns the group's members with their progress. Only the leader knows the progress.
 	Members() []Member
 	// Producers returns the producers with state in this partition (DescribeProducers).
-	Producers() []ProducerState
+	Producers() ([]ProducerState, error)
 }
 
 // Member is one replica of a partition.

@@ -300,8 +300,10 @@ func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchP
 	p.setOffsets(hosted, state)
 	p.readCommitted = f.isolation == msg.ReadCommitted
 	if p.request.lastFetchedEpoch >= 0 {
-		epoch, end := view.EndOffsetForEpoch(p.request.lastFetchedEpoch)
+		epoch, end, err := view.EndOffsetForEpoch(p.request.lastFetchedEpoch)
 		switch {
+		case err != nil:
+			return kerr.TypedErrorForCode(msg.Code(err))
 		case epoch < 0 || end < 0:
 			return kerr.OffsetOutOfRange
 		case epoch < p.request.lastFetchedEpoch || end < p.request.offset:

@@ -3,6 +3,7 @@ package kafka
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -36,5 +37,29 @@ func TestBusyPartitionDoesNotStarveAnIdleOne(t *testing.T) {
 	second := roundTrip[*kmsg.FetchResponse](c, newFetchRequest(13, "topic", 0, 0, 1))
 	if got := second.Topics[0].Partitions[1]; len(got.RecordBatches) == 0 {
 		t.Errorf("second fetch: got %+v, want the record of the idle partition", got)
+	}
+}
+
+func TestPartitionThatCannotBeOpenedReportsAnErrorInsteadOfNone(t *testing.T) {
+	env := newTestEnv(t)
+	p := env.createTopic("topic", 1)[0]
+	p.append("old")
+	p.update(func(p *fakePartition) { p.idle, p.openErr = true, kerr.KafkaStorageError })
+	_, addr := env.startServer()
+	c := dial(t, addr)
+
+	fetch := newFetchRequest(13, "topic", 1, 0)
+	fetch.Topics[0].Partitions[0].LastFetchedEpoch = 2
+	ends := &kmsg.OffsetForLeaderEpochRequest{Version: 4, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: "topic",
+		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{CurrentLeaderEpoch: 3, LeaderEpoch: 2}}}}}
+	producers := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "topic", Partitions: []int32{0}}}}
+	for api, got := range map[string]int16{
+		"Fetch":                onlyFetched(t, roundTrip[*kmsg.FetchResponse](c, fetch)).ErrorCode,
+		"OffsetForLeaderEpoch": roundTrip[*kmsg.OffsetForLeaderEpochResponse](c, ends).Topics[0].Partitions[0].ErrorCode,
+		"DescribeProducers":    roundTrip[*kmsg.DescribeProducersResponse](c, producers).Topics[0].Partitions[0].ErrorCode,
+	} {
+		if got != kerr.KafkaStorageError.Code {
+			t.Errorf("%s: got error %v, want %v", api, kerr.ErrorForCode(got), kerr.KafkaStorageError)
+		}
 	}
 }

@@ -1,8 +1,11 @@
 package kafka
 
 import (
-	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 // OffsetForLeaderEpoch (23) returns the end offset of a leader epoch, from which a consumer can tell whether records
@@ -23,15 +26,20 @@ func (s *Server) offsetForLeaderEpoch(c *conn.Call, req *kmsg.OffsetForLeaderEpo
 		for j := range requested.Partitions {
 			p, q := &out.Partitions[j], &requested.Partitions[j]
 			p.Default()
-			p.Partition, p.LeaderEpoch, p.EndOffset = q.Partition, -1, -1
-			_, view, err := s.findLocalLeaderInEpoch(topic, q.Partition, q.CurrentLeaderEpoch)
-			if err != nil {
-				p.ErrorCode = err.Code
-				c.Failed(err.Code)
-				continue
-			}
-			p.LeaderEpoch, p.EndOffset = view.EndOffsetForEpoch(q.LeaderEpoch)
+			p.Partition = q.Partition
+			var err error
+			p.LeaderEpoch, p.EndOffset, err = s.endOffsetForEpoch(topic, q)
+			p.ErrorCode = msg.Code(err)
+			c.Failed(p.ErrorCode)
 		}
 	}
 	c.Reply(resp)
+}
+
+func (s *Server) endOffsetForEpoch(t *metadata.Topic, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) (int32, int64, error) {
+	_, view, err := s.findLocalLeaderInEpoch(t, q.Partition, q.CurrentLeaderEpoch)
+	if err != nil {
+		return -1, -1, err
+	}
+	return view.EndOffsetForEpoch(q.LeaderEpoch)
 }

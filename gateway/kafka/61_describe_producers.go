@@ -58,7 +58,12 @@ func (s *Server) describePartitionProducers(t *metadata.Topic, name string, numb
 		out.ErrorCode, out.ErrorMessage = kafkaErr.Code, &reason
 		return out
 	}
-	for _, p := range view.Producers() {
+	producers, err := view.Producers()
+	if err != nil {
+		out.ErrorCode, out.ErrorMessage = msg.Code(err), errorText(err)
+		return out
+	}
+	for _, p := range producers {
 		producer := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 		producer.ProducerID, producer.ProducerEpoch, producer.LastSequence, producer.LastTimestamp = p.ProducerID, int32(p.Epoch),
 			p.LastSequence, p.LastTimestamp

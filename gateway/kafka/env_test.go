@@ -300,6 +300,7 @@ type fakePartition struct {
 	members     []msg.Member
 	waits       []*msg.Wait
 	idle        bool          // reads return nothing until a Wait has ended
+	openErr     error         // why the log of the idle partition can't be opened
 	mailboxFull bool          // Post fails with ErrMailboxFull
 	holdAppends bool          // appends are accepted and not answered
 	heldAppends []*msg.Append // appends that were accepted and not answered
@@ -447,7 +448,7 @@ func (p *fakePartition) View() msg.View {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return &fakeView{state: p.state, batches: p.batches[:len(p.batches):len(p.batches)], aborted: p.aborted,
-		members: slices.Clone(p.members), readGate: p.readGate, file: p.file, idle: p.idle, consumed: &p.consumed}
+		members: slices.Clone(p.members), readGate: p.readGate, file: p.file, idle: p.idle, openErr: p.openErr, consumed: &p.consumed}
 }
 
 type fakeView struct {
@@ -458,6 +459,7 @@ type fakeView struct {
 	readGate chan struct{}
 	file     *fakeFile
 	idle     bool
+	openErr  error
 	consumed msg.ConsumedCounter
 }
 
@@ -518,17 +520,17 @@ func (v *fakeView) MaxTimestamp() (msg.TimedOffset, error) {
 	return best, nil
 }
 
-func (v *fakeView) EndOffsetForEpoch(epoch int32) (int32, int64) {
+func (v *fakeView) EndOffsetForEpoch(epoch int32) (int32, int64, error) {
 	found, end := epoch, v.state.LogStart
-	if epoch == -1 || epoch > v.state.Epoch {
-		return -1, -1
+	if v.openErr != nil || epoch == -1 || epoch > v.state.Epoch {
+		return -1, -1, v.openErr
 	}
 	for _, b := range v.batches {
 		if b.LeaderEpoch() <= epoch {
 			found, end = b.LeaderEpoch(), b.LastOffset()+1
 		}
 	}
-	return found, end
+	return found, end, nil
 }
 
 func (v *fakeView) EpochAt(offset int64) int32 {
@@ -540,11 +542,11 @@ func (v *fakeView) EpochAt(offset int64) int32 {
 	return -1
 }
 
-func (v *fakeView) Producers() []msg.ProducerState {
+func (v *fakeView) Producers() ([]msg.ProducerState, error) {
 	return []msg.ProducerState{
 		{ProducerID: 9, Epoch: 1, LastSequence: 2, LastTimestamp: 3, CoordinatorTerm: -1, TxnStartOffset: -1},
 		{ProducerID: 7, Epoch: 2, LastSequence: 3, LastTimestamp: 4, CoordinatorTerm: 5, TxnStartOffset: 6},
-	}
+	}, v.openErr
 }
 
 // newBatch returns a batch of records with these values. Their timestamps start at 1000 s and are one second apart.

@@ -284,7 +284,11 @@ func TestNothingExpiresUntilAMajorityAgreesOnTheTime(t *testing.T) {
 		})
 		p, _ := c.node(c.Leader("orders", 0)).partition(c.topics[1].partitions[0])
 		v := p.View()
-		if got := fmt.Sprint(groups, ids, len(v.Producers()), v.State().LogStart == 0); got != want {
+		producers, err := v.Producers()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(groups, ids, len(producers), v.State().LogStart == 0); got != want {
 			t.Errorf("groups, transactional ids, producers, records: got %s, want %s", got, want)
 		}
 	}
