@@ -69,6 +69,7 @@ type fetchPart struct {
 
 	hasPreferred bool // the client should fetch from the replica on node preferred
 	preferred    msg.NodeID
+	isAhead      bool // of this follower; preferred is the leader, and is sent only if the follower does not catch up
 
 	redirected            bool
 	leaderID, leaderEpoch int32
@@ -252,7 +253,7 @@ func (f *fetch) readAll(a *fetchAnswer) (final bool) {
 			a.redirect(p, f.call.Listener)
 		}
 		p.settled = err == nil && f.settles(p)
-		final = final || err != nil || p.diverges || p.hasPreferred
+		final = final || err != nil || p.diverges || p.hasPreferred && !p.isAhead
 		a.bytes += p.read.Bytes
 	}
 	return final
@@ -277,6 +278,7 @@ func (f *fetch) findTopic(image *metadata.Image, p *fetchPart) (t *metadata.Topi
 // readPart reads one partition for an answer.
 func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchPart, a *fetchAnswer) *kerr.Error {
 	p.replica, p.read, p.diverges, p.hasPreferred, p.redirected, p.opening = nil, msg.ReadResult{}, false, false, false, false
+	p.isAhead = false
 	if topic == nil && f.version >= 13 {
 		return kerr.UnknownTopicID
 	}
@@ -299,6 +301,9 @@ func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchP
 	}
 	p.setOffsets(hosted, state)
 	p.readCommitted = f.isolation == msg.ReadCommitted
+	if state.Role == msg.Follower && p.request.offset > state.HighWatermark {
+		return f.returnToLeader(p, state)
+	}
 	if p.request.lastFetchedEpoch >= 0 {
 		epoch, end, err := view.EndOffsetForEpoch(p.request.lastFetchedEpoch)
 		switch {

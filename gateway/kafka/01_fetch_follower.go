@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -12,8 +13,7 @@ import (
 // its rack, the leader answers with the id of a replica in that rack instead of records, and the client continues
 // there.
 //
-// A follower whose log ends before the client's offset answers OFFSET_OUT_OF_RANGE, and the client returns to the
-// leader. A follower that knows no leader may be cut off from the cluster. It answers NOT_LEADER_OR_FOLLOWER, so that
+// A follower that knows no leader may be cut off from the cluster. It answers NOT_LEADER_OR_FOLLOWER, so that
 // its clients look for another replica instead of waiting for records that never arrive. So does one whose disk is sick.
 
 // rackAwareSelector is the only selector included in Kafka that ever chooses a follower.
@@ -28,6 +28,17 @@ func supportsFollowerFetch(req *kmsg.FetchRequest) bool {
 func (f *fetch) canRead(state *msg.State) bool {
 	following := state.Role == msg.Follower && state.Leader != msg.NoNode && state.Leader != f.server.Node
 	return state.ServesAsLeader(f.server.Node, f.now) || f.allowFollowers && following && !f.server.fallsBehind(f.server.Node)
+}
+
+// returnToLeader handles an offset beyond a follower's high watermark. A follower learns of commits late, so only the leader can tell
+// whether the offset is out of range, or its epoch has diverged. A client with a rack waits here, and its response names the leader as
+// the preferred replica unless the follower has caught up by then. A client without a rack is here because its metadata is stale.
+func (f *fetch) returnToLeader(p *fetchPart, state *msg.State) *kerr.Error {
+	if f.rack == "" {
+		return kerr.NotLeaderForPartition
+	}
+	p.isAhead, p.hasPreferred, p.preferred = true, true, state.Leader
+	return nil
 }
 
 func (s *Server) fallsBehind(node msg.NodeID) bool {

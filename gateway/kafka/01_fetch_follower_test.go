@@ -34,7 +34,7 @@ func TestFollowerServesConsumersFromVersion11(t *testing.T) {
 		{"a consumer", 11, "topic", 0, -1, nil, true},
 		{"a consumer in the newest version", 18, "topic", 0, -1, nil, true},
 		{"at the follower's high watermark", 18, "topic", 1, -1, nil, false},
-		{"after the follower's log end", 18, "topic", 4, -1, kerr.OffsetOutOfRange, false},
+		{"after the follower's log end", 18, "topic", 4, -1, kerr.NotLeaderForPartition, false},
 		{"a replica before v15", 14, "topic", 0, 3, kerr.NotLeaderForPartition, false},
 		{"a replica", 15, "topic", 0, 3, kerr.NotLeaderForPartition, false},
 		{"a follower that knows no leader", 18, "cutoff", 0, -1, kerr.NotLeaderForPartition, false},
@@ -57,6 +57,32 @@ func TestFollowerServesConsumersFromVersion11(t *testing.T) {
 					tt.records)
 			}
 		})
+	}
+}
+
+func TestFollowerThatLacksAnOffsetWaitsAndThenNamesTheLeader(t *testing.T) {
+	env := newFiveNodeEnv(t)
+	p := env.createTopic("topic", 1)[0]
+	p.append("a")
+	p.state.Role, p.state.Leader = msg.Follower, 2
+	_, addr := env.startServer()
+	c, req := dial(t, addr), newFetchRequest(13, "topic", 2, 0)
+	req.Rack, req.MaxWaitMillis = "b", 0
+	for _, lastEpoch := range []int32{-1, p.state.Epoch} {
+		req.Topics[0].Partitions[0].LastFetchedEpoch = lastEpoch
+		got := onlyFetched(t, roundTrip[*kmsg.FetchResponse](c, req))
+		if got.ErrorCode != 0 || got.PreferredReadReplica != 2 || got.DivergingEpoch.Epoch != -1 {
+			t.Errorf("after a record of epoch %d: got %+v, want no error, no divergence, and node 2 preferred", lastEpoch, got)
+		}
+	}
+
+	req.Topics[0].Partitions[0].LastFetchedEpoch, req.MaxWaitMillis, req.MinBytes = -1, 60_000, 1
+	c.send(req)
+	waitFor(t, "the fetch to wait", func() bool { return p.waiterCount() > 0 })
+	p.update(func(p *fakePartition) { p.appendLocked(newBatch("b", "c")) })
+	_, body := c.receive()
+	if got := onlyFetched(t, decodeReply[*kmsg.FetchResponse](t, req, body)); got.PreferredReadReplica != -1 || len(got.RecordBatches) == 0 {
+		t.Errorf("after the follower has caught up: got %+v, want its records", got)
 	}
 }
 
