@@ -78,6 +78,8 @@ type fetchPart struct {
 	replica msg.Partition
 	epoch   int32
 
+	leaderless *msg.State // in which the partition was found to wait for its next leader, or nil (01_fetch_leader.go)
+
 	member  *sessionPart // the partition in the session; nil without one
 	settled bool         // the client knows all of it, once it has the answer (01_fetch_settled.go)
 }
@@ -278,17 +280,18 @@ func (f *fetch) findTopic(image *metadata.Image, p *fetchPart) (t *metadata.Topi
 // readPart reads one partition for an answer.
 func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchPart, a *fetchAnswer) *kerr.Error {
 	p.replica, p.read, p.diverges, p.hasPreferred, p.redirected, p.opening = nil, msg.ReadResult{}, false, false, false, false
-	p.isAhead = false
+	p.isAhead, p.leaderless = false, nil
 	if topic == nil && f.version >= 13 {
 		return kerr.UnknownTopicID
 	}
 	hosted, view, err := f.server.findLocalReplica(topic, p.partition, p.request.epoch)
 	switch {
+	case (err == nil || err == kerr.FencedLeaderEpoch) && f.awaitsLeader(topic, p, view.State()):
+		p.setOffsets(hosted, view.State())
+		p.leaderless = view.State()
+		return nil
 	case err != nil:
 		return err
-	case !f.canRead(view.State()) && view.State().LeadershipMoves():
-		p.setOffsets(hosted, view.State())
-		return nil
 	case !f.canRead(view.State()):
 		return kerr.NotLeaderForPartition
 	}
@@ -377,6 +380,7 @@ func (f *fetch) register() {
 		w.Wake() // wakeFetches may have come before the waiter was there
 		return
 	}
+	defer f.wakeForNewLeaders(w)
 	f.awaitLoads(w)
 	if f.session != nil {
 		f.session.await(f, w)

@@ -60,7 +60,8 @@ func (p *sessionPart) isAwaited() bool {
 // settles reports whether there is nothing to read of a partition without an error. Which replica a client should read from
 // depends on more than the partition's state, so where that is selected, partitions are never settled.
 func (f *fetch) settles(p *fetchPart) bool {
-	return p.read.Bytes == 0 && !p.diverges && !p.isAhead && p.request.offset >= p.readable(f.isolation) && !f.selectsReplicas()
+	isPending := p.diverges || p.isAhead || p.leaderless != nil
+	return p.read.Bytes == 0 && !isPending && p.request.offset >= p.readable(f.isolation) && !f.selectsReplicas()
 }
 
 func (p *sessionPart) unsettle() {
