@@ -26,7 +26,8 @@ import (
 // Partitions are read in the order of the request, or of its session, up to the request's max bytes and each
 // partition's max bytes. The first partition that has data returns at least one batch, however large (KIP-74).
 // Batches are returned whole, so the first may begin before the requested offset. Records take memory from the node's
-// budget, FetchBytes. When that is nearly used up, responses get smaller; when it is used up, they wait.
+// budget, FetchBytes. When that is nearly used up, responses get smaller; when it is used up, they wait. While the
+// client's quota is overdrawn, a response has no records, as in Kafka: otherwise each new connection would get a burst.
 //
 // A request waits, for at most its max wait, while no partition has an error and all partitions together have less
 // than its min bytes (01_fetch_min_bytes.go). It registers one waiter with all its partitions; the first to wake it
@@ -104,12 +105,13 @@ type fetch struct {
 	sessionEpoch int32
 	full         bool
 
-	deadline clock.Timer
-	terms    sessionTerms // those under which the partitions were last read, and when
-	now      time.Time
-	timedOut bool // the max wait is over
-	starved  bool // the budget was used up when some partition was read
-	answered bool
+	deadline  clock.Timer
+	terms     sessionTerms // those under which the partitions were last read, and when
+	now       time.Time
+	timedOut  bool // the max wait is over
+	starved   bool // the budget was used up when some partition was read
+	throttled bool // the client's consumer_byte_rate is overdrawn, so the response has no records
+	answered  bool
 	// large is nil unless the fetch has many partitions or has read large frames (01_fetch_memory.go).
 	large  *largeFetch
 	waiter *fetchWaiter
@@ -205,7 +207,11 @@ func (f *fetch) step() {
 		return
 	}
 	a := &fetchAnswer{server: f.server, version: f.version, memory: f.server.fetchBudget.For(f.call.Client().Principal)}
-	final := f.readAll(a)
+	if pause := f.server.Quotas.Pause(f.call.Client(), quota.Consumed); pause > 0 {
+		f.throttled = true
+		f.call.Throttle(pause)
+	}
+	final := f.readAll(a) || f.throttled
 	starved := f.starved && a.bytes == 0
 	delayed := starved || f.awaitsOpening(a) // there are records, which can't be read yet
 	if final || f.timedOut || !delayed && (f.hasEnough(a) || f.maxWait <= 0) || f.session == nil && len(f.parts) == 0 {

@@ -33,8 +33,8 @@ func (f *fetch) readRecords(p *fetchPart, view msg.View, a *fetchAnswer) *kerr.E
 	switch state := view.State(); {
 	case !state.InRange(p.request.offset):
 		return kerr.OffsetOutOfRange
-	case p.request.offset >= state.HighWatermark || room <= 0 && !first:
-		return nil // not committed yet, or no room
+	case p.request.offset >= state.HighWatermark || room <= 0 && !first || f.throttled:
+		return nil // not committed yet, no room, or no quota
 	}
 	room = max(room, 1)
 	granted := a.memory.GrowUpTo(room, f.server.reservedForNewRecords())
