@@ -30,6 +30,9 @@ type Append struct {
 	Conditions *Conditions
 	// Stored is set for the batches of a backup, an import or a link.
 	Stored bool
+	// FollowsRejected is set if an earlier batch of this producer was just rejected. A partition that does not know the producer then
+	// answers OUT_OF_ORDER_SEQUENCE_NUMBER, instead of accepting any sequence.
+	FollowsRejected bool
 	// Bulk is set if the sender posts appends to many partitions at once. They then wait for the work of others (Weighted).
 	Bulk bool
 	// Transaction is set if a producer writes transactional batches: the partition registers itself with the producer's

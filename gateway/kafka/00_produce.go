@@ -62,6 +62,7 @@ type produceRequest struct {
 	server  *Server
 	call    *conn.Call
 	frame   *conn.Frame // holds the bytes of the batches
+	number  int         // among the connection's Produce requests
 	acks    int16
 	resp    *kmsg.ProduceResponse
 	appends []producedBatch
@@ -96,7 +97,7 @@ func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 		return
 	}
 	p.checks.Memory = c
-	p.shed().beginRequest()
+	p.number = p.rejected().beginRequest()
 	p.setTransaction(req)
 	_, p.conditional = findTag(&req.UnknownTags, model.ConditionalTag)
 	p.validate(req)
@@ -155,6 +156,9 @@ func (p *produceRequest) validate(req *kmsg.ProduceRequest) {
 				continue
 			}
 			p.validatePartition(image, topic, &requested.Partitions[j], out, now)
+			if out.ErrorCode != 0 {
+				p.noteUnposted(msg.TopicPartition{Topic: topic.ID, Partition: out.Partition}, requested.Partitions[j].Records, out.ErrorCode)
+			}
 		}
 	}
 }
@@ -218,9 +222,6 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 	if refusal == nil && config.Placement.Partitions > 0 {
 		refusal = p.server.Broker.Queues().Of(topic, requested.Partition).CheckPlacement(&p.checks, batch, config)
 	}
-	if refusal == nil && p.shed().overtakes(partition, batch) {
-		refusal = refusalOvertakes
-	}
 	var conditions *msg.Conditions
 	if refusal == nil {
 		batch, refusal = p.checks.ReadConditions(batch, config, p.conditional, &conditions)
@@ -235,7 +236,7 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 	p.appends = append(p.appends, producedBatch{partition: partition, target: target, out: out, batch: [1]record.Batch{batch}})
 	a := &p.appends[len(p.appends)-1]
 	a.Append = msg.Append{Batches: a.batch[:], Acks: p.acks, LeaderEpoch: -1, Conditions: conditions, Sink: p, Slot: len(p.appends) - 1}
-	a.Expected = at
+	a.Expected, a.FollowsRejected = at, p.rejected().before(p.number, partition, batch) != nil
 	if batch.Transactional() {
 		a.Transaction = p.transaction
 	}
@@ -306,14 +307,16 @@ func (p *produceRequest) Appended(a *msg.Append) {
 func (p *produceRequest) recordResult(a *msg.Append) {
 	b := &p.appends[a.Slot]
 	if a.Err != nil {
-		refusal := validate.RefuseError(a.Err)
+		refusal := p.excuseGap(b, validate.RefuseError(a.Err))
 		if a.Transaction != nil {
 			refusal.Code = produceTransactionError(refusal.Code, p.call.Version)
 		}
+		p.rejected().note(p.number, b.partition, b.batch[0], refusal.Code)
 		p.redirect(b.out, refusal.Code, b.partition)
 		p.setError(b.out, refusal)
 		return
 	}
+	p.rejected().noteAppended(b.partition, b.batch[0])
 	b.out.BaseOffset, b.out.LogAppendTime, b.out.LogStartOffset = a.Base, a.AppendTime, a.LogStart
 }
 

@@ -358,7 +358,11 @@ func (p *fakePartition) Post(m msg.Message) error {
 // answer appends the batches and completes the request.
 func (p *fakePartition) answer(q *msg.Append) {
 	p.mu.Lock()
-	if q.Err = p.appendErr; q.Err == nil {
+	q.Err = p.appendErr
+	if q.Err == nil && q.FollowsRejected && len(p.batches) == 0 {
+		q.Err = kerr.OutOfOrderSequenceNumber
+	}
+	if q.Err == nil {
 		q.Base, q.AppendTime, q.LogStart = p.state.LogEnd, -1, p.state.LogStart
 		for _, b := range q.Batches {
 			p.appendLocked(b)

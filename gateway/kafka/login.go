@@ -41,9 +41,9 @@ const (
 type connectionState struct {
 	fetch recordedFetch
 	// waiter is that of the waiting fetch, or nil.
-	waiter atomic.Pointer[fetchWaiter]
-	login  login
-	shed   shedBatches
+	waiter   atomic.Pointer[fetchWaiter]
+	login    login
+	rejected rejectedBatches
 	// shareSessions has those that it has opened. The mutex of Server.shareSessions guards it.
 	shareSessions []*shareSession
 }

@@ -289,6 +289,9 @@ func (c *Core) admit(a *msg.Append, ms int64, now time.Time) (dup *producedBatch
 				return nil, msg.Errorf(kerr.InvalidRecord, "appending to partition %s of %s: %v", c.ID, c.Topic, err)
 			}
 		}
+		if a.FollowsRejected && !c.producers.hasSequence(b.ProducerID(), ms) {
+			return nil, outOfOrder(b, 0)
+		}
 		if dup, err = c.producers.check(b, ms); dup != nil || err != nil {
 			return dup, err
 		}

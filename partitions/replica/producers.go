@@ -124,6 +124,12 @@ func (t *producers) check(b record.Batch, now int64) (dup *producedBatch, err er
 	return nil, nil
 }
 
+// hasSequence reports whether check knows which sequence a producer must continue with.
+func (t *producers) hasSequence(id, now int64) bool {
+	p := t.lookup(id, now)
+	return p != nil && p.epoch >= 0
+}
+
 func outOfOrder(b record.Batch, want int32) error {
 	return msg.Errorf(kerr.OutOfOrderSequenceNumber,
 		"appending for producer %d, epoch %d: sequence %d came where %d is next; batches before it are missing",

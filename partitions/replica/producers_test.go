@@ -292,3 +292,17 @@ func TestFrameOffsetsDoNotOverflow(t *testing.T) {
 		t.Errorf("the high watermark is %d", s.HighWatermark)
 	}
 }
+
+func TestBatchBehindARejectedOneDoesNotIntroduceItsProducer(t *testing.T) {
+	g := newGroup(t, 1)
+	g.lead()
+	c := g.members[1].core
+	second := &msg.Append{Batches: []record.Batch{replicatest.Batch(5, 0, 1, 1, 1)}, Acks: -1, LeaderEpoch: -1, FollowsRejected: true}
+	if _, err := c.admit(second, g.now.UnixMilli(), g.now); !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
+		t.Errorf("before the first batch: got %v, want %v", err, kerr.OutOfOrderSequenceNumber)
+	}
+	g.append(1, 5, 0, 1)
+	if _, err := c.admit(second, g.now.UnixMilli(), g.now); err != nil {
+		t.Errorf("after the first batch: got %v, want no error", err)
+	}
+}
