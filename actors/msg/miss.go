@@ -7,11 +7,16 @@ import "errors"
 type Miss struct {
 	// Failure is why the last load has failed, or nil while one is under way.
 	Failure error
+	// Unsynced means that the reader waits for the sync of local records instead (State.Acknowledged).
+	Unsynced bool
 	// Notify wakes a waiter once, when another attempt is worthwhile. That may be before it returns.
 	Notify func(Waiter)
 }
 
 func (m *Miss) Error() string {
+	if m.Unsynced {
+		return "acknowledged records are still being synced: try again"
+	}
 	if m.Failure != nil {
 		return "loading records from object storage: " + m.Failure.Error() + "; try again"
 	}

@@ -141,7 +141,7 @@ func (w *Wait) Refuse(error) { w.Waiter.Wake() }
 // A session sends it to the partition's actor, which calls Done once the new log start is committed.
 type DeleteRecords struct {
 	// Offset is the new log start, -1 for the high watermark. An offset above the high watermark is refused with
-	// OFFSET_OUT_OF_RANGE.
+	// OFFSET_OUT_OF_RANGE. With one replica, State.Acknowledged takes the place of the high watermark.
 	Offset int64
 	// Done receives the new log start offset.
 	Done func(lowWatermark int64, err error)

@@ -87,6 +87,15 @@ func (s *State) InRange(offset int64) bool { return offset >= s.LogStart && offs
 // Latest returns the position of a consumer that skips all records, with the error of CheckEnd.
 func (s *State) Latest(i Isolation) (int64, error) { return s.Readable(i), s.CheckEnd(s.HighWatermark) }
 
+// Acknowledged returns the offset that readers should wait for before they report the end of the log. Kafka shows a record of the only
+// replica as soon as it is acknowledged with acks=1, and programs rely on that. Here the record becomes visible when it is synced.
+func (s *State) Acknowledged() int64 {
+	if s.Role == Leader && s.Lease == nil && len(s.Replicas) == 1 {
+		return s.LogEnd
+	}
+	return s.HighWatermark
+}
+
 // Readable returns the offset up to which consumers of an isolation level may read.
 func (s *State) Readable(i Isolation) int64 {
 	if i == ReadCommitted {

@@ -18,7 +18,8 @@ var errRecordGone = msg.Errorf(kerr.OffsetNotAvailable, "the key's record was re
 
 // batchAt returns the request for the batch with an offset.
 func batchAt(topic string, id msg.TopicPartition, offset int64) fetch.Request {
-	return fetch.Request{Topic: topic, TopicID: id.Topic, Partition: id.Partition, Start: model.Start{Offset: &offset}, MaxBytes: 1}
+	return fetch.Request{Topic: topic, TopicID: id.Topic, Partition: id.Partition, Start: model.Start{Offset: &offset}, MaxBytes: 1,
+		Trails: true}
 }
 
 // readRecord finishes an attempt with the record at an offset. It does not wait for memory: without it, the result has only the offset.

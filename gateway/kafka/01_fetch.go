@@ -79,7 +79,8 @@ type fetchPart struct {
 	replica msg.Partition
 	epoch   int32
 
-	leaderless *msg.State // in which the partition was found to wait for its next leader, or nil (01_fetch_leader.go)
+	acknowledged int64      // msg.State.Acknowledged when the fetch arrived
+	leaderless   *msg.State // in which the partition was found to wait for its next leader, or nil (01_fetch_leader.go)
 
 	member  *sessionPart // the partition in the session; nil without one
 	settled bool         // the client knows all of it, once it has the answer (01_fetch_settled.go)
@@ -112,6 +113,7 @@ type fetch struct {
 	starved   bool // the budget was used up when some partition was read
 	throttled bool // the client's consumer_byte_rate is overdrawn, so the response has no records
 	answered  bool
+	isFirst   bool // on its connection
 	// large is nil unless the fetch has many partitions or has read large frames (01_fetch_memory.go).
 	large  *largeFetch
 	waiter *fetchWaiter
@@ -122,7 +124,9 @@ func (s *Server) fetch(c *conn.Call, req *kmsg.FetchRequest) {
 		server: s, call: c, version: req.Version, isolation: msg.Isolation(req.IsolationLevel),
 		maxBytes: min(int(req.MaxBytes), s.Limits.FetchMaxBytes), maxWait: requestTimeout(req.MaxWaitMillis),
 	}
-	if expires := stateOf(c.Connection()).login.expires; !expires.IsZero() {
+	state := stateOf(c.Connection())
+	f.isFirst, state.hasFetched = !state.hasFetched, true
+	if expires := state.login.expires; !expires.IsZero() {
 		f.maxWait = min(f.maxWait, expires.Sub(s.Clock.Now())) // no later record is for this client
 	}
 	f.maxBytes = s.Quotas.AtOnce(c.Client(), quota.Consumed, f.maxBytes)
@@ -138,7 +142,7 @@ func (s *Server) fetch(c *conn.Call, req *kmsg.FetchRequest) {
 	}
 	*req = kmsg.FetchRequest{Version: req.Version} // the fetch may wait long, and keeps only its parts, whose strings are copies
 	c.ReleaseFrame(len(f.parts) * elementMemory)
-	stateOf(c.Connection()).fetch.record(f, s.Clock.Now())
+	state.fetch.record(f, s.Clock.Now())
 	f.step()
 }
 
@@ -213,7 +217,7 @@ func (f *fetch) step() {
 	}
 	final := f.readAll(a) || f.throttled
 	starved := f.starved && a.bytes == 0
-	delayed := starved || f.awaitsOpening(a) // there are records, which can't be read yet
+	delayed := starved || f.awaitsOpening(a) || f.awaitsSync() // there are records, which can't be read yet
 	if final || f.timedOut || !delayed && (f.hasEnough(a) || f.maxWait <= 0) || f.session == nil && len(f.parts) == 0 {
 		f.answer(a)
 		return
@@ -310,6 +314,9 @@ func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchP
 	}
 	p.setOffsets(hosted, state)
 	p.readCommitted = f.isolation == msg.ReadCommitted
+	if f.deadline == nil {
+		p.acknowledged = state.Acknowledged()
+	}
 	if state.Role == msg.Follower && p.request.offset > state.HighWatermark {
 		return f.returnToLeader(p, state)
 	}

@@ -8,7 +8,7 @@ import (
 // Reading an idle partition returns no records and does not open it. A Wait does. Clients know nothing of that, so records that
 // are there must arrive also for a fetch that would not wait.
 
-// openingWait is how long a fetch without a max wait waits for idle partitions to open, or for object storage.
+// openingWait is how long a fetch without a max wait waits for idle partitions to open, for object storage, or for a sync.
 const openingWait = time.Second
 
 // awaitsOpening reports whether the only records for the response are in idle partitions, or in object storage.

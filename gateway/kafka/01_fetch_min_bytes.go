@@ -17,6 +17,21 @@ func (f *fetch) hasEnough(a *fetchAnswer) bool {
 	return false
 }
 
+// awaitsSync reports whether the response would take the client to the end of a partition, while records that were acknowledged before
+// the request are not visible yet. That concerns a client that begins to read, or that does not wait. One that follows the log would
+// only get each record a sync later.
+func (f *fetch) awaitsSync() bool {
+	if f.session != nil || !f.isFirst && f.maxWait > 0 {
+		return false
+	}
+	for i := range f.parts {
+		if p := &f.parts[i]; p.highWatermark < p.acknowledged && p.read.End(p.request.offset) >= p.highWatermark {
+			return true
+		}
+	}
+	return false
+}
+
 // hasMoreRecords reports whether the partition has readable records after those that were read.
 func (p *fetchPart) hasMoreRecords(isolation msg.Isolation) bool {
 	return p.read.End(p.request.offset) < p.readable(isolation)

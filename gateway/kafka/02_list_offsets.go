@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -18,7 +17,8 @@ import (
 // A search by timestamp finds the first record with at least that timestamp, also inside a batch. If there is none,
 // the offset is -1, not the log end. The same holds for the greatest timestamp if its record is in an open transaction, and
 // the client reads committed records only. A partition that the request names twice gets one result, with INVALID_REQUEST,
-// as in Kafka. A search may wait for object storage (02_list_offsets_remote.go).
+// as in Kafka. A search may wait for object storage (02_list_offsets_remote.go), and one that depends on the end of the log for the
+// sync of records that were acknowledged with acks=1.
 func init() { register(1, 11, (*Server).listOffsets) }
 
 // Special timestamps, which select an offset in another way than by time.
@@ -92,14 +92,19 @@ func countNamedPartitions(req *kmsg.ListOffsetsRequest) map[namedPartition]int {
 
 var noOffset = msg.TimedOffset{Offset: -1, Timestamp: -1, Epoch: -1}
 
-func (s *Server) listOffset(c *conn.Call, req *kmsg.ListOffsetsRequest, topic *metadata.Topic,
-	requested *kmsg.ListOffsetsRequestTopicPartition) (msg.TimedOffset, error) {
+func (s *Server) listOffset(c *conn.Call, req *kmsg.ListOffsetsRequest, p *offsetLookup) (msg.TimedOffset, error) {
+	requested := p.requested
 	if since, known := timestampMinVersion[requested.Timestamp]; requested.Timestamp < 0 && (!known || req.Version < since) {
 		return noOffset, kerr.UnsupportedVersion
 	}
-	_, view, kafkaErr := s.findLocalLeaderInEpoch(topic, requested.Partition, requested.CurrentLeaderEpoch)
+	hosted, view, kafkaErr := s.findLocalLeaderInEpoch(p.topic, requested.Partition, requested.CurrentLeaderEpoch)
 	if kafkaErr != nil {
 		return noOffset, kafkaErr
+	}
+	if requested.Timestamp >= latestTimestamp || requested.Timestamp == maxTimestamp {
+		if err := p.barrier.Check(s.Clock, hosted, view.State()); err != nil {
+			return noOffset, err
+		}
 	}
 	isolation := msg.Isolation(req.IsolationLevel)
 	found, err := findOffset(msg.SearchAs(view, c.Client().Principal.Name), requested.Timestamp, isolation)

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	brokerfetch "github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -35,11 +36,12 @@ type offsetLookup struct {
 	requested *kmsg.ListOffsetsRequestTopicPartition
 	result    *kmsg.ListOffsetsResponseTopicPartition
 	miss      *msg.Miss
+	barrier   brokerfetch.SyncBarrier
 }
 
 // look fills in a partition's result, and reports whether that is final.
 func (l *offsetListing) look(p *offsetLookup) bool {
-	found, err := l.server.listOffset(l.call, l.req, p.topic, p.requested)
+	found, err := l.server.listOffset(l.call, l.req, p)
 	p.miss = msg.MissOf(err)
 	if p.miss.Loading() {
 		err = kerr.RequestTimedOut

@@ -40,6 +40,8 @@ const (
 // connectionState is what the server keeps for each connection.
 type connectionState struct {
 	fetch recordedFetch
+	// hasFetched belongs to the connection's goroutine.
+	hasFetched bool
 	// waiter is that of the waiting fetch, or nil.
 	waiter   atomic.Pointer[fetchWaiter]
 	login    login

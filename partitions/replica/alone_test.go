@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -97,5 +98,20 @@ func TestRaftStartsAfterProposedFramesAreWritten(t *testing.T) {
 	g.deliverAll()
 	if failed != nil || low != 1 || c.State(g.now).LogStart != 1 {
 		t.Fatalf("the log starts at %d, answered %d, %v", c.State(g.now).LogStart, low, failed)
+	}
+}
+
+func TestLeaderAloneDeletesRecordsThatAreNotSyncedYet(t *testing.T) {
+	for _, offset := range []int64{-1, 3} {
+		g := newGroup(t, 1)
+		g.lead()
+		c := g.members[1].core
+		g.append(1, 5, 0, 3)
+		got := errors.New("no response")
+		c.DeleteRecords(&msg.DeleteRecords{Offset: offset, Done: func(_ int64, err error) { got = err }})
+		g.deliverAll()
+		if s := c.State(g.now); got != nil || s.LogStart != 3 || s.HighWatermark != 3 {
+			t.Errorf("before offset %d: got %v and a log from %d to %d, want no error and 3 to 3", offset, got, s.LogStart, s.HighWatermark)
+		}
 	}
 }

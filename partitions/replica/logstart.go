@@ -19,18 +19,21 @@ type logStartProposal struct {
 
 // DeleteRecords handles a request to advance the log start.
 func (c *Core) DeleteRecords(d *msg.DeleteRecords) {
-	start := d.Offset
+	start, end := d.Offset, c.highWater
+	if c.onlyMember { // clients count on what acks=1 has acknowledged (msg.State.Acknowledged), which commits before the new start
+		end = max(end, c.next)
+	}
 	if start == -1 {
-		start = c.highWater
+		start = end
 	}
 	err := c.checkLeads(-1, "deleting records of")
 	switch {
 	case err != nil:
 	case !c.TopicConfig.Delete:
 		err = msg.Errorf(kerr.PolicyViolation, "deleting records of partition %s of %s: its cleanup.policy has no delete", c.ID, c.Topic)
-	case start < 0 || start > c.highWater:
+	case start < 0 || start > end:
 		err = msg.Errorf(kerr.OffsetOutOfRange, "deleting records of partition %s of %s before offset %d: the log reaches from %d to %d",
-			c.ID, c.Topic, start, c.logStart, c.highWater)
+			c.ID, c.Topic, start, c.logStart, end)
 	case start <= c.logStart:
 		c.answerDeleteRecords(d, c.logStart, nil)
 		return

@@ -30,15 +30,16 @@ type cluster struct {
 	handlers  [3]func(msg.NodeID, []byte)
 	authority *auth.Authority
 
-	mu      sync.Mutex
-	log     []record.Batch // with one offset each
-	aborted []msg.AbortedTransaction
-	waiters []msg.Waiter
-	leader  msg.NodeID
-	frame   int // the memory that a read reserves
-	start   int64
-	lostEnd error
-	empty   *emptyRead
+	mu       sync.Mutex
+	log      []record.Batch // with one offset each
+	aborted  []msg.AbortedTransaction
+	waiters  []msg.Waiter
+	leader   msg.NodeID
+	frame    int // the memory that a read reserves
+	start    int64
+	unsynced int64 // records after log that are acknowledged
+	lostEnd  error
+	empty    *emptyRead
 }
 
 // onBothNodes runs a test for a client of the leader, and for one of the other node.
@@ -157,8 +158,8 @@ func (c *cluster) View() msg.View {
 	defer c.mu.Unlock()
 	end := int64(len(c.log))
 	return &view{log: c.log, aborted: c.aborted, frame: c.frame, empty: c.empty,
-		state: msg.State{Role: msg.Leader, Leader: c.leader, Epoch: 1, LogStart: c.start, HighWatermark: end, LastStable: end, LogEnd: end,
-			LostEnd: c.lostEnd}}
+		state: msg.State{Role: msg.Leader, Leader: c.leader, Epoch: 1, LogStart: c.start, HighWatermark: end, LastStable: end,
+			LogEnd: end + c.unsynced, Replicas: []msg.NodeID{1}, LostEnd: c.lostEnd}}
 }
 
 type view struct {

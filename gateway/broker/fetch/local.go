@@ -40,14 +40,24 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 	if p == nil {
 		return Result{Err: ErrLeaderMoves}, false
 	}
+	result = readView(view, q, m)
+	if result.Err == nil && q.reportsEnd(&result) {
+		if err := q.barrier.Check(r.o.Clock, p, view.State()); err != nil {
+			result.fail(err)
+		}
+	}
+	return result, true
+}
+
+func readView(view msg.View, q *Request, m *memory) Result {
 	state := view.State()
 	offset, err := offsetOf(view, q, m.principal)
-	result = Result{Err: err, Status: model.FetchStatus{
+	result := Result{Err: err, Status: model.FetchStatus{
 		TopicID: q.TopicID, Offset: offset, Next: offset, LogStart: state.LogStart, HighWatermark: state.HighWatermark,
 		LastStable: state.LastStable, End: state.Readable(q.Isolation), LeaderEpoch: state.Epoch,
 	}}
 	if err != nil || q.MaxBytes == 0 || result.AtEnd() {
-		return result, true
+		return result
 	}
 	result.Batches, err = msg.Walk{Offset: offset, MaxBytes: q.MaxBytes, Isolation: q.Isolation, Memory: m, Consumed: true,
 		Principal: m.principal.Name}.Read(view)
@@ -57,7 +67,7 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 	if err != nil {
 		result.fail(err)
 	}
-	return result, true
+	return result
 }
 
 // offsetOf finds the offset for a start.

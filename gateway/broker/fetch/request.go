@@ -31,6 +31,9 @@ type Request struct {
 	// stands for the nearest end. A log whose end is lost is an error at any offset. The batches count in no budget, so that clients
 	// can't keep the node from reading: the caller has one such read at a time.
 	Replay bool
+	// Trails means that the reader does not care where the log ends, so it never waits for a SyncBarrier.
+	Trails  bool
+	barrier SyncBarrier
 	// InRack lets Read use a follower in this node's rack. Its end, also in the result's status, can be behind the leader's.
 	InRack bool
 	// atFollower means that the read is for a follower, and not for the leader.
@@ -130,7 +133,7 @@ func (r *Result) Runs() iter.Seq2[msg.Run, error] {
 // AtEnd reports whether the leader had nothing to read.
 func (r *Result) AtEnd() bool { return r.Err == nil && r.Status.Offset >= r.Status.End }
 
-// Loading reports whether the read has failed only because its records are on their way from object storage.
+// Loading reports whether the read has failed only because its records are on their way from object storage, or to the disk.
 func (r *Result) Loading() bool { return msg.MissOf(r.Err).Loading() }
 
 // Release returns the memory of the batches. It may be called again.

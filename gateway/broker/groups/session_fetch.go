@@ -60,7 +60,8 @@ func (s *session) fetch(now time.Time, f *member.Fetch) {
 // client may read at once.
 func (s *session) admit(f *member.Fetch) (fetch.Request, error) {
 	q := fetch.Request{Topic: f.Place.Topic, TopicID: f.Partition.Topic, Partition: f.Partition.Partition, Start: f.Start,
-		Isolation: f.Isolation, MaxBytes: f.MaxBytes, Wait: f.Wait, Admitted: s.g.o.Reader.Admit(), Lent: s.lent, InRack: true}
+		Isolation: f.Isolation, MaxBytes: f.MaxBytes, Wait: f.Wait, Admitted: s.g.o.Reader.Admit(), Lent: s.lent, InRack: true,
+		Trails: f.Start.Offset != nil}
 	if err := s.g.checkTopic(s.acting, q.Topic); err != nil {
 		return q, err
 	}

@@ -191,7 +191,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 		return false
 	}
 	read, led := r.c.o.Broker.Reader().Here(tailsClient, &fetch.Request{Topic: r.at.Topic, TopicID: r.id.Topic, Partition: r.id.Partition,
-		Start: model.Start{Offset: &r.tail.next}, Isolation: msg.ReadCommitted, MaxBytes: tailBytes})
+		Start: model.Start{Offset: &r.tail.next}, Isolation: msg.ReadCommitted, MaxBytes: tailBytes, Trails: true})
 	if !led {
 		return false
 	}
