@@ -85,6 +85,11 @@
 //   - A record with more than 1,048,576 headers is rejected with INVALID_RECORD, as each reader would have to expand them.
 //   - The response to a duplicate batch has an append time only if the topic uses LogAppendTime. Kafka always returns
 //     the batch's max timestamp, which the Java producer then reports for each record.
+//   - If a batch of an idempotent producer gets a retriable error, so do the batches that were in flight behind it on the same
+//     connection. Kafka can return OUT_OF_ORDER_SEQUENCE_NUMBER for them, after which librdkafka may store a record twice.
+//   - A follower never returns OFFSET_OUT_OF_RANGE for an offset beyond its end. It sends the consumer back to the leader.
+//   - With one replica, a record that was acknowledged with acks=1 becomes visible when it is synced. So ListOffsets waits for that
+//     sync, for at most 2 s. The first Fetch of a connection and a Fetch without a max wait do too, unless they continue a session.
 //
 // # Permissions
 //

@@ -3,6 +3,7 @@
 //
 //	Here    local.go     reads at once, if this node leads the partition. It is for actors, which decode what they get
 //	Await   wait.go      tells such an actor when to read again: after new records, or a load from object storage
+//	        barrier.go   holds back the end of a log with one replica until its acknowledged records are synced
 //	Read    read.go      does both in the background, or calls the leader (remote.go), which does them there
 //	        rack.go      lets Read try a follower in this node's rack first
 //	        failover.go  lets Read begin again at the next leader
