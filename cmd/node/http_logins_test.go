@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/base64"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/test/ports"
 )
 
 // bearer returns the header of a token without a signature.
@@ -86,5 +88,31 @@ func TestHTTPClientsLogIn(t *testing.T) {
 		if c.says == "ready" && strings.Contains(text, details) {
 			t.Errorf("%s with login %q shows details: %q", c.path, c.login, text)
 		}
+	}
+}
+
+func TestNodeThatWaitsForOthersCallsNoPasswordWrong(t *testing.T) {
+	o := withPeers(options(t, t.TempDir()), ports.Free(t, 2)...)
+	o.Static = map[string]string{"authorizer.mode": "on"}
+	o.HTTP = reserveAddress(t, &o) // the request waits in its backlog
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		if _, err := Start(ctx, o); err == nil {
+			t.Error("the node has started without its seeds")
+		}
+	}()
+	defer func() {
+		cancel()
+		<-ended
+	}()
+	r, err := http.Get("http://ann:secret@" + o.HTTP + "/subjects")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Body.Close()
+	if r.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("got %s, want 503", r.Status)
 	}
 }

@@ -37,6 +37,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		Broker: n.gateways.broker.Load, Kafka: n.gateways.inside.Load, Listeners: n.clientListeners, Links: n.linkManager,
 		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID, RequireTLS: n.o.HTTPTLS == HTTPTLSRequire,
 		Log: n.log, Clock: n.o.Clock, Activity: n.activity, Faults: n.faults, Audit: n.audit, SchemaShares: n.stateShares,
+		Starting: func() bool { return n.gateways.admin.Load() == nil }, // it is set after a restore, and after the first users were added
 	})
 	n.serve(n.listeners.http, func(l net.Listener) error { return n.gateways.http.Serve(l) })
 	return nil

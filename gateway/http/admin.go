@@ -188,13 +188,16 @@ func checkQuery(known []string, answer http.Handler) http.Handler {
 }
 
 // guard rejects requests of other machines while rights are not enforced, unless they are permitted.
-func (a *access) guard(anywhere bool, answer http.Handler) http.Handler {
+func (a *access) guard(anywhere, recovers bool, answer http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		if err := a.checkAddress(anywhere, q); err != nil {
+		switch err := a.checkAddress(anywhere, q); {
+		case err == nil:
+			answer.ServeHTTP(w, q)
+		case duringStart(q) && !recovers: // the cluster may turn out to enforce ACLs
+			replyUnavailable(w, q, startingText)
+		default:
 			reply(w, http.StatusForbidden, Failure{Error: err.Error()})
-			return
 		}
-		answer.ServeHTTP(w, q)
 	})
 }
 

@@ -30,6 +30,10 @@ func (a *access) readiness(o Options) http.HandlerFunc {
 			w.Header().Set(adminapi.DetailsHiddenHeader, "true")
 		}
 		switch {
+		case err != nil && !details && duringStart(q): // not even an administrator can authenticate yet
+			http.Error(w, "not ready: the node is starting, and shows no details until it knows its users; that needs a majority of "+
+				"the metadata log's voters", http.StatusServiceUnavailable)
+			return
 		case err != nil && !details:
 			http.Error(w, "not ready", http.StatusServiceUnavailable)
 			return

@@ -94,7 +94,7 @@ func (a *access) login(answer http.Handler) http.Handler {
 			a.clock.AfterFunc(failedLoginDelay, func() { close(elapsed) })
 			<-elapsed
 			if !isProbe(q) {
-				refuseLogin(w, err)
+				refuseCredentials(w, q, err)
 				return
 			}
 		}
@@ -145,9 +145,24 @@ func (a *access) identify(q *http.Request, from netip.Addr) (auth.Session, error
 		return nobody, nil
 	}
 	if refused := new(auth.LoginError); err != nil && !errors.As(err, &refused) {
-		err = errors.New("the credentials can't be verified now; try again")
+		err = errUnverified
 	}
 	return login, err
+}
+
+// errUnverified says nothing about the credentials: the identity provider is down, for example.
+var errUnverified = errors.New("the credentials can't be verified now; try again")
+
+// refuseCredentials responds to a request whose credentials were not accepted, or that lacks them. It is 401 only if that is certain.
+func refuseCredentials(w http.ResponseWriter, q *http.Request, reason error) {
+	switch {
+	case duringStart(q):
+		replyUnavailable(w, q, startingText)
+	case errors.Is(reason, errUnverified):
+		replyUnavailable(w, q, reason.Error())
+	default:
+		refuseLogin(w, reason)
+	}
 }
 
 // challenge tells clients how to log in.
@@ -176,7 +191,7 @@ func (a *access) loggedIn(api http.Handler) http.Handler {
 func (a *access) authenticated(answer http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if a.authority.NeedsLogin(clientOf(q)) {
-			refuseLogin(w, errors.New("this request requires authentication, as the Kafka listeners do"))
+			refuseCredentials(w, q, errors.New("this request requires authentication, as the Kafka listeners do"))
 			return
 		}
 		answer.ServeHTTP(w, q)
@@ -232,11 +247,11 @@ func (e *missingRight) Error() string { return "this request needs " + e.right }
 
 // refuse answers a request whose client lacks a right. Without a login, one may help.
 func refuse(w http.ResponseWriter, q *http.Request, missing *missingRight) {
-	if c := clientOf(q); c.Principal != auth.Anonymous {
+	if c := clientOf(q); c.Principal != auth.Anonymous && !duringStart(q) {
 		reply(w, http.StatusForbidden, Failure{Error: fmt.Sprintf("%v, which %s lacks", missing, c.Principal), Code: missing.code.Message})
 		return
 	}
-	refuseLogin(w, fmt.Errorf("%w, and authentication", missing))
+	refuseCredentials(w, q, fmt.Errorf("%w, and authentication", missing))
 }
 
 // sees reports whether a client gets details. Unlike allows, it does not log a refusal, since probes ask all the time.

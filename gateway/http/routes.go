@@ -82,7 +82,7 @@ func newHandler(o Options) http.Handler {
 			answer = gate.recovery(o.AnonymousRecovery, r.answer, answer)
 		}
 		if r.administers {
-			answer = gate.guard(o.AdminAnywhere, answer)
+			answer = gate.guard(o.AdminAnywhere, r.recovers, answer)
 		}
 		mux.Handle(r.pattern, answer)
 	}
@@ -97,7 +97,7 @@ func newHandler(o Options) http.Handler {
 		mountConsole(mux, &o, gate)
 	}
 	requests := newRequestLog(o.Log, o.Audit, gate.clock)
-	handler := o.ownPages(gate.unlessStale(gate.login(requests.record(gate.withReservation(o.Expansion, mux)))))
+	handler := o.ownPages(unlessStarting(o.Starting, gate.unlessStale(gate.login(requests.record(gate.withReservation(o.Expansion, mux))))))
 	if o.RequireTLS {
 		return requireTLS(handler)
 	}
@@ -126,7 +126,7 @@ func mountConsole(mux *http.ServeMux, o *Options, gate *access) {
 func afterLogin(authority *auth.Authority, pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		client, isPage := clientOf(q), !strings.HasPrefix(q.URL.Path, console.Root+"assets/")
-		if isPage && client.Principal == auth.Anonymous && !authority.AdmitsAnonymous(client) {
+		if isPage && !duringStart(q) && client.Principal == auth.Anonymous && !authority.AdmitsAnonymous(client) {
 			to := "/" + strings.TrimPrefix(q.URL.RequestURI(), console.Root)
 			http.Redirect(w, q, console.LoginPath+"?"+url.Values{"to": {to}}.Encode(), http.StatusSeeOther)
 			return

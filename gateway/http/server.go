@@ -47,6 +47,8 @@ type Options struct {
 	// ClusterInSync returns the reason if a node is down, if a replica of any node is not in sync, or if the cluster has more nodes
 	// than a limit other than 0.
 	ClusterInSync func(nodeLimit int) error
+	// Starting reports whether the node may not know its users and ACLs yet. Nil means that it knows them.
+	Starting func() bool
 	// Faults returns those of the cluster, or nil while the node is starting. It may be nil.
 	Faults func(sees func(topic string) bool) []clusterhealth.Fault
 	// Limitations lists what operators should know of a ready node, a line each. Nil means nothing.

@@ -14,8 +14,7 @@ func (a *access) unlessStale(answer http.Handler) http.Handler {
 		case current.Done() == nil || isProbe(q) || q.URL.Path == "/metrics":
 			answer.ServeHTTP(w, q)
 		case current.Err() != nil:
-			w.Header().Set("Retry-After", "1")
-			forbid(w, q, http.StatusServiceUnavailable, context.Cause(current).Error())
+			replyUnavailable(w, q, context.Cause(current).Error())
 		default:
 			ctx, cancel := context.WithCancel(q.Context())
 			defer cancel()
