@@ -2,6 +2,7 @@ package access
 
 import (
 	"crypto/rand"
+	"errors"
 	"net"
 	"sync/atomic"
 	"testing"
@@ -79,5 +80,39 @@ func TestDepartedUsersAreForgottenWithoutAFlush(t *testing.T) {
 	a.closeUnused()
 	if len(a.listed) != 1 || a.listed[0] != stays {
 		t.Errorf("got %d accounts that flush waits for, want only the one with a client", len(a.listed))
+	}
+}
+
+// nats.go stops reconnecting after two authorization violations.
+func TestOnlyWrongCredentialsAreAnAuthorizationViolation(t *testing.T) {
+	system, log := clock.System(), zerolog.Nop()
+	node, err := bus.Start(bus.Options{Node: 1, Cluster: "c", Clock: system, Log: log})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Close()
+	authority, err := auth.New(auth.Options{Image: metadata.Empty, Clock: system, Log: log,
+		Static: map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file://" + t.TempDir() + "/missing.json"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	address := ports.Free(t, 1)[0]
+	a, err := Open(Options{
+		Node: 1, Clients: address, Authority: authority, Dial: node.InProcessConn, Token: bus.RelayToken,
+		Image: metadata.Empty, Published: func(done func()) { done() }, Clock: system, Log: log, Random: rand.Reader,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	for _, tt := range []struct {
+		name, token string
+		violation   bool
+	}{{"no credentials", "", true}, {"a malformed token", "!", true}, {"a token whose provider is down", "e30.e30.c2ln", false}} {
+		conn, err := nats.Connect(address, nats.NoReconnect(), nats.Timeout(30*time.Second), nats.Token(tt.token))
+		conn.Close()
+		if err == nil || errors.Is(err, nats.ErrAuthorization) != tt.violation {
+			t.Errorf("%s: got %v, want an error that is an authorization violation: %v", tt.name, err, tt.violation)
+		}
 	}
 }

@@ -20,10 +20,20 @@ type login struct {
 	disconnect func()
 }
 
-var errNoCredentials = errors.New("it sent no user, token or certificate, and this listener needs one")
+var errNoCredentials = auth.Refuse("it sent no user, token or certificate, and this listener needs one")
 
-// login verifies a login, and puts the client into the account of its principal.
+// login admits a client or rejects it. Clients give up after an authorization violation, so a failure that says nothing about the
+// credentials closes the connection without one.
 func (a *API) login(q *server.Login) (server.Admission, error) {
+	admitted, err := a.admit(q)
+	if wrong := new(auth.LoginError); err != nil && !errors.As(err, &wrong) {
+		q.Disconnect()
+	}
+	return admitted, err
+}
+
+// admit verifies a login, and puts the client into the account of its principal.
+func (a *API) admit(q *server.Login) (server.Admission, error) {
 	ctx, cancel := context.WithTimeout(q.Context, loginTimeout)
 	defer cancel()
 	session, err := a.verify(ctx, q)
@@ -41,7 +51,7 @@ func (a *API) login(q *server.Login) (server.Admission, error) {
 	a.mu.Unlock()
 	if !a.o.Authority.Valid(session) { // it changed in the meantime, before the login was registered
 		a.leave(acc, l)
-		return server.Admission{}, errors.New("the credentials were revoked")
+		return server.Admission{}, auth.Refuse("the credentials were revoked")
 	}
 	if err := a.o.Authority.Stale(); err != nil { // the same, since the listener accepted the connection
 		a.leave(acc, l)
