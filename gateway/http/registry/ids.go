@@ -63,10 +63,7 @@ func (r *Registry) getSchema(q *request) (any, error) {
 	own := max(0, slices.IndexFunc(all, func(v *catalog.Version) bool { return v.Subject == subject && q.sees(subject) }))
 	answer := identifiedOf(v, guidOf(all[own], q.wantsGUIDs()))
 	if q.flag("fetchMaxId") {
-		err = r.store.view(q.ctx, func(c *catalog.Catalog) error {
-			answer.MaxID = max(c.LastID(), v.ID)
-			return nil
-		})
+		_, err = r.store.view(q.ctx, func(c *catalog.Catalog) { answer.MaxID = max(c.LastID(), v.ID) })
 	}
 	return answer, err
 }

@@ -23,6 +23,8 @@ type memory struct {
 	next    int64
 	// unanswered is how many of the next appends succeed and report an error.
 	unanswered int
+	// offline makes reads fail.
+	offline atomic.Bool
 	// intercept replaces the next append, which write carries out.
 	intercept atomic.Pointer[func(write func() error) error]
 }
@@ -44,6 +46,9 @@ func (m *memory) Topic() (msg.TopicID, bool) {
 
 // Read returns one record at a time, so that a reader has to go on.
 func (m *memory) Read(_ context.Context, at storage.Position) (storage.Page, error) {
+	if m.offline.Load() {
+		return storage.Page{}, kerr.LeaderNotAvailable
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.id == 0 {

@@ -142,7 +142,7 @@ func (r *Registry) handle(answer func(*request) (any, error), parameters []strin
 		if err != nil {
 			q.memory.ShrinkTo(0)
 			q.auditFailure(err)
-			v = errorOf(err)
+			v = errorOf(q.doubtNotFound(err))
 		}
 		q.sent = reply(w, v)
 	}

@@ -134,17 +134,19 @@ func (s *Store) apply(page storage.Page) {
 	s.at = page.Next
 }
 
-// view calls read with the current state. Without a leader of the topic it is the state that this node knows, if any.
-func (s *Store) view(ctx context.Context, read func(*catalog.Catalog) error) error {
+// view calls read with the current state. Without a leader of the topic it is the state that this node knows, if any, and stale is
+// the reason.
+func (s *Store) view(ctx context.Context, read func(*catalog.Catalog)) (stale, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	err := s.refresh(ctx)
+	stale = s.refresh(ctx)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if err != nil && (!s.loaded || s.outdated()) {
-		return unavailable(err)
+	if stale != nil && (!s.loaded || s.outdated()) {
+		return nil, unavailable(stale)
 	}
-	return read(s.catalog)
+	read(s.catalog)
+	return stale, nil
 }
 
 // current is view for a caller that must not take an old state for the current one. It fails without a leader of the topic.

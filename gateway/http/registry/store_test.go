@@ -34,6 +34,23 @@ func TestUnknownIDIsUnavailableWithoutLeader(t *testing.T) {
 	}
 }
 
+// A node reads the topic only when it gets a request, so what it knows may be very old.
+func TestNodeWithoutLeaderCallsNothingMissing(t *testing.T) {
+	topic := &memory{}
+	a, b := serve(t, topic), serve(t, topic)
+	b.want("POST", "/subjects/old/versions", avroSchema("R", "a"), 200, `{"id":1}`)
+	a.want("POST", "/subjects/old/versions", avroSchema("R", "a", "b"), 200, `{"id":2}`)
+	a.want("POST", "/subjects/new/versions", avroSchema("R", "a"), 200, `{"id":1}`)
+	topic.offline.Store(true)
+	const unavailable = `{"error_code":50004`
+	b.want("GET", "/subjects/new/versions/latest", "", 500, unavailable)
+	b.want("GET", "/subjects/old/versions/2", "", 500, unavailable)
+	b.want("POST", "/subjects/old", avroSchema("R", "a", "b"), 500, unavailable)
+	b.want("GET", "/subjects/old/versions", "", 200, "[1]")
+	topic.offline.Store(false)
+	b.want("GET", "/subjects/other/versions/latest", "", 404, `{"error_code":40401`)
+}
+
 func TestReadsDoNotWaitAsLongAsWrites(t *testing.T) {
 	topic := &leaderless{asked: make(chan struct{}, 1)}
 	s := NewStore(topic, zerolog.Nop())

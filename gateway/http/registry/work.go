@@ -26,6 +26,8 @@ type work struct {
 	written int
 	// audited is set once its change has a line in the audit log.
 	audited bool
+	// stale is why its last view may lack the latest changes, or nil.
+	stale error
 }
 
 func (r *Registry) newWork(ctx context.Context, client *auth.Client) *work {
@@ -61,16 +63,23 @@ func ofSubject(subject string) func(*catalog.Catalog) int {
 // view is Store.view, after charging for the lists that read makes.
 func (w *work) view(estimate func(*catalog.Catalog) int, read func(*catalog.Catalog) error) error {
 	bytes := 0
-	if err := w.registry.store.view(w.ctx, func(c *catalog.Catalog) error {
-		bytes = min(estimate(c), listBytes)
-		return nil
-	}); err != nil {
+	stale, err := w.registry.store.view(w.ctx, func(c *catalog.Catalog) { bytes = min(estimate(c), listBytes) })
+	if err != nil {
 		return err
 	}
+	w.stale = stale
 	if err := w.memory.Charge(bytes); err != nil {
 		return err
 	}
 	return w.step(func() error { return w.registry.store.latest(read) })
+}
+
+// doubtNotFound replaces a 404 that rests on a stale view. Clients don't retry it, and what they look for may have been registered since.
+func (w *work) doubtNotFound(err error) error {
+	if err != nil && w.stale != nil && errorOf(err).Status() == http.StatusNotFound {
+		return unavailable(w.stale)
+	}
+	return err
 }
 
 // write is Store.change, and notes the size of the records. They can be much larger than the request, as they repeat what was stored.

@@ -120,7 +120,7 @@ func (l *Log) find(ctx context.Context, b *broker.Broker) (*metadata.Topic, erro
 		return topic, nil
 	}
 	if err := decideCreation(b, l.timeout(ctx, createTimeout), true); !errors.Is(err, kerr.TopicAlreadyExists) {
-		if errors.Is(err, kerr.RequestTimedOut) {
+		if errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotController) { // the latter while this node stops
 			return nil, fmt.Errorf("looking for the topic %s: %w", msg.SchemasTopic, err)
 		}
 		return nil, nil

@@ -1,9 +1,20 @@
 package storage
 
 import (
+	"crypto/rand"
+	"errors"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/validate"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -29,5 +40,25 @@ func TestPageKeepsOnlyTheWriteIDHeader(t *testing.T) {
 	page, err := newPage(Position{}, fetched{batch, 1, 1}, decodedBytes)
 	if err != nil || len(page.Records) != 1 || len(page.Records[0].Headers) != 1 || string(page.Records[0].Headers[0].Value) != "mine" {
 		t.Errorf("got %+v, %v, want a record with the header %v", page.Records, err, headers[1])
+	}
+}
+
+// leaderless knows no leader of any partition.
+type leaderless struct{ msg.Directory }
+
+func (leaderless) Leadership(msg.TopicPartition) (msg.Leadership, bool) {
+	return msg.Leadership{Leader: msg.NoNode}, false
+}
+
+// Another node may have created the topic, and only the controller knows.
+func TestStoppingNodeDoesNotCallTheRegistryEmpty(t *testing.T) {
+	now := clock.System()
+	controller := admin.New(admin.Options{Directory: leaderless{}, Image: metadata.Empty, Clock: now})
+	b := broker.New(broker.Options{Node: 1, Image: metadata.Empty, Directory: leaderless{}, Admin: controller, Clock: now,
+		Random: rand.Reader, Configs: validate.NewConfigs(1, nil), System: actors.NewSystem(actors.Options{Clock: now})})
+	controller.Stop()
+	log := &Log{Broker: func() *broker.Broker { return b }, Image: metadata.Empty, Clock: now}
+	if page, err := log.Read(t.Context(), Position{}); !errors.Is(err, kerr.NotController) {
+		t.Errorf("got %+v, %v, want %v", page, err, kerr.NotController)
 	}
 }
