@@ -19,8 +19,8 @@ import (
 // case, and the filter by state also ignores surrounding spaces.
 //
 // While one of the node's coordinators is loading, the list would be incomplete, and the request fails with
-// COORDINATOR_LOAD_IN_PROGRESS. If one does not respond in time, it fails with COORDINATOR_NOT_AVAILABLE. As in Kafka, no node lists the
-// groups of a coordinator that has no leader. A client can find that out with model.CoverageTag.
+// COORDINATOR_LOAD_IN_PROGRESS. If one is moving, lacks its lease or does not respond in time, it fails with COORDINATOR_NOT_AVAILABLE. As
+// in Kafka, no node lists the groups of a coordinator that has no leader. A client can find that out with model.CoverageTag.
 func init() {
 	a := register(0, 5, (*Server).listGroups)
 	a.maxElements = maxGroupFilters

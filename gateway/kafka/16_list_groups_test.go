@@ -51,3 +51,37 @@ func TestListsFailIfCoordinatorIsSilent(t *testing.T) {
 		t.Errorf("ListTransactions: got %+v, want only %s", r, want.Message)
 	}
 }
+
+// No other node lists the groups of such a coordinator.
+func TestListsFailWhileCoordinatorIsInTransit(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		role   msg.Role
+		leader msg.NodeID
+		lease  msg.Lease
+		want   int16
+	}{
+		{"a follower", msg.Follower, 2, nil, 0},
+		{"a lapsed lease", msg.Leader, 1, fixedLease{}, kerr.CoordinatorNotAvailable.Code},
+		{"a transfer", msg.Follower, msg.NoNode, movingLease{}, kerr.CoordinatorNotAvailable.Code},
+	} {
+		env := newTestEnv(t)
+		env.apply(metadata.LevelRaised{Level: metadata.TransactionsLevel})
+		for _, topic := range []string{msg.OffsetsTopic, msg.TransactionsTopic} {
+			p := env.createTopic(topic, 1)[0]
+			p.state.Role, p.state.Leader, p.state.Lease = tt.role, tt.leader, tt.lease
+		}
+		_, addr := env.startServer(func(o *Options) {
+			o.At = func(msg.NodeID, string) msg.Target {
+				return fakeCoordinator(func(msg.Message) error { return kerr.NotCoordinator })
+			}
+			o.Broker = newBroker(o, clock.System())
+		})
+		c := dial(t, addr)
+		groups := roundTrip[*kmsg.ListGroupsResponse](c, kmsg.NewPtrListGroupsRequest()).ErrorCode
+		transactions := roundTrip[*kmsg.ListTransactionsResponse](c, kmsg.NewPtrListTransactionsRequest()).ErrorCode
+		if groups != tt.want || transactions != tt.want {
+			t.Errorf("%s: got error %d for groups and %d for transactions, want %d", tt.name, groups, transactions, tt.want)
+		}
+	}
+}

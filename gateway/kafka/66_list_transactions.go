@@ -19,8 +19,8 @@ import (
 // v1: a filter by duration (KIP-994); v2: a filter by a pattern for the whole transactional id (KIP-1152).
 //
 // A filter by states that do not exist matches nothing, and the response names them. While one of the node's coordinators is
-// loading, the list would be incomplete, and the request fails with COORDINATOR_LOAD_IN_PROGRESS. If one does not respond in time, it
-// fails with COORDINATOR_NOT_AVAILABLE.
+// loading, the list would be incomplete, and the request fails with COORDINATOR_LOAD_IN_PROGRESS. If one is moving, lacks its lease
+// or does not respond in time, it fails with COORDINATOR_NOT_AVAILABLE.
 func init() {
 	a := register(0, 2, (*Server).listTransactions)
 	a.level = metadata.TransactionsLevel

@@ -73,9 +73,22 @@ func list[T any](r Router, kind *Kind, timeout time.Duration, build func() (Requ
 					all, covered[p] = append(all, *listed...), 1
 				} else if r.hosted == nil || !errors.Is(err, kerr.NotCoordinator) {
 					failures = append(failures, err)
+				} else if r.isInTransit(id) {
+					failures = append(failures, msg.Errorf(kerr.CoordinatorNotAvailable, "%s is changing: try again", target{kind: kind}))
 				}
 			})
 		})
 	}
 	g.Seal()
+}
+
+// isInTransit reports whether a coordinator's leadership is being transferred from or to this node, or its lease here has lapsed. No node
+// lists what it coordinates meanwhile.
+func (r Router) isInTransit(id msg.TopicPartition) bool {
+	p, here := r.hosted.Partition(id)
+	if !here {
+		return false
+	}
+	s := p.View().State()
+	return s.Err == nil && (s.LeadershipMoves() || s.Leads(r.node) && s.Expired(r.Clock.Now()))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/statelog/fakelog"
 )
 
 // cluster has the topics of both kinds of coordinators, with two partitions each.
@@ -52,8 +53,10 @@ func (c *cluster) Leadership(tp msg.TopicPartition) (msg.Leadership, bool) {
 	return msg.Leadership{Leader: c.leaders[tp.Partition]}, true
 }
 
-func (c *cluster) Partition(msg.TopicPartition) (msg.Partition, bool) { return nil, true }
-func (c *cluster) Post(m msg.Message) error                           { return c.post(m) }
+func (c *cluster) Partition(msg.TopicPartition) (msg.Partition, bool) {
+	return fakelog.Follower(), true
+}
+func (c *cluster) Post(m msg.Message) error { return c.post(m) }
 
 func (c *cluster) router() Router {
 	return Router{Image: func() *metadata.Image { return c.image }, Leaders: c, Clock: c.clock,
