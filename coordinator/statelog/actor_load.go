@@ -24,14 +24,17 @@ func (a *actor) startLoading(c *actors.Context, state *msg.State) {
 
 // loadNext replays the next part of the log.
 func (a *actor) loadNext(c *actors.Context) {
-	if a.next < a.end {
-		if err := a.replay(c); err != nil {
-			c.Log().WithLevel(failureLevel(err)).Err(err).Int64("offset", a.next).Msgf("can't load %s; the log is tried again", a.States)
-			a.stopCoordinating(nil)
-			a.notBefore = c.Now().Add(time.Second)
-			c.After(time.Second, recheckLog)
-			return
-		}
+	// If corruption hides the end of the log, the rest has an outdated state, in which groups would seem to have no offsets.
+	err := a.state().LostEnd
+	if err == nil && a.next < a.end {
+		err = a.replay(c)
+	}
+	if err != nil {
+		c.Log().WithLevel(failureLevel(err)).Err(err).Int64("offset", a.next).Msgf("can't load %s; the log is tried again", a.States)
+		a.stopCoordinating(nil)
+		a.notBefore = c.Now().Add(time.Second)
+		c.After(time.Second, recheckLog)
+		return
 	}
 	if a.next < a.end {
 		_ = a.self.Post(moreToLoad)

@@ -278,6 +278,14 @@ func TestStopAnswersWaitingRequests(t *testing.T) {
 	test.want(pending, "NOT_COORDINATOR")
 }
 
+func TestLogWhoseEndIsLostIsNotServed(t *testing.T) {
+	test := newActorTest(t)
+	test.log.State.LostEnd = msg.Errorf(kerr.KafkaStorageError, "the last entry is corrupt")
+	test.log.BecomeLeader()
+	test.run(5 * time.Second)
+	test.want(test.ask("get a"), kerr.CoordinatorLoadInProgress.Message)
+}
+
 func TestLeadershipThatMovesIsNoError(t *testing.T) {
 	for err, want := range map[error]zerolog.Level{
 		msg.Errorf(kerr.NotLeaderForPartition, "it stops here"): zerolog.InfoLevel,
