@@ -96,7 +96,9 @@ func (n *Node) closeConsumers(ctx context.Context) {
 		return
 	}
 	if n.gateways.http != nil {
-		n.gateways.http.CloseConsumers(ctx)
+		leaving, cancel := context.WithTimeout(ctx, requestGrace)
+		defer cancel()
+		n.gateways.http.CloseConsumers(leaving)
 	}
 	b.CloseGroups(ctx)
 	if c := n.gateways.consumers.Load(); c != nil {

@@ -3,8 +3,8 @@
 //
 // A data directory is only used by the node that it belongs to. A node that can no longer trust its disk ends at once. With
 // several data directories on different disks, that holds for the first one, and the others go offline with their partitions.
-// A clean stop answers all in-flight requests before it closes the logs. The node makes no decisions about the cluster:
-// the controller does, and the node carries them out.
+// A clean stop responds to in-flight requests, and disconnects clients that take too long, before it closes the logs. The node makes no
+// decisions about the cluster: the controller does, and the node carries them out.
 //
 // Beside the wiring, the package keeps what needs several parts of a running node:
 //

@@ -12,6 +12,15 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
+// No client's speed decides how a stop goes. Each listener gets a time of its own, so that a slow client of one does not cost the
+// clients of the next their responses. Together they stay below the 10 s after which Docker kills a process.
+const (
+	// requestGrace is how long in-flight requests have to be completed and their responses read.
+	requestGrace = 3 * time.Second
+	// responseGrace is how long HTTP clients have to read their responses, once the node has ended their requests.
+	responseGrace = time.Second
+)
+
 // Stop shuts the node down cleanly: it accepts no new requests, answers those in flight, and lets the partitions save
 // their state and the store sync and unlock the directory. What has not finished when ctx ends is cut off, in the same
 // order; this only means that the next start has to recover. Only the first call has an effect.
@@ -35,10 +44,10 @@ func (n *Node) Stop(ctx context.Context) error {
 		client.Stop() // not earlier: requests outlast the handover of the metadata log
 	}
 	if server := n.gateways.kafka.Load(); server != nil {
-		note("finishing in-flight requests", server.Shutdown(ctx))
+		n.closeWithin(ctx, requestGrace, "Kafka", server.Shutdown)
 	}
 	n.closeConsumers(ctx)
-	note("responding to publishers", n.closePublishers(ctx))
+	n.closeWithin(ctx, requestGrace, "NATS", n.closePublishers)
 	n.closeBroker()
 	if logins := n.gateways.logins.Load(); logins != nil {
 		logins.Close()
@@ -66,7 +75,7 @@ func (n *Node) Stop(ctx context.Context) error {
 		note("closing the store", n.store.Close())
 	}
 	if n.gateways.http != nil {
-		note("closing the HTTP listener", n.gateways.http.Shutdown(ctx))
+		n.closeWithin(ctx, responseGrace, "HTTP", n.gateways.http.Shutdown)
 	}
 	if n.listeners.http != nil {
 		n.listeners.http.Close()
@@ -74,6 +83,16 @@ func (n *Node) Stop(ctx context.Context) error {
 	n.lifetime.served.Wait()
 	n.log.Info().Err(errors.Join(errs...)).Msg("stopped")
 	return errors.Join(errs...)
+}
+
+// closeWithin calls shutDown, which disconnects the remaining clients of a protocol when its context ends. They retry at another node,
+// and the data is not affected, so the stop is still clean.
+func (n *Node) closeWithin(ctx context.Context, grace time.Duration, protocol string, shutDown func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(ctx, grace)
+	defer cancel()
+	if err := shutDown(ctx); err != nil {
+		n.log.Info().Err(err).Str("protocol", protocol).Dur("after", grace).Msg("disconnected the clients that still had requests in flight")
+	}
 }
 
 // ClosingTime returns how much longer Stop may take because of the number of open replicas.

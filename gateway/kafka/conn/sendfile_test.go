@@ -62,26 +62,6 @@ func TestStalledFileTransferClosesTheConnection(t *testing.T) {
 	})
 }
 
-func TestShutdownOutlastsAClientThatStoppedReading(t *testing.T) {
-	virtual := clock.NewVirtual(time.Unix(1_000_000, 0))
-	env := startServer(t, func(o *Options) { o.Clock, o.StallTimeout, o.IdleTimeout = virtual, 1000*time.Hour, 1000*time.Hour })
-	env.answerWithFile(t, 40<<20)
-	c := env.dial(t)
-	c.send(fetchKey)
-	if _, err := c.Read(make([]byte, 1)); err != nil {
-		t.Fatal(err)
-	}
-	stopped := make(chan error, 1)
-	go func() { stopped <- env.Shutdown(t.Context()) }()
-	waitFor(t, "the shutdown", func() bool {
-		virtual.Advance(time.Second)
-		return len(stopped) > 0
-	})
-	if err := <-stopped; err != nil {
-		t.Errorf("got %v, want a clean shutdown", err)
-	}
-}
-
 // A client that reads slowly is not disconnected.
 func TestSlowFileTransferContinues(t *testing.T) {
 	virtual := clock.NewVirtual(time.Unix(1_000_000, 0))

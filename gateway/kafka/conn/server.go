@@ -279,37 +279,14 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.running.Wait()
 		close(drained)
 	}()
-	if s.awaitDrained(ctx, drained) {
+	select {
+	case <-drained:
 		return nil
+	case <-ctx.Done():
 	}
 	for _, c := range s.Connections() {
 		c.close()
 	}
 	<-drained
 	return ctx.Err()
-}
-
-// shutdownStallTimeout replaces StallTimeout for replies during a shutdown, whose time one client must not use up.
-const shutdownStallTimeout = 5 * time.Second
-
-// awaitDrained reports whether drained is closed before ctx ends. Meanwhile it disconnects clients that don't read their replies.
-func (s *Server) awaitDrained(ctx context.Context, drained <-chan struct{}) bool {
-	for {
-		due := make(chan struct{})
-		timer := s.Clock.AfterFunc(time.Second, func() { close(due) })
-		select {
-		case <-drained:
-			timer.Stop()
-			return true
-		case <-ctx.Done():
-			timer.Stop()
-			return false
-		case <-due:
-		}
-		for _, c := range s.Connections() {
-			if c.writeStall.exceeds(s.Clock.Now(), shutdownStallTimeout) {
-				c.Close("the node is stopping, and the client does not read its response")
-			}
-		}
-	}
 }

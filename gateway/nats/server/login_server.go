@@ -272,6 +272,6 @@ func (s *LoginServer) Close() {
 	s.slow.stop()
 	s.webSocket.close()
 	if s.server != nil {
-		s.server.Shutdown()
+		s.pace.closeWithinGrace(s.server.Shutdown)
 	}
 }

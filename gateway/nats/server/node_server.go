@@ -125,7 +125,7 @@ func (s *NodeServer) DisconnectClients() {
 func (s *NodeServer) Close() {
 	s.slow.stop()
 	s.webSocket.close()
-	s.Bus.Close()
+	s.pace.closeWithinGrace(s.Bus.Close)
 }
 
 // nodeClients implements bus.Clients.
