@@ -74,7 +74,8 @@ func (c *Core) Queued() int { return c.queue.bytes }
 // CanPropose reports whether requests wait, in-flight proposals leave room for more, leadership is not changing, and no key index has to
 // be loaded first.
 func (c *Core) CanPropose() bool {
-	return len(c.queue.waiting()) > 0 && c.proposals.bytes < inflightLimit && !c.leadership.Moves() && !c.awaitsKeys()
+	moves := c.transfer.waits || c.leadership.Moves()
+	return len(c.queue.waiting()) > 0 && c.proposals.bytes < inflightLimit && !moves && !c.awaitsKeys()
 }
 
 // Propose proposes the waiting requests, or as many of them as one frame takes. Call it when no more requests are at
@@ -195,6 +196,7 @@ func (d *draft) add(a *msg.Append) {
 	case -1:
 		d.proposal.appends = append(d.proposal.appends, a)
 	case 1:
+		d.proposal.acksOne = true
 		d.written = append(d.written, a)
 		c.unwritten = append(c.unwritten, a)
 	default:

@@ -19,7 +19,7 @@ func (c *Core) Ticking() bool {
 	if c.quarantine.active {
 		return !c.quarantine.leaderHeard.IsZero()
 	}
-	if c.registrations.waiting() {
+	if c.registrations.waiting() || c.transfer.waits {
 		return true
 	}
 	if c.onlyMember && c.role == msg.Leader && (c.move.wanted == nil || c.move.done) {
@@ -36,6 +36,9 @@ func (c *Core) Tick(now time.Time) {
 	}
 	c.tickRegistrations(now)
 	if !c.leadership.BeginTick(now) {
+		if c.transfer.waits { // the leader may be tickless
+			c.tickTransfer(now)
+		}
 		return
 	}
 	if c.rn != nil && !c.tickBallot() {

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -19,6 +21,8 @@ type proposal struct {
 	appends []*msg.Append
 	markers []*msg.WriteMarkers
 	held    []answer // conflicts and lookups that have seen the frame
+	// acksOne is set if the frame has records with acks=1.
+	acksOne bool
 }
 
 // proposals are the in-flight proposals, by ascending index.
@@ -29,6 +33,10 @@ type proposals struct {
 }
 
 func (q *proposals) all() []*proposal { return q.list }
+
+func (q *proposals) hasAcksOne() bool {
+	return slices.ContainsFunc(q.list, func(p *proposal) bool { return p.acksOne })
+}
 
 func (q *proposals) push(index, term uint64) *proposal {
 	var p *proposal

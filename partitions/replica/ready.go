@@ -181,6 +181,7 @@ func (c *Core) translateReady(rd raft.Ready, out *Ready, now time.Time) error {
 			return err
 		}
 	}
+	c.beginTransfer(now)
 	if c.transfer.to != 0 && c.role == msg.Follower && c.lead != raft.None && c.settled {
 		c.endTransfer(now) // another member leads, and can serve
 	}

@@ -10,9 +10,13 @@ import (
 
 // transfer is a leadership transfer to another member. Until it has succeeded or failed, nothing is proposed: requests
 // wait, so that clients that are refused can learn the new leader.
+//
+// A transfer ends the lease and the followers' promises, so the leader steps down if they are late, and any member may be elected. That
+// would lose records that were acknowledged with acks=1 and are not committed. So a transfer first waits for their commit.
 type transfer struct {
 	to       uint64 // raft id, 0 if there is no transfer
-	ticks    int    // since it began
+	waits    bool   // for that commit; neither raft nor the leadership knows of the transfer yet
+	ticks    int    // since the wait or the transfer itself began
 	requests []*msg.Transfer
 	// heldRefusals are refusals of requests that were pending when this replica stepped down. They are held back until
 	// a new leader is known.
@@ -64,9 +68,18 @@ func (c *Core) successor(node msg.NodeID, now time.Time) (uint64, error) {
 }
 
 func (c *Core) transferLeadership(to uint64, now time.Time) {
+	c.transfer = transfer{to: to, waits: true}
+	c.beginTransfer(now)
+}
+
+// beginTransfer begins a transfer that waits, if all records with acks=1 are committed.
+func (c *Core) beginTransfer(now time.Time) {
+	if !c.transfer.waits || c.role != msg.Leader || c.proposals.hasAcksOne() {
+		return
+	}
+	c.transfer.waits, c.transfer.ticks = false, 0
 	c.leadership.BeginTransfer(now)
-	c.transfer = transfer{to: to}
-	c.rn.TransferLeader(to)
+	c.rn.TransferLeader(c.transfer.to)
 }
 
 // tickTransfer gives up a leadership transfer that takes too long.
@@ -102,8 +115,10 @@ func (c *Core) endTransfer(now time.Time) {
 		}
 		c.answers = append(c.answers, answer{transfer: t, err: err})
 	}
+	if !c.transfer.waits {
+		c.leadership.EndTransfer(now)
+	}
 	c.transfer = transfer{}
-	c.leadership.EndTransfer(now)
 }
 
 // refuseTransfers fails the requests for a transfer that will not take place, and releases the refusals that were held

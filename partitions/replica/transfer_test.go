@@ -10,6 +10,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // transferRequest is a request for a transfer, and what was answered.
@@ -261,5 +263,72 @@ func TestTransferAmongFiveMembersNeedsNoTicks(t *testing.T) {
 	g.deliverAll()
 	if !g.members[2].core.Leads() {
 		t.Errorf("member %d leads, want 2", g.leader())
+	}
+}
+
+// appendWithAcksOne appends a record without a producer id.
+func (g *group) appendWithAcksOne(id uint64) *request {
+	r := &request{}
+	r.Append = msg.Append{Batches: []record.Batch{replicatest.Batch(-1, 0, 0, 1, 1)}, Acks: 1, LeaderEpoch: -1, Sink: r}
+	g.members[id].core.Append(&r.Append)
+	g.drive(id)
+	return r
+}
+
+// The followers' nodes are linked, but too busy to handle messages for three seconds. That alone causes no election.
+func TestTransferToLateFollowersLosesNoAcknowledgedRecord(t *testing.T) {
+	g := newGroup(t, 1, 2, 3)
+	g.elect(1)
+	g.append(1, 5, 0, 1)
+	g.run(2)
+	g.silent[2], g.silent[3] = true, true
+	r := g.appendWithAcksOne(1)
+	if !r.answered || r.Err != nil {
+		t.Fatalf("got answered %v with %v, want an acknowledgement", r.answered, r.Err)
+	}
+	g.transfer(1, 2)
+	g.run(3 * msg.ElectionTicks)
+	if !g.members[1].core.Leads() {
+		t.Fatal("the leader has stepped down with a record that no other member has")
+	}
+	clear(g.silent)
+	g.run(3 * msg.ElectionTicks)
+	if got, want := g.members[2].core.State(g.now).HighWatermark, r.Base+1; got != want {
+		t.Errorf("got high watermark %d at a follower, want %d", got, want)
+	}
+}
+
+// With five voters, the others could elect a leader without the successor.
+func TestTransferBeginsWhenAcknowledgedRecordsAreCommitted(t *testing.T) {
+	g := newGroup(t, 1, 2, 3, 4, 5)
+	g.elect(1)
+	g.silent[3], g.silent[4], g.silent[5] = true, true, true
+	g.appendWithAcksOne(1)
+	h := g.transfer(1, 2)
+	later := g.appendWithAcksOne(1)
+	g.run(1)
+	if !g.members[1].core.Leads() || h.answered || later.answered {
+		t.Fatalf("got leader %d, transfer answered %v, append answered %v; want both to wait at leader 1", g.leader(), h.answered,
+			later.answered)
+	}
+	clear(g.silent)
+	g.run(msg.TransferTicks - 2)
+	if !h.answered || h.err != nil || g.leader() != 2 || !errors.Is(later.Err, kerr.NotLeaderForPartition) {
+		t.Errorf("got leader %d, transfer answered %v with %v, append %v; want leader 2, and the append sent there", g.leader(), h.answered,
+			h.err, later.Err)
+	}
+}
+
+func TestTransferThatWaitsInVainKeepsTheLease(t *testing.T) {
+	g := newGroup(t, 1, 2, 3)
+	g.elect(1)
+	g.silent[2], g.silent[3] = true, true
+	g.appendWithAcksOne(1)
+	h := g.transfer(1, 2)
+	later := g.appendWithAcksOne(1)
+	g.run(msg.TransferTicks + 1)
+	if !errors.Is(h.err, kerr.PreferredLeaderNotAvailable) || !later.answered || later.Err != nil {
+		t.Errorf("got transfer %v, append answered %v with %v; want the transfer given up, and the append acknowledged", h.err,
+			later.answered, later.Err)
 	}
 }
