@@ -146,6 +146,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		Expired:        r.reportExpired,
 		StoreVerified:  r.host.storeVerified,
 		LowOnSpace:     r.lowOnSpace,
+		Stopping:       r.host.stopping.Load,
 	}, c.Now())
 	if err == nil && r.log.Owner().Forgot && !core.Quarantined() {
 		r.reportRollback()

@@ -137,6 +137,7 @@ type Host struct {
 	corrupt    sync.Map // msg.TopicPartition to *hosted, see Corrupt
 	patches    atomic.Bool
 	tierHints  atomic.Bool
+	stopping   atomic.Bool
 	losses     losses
 	scrubbing  atomic.Pointer[ScrubberOptions]
 

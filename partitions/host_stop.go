@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
 )
@@ -20,6 +21,13 @@ const idleTransfers = 64
 
 // busyTransfers is how many partitions in use are transferred at once, for the same reason. Further ones come before the idle ones.
 const busyTransfers = 512
+
+// commitTimeout is how long Close lets leaders wait for the commit of what they have accepted. Followers that have closed never respond,
+// and their nodes stay linked while they wait for this one in turn.
+const commitTimeout = 20 * time.Second
+
+// BeginStop is the first step of a stop. From now on, records with acks=1 are acknowledged only when a majority has them.
+func (h *Host) BeginStop() { h.stopping.Store(true) }
 
 // TransferLeaderships transfers the leadership of each partition that is led here and has other members to one that is
 // caught up. It then calls done, after transferTimeout at the latest. If it is called before the node closes its listeners,
@@ -122,21 +130,33 @@ func (h *Host) closeAll(done func()) {
 	all := h.All()
 	var pending atomic.Int64
 	pending.Store(int64(len(all)) + 1)
+	var timer clock.Timer
 	finishOne := func() {
-		if pending.Add(-1) == 0 && done != nil {
+		if pending.Add(-1) > 0 {
+			return
+		}
+		timer.Stop()
+		if done != nil {
 			done()
 		}
 	}
-	for _, id := range all {
-		h.finish(id, finishOne)
+	stops := make([]func(), len(all))
+	for i, id := range all {
+		stops[i] = sync.OnceFunc(func() { h.Stop(id, finishOne) })
+		h.finish(id, stops[i])
 	}
+	timer = h.o.System.Clock().AfterFunc(commitTimeout, func() {
+		h.o.Log.Warn().Int64("partitions", pending.Load()).Dur("after", commitTimeout).
+			Msg("closing partitions without waiting for their followers any longer; records with acks=1 that no follower has may be lost")
+		for _, stop := range stops {
+			stop()
+		}
+	})
 	finishOne()
 }
 
-// finish lets a partition answer what is in flight before it is stopped.
-func (h *Host) finish(id msg.TopicPartition, done func()) {
-	var once sync.Once
-	stop := func() { once.Do(func() { h.Stop(id, done) }) }
+// finish lets a partition answer what is in flight, and then calls stop.
+func (h *Host) finish(id msg.TopicPartition, stop func()) {
 	found, ok := h.partitions.Load(id)
 	if !ok || found.(*hosted).postRunning(&finish{done: stop}) != nil {
 		stop()

@@ -198,3 +198,67 @@ func TestStopDoesNotWaitForPartitionThatFailsWhileFinishing(t *testing.T) {
 	}
 	await(t, closed, "the host to close")
 }
+
+// postWithAcksOne posts an append, and returns the channel on which it is answered.
+func postWithAcksOne(t *testing.T, h *Host) chan *msg.Append {
+	t.Helper()
+	r := reply{make(chan *msg.Append, 1)}
+	p, _ := h.Partition(clusterPartition)
+	a := &msg.Append{Batches: []record.Batch{replicatest.Batch(-1, 0, 0, 1, 1)}, Acks: 1, LeaderEpoch: -1, Sink: r}
+	if err := p.Post(a); err != nil {
+		t.Fatal(err)
+	}
+	return r.c
+}
+
+// closeFollowers closes the other replicas, as nodes do that stop at the same time. Their links stay up.
+func (c *cluster) closeFollowers(leader msg.NodeID) {
+	for id, n := range c.nodes {
+		if id != leader {
+			closed := make(chan struct{})
+			n.host.Close(func() { close(closed) })
+			await(c.t, closed, "a follower to close")
+		}
+	}
+}
+
+func TestStoppingLeaderAcknowledgesOnlyWhatAMajorityHas(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.tick, c.config.MinInsyncReplicas = msg.Tick, 3
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		c.awaitQuiet()
+		leader := c.leader()
+		host := c.nodes[leader].host
+		host.BeginStop()
+		c.down(c.follower())
+		time.Sleep(2 * msg.InSyncLag)
+		if a := <-postWithAcksOne(t, host); a.Err != nil {
+			t.Fatalf("got %v with a majority below min.insync.replicas, want an acknowledgement", a.Err)
+		}
+		c.closeFollowers(leader)
+		if a := <-postWithAcksOne(t, host); a.Err == nil {
+			t.Error("got an acknowledgement for a record that no follower has, want an error")
+		}
+	})
+}
+
+func TestCloseGivesUpOnFollowersThatHaveClosed(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.tick = msg.Tick
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		c.awaitQuiet()
+		leader := c.leader()
+		host := c.nodes[leader].host
+		c.down(c.follower()) // so the leader does not resign in favour of the others
+		c.closeFollowers(leader)
+		<-postWithAcksOne(t, host)
+		began, closed := time.Now(), make(chan struct{})
+		host.Close(func() { close(closed) })
+		<-closed
+		if got, want := time.Since(began), transferTimeout+commitTimeout; got > want {
+			t.Errorf("closing took %v, want at most %v", got, want)
+		}
+	})
+}

@@ -34,6 +34,9 @@ func (n *Node) Stop(ctx context.Context) error {
 			errs = append(errs, fmt.Errorf("stopping the node: %s: %w", what, err))
 		}
 	}
+	if n.actors.host != nil {
+		n.actors.host.BeginStop()
+	}
 	if links := n.gateways.clusterLinks.Load(); links != nil {
 		links.Close(ctx)
 	}
@@ -91,7 +94,7 @@ func (n *Node) closeWithin(ctx context.Context, grace time.Duration, protocol st
 	ctx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	if err := shutDown(ctx); err != nil {
-		n.log.Info().Err(err).Str("protocol", protocol).Dur("after", grace).Msg("disconnected the clients that still had requests in flight")
+		n.log.Info().Err(err).Str("protocol", protocol).Dur("after", grace).Msg("disconnected clients that had requests in flight")
 	}
 }
 

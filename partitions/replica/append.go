@@ -196,12 +196,23 @@ func (d *draft) add(a *msg.Append) {
 	case -1:
 		d.proposal.appends = append(d.proposal.appends, a)
 	case 1:
-		d.proposal.acksOne = true
-		d.written = append(d.written, a)
-		c.unwritten = append(c.unwritten, a)
+		d.addAcksOne(a)
 	default:
 		c.succeed(a)
 	}
+}
+
+// addAcksOne has a request acknowledged when its frame is written. On a node that stops, it waits for the commit: the followers may be
+// stopping too, and would elect a leader without the records when they are back.
+func (d *draft) addAcksOne(a *msg.Append) {
+	c := d.core
+	d.proposal.acksOne = true
+	if c.Stopping != nil && c.Stopping() && !c.onlyMember {
+		d.proposal.appends = append(d.proposal.appends, a)
+		return
+	}
+	d.written = append(d.written, a)
+	c.unwritten = append(c.unwritten, a)
 }
 
 // withdraw takes back a frame that raft has not accepted, as happens during a leadership transfer. Its offsets are

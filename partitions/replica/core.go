@@ -55,6 +55,8 @@ type Config struct {
 	StoreVerified func() bool
 	// LowOnSpace reports whether uploaded files have to go, whatever the local retention. nil means never.
 	LowOnSpace func() bool
+	// Stopping reports whether the node has begun to stop. nil means never.
+	Stopping func() bool
 	// Logger may be nil.
 	Logger *zerolog.Logger
 }

@@ -150,7 +150,7 @@ func (c *Core) completeProposals(enough bool) {
 			switch {
 			case err != nil || term != p.term:
 				c.refuse(a, c.replacedError())
-			case !enough:
+			case !enough && a.Acks == -1:
 				c.refuse(a, msg.Errorf(kerr.NotEnoughReplicasAfterAppend,
 					"appending to partition %s of %s: it is appended and committed, but fewer than min.insync.replicas are in sync now",
 					c.ID, c.Topic))
