@@ -36,7 +36,7 @@ func TestOperatorsMissNothingHiddenBesideTheLastRelease(t *testing.T) {
 	s.want("admin", "topic create shop.paid -p 1", "-exit")
 	producer := s.beginTransaction("shop.pay", "shop.paid")
 	s.want("denied", "txn abort --yes --partition shop.paid:0 --producer-id "+producer, "no DENY", "exit 1")
-	s.want("hidden", "cluster status", "not all partitions are counted")
+	s.want("hidden", "cluster status", "5 partitions", "-not all partitions")
 
 	serve(program.Troupe(t), 1)
 	s.want("admin", "cluster check --wait 1m "+http[1]+" "+http[0], "-exit")

@@ -29,3 +29,20 @@ func TestReleasedMoveKeepsItsBytes(t *testing.T) {
 		}
 	}
 }
+
+// The bytes are those of release 64298db6. Never change them: see docs/CONTRIBUTING.md.
+func TestReleasedProgressOfTheWayBackKeepsItsBytes(t *testing.T) {
+	const released = `{"name":"a","state":"moving back","link":"l",` +
+		`"topics":{"t":{"id":"AQAAAAAAAAAAAAAAAAAAAA","shared":[2],"returned":[3]}},"deleted":["d"],"aborted":{"t:0":{"records":4,"end":5}}}`
+	want := Move{
+		Name: "a", State: MovingBack, Link: "l", Deleted: []string{"d"}, Aborted: map[string]Aborted{"t:0": {Records: 4, End: 5}},
+		Topics: map[string]MovedTopic{"t": {ID: msg.TopicID{1}, Shared: []int64{2}, Returned: []int64{3}}},
+	}
+	if got, err := json.Marshal(want); err != nil || string(got) != released {
+		t.Errorf("keep the fields, and give new ones omitempty\n got %s, %v\nwant %s", got, err, released)
+	}
+	var got Move
+	if err := json.Unmarshal([]byte(released), &got); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("decoded: got %+v, %v, want %+v", got, err, want)
+	}
+}
