@@ -17,6 +17,7 @@
 // 9afeb794 has format 4, and adds a tiered topic and its fork, a streams group with a member, and a share group whose state has several
 // parts, the backlog of a key, and a lost job. One of its backups has a schema.
 // 9957b8f6 adds bounds, an application that has moved from the link's source, and two restore points, which have a deleted topic.
+// 64298db6 adds a log with manifest.more, and a result of the garbage collector below garbage/.
 //
 // The release's own binary writes them, driven by the function write:
 //

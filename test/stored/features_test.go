@@ -33,6 +33,7 @@ const (
 	secondRelease = "28375a93"
 	thirdRelease  = "5b429363"
 	fourthRelease = "9afeb794"
+	fifthRelease  = "9957b8f6"
 )
 
 // hasQueues reports whether the directory of a release has a share group, delays, conditional writes, a link and a commit log.
@@ -48,6 +49,26 @@ func hasTiering(release string) bool {
 // hasPoints reports whether the directory of a release has restore points, bounds and a moved application.
 func hasPoints(release string) bool {
 	return hasTiering(release) && filepath.Base(release) != fourthRelease
+}
+
+// hasHandover reports whether the directory of a release has a result of the collector, and a log with manifest.more.
+func hasHandover(release string) bool {
+	return hasPoints(release) && filepath.Base(release) != fifthRelease
+}
+
+// dirsWith returns the data directories that match a name, of the releases that have a feature.
+func dirsWith(t *testing.T, name string, has func(release string) bool) (dirs []string) {
+	t.Helper()
+	formats, err := filepath.Glob(filepath.Join("testdata", "*", name, "format"))
+	for _, format := range formats {
+		if dir := filepath.Dir(format); has(filepath.Dir(dir)) {
+			dirs = append(dirs, dir)
+		}
+	}
+	if err != nil || len(dirs) == 0 {
+		t.Fatalf("directories with the feature: got %v, %v, want at least one", dirs, err)
+	}
+	return dirs
 }
 
 const (
@@ -78,14 +99,14 @@ func start(t *testing.T, options ...process.Option) (n *process.Node, sasl strin
 }
 
 // startCopy is start on a copy of a stored data directory, and of its object store if it has one.
-func startCopy(t *testing.T, stored string) (n *process.Node, sasl string) {
+func startCopy(t *testing.T, stored string, options ...process.Option) (n *process.Node, sasl string) {
 	t.Helper()
 	dir := filepath.Join(scratch.Dir(t), "data")
 	must(t, os.CopyFS(dir, os.DirFS(stored)))
-	if _, err := os.Stat(storeOf(stored)); err != nil {
-		return start(t, process.Dir(dir))
+	if _, err := os.Stat(storeOf(stored)); err == nil {
+		options = append(options, copyStore(t, stored))
 	}
-	return start(t, process.Dir(dir), copyStore(t, stored))
+	return start(t, append(options, process.Dir(dir))...)
 }
 
 func must(t *testing.T, errs ...error) {

@@ -4,7 +4,6 @@ package stored
 
 import (
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -64,12 +63,7 @@ func firstPoint(t *testing.T, stored string) (storage, point string) {
 // TestClustersAreRestoredFromPointsOfEarlierReleases begins with an empty data directory, and only the stored object store.
 func TestClustersAreRestoredFromPointsOfEarlierReleases(t *testing.T) {
 	t.Parallel()
-	dirs, err := filepath.Glob("testdata/*/killed")
-	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return !hasPoints(filepath.Dir(dir)) })
-	if err != nil || len(dirs) == 0 {
-		t.Fatalf("directories with restore points: got %v, %v, want at least one", dirs, err)
-	}
-	for _, stored := range dirs {
+	for _, stored := range dirsWith(t, "killed", hasPoints) {
 		t.Run(stored, func(t *testing.T) {
 			t.Parallel()
 			storage, _ := firstPoint(t, stored)

@@ -54,6 +54,9 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 				if hasPoints(release) {
 					checkBounds(t, n)
 				}
+				if hasHandover(release) {
+					checkLongLog(t, n)
+				}
 			}
 			checkAll(1)
 			if hasQueues(release) {
@@ -98,6 +101,8 @@ func write(t *testing.T) {
 	writeBounds(t, n)
 	writeDelays(t, n)
 	writePoints(t, n)
+	writeLongLog(t, n)
+	writeGarbage(t, n, store)
 	killWithUnsyncedRecord(t, n)
 	keep(t, n, "killed")
 	keepStore(t, store, "killed")
