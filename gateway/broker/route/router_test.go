@@ -12,7 +12,6 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/statelog/fakelog"
 )
 
 // cluster has the topics of both kinds of coordinators, with two partitions each.
@@ -24,6 +23,14 @@ type cluster struct {
 	post func(msg.Message) error
 	sent []string
 }
+
+// follower is a replica whose leader is on another node.
+type follower struct{ msg.Partition }
+
+type followerView struct{ msg.View }
+
+func (follower) View() msg.View        { return followerView{} }
+func (followerView) State() *msg.State { return &msg.State{Leader: 7} }
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
@@ -54,7 +61,7 @@ func (c *cluster) Leadership(tp msg.TopicPartition) (msg.Leadership, bool) {
 }
 
 func (c *cluster) Partition(msg.TopicPartition) (msg.Partition, bool) {
-	return fakelog.Follower(), true
+	return follower{}, true
 }
 func (c *cluster) Post(m msg.Message) error { return c.post(m) }
 
