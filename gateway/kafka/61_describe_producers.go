@@ -46,7 +46,7 @@ func (s *Server) describeProducers(c *conn.Call, req *kmsg.DescribeProducersRequ
 func (s *Server) describePartitionProducers(t *metadata.Topic, name string, number int32) kmsg.DescribeProducersResponseTopicPartition {
 	out := kmsg.NewDescribeProducersResponseTopicPartition()
 	out.Partition = number
-	view, kafkaErr := s.findOpenReplica(t, number)
+	_, view, kafkaErr := s.findLocalReplica(t, number, -1)
 	if !msg.ValidTopicName(name) {
 		kafkaErr = kerr.InvalidTopicException
 	}
@@ -74,19 +74,4 @@ func (s *Server) describePartitionProducers(t *metadata.Topic, name string, numb
 		return cmp.Compare(a.ProducerID, b.ProducerID)
 	})
 	return out
-}
-
-// findOpenReplica is findLocalReplica for a request that needs the partition's producers. An idle partition that opens too slowly, or
-// fails to, would seem to have none.
-func (s *Server) findOpenReplica(t *metadata.Topic, number int32) (msg.View, *kerr.Error) {
-	_, view, err := s.findLocalReplica(t, number, -1)
-	if err != nil || !view.State().Idle {
-		return view, err
-	}
-	view.Producers() // opens it
-	_, view, err = s.findLocalReplica(t, number, -1)
-	if err == nil && view.State().Idle {
-		err = kerr.NotLeaderForPartition
-	}
-	return view, err
 }

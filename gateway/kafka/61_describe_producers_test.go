@@ -14,7 +14,6 @@ func TestDescribeProducers(t *testing.T) {
 	follower := env.createTopic("topic", 1)[0]
 	follower.state.Role, follower.state.Leader = msg.Follower, 2
 	env.createTopic("broken", 1)[0].state.Err = msg.Errorf(kerr.KafkaStorageError, "a bit of segment 3 has flipped")
-	env.createTopic("opening", 1)[0].state.Idle = true
 	env.createRemoteTopic("elsewhere", 2, 3)
 	_, addr := env.startServer()
 	c := dial(t, addr)
@@ -41,7 +40,6 @@ func TestDescribeProducers(t *testing.T) {
 		{"nowhere", 0, kerr.UnknownTopicOrPartition, ""},
 		{"topic", 1, kerr.UnknownTopicOrPartition, ""},
 		{"elsewhere", 0, kerr.NotLeaderForPartition, ""},
-		{"opening", 0, kerr.NotLeaderForPartition, ""},
 		{"broken", 0, kerr.KafkaStorageError, "a bit of segment 3 has flipped"},
 	} {
 		got := describe(tt.topic, tt.partition)
