@@ -384,7 +384,7 @@ func (c *cluster) awaitSame(id msg.NodeID) {
 	a, _ := c.nodes[id].host.Partition(clusterPartition)
 	b, _ := c.nodes[l].host.Partition(clusterPartition)
 	c.eventually("the same producers", func() bool {
-		x, y := producersOf(t, a.View()), producersOf(t, b.View())
+		x, y := producersOf(c.t, a.View()), producersOf(c.t, b.View())
 		return len(x) > 0 && slices.Equal(x, y)
 	})
 }
