@@ -28,10 +28,11 @@ type agreed struct {
 }
 
 type shownBatch struct {
-	base  int64
-	count int32 // of offsets
-	sum   uint32
-	time  int64 // the greatest timestamp
+	base        int64
+	count       int32 // of offsets
+	sum         uint32
+	time        int64 // the greatest timestamp
+	leaderEpoch int32
 	// producer is the id of the producer that wrote the records.
 	producer int64
 	epoch    int16
@@ -103,7 +104,7 @@ func (k *committed) compare(at replicaOf, cur *cursor, b record.Batch) {
 		return
 	}
 	shown := shownBatch{b.BaseOffset(), int32(b.LastOffset() - b.BaseOffset() + 1), crc32.Checksum(b, castagnoli), b.MaxTimestamp(),
-		b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}
+		b.LeaderEpoch(), b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()}
 	if k.compacted[at.id.Topic] {
 		shown.sum, shown.time = 0, 0
 	}

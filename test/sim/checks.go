@@ -21,6 +21,7 @@ type checks struct {
 	refused      refused
 	images       images
 	reads        reads
+	resume       resume
 	terms        terms
 	votes        votes
 	available    available
@@ -46,6 +47,7 @@ func newChecks(c *Cluster) checks {
 	k.refused = refused{c, map[int64]error{}}
 	k.images = images{c, map[int64]uint64{}, map[msg.NodeID]*metadata.Image{}}
 	k.reads.cluster = c
+	k.resume = resume{c, map[msg.TopicPartition]int64{}}
 	k.terms.cluster = c
 	k.votes = votes{c, map[msg.TopicPartition][]shownAt{}, map[replicaOf]endAt{}}
 	k.available = available{c, map[*node]undisturbed{}, map[*pair]undisturbed{}, map[msg.TopicPartition]time.Duration{}}
@@ -146,6 +148,7 @@ func (c *Cluster) published(n *node, id msg.TopicPartition, v msg.View) {
 	c.checks.oneServes.saw(n, id, s)
 	c.checks.votes.saw(at, s)
 	c.checks.watermark.saw(at, s)
+	c.checks.resume.saw(id, s)
 	c.checks.committed.saw(at, v)
 	if c.txns != nil {
 		c.txns.stable(at, s)

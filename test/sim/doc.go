@@ -59,7 +59,7 @@
 //	                 of the product's own gateway, nats_guests.go those of clients
 //	producer.go      producers, producer_kafka.go those that use the Kafka API, stray.go those that never retry
 //	probe.go         single writes and reads, which find out whether a partition serves
-//	tail.go          consumers without a group
+//	tail.go          consumers without a group; check_resume.go has those that send their requests to any node, in every seed
 //	admin.go         administrators that change the cluster, churn.go those that create and delete topics all the time
 //	group.go         consumer groups; group_member.go, group_classic.go and group_consumer.go are their clients,
 //	                 group_faults.go their faults, group_book.go what can be observed of a group, group_ask.go what

@@ -38,6 +38,12 @@ type Plan struct {
 // Draw draws a plan for the given number of nodes, or for a random number if nodes is 0. Each seed has its own kinds of
 // faults and work, so that some seeds show what a common kind would hide (swarm testing).
 func Draw(seed uint64, nodes int, during time.Duration) *Plan {
+	p := drawPlan(seed, nodes, during)
+	p.Works = append(p.Works, resumeWork)
+	return p
+}
+
+func drawPlan(seed uint64, nodes int, during time.Duration) *Plan {
 	r := stream(seed, streamPlan)
 	sizes, production := []int{3, 3, 3, 3, 4, 5}, seed >= ProductionSeeds && seed < productionSeedsEnd || hasBursts(seed)
 	if production {

@@ -20,7 +20,8 @@ const trickleTopic = "trickle"
 
 // allWorks returns the works in the order in which they begin.
 func allWorks() []work {
-	return slices.Concat(works, txnWorks, tieredWorks, pointWorks, productionWorks, []work{keptWork})
+	return slices.Concat(works, txnWorks, tieredWorks, pointWorks, productionWorks, []work{keptWork,
+		{resumeWork, 0, true, func(c *Cluster) { c.checks.resume.begin() }}})
 }
 
 // works are those of ordinary seeds.
