@@ -676,7 +676,11 @@ type hangingStore struct {
 	release chan struct{}
 }
 
-func (hangingStore) ClosedLog(string, uint64) (*wal.ClosedLog, bool) {
+func (hangingStore) Files() StoreFiles { return closedLogFiles{} }
+
+type closedLogFiles struct{ StoreFiles }
+
+func (closedLogFiles) ClosedLog(string, uint64) (*wal.ClosedLog, bool) {
 	return &wal.ClosedLog{Term: 2, StartTerm: 1, End: 3, Size: 100}, true
 }
 

@@ -384,7 +384,8 @@ func (c *cluster) awaitSame(id msg.NodeID) {
 	a, _ := c.nodes[id].host.Partition(clusterPartition)
 	b, _ := c.nodes[l].host.Partition(clusterPartition)
 	c.eventually("the same producers", func() bool {
-		x, y := producersOf(c.t, a.View()), producersOf(c.t, b.View())
+		x, _ := a.View().Producers() // none while the log is being replaced
+		y, _ := b.View().Producers()
 		return len(x) > 0 && slices.Equal(x, y)
 	})
 }
