@@ -694,7 +694,8 @@ func TestIdlePartitionThatDoesNotOpenInTimeReturnsErrors(t *testing.T) {
 		store := hangingStore{&faultyStore{}, make(chan struct{})}
 		n := &node{t: t, sys: actors.NewSystem(actors.Options{Node: 1, Log: zerolog.Nop(), Dispatcher: goroutinePerStep{}}),
 			watch: leaders.NewWatch(clock.System())}
-		n.host = NewHost(HostOptions{System: n.sys, Node: 1, Log: zerolog.Nop(), LeadershipChanged: n.leadershipChanged, IdleAfter: time.Hour})
+		n.host = NewHost(HostOptions{System: n.sys, Node: 1, Log: zerolog.Nop(), LeadershipChanged: n.leadershipChanged,
+			IdleAfter: time.Hour})
 		n.host.store = store
 		v := n.lead(0).View()
 		_, _, epochErr := v.EndOffsetForEpoch(1)

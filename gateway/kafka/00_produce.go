@@ -157,7 +157,7 @@ func (p *produceRequest) validate(req *kmsg.ProduceRequest) {
 			}
 			p.validatePartition(image, topic, &requested.Partitions[j], out, now)
 			if out.ErrorCode != 0 {
-				p.noteUnposted(msg.TopicPartition{Topic: topic.ID, Partition: out.Partition}, requested.Partitions[j].Records, out.ErrorCode)
+				p.noteUnposted(topic.ID, &requested.Partitions[j], out.ErrorCode)
 			}
 		}
 	}

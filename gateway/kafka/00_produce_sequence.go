@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/validate"
@@ -123,8 +124,10 @@ func (p *produceRequest) excuseGap(b *producedBatch, refusal *validate.Refusal) 
 }
 
 // noteUnposted records a batch that validatePartition has rejected.
-func (p *produceRequest) noteUnposted(partition msg.TopicPartition, records []byte, code int16) {
-	if b, _, err := record.Next(records); err == nil && code != kerr.UnknownTopicOrPartition.Code { // the map has only real partitions
-		p.rejected().note(p.number, partition, b, kerr.TypedErrorForCode(code))
+func (p *produceRequest) noteUnposted(topic msg.TopicID, requested *kmsg.ProduceRequestTopicPartition, code int16) {
+	b, _, err := record.Next(requested.Records)
+	if err != nil || code == kerr.UnknownTopicOrPartition.Code { // only partitions that exist bound the map
+		return
 	}
+	p.rejected().note(p.number, msg.TopicPartition{Topic: topic, Partition: requested.Partition}, b, kerr.TypedErrorForCode(code))
 }

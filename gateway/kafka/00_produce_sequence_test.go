@@ -20,7 +20,8 @@ type producerStep struct {
 
 func TestGapBehindARejectedBatchGetsItsRetriableError(t *testing.T) {
 	notLeader, gap, tooFew := kerr.NotLeaderForPartition, kerr.OutOfOrderSequenceNumber, kerr.NotEnoughReplicas
-	stored, lapsed, other := producerStep{7, 0, false, nil, nil}, producerStep{7, 1, true, nil, notLeader}, producerStep{8, 0, false, nil, nil}
+	stored, other := producerStep{7, 0, false, nil, nil}, producerStep{8, 0, false, nil, nil}
+	lapsed := producerStep{7, 1, true, nil, notLeader}
 	for name, steps := range map[string][]producerStep{
 		"rejected by the gateway":         {stored, lapsed, {7, 2, false, gap, notLeader}, {7, 3, false, gap, notLeader}},
 		"rejected by the partition":       {stored, {7, 1, false, tooFew, tooFew}, {7, 2, false, gap, tooFew}},

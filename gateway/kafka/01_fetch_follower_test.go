@@ -81,7 +81,8 @@ func TestFollowerThatLacksAnOffsetWaitsAndThenNamesTheLeader(t *testing.T) {
 	waitFor(t, "the fetch to wait", func() bool { return p.waiterCount() > 0 })
 	p.update(func(p *fakePartition) { p.appendLocked(newBatch("b", "c")) })
 	_, body := c.receive()
-	if got := onlyFetched(t, decodeReply[*kmsg.FetchResponse](t, req, body)); got.PreferredReadReplica != -1 || len(got.RecordBatches) == 0 {
+	got := onlyFetched(t, decodeReply[*kmsg.FetchResponse](t, req, body))
+	if got.PreferredReadReplica != -1 || len(got.RecordBatches) == 0 {
 		t.Errorf("after the follower has caught up: got %+v, want its records", got)
 	}
 }

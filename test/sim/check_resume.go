@@ -102,17 +102,16 @@ func (k *resume) validate(s *script) {
 	if !found || !known || at.epoch < 0 {
 		return
 	}
-	n := s.anyNode()
-	response, _ := s.call(n, &kmsg.OffsetForLeaderEpochRequest{Version: 4, ReplicaID: -1, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{{
-		Topic:      t.Name,
-		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{Partition: at.id.Partition, CurrentLeaderEpoch: -1, LeaderEpoch: at.epoch}},
-	}}}).(*kmsg.OffsetForLeaderEpochResponse)
+	n, q := s.anyNode(), &kmsg.OffsetForLeaderEpochRequest{Version: 4, ReplicaID: -1}
+	q.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: t.Name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{
+		{Partition: at.id.Partition, CurrentLeaderEpoch: -1, LeaderEpoch: at.epoch}}}}
+	response, _ := s.call(n, q).(*kmsg.OffsetForLeaderEpochResponse)
 	if response == nil || k.isExcused(at) {
 		return
 	}
 	if got := response.Topics[0].Partitions[0]; got.ErrorCode == 0 && got.EndOffset < at.offset {
-		k.cluster.violated("resume", "node %d: the records before offset %d were acknowledged in epoch %d, which is said to end at %d, by %s",
-			n.id, at.offset, at.epoch, got.EndOffset, k.cluster.describe(at.id))
+		k.cluster.violated("resume", "node %d: the records before offset %d were acknowledged in epoch %d, which is said to end at %d, "+
+			"by %s", n.id, at.offset, at.epoch, got.EndOffset, k.cluster.describe(at.id))
 	}
 }
 
