@@ -9,5 +9,7 @@
 //		…
 //	}
 //
+// A pause holds back only one connection, so reads also return no records while the account is overdrawn (Consume).
+//
 // While the cluster has no quota, a charge costs one atomic load.
 package quota

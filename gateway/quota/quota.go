@@ -99,6 +99,22 @@ func (q *Quotas) Reserve(c *auth.Client, kind Kind, amount float64) time.Duratio
 	return q.charge(c, kind, amount, true)
 }
 
+// Consume charges records that are about to be sent, which may be none. While the account is overdrawn, it charges nothing and returns a
+// *Throttled, and the caller must not send them. A check before a read is not enough, since one record wakes many reads.
+func (q *Quotas) Consume(c *auth.Client, bytes int) error {
+	if pause := q.Reserve(c, Consumed, float64(bytes)); pause > 0 {
+		return &Throttled{Quota: "consumer_byte_rate", Pause: pause}
+	}
+	return nil
+}
+
+// Refund takes back an amount that was charged in advance.
+func (q *Quotas) Refund(c *auth.Client, kind Kind, amount float64) {
+	if q.Active() && c != nil {
+		q.charge(c, kind, -amount, false)
+	}
+}
+
 func (q *Quotas) charge(c *auth.Client, kind Kind, amount float64, strict bool) time.Duration {
 	l := q.limits.Load()
 	if l == nil {

@@ -85,6 +85,7 @@ func (f *Fetched) First() (timestamp int64, found bool) {
 // batches, it reads them again within the reservation in ctx. It calls check before it passes on records, and returns its error.
 func (f *Fetched) Visit(ctx context.Context, from int64, check func() error, visit func(*Record) bool) error {
 	if needs := f.Needs; needs > 0 {
+		f.request.Unmetered = true // the first read has paid
 		release := func() {}
 		defer func() { release() }()
 		if err := f.fetch(ctx, func(ctx context.Context) { release = f.readWithin(ctx, needs) }); err != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/quota"
 )
 
 // responseTimeout is how much longer than its wait a read from another node may take, and lookupTimeout how long a lookup may.
@@ -25,7 +24,7 @@ type operation struct {
 	client *auth.Client
 	q      Request
 	until  time.Time
-	// charged means that the client's quota is charged for the batches.
+	// charged means that the read is authorized here, and charged to the client's quota unless it is Unmetered.
 	charged bool
 	// known means that this node knew the topic when the read began. One that serves another node may be behind that one.
 	known bool
@@ -80,8 +79,8 @@ func (o *operation) admit() error {
 		if err := q.rule().Check(r.o.Authority, o.client, q.Topic); err != nil {
 			return err
 		}
-		if pause := r.o.Quotas.Pause(o.client, quota.Consumed); pause > 0 {
-			return &quota.Throttled{Quota: "consumer_byte_rate", Pause: pause}
+		if err := o.consume(0); err != nil {
+			return err
 		}
 	}
 	topic, ok := r.o.Image().Topic(q.Topic)
@@ -273,8 +272,19 @@ func (o *operation) finish(m *memory, result Result) {
 	if o.known {
 		result.Err = o.reader.Explain(&o.q, result.Err)
 	}
-	if m.attach(&result); o.charged {
-		o.reader.o.Quotas.Charge(o.client, quota.Consumed, float64(result.Batches.Bytes))
+	if size := result.Size(); size > 0 {
+		if err := o.consume(size); err != nil {
+			result.fail(err)
+		}
 	}
+	m.attach(&result)
 	o.done(result)
+}
+
+// consume charges the client's quota, or fails if that is overdrawn.
+func (o *operation) consume(bytes int) error {
+	if !o.charged || o.q.Unmetered {
+		return nil
+	}
+	return o.reader.o.Quotas.Consume(o.client, bytes)
 }

@@ -87,6 +87,9 @@ var (
 // Closing is closed by Close.
 func (r *Reader) Closing() <-chan struct{} { return r.closing }
 
+// Quotas returns those that the caller of an Unmetered read charges.
+func (r *Reader) Quotas() *quota.Quotas { return r.o.Quotas }
+
 // Close ends all waits with an error, and lets later ones fail.
 func (r *Reader) Close() {
 	r.mu.Lock()

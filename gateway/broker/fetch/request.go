@@ -43,6 +43,8 @@ type Request struct {
 
 	// Admitted is set by callers that authorize the read and charge its quota themselves, as what they send is not the batches.
 	Admitted Admission
+	// Unmetered is set by callers that only charge the quota themselves, such as for several reads together.
+	Unmetered bool
 	// Lent, if it is set, provides the memory for a large frame and for the batches of Read, instead of the principal's share. The
 	// lender releases it.
 	Lent msg.FrameMemory
@@ -109,6 +111,9 @@ type Result struct {
 	// Time is the base timestamp of the first batch of Read, also with Needs.
 	Time int64
 }
+
+// Size returns the bytes of the batches, also if they have to be read again.
+func (r *Result) Size() int { return max(r.Batches.Bytes, r.Needs) }
 
 // RunBytes is the maximum size of a run of batches, which becomes one message for a NATS client. The NATS server reads up to 64 KiB at
 // a time and copies messages that it has not read completely, which would be every large one.

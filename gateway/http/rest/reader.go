@@ -173,6 +173,7 @@ func (r *reader) follow(index int, wait time.Duration) {
 			began := r.q.api.o.Clock.Now()
 			f := r.fetch(index, next, wait)
 			if r.patient {
+				f = r.pay(f, next)
 				r.failures[index].Store(model.ErrorOf(f.err))
 			}
 			_, found := f.First()
@@ -244,7 +245,7 @@ func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
 	at := r.places[index]
 	ask := fetch.NewRequest(at.Topic, at.Partition, &model.FetchRequest{Start: r.start, TopicID: r.topicIDs[at.Topic], MaxBytes: fetchBytes,
 		WaitMillis: int(wait.Milliseconds()), Isolation: r.isolation})
-	ask.InRack, ask.Patience = true, r.wait
+	ask.InRack, ask.Patience, ask.Unmetered = true, r.wait, true
 	if next >= 0 {
 		ask.Start = model.Start{Offset: &next}
 	}
@@ -303,6 +304,9 @@ func (r *reader) gather() error {
 // collect returns the next records, as take does. If there are none, it waits for the first.
 func (r *reader) collect(wait time.Duration, limit, maxBytes int) (fetch.Records, error) {
 	r.wait = wait
+	if err := r.consume(0); err != nil {
+		return nil, err
+	}
 	if err := r.gather(); err != nil {
 		return nil, err
 	}
@@ -322,6 +326,9 @@ func (r *reader) collect(wait time.Duration, limit, maxBytes int) (fetch.Records
 		case <-r.ctx.Done():
 			return nil, r.ctx.Err()
 		}
+	}
+	if err := r.payForPending(); err != nil {
+		return nil, err
 	}
 	return r.take(limit, maxBytes), nil
 }
