@@ -10,6 +10,7 @@
 //	dispatch.go       passes a request to its member's session, which it opens for the first pull or push
 //	session.go        one actor per member. It executes what gateway/broker/member decides
 //	session_fetch.go  reads partitions of this node from their views, and others from their leaders
+//	session_quota.go  the quota of its client
 //	coordinator.go    heartbeats and retries; commits.go keeps a retried commit from undoing a later one
 //	offsets.go        commits, and the requests without a session
 //	rights.go         what each request needs, and the end of what a client may no longer do

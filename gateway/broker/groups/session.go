@@ -16,7 +16,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/quota"
 )
 
 // session is the actor that runs one member.Member.
@@ -54,7 +53,10 @@ type session struct {
 	timerAt time.Time // when timer fires; zero if it is not set
 	// waiting are the fetches that wait, at most one per partition.
 	waiting map[msg.TopicPartition]*waiting
-	step    expand.Step
+	// heldBack has the sizes of the results that the quota did not allow, and prepaid what is charged and not delivered yet.
+	heldBack map[msg.TopicPartition]int
+	prepaid  int
+	step     expand.Step
 	// large decodes a batch for the fetch with largeToken, or is nil. It holds its memory until largeEnded is closed.
 	large      *expand.Large
 	largeToken int64
@@ -72,7 +74,7 @@ func newSession(g *Groups, key memberKey, from *Caller, out Output) *session {
 func (s *session) reset() actors.Actor {
 	s.member = nil
 	s.sender, s.paced = s.out.NewSender(), false
-	s.waiting = map[msg.TopicPartition]*waiting{}
+	s.waiting, s.heldBack = map[msg.TopicPartition]*waiting{}, map[msg.TopicPartition]int{}
 	s.timer, s.timerAt = nil, time.Time{}
 	return s
 }
@@ -139,6 +141,7 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 		}
 	case *fetchedElsewhere:
 		if s.endWait(m.waiting) {
+			s.holdBack(m)
 			s.receive(now, m.waiting.fetch, &m.Result)
 		} else {
 			m.Release()
@@ -278,7 +281,7 @@ func (s *session) execute(now time.Time, e member.Effect) {
 		s.decodeLarge(now, e)
 	case member.Deliver:
 		s.g.delivered.Add(1)
-		s.g.o.Quotas.Charge(s.from.Client, quota.Consumed, float64(s.sender.Send(e, s.paced)))
+		s.charge(s.sender.Send(e, s.paced))
 	case member.SendStatus:
 		s.out.Respond(e.Subject, e.Kind, &e.Status, e.Status.Error)
 	case member.AnswerSeek:

@@ -12,16 +12,14 @@ import (
 	"github.com/troupe/troupe/gateway/quota"
 )
 
-// maxThrottle is after how long a throttled member tries again, even if its client must pause for longer: the quota may have
-// been raised.
-const maxThrottle = time.Second
-
 // waiting is a fetch that waits for records of a local partition, or for a leader on another node.
 type waiting struct {
 	fetch *member.Fetch
 	// cancel is set for another node, and alarm for this one.
 	cancel func()
 	alarm  msg.Alarm
+	// prepaid means that the quota does not hold back the result.
+	prepaid bool
 }
 
 // stop ends the wait. A message that is on its way may still arrive.
@@ -66,9 +64,8 @@ func (s *session) admit(f *member.Fetch) (fetch.Request, error) {
 		return q, err
 	}
 	if quotas := s.g.o.Quotas; quotas.Active() && q.MaxBytes > 0 {
-		if pause := quotas.Pause(s.from.Client, quota.Consumed); pause > 0 {
-			s.g.o.Activity.Caller(s.from.Client, s.latestReply).Throttled(s.g.o.Clock.Now(), pause)
-			return q, member.Throttled(min(pause, maxThrottle))
+		if err := s.checkQuota(); err != nil {
+			return q, err
 		}
 		q.MaxBytes = max(quotas.AtOnce(s.from.Client, quota.Consumed, q.MaxBytes), 1)
 	}
@@ -153,7 +150,7 @@ func (e *fetchedElsewhere) Refuse(error) { e.Release() }
 
 // fetchElsewhere reads in the background: from a partition's leader on another node, or from object storage.
 func (s *session) fetchElsewhere(now time.Time, f *member.Fetch, q fetch.Request) {
-	w := &waiting{fetch: f}
+	w := &waiting{fetch: f, prepaid: s.prepayHeldBack(f)}
 	w.cancel = s.g.o.Reader.Read(s.acting.checked(), q, func(result fetch.Result) {
 		if s.ref.Post(&fetchedElsewhere{result, w}) != nil {
 			result.Release()
@@ -176,6 +173,7 @@ func (largeDecoded) Bytes() int { return 0 }
 // decodeLarge executes member.DecodeLarge.
 func (s *session) decodeLarge(now time.Time, e member.DecodeLarge) {
 	s.endLarge()
+	s.prepay(len(e.Batch)) // other members begin to decode meanwhile
 	ended := make(chan struct{})
 	s.largeToken, s.largeEnded = e.Token, ended
 	s.large = s.g.o.Decoder.Go(s.from.principal(), nil, e.Batch, func(l *expand.Large) {
