@@ -61,7 +61,7 @@ func (s *Server) shareFetch(c *conn.Call, req *kmsg.ShareFetchRequest) {
 	q := &x.request
 	if q.MaxRecords = int(req.MaxRecords); q.MaxRecords > 0 && !q.Leave {
 		q.Partitions = x.permitted(partitions)
-		q.WholeBatches, q.Memory = req.ShareAcquireMode == batchOptimized, &a.memory
+		q.WholeBatches, q.Payer, q.Memory = req.ShareAcquireMode == batchOptimized, c.Client(), &a.memory
 		q.MaxBytes = s.Quotas.AtOnce(c.Client(), quota.Consumed, min(int(req.MaxBytes), s.Limits.FetchMaxBytes))
 		if q.Wait = min(requestTimeout(req.MaxWaitMillis), share.MaxTakeWait); len(x.failures) > 0 {
 			q.Wait = 0
@@ -148,5 +148,6 @@ func (a *shareFetchAnswer) finish(x *shareExchange, r *share.Response) {
 		a.NodeEndpoints = append(a.NodeEndpoints,
 			kmsg.ShareFetchResponseNodeEndpoint{NodeID: n.node.ID, Host: n.at.Host, Port: n.at.Port, Rack: rackOf(n.node)})
 	}
+	x.call.Throttle(x.Quotas.Pause(x.request.Payer, quota.Consumed))
 	x.call.Finish(a)
 }

@@ -21,8 +21,6 @@ func (m meter) Pause(c *conn.Call, a conn.Answer, took time.Duration) time.Durat
 	client, pause := c.Client(), time.Duration(0)
 	if fetched, ok := a.(*fetchAnswer); ok {
 		pause = m.Charge(client, quota.Consumed, float64(fetched.bytes))
-	} else if acquired, ok := a.(*shareFetchAnswer); ok {
-		pause = m.Charge(client, quota.Consumed, float64(acquired.bytes))
 	}
 	if req, ok := c.Request.(*kmsg.ProduceRequest); ok {
 		pause = m.Charge(client, quota.Produced, float64(c.Size()))

@@ -388,6 +388,46 @@ func keyOrderCanBeTurnedOn(s shop) {
 	s.take(m, 10, "1:2")
 }
 
+// Each member has a connection of its own, which no earlier response has paused.
+func TestShareFetchAcquiresNothingWhileTheQuotaIsOverdrawn(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.Set("offsets.topic.num.partitions", "1"))
+	s := shop{t, c, connectKafka(t, c), "jobs"}
+	alterQuota := func(op kadm.AlterClientQuotaOp) {
+		op.Key = "consumer_byte_rate"
+		altered, err := kadm.NewClient(s.kafka).AlterClientQuotas(t.Context(),
+			[]kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user"}}, Ops: []kadm.AlterClientQuotaOp{op}}})
+		must(t, err)
+		must(t, altered[0].Err)
+	}
+	alterQuota(kadm.AlterClientQuotaOp{Value: 1})
+	s.open(nil)
+	const members = 5
+	acquired := make(chan int, members)
+	for i := range members {
+		m := s.member(fmt.Sprint(i))
+		s.take(m, 1, "")
+		go func() {
+			jobs, _, err := m.fetch(1, patience/2)
+			if err != nil {
+				t.Error(err)
+			}
+			acquired <- len(jobs)
+		}()
+	}
+	s.publish(numbered(2 * members)...)
+	total := 0
+	for range members {
+		total += <-acquired
+	}
+	if total != 1 {
+		t.Errorf("the waiting members: got %d records, want 1", total)
+	}
+	s.take(s.member("late"), 1, "")
+	alterQuota(kadm.AlterClientQuotaOp{Remove: true})
+	s.take(s.member("free"), 1, "1:1")
+}
+
 func TestQueueContinuesInAClosedPartitionAfterARestart(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.Set("offsets.topic.num.partitions", "1"))

@@ -6,11 +6,12 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/quota"
 )
 
 // beginFetch acquires records for a request, or lets it wait for them.
 func (a *actor) beginFetch(c *call) {
-	if c.MaxRecords <= 0 || c.Leave || a.isClosed() {
+	if c.MaxRecords <= 0 || c.Leave || a.isClosed() || a.isThrottled(c) {
 		a.endFetch(c)
 		return
 	}
@@ -48,6 +49,8 @@ func (a *actor) beginFetch(c *call) {
 		a.late = append(a.late, c)
 	}
 }
+
+func (a *actor) isThrottled(c *call) bool { return a.o.Quotas.Pause(c.Payer, quota.Consumed) > 0 }
 
 func (a *actor) partitionsOf(c *call) []msg.TopicPartition {
 	ids := slices.Clip(c.Partitions)
@@ -104,6 +107,10 @@ func (a *actor) serveWaiters(p *partition) {
 		if !c.waits || !p.isReadyFor(c) {
 			continue
 		}
+		if a.isThrottled(c) {
+			a.endFetch(c)
+			continue
+		}
 		more := a.acquire(p, c, p.waiting)
 		if len(c.response.Deliveries) > 0 {
 			a.endFetch(c)
@@ -133,7 +140,9 @@ func (a *actor) acquire(p *partition, c *call, waiting int) (more bool) {
 	out := gatherer{actor: a, partition: p, view: view, call: c}
 	d.Unread = max(0, p.seen-p.queue.Next())
 	if ranges := p.queue.Acquire(d, a.now, out.check); ranges != nil {
-		c.response.Deliveries = append(c.response.Deliveries, Delivery{Partition: p.id, Ranges: ranges, Batches: out.batches()})
+		delivery := Delivery{Partition: p.id, Ranges: ranges, Batches: out.batches()}
+		a.o.Quotas.Charge(c.Payer, quota.Consumed, float64(delivery.bytes()))
+		c.response.Deliveries = append(c.response.Deliveries, delivery)
 		c.locked, c.expires, c.response.Lock = append(c.locked, p), a.now.Add(a.config.Lock), a.config.Lock
 		a.wake(p.queue.Deadline())
 	} else if err = errors.Join(err, out.err); err != nil && !errors.Is(err, errLater) {

@@ -36,6 +36,8 @@ type Request struct {
 	// MaxBytes may be exceeded by the first batch.
 	MaxBytes int           `json:"maxBytes,omitempty"`
 	Wait     time.Duration `json:"wait,omitempty"`
+	// Payer, unless it is nil, is charged for the batches, and acquires nothing while its quota is overdrawn.
+	Payer *auth.Client `json:"-"`
 	// Memory grows by the batches of the response. It may be nil.
 	Memory *budget.Reservation `json:"-"`
 }
@@ -91,9 +93,14 @@ type Delivery struct {
 // Bytes returns the size of all batches.
 func (r *Response) Bytes() (n int) {
 	for i := range r.Deliveries {
-		for _, b := range r.Deliveries[i].Batches {
-			n += len(b)
-		}
+		n += r.Deliveries[i].bytes()
+	}
+	return n
+}
+
+func (d *Delivery) bytes() (n int) {
+	for _, b := range d.Batches {
+		n += len(b)
 	}
 	return n
 }

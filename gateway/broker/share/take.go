@@ -15,7 +15,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/quota"
 )
 
 const (
@@ -69,10 +68,8 @@ func (t *Taken) Return() {
 func (s *Shares) Take(q Take, done func(*Taken, error)) (cancel func()) {
 	t := &taking{Shares: s, q: q, done: done, slot: s.busy.For(auth.PrincipalOf(q.Client)), legs: map[msg.NodeID]*Request{},
 		rest: map[msg.NodeID]time.Time{}, deadline: s.o.Clock.Now().Add(q.Wait), turn: s.turn.Add(1)}
-	err := cmp.Or(s.check(q.Worker, q.Topics...), q.check())
-	if pause := s.o.Quotas.Pause(q.Client, quota.Consumed); err == nil && pause > 0 {
-		err = &quota.Throttled{Quota: "consumer_byte_rate", Pause: pause}
-	} else if err == nil && !t.slot.TryGrow(1) {
+	err := cmp.Or(s.check(q.Worker, q.Topics...), q.check(), s.o.Quotas.Consume(q.Client, 0))
+	if err == nil && !t.slot.TryGrow(1) {
 		err = errBusy
 	}
 	if err != nil {
@@ -142,7 +139,7 @@ func (t *taking) step(f func()) {
 func (t *taking) advance() {
 	now := t.o.Clock.Now()
 	nodes, err := t.leaders()
-	if err = cmp.Or(t.recheck(), err); err != nil {
+	if err = cmp.Or(t.recheck(), err, t.o.Quotas.Consume(t.q.Client, 0)); err != nil {
 		t.finish(nil, err)
 		return
 	}
@@ -222,7 +219,7 @@ func (t *taking) begin(node msg.NodeID, wait time.Duration) {
 	q.ID, q.MaxRecords, q.MaxBytes, q.Wait = t.lastID.Add(1)<<16|uint64(uint16(t.o.Node)), t.q.MaxRecords, cmp.Or(t.q.MaxBytes, 1<<20), wait
 	q.Topics = slices.SortedFunc(maps.Keys(t.names), func(a, b msg.TopicID) int { return slices.Compare(a[:], b[:]) })
 	memory, names := t.transit.For(q.Principal), t.names
-	q.Memory, t.legs[node], t.rest[node] = &memory, q, time.Time{}
+	q.Payer, q.Memory, t.legs[node], t.rest[node] = t.q.Client, &memory, q, time.Time{}
 	if wait > 0 {
 		t.rest[node] = t.o.Clock.Now().Add(hedgeDelay)
 	}
@@ -248,9 +245,12 @@ func (t *taking) receive(node msg.NodeID, q *Request, names map[msg.TopicID]stri
 			t.sendAcks(undo, func([]Acked) {}) // if that fails, the locks expire
 		}
 	}
+	wanted := taken.Deliveries != nil && !t.finished && t.recheck() == nil
+	if wanted && node != t.o.Node { // another node knows nothing of the quota here
+		wanted = t.o.Quotas.Consume(t.q.Client, r.Bytes()) == nil
+	}
 	switch {
-	case taken.Deliveries != nil && !t.finished && t.recheck() == nil:
-		t.o.Quotas.Charge(t.q.Client, quota.Consumed, float64(r.Bytes()))
+	case wanted:
 		t.finish(taken, nil)
 		return
 	case taken.Deliveries != nil:

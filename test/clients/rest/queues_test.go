@@ -34,7 +34,8 @@ type queues struct {
 
 func TestWorkersOnThreeNodes(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Room(0), cluster.Users(map[string]string{"ops": "secret", "ann": "secret"}), cluster.SuperUsers("ops"),
+	users := map[string]string{"ops": "secret", "ann": "secret", "greedy": "secret"}
+	c := cluster.Start(t, cluster.Room(0), cluster.Users(users), cluster.SuperUsers("ops", "greedy"),
 		cluster.Set("offsets.topic.num.partitions", "1"), cluster.Set("group.share.record.lock.duration.ms", "60000"),
 		cluster.Set("balancer.enable", "false")) // after a move, a pending dead letter waits for the next take
 	for name, test := range map[string]func(queues){
@@ -44,6 +45,7 @@ func TestWorkersOnThreeNodes(t *testing.T) {
 		"permissions are needed while waiting":     workersNeedPermissionsWhileTheyWait,
 		"a job for a client that has gone returns": jobForAClientThatHasGoneIsReturned,
 		"all protocols share a group":              allProtocolsShareAGroup,
+		"a quota holds back waiting takes":         quotaHoldsBackWaitingTakes,
 	} {
 		t.Run(name, func(t *testing.T) { test(queues{t, c}) })
 	}
