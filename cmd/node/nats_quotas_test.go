@@ -2,8 +2,10 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -172,6 +174,39 @@ func TestNATSConsumerPausesWhenItsQuotaIsUsedUp(t *testing.T) {
 		}
 		if got != records {
 			c.Errorf("%d records were delivered, want %d", got, records)
+		}
+	})
+}
+
+// The fetches share their reply subject, as those of a client with a single inbox do.
+func TestWaitingNATSFetchesGetNothingOnceTheQuotaIsOverdrawn(t *testing.T) {
+	t.Parallel()
+	withQuotaClients(t, func(c quotaClients) {
+		c.setQuota("consumer_byte_rate", tiny, c.of...)
+		const body = `{"offset":0,"wait_ms":60000}`
+		subjects := []string{protocol.FetchSubject("orders", 0), protocol.LeaderFetchSubject("orders", 0)}
+		c.await("the partition has a leader", func() bool {
+			failure, _ := c.request(c.greedy, subjects[0], `{"offset":0}`)
+			return failure == ""
+		})
+		answers := c.send(c.greedy, subjects[0], body)
+		for _, subject := range subjects {
+			if err := c.greedy.PublishRequest(subject, answers.Subject, []byte(body)); err != nil {
+				c.Fatal(err)
+			}
+		}
+		c.await("the fetches wait", func() bool { return c.node.gateways.broker.Load().Reader().Waiting() == 3 })
+		c.request(c.greedy, "troupe.orders", strings.Repeat("x", recordSize))
+		var got []string
+		for range 4 {
+			m, err := answers.NextMsg(patience)
+			if err != nil {
+				c.Fatalf("got %q, and then %v", got, err)
+			}
+			got = append(got, cmp.Or(m.Header.Get(protocol.ErrorName), m.Header.Get(protocol.StatusHeader), "record"))
+		}
+		if want := []string{"record", "end", "THROTTLING_QUOTA_EXCEEDED", "THROTTLING_QUOTA_EXCEEDED"}; !slices.Equal(got, want) {
+			c.Errorf("got %q, want %q", got, want)
 		}
 	})
 }

@@ -69,8 +69,13 @@ type account struct {
 	reply      []byte
 	received   bool
 	named      bool
+	// fetches counts those that have got a number.
+	fetches uint64
 
-	readable readable // belongs to the reading goroutine of the relay
+	// These belong to the reading goroutine of the relay. answering has the numbered fetches whose records have begun to arrive, with the
+	// pause for which they are held back, or 0.
+	readable  readable
+	answering map[string]time.Duration
 }
 
 // inboxToken returns the token that identifies an account in subjects. It stays the same when the principal comes back, so

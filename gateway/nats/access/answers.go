@@ -33,6 +33,13 @@ func (a *API) receiveAnswer(m *wire.Message) {
 		return
 	}
 	topic := topicOf(m)
+	if bytes.HasPrefix(subject, []byte(fetchToken)) {
+		var number []byte
+		number, subject, _ = bytes.Cut(subject, []byte("."))
+		if acc.holdsBack(number, subject, topic != nil) {
+			return
+		}
+	}
 	if topic != nil && !acc.reads(topic) {
 		kind := protocol.StatusEnd
 		if bytes.HasPrefix(subject, []byte("deliver.")) {

@@ -79,6 +79,9 @@ func (acc *account) receive(m *wire.Message) {
 		return
 	}
 	m.Reply = acc.replySubject(m.Reply, g.records && acc.namesPublisher(m.Header))
+	if g.fetch {
+		m.Reply = acc.numberFetch(m.Reply)
+	}
 	g.pass(acc, m)
 }
 

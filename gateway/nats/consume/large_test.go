@@ -9,10 +9,12 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -117,5 +119,27 @@ func TestEmptyHeadersAreOmittedWithoutBeingEncoded(t *testing.T) {
 	h := make([]byte, 0, 1<<10)
 	if allocations := testing.AllocsPerRun(50, func() { o.appendHeader(h) }); allocations > 1 {
 		t.Errorf("got %v allocations, want none for the headers", allocations)
+	}
+}
+
+func TestLargeBatchCountsTowardsTheQuotaWhileItIsDecoded(t *testing.T) {
+	w := newTestNode(t)
+	batch, err := largeKeyBatch()
+	draft := metadata.Empty().Draft()
+	limit := metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: msg.ConsumerByteRate, Value: float64(len(batch) / 20)}
+	if err := errors.Join(err, draft.Apply(limit)); err != nil {
+		t.Fatal(err)
+	}
+	w.quotas.Apply(draft.Image())
+	release := w.exhaustMemory()
+	w.partition.append(append(record.Batch{}, batch...))
+	first := w.send(protocol.FetchSubject("t", 0), `{"offset":1}`)
+	w.await("the read waits for memory", func() bool { return w.api.o.Expansion.Waiting() == 1 })
+	during := w.quotas.Pause(Anonymous, quota.Consumed)
+	release()
+	for w.next(first).Header.Get(protocol.StatusHeader) == "" {
+	}
+	if after := w.quotas.Pause(Anonymous, quota.Consumed); during == 0 || after != 0 {
+		t.Errorf("got a pause of %v while the batch is decoded and %v after two small messages, want one and none", during, after)
 	}
 }

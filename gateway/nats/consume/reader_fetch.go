@@ -150,15 +150,20 @@ func (r *reader) beginStep(of auth.Principal) member.Decoding {
 
 // sendLarge sends the records of a batch in the background, and then the status.
 func (r *reader) sendLarge(q *fetchRequest, b record.Batch, limit int, o outgoing, s *model.FetchStatus) (passedOn bool, err error) {
+	// The batch is charged until it is known what was sent of it, or else all fetches that one record wakes would find the quota unused.
+	quotas, deposit := r.c.o.Quotas, float64(len(b))
+	quotas.Charge(q.client(), quota.Consumed, deposit)
 	l := r.c.o.Broker.Decoder().Go(q.principal(), func() error { return r.check(q) }, b, func(l *expand.Large) {
 		out := sender{conn: q.conn}
 		var err error
 		s.Messages, s.Next, err = r.c.sendLarge(l, &out, s.Next, limit, o, q.reply)
-		out.charge(r.c.o.Quotas, q.client())
+		out.charge(quotas, q.client())
+		quotas.Refund(q.client(), quota.Consumed, deposit)
 		s.Error = model.ErrorOf(err)
 		q.end(s)
 	})
 	if l == nil {
+		quotas.Refund(q.client(), quota.Consumed, deposit)
 		return false, fetch.ErrNoMemory
 	}
 	return true, nil

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/server"
+	"github.com/troupe/troupe/gateway/quota"
 )
 
 // patience is the time limit for expected events.
@@ -27,6 +28,7 @@ const patience = 20 * time.Second
 // testNode is a node's API on a NATS server, with a fake coordinator and a virtual clock.
 type testNode struct {
 	*testing.T
+	quotas *quota.Quotas
 	clock  *clock.Virtual
 	api    *Consumers
 	conn   *nats.Conn
@@ -51,6 +53,7 @@ func newTestNode(t *testing.T) *testNode {
 		t.Fatal(err)
 	}
 	image, memory := imageOf(t), budget.New(256<<20)
+	w.quotas = quota.New(w.clock, nil)
 	w.broker = broker.New(broker.Options{
 		Node: 1, Image: func() *metadata.Image { return image }, Directory: w.partition, At: system.At, System: system,
 		TellMembers: func([]byte) {}, PreviousReader: w.elsewhere, Memory: memory, Clock: w.clock, Log: zerolog.Nop(),
@@ -60,7 +63,7 @@ func newTestNode(t *testing.T) *testNode {
 		Image:     func() *metadata.Image { return image },
 		Directory: w.partition,
 		InUse:     func() []msg.TopicPartition { return []msg.TopicPartition{{Topic: testTopic}} }, System: system, Clock: w.clock,
-		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory,
+		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory, Quotas: w.quotas,
 	})
 	if err != nil {
 		t.Fatal(err)
