@@ -16,4 +16,5 @@
 //	queues.go, queue_acks.go        workers of share groups take jobs, and acknowledge them
 //	republish.go                    publishes events in the shape in which they were read
 //	take.go, deliver.go             choose the records of a response, and write those of a consumer
+//	quotas.go                       charges what a response or a stream reads
 package rest
