@@ -39,7 +39,7 @@ func (s *session) prepayHeldBack(f *member.Fetch) bool {
 		return false
 	}
 	delete(s.heldBack, f.Partition)
-	s.prepay(size)
+	s.prepay(min(size, f.MaxBytes)) // the member may want only a part of a large batch
 	return true
 }
 
