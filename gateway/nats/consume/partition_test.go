@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -23,6 +25,7 @@ type fakePartition struct {
 	moved   bool         // another node leads it
 	leader  msg.NodeID   // the new leader, if moved
 	misses  atomic.Int64 // how many more reads return nothing
+	lapses  atomic.Int64 // how many more reads find that the lease has just lapsed
 }
 
 // fakeView is a view of a fakePartition.
@@ -33,6 +36,7 @@ type fakeView struct {
 	frame  int
 	moved  bool
 	misses *atomic.Int64
+	lapses *atomic.Int64
 }
 
 func (s *fakePartition) Partition(id msg.TopicPartition) (msg.Partition, bool) {
@@ -51,7 +55,7 @@ func (s *fakePartition) Leadership(id msg.TopicPartition) (msg.Leadership, bool)
 func (s *fakePartition) View() msg.View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return fakeView{log: s.log, broken: s.broken, frame: s.frame, moved: s.moved, misses: &s.misses}
+	return fakeView{log: s.log, broken: s.broken, frame: s.frame, moved: s.moved, misses: &s.misses, lapses: &s.lapses}
 }
 
 // Post handles msg.Wait.
@@ -116,6 +120,9 @@ func (v fakeView) Read(q msg.ReadRequest) (msg.ReadResult, error) {
 		panic("the partition is broken")
 	}
 	r := msg.ReadResult{Release: func() {}}
+	if v.lapses.Add(-1) >= 0 {
+		return r, kerr.NotLeaderForPartition
+	}
 	if v.misses.Add(-1) >= 0 || v.frame > 0 && !q.Memory.ReserveFrame(v.frame) {
 		return r, nil
 	}

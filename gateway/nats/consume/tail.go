@@ -195,7 +195,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	if !led {
 		return false
 	}
-	if read.Err == fetch.ErrNoMemory || errors.Is(read.Err, msg.ErrNotReadable) {
+	if read.Err == fetch.ErrNoMemory || errors.Is(read.Err, msg.ErrNotReadable) || fetch.IsLeaderChange(read.Err) {
 		r.retryTail(c, fetch.MemoryRetryDelay)
 		return false
 	}

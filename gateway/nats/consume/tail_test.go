@@ -48,7 +48,7 @@ func TestTailWaitsForRecordsThatAreNotReadableYet(t *testing.T) {
 	if err := w.conn.FlushTimeout(patience); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"a", "b"} {
+	for _, want := range []string{"a", "b", "c"} {
 		w.partition.put(want)
 		for late := time.Now().Add(patience); ; {
 			w.clock.Advance(tailCheckInterval)
@@ -58,6 +58,10 @@ func TestTailWaitsForRecordsThatAreNotReadableYet(t *testing.T) {
 				t.Fatalf("got no record, want %s", want)
 			}
 		}
-		w.partition.misses.Store(3)
+		if want == "a" {
+			w.partition.misses.Store(3)
+		} else {
+			w.partition.lapses.Store(3)
+		}
 	}
 }
