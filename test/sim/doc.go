@@ -102,6 +102,7 @@
 //	bus-isolate A, bus-cut A B         the bus is cut, and the links work; needs "knobs bus=true"
 //	bus-late A                         the bus delivers late, and then loses the rest
 //	read-only A                        the disk becomes read-only
+//	no-open A                          logs that are closed can't be opened
 //	lose-disk A                        the disk is replaced, even if it has the majority of a partition of the works rf1 and rf2
 //	starve A                           actors wait for a processor
 //	bursts                             every 3 s, the actors and entries of all nodes wait for up to 1.5 s, while pings pass

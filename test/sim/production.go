@@ -78,6 +78,10 @@ var productionFaults = []faultKind{
 		c.setReadOnly(f.A, false)
 		restartDead(c, f)
 	}},
+	{"no-open", 1, func(c *Cluster, f Fault) {
+		c.logFault("node %d: logs can't be opened for %v", f.A, f.For)
+		c.node(f.A).disk.opensFrom = c.Now() + f.For
+	}, nil},
 	{"lose-disk", 1, func(c *Cluster, f Fault) { c.harm(f, bearable{least: 3, sacrifices: true}, func() { c.loseDisk(f.A) }) }, nil},
 }
 
