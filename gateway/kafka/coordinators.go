@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"errors"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,8 +20,28 @@ import (
 func (s *Server) askCoordinator(c *conn.Call, kind *route.Kind, key string, q route.Request, answer func(error)) {
 	var once sync.Once
 	finish := func(err error) { once.Do(func() { answer(err) }) }
-	s.Broker.LocalRouter().Send(kind, key, q, finish)
+	s.Broker.LocalRouter().Send(kind, key, q, func(err error) {
+		if !errors.Is(err, kerr.NotCoordinator) {
+			finish(err)
+			return
+		}
+		s.awaitSuccessor(kind, key, func() { finish(err) })
+	})
 	c.Interrupt(func() {
 		finish(msg.Errorf(kerr.NotCoordinator, "this node is stopping: send FindCoordinator"))
 	})
+}
+
+// awaitSuccessor runs f when this node takes no part in a transfer of a key's coordinator. Until then FindCoordinator may name the old
+// coordinator, and a client that is rejected there twice backs off: kafka-go for 5 s, after which it joins as a new member.
+func (s *Server) awaitSuccessor(kind *route.Kind, key string, f func()) {
+	id, exists := kind.PartitionOf(s.Image(), key)
+	if !exists {
+		f()
+		return
+	}
+	s.Leaders.Await([]msg.TopicPartition{id}, s.Clock.Now().Add(electionsTimeout), func(id msg.TopicPartition) bool {
+		p, hosted := s.Directory.Partition(id)
+		return !hosted || !p.View().State().LeadershipMoves()
+	}, f)
 }

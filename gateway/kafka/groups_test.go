@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -429,3 +430,23 @@ func TestConsumerGroupHeartbeatKeepsNullFields(t *testing.T) {
 		t.Errorf("without a member id: %+v", resp)
 	}
 }
+
+// A client that is rejected asks for the coordinator at once, and must not be sent to the old one again.
+func TestOldCoordinatorRejectsOnlyWhenItsTransferHasEnded(t *testing.T) {
+	env := newTestEnv(t)
+	offsets := env.createTopic(msg.OffsetsTopic, 1)[0]
+	lease := &endingTransfer{}
+	offsets.state.Lease = lease
+	_, addr := env.startServer()
+	if got := sendHeartbeat(dial(t, addr)); got != kerr.NotCoordinator.Code || lease.checks.Load() < 2 {
+		t.Errorf("got error %d after %d checks of the transfer, want NOT_COORDINATOR after 2", got, lease.checks.Load())
+	}
+}
+
+// endingTransfer is the lease of a partition whose transfer has ended when it is checked for the second time.
+type endingTransfer struct {
+	fixedLease
+	checks atomic.Int32
+}
+
+func (l *endingTransfer) Moves() bool { return l.checks.Add(1) < 2 }

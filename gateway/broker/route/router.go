@@ -65,10 +65,10 @@ func (r Router) Local(node msg.NodeID, hosted msg.Directory) Router {
 // Send sends a request to the coordinator of a key. done is called once, on any goroutine. After NOT_COORDINATOR,
 // COORDINATOR_NOT_AVAILABLE or COORDINATOR_LOAD_IN_PROGRESS the sender can try again, with a new request.
 func (r Router) Send(kind *Kind, key string, q Request, done func(error)) {
-	topic, exists := r.Image().Topic(kind.Topic)
+	id, exists := kind.PartitionOf(r.Image(), key)
 	switch {
 	case exists:
-		r.post(target{kind, topic.ID, kind.partition(key, len(topic.Partitions)), key}, q, done)
+		r.post(target{kind, id.Topic, id.Partition, key}, q, done)
 	case r.hosted != nil:
 		done(msg.Errorf(kerr.NotCoordinator, "there is no topic %s yet: send FindCoordinator first", kind.Topic))
 	case kind == Transactions:
@@ -77,6 +77,15 @@ func (r Router) Send(kind *Kind, key string, q Request, done func(error)) {
 	default:
 		done(msg.Errorf(kerr.GroupIDNotFound, "there is no group %s: no client has ever joined one", key))
 	}
+}
+
+// PartitionOf returns the partition whose leader coordinates a key, or false if the kind's topic does not exist yet.
+func (k *Kind) PartitionOf(image *metadata.Image, key string) (msg.TopicPartition, bool) {
+	topic, exists := image.Topic(k.Topic)
+	if !exists {
+		return msg.TopicPartition{}, false
+	}
+	return msg.TopicPartition{Topic: topic.ID, Partition: k.partition(key, len(topic.Partitions))}, true
 }
 
 // SendToPartition is like Send, for the coordinator of a partition of the kind's topic.
