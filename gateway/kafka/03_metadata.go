@@ -34,6 +34,7 @@ func init() {
 const topicCreationTimeout = time.Second
 
 func (s *Server) metadata(c *conn.Call, req *kmsg.MetadataRequest) {
+	noteLegacyClient(c)
 	if !identifiesTopics(req) {
 		c.Failed(kerr.InvalidRequest.Code)
 		c.Reply(metadataErrorResponse(req, kerr.InvalidRequest))
@@ -46,7 +47,8 @@ func (s *Server) metadata(c *conn.Call, req *kmsg.MetadataRequest) {
 			return
 		}
 		image := s.Image()
-		s.awaitElections(image, requestedTopics(image, req), reply)
+		topics := requestedTopics(image, req)
+		s.awaitElections(image, topics, func() { s.awaitLeadersForLegacyClient(c, topics, reply) })
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // Clients find the coordinator of a group or a transactional id with FindCoordinator, and send it their requests. A node answers only
-// for the ids that it coordinates, and NOT_COORDINATOR for all others.
+// for the ids that it coordinates, and NOT_COORDINATOR for all others. legacy_clients.go has one exception.
 
 // askCoordinator sends a request to the coordinator of a key on this node, and calls answer once, with the result:
 // NOT_COORDINATOR if the coordinator is on another node. The answer may take as long as a rebalance. If the server
@@ -20,13 +20,19 @@ import (
 func (s *Server) askCoordinator(c *conn.Call, kind *route.Kind, key string, q route.Request, answer func(error)) {
 	var once sync.Once
 	finish := func(err error) { once.Do(func() { answer(err) }) }
-	s.Broker.LocalRouter().Send(kind, key, q, func(err error) {
+	done := func(err error) {
 		if !errors.Is(err, kerr.NotCoordinator) {
 			finish(err)
 			return
 		}
 		s.awaitSuccessor(kind, key, func() { finish(err) })
-	})
+	}
+	noteLegacyClient(c)
+	if s.shouldForward(c, q) {
+		s.forward(key, q, done)
+	} else {
+		s.Broker.LocalRouter().Send(kind, key, q, done)
+	}
 	c.Interrupt(func() {
 		finish(msg.Errorf(kerr.NotCoordinator, "this node is stopping: send FindCoordinator"))
 	})

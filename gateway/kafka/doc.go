@@ -32,6 +32,8 @@
 //   - An OffsetCommit with an earlier member epoch fails only for the partitions that the member has not owned
 //     continuously since that epoch. Kafka rejects all partitions of the request, so that those which the member
 //     still owns would be read again after a crash.
+//   - If a member of a group uses the protocol before Kafka 2.4, as kafkajs and kafka-go do, a node that is not its coordinator
+//     forwards its OffsetCommit. Kafka returns NOT_COORDINATOR, which kafka-go passes to the application.
 //   - When a member of a consumer group has revoked partitions and must revoke more, it moves to a new member epoch.
 //     Kafka leaves it in the old epoch, in which a late commit of the member would overwrite the offsets that the
 //     partitions' new owners have committed.
