@@ -42,6 +42,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	}
 	n.monitor.Close()
 	n.transferLeaderships(ctx)
+	n.lingerForLegacyClients(ctx)
 	n.fenceSelf(ctx)
 	if client := n.gateways.admin.Load(); client != nil {
 		client.Stop() // not earlier: requests outlast the handover of the metadata log
@@ -117,6 +118,36 @@ func (n *Node) transferLeaderships(ctx context.Context) {
 	select {
 	case <-handed:
 	case <-ctx.Done():
+	}
+}
+
+// lingerTime covers the longest interval at which a legacy client contacts a node with its default settings: kafka-go refreshes its
+// metadata within 6 s, and an idle kafkajs sends a heartbeat every 5 s. lingerInterval is the interval at which a stop checks for them.
+const (
+	lingerTime     = 6 * time.Second
+	lingerInterval = 100 * time.Millisecond
+)
+
+// lingerForLegacyClients keeps serving until legacy Kafka clients have learned where their leaders and coordinators went. They fail if
+// their connections close before that (gateway/kafka/legacy_clients.go). It comes before fenceSelf, since kafkajs can hang for good if a
+// node that it fetches from is missing from Metadata.
+func (n *Node) lingerForLegacyClients(ctx context.Context) {
+	server := n.gateways.kafka.Load()
+	needed := func() bool { return server != nil && n.hasLivePeers() && server.HasLegacyClients() }
+	if !needed() {
+		return
+	}
+	n.log.Info().Dur("at_most_ms", lingerTime).Msg("waiting for legacy Kafka clients to find the new leaders and coordinators")
+	n.lingerWhile(ctx, needed)
+	n.transferLeaderships(ctx) // this node may have been elected meanwhile
+}
+
+// lingerWhile returns when needed is false, after lingerTime, or when ctx ends.
+func (n *Node) lingerWhile(ctx context.Context, needed func() bool) {
+	for end := n.o.Clock.Now().Add(lingerTime); n.o.Clock.Now().Before(end) && needed(); {
+		if n.sleep(ctx, lingerInterval) != nil {
+			return
+		}
 	}
 }
 

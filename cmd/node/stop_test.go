@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -68,5 +71,24 @@ func TestStoppingNodeReportsWhyItIsNotFenced(t *testing.T) {
 	stopped := postFunc(func(msg.Message) error { return msg.ErrStopped })
 	if err := n.requestFencing(t.Context(), stopped); !errors.Is(err, msg.ErrStopped) {
 		t.Errorf("without a controller: got %v, want %v", err, msg.ErrStopped)
+	}
+}
+
+func TestStopLingersOnlyWhileNeededAndWithinItsLimits(t *testing.T) {
+	for name, tt := range map[string]struct{ neededFor, timeout, want time.Duration }{
+		"no legacy client":  {0, time.Hour, 0},
+		"the client leaves": {time.Second, time.Hour, time.Second},
+		"the client stays":  {time.Hour, time.Hour, lingerTime},
+		"the stop ends":     {time.Hour, 2 * time.Second, 2 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+			defer cancel()
+			n, began := &Node{o: Options{Clock: clock.System()}}, time.Now()
+			n.lingerWhile(ctx, func() bool { return time.Since(began) < tt.neededFor })
+			if got := time.Since(began); got != tt.want {
+				t.Errorf("%s: lingered for %v, want %v", name, got, tt.want)
+			}
+		})
 	}
 }
