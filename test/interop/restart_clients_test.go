@@ -20,8 +20,9 @@ func startFranzGo(t *testing.T, brokers []string, client *steadyClient) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	startProducing(t, client, func(number []byte) error {
-		return cl.ProduceSync(ctx, &kgo.Record{Topic: client.name, Key: number, Value: number}).FirstErr()
+	startProducing(t, func(number []byte) {
+		record := &kgo.Record{Topic: client.name, Key: number, Value: number}
+		cl.Produce(ctx, record, func(_ *kgo.Record, err error) { client.reportProduced(number, err) })
 	})
 	runUntilCleanup(t, func() {
 		defer cl.Close()
@@ -39,9 +40,18 @@ func startKafkaGo(t *testing.T, brokers []string, client *steadyClient) {
 	ctx := t.Context()
 	transport := &segmentio.Transport{}
 	t.Cleanup(transport.CloseIdleConnections)
-	writer := &segmentio.Writer{Addr: segmentio.TCP(brokers...), Transport: transport, Topic: client.name,
-		RequiredAcks: segmentio.RequireAll, BatchSize: 1, MaxAttempts: 30}
-	startProducing(t, client, func(number []byte) error { return writer.WriteMessages(ctx, segmentio.Message{Value: number}) })
+	writer := &segmentio.Writer{
+		Addr: segmentio.TCP(brokers...), Transport: transport, Topic: client.name, RequiredAcks: segmentio.RequireAll, MaxAttempts: 30,
+		// While one partition waits for its leader, the others must get records, so that the reader commits when its coordinator moves.
+		Async: true, BatchSize: 1,
+		Completion: func(batch []segmentio.Message, err error) { client.reportProduced(batch[0].Value, err) },
+	}
+	t.Cleanup(func() { writer.Close() })
+	startProducing(t, func(number []byte) {
+		if err := writer.WriteMessages(ctx, segmentio.Message{Value: number}); err != nil {
+			client.reportProduced(number, err)
+		}
+	})
 	reader := segmentio.NewReader(segmentio.ReaderConfig{Brokers: brokers, GroupID: client.name, Topic: client.name})
 	runUntilCleanup(t, func() {
 		defer reader.Close()
@@ -58,16 +68,20 @@ func startKafkaGo(t *testing.T, brokers []string, client *steadyClient) {
 	})
 }
 
-func startProducing(t *testing.T, client *steadyClient, send func(number []byte) error) {
+func startProducing(t *testing.T, send func(number []byte)) {
 	ctx := t.Context()
 	runUntilCleanup(t, func() {
 		for n := 1; ctx.Err() == nil; n++ {
-			if err := send([]byte(strconv.Itoa(n))); err != nil {
-				client.report("error producing: " + err.Error())
-			} else {
-				client.report(fmt.Sprint("acknowledged ", n))
-			}
+			send([]byte(strconv.Itoa(n)))
 			time.Sleep(100 * time.Millisecond)
 		}
 	})
+}
+
+func (c *steadyClient) reportProduced(number []byte, err error) {
+	if err != nil {
+		c.report("error producing: " + err.Error())
+		return
+	}
+	c.report("acknowledged " + string(number))
 }
