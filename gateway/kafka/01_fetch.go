@@ -213,7 +213,7 @@ func (f *fetch) step() {
 	a := &fetchAnswer{server: f.server, version: f.version, memory: f.server.fetchBudget.For(f.call.Client().Principal)}
 	if pause := f.server.Quotas.Pause(f.call.Client(), quota.Consumed); pause > 0 {
 		f.throttled = true
-		f.call.Throttle(pause)
+		f.call.Throttle(min(pause, maxFetchPause))
 	}
 	final := f.readAll(a) || f.throttled
 	starved := f.starved && a.bytes == 0

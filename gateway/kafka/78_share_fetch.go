@@ -148,6 +148,6 @@ func (a *shareFetchAnswer) finish(x *shareExchange, r *share.Response) {
 		a.NodeEndpoints = append(a.NodeEndpoints,
 			kmsg.ShareFetchResponseNodeEndpoint{NodeID: n.node.ID, Host: n.at.Host, Port: n.at.Port, Rack: rackOf(n.node)})
 	}
-	x.call.Throttle(x.Quotas.Pause(x.request.Payer, quota.Consumed))
+	x.call.Throttle(min(x.Quotas.Pause(x.request.Payer, quota.Consumed), maxFetchPause))
 	x.call.Finish(a)
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/troupe/troupe/gateway/quota"
 )
 
+// maxFetchPause keeps a consumer's pause below its request timeout. One that comes back too early gets no records, and pauses again.
+const maxFetchPause = 10 * time.Second
+
 // meter charges calls to the quotas of their clients.
 type meter struct{ *quota.Quotas }
 
@@ -20,7 +23,7 @@ type meter struct{ *quota.Quotas }
 func (m meter) Pause(c *conn.Call, a conn.Answer, took time.Duration) time.Duration {
 	client, pause := c.Client(), time.Duration(0)
 	if fetched, ok := a.(*fetchAnswer); ok {
-		pause = m.Charge(client, quota.Consumed, float64(fetched.bytes))
+		pause = min(m.Charge(client, quota.Consumed, float64(fetched.bytes)), maxFetchPause)
 	}
 	if req, ok := c.Request.(*kmsg.ProduceRequest); ok {
 		pause = m.Charge(client, quota.Produced, float64(c.Size()))

@@ -9,7 +9,8 @@
 //		…
 //	}
 //
-// A pause holds back only one connection, so reads also return no records while the account is overdrawn (Consume).
+// A pause holds back only one connection, so reads also return no records while the account is overdrawn (Consume). Readers that were
+// held back take turns (turns.go).
 //
 // While the cluster has no quota, a charge costs one atomic load.
 package quota

@@ -24,7 +24,7 @@ type Quotas struct {
 
 // New creates quotas. Static are the broker configs with which the node was started.
 func New(c clock.Clock, static map[string]string) *Quotas {
-	q := &Quotas{clock: c, accounts: accounts{usedUp: map[account]time.Time{}}}
+	q := &Quotas{clock: c, accounts: accounts{usedUp: map[account]time.Time{}, lines: map[account]*line{}}}
 	q.second = time.Duration(number(static, "quota.window.size.seconds", 1)) * time.Second
 	window := time.Duration(max(number(static, "quota.window.num", 11)-1, 1)) * q.second
 	mutations := time.Duration(number(static, "controller.quota.window.num", 11) * number(static, "controller.quota.window.size.seconds",
@@ -64,7 +64,8 @@ func (q *Quotas) Charge(c *auth.Client, kind Kind, amount float64) time.Duration
 	return pause
 }
 
-// Pause returns for how long a client must pause, because its account is overdrawn. It charges nothing.
+// Pause returns for how long a client must pause, because its account is overdrawn. It charges nothing. Readers take turns, so
+// the pause of one can end while the account is still overdrawn.
 func (q *Quotas) Pause(c *auth.Client, kind Kind) time.Duration {
 	if !q.Active() || c == nil {
 		return 0
@@ -74,7 +75,7 @@ func (q *Quotas) Pause(c *auth.Client, kind Kind) time.Duration {
 		return 0
 	}
 	if _, of, ok := l.find(kind, c); ok {
-		return q.accounts.overdrawn(of, q.clock.Now())
+		return q.accounts.overdrawn(of, asReader(c, kind), q.windows[kind], q.clock.Now())
 	}
 	return 0
 }
@@ -124,10 +125,10 @@ func (q *Quotas) charge(c *auth.Client, kind Kind, amount float64, strict bool) 
 	if !ok {
 		return 0
 	}
-	return q.accounts.charge(of, amount, rate, q.windows[kind], q.clock.Now(), strict)
+	return q.accounts.charge(of, asReader(c, kind), amount, rate, q.windows[kind], q.clock.Now(), strict)
 }
 
-// AtOnce returns how much of a quota a client can use at once, or otherwise if it has none.
+// AtOnce returns how much of a quota a client can use at once, or otherwise if it has none. Readers that take turns share that.
 func (q *Quotas) AtOnce(c *auth.Client, kind Kind, otherwise int) int {
 	if !q.Active() || c == nil {
 		return otherwise
@@ -136,8 +137,13 @@ func (q *Quotas) AtOnce(c *auth.Client, kind Kind, otherwise int) int {
 	if l == nil {
 		return otherwise
 	}
-	rate, _, ok := l.find(kind, c)
-	if amount := rate * q.windows[kind].Seconds(); ok && amount < float64(otherwise) {
+	rate, of, ok := l.find(kind, c)
+	if !ok {
+		return otherwise
+	}
+	window := q.windows[kind]
+	readers := max(q.accounts.countReaders(of, window, q.clock.Now()), 1)
+	if amount := rate * window.Seconds() / float64(readers); amount < float64(otherwise) {
 		return int(amount)
 	}
 	return otherwise
@@ -153,5 +159,5 @@ func (q *Quotas) AllowConnection(ip netip.Addr) bool {
 		return true
 	}
 	rate, of, ok := l.findAddress(ip)
-	return !ok || q.accounts.charge(of, 1, rate, q.windows[Connections], q.clock.Now(), true) == 0
+	return !ok || q.accounts.charge(of, nil, 1, rate, q.windows[Connections], q.clock.Now(), true) == 0
 }
