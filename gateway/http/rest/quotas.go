@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 
+	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/quota"
 )
@@ -10,17 +11,34 @@ import (
 // consume charges the client's quota, or fails if that is overdrawn.
 func (r *reader) consume(bytes int) error { return r.q.reader().Quotas().Consume(r.q.client, bytes) }
 
-// payForPending charges all partitions of a response together. One by one, the first would overdraw the quota, the next would fail the
-// request, and the client would never get a record.
-func (r *reader) payForPending() error {
-	size := 0
+// recordOverhead is about what a record takes in a batch besides its key, value and headers.
+const recordOverhead = 8
+
+// takePaid is take for a response, whose partitions it charges together. One by one, the first would overdraw the quota, the next would
+// fail the request, and the client would never get a record. What was read and does not fit into the response is refunded.
+func (r *reader) takePaid(limit, maxBytes int) (fetch.Records, error) {
+	paid, records := 0, r.take(limit, maxBytes)
 	for _, f := range r.pending {
-		size += f.Size()
+		paid += f.Size()
 	}
-	if size == 0 {
-		return nil
+	if paid == 0 {
+		return records, nil
 	}
-	return r.consume(size)
+	if err := r.consume(paid); err != nil {
+		return nil, err
+	}
+	return func(visit func(*fetch.Record) bool) error {
+		left, unsent := allowance{limit, maxBytes}, paid
+		err := records(func(one *fetch.Record) bool {
+			left.spend(one)
+			unsent -= one.Size() + recordOverhead
+			return visit(one)
+		})
+		if !left.open() && unsent > 0 {
+			r.q.reader().Quotas().Refund(r.q.client, quota.Consumed, float64(unsent))
+		}
+		return err
+	}, nil
 }
 
 // pay charges a stream's result, which was fetched from next. If the quota is overdrawn, it releases the result, waits, and fetches again.

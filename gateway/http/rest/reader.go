@@ -327,8 +327,5 @@ func (r *reader) collect(wait time.Duration, limit, maxBytes int) (fetch.Records
 			return nil, r.ctx.Err()
 		}
 	}
-	if err := r.payForPending(); err != nil {
-		return nil, err
-	}
-	return r.take(limit, maxBytes), nil
+	return r.takePaid(limit, maxBytes)
 }

@@ -100,6 +100,24 @@ func TestReadersOfManyPartitionsGetAllRecordsUnderAQuota(t *testing.T) {
 	}
 }
 
+func TestPageIsChargedOnlyForTheEventsThatItHas(t *testing.T) {
+	t.Parallel()
+	const partitions = 4
+	c := start(t, 1)
+	create(t, connect(t, c), "t", partitions)
+	h := call(t, c.Node(1))
+	for p := range partitions {
+		h.want(http.StatusOK, "", "POST", fmt.Sprint("/events/t?partition=", p), `"`+strings.Repeat("x", 1000)+`"`, "Content-Type",
+			"application/json")
+	}
+	limit(t, c, "consumer_byte_rate", 1)
+	h.want(http.StatusOK, "xxx", "GET", "/events/t?limit=1", "")
+	a := h.want(http.StatusTooManyRequests, "", "GET", "/events/t", "")
+	if got, _ := strconv.Atoi(a.header.Get("Retry-After")); got == 0 || got > 2000 {
+		t.Errorf("got Retry-After %d, want the debt for one event", got)
+	}
+}
+
 func TestWaitingStreamsGetNothingOnceTheQuotaIsOverdrawn(t *testing.T) {
 	t.Parallel()
 	c := start(t, 1)
