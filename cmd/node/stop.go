@@ -13,7 +13,7 @@ import (
 )
 
 // No client's speed decides how a stop goes. Each listener gets a time of its own, so that a slow client of one does not cost the
-// clients of the next their responses. Together they stay below the 10 s after which Docker kills a process.
+// clients of the next their responses. They are short, since Docker kills a process after 10 s.
 const (
 	// requestGrace is how long in-flight requests have to be completed and their responses read.
 	requestGrace = 3 * time.Second
@@ -42,13 +42,16 @@ func (n *Node) Stop(ctx context.Context) error {
 	}
 	n.monitor.Close()
 	n.transferLeaderships(ctx)
-	n.lingerForLegacyClients(ctx)
+	kafkaGrace := requestGrace
+	if n.lingerForLegacyClients(ctx) {
+		kafkaGrace = responseGrace // the requests to former leaders have had that time
+	}
 	n.fenceSelf(ctx)
 	if client := n.gateways.admin.Load(); client != nil {
 		client.Stop() // not earlier: requests outlast the handover of the metadata log
 	}
 	if server := n.gateways.kafka.Load(); server != nil {
-		n.closeWithin(ctx, requestGrace, "Kafka", server.Shutdown)
+		n.closeWithin(ctx, kafkaGrace, "Kafka", server.Shutdown)
 	}
 	n.closeConsumers(ctx)
 	n.closeWithin(ctx, requestGrace, "NATS", n.closePublishers)
@@ -130,16 +133,17 @@ const (
 
 // lingerForLegacyClients keeps serving until legacy Kafka clients have learned where their leaders and coordinators went. They fail if
 // their connections close before that (gateway/kafka/legacy_clients.go). It comes before fenceSelf, since kafkajs can hang for good if a
-// node that it fetches from is missing from Metadata.
-func (n *Node) lingerForLegacyClients(ctx context.Context) {
+// node that it fetches from is missing from Metadata. It reports whether it has waited for all of lingerTime.
+func (n *Node) lingerForLegacyClients(ctx context.Context) bool {
 	server := n.gateways.kafka.Load()
 	needed := func() bool { return server != nil && n.hasLivePeers() && server.HasLegacyClients() }
 	if !needed() {
-		return
+		return false
 	}
 	n.log.Info().Dur("at_most_ms", lingerTime).Msg("waiting for legacy Kafka clients to find the new leaders and coordinators")
 	n.lingerWhile(ctx, needed)
 	n.transferLeaderships(ctx) // this node may have been elected meanwhile
+	return needed()
 }
 
 // lingerWhile returns when needed is false, after lingerTime, or when ctx ends.
