@@ -2,6 +2,7 @@ package auth
 
 import (
 	"fmt"
+	"hash/maphash"
 	"net/netip"
 	"strings"
 
@@ -43,6 +44,20 @@ type Client struct {
 	Mechanism, TokenID string
 	// Groups are those of the client's Session. Whatever acts for the client later or elsewhere must keep them, or it escapes their DENYs.
 	Groups Groups
+	// Reader tells apart the consumers that take turns at a quota, where the connection does not. It is 0 unless AsReader has set it.
+	Reader uint64
+}
+
+var readerSeed = maphash.MakeSeed()
+
+// AsReader returns a copy of the client for the consumer with these names. It returns nil for nil.
+func (c *Client) AsReader(kind, name string) *Client {
+	if c == nil {
+		return nil
+	}
+	named := *c
+	named.Reader = maphash.Comparable(readerSeed, [2]string{kind, name}) | 1
+	return &named
 }
 
 // AskKafka wraps a frame of Kafka's protocol for another node, which authorizes it as the client's own.

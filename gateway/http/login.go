@@ -102,6 +102,7 @@ func (a *access) login(answer http.Handler) http.Handler {
 			c = a.authority.AnonymousHTTP(c.Address, c.ID)
 		}
 		c.UserAgent = userAgent(q)
+		c = c.AsReader(c.UserAgent+q.Header.Get("Accept"), q.URL.Path)
 		if c.Principal != auth.Anonymous || !a.authority.Authenticates() {
 			connectionVerified(q)
 		}

@@ -75,7 +75,7 @@ func (q *Quotas) Pause(c *auth.Client, kind Kind) time.Duration {
 		return 0
 	}
 	if _, of, ok := l.find(kind, c); ok {
-		return q.accounts.overdrawn(of, asReader(c, kind), q.windows[kind], q.clock.Now())
+		return q.accounts.overdrawn(of, ifReading(c, kind), q.windows[kind], q.clock.Now())
 	}
 	return 0
 }
@@ -125,7 +125,7 @@ func (q *Quotas) charge(c *auth.Client, kind Kind, amount float64, strict bool) 
 	if !ok {
 		return 0
 	}
-	return q.accounts.charge(of, asReader(c, kind), amount, rate, q.windows[kind], q.clock.Now(), strict)
+	return q.accounts.charge(of, ifReading(c, kind), amount, rate, q.windows[kind], q.clock.Now(), strict)
 }
 
 // AtOnce returns how much of a quota a client can use at once, or otherwise if it has none. Readers that take turns share that.

@@ -18,26 +18,22 @@ import (
 // maxReaders bounds the readers of one line. Further ones get records only while the account is balanced.
 const maxReaders = 1024
 
-// reader identifies a Kafka connection, or the NATS clients of a principal. HTTP requests have no lasting client, so those of one host
-// and user agent count as one reader.
+// reader identifies a consumer by its auth.Client.Reader, or else by its connection.
 type reader struct {
 	connection *auth.Client
 	address    netip.Addr
-	userAgent  string
+	number     uint64
 }
 
-// httpClientID is the client id of all HTTP clients.
-const httpClientID = "http"
-
 func readerOf(c *auth.Client) reader {
-	if c.ID == httpClientID {
-		return reader{address: c.Address, userAgent: c.UserAgent}
+	if c.Reader != 0 {
+		return reader{address: c.Address, number: c.Reader}
 	}
 	return reader{connection: c}
 }
 
-// asReader returns the client if it takes turns for that kind of quota, and otherwise nil.
-func asReader(c *auth.Client, kind Kind) *auth.Client {
+// ifReading returns the client if it takes turns for that kind of quota, and otherwise nil.
+func ifReading(c *auth.Client, kind Kind) *auth.Client {
 	if kind != Consumed {
 		return nil
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/broker/activity"
 )
 
 // All readers have a backlog. Each comes back a little later than it was told, and the last, over HTTP, is always the slowest.
@@ -30,7 +29,7 @@ func TestReadersThatShareAQuotaTakeTurns(t *testing.T) {
 				read = func() {
 					c, delay := connection, late
 					if i == tt.readers-1 {
-						c, delay = &auth.Client{Principal: auth.User("ann"), ID: activity.HTTP}, time.Second
+						c, delay = connection.AsReader("curl", "/events/t"), time.Second
 					}
 					pause := q.Pause(c, Consumed)
 					if pause == 0 {

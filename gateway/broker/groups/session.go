@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -53,6 +54,8 @@ type session struct {
 	timerAt time.Time // when timer fires; zero if it is not set
 	// waiting are the fetches that wait, at most one per partition.
 	waiting map[msg.TopicPartition]*waiting
+	// payer is the client, as a consumer that takes its own turns at the quota.
+	payer *auth.Client
 	// heldBack has the sizes of the results that the quota did not allow, and prepaid what is charged and not delivered yet.
 	heldBack map[msg.TopicPartition]int
 	prepaid  int
@@ -72,7 +75,7 @@ func newSession(g *Groups, key memberKey, from *Caller, out Output) *session {
 // reset creates the actor, and recreates it after a panic. The member then joins again with its client's next
 // request.
 func (s *session) reset() actors.Actor {
-	s.member = nil
+	s.member, s.payer = nil, s.from.Client.AsReader(s.key.group, s.key.member)
 	s.sender, s.paced = s.out.NewSender(), false
 	s.waiting, s.heldBack = map[msg.TopicPartition]*waiting{}, map[msg.TopicPartition]int{}
 	s.timer, s.timerAt = nil, time.Time{}

@@ -13,7 +13,7 @@ const maxThrottle = time.Second
 
 // checkQuota returns member.Throttled while the client's quota is overdrawn.
 func (s *session) checkQuota() error {
-	pause := s.g.o.Quotas.Pause(s.from.Client, quota.Consumed)
+	pause := s.g.o.Quotas.Pause(s.payer, quota.Consumed)
 	if pause == 0 {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (s *session) prepayHeldBack(f *member.Fetch) bool {
 
 // prepay has at least that many bytes charged for the next deliveries.
 func (s *session) prepay(bytes int) {
-	s.g.o.Quotas.Charge(s.from.Client, quota.Consumed, float64(bytes-s.prepaid))
+	s.g.o.Quotas.Charge(s.payer, quota.Consumed, float64(bytes-s.prepaid))
 	s.prepaid = max(s.prepaid, bytes)
 }
 
