@@ -332,7 +332,7 @@ func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchP
 			return nil
 		}
 	}
-	if p.preferred, p.hasPreferred = f.preferredReplica(image, view, p.request.offset); p.hasPreferred {
+	if f.sendsElsewhere(image, topic, p, view) {
 		return nil
 	}
 	return f.readRecords(p, view, a)

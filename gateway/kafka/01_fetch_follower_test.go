@@ -168,6 +168,28 @@ func TestSessionAnswersAlwaysNamePreferredReplica(t *testing.T) {
 	}
 }
 
+func TestLeaderServesAClientThatIgnoresThePreferredReplica(t *testing.T) {
+	env := newTestEnv(t)
+	env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", Rack: "b", MinLevel: 1, MaxLevel: 1,
+		Listeners: map[string]metadata.Endpoint{"kafka": {Host: "h", Port: 1}}}})
+	p := env.createTopic("topic", 1)[0]
+	p.append("a", "b")
+	p.state.InSync, p.members = []msg.NodeID{1, 2}, []msg.Member{{Placed: msg.Placed{Node: 2}, LogEnd: 2}}
+	_, addr := env.startServer(func(o *Options) { o.Static = map[string]string{"replica.selector.class": rackAwareSelector} })
+	c := dial(t, addr)
+	for i, step := range []struct {
+		offset    int64
+		preferred int32
+	}{{0, 2}, {0, -1}, {1, 2}} {
+		req := newFetchRequest(11, "topic", step.offset, 0)
+		req.Rack = "b"
+		got := onlyFetched(t, roundTrip[*kmsg.FetchResponse](c, req))
+		if got.PreferredReadReplica != step.preferred || (len(got.RecordBatches) > 0) != (step.preferred < 0) {
+			t.Errorf("fetch %d: got %+v, want the preferred replica %d, or else records", i, got, step.preferred)
+		}
+	}
+}
+
 func TestFetchedBytesAreCountedByRack(t *testing.T) {
 	env := newTestEnv(t)
 	env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", Rack: "a", MinLevel: 1, MaxLevel: 1,

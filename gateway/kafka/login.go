@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -40,8 +41,9 @@ const (
 // connectionState is what the server keeps for each connection.
 type connectionState struct {
 	fetch recordedFetch
-	// hasFetched belongs to the connection's goroutine.
-	hasFetched bool
+	// sentElsewhere has the offsets at which a preferred replica was last named. It and hasFetched belong to the connection's goroutine.
+	sentElsewhere map[msg.TopicPartition]int64
+	hasFetched    bool
 	// waiter is that of the waiting fetch, or nil.
 	waiter   atomic.Pointer[fetchWaiter]
 	login    login
