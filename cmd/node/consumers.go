@@ -102,7 +102,9 @@ func (n *Node) closeConsumers(ctx context.Context) {
 	}
 	b.CloseGroups(ctx)
 	if c := n.gateways.consumers.Load(); c != nil {
-		c.Close(ctx)
+		responding, cancel := context.WithTimeout(ctx, requestGrace)
+		defer cancel()
+		c.Close(responding)
 	}
 	b.Decoder().Wait()
 }

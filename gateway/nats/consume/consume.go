@@ -138,6 +138,12 @@ func (c *Consumers) Close(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+	flushed := make(chan struct{})
+	c.conn.Flush(func() { close(flushed) }) // clients of other nodes stay connected, and would wait for these responses
+	select {
+	case <-flushed:
+	case <-ctx.Done():
+	}
 	c.conn.Close()
 	c.tails.Close()
 }

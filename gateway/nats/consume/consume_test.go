@@ -167,3 +167,26 @@ func TestFetchMovesToNewLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingFetchesGetAResponseWhenTheNodeStops(t *testing.T) {
+	const fetches = 500
+	w := newTestNode(t)
+	responses := w.inbox()
+	for range fetches {
+		err := w.conn.PublishRequest(protocol.FetchSubject("t", 0), responses.Subject, []byte(`{"offset":0,"wait_ms":30000}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for late := time.Now().Add(patience); w.broker.Reader().Waiting() < fetches; time.Sleep(time.Millisecond) {
+		if time.Now().After(late) {
+			t.Fatalf("got %d waiting fetches, want %d", w.broker.Reader().Waiting(), fetches)
+		}
+	}
+	w.api.Close(t.Context())
+	for i := range fetches {
+		if _, err := responses.NextMsg(patience); err != nil {
+			t.Fatalf("got %d responses and %v, want %d", i, err, fetches)
+		}
+	}
+}
