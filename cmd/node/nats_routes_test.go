@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,5 +55,37 @@ func TestNATSClientsReachEveryLeaderThatHasRoutes(t *testing.T) {
 			}
 			return err
 		}, q.failure)
+	}
+}
+
+// logWatch reports whether a line of the log has had a text.
+type logWatch struct {
+	text string
+	seen atomic.Bool
+}
+
+func (w *logWatch) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), w.text) {
+		w.seen.Store(true)
+	}
+	return len(line), nil
+}
+
+func TestStartingNodeAdmitsNATSClientsAfterItsRoutesWork(t *testing.T) {
+	o := withPeers(options(t, t.TempDir()))
+	o.NATS, o.Routes, o.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.Nop()
+	first := start(t, o)
+	created := make(chan error, 1)
+	admin.Decide(first.gateways.admin.Load(), time.Minute, func() *msg.CreateTopics {
+		return &msg.CreateTopics{Topics: []*msg.NewTopic{{Name: "t", Partitions: 1, ReplicationFactor: 1}}}
+	}, func(_ *msg.CreateTopics, err error) { created <- err })
+	if err := <-created; err != nil {
+		t.Fatal(err)
+	}
+	gaveUp := &logWatch{text: "before all routes work"}
+	o = withPeers(options(t, t.TempDir()), first.PeerAddr())
+	o.ID, o.NATS, o.Routes, o.Log = 2, "127.0.0.1:0", "127.0.0.1:0", zerolog.New(gaveUp)
+	if got := start(t, o).network.bus.Stats().Routes; got == 0 && !gaveUp.seen.Load() {
+		t.Error("got a node that serves NATS clients without a route, want it to wait for one")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -63,6 +64,31 @@ func (n *Node) wantedRoutes() (wanted []detour.Route) {
 		}
 	}
 	return wanted
+}
+
+// routesTimeout is how long a start waits for the routes, and routesInterval the interval at which it checks them.
+const (
+	routesTimeout  = 3 * time.Second
+	routesInterval = 10 * time.Millisecond
+)
+
+// awaitRoutes keeps NATS clients out until the routes to the linked nodes work. Before that, the partitions of those nodes would seem to
+// have no leader, and messages without a reply subject would be lost.
+func (n *Node) awaitRoutes(ctx context.Context) error {
+	if n.o.NATS == "" || n.image.Load().Partitions() == 0 {
+		return nil
+	}
+	isMissing := func(r detour.Route) bool { return !n.network.bus.Heard(r.Node) }
+	for end := n.o.Clock.Now().Add(routesTimeout); slices.ContainsFunc(n.wantedRoutes(), isMissing); {
+		if !n.o.Clock.Now().Before(end) {
+			n.log.Info().Msg("serving NATS clients before all routes work")
+			return nil
+		}
+		if err := n.sleep(ctx, routesInterval); err != nil {
+			return fmt.Errorf("waiting for the NATS routes: %w", err)
+		}
+	}
+	return nil
 }
 
 // routeFaults returns the nodes whose routes work only through their peer listeners, and those that can be reached and still have no
