@@ -11,7 +11,7 @@ import (
 // again each time, and the others would starve. So a reader that was held back gets a turn even if the account is overdrawn, once
 //
 //   - it has waited for the debt that it found, and
-//   - it has waited at least as long as the present debt takes to pay. That bounds the debt, and favours whoever has waited longest.
+//   - it has waited at least as long as the present debt takes to pay. That bounds the debt, and favours the longest wait.
 //
 // The turn ends with the reader's next charge. The readers divide the burst among them, so a round of turns takes about one window.
 

@@ -11,6 +11,10 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 )
 
+func consume(rate float64) metadata.QuotaSet {
+	return metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("ann")}, Key: msg.ConsumerByteRate, Value: rate}
+}
+
 // All readers have a backlog. Each comes back a little later than it was told, and the last, over HTTP, is always the slowest.
 func TestReadersThatShareAQuotaTakeTurns(t *testing.T) {
 	const rate, span = 1000, 20 * time.Minute
@@ -21,7 +25,7 @@ func TestReadersThatShareAQuotaTakeTurns(t *testing.T) {
 		t.Run(fmt.Sprintf("%d readers of %d bytes", tt.readers, tt.batch), func(t *testing.T) {
 			now := clock.NewVirtual(time.Unix(0, 0))
 			q := New(now, nil)
-			set(t, q, metadata.Empty(), metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("ann")}, Key: msg.ConsumerByteRate, Value: rate})
+			set(t, q, metadata.Empty(), consume(rate))
 			got, servedAt, silences := 0, make([]time.Duration, tt.readers), make([]time.Duration, tt.readers)
 			for i := range tt.readers {
 				connection, late := &auth.Client{Principal: auth.User("ann")}, time.Duration(1+i)*time.Millisecond
@@ -57,7 +61,7 @@ func TestReadersThatShareAQuotaTakeTurns(t *testing.T) {
 func TestReadersThatStayAwayLoseTheirPartOfTheBurst(t *testing.T) {
 	now := clock.NewVirtual(time.Unix(0, 0))
 	q := New(now, nil)
-	set(t, q, metadata.Empty(), metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("ann")}, Key: msg.ConsumerByteRate, Value: 1024})
+	set(t, q, metadata.Empty(), consume(1024))
 	ann := &auth.Client{Principal: auth.User("ann")}
 	q.Charge(ann, Consumed, 20*1024)
 	for range 2 * maxReaders {
