@@ -169,7 +169,7 @@ func TestFetchMovesToNewLeader(t *testing.T) {
 }
 
 func TestWaitingFetchesGetAResponseWhenTheNodeStops(t *testing.T) {
-	const fetches = 500
+	const fetches = 10
 	w := newTestNode(t)
 	responses := w.inbox()
 	for range fetches {
@@ -183,6 +183,7 @@ func TestWaitingFetchesGetAResponseWhenTheNodeStops(t *testing.T) {
 			t.Fatalf("got %d waiting fetches, want %d", w.broker.Reader().Waiting(), fetches)
 		}
 	}
+	w.writeDelay.Store(int64(100 * time.Millisecond))
 	w.api.Close(t.Context())
 	for i := range fetches {
 		if _, err := responses.NextMsg(patience); err != nil {

@@ -2,7 +2,9 @@ package consume
 
 import (
 	"context"
+	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -38,6 +40,18 @@ type testNode struct {
 	partition *fakePartition // for reading
 	// assigned is the assignment of every member.
 	assigned []msg.AssignedTopic
+	// writeDelay slows down what the API sends to the server, in nanoseconds.
+	writeDelay atomic.Int64
+}
+
+type slowConn struct {
+	net.Conn
+	delay *atomic.Int64
+}
+
+func (c slowConn) Write(p []byte) (int, error) {
+	time.Sleep(time.Duration(c.delay.Load()))
+	return c.Conn.Write(p)
 }
 
 func newTestNode(t *testing.T) *testNode {
@@ -58,8 +72,12 @@ func newTestNode(t *testing.T) *testNode {
 		Node: 1, Image: func() *metadata.Image { return image }, Directory: w.partition, At: system.At, System: system,
 		TellMembers: func([]byte) {}, PreviousReader: w.elsewhere, Memory: memory, Clock: w.clock, Log: zerolog.Nop(),
 	})
+	dial := func() (net.Conn, error) {
+		conn, err := b.InProcessConn()
+		return slowConn{conn, &w.writeDelay}, err
+	}
 	w.api, err = Open(Options{
-		Node: 1, Dial: b.InProcessConn, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers,
+		Node: 1, Dial: dial, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers,
 		Image:     func() *metadata.Image { return image },
 		Directory: w.partition,
 		InUse:     func() []msg.TopicPartition { return []msg.TopicPartition{{Topic: testTopic}} }, System: system, Clock: w.clock,
