@@ -216,7 +216,8 @@ func (f *fetch) step() {
 	}
 	final := f.readAll(a) || f.throttled
 	starved := f.starved && a.bytes == 0
-	delayed := starved || f.awaitsOpening(a) || f.awaitsSync() // there are records, which can't be read yet
+	unsynced := f.awaitsSync()
+	delayed := starved || f.awaitsOpening(a) || unsynced // there are records, which can't be read yet
 	if final || f.timedOut || !delayed && (f.hasEnough(a) || f.maxWait <= 0) || f.session == nil && len(f.parts) == 0 {
 		f.answer(a)
 		return
@@ -226,7 +227,7 @@ func (f *fetch) step() {
 	for i := range f.parts {
 		f.parts[i].read = msg.ReadResult{}
 	}
-	f.wait(starved, a.bytes > 0)
+	f.wait(starved, a.bytes > 0 && !unsynced)
 }
 
 // readAll reads every partition, and reports whether one of them has an answer that must be sent at once, such as an
