@@ -112,8 +112,22 @@ func (m *Monitor) Start(h Hooks) {
 	})
 }
 
-// Close ends the checks.
-func (m *Monitor) Close() { m.closed.Store(true) }
+// Close ends the checks, and reports that the node is stopping. Its responses to the other nodes repeat that.
+func (m *Monitor) Close() {
+	m.closed.Store(true)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.status.Stopping = true
+	if m.hooks.Send != nil {
+		m.report(m.clocks.Clock.Now())
+	}
+}
+
+// Stopping reports whether a node has begun a clean stop.
+func (m *Monitor) Stopping(node msg.NodeID) bool {
+	s, _ := m.Status(node)
+	return s.Stopping
+}
 
 func (m *Monitor) repeat(f func()) {
 	m.clocks.AfterFunc(checkInterval, func() {

@@ -167,3 +167,15 @@ func TestReportKeepsItsBytes(t *testing.T) {
 		t.Errorf("got %+v from a short frame, want nothing", got)
 	}
 }
+
+func TestOtherNodesKnowOfAStopForAsLongAsItLasts(t *testing.T) {
+	v, all := start(0, 0)
+	v.Advance(time.Second)
+	all[0].Close()
+	for _, after := range []time.Duration{2 * time.Millisecond, time.Minute} {
+		v.Advance(after)
+		if got, known := all[1].Status(0); !known || !got.Stopping || got.Defects != 0 || all[0].Stopping(1) {
+			t.Errorf("after %v: got %+v, known: %t, want only node 0 to be stopping, without a defect", after, got, known)
+		}
+	}
+}

@@ -24,6 +24,8 @@ type Status struct {
 	// Overloaded means that the work of clients has lately queued for the processors. The node is late then, and nothing is broken.
 	Overloaded bool
 	Defects    Defects
+	// Stopping means that the node has begun a clean stop, and must not be given leaderships. That is no fault.
+	Stopping bool
 }
 
 // report is a request for another node's time, or the response. Numbers are big-endian, and later releases may append fields.
@@ -36,6 +38,7 @@ type Status struct {
 //	19  2  the length of paths
 //	21     paths
 //	    1  flags: 1 Overloaded, and above it the other bits of Defects
+//	    1  flags: 1 Stopping
 //
 // Fields at the end are left out if they are zero, from Defects on.
 type report struct {
@@ -64,15 +67,18 @@ func (r report) encode() []byte {
 	if r.Overloaded {
 		flags |= 1
 	}
-	hasPaths := r.paths != "" || flags != 0
+	hasPaths := r.paths != "" || flags != 0 || r.Stopping
 	if r.Defects != 0 || hasPaths {
 		p = append(p, byte(r.Defects))
 	}
 	if hasPaths {
 		p = append(binary.BigEndian.AppendUint16(p, uint16(len(r.paths))), r.paths...)
 	}
-	if flags != 0 {
+	if flags != 0 || r.Stopping {
 		p = append(p, flags)
+	}
+	if r.Stopping {
+		p = append(p, 1)
 	}
 	return p
 }
@@ -89,6 +95,7 @@ func decodeReport(p []byte) (r report, ok bool) {
 	if len(rest) > 0 {
 		r.Overloaded, r.Defects = rest[0]&1 != 0, Defects(rest[0]>>1)<<8
 	}
+	r.Stopping = len(rest) > 1 && rest[1]&1 != 0
 	r.asked, r.wall = time.Duration(binary.BigEndian.Uint64(p[2:])), time.UnixMilli(int64(binary.BigEndian.Uint64(p[10:])))
 	if len(p) > reportBytes {
 		r.Defects |= Defects(p[reportBytes])

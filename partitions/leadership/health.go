@@ -18,6 +18,7 @@ type Health interface {
 	Path(from, to msg.NodeID) msg.PathState
 	Stalled(node msg.NodeID) bool
 	Overloaded(node msg.NodeID) bool
+	Stopping(node msg.NodeID) bool
 	NoteStall(lasts time.Duration)
 }
 
@@ -32,6 +33,7 @@ func (Unmonitored) ReachesStore(msg.NodeID) bool             { return false }
 func (Unmonitored) Path(_, _ msg.NodeID) msg.PathState       { return msg.PathUncertain }
 func (Unmonitored) Stalled(msg.NodeID) bool                  { return false }
 func (Unmonitored) Overloaded(msg.NodeID) bool               { return false }
+func (Unmonitored) Stopping(msg.NodeID) bool                 { return false }
 func (Unmonitored) NoteStall(time.Duration)                  {}
 
 // isSick reports whether the node of a member is sick in a way that concerns this partition, or cut off from its majority.
@@ -42,7 +44,7 @@ func (c *Core) isSick(id uint64) bool {
 
 // isHealthier reports whether a follower would lead better than this replica.
 func (c *Core) isHealthier(p *Follower) bool {
-	if p.full || !c.Health.Fit(p.node) || c.isCutOff(p.id) {
+	if p.full || !c.Health.Fit(p.node) || c.Health.Stopping(p.node) || c.isCutOff(p.id) {
 		return false
 	}
 	if !c.Health.Fit(c.replica.NodeOf(c.Self)) {
@@ -57,9 +59,10 @@ func (c *Core) ComesLast() bool {
 }
 
 // IsWorse reports whether a member is sick, or leaders have lately stalled on the node that was asked for, and this replica does better.
+// A member on a stopping node is always worse.
 func (c *Core) IsWorse(id uint64, wanted msg.NodeID) bool {
 	stallsAlone := c.Health.Stalled(wanted) && !c.Health.Stalled(c.replica.NodeOf(c.Self))
-	return (c.isSick(id) || stallsAlone) && !c.isSick(c.Self)
+	return (c.isSick(id) || stallsAlone) && !c.isSick(c.Self) || c.Health.Stopping(c.replica.NodeOf(id))
 }
 
 // HealthierFollower returns the caught-up voter to which a leader on a sick node should transfer its leadership, or raft.None.

@@ -60,8 +60,8 @@ func (c *Core) successor(node msg.NodeID, now time.Time) (uint64, error) {
 	}
 	if best == 0 || c.transfer.to != 0 && c.transfer.to != best {
 		return 0, msg.Errorf(kerr.PreferredLeaderNotAvailable,
-			"transferring leadership of partition %s of %s to node %d: it has no replica there that is caught up, it is sick, or "+
-				"leadership is on its way elsewhere; try again later",
+			"transferring leadership of partition %s of %s to node %d: it has no replica there that is caught up, it is sick or "+
+				"stopping, or leadership is on its way elsewhere; try again later",
 			c.ID, c.Topic, node)
 	}
 	return best, nil

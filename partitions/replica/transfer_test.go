@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -330,5 +331,29 @@ func TestTransferThatWaitsInVainKeepsTheLease(t *testing.T) {
 	if !errors.Is(h.err, kerr.PreferredLeaderNotAvailable) || !later.answered || later.Err != nil {
 		t.Errorf("got transfer %v, append answered %v with %v; want the transfer given up, and the append acknowledged", h.err,
 			later.answered, later.Err)
+	}
+}
+
+// stoppingNode is the health of a cluster in which one node is stopping.
+type stoppingNode struct {
+	leadership.Unmonitored
+	node msg.NodeID
+}
+
+func (h stoppingNode) Stopping(node msg.NodeID) bool { return node == h.node }
+
+func TestLeadershipIsNotTransferredToAStoppingNode(t *testing.T) {
+	g := newGroup(t, 1, 2, 3)
+	g.elect(1)
+	g.members[1].core.Leadership().Health = stoppingNode{node: 2}
+	h := g.transfer(1, 2)
+	g.run(1)
+	if !errors.Is(h.err, kerr.PreferredLeaderNotAvailable) || g.leader() != 1 {
+		t.Errorf("to the stopping node: got %v and leader %d, want %v and 1", h.err, g.leader(), kerr.PreferredLeaderNotAvailable)
+	}
+	h = g.transfer(1, msg.NoNode)
+	g.run(2)
+	if h.err != nil || g.leader() != 3 {
+		t.Errorf("to any node: got %v and leader %d, want no error and 3", h.err, g.leader())
 	}
 }
