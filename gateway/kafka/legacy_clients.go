@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -39,25 +40,58 @@ func (s *Server) HasLegacyClients() bool {
 }
 
 // awaitLeadersForLegacyClient runs f when all partitions of these topics have a leader, or after electionsTimeout. In a transfer, this
-// node may hear that the old leader has stepped down before it hears of the new one. Other clients don't wait, as they soon ask again, and
-// a partition that stays without a leader would delay all requests behind their Metadata.
+// node may hear that the old leader has stepped down before it hears of the new one. Other clients don't wait, as they soon ask again.
 func (s *Server) awaitLeadersForLegacyClient(c *conn.Call, topics []*metadata.Topic, f func()) {
 	if !stateOf(c.Connection()).legacy.Load() {
 		f()
 		return
 	}
-	ids, deadline := broker.PartitionsOf(topics...), s.Clock.Now().Add(electionsTimeout)
-	led := func(id msg.TopicPartition) bool { return s.Broker.Leadership(id).Leader != msg.NoNode }
+	s.awaitMissingLeaders(broker.PartitionsOf(topics...), f)
+}
+
+// awaitMissingLeaders waits only once for a partition that stays without a leader, since the requests behind a Metadata wait too.
+func (s *Server) awaitMissingLeaders(ids []msg.TopicPartition, f func()) {
+	deadline := s.Clock.Now().Add(electionsTimeout)
+	settled := func(id msg.TopicPartition) bool {
+		l := s.Broker.Leadership(id)
+		return l.Leader != msg.NoNode || s.offline.has(id, l.Epoch)
+	}
 	var check func()
 	check = func() { // again after each wait, during which the next transfer may have begun
-		missing := slices.DeleteFunc(slices.Clone(ids), led)
-		if len(missing) == 0 || !s.Clock.Now().Before(deadline) {
-			f()
+		missing := slices.DeleteFunc(slices.Clone(ids), settled)
+		if len(missing) > 0 && s.Clock.Now().Before(deadline) {
+			s.Leaders.Await(missing, deadline, settled, check)
 			return
 		}
-		s.Leaders.Await(missing, deadline, led, check)
+		for _, id := range missing {
+			s.offline.add(id, s.Broker.Leadership(id).Epoch, s.Image().Partitions())
+		}
+		f()
 	}
 	check()
+}
+
+// offlinePartitions has the partitions whose next leader was awaited in vain, with the epoch of their last one.
+type offlinePartitions struct {
+	mu     sync.Mutex
+	epochs map[msg.TopicPartition]int32
+}
+
+func (o *offlinePartitions) has(id msg.TopicPartition, epoch int32) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	last, found := o.epochs[id]
+	return found && last == epoch
+}
+
+// add forgets all others if there are more than exist, as some are then of deleted topics.
+func (o *offlinePartitions) add(id msg.TopicPartition, epoch int32, existing int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.epochs == nil || len(o.epochs) > existing {
+		o.epochs = map[msg.TopicPartition]int32{}
+	}
+	o.epochs[id] = epoch
 }
 
 // shouldForward reports whether a request is a commit by a legacy client that is a member of a group with its coordinator on another

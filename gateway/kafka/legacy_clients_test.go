@@ -2,11 +2,14 @@ package kafka
 
 import (
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/leaders"
 )
 
 func TestLegacyClientsAreRecognizedByTheirProtocol(t *testing.T) {
@@ -90,6 +93,26 @@ func TestMetadataWaitsForMissingLeaderOnlyForLegacyClients(t *testing.T) {
 		resp := roundTrip[*kmsg.MetadataResponse](dial(t, addr), newMetadataRequest(version, "moving"))
 		if got := resp.Topics[0].Partitions[0].Leader; got != want {
 			t.Errorf("v%d: got leader %d, want %d", version, got, want)
+		}
+	}
+}
+
+func TestMetadataWaitsOnlyOnceForAPartitionThatStaysOffline(t *testing.T) {
+	env := newFiveNodeEnv(t)
+	id := env.createRemoteTopic("offline", 2, 3)
+	virtual := clock.NewVirtual(time.Now())
+	s, _ := env.startServer(func(o *Options) { o.Clock, o.Leaders = virtual, leaders.NewWatch(virtual) })
+	for i, step := range []struct {
+		epoch int32
+		waits bool
+	}{{7, true}, {7, false}, {8, true}} {
+		env.setLeader(msg.NoNode, step.epoch, id)
+		responded := false
+		s.awaitMissingLeaders([]msg.TopicPartition{id}, func() { responded = true })
+		waits := !responded
+		virtual.Advance(2 * electionsTimeout)
+		if waits != step.waits || !responded {
+			t.Errorf("request %d: got a wait: %t, and a response: %t, want %t and true", i, waits, responded, step.waits)
 		}
 	}
 }

@@ -26,6 +26,7 @@ type Server struct {
 	sessions       *sessionCache
 	shareSessions  shareSessions
 	rackBytes      rackBytes
+	offline        offlinePartitions
 	// rightsVersion counts the changes of clients' rights.
 	rightsVersion atomic.Uint64
 
