@@ -96,8 +96,14 @@ func (n *Node) handleRemoval() {
 	n.log.Warn().Err(n.decommissionedError()).Msg("this node is not a member of the cluster any more")
 	if !n.startup.isUpToDate() {
 		n.startup.fail(n.decommissionedError())
+		return
 	}
+	n.o.Clock.AfterFunc(removalGrace, func() { n.authority.Abandon(n.decommissionedError()) })
 }
+
+// removalGrace is how long a decommissioned node still serves clients that authenticate, although it hears of no withdrawn access. The
+// command that has removed it may be one of them, and has to see the result.
+const removalGrace = 10 * time.Second
 
 func (n *Node) decommissionedError() error {
 	return fmt.Errorf("node %d was decommissioned, and data directory %s can't be used again: stop the node, or start it with an empty "+

@@ -27,6 +27,8 @@ type staleness struct {
 	deadline time.Time
 	timer    clock.Timer
 	stuck    bool
+	// abandoned means that the node gets no more metadata.
+	abandoned bool
 }
 
 // trust is a period in which the node is not stale.
@@ -77,9 +79,22 @@ func (a *Authority) SetStuck(stuck bool) {
 	a.resume()
 }
 
+// Abandon makes a node that authenticates clients stale for good, whatever the limit, since it gets no more metadata.
+func (a *Authority) Abandon(reason error) {
+	if !a.Authenticates() {
+		return
+	}
+	s := a.staleness
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.abandoned = true
+	s.trust.Load().end(reason)
+	a.o.Clock.AfterFunc(0, a.reportChange)
+}
+
 // resume ends staleness that has no cause any more. The caller holds staleness.mu.
 func (a *Authority) resume() {
-	if s := a.staleness; a.Stale() != nil && !s.stuck && (s.limit == 0 || s.deadline.After(a.o.Clock.Now())) {
+	if s := a.staleness; a.Stale() != nil && !s.stuck && !s.abandoned && (s.limit == 0 || s.deadline.After(a.o.Clock.Now())) {
 		s.beginTrust()
 		a.o.Log.Info().Msg("this node's users and ACLs are current again: it serves clients")
 	}

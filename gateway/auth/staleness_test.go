@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -51,5 +52,21 @@ func TestNodeIsStaleOnlyWithALimitAndSomethingToWithdraw(t *testing.T) {
 		check("after a new one", false)
 		now.Advance(limit)
 		check("at the limit again", tt.want)
+	}
+}
+
+func TestAbandonedNodeIsStaleForGoodIfItAuthenticates(t *testing.T) {
+	for _, guarded := range []bool{true, false} {
+		now := clock.NewVirtual(time.Now())
+		a, err := New(Options{Image: metadata.Empty, Guarded: guarded, Clock: now, Log: zerolog.Nop()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		a.Abandon(errors.New("decommissioned"))
+		a.SetStuck(false)
+		a.Confirm(now.Now())
+		if got := a.Stale(); got != nil != guarded {
+			t.Errorf("with authentication: %t: got %v, want stale: %t", guarded, got, guarded)
+		}
 	}
 }
