@@ -107,7 +107,7 @@ func (s *Server) listOffset(c *conn.Call, req *kmsg.ListOffsetsRequest, p *offse
 		}
 	}
 	isolation := msg.Isolation(req.IsolationLevel)
-	found, err := findOffset(msg.SearchAs(view, c.Client().Principal.Name), requested.Timestamp, isolation)
+	found, err := p.findOffset(msg.SearchAs(view, c.Client().Principal.Name), isolation)
 	if err != nil {
 		return noOffset, err
 	}
@@ -118,11 +118,11 @@ func (s *Server) listOffset(c *conn.Call, req *kmsg.ListOffsetsRequest, p *offse
 	return found, nil
 }
 
-func findOffset(view msg.View, timestamp int64, isolation msg.Isolation) (msg.TimedOffset, error) {
-	state := view.State()
+func (p *offsetLookup) findOffset(view msg.View, isolation msg.Isolation) (msg.TimedOffset, error) {
+	state, timestamp := view.State(), p.requested.Timestamp
 	switch timestamp {
 	case latestTimestamp:
-		offset, err := state.Latest(isolation)
+		offset, err := p.barrier.Latest(state, isolation)
 		return msg.TimedOffset{Offset: offset, Timestamp: -1, Epoch: state.Epoch}, err
 	case earliestLocalTimestamp:
 		return msg.TimedOffset{Offset: state.LocalStart(), Timestamp: -1, Epoch: view.EpochAt(state.LocalStart())}, nil

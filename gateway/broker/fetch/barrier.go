@@ -37,6 +37,16 @@ func (b *SyncBarrier) Check(c clock.Clock, p msg.Partition, s *msg.State) error 
 	}}
 }
 
+// Latest is msg.State.Latest for the request. Its end is that of the first Check, although the sync may have shown more: a consumer that
+// begins at a later one would skip records that were produced after its request.
+func (b *SyncBarrier) Latest(s *msg.State, isolation msg.Isolation) (int64, error) {
+	offset, err := s.Latest(isolation)
+	if !b.until.IsZero() {
+		offset = min(offset, max(b.offset, s.LogStart))
+	}
+	return offset, err
+}
+
 // onceWaiter passes on only the first Wake.
 type onceWaiter struct {
 	msg.Waiter

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
@@ -41,6 +42,21 @@ func TestStalledSyncLeavesTheSyncedRecordsReadable(t *testing.T) {
 		c.change(func() { c.unsynced = 1 })
 		result, _ := begin(r, ann, Request{Start: at(0), MaxBytes: 1000})
 		if got, want := describe(<-result), "0 [0] 1"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
+
+func TestReadFromLatestGetsTheRecordsThatCameWhileItWaitedForASync(t *testing.T) {
+	onBothNodes(t, func(t *testing.T, c *cluster, r *Reader) {
+		c.change(func() { c.unsynced = 1 })
+		result, _ := begin(r, ann, Request{Start: model.Start{From: model.FromLatest}, MaxBytes: 1000, Wait: time.Minute})
+		var waiters []msg.Waiter
+		c.change(func() { waiters, c.waiters, c.unsynced = c.waiters, nil, 0 })
+		c.append(1, 0)
+		c.change(func() { c.waiters = waiters })
+		c.append(1, 0) // the same sync shows both
+		if got, want := describe(<-result), "1 [1] 2"; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	})

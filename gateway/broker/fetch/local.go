@@ -95,7 +95,7 @@ func offsetOf(view msg.View, q *Request, by auth.Principal) (int64, error) {
 	case start.From == model.FromEarliest:
 		return state.LogStart, nil
 	case start.From == model.FromLatest:
-		return state.Latest(isolation)
+		return q.barrier.Latest(state, isolation)
 	}
 	return 0, msg.Errorf(kerr.InvalidRequest, "from %.40q: a place needs one of offset, from (earliest or latest) and time", start.From)
 }
