@@ -136,7 +136,7 @@ const (
 // node that it fetches from is missing from Metadata. It reports whether it has waited for all of lingerTime.
 func (n *Node) lingerForLegacyClients(ctx context.Context) bool {
 	server := n.gateways.kafka.Load()
-	needed := func() bool { return server != nil && n.hasLivePeers() && server.HasLegacyClients() }
+	needed := func() bool { return server != nil && n.hasSuccessors() && server.HasLegacyClients() }
 	if !needed() {
 		return false
 	}
@@ -213,6 +213,13 @@ func (n *Node) requestFencing(ctx context.Context, controller msg.Target) error 
 func (n *Node) hasLivePeers() bool {
 	return n.startup.isUpToDate() && slices.ContainsFunc(n.image.Load().Nodes(), func(other *metadata.Node) bool {
 		return other.ID != n.o.ID && !other.Fenced
+	})
+}
+
+// hasSuccessors is hasLivePeers without the nodes that are stopping too.
+func (n *Node) hasSuccessors() bool {
+	return n.startup.isUpToDate() && slices.ContainsFunc(n.image.Load().Nodes(), func(other *metadata.Node) bool {
+		return other.ID != n.o.ID && !other.Fenced && !n.monitor.Stopping(other.ID)
 	})
 }
 
