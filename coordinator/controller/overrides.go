@@ -75,6 +75,9 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 		if err := r.checkBoundsLevel(key); err != nil {
 			return err
 		}
+		if err := r.checkFinishedRetentionLevel(key); err != nil {
+			return err
+		}
 		if err := r.checkRacks(t, key, changed[key]); err != nil {
 			return err
 		}

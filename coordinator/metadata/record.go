@@ -4,7 +4,7 @@ import "github.com/troupe/troupe/actors/msg"
 
 // FeatureLevel is the highest feature level that this program supports. It is raised with every new kind or version of
 // a record, since older programs can't read it.
-const FeatureLevel = 11
+const FeatureLevel = 12
 
 // TransactionsLevel is the feature level from which on a cluster has transactions. Earlier releases have no state for
 // them, so until then nothing transactional is stored, sent or advertised.
@@ -71,6 +71,9 @@ const BoundsLevel = 11
 
 // ProviderGroupsLevel is the feature level from which on clients can have the groups of an identity provider.
 const ProviderGroupsLevel = 11
+
+// FinishedRetentionLevel is the feature level from which on every node knows finished.retention.ms.
+const FinishedRetentionLevel = 12
 
 // LowestLevel is the lowest feature level that this program supports.
 const LowestLevel = 1

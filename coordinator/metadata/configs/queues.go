@@ -21,6 +21,9 @@ const (
 // ShareVersion is the name of a Kafka feature, and of the config that stores its level.
 const ShareVersion = "share.version"
 
+// FinishedRetention is the topic config that deletes the records that its share groups have finished.
+const FinishedRetention = "finished.retention.ms"
+
 // DeadLetterPrincipal is the config of a group that says with whose permissions its dead letters are written.
 const DeadLetterPrincipal = "troupe.deadletterqueue.principal"
 
@@ -72,6 +75,11 @@ var (
 	queueTopicKeys = []*Key{{
 		Name: AcceptsDeadLetters, Type: Boolean, Default: is("false"), whenSet: true,
 		Doc: "Whether share groups may write their dead letters to this topic.",
+	}, {
+		Name: FinishedRetention, Type: Long, Default: is("-1"), allowed: atLeast(-1), whenSet: true,
+		Doc: "Not in Kafka: the age from which on a record is deleted once it and all before it are finished, both by the share group " +
+			"with the topic's name and by every other share group that reads the topic. -1 means never. retention.ms and " +
+			"retention.bytes still delete unfinished records.",
 	}}
 	queueBrokerKeys = []*Key{{
 		Name: deadLetterPrefix, Type: String, Default: is("dlq."), whenSet: true, ClusterWide: true,
@@ -125,6 +133,14 @@ func (n Node) ShareGroup(d Dynamic, id string) ShareGroup {
 		g.Back, _ = ParseISODuration(back) // offsetReset has checked it
 	}
 	return g
+}
+
+// FinishedRetentionOf returns the FinishedRetention of a topic with these overrides, which is negative if it has none.
+func FinishedRetentionOf(overrides map[string]string) time.Duration {
+	if overrides[FinishedRetention] == "" {
+		return -1
+	}
+	return topicReader{layers: Layers{Own: overrides}}.milliseconds(FinishedRetention)
 }
 
 // DirectsDeadLetters reports whether a value of a group's config has records go where they did not before.
