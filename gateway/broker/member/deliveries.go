@@ -236,6 +236,7 @@ func (m *Member) send(p *partition, d Deliver, next int64, records, bytes int) {
 	m.demand.messages++
 	m.demand.sentAt, m.demand.idleAt = m.now, m.now.Add(idleInterval)
 	m.growRoom()
+	m.noteDelivery(p)
 	m.emit(d)
 }
 
@@ -274,7 +275,8 @@ func (m *Member) finish() {
 	case errors.Is(m.failure, kerr.TopicAuthorizationFailed) && m.mayDeliver() && m.recordsExpected():
 		// The error comes again and again, and must not keep the client from the topics that it may read.
 	case m.decodingFrom != nil && !m.mustReport() && m.mayDeliver():
-	case m.mustReport() || !m.mayDeliver() || d.messages > 0 && !m.recordsExpected() || !m.now.Before(d.until) && !m.answerExpected():
+	case m.mustReport() || !m.mayDeliver() || !m.now.Before(d.until) && !m.answerExpected(),
+		d.messages > 0 && (!m.recordsExpected() || !m.now.Before(d.sentAt.Add(transferTimeout))):
 		m.endDemand()
 	}
 }
@@ -283,17 +285,12 @@ func (m *Member) finish() {
 const remoteAnswerTimeout = time.Second
 
 // transferTimeout is the same for a pull that waits, and a leader that is known to have records. Without it, a client that waits less
-// than a batch takes to arrive would never get that batch. The Go client takes a response for lost after a second.
+// than a batch takes to arrive would never get that batch. It also limits the pauses within a response, which the Go client takes for lost
+// after a second.
 const transferTimeout = 700 * time.Millisecond
 
-// awaits returns until when a fetch keeps a pull open beyond its wait. Once a response has begun, the client counts from its last message.
-func (d *demand) awaits(f *fetching) time.Time {
-	end := d.until.Add(f.grace)
-	if silent := d.sentAt.Add(transferTimeout); d.messages > 0 && silent.Before(end) {
-		return silent
-	}
-	return end
-}
+// awaits returns until when a fetch keeps a pull open beyond its wait.
+func (d *demand) awaits(f *fetching) time.Time { return d.until.Add(f.grace) }
 
 // answerExpected reports whether a fetch that returns immediately is in flight.
 func (m *Member) answerExpected() bool {

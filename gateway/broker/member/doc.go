@@ -20,7 +20,8 @@
 //	session  RunFetched, Fetched   → member   batches, and the end of the fetch
 //	member   Deliver, SendStatus   → session  messages, and finally a status
 //
-// Reading order: member.go (the state and the requests), membership.go (joining, heartbeats, assignments), positions.go
-// (where each partition continues, commits and seeks), fetching.go (which partition is read next), deliveries.go
-// (sending, acknowledging and resending), room.go (memory for that), effects.go, decoding.go (batches that expand to much).
+// Reading order: member.go (the state and the requests), settings.go (what a client says about its member), membership.go
+// (joining, heartbeats, assignments), positions.go (where each partition continues, commits and seeks), fetching.go (reading
+// a partition), turns.go (which one is read next), deliveries.go (sending, acknowledging and resending), room.go (memory
+// for that), effects.go, decoding.go (batches that expand to much).
 package member

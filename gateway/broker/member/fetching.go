@@ -39,9 +39,9 @@ func (t Throttled) Error() string {
 
 // fetching is a fetch that has not been answered.
 type fetching struct {
-	token       int64
-	until       time.Time
-	resolveOnly bool // it only resolves start to an offset
+	token        int64
+	began, until time.Time
+	resolveOnly  bool // it only resolves start to an offset
 	// grace is how long it keeps a pull open beyond its wait. It is 0 unless the response is expected at once.
 	grace time.Duration
 }
@@ -57,31 +57,14 @@ func (m *Member) fetchNext() {
 			return
 		}
 	}
-	if !m.mayDeliver() {
+	if !m.mayDeliver() || m.now.Before(m.turnEnd()) {
 		return
 	}
 	if p := m.next(); p != nil {
-		m.lastFetched = p.place
+		m.turns.last, m.turns.again, m.turns.awaited = p.place, false, nil
 		at := p.position
 		m.startFetch(p, model.Start{Offset: &at}, m.fetchSize(), m.waitTime())
 	}
-}
-
-// next returns the partition to read next, in round-robin order, or nil.
-func (m *Member) next() *partition {
-	var first *partition
-	for _, p := range m.partitions {
-		if !m.readable(p) {
-			continue
-		}
-		if p.place.Compare(m.lastFetched) > 0 {
-			return p
-		}
-		if first == nil {
-			first = p
-		}
-	}
-	return first
 }
 
 // readable reports whether a partition may be fetched from now. One that had no records is only fetched from again for
@@ -115,7 +98,7 @@ func (m *Member) waitTime() time.Duration {
 
 func (m *Member) startFetch(p *partition, from model.Start, maxBytes int, wait time.Duration) {
 	m.tokens++
-	p.fetch = &fetching{token: m.tokens, until: m.now.Add(wait + fetchGrace), resolveOnly: maxBytes == 0}
+	p.fetch = &fetching{token: m.tokens, began: m.now, until: m.now.Add(wait + fetchGrace), resolveOnly: maxBytes == 0}
 	if wait == 0 {
 		p.fetch.grace = remoteAnswerTimeout
 	} else if p.hasMore {
@@ -130,6 +113,9 @@ func (m *Member) forgetFetch(p *partition) {
 	p.fetch = nil
 	if m.fetchingFrom == p {
 		m.fetchingFrom = nil
+	}
+	if m.turns.awaited == p {
+		m.turns.awaited = nil
 	}
 	if m.decodingFrom == p {
 		m.extendHeldPull()
@@ -160,6 +146,9 @@ func (m *Member) Waiting(now time.Time, token int64, nothing bool) {
 	if p := m.fetched(token); p != nil && m.fetchingFrom == p {
 		m.fetchingFrom = nil
 		p.tried, p.hasMore = true, p.hasMore && !nothing
+		if p.hasMore && !p.fetch.resolveOnly {
+			m.turns.awaited = p
+		}
 		m.settle()
 	}
 }
@@ -211,6 +200,9 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 		return
 	}
 	resolveOnly := p.fetch.resolveOnly
+	if p.fetch.grace > 0 && err == nil { // otherwise it may have waited for records
+		p.fetchTime = now.Sub(p.fetch.began)
+	}
 	m.forgetFetch(p)
 	p.tried, p.outOfRange = true, false
 	var throttled Throttled
