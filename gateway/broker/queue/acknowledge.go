@@ -43,12 +43,13 @@ var (
 	ErrNotHeld = errors.New("the member does not hold the record")
 )
 
-// Acknowledge applies all acks, which must ascend, or none. If lenient, it ignores offsets before the first unfinished record, as
-// Kafka does.
-func (q *Queue) Acknowledge(member string, acks []Ack, lenient bool, now time.Time) error {
+// Acknowledge applies all acks, which must ascend, or none. asKafka ignores offsets before the first unfinished record. Without it, a
+// member may accept a record whose lock has expired, until that is delivered again or given up: otherwise a job that takes slightly longer
+// than its lock would be done at each attempt, and become a dead letter. Who held such a record is not saved.
+func (q *Queue) Acknowledge(member string, acks []Ack, asKafka bool, now time.Time) error {
 	q.Tick(now)
 	from := int64(0)
-	if lenient {
+	if asKafka {
 		from = q.start()
 	}
 	for i, a := range acks {
@@ -58,12 +59,12 @@ func (q *Queue) Acknowledge(member string, acks []Ack, lenient bool, now time.Ti
 		if i > 0 && a.First <= acks[i-1].Last {
 			return fmt.Errorf("%w at offset %d: it is named twice, or out of order", ErrNotHeld, a.First)
 		}
-		if err := q.checkHeld(member, max(a.First, from), a); err != nil {
+		if err := q.checkHeld(member, max(a.First, from), a, a.appliesTo(asKafka)); err != nil {
 			return err
 		}
 	}
 	for _, a := range acks {
-		for e := range q.between(a.First, a.Last+1, 1<<locked) {
+		for e := range q.between(a.First, a.Last+1, a.appliesTo(asKafka)) {
 			q.apply(e, &a, now)
 		}
 	}
@@ -88,13 +89,25 @@ func (a *Ack) Check() error {
 	return nil
 }
 
-func (q *Queue) checkHeld(member string, first int64, a Ack) error {
+// appliesTo returns the phases of the records that an Ack may name.
+func (a *Ack) appliesTo(asKafka bool) phaseSet {
+	if a.Outcome == Accept && !asKafka {
+		return 1<<locked | 1<<delayed | 1<<ready
+	}
+	return 1 << locked
+}
+
+// lapsedMark is a hash of a member, since its number ends with its last lock. The high bit tells it from 0 and from a saved holder.
+func lapsedMark(member string) uint32 { return uint32(KeyOf([]byte(member))) | 1<<31 }
+
+func (q *Queue) checkHeld(member string, first int64, a Ack, in phaseSet) error {
 	if a.Outcome == Renew && !q.settings.Renews {
 		return fmt.Errorf("%w any longer: the group has share.renew.acknowledge.enable=false", ErrNotHeld)
 	}
 	h, offset := q.holders.byMember[member], first
-	for e := range q.between(first, min(a.Last, q.next)+1, 1<<locked) {
-		if e.offset != offset || h == nil || e.holder != h.number {
+	for e := range q.between(first, min(a.Last, q.next)+1, in) {
+		holds := e.phase == locked && h != nil && e.holder == h.number
+		if e.offset != offset || !holds && (e.phase == locked || e.holder != lapsedMark(member)) {
 			break
 		}
 		offset++

@@ -6,7 +6,7 @@
 //
 //	blocked ──▶ ready ──▶ locked ──▶ finished        accepted, or given up in a group without dead letters
 //	              ▲         │  ╰───▶ dying ──▶ finished    rejected or out of attempts; finished once its dead letter is written
-//	              ╰─ delayed ◀╯                            released, or its lock has expired
+//	              ╰─ delayed ◀╯                            released, or its lock has expired; then its holder may still accept it
 //
 // Only unfinished records take memory, so a slow one holds nothing up. In a group with key order, a record is blocked until the
 // previous one with its key is finished, and that is saved. Of a key with many blocked records, the queue remembers only the first few

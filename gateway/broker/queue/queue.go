@@ -49,8 +49,9 @@ const (
 type entry struct {
 	offset int64
 	// until is when the lock or the delay ends, in milliseconds since 1970. A blocked record keeps the delay that it was saved with.
-	until  int64
-	key    Key
+	until int64
+	key   Key
+	// holder is the number of a locked record's member. After its lock has expired, it is that member's lapsedMark until the next delivery.
 	holder uint32
 	// batch is the same for neighbours from one batch.
 	batch      uint32
@@ -218,7 +219,9 @@ func (q *Queue) tickBlock(b *block, now time.Time) {
 			q.set(e, ready, 0)
 		default:
 			q.tally.Expired++
+			last := lapsedMark(q.holders.byNumber[e.holder].member)
 			q.retry(e, now, q.backoff(e))
+			e.holder = last
 		}
 	}
 }
@@ -227,6 +230,7 @@ func (q *Queue) tickBlock(b *block, now time.Time) {
 func (q *Queue) set(e *entry, to phase, until int64) {
 	if e.phase == locked && to != locked {
 		q.holders.release(e.holder)
+		e.holder = 0
 	}
 	q.move(e, to, until)
 	switch to {

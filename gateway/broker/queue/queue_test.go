@@ -198,6 +198,41 @@ func TestRenewedLockLastsAndExpiredOneEnds(t *testing.T) {
 	b.wantTaken("b", 2, "[{0 0 1}]")
 }
 
+func TestLastHolderMayAcceptLateUntilTheRecordIsDeliveredAgainOrGivenUp(t *testing.T) {
+	s := defaults
+	s.Backoff, s.DeadLetters, s.DeliveryLimit = time.Second, true, 3
+	wait := func(d time.Duration) func(*bench) { return func(b *bench) { b.now = b.now.Add(d); b.Tick(b.now) } }
+	take := func(member string) func(*bench) { return func(b *bench) { b.acquire(Demand{Member: member, Max: 1}) } }
+	ack := func(member string, o Outcome) func(*bench) { return func(b *bench) { b.ack(member, 0, 0, o) } }
+	expire, pause := wait(s.Lock), wait(time.Minute)
+	for name, c := range map[string]struct {
+		steps   []func(*bench)
+		outcome Outcome
+		asKafka bool
+		want    error
+	}{
+		"in its backoff":          {[]func(*bench){expire}, Accept, false, nil},
+		"after its backoff":       {[]func(*bench){expire, pause}, Accept, false, nil},
+		"over Kafka's protocol":   {[]func(*bench){expire}, Accept, true, ErrNotHeld},
+		"with another outcome":    {[]func(*bench){expire}, Renew, false, ErrNotHeld},
+		"after its own release":   {[]func(*bench){ack("a", Release)}, Accept, false, ErrNotHeld},
+		"while another holds it":  {[]func(*bench){expire, pause, take("b")}, Accept, false, ErrNotHeld},
+		"after another's lock":    {[]func(*bench){expire, pause, take("b"), expire}, Accept, false, ErrNotHeld},
+		"after another's release": {[]func(*bench){expire, pause, take("b"), ack("b", Release)}, Accept, false, ErrNotHeld},
+		"after its last attempt":  {[]func(*bench){expire, pause, take("a"), expire, pause, take("a"), expire}, Accept, false, ErrNotHeld},
+	} {
+		b := newBench(t, s, make([]Key, 1))
+		b.wantTaken("a", 1, "[{0 0 1}]")
+		for _, step := range c.steps {
+			step(b)
+		}
+		err := b.Acknowledge("a", []Ack{{Outcome: c.outcome}}, c.asKafka, b.now)
+		if finished := b.Save().Start == 1; !errors.Is(err, c.want) || finished != (c.want == nil) {
+			t.Errorf("%s: got %v, and finished is %v, want %v", name, err, finished, c.want)
+		}
+	}
+}
+
 func TestLastAttemptComesAloneAndThenTheRecordIsGivenUp(t *testing.T) {
 	for _, letters := range []bool{false, true} {
 		s := defaults
