@@ -112,13 +112,17 @@ func (all *shareSessions) remove(s *shareSession) {
 	}
 }
 
-// endShareSessions ends the sessions of a connection that has closed, and releases the records of their members.
+// endShareSessions ends the sessions of a connection that has closed, and releases the records of their members. If the node is
+// stopping, the members have not failed: their locks end with the handover of the partitions, which costs no attempt.
 func (s *Server) endShareSessions(c *conn.Connection) {
+	stopping := c.Draining()
 	s.shareSessions.mu.Lock()
 	defer s.shareSessions.mu.Unlock() // so that the member's next session comes after its leave
 	for _, ended := range slices.Clone(stateOf(c).shareSessions) {
 		s.shareSessions.remove(ended)
-		s.Broker.Shares().Serve(&share.Request{Group: ended.group, Member: ended.id, Principal: ended.principal, Leave: true},
-			func(*share.Response) {})
+		if !stopping {
+			s.Broker.Shares().Serve(&share.Request{Group: ended.group, Member: ended.id, Principal: ended.principal, Leave: true},
+				func(*share.Response) {})
+		}
 	}
 }

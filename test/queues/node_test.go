@@ -444,6 +444,22 @@ func TestQueueContinuesInAClosedPartitionAfterARestart(t *testing.T) {
 	s.take(m, 10, "2:1")
 }
 
+func TestStopOfANodeCostsAShareConsumerNoAttempt(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.Set("offsets.topic.num.partitions", "1"))
+	s := shop{t, c, connectKafka(t, c), "jobs"}
+	s.open(nil)
+	s.publish(numbered(1)...)
+	s.take(s.member("a"), 1, "0:1")
+	must(t, c.Node(1).Stop())
+	c.Node(1).Start()
+	s.awaitLag(1)
+	m := s.member("b")
+	s.take(m, 1, "0:1")
+	m.Close() // this does cost one
+	s.take(s.member("c"), 1, "0:2")
+}
+
 func TestOnlyAUserWhoMayWriteToATopicMakesItADeadLetterTopic(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.Users(map[string]string{"ops": "secret", "app": "secret"}),

@@ -109,7 +109,7 @@ func (a *actor) settle(all []pendingAcks, err error) {
 
 func (a *actor) leave(member string) {
 	for _, p := range a.list {
-		if p.serves() && p.queue.Holds(member) {
+		if p.serves() && p.queue.Holds(member) && a.viewOf(p) != nil { // a lock that has ended with the leadership costs no attempt
 			p.queue.Leave(member, a.now)
 			a.stir(p)
 		}

@@ -128,7 +128,7 @@ func (c *Connection) serve() {
 		c.logClose(err)
 		return
 	}
-	for !c.isDraining() {
+	for !c.Draining() {
 		f, err := c.readFrame()
 		if err != nil {
 			c.logClose(err)
@@ -144,7 +144,7 @@ func (c *Connection) serve() {
 			return
 		}
 	}
-	if c.await(nil) && c.isDraining() {
+	if c.await(nil) && c.Draining() {
 		c.linger()
 	}
 }
@@ -374,7 +374,8 @@ func (c *Connection) isClosed() bool {
 	return c.closed
 }
 
-func (c *Connection) isDraining() bool {
+// Draining reports whether the node is ending the connection because it stops.
+func (c *Connection) Draining() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.draining

@@ -78,7 +78,7 @@ func (c *Connection) pauseLeft() time.Duration {
 // awaitPause waits until the connection may be read. It returns io.EOF if the connection closes first.
 func (c *Connection) awaitPause() error {
 	for left := c.pauseLeft(); left > 0; left = c.pauseLeft() {
-		if c.isDraining() {
+		if c.Draining() {
 			return io.EOF
 		}
 		timer := c.server.Clock.AfterFunc(left, c.signal)
