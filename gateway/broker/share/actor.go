@@ -42,6 +42,8 @@ type actor struct {
 	list []*partition
 	// stirred has those that may have something for waiting requests.
 	stirred []*partition
+	// turn is the latest turn that was served (turns.go).
+	turn int64
 	// leaving has the closed partitions whose last save is not committed yet.
 	leaving map[msg.TopicPartition]*partition
 
@@ -66,6 +68,8 @@ type member struct {
 	seen                 time.Time
 	// fetches are its requests that wait for records.
 	fetches []*call
+	// newestTake is the latest Request.Began.
+	newestTake int64
 }
 
 // task is a message that runs on the actor.
@@ -102,6 +106,7 @@ func (a *actor) Idle(c *actors.Context) {
 	a.enter(c)
 	stirred := a.stirred
 	a.stirred = nil
+	sortByTurn(stirred) // the first one gets the requests that have waited for the coordinator
 	for _, p := range stirred {
 		p.stirred = false
 		a.attend(p)
@@ -236,7 +241,7 @@ func (a *actor) memberOf(c *call) *member {
 			a.workers++
 		}
 	}
-	m.seen = a.now
+	m.seen, m.newestTake = a.now, max(m.newestTake, c.Began)
 	return m
 }
 

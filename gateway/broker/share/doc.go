@@ -20,9 +20,9 @@
 // and their dead letters have no copy. Markers are never delivered, nor are aborted records with read_committed. If the log has lost its
 // end, the state is cut there. A fork or a restored topic has another id, and so no state.
 //
-// Reading order: request.go, shares.go, actor.go, then acks.go, fetch.go, partition.go, log.go, decoding.go, trim.go, blocked.go,
-// sync.go, handover.go and dead_letters.go. For workers without a Kafka client: workers.go, take.go, interrupt.go, receipts.go,
-// remote.go.
+// Reading order: request.go, shares.go, actor.go, then acks.go, fetch.go, turns.go, partition.go, log.go, decoding.go, trim.go,
+// blocked.go, sync.go, handover.go and dead_letters.go. For workers without a Kafka client: workers.go, take.go, rotation.go,
+// interrupt.go, receipts.go, remote.go.
 //
 // # The path of a job
 //

@@ -15,9 +15,7 @@ func (a *actor) beginFetch(c *call) {
 		a.endFetch(c)
 		return
 	}
-	ids := a.partitionsOf(c)
-	for n := range ids {
-		id := ids[(n+int(c.arrival%int64(len(ids))))%len(ids)] // or a backlog in the first would starve the others
+	for _, id := range a.partitionsOf(c) {
 		p, err := a.openPartition(c, id, false)
 		switch {
 		case err != nil:
@@ -29,6 +27,7 @@ func (a *actor) beginFetch(c *call) {
 			c.from = append(c.from, p)
 		}
 	}
+	sortByTurn(c.from)
 	for _, p := range c.from {
 		if p.isReadyFor(c) && c.records < c.MaxRecords && c.bytes < max(c.MaxBytes, 1) {
 			a.acquire(p, c, p.waiting+1)
@@ -99,11 +98,11 @@ func (p *partition) addWaiter(c *call) {
 	p.waiting++
 }
 
-// serveWaiters gives a partition's records to the requests that have waited longest. Each is responded to at once, which leaves the
-// records of other partitions to others.
+// serveWaiters gives a partition's records to the requests that wait. Each is responded to at once, which leaves the records of other
+// partitions to others.
 func (a *actor) serveWaiters(p *partition) {
 	p.unread = false
-	for _, c := range p.waiters {
+	for c := range inServingOrder(p.waiters) {
 		if !c.waits || !p.isReadyFor(c) {
 			continue
 		}
@@ -139,7 +138,9 @@ func (a *actor) acquire(p *partition, c *call, waiting int) (more bool) {
 	err := a.readAhead(p, view, d, c.MaxBytes-c.bytes)
 	out := gatherer{actor: a, partition: p, view: view, call: c}
 	d.Unread = max(0, p.seen-p.queue.Next())
+	before := c.records
 	if ranges := p.queue.Acquire(d, a.now, out.check); ranges != nil {
+		a.advanceTurn(p, c.records-before)
 		delivery := Delivery{Partition: p.id, Ranges: ranges, Batches: out.batches()}
 		a.o.Quotas.Charge(c.Payer, quota.Consumed, float64(delivery.bytes()))
 		c.response.Deliveries = append(c.response.Deliveries, delivery)

@@ -47,6 +47,8 @@ type partition struct {
 	// waiters has the requests that wait for records, of which there are waiting, and some that no longer do.
 	waiters []*call
 	waiting int
+	// turn orders the partitions that a request reads, from the lowest on (turns.go).
+	turn int64
 	// unread is set while the log has records that could not be looked at yet.
 	unread bool
 	// rereading is set while backlogs wait for their next step.

@@ -65,6 +65,7 @@ type Shares struct {
 	lastID, turn   atomic.Uint64
 	letterFailures atomic.Int64
 	takings        takings
+	rotations      rotations
 
 	mu     sync.Mutex
 	groups map[string]*running

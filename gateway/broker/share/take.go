@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
@@ -22,7 +23,7 @@ const (
 	MaxTakeBytes = 4 << 20
 	MaxTakeWait  = time.Minute
 	MaxTopics    = 100
-	// hedgeDelay is how long a Take waits for one node before it also asks the next, and the pause after a response without records.
+	// hedgeDelay is the least time that a Take waits for one node before it also asks the next, and the pause after an empty response.
 	hedgeDelay = 50 * time.Millisecond
 	// legWait is how long a request waits at a node. Then the leaders are looked up again.
 	legWait = 2 * time.Second
@@ -66,8 +67,9 @@ func (t *Taken) Return() {
 // Take acquires records from the topics' leaders. It first asks one node after the other, and then waits at all of them. The first that
 // has records wins, and what others hand out meanwhile is returned to them. cancel has done called at once.
 func (s *Shares) Take(q Take, done func(*Taken, error)) (cancel func()) {
+	now := s.o.Clock.Now()
 	t := &taking{Shares: s, q: q, done: done, slot: s.busy.For(auth.PrincipalOf(q.Client)), legs: map[msg.NodeID]*Request{},
-		rest: map[msg.NodeID]time.Time{}, deadline: s.o.Clock.Now().Add(q.Wait), turn: s.turn.Add(1)}
+		rest: map[msg.NodeID]time.Time{}, began: now, deadline: now.Add(q.Wait), turn: s.turn.Add(1)}
 	err := cmp.Or(s.check(q.Worker, q.Topics...), q.check(), s.o.Quotas.Consume(q.Client, 0))
 	if err == nil && !t.slot.TryGrow(1) {
 		err = errBusy
@@ -76,6 +78,7 @@ func (s *Shares) Take(q Take, done func(*Taken, error)) (cancel func()) {
 		done(nil, err)
 		return func() {}
 	}
+	t.rotation = s.rotations.find(&q, int(uint16(t.turn)))
 	s.takings.add(t)
 	t.step(func() {})
 	return func() { t.step(func() { t.finish(&Taken{}, nil) }) }
@@ -104,8 +107,10 @@ type taking struct {
 	q        Take
 	done     func(*Taken, error)
 	slot     budget.Reservation
+	began    time.Time
 	deadline time.Time
 	turn     uint64
+	rotation *rotation
 
 	mu sync.Mutex
 	// legs has the request in flight at each node. rest has an entry for each node that was asked, with the earliest time to ask again.
@@ -113,6 +118,7 @@ type taking struct {
 	rest map[msg.NodeID]time.Time
 	// nextTry is when the next node is asked for the first time.
 	nextTry time.Time
+	topics  []*metadata.Topic
 	names   map[msg.TopicID]string
 	timer   clock.Timer
 	// failure is the last error, and served is set once a node has responded without one.
@@ -151,8 +157,7 @@ func (t *taking) advance() {
 	switch {
 	case untried >= 0 && len(nodes) > 1:
 		if len(t.legs) == 0 || !now.Before(t.nextTry) {
-			t.begin(nodes[untried], 0)
-			t.nextTry = now.Add(hedgeDelay)
+			t.beginNextUntried(now)
 		}
 		wakeAt = t.nextTry
 	case untried >= 0:
@@ -193,16 +198,16 @@ func (t *taking) recheck() error {
 	return err
 }
 
-// leaders returns the nodes that lead the topics, beginning with another one for each Take.
+// leaders looks the topics up, and returns the nodes that lead them.
 func (t *taking) leaders() (nodes []msg.NodeID, _ error) {
 	image := t.o.Image()
-	t.names = map[msg.TopicID]string{}
+	t.topics, t.names = t.topics[:0], map[msg.TopicID]string{}
 	for _, name := range t.q.Topics {
 		topic, exists := image.Topic(name)
 		if !exists {
 			return nil, msg.Errorf(kerr.UnknownTopicOrPartition, "there is no topic %.255q: create it first", name)
 		}
-		t.names[topic.ID] = name
+		t.topics, t.names[topic.ID] = append(t.topics, topic), name
 		for p := 0; p < len(topic.Partitions) && len(nodes) < len(image.Nodes()); p++ {
 			leader := t.o.Leadership(msg.TopicPartition{Topic: topic.ID, Partition: int32(p)}).Leader
 			if leader != msg.NoNode && !slices.Contains(nodes, leader) {
@@ -210,25 +215,46 @@ func (t *taking) leaders() (nodes []msg.NodeID, _ error) {
 			}
 		}
 	}
-	first := t.turn % uint64(max(len(nodes), 1))
-	return slices.Concat(nodes[first:], nodes[:first]), nil
+	return nodes, nil
+}
+
+// beginNextUntried asks the node whose turn it is among those that were not asked yet, without a wait.
+func (t *taking) beginNextUntried(now time.Time) {
+	partitions := 0
+	for _, topic := range t.topics {
+		partitions += len(topic.Partitions)
+	}
+	node, delay := t.rotation.advance(partitions, func(index int) msg.NodeID {
+		topics := t.topics
+		for ; index >= len(topics[0].Partitions); topics = topics[1:] {
+			index -= len(topics[0].Partitions)
+		}
+		leader := t.o.Leadership(msg.TopicPartition{Topic: topics[0].ID, Partition: int32(index)}).Leader
+		if _, asked := t.rest[leader]; asked {
+			return msg.NoNode
+		}
+		return leader
+	})
+	if t.nextTry = now.Add(delay); node != msg.NoNode { // the leaders may have changed since they were looked up
+		t.begin(node, 0)
+	}
 }
 
 func (t *taking) begin(node msg.NodeID, wait time.Duration) {
 	q := t.q.request()
 	q.ID, q.MaxRecords, q.MaxBytes, q.Wait = t.lastID.Add(1)<<16|uint64(uint16(t.o.Node)), t.q.MaxRecords, cmp.Or(t.q.MaxBytes, 1<<20), wait
 	q.Topics = slices.SortedFunc(maps.Keys(t.names), func(a, b msg.TopicID) int { return slices.Compare(a[:], b[:]) })
-	memory, names := t.transit.For(q.Principal), t.names
-	q.Payer, q.Memory, t.legs[node], t.rest[node] = t.q.Client, &memory, q, time.Time{}
+	memory, names, sent := t.transit.For(q.Principal), t.names, t.o.Clock.Now()
+	q.Began, q.Payer, q.Memory, t.legs[node], t.rest[node] = t.began.UnixNano(), t.q.Client, &memory, q, time.Time{}
 	if wait > 0 {
-		t.rest[node] = t.o.Clock.Now().Add(hedgeDelay)
+		t.rest[node] = sent.Add(hedgeDelay)
 	}
 	t.later = append(t.later, func() {
-		t.send(node, q, func(r *Response) { t.step(func() { t.receive(node, q, names, r) }) })
+		t.send(node, q, func(r *Response) { t.step(func() { t.receive(node, q, sent, names, r) }) })
 	})
 }
 
-func (t *taking) receive(node msg.NodeID, q *Request, names map[msg.TopicID]string, r *Response) {
+func (t *taking) receive(node msg.NodeID, q *Request, sent time.Time, names map[msg.TopicID]string, r *Response) {
 	delete(t.legs, node)
 	taken := &Taken{Topics: names, Lock: r.Lock, memory: q.Memory}
 	var failure error
@@ -238,6 +264,9 @@ func (t *taking) receive(node msg.NodeID, q *Request, names map[msg.TopicID]stri
 		} else if failure = d.Err; d.Partition.Partition >= 0 {
 			failure = model.InPartition("reading", names[d.Partition.Topic], d.Partition.Partition, d.Err)
 		}
+	}
+	if taken.Deliveries != nil && q.Wait == 0 {
+		t.rotation.noteLatency(node, t.o.Clock.Now().Sub(sent))
 	}
 	taken.undo = func() {
 		undo := t.q.request()
