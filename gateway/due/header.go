@@ -20,6 +20,10 @@ const (
 	DelayHeader = "troupe-delay-ms"
 )
 
+// RetryHeader is added to a consumed message that is published again with its id and a due time. It has the place that the message was
+// read from, which counts as part of its id. Otherwise each retry would be a duplicate of the first.
+const RetryHeader = "troupe-retry-of"
+
 // The topic configs, for clients. DefaultMax is the default of MaxConfig.
 const (
 	TargetConfig = msg.DelayTargetConfig
@@ -103,7 +107,7 @@ func Check(headers []record.Header, now time.Time, limit time.Duration) (int64, 
 }
 
 // StagingOnly reports whether a header is left out of the copy that is delivered.
-func StagingOnly(key string) bool { return IsHeader(key) || msg.IsCondition(key) }
+func StagingOnly(key string) bool { return IsHeader(key) || key == RetryHeader || msg.IsCondition(key) }
 
 // Resembles reports whether a header looks as if it asked for a delay. Publishers reject those that they would ignore.
 func Resembles(name, value string) bool {

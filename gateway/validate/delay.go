@@ -74,6 +74,13 @@ func (c *Configs) adoptTarget(image *metadata.Image, staging string, config *msg
 	config.Delay.NeedsKey, config.Delay.BatchBytes = rules.Compact, rules.MaxMessageBytes
 	config.Delay.RejectsConditions = rules.Conditions != msg.NoConditions && config.Conditions == msg.NoConditions
 	config.KeySchema, config.ValueSchema = rules.KeySchema, rules.ValueSchema
+	own := image.Overrides(msg.TopicResource, staging)
+	if _, set := own["message.id.window.count"]; !set {
+		config.MessageIDCount = rules.MessageIDCount
+	}
+	if _, set := own["message.id.window.ms"]; !set {
+		config.MessageIDTime = rules.MessageIDTime
+	}
 }
 
 // CopySize is an upper bound for what the delivered copy of a record adds to its batch.

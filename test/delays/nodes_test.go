@@ -14,8 +14,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/due"
+	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/manual"
@@ -163,6 +166,40 @@ func TestAnIdleStagingPartitionDeliversAfterAStart(t *testing.T) {
 	}
 	for _, name := range regexp.MustCompile(`\btroupe_delay_[a-z_]+`).FindAllString(string(named), -1) {
 		wantMatch(t, metrics(), "\n"+name+"{")
+	}
+}
+
+func TestEachDelayedRetryOfAMessageWithAnIDIsStoredOnce(t *testing.T) {
+	t.Parallel()
+	nodes := cluster.Start(t, small(cluster.Nodes(1))...)
+	c := connect(t, kafkaOf(nodes))
+	createTopics(t, c, target, 1, 1)
+	retry := func(topic, offset string, duplicate bool) {
+		t.Helper()
+		nc, err := nats.Connect(nodes.NATS(), nats.Timeout(time.Minute))
+		check(t, err)
+		defer nc.Close()
+		var got string
+		await(t, func() error {
+			got = publishOverNATS(t, nc, protocol.PublishSubject(target), topic+offset, protocol.MessageID, "id", protocol.DelayMillis, "1",
+				protocol.TopicHeader, topic, protocol.OffsetHeader, offset)
+			return matches(got, `"offset"`)
+		})
+		if strings.Contains(got, `"duplicate":true`) != duplicate {
+			t.Fatalf("the retry of offset %s of %s: got %s, want the duplicate %v", offset, topic, got, duplicate)
+		}
+	}
+	retry("a", "0", false)
+	retry("a", "0", true)
+	retry("a", "1", false)
+	check(t, nodes.Node(1).Stop())
+	nodes.Node(1).Start()
+	retry("a", "1", true)
+	retry("b", "1", false)
+	await(t, holds(t, c, target, "a0", "a1", "b1"))
+	delivered, err := committed(t.Context(), c, target)
+	if check(t, err); len(delivered[0].Headers) != 1 {
+		t.Errorf("got the headers %s, want only the id", delivered[0].Headers)
 	}
 }
 

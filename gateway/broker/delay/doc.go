@@ -10,14 +10,16 @@
 //
 // The log is not a fixed history:
 //
-//   - Retention and compaction are off. The scheduler advances the log start over what it has delivered.
+//   - Retention and compaction are off. The scheduler advances the log start over what it has delivered, once its message ids have left
+//     the window.
 //   - Records that an operator deletes are not delivered, unless their round has begun.
 //   - Records of a transaction are scheduled when it commits. An open one holds back those after it.
 //   - Only a link copies msg.DelayConfigs, and no scheduler runs while an import or a link writes to a topic.
 //
 // Reading order: schedulers.go starts and stops the schedulers of a node, and scheduler.go is their actor. It reads the log in log.go,
 // keeps the records that are due soon in copies.go, builds rounds in round.go and large.go, and commits them in transaction.go. holds.go
-// holds back the keys of rejected records, handover.go lets a round finish when the leader changes, and stats.go has the metrics.
+// holds back the keys of rejected records, clean.go deletes the delivered ones, handover.go lets a round finish when the leader changes,
+// and stats.go has the metrics.
 //
 // # The path of a delayed record
 //

@@ -22,8 +22,6 @@ const (
 	longestSleep = 10 * time.Second
 	// The pause after a failure doubles from firstBackoff to longestBackoff.
 	firstBackoff, longestBackoff = 50 * time.Millisecond, 5 * time.Second
-	// cleanInterval is the least time between two moves of the log start.
-	cleanInterval = 2 * time.Second
 )
 
 // scheduler is the actor that delivers the records of one staging partition.
@@ -63,6 +61,9 @@ type scheduler struct {
 	// untidy means that the log start may be able to advance, which is tried at nextClean.
 	untidy    bool
 	nextClean time.Time
+	// No record before searched has a message id that is still in the window. The one at searched may, if keptSince is its time.
+	searched  int64
+	keptSince time.Time
 
 	// timer ends at timerAt. alarm waits for the partition at alarmAt.
 	timer   clock.Timer
@@ -178,7 +179,9 @@ func (s *scheduler) step(log stagedLog, now time.Time) error {
 		if err := s.review(log, now); err != nil {
 			return err
 		}
-		s.clean(log, now)
+		if err := s.clean(log, now); err != nil {
+			return err
+		}
 	}
 	switch {
 	case s.busy:
@@ -229,29 +232,4 @@ func (s *scheduler) open() {
 			s.producer, s.stored = &p, cursor
 		})
 	})
-}
-
-// clean advances the log start over the delivered records.
-func (s *scheduler) clean(log stagedLog, now time.Time) {
-	switch {
-	case !s.untidy || s.round != nil:
-		return
-	case now.Before(s.nextClean):
-		s.wake(s.nextClean)
-		return
-	}
-	s.untidy, s.nextClean = false, now.Add(cleanInterval)
-	start := s.schedule.Checkpoint()
-	if start <= log.view.State().LogStart {
-		return
-	}
-	s.logStart = max(s.logStart, start)
-	q := &msg.DeleteRecords{Offset: start, Done: func(_ int64, err error) {
-		if err != nil {
-			s.post(func(time.Time) { s.untidy = true })
-		}
-	}}
-	if err := log.partition.Post(q); err != nil {
-		q.Refuse(err)
-	}
 }

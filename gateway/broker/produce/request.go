@@ -137,7 +137,7 @@ func (r *Request) identifyAll(b record.Batch) *validate.Refusal {
 		if id == nil {
 			return validate.Refuse(kerr.InvalidRequest, "a record lacks its message id")
 		}
-		r.Identify(id, one.Timestamp)
+		r.Identify(id, &one)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package produce
 import (
 	"crypto/sha256"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/validate"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -24,6 +26,7 @@ import (
 //
 //   - Compaction leaves the records of the window alone (package compaction), on every replica.
 //   - Retention and DeleteRecords don't wait. The id of a deleted record is known until the window is read again.
+//   - The scheduler of a staging topic does wait (package delay).
 //   - A link or an import appends records that don't pass through the queue, so the window is read again afterwards.
 //   - The id of a record in a transaction counts once that has committed. While it is open, a message with the same id is rejected
 //     with a retriable error: it is neither known to be a duplicate, nor known not to be one.
@@ -37,7 +40,11 @@ import (
 // messageID identifies a message id by the first bytes of its SHA-256.
 type messageID [16]byte
 
-func idOf(id []byte) (short messageID) {
+// idOf returns what a record with an id is known by. A retry is also known by the place that it was consumed from.
+func idOf(id []byte, r *record.Record) (short messageID) {
+	if place := lastHeader(r, due.RetryHeader); place != nil {
+		id = slices.Concat(id, []byte{'\n'}, place)
+	}
 	sum := sha256.Sum256(id)
 	copy(short[:], sum[:])
 	return short
@@ -73,9 +80,9 @@ type recordRef struct {
 
 // Identify notes the message id and the timestamp of the entry's next record. Either all records of an entry have an id, or none. The
 // topic must have a window, and Acks must be -1.
-func (e *Entry) Identify(id []byte, timestamp int64) {
-	e.ids = append(e.ids, recordID{id: idOf(id)})
-	e.Records = append(e.Records, msg.AppendedRecord{Timestamp: timestamp})
+func (e *Entry) Identify(id []byte, r *record.Record) {
+	e.ids = append(e.ids, recordID{id: idOf(id, r)})
+	e.Records = append(e.Records, msg.AppendedRecord{Timestamp: r.Timestamp})
 }
 
 // RecordError converts the error of a msg.AppendedRecord to the format that clients receive.

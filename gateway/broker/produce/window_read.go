@@ -148,7 +148,7 @@ func (w *windowReader) readRecords(b record.Batch, records iter.Seq2[record.Reco
 		if text == nil {
 			continue
 		}
-		if id, at := idOf(text), (place{offset: r.Offset, timestamp: r.Timestamp}); b.Transactional() {
+		if id, at := idOf(text, &r), (place{offset: r.Offset, timestamp: r.Timestamp}); b.Transactional() {
 			w.open[b.ProducerID()] = append(w.open[b.ProducerID()], foundID{id, at})
 		} else {
 			w.window.add(id, at, w.now)
@@ -158,9 +158,11 @@ func (w *windowReader) readRecords(b record.Batch, records iter.Seq2[record.Reco
 }
 
 // lastID returns the message id of a record, or nil. Of several the last one counts.
-func lastID(r *record.Record) []byte {
+func lastID(r *record.Record) []byte { return lastHeader(r, msg.MessageIDHeader) }
+
+func lastHeader(r *record.Record, key string) []byte {
 	for _, h := range slices.Backward(r.Headers) {
-		if h.Key == msg.MessageIDHeader && len(h.Value) > 0 {
+		if h.Key == key && len(h.Value) > 0 {
 			return h.Value
 		}
 	}

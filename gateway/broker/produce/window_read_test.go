@@ -19,7 +19,7 @@ func TestWindowKeepsOneIDForEachOfItsRecords(t *testing.T) {
 	r := newWindowReader(time.UnixMilli(1), new(Queues).newMemory(nil))
 	err := r.readBatch(b, 1)
 	w := r.finish(0)
-	if err != nil || len(w.order) != 1 || w.order[0].id != idOf([]byte("last")) {
+	if err != nil || len(w.order) != 1 || w.order[0].id != idOf([]byte("last"), &record.Record{}) {
 		t.Errorf("got %v, %v, want only the last id of the second record", w.order, err)
 	}
 }

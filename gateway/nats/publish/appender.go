@@ -142,7 +142,7 @@ func (a *appender) collect(p *parsedMessage) error {
 	q.count++
 	a.records = append(a.records, p.record)
 	if identified {
-		q.Identify(p.id, p.record.Timestamp)
+		q.Identify(p.id, &p.record)
 	}
 	if p.producer >= 0 {
 		a.sealForProducer(p)

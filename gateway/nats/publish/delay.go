@@ -1,12 +1,15 @@
 package publish
 
 import (
+	"fmt"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // stage sends a message with a due time to the staging topic of the topic that its subject names. partition is -1 if that names none.
@@ -38,6 +41,14 @@ func (api *API) stage(topic string, partition int32, p *parsedMessage) {
 		api.routes[subject] = r
 	}
 	api.send(r, p)
+}
+
+// markRetry appends due.RetryHeader to the headers of a consumed message with an id and a due time.
+func (p *parsedMessage) markRetry(headers []record.Header) []record.Header {
+	if g := &p.given; g.consumed && p.delayed && p.id != nil {
+		return append(headers, record.Header{Key: due.RetryHeader, Value: fmt.Appendf(nil, "%s:%s:%s", g.topic, g.partition, g.offset)})
+	}
+	return headers
 }
 
 // stageReceived is stage for a message on a subject that names no leader.

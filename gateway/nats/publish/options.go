@@ -21,8 +21,8 @@ import (
 
 // givenHeaders has what can only be judged once all headers of a message are read.
 type givenHeaders struct {
-	textKey, encodedKey, partition, stream []byte
-	null, timestamp                        bool
+	textKey, encodedKey, topic, partition, offset, stream []byte
+	null, timestamp                                       bool
 	// consumed means that the message has the place of a record, so a program is publishing what it has read.
 	consumed bool
 	// lookalike is the name of a record header that spells an option in another case. One that withholds the record takes precedence.
@@ -62,7 +62,9 @@ func (p *parsedMessage) otherField(f wire.Field) (own bool, _ error) {
 	case name == protocol.PartitionHeader:
 		p.given.partition = f.Value
 	case name == protocol.OffsetHeader:
-		p.given.consumed = true
+		p.given.consumed, p.given.offset = true, f.Value
+	case name == protocol.TopicHeader:
+		p.given.topic = f.Value
 	case protocol.Informational(name):
 	case spelling.OfHeader(name) != spelling.None:
 		return false, p.ignoreHeader(name)

@@ -80,6 +80,7 @@ func (p *parsedMessage) read(m *wire.Message, now int64, headers []record.Header
 		return headers, err
 	}
 	p.restoreID(headers[first:])
+	headers = p.markRetry(headers)
 	if err := p.checkOptions(len(headers) > first); err != nil {
 		return headers, err
 	}
