@@ -26,9 +26,8 @@ type CleanerOptions struct {
 }
 
 // cleaner is the actor that decides which of a node's logs are compacted. Partitions report that their log may need it
-// (logChanged). In each round, the cleaner asks these partitions, and has the log with the largest share of uncompacted
-// bytes compacted, by an actor of its own (cleaner_pass.go). It is the only one that starts passes, so a log has one at
-// a time.
+// (logChanged). In each round, the cleaner asks these partitions, and has the log that has waited longest compacted, by
+// an actor of its own (cleaner_pass.go). It is the only one that starts passes, so a log has one at a time.
 type cleaner struct {
 	host  *Host
 	limit *rate.Limiter
@@ -39,6 +38,8 @@ type cleaner struct {
 	asked int
 	due   []*cleaningPlan
 	timed bool // a cleaningDue is scheduled
+	// passedOver counts the rounds in a row in which a log was due, and not started.
+	passedOver map[msg.TopicPartition]int
 }
 
 var _ actors.Actor = (*cleaner)(nil)
@@ -163,12 +164,25 @@ func (n *cleaner) answered(p *cleaningPlan) {
 	if n.asked > 0 {
 		return
 	}
-	slices.SortStableFunc(n.due, func(a, b *cleaningPlan) int { return cmp.Compare(b.plan.DirtyRatio, a.plan.DirtyRatio) })
+	n.startDue(n.startPass)
+}
+
+// startDue ends a round. The share of uncompacted bytes decides only among logs that have waited equally long. Otherwise a busy log, or
+// one whose pass always fails, would keep the others from being compacted.
+func (n *cleaner) startDue(start func(*cleaningPlan) bool) {
+	waited := n.passedOver
+	slices.SortStableFunc(n.due, func(a, b *cleaningPlan) int {
+		return cmp.Or(cmp.Compare(waited[b.id], waited[a.id]), cmp.Compare(b.plan.DirtyRatio, a.plan.DirtyRatio))
+	})
+	n.passedOver = map[msg.TopicPartition]int{}
 	for _, p := range n.due {
 		n.logs[p.id] = true
-		if len(n.running) < n.Threads && n.startPass(p) {
+		if len(n.running) < n.Threads && start(p) {
 			n.running[p.id] = true
-		} else if partition, here := n.host.partitions.Load(p.id); here {
+			continue
+		}
+		n.passedOver[p.id] = waited[p.id] + 1
+		if partition, here := n.host.partitions.Load(p.id); here {
 			partition.(*hosted).cleaning.Store(false)
 		}
 	}

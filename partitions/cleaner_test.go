@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/compaction"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -167,4 +168,23 @@ func TestIdlePartitionErasesOverwrittenValuesWithinMaxCompactionLag(t *testing.T
 			return bytes.Contains(content, []byte("personal data"))
 		})
 	})
+}
+
+// The dirtiest log stays so if it is busy, or if the disk has no room for its pass.
+func TestLogThatStaysDirtiestTakesTurnsWithOthers(t *testing.T) {
+	n := &cleaner{host: &Host{}, CleanerOptions: CleanerOptions{Threads: 1}, logs: map[msg.TopicPartition]bool{}}
+	var got []int32
+	for range 6 {
+		n.running = map[msg.TopicPartition]bool{}
+		for p, ratio := range []float64{0.1, 0.9, 0.5} {
+			n.due = append(n.due, &cleaningPlan{id: msg.TopicPartition{Partition: int32(p)}, plan: compaction.Plan{DirtyRatio: ratio}})
+		}
+		n.startDue(func(p *cleaningPlan) bool {
+			got = append(got, p.id.Partition)
+			return true
+		})
+	}
+	if want := []int32{1, 2, 0, 1, 2, 0}; !slices.Equal(got, want) {
+		t.Errorf("partitions that were compacted: got %v, want %v", got, want)
+	}
 }

@@ -126,7 +126,7 @@
 // cut off answers NOT_LEADER_OR_FOLLOWER before another one can lead. A follower that needs entries which the log no longer has receives
 // the log's files (snapshot.go). An interrupted transfer resumes.
 //
-// Compaction removes records that newer ones with the same key have replaced. cleaner.go picks the log that needs it most, and
+// Compaction removes records that newer ones with the same key have replaced. cleaner.go picks the log that has waited longest, and
 // cleaner_pass.go writes what remains into new files, as partitions/compaction decides. The partition's actor puts each file in place of
 // the old ones (wal/replace.go).
 package partitions
