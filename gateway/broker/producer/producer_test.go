@@ -259,3 +259,15 @@ func TestRequestWaitsForRoomAmongTheUnacknowledged(t *testing.T) {
 		}
 	})
 }
+
+func TestRecordsWithoutKeysReachAllPartitionsOfAlternatingTopics(t *testing.T) {
+	w := newWorld(t)
+	var got [2][4]int
+	for n := range 16 {
+		topic := &metadata.Topic{ID: msg.TopicID{byte(n % 2)}, Partitions: make([]metadata.Partition, 4)}
+		got[n%2][w.nextLed(topic)]++
+	}
+	if want := [2][4]int{{2, 2, 2, 2}, {2, 2, 2, 2}}; got != want {
+		t.Errorf("requests of each topic by partition: got %v, want %v", got, want)
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -50,13 +49,14 @@ type Producer struct {
 	o          Options
 	publishing *budget.Budget
 	producers  producers
-	// lastKeyless counts the requests with records that have no key.
-	lastKeyless atomic.Uint32
 
 	mu sync.Mutex
 	// running has the requests that have not ended, each with its number.
 	running map[*Publication]uint64
 	last    uint64
+	// keyless counts the requests with records that have no key. With one count for all topics, a client that alternates between two
+	// would reach only every other partition.
+	keyless map[msg.TopicID]uint32
 	// closed is the error of Close.
 	closed error
 }
@@ -267,11 +267,22 @@ func checkRecord(topic *metadata.Topic, r *model.Outgoing) error {
 // nextLed returns the partition for the records without a key of one request: each has its turn, unless it has no leader.
 func (p *Producer) nextLed(topic *metadata.Topic) int32 {
 	n := uint32(len(topic.Partitions))
-	first := p.lastKeyless.Add(1)
+	first := p.countKeyless(topic.ID)
 	for i := range n {
 		if at := int32((first + i) % n); p.o.Leadership(msg.TopicPartition{Topic: topic.ID, Partition: at}).Leader != msg.NoNode {
 			return at
 		}
 	}
 	return int32(first % n)
+}
+
+// countKeyless returns the number of a request among those to its topic.
+func (p *Producer) countKeyless(topic msg.TopicID) uint32 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.keyless == nil || len(p.keyless) > 2*p.o.Image().Partitions() { // most of these topics were deleted
+		p.keyless = map[msg.TopicID]uint32{}
+	}
+	p.keyless[topic]++
+	return p.keyless[topic]
 }
