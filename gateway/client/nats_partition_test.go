@@ -114,3 +114,14 @@ func TestDecidedBatchIsNotSentAgain(t *testing.T) {
 		t.Errorf("batches that wait for a response: got %d, want 0", n)
 	}
 }
+
+func TestLargeMessagesWithoutKeysReachAllPartitions(t *testing.T) {
+	topic, m := &natsTopic{}, &Message{Value: make([]byte, 2*stickyBytes-recordOverhead)}
+	var got [4]int
+	for range 8 {
+		got[topic.keylessPartition(m, len(got))]++
+	}
+	if want := [4]int{2, 2, 2, 2}; got != want {
+		t.Errorf("messages in each partition: got %v, want %v", got, want)
+	}
+}

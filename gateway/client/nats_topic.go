@@ -127,12 +127,17 @@ func (t *natsTopic) choosePartition(s *natsSender, m *Message) (*natsPartition, 
 	all := t.allPartitions()
 	p := s.cfg.partitioner(m, len(all))
 	if p < 0 {
-		p = int32(t.keylessBytes.Add(int64(m.size())) / stickyBytes % int64(len(all)))
+		p = t.keylessPartition(m, len(all))
 	}
 	if int(p) >= len(all) {
 		return nil, errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has %d partitions, and no %d", t.name, len(all), p)
 	}
 	return all[p], nil
+}
+
+// keylessPartition moves on by at most one partition. Messages of twice stickyBytes would otherwise skip every other one.
+func (t *natsTopic) keylessPartition(m *Message, partitions int) int32 {
+	return int32(t.keylessBytes.Add(int64(min(m.size(), stickyBytes))) / stickyBytes % int64(partitions))
 }
 
 // refreshTopic looks up a topic again, in the background, if the last look-up is at least as old as age. If the topic
