@@ -65,6 +65,14 @@ func readLog(log []memoryRecord, next, end int64, committed bool, maxMessages in
 	return messages, next
 }
 
+// countWithin returns how many of the first messages fill room bytes of memory. The last of them may exceed it.
+func countWithin(messages []Message, room int) (n int) {
+	for ; n < len(messages) && room > 0; n++ {
+		room -= messages[n].memory()
+	}
+	return n
+}
+
 // NewMemory creates an empty cluster.
 func NewMemory() *Memory {
 	return &Memory{topics: map[string]*memoryTopic{}, groups: map[string]*memoryGroup{},

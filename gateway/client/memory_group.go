@@ -33,6 +33,8 @@ type memoryGroupSession struct {
 	nextOffsets    map[TopicPartition]int64
 	assignedTopics map[TopicPartition]*memoryTopic // see memoryReader.topic
 	paused         map[TopicPartition]bool
+	// resumeAt is the index of the partition after the one that has filled the last poll, or 0. The next poll begins there.
+	resumeAt int
 	// stopExpiry is set while a static member has left and keeps its place.
 	stopExpiry func() bool
 }
@@ -165,8 +167,14 @@ func (s *memoryGroupSession) poll(ctx context.Context, maxMessages int, add func
 func (s *memoryGroupSession) readAvailable(maxMessages int) polled {
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
-	got := newPolled()
-	for _, tp := range s.owned() {
+	got, owned, first := newPolled(), s.owned(), s.resumeAt
+	if maxMessages == 0 {
+		return got
+	}
+	s.resumeAt = 0
+	for i := range owned {
+		at := (first + i) % len(owned)
+		tp := owned[at]
 		t, from := s.backend.topics[tp.Topic], s.nextOffsets[tp]
 		if maxMessages == 0 || s.paused[tp] || t != s.assignedTopics[tp] {
 			continue
@@ -179,20 +187,20 @@ func (s *memoryGroupSession) readAvailable(maxMessages int) polled {
 				read, next, maxMessages = read[:n], read[n].Offset, 0 // the poll ends here
 			}
 			got.messages, got.next[tp], s.nextOffsets[tp] = append(got.messages, read...), next, next
+			if len(got.messages) >= maxMessages {
+				s.resumeAt = at + 1
+			}
 		}
 	}
 	return got
 }
 
 // fitting returns how many messages of a partition one poll may return, so that a member reads about as far ahead as with a cluster.
-func (s *memoryGroupSession) fitting(messages []Message) (n int) {
+func (s *memoryGroupSession) fitting(messages []Message) int {
 	if s.cfg.sizer == nil {
-		return len(messages)
+		return countWithin(messages, memoryTurnBytes)
 	}
-	for room := s.cfg.sizer.partitionMemory(); n < len(messages) && room > 0; n++ {
-		room -= messages[n].memory()
-	}
-	return n
+	return countWithin(messages, s.cfg.sizer.partitionMemory())
 }
 
 func (s *memoryGroupSession) commit(_ context.Context, next map[TopicPartition]int64) error {

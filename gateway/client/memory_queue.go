@@ -21,7 +21,7 @@ type memoryShareGroup struct {
 	name    string
 	configs shareConfigs
 	queues  map[TopicPartition]*memoryQueue
-	// waiting counts the takes under way, and turn all of them.
+	// waiting counts the takes under way, and turn the times that a partition has given jobs.
 	waiting, turn int
 }
 
@@ -31,6 +31,7 @@ type memoryQueue struct {
 	TopicPartition
 	topic   *memoryTopic
 	ordered bool
+	served  int // the group's turn when it last gave jobs
 }
 
 // shareGroup returns a group, which it creates if there is none. The caller holds mu.
@@ -170,10 +171,9 @@ func (s *memoryWorker) acquire(n int, now time.Time) (jobs []*heldJob, due time.
 			queues = append(queues, g.open(TopicPartition{name, int32(p)}, t, now))
 		}
 	}
-	g.turn++
+	slices.SortStableFunc(queues, func(a, b *memoryQueue) int { return a.served - b.served })
 	lock := g.configs.settings().Lock
-	for i := range queues {
-		q := queues[(i+g.turn)%len(queues)]
+	for _, q := range queues {
 		log := q.topic.partitions[q.Partition]
 		s.backend.commit(g, q, now)
 		check := func(offset int64) queue.Verdict {
@@ -184,6 +184,8 @@ func (s *memoryWorker) acquire(n int, now time.Time) (jobs []*heldJob, due time.
 		}
 		q.CheckRetries(check)
 		for _, r := range q.Acquire(queue.Demand{Member: s.name, Max: n - len(jobs), Waiting: g.waiting}, now, check) {
+			g.turn++
+			q.served = g.turn
 			for _, record := range log[r.First : r.Last+1] {
 				jobs = append(jobs, &heldJob{Job: Job{record.Message, r.Deliveries}, lock: lock})
 			}

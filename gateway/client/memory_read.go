@@ -3,8 +3,10 @@ package client
 import (
 	"context"
 	"io"
-	"math"
 )
+
+// memoryTurnBytes is how much a poll returns of each partition, so that a backlog in one does not hold up the others.
+const memoryTurnBytes = 1 << 20
 
 // memoryReader reads a topic without a group.
 type memoryReader struct {
@@ -94,7 +96,10 @@ func (r *memoryReader) readAvailable() (messages []Message, done bool, changed <
 			}
 		}
 		var read []Message
-		read, r.nextOffsets[p] = readLog(t.partitions[p], r.nextOffsets[p], end, r.committed, math.MaxInt)
+		read, r.nextOffsets[p] = readLog(t.partitions[p], r.nextOffsets[p], end, r.committed, memoryTurnBytes/messageOverhead)
+		if n := countWithin(read, memoryTurnBytes); n < len(read) {
+			read, r.nextOffsets[p] = read[:n], read[n].Offset
+		}
 		messages = append(messages, read...)
 		done = done && r.nextOffsets[p] >= end
 	}
