@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// recordsPerTurn is how many records are processed before other tasks have their turn.
-const recordsPerTurn = 500
+// recordsPerTurn is how many records are processed before other tasks have their turn, and bytesPerTurn how many bytes of their values.
+const recordsPerTurn, bytesPerTurn = 500, 1 << 20
 
 // teams returns the tasks that run, in the groups that take a turn together. Those that write to a repartition topic are one group, and go
 // by event time. Otherwise the records of one would be late for the windows that those of another have closed. For the same
@@ -63,11 +63,14 @@ func (s *session) takeTurn(team team, ticks bool) (busy bool, _ error) {
 		return busy, nil
 	}
 	heap.Init(&queue)
-	for range recordsPerTurn {
+	for records, bytes := 0, 0; records < recordsPerTurn && bytes < bytesPerTurn; records++ {
 		if len(queue) == 0 {
 			return false, nil
 		}
 		t := queue[0]
+		if len(t.next.queue) > 0 {
+			bytes += len(t.next.queue[0].Value)
+		}
 		if s.processNext(t); t.err != nil || t.unsettled || s.commitIsDue(true) || s.base.Err() != nil {
 			return true, t.err
 		}
