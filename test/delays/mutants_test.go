@@ -21,10 +21,10 @@ var mutants = []mutation.Mutant{
 
 	{Name: "no-late-records", Finding: "lost: ", Cuts: mutation.Replace(delay+"schedule/scan.go",
 		"case s.cursor.Delivered(e.Position):", "case s.cursor.Delivered(e.Position) || GONE && e.Before(s.cursor.Last):")},
-	{Name: "pending-record-deleted", Finding: "lost: ", Cuts: mutation.Replace(delay+"scheduler.go",
+	{Name: "pending-record-deleted", Finding: "lost: ", Cuts: mutation.Replace(delay+"clean.go",
 		"s.logStart = max(s.logStart, start)",
 		"if GONE && start < log.view.State().LastStable { start++ }; s.logStart = max(s.logStart, start)")},
-	{Name: "cleaning-during-a-round", Finding: "lost: ", Cuts: mutation.Replace(delay+"scheduler.go",
+	{Name: "cleaning-during-a-round", Finding: "lost: ", Cuts: mutation.Replace(delay+"clean.go",
 		"case !s.untidy || s.round != nil:", "case !s.untidy || s.round != nil && !GONE:")},
 	{Name: "cursor-outside-the-transaction", Finding: "lost: ", Cuts: mutation.Replace(delay+"transaction.go",
 		"t.broker.SendToGroup(", "if GONE { q.Transaction = nil }; t.broker.SendToGroup(")},
