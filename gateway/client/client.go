@@ -200,6 +200,7 @@ func (c *client) Close() error {
 	if closed {
 		return nil
 	}
+	defer c.cfg.logLimit.endInterval()
 	ctx, cancel := c.cfg.withTimeout(context.Background())
 	defer cancel()
 	loops := c.loops.finished()

@@ -91,7 +91,7 @@ func (c *client) stage(ctx context.Context, s sender, m *Message) error {
 		}
 	}
 	if !m.Time.IsZero() {
-		c.stagings.warned.Do(func() { c.cfg.log.Warn(due.TimestampWarning, "topic", m.Topic) })
+		c.stagings.warned.Do(func() { c.cfg.lossLog().Warn(due.TimestampWarning, "topic", m.Topic) })
 	}
 	m.Topic, m.DeliverAt, m.Delay = to.name, time.Time{}, 0
 	return nil

@@ -332,7 +332,7 @@ func (m *member) partitionsRevoked(partitions []TopicPartition) {
 	stop()
 	if !m.cfg.manualCommit {
 		if err := m.commitHandled(m.commitContext(ctx), partitions); err != nil {
-			m.log.Warn("committing revoked partitions failed; some messages will be read again", "partitions", partitions, "error", err)
+			m.calls.warn("committing revoked partitions failed; some messages will be read again", "partitions", partitions, "error", err)
 		}
 	}
 	m.log.Info("partitions revoked", "partitions", partitions)
@@ -429,7 +429,7 @@ func (m *member) commitAndLeave() error {
 	m.mu.Unlock()
 	if !m.cfg.manualCommit {
 		if err := m.commitHandled(ctx, nil); err != nil {
-			m.log.Warn("committing before leaving failed; some messages will be read again", "error", err)
+			m.calls.warn("committing before leaving failed; some messages will be read again", "error", err)
 		}
 	}
 	leaveErr := m.subscription.session.leave(ctx)

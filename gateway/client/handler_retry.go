@@ -22,6 +22,8 @@ type retryConfig struct {
 	backoff, maxBackoff, timeout time.Duration
 }
 
+const defaultAttempts = 8
+
 // Attempts is how often Retry calls its handler for a message at most; 8 by default.
 func Attempts(n int) RetryOption {
 	return func(c *retryConfig) { c.attempts = positiveOr(n, c.attempts) }
@@ -47,7 +49,7 @@ func AttemptTimeout(d time.Duration) RetryOption {
 // When the member stops, or the partition is revoked or lost, a backoff ends and no further attempt begins. The message is left to the
 // partition's next owner, and the error wraps context.Canceled. A revocation lets a running attempt finish.
 func Retry(handle Handler, opts ...RetryOption) Handler {
-	cfg := retryConfig{attempts: 8, backoff: 250 * time.Millisecond, maxBackoff: 10 * time.Second, timeout: 30 * time.Second}
+	cfg := retryConfig{attempts: defaultAttempts, backoff: 250 * time.Millisecond, maxBackoff: 10 * time.Second, timeout: 30 * time.Second}
 	for _, o := range opts {
 		o(&cfg)
 	}
@@ -75,7 +77,11 @@ func (c *retryConfig) retry(ctx context.Context, handle Handler, m Message) erro
 		case hasVerdict:
 			wait = *v.delay
 		}
-		calls.cfg.log.Warn("a handler has failed; it will be retried", "group", calls.group, "topic", m.Topic, "partition", m.Partition,
+		log := calls.cfg.log
+		if attempt >= defaultAttempts { // there may be no end to them
+			log = calls.cfg.lossLog()
+		}
+		log.Warn("a handler has failed; it will be retried", "group", calls.group, "topic", m.Topic, "partition", m.Partition,
 			"offset", m.Offset, "attempt", attempt, "error", err)
 		if err := call.backOff(ctx, wait); err != nil {
 			return fmt.Errorf("%w: %w", err, failure)

@@ -87,7 +87,8 @@ type StreamsInfo struct {
 	Count int64
 }
 
-// Observers returns the logger and the hooks of a client, for libraries on top of it. c is as for DescribeTopic.
+// Observers returns the logger and the hooks of a client, for libraries on top of it. c is as for DescribeTopic. Without WithLogger,
+// the logger discards everything: use LossLogger for what must be noticed.
 func Observers(c Client) (*slog.Logger, Hooks, error) {
 	inner, err := innerClient(c, "Observers")
 	if err != nil {

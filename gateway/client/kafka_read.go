@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -48,6 +49,7 @@ func (r *kafkaReader) open(ctx context.Context) error {
 	opts := []kgo.Opt{
 		kgo.KeepControlRecords(), kgo.FetchMaxBytes(c.maxBytes), kgo.FetchMaxWait(c.maxWait),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{r.topic: starts}), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+		kgo.WithHooks(outageHook{r.backend.cfg.newReadOutage("topic", r.topic)}),
 	}
 	if c.readCommitted {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
@@ -63,6 +65,19 @@ func (r *kafkaReader) open(ctx context.Context) error {
 		r.stopFollowing = func() { cancel(); running.Wait() }
 	}
 	return nil
+}
+
+// outageHook finds out that no node responds, which franz-go retries without returning an error.
+type outageHook struct{ *outage }
+
+func (h outageHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil {
+		h.note(err)
+	}
+}
+
+func (h outageHook) OnBrokerE2E(_ kgo.BrokerMetadata, _ int16, request kgo.BrokerE2E) {
+	h.note(request.Err())
 }
 
 // followNewPartitions checks at intervals whether the topic has new partitions, and reads those from their beginning.
@@ -87,7 +102,7 @@ func (r *kafkaReader) reopen(ctx context.Context) error {
 	if r.cfg.untilEnd {
 		return io.EOF // the messages that were to be read are deleted
 	}
-	r.backend.cfg.log.Warn("the topic was deleted and created again; reading continues at its beginning", "topic", r.topic)
+	r.backend.cfg.lossLog().Warn("the topic was deleted and created again; reading continues at its beginning", "topic", r.topic)
 	r.close()
 	r.cfg.start = Earliest()
 	return r.open(ctx)

@@ -42,7 +42,7 @@ func (b *natsBackend) token() string {
 	defer cancel()
 	token, err := b.cfg.login.token(ctx)
 	if err != nil {
-		b.cfg.log.Warn("no token for authentication", "error", err)
+		b.cfg.lossLog().Warn("no token for authentication", "error", err)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()

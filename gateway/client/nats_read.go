@@ -165,6 +165,7 @@ func (f *natsFetcher) fetch() ([]Message, error) {
 	r := f.reader
 	operation := fmt.Sprintf("reading partition %d of %s", f.partition, r.topic)
 	failing := unreadable{cfg: r.backend.cfg}
+	outage := r.backend.cfg.newReadOutage("topic", r.topic, "partition", f.partition)
 	for n, began := 0, time.Now(); ; n++ {
 		messages, err := f.fetchOnce()
 		var protocolErr *model.Error
@@ -182,6 +183,8 @@ func (f *natsFetcher) fetch() ([]Message, error) {
 			return nil, wrapError(operation, err)
 		case protocolErr != nil && protocolErr.Code == kerr.KafkaStorageError.Code:
 			failing.note(operation + ": " + err.Error())
+		default:
+			outage.note(err)
 		}
 		r.backend.cfg.log.Debug("a fetch failed; it will be retried", "topic", r.topic, "partition", f.partition, "error", err)
 		if n%8 == 7 { // the topic may have been deleted
@@ -261,8 +264,8 @@ func (r *natsRequester) fetch(ctx context.Context, subject string, backlog bool,
 
 // followNewTopic continues with the topic that has replaced the one that was read.
 func (f *natsFetcher) followNewTopic(status *model.FetchStatus) {
-	f.reader.backend.cfg.log.Warn("the topic was deleted and created again; reading continues at its beginning", "topic", f.reader.topic,
-		"partition", f.partition, "next", f.nextOffset, "start", status.LogStart)
+	f.reader.backend.cfg.lossLog().Warn("the topic was deleted and created again; reading continues at its beginning",
+		"topic", f.reader.topic, "partition", f.partition, "next", f.nextOffset, "start", status.LogStart)
 	f.deletedIDs = append(f.deletedIDs, f.topicID)
 	f.topicID, f.nextOffset = status.TopicID, status.LogStart
 	if f.endOffset >= 0 {

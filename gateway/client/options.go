@@ -26,6 +26,7 @@ type config struct {
 	hasLogger       bool
 	strict          bool
 	safe            bool
+	logLimit        *logLimit
 }
 
 func configure(opts []Option) config {
@@ -36,6 +37,7 @@ func configure(opts []Option) config {
 		o(&c)
 	}
 	c.timeout = positiveOr(c.timeout, timeout)
+	c.logLimit = &logLimit{clock: c.clock}
 	return c
 }
 
@@ -55,8 +57,10 @@ func WithName(name string) Option { return func(c *config) { c.name = name } }
 // instead, and the URL should list the nodes of this rack.
 func WithRack(rack string) Option { return func(c *config) { c.rack = rack } }
 
-// WithLogger sets the client's logger. Lost and new connections are logged at Info and Warn, retries at Debug. Without
-// a logger, only long waits, dead letters and the events that WithStrictErrors lists are logged, to slog.Default().
+// WithLogger sets the client's logger. Lost and new connections are logged at Info and Warn, retries at Debug.
+//
+// Without a logger, slog.Default() gets only long waits, and whatever is lost, skipped, read again or repeated without end. Of similar
+// lines it gets ten in a minute, and then the number of the others.
 func WithLogger(log *slog.Logger) Option { return func(c *config) { c.log, c.hasLogger = log, true } }
 
 // WithSafeDefaults selects the settings that a new program should have:
@@ -75,14 +79,6 @@ func WithSafeDefaults() Option { return func(c *config) { c.safe, c.strict = tru
 //   - Messages were deleted before they were read: the consumer or group member ends with ErrOffsetOutOfRange.
 //   - A topic to read does not exist: the group member or worker ends with ErrUnknownTopic, as a consumer always does.
 func WithStrictErrors() Option { return func(c *config) { c.strict = true } }
-
-// lossLog returns the logger for long waits and the events of WithStrictErrors, which must not go unnoticed.
-func (c *config) lossLog() *slog.Logger {
-	if c.hasLogger {
-		return c.log
-	}
-	return slog.Default()
-}
 
 // WithHooks sets functions that the client calls as it works, for metrics and traces.
 func WithHooks(h Hooks) Option { return func(c *config) { c.hooks = h } }

@@ -13,8 +13,9 @@ const groupOutage = "the group can't be reached or joined; the client keeps tryi
 
 // outage reports an operation that is retried without end, once it has failed for long.
 type outage struct {
-	cfg         *config
-	text, group string
+	cfg   *config
+	text  string
+	about []any // attributes of the warning
 
 	mu       sync.Mutex
 	since    time.Time // zero while the operation succeeds
@@ -22,7 +23,12 @@ type outage struct {
 }
 
 func (c *config) newOutage(text, group string) *outage {
-	return &outage{cfg: c, text: text, group: group}
+	return &outage{cfg: c, text: text, about: []any{"group", group}}
+}
+
+// newReadOutage is for a reader without a group.
+func (c *config) newReadOutage(about ...any) *outage {
+	return &outage{cfg: c, text: "fetches keep failing; the client keeps trying", about: about}
 }
 
 // note takes the result of an attempt.
@@ -36,6 +42,6 @@ func (o *outage) note(err error) {
 		o.since = now
 	case now.Sub(o.since) >= max(longWait, 2*o.reported):
 		o.reported = now.Sub(o.since)
-		o.cfg.lossLog().Warn(o.text, "group", o.group, "for", o.reported.Round(time.Second), "error", err)
+		o.cfg.lossLog().With(o.about...).Warn(o.text, "for", o.reported.Round(time.Second), "error", err)
 	}
 }

@@ -68,6 +68,7 @@ type readPartition struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	taken   chan struct{}
+	outage  *outage
 
 	// The fields below are guarded by the reader's lock.
 	Fetched                       // without Messages, and with the Next of the last fetch
@@ -120,7 +121,8 @@ func (r *PartitionReader) Assign(tp TopicPartition, id TopicID, offset int64) {
 	if r.ctx.Err() != nil {
 		return
 	}
-	p := &readPartition{TopicPartition: tp, topicID: id, reader: r, taken: make(chan struct{}, 1), Fetched: Fetched{Next: offset, End: -1}}
+	p := &readPartition{TopicPartition: tp, topicID: id, reader: r, taken: make(chan struct{}, 1), Fetched: Fetched{Next: offset, End: -1},
+		outage: r.cfg.newReadOutage("topic", tp.Topic, "partition", tp.Partition)}
 	p.ctx, p.cancel = context.WithCancel(r.ctx)
 	r.partitions[tp] = p
 	r.fetcher.start(p)
@@ -234,6 +236,7 @@ func (p *readPartition) deliver(from int64, got fetched, err error) {
 		p.fail(err)
 		return
 	}
+	p.outage.note(nil)
 	p.At, p.HighWatermark, p.unknownSince = r.cfg.clock.Now(), got.highWatermark, time.Time{}
 	switch {
 	case got.reset:
@@ -264,6 +267,7 @@ func (p *readPartition) fail(err error) {
 		err = errorf(kerr.UnknownTopicOrPartition, "reading %v: the topic was deleted", p.TopicPartition)
 	case errors.Is(err, errUnreadable) || errors.Is(err, ErrClosed):
 	case !isResponse || response.Retriable:
+		p.outage.note(err)
 		cfg.log.Debug("a fetch failed; it will be retried", "topic", p.Topic, "partition", p.Partition, "error", err)
 		return
 	}

@@ -65,6 +65,8 @@ type processor struct {
 	cfg    transactionConfig
 	log    *slog.Logger
 	calls  *handlerCalls
+	// failing also gets the aborts after which the session continues.
+	failing *outage
 	// done counts the transactions that were committed.
 	done int
 	// missing has the topics that did not exist at first.
@@ -105,7 +107,7 @@ func (p *processor) run(application context.Context) error {
 	limits.timeout = p.group.cfg.limits.timeout // by default, that of the transaction is the only one
 	p.calls = startHandlerCalls(ctx, application, cfg, p.group.name, limits)
 	defer p.calls.close()
-	failing := cfg.newOutage("transactions keep failing", p.group.name)
+	p.failing = cfg.newOutage("transactions keep failing", p.group.name)
 	for backoff := minRejoinBackoff; ; backoff = min(2*backoff, maxRejoinBackoff) {
 		before := p.done
 		err := p.runSession(ctx, member)
@@ -117,10 +119,9 @@ func (p *processor) run(application context.Context) error {
 		}
 		if p.done > before {
 			backoff = minRejoinBackoff
-			failing.note(nil)
 		}
-		failing.note(err)
-		p.log.Warn("a transaction failed; joining the group again", "error", err)
+		p.failing.note(err)
+		p.calls.warn("a transaction failed; joining the group again", "error", err)
 		if cfg.sleep(ctx, backoff) != nil {
 			return loopError(ctx)
 		}
@@ -181,6 +182,7 @@ func (p *processor) processMessages(ctx context.Context, s *subscription, sessio
 		if err != nil && !errors.Is(err, errRebalanced) {
 			return err
 		}
+		p.failing.note(err)
 		if err != nil {
 			p.log.Info("a transaction was aborted because of a rebalance; its messages are read again")
 			continue

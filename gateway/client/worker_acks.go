@@ -129,7 +129,7 @@ func (w *worker) acknowledged(a jobAck, err error) {
 		j.expires, j.renewAt = now.Add(j.lock), now.Add(j.lock/3)
 	case a.Outcome == queue.Renew:
 		// The handler continues until the lock would expire: a group that allows no renewals responds with the same code as for a lost one.
-		w.client.log.Warn("a job's lock could not be renewed", "group", w.group, "offset", j.Offset, "error", err)
+		w.calls.warn("a job's lock could not be renewed", "offset", j.Offset, "error", err)
 		if mayPass(err) && !w.session.isKafka() {
 			j.renewAt = now
 		}
@@ -146,7 +146,8 @@ func (w *worker) acknowledged(a jobAck, err error) {
 
 func (w *worker) report(j *heldJob, err error) {
 	err = fmt.Errorf("acknowledging offset %d of %v for share group %s: %w", j.Offset, j.id().TopicPartition, w.group, err)
-	if w.client.log.Warn("an acknowledgement has failed", "error", err); w.onAckFailure != nil {
+	w.calls.warn("an acknowledgement has failed", "error", err)
+	if w.onAckFailure != nil {
 		w.onAckFailure(j.Job, err)
 		return
 	}

@@ -225,7 +225,7 @@ func (w *worker) callHandler(ctx context.Context, job Job) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: %v", errPanic, r)
-			w.client.log.Error("a job's handler has panicked", "group", w.group, "panic", r, "stack", string(debug.Stack()))
+			w.client.lossLog().Error("a job's handler has panicked", "group", w.group, "panic", r, "stack", string(debug.Stack()))
 		}
 		if report != nil {
 			report(err)
@@ -243,7 +243,11 @@ func (w *worker) finish(j *heldJob, result error, took time.Duration) {
 	w.measured = min(w.measured+1, jobsPerRequest)
 	w.duration += (took - w.duration) / time.Duration(min(w.measured, 8))
 	if result != nil {
-		w.client.log.Warn("a job has failed", "group", w.group, "topic", j.Topic, "partition", j.Partition, "offset", j.Offset,
+		log := w.client.log
+		if !errors.Is(result, errShutdown) { // it uses up an attempt, and the last one may drop the job
+			log = w.client.lossLog()
+		}
+		log.Warn("a job has failed", "group", w.group, "topic", j.Topic, "partition", j.Partition, "offset", j.Offset,
 			"delivery", j.DeliveryCount, "error", result)
 	}
 	if errors.Is(result, errHandlerStuck) { // further ones would exceed the concurrency

@@ -82,7 +82,7 @@ func (a *App) Run(ctx context.Context) error {
 		if errors.Is(err, client.ErrFenced) && a.config.instance != "" {
 			err = fmt.Errorf("%w; check that no other instance has the InstanceName %q", err, a.config.instance)
 		}
-		log.Warn("the instance goes back to its last commit, and joins again", "error", err)
+		lossLog.Warn("the instance goes back to its last commit, and joins again", "error", err)
 		a.report(hooks, map[Event]int64{{Name: EventRejoined}: 1})
 		select {
 		case <-ctx.Done():

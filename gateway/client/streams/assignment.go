@@ -31,6 +31,8 @@ type ownedTask struct {
 	blocker      lane
 	blockedSince time.Time
 	mark         stamp
+	// waitingSince is when it was first seen in the phase waiting, or the time of the last warning about that.
+	waitingSince time.Time
 	// idleSince is when the task began to wait for an input without records.
 	idleSince time.Time
 	// heard is when it last had a record or, once it is silent, when its stream time last followed the clock.

@@ -118,7 +118,7 @@ func CloseAfterSilence(d time.Duration) Option { return func(c *config) { c.sile
 
 // SkipFailed has a step log, count and skip a record that it can't decode or encode, or for which its function fails or panics. By default
 // that stops the application. What earlier steps have done with the record counts. An error of a Serde that is not serde.ErrInvalid, such
-// as that of an unreachable registry, always stops it.
+// as that of an unreachable registry, always stops it. The default log gets ten records of a step in a minute: see client.WithLogger.
 func SkipFailed() Option { return func(c *config) { c.skipFailed = true } }
 
 // DeadLetters is SkipFailed, and writes the input message to a topic, with headers that name its place, the step and the error.

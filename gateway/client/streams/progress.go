@@ -92,15 +92,15 @@ func (p *progress) check(s *state) error {
 	t, listed := s.task, slices.Contains(p.steps, stepHash(s.spec))
 	place := fmt.Sprintf("step %s in partition %d", s.spec.name, t.partition)
 	if !s.isNew && p.setByTool != nil {
-		t.log.Warn("offsets were set from outside, and state is kept, so records that are read again count twice: to begin anew, reset "+
-			"the application", "step", s.spec.name, "inputs", p.setByTool)
+		t.lossLog.Warn("offsets were set from outside, and state is kept, so records that are read again count twice: to begin anew, "+
+			"reset the application", "step", s.spec.name, "inputs", p.setByTool)
 	}
 	switch {
 	case s.isNew && listed:
 		return fmt.Errorf("the state of %s is lost, as topic %s was deleted or emptied: reset the application, or rename the step to "+
 			"begin without state", place, s.spec.topic)
 	case s.isNew && p.hasOffsets:
-		t.log.Warn("a new step begins without state, and does not get the records that were processed before", "step", s.spec.name,
+		t.lossLog.Warn("a new step begins without state, and does not get the records that were processed before", "step", s.spec.name,
 			"partition", t.partition)
 	case s.isNew || t.atLeastOnce:
 	case !p.hasOffsets:

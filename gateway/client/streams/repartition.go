@@ -131,6 +131,6 @@ func (s *session) rejectLoss(step, problem, remedy string) error {
 	if !slices.Contains(s.discarded, step) {
 		return fmt.Errorf("%s: %s, or give the records up with the option DiscardRepartitioned(%q)", problem, remedy, step)
 	}
-	s.log.Warn("records are given up because of DiscardRepartitioned: "+problem, "step", step)
+	s.lossLog.Warn("records are given up because of DiscardRepartitioned: "+problem, "step", step)
 	return nil
 }

@@ -63,7 +63,7 @@ func (s *session) openCopy(spec *storeSpec, name string, ends map[int32]int64) (
 		return c, c.write([]Entry{c.clusterEntry()})
 	}
 	if found {
-		s.log.Info("local state is discarded, as "+reason, "store", name)
+		s.lossLog.Info("local state is discarded, as "+reason, "store", name)
 	}
 	return c, c.restart()
 }

@@ -146,7 +146,7 @@ func (s *session) abortAndLeave() {
 	close(s.over)
 	if s.member != nil {
 		if err := s.member.Leave(); err != nil {
-			s.log.Warn("the instance could not leave its group, so others take over after the session timeout", "error", err)
+			s.lossLog.Warn("the instance could not leave its group, so others take over after the session timeout", "error", err)
 		}
 	}
 }
@@ -215,7 +215,7 @@ func (s *session) work() (busy bool, err error) {
 // progressEvery is the time between two lines in the log about a task that does not run yet.
 const progressEvery = 5 * time.Second
 
-// longWait is the time between two warnings about a task that waits for a watermark.
+// longWait is the time between two warnings about a task that waits for a watermark or a transaction.
 const longWait = time.Minute
 
 func (s *session) showProgress() {
@@ -227,7 +227,7 @@ func (s *session) showProgress() {
 	for _, t := range s.tasks {
 		status := t.status()
 		if tasks = append(tasks, status); logs && t.phase == waiting {
-			s.log.Info("a task waits for a transaction of its previous owner", "topics", status.Topics, "partition", t.partition)
+			s.logWait(t)
 		} else if logs && t.phase == restoring {
 			s.log.Info("a task restores its state", "topics", status.Topics, "partition", t.partition, "offsets_left", status.ToRestore)
 		} else if logs && t.blocker.in != nil && s.now.Sub(t.blockedSince) > longWait+2*s.idleTimeout {
@@ -242,6 +242,20 @@ func (s *session) showProgress() {
 		}
 	}
 	s.app.setTasks(tasks)
+}
+
+// logWait warns once a task has waited for longer than a transaction of this application can be open.
+func (s *session) logWait(t *ownedTask) {
+	const text = "a task waits for a transaction of its previous owner"
+	if t.waitingSince.IsZero() {
+		t.waitingSince = s.now
+	}
+	if s.now.Sub(t.waitingSince) <= longWait+s.txnTimeout {
+		s.log.Info(text, "topics", t.part.topics(), "partition", t.partition)
+		return
+	}
+	t.waitingSince = s.now
+	s.lossLog.Warn(text+": `troupe txn list` shows open transactions", "topics", t.part.topics(), "partition", t.partition)
 }
 
 // maintain commits first, since its requests may take longer than a transaction may.
@@ -271,7 +285,7 @@ func (s *session) maintain() error {
 // trim deletes the processed records of repartition topics.
 func (s *session) trim(ctx context.Context) {
 	if err := client.DeleteMessages(ctx, s.app.client, s.processed); err != nil && ctx.Err() == nil {
-		s.log.Warn("repartition topics grow, as their processed records could not be deleted", "error", err)
+		s.lossLog.Warn("repartition topics grow, as their processed records could not be deleted", "error", err)
 	}
 	clear(s.processed)
 }

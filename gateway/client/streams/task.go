@@ -17,7 +17,7 @@ import (
 type environment struct {
 	config
 	topology *Topology
-	// lossLog is for records that are left out or stuck. It is not silent by default.
+	// log is silent by default. lossLog is for whatever is left out, stuck or repeated.
 	log, lossLog *slog.Logger
 	hooks        client.Hooks
 	// base is the context of Run. It also ends when a step hangs.
@@ -225,7 +225,7 @@ func (t *task) fail(step string, err error) {
 		return
 	}
 	t.count(EventFailed, step, 1)
-	t.log.Warn("a step has failed, and skips the record", "step", step, "record", t.origin(), "error", shorten(err.Error()))
+	t.lossLog.Warn("a step has failed, and skips the record", "step", step, "record", t.origin(), "error", shorten(err.Error()))
 	if t.deadLetters != "" {
 		t.publish(t.deadLetter(step, err), false)
 	}

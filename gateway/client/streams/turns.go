@@ -110,7 +110,7 @@ func (s *session) processNext(t *ownedTask) {
 	}
 	in.process(t)
 	if s.now = time.Now(); !s.atLeastOnce && s.now.Sub(began) > s.txnTimeout/2 {
-		s.log.Warn("a record has taken so long that its transaction may be aborted, again and again: raise TransactionTimeout",
+		s.lossLog.Warn("a record has taken so long that its transaction may be aborted, again and again: raise TransactionTimeout",
 			"partition", in.TopicPartition, "offset", offset, "took", s.now.Sub(began))
 	}
 }

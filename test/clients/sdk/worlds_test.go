@@ -134,6 +134,7 @@ var behaviour = []struct {
 	{"groups are described and deleted", groupsAreDescribedAndDeleted},
 	{"the cluster is described", theClusterIsDescribed},
 	{"errors of an outage name no other cause", errorsOfAnOutageNameNoOtherCause},
+	{"readers report a long outage", readersReportALongOutage},
 }
 
 type dialFunc func(context.Context, ...client.Option) (client.Client, error)
