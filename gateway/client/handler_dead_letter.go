@@ -38,6 +38,7 @@ func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption)
 			return withReason(reason, failure)
 		case errors.Is(context.Cause(ctx), ErrHandlerTimeout): // the message would time out again after each restart
 			ctx = context.WithoutCancel(ctx)
+			failure = fmt.Errorf("HandlerTimeout or JobTimeout has ended the call after %v: %w", calls.limits.timeout, failure)
 		case ctx.Err() != nil:
 			return fmt.Errorf("%w: %w", ctx.Err(), failure)
 		}

@@ -38,13 +38,15 @@ func Backoff(first, longest time.Duration) RetryOption {
 	}
 }
 
-// AttemptTimeout is when the context of an attempt ends; after 30 s by default. HandlerTimeout bounds all attempts together.
+// AttemptTimeout is when the context of an attempt ends; after 30 s by default, whatever HandlerTimeout is. That bounds all attempts
+// together.
 func AttemptTimeout(d time.Duration) RetryOption {
 	return func(c *retryConfig) { c.timeout = positiveOr(d, c.timeout) }
 }
 
 // Retry returns a handler that calls handle until it succeeds or is out of attempts, and then returns its last error. Later messages of
-// the same key wait meanwhile. An error of Reject is not retried, nor is a panic, and one of RetryAfter sets the next wait.
+// the same key wait meanwhile. An error of Reject is not retried, nor is a panic, and one of RetryAfter sets the next wait. The context of
+// each attempt ends after 30 s, unless AttemptTimeout sets another time.
 //
 // When the member stops, or the partition is revoked or lost, a backoff ends and no further attempt begins. The message is left to the
 // partition's next owner, and the error wraps context.Canceled. A revocation lets a running attempt finish.
@@ -65,6 +67,9 @@ func (c *retryConfig) retry(ctx context.Context, handle Handler, m Message) erro
 		attemptCtx.release()
 		if err == nil {
 			return nil
+		}
+		if ctx.Err() == nil && time.Until(attemptCtx.at) <= 0 {
+			err = fmt.Errorf("AttemptTimeout of Retry has ended the attempt after %v: %w", c.timeout, err)
 		}
 		failure := attemptsError{err, attempt}
 		v, hasVerdict := errors.AsType[*verdict](err)

@@ -70,7 +70,8 @@ func WithLogger(log *slog.Logger) Option { return func(c *config) { c.log, c.has
 //   - A handler has succeeded only when the messages that it has published with its context are stored, also without a Flush.
 //     Each call that publishes thus takes a round trip, even with PublishAsync. For throughput, use RunBatches or Concurrency.
 //   - Handlers have 5 minutes for a call, and 10 s to finish when their member or worker stops. HandlerTimeout and GracePeriod
-//     change that for a group, JobTimeout and WorkerGracePeriod for a worker.
+//     change that for a group, JobTimeout and WorkerGracePeriod for a worker. Within a call, each attempt of Retry has
+//     30 s: see AttemptTimeout.
 func WithSafeDefaults() Option { return func(c *config) { c.safe, c.strict = true, true } }
 
 // WithStrictErrors turns three events into errors, which are otherwise only logged:

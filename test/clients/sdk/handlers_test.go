@@ -199,6 +199,6 @@ func TestRetriesBackOffAndEndInADeadLetterAtTheHandlerTimeout(t *testing.T) {
 		w.handle(c, topic, client.DeadLetter(c, letters, retry), client.HandlerTimeout(40*time.Second))
 		w.awaitOffsets(c, topic, 1)
 		same(w.T, "the backoffs", waits.all(), []string{"0s", "1s", "2s", "2s"})
-		same(w.T, "the letters", w.deadLetters(c, letters), []string{"=a @0 x4 context "})
+		same(w.T, "the letters", w.deadLetters(c, letters), []string{"=a @0 x4 HandlerT"})
 	})
 }
