@@ -16,6 +16,9 @@ type BatchHandler = func(ctx context.Context, batch []Message) error
 // RunBatches is Group.Run with a handler of batches. A batch is committed if its handler returns nil, and no message of it otherwise. The
 // batches of a partition are handled one after the other; Concurrency handles those of several partitions at the same time.
 //
+// HandlerTimeout applies to the whole batch. If handle passes each message to DeadLetter and Retry, it must allow for the attempts of all
+// messages: see "Batches" in docs/build/go-sdk.md.
+//
 // g is as for Transact. If it has the method WrapBatchHandler(BatchHandler) BatchHandler, handle is passed through it.
 func RunBatches(ctx context.Context, g Group, handle BatchHandler, opts ...BatchOption) error {
 	inner, ok := unwrap(g).(*group)

@@ -14,7 +14,8 @@ import (
 
 // DeadLetter returns a handler that publishes a message to topic if handle fails or panics, and succeeds once that dead letter is stored.
 // If it can't be stored, the handler fails, and the message is not committed. A failure that comes from the member's shutdown, or from a
-// rebalance, causes no dead letter. Any error during a shutdown may come from it, so then only Reject and a panic cause one.
+// rebalance, causes no dead letter. Any error during a shutdown may come from it, so then only Reject and a panic cause one. A message
+// whose context had ended before it was passed in, as late in a batch, gets none either.
 //
 // A dead letter has the key, value and headers of its message, and the headers __dlq.errors.topic, .partition, .offset, .group,
 // .delivery.count and .message, as those of a queue. Its publisher has opts, and is closed with c. A dead letter is never
@@ -29,6 +30,7 @@ func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption)
 	return func(ctx context.Context, m Message) error {
 		call := callOf(ctx)
 		calls := call.calls
+		late := ctx.Err() != nil // earlier messages of a batch have used up the time
 		failure := calls.attempt(ctx, handle, m)
 		if failure == nil {
 			return nil
@@ -36,6 +38,9 @@ func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption)
 		switch reason := call.interruptionOf(failure); {
 		case reason != nil:
 			return withReason(reason, failure)
+		case late && errors.Is(context.Cause(ctx), ErrHandlerTimeout):
+			return fmt.Errorf("%w before it got to offset %d: raise HandlerTimeout (%v), or lower BatchSize", ErrHandlerTimeout, m.Offset,
+				calls.limits.timeout)
 		case errors.Is(context.Cause(ctx), ErrHandlerTimeout): // the message would time out again after each restart
 			ctx = context.WithoutCancel(ctx)
 			failure = fmt.Errorf("HandlerTimeout or JobTimeout has ended the call after %v: %w", calls.limits.timeout, failure)

@@ -80,6 +80,7 @@ var behaviour = []struct {
 	{"a revocation ends only the backoffs of its partitions", aRevocationEndsOnlyTheBackoffsOfItsPartitions},
 	{"a large compressed message gets its whole dead letter", aLargeCompressedMessageGetsItsWholeDeadLetter},
 	{"an attempt that times out names its option", anAttemptThatTimesOutNamesItsOption},
+	{"a batch that times out makes no letters of untried messages", aBatchThatTimesOutMakesNoLettersOfUntriedMessages},
 	{"a handler ends the linger of its messages", aHandlerEndsTheLingerOfItsMessages},
 	{"limits end the context of a handler", limitsEndTheContextOfAHandler},
 	{"safe defaults read committed messages and await published ones", safeDefaultsReadCommittedMessagesAndAwaitPublishedOnes},
