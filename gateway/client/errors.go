@@ -23,6 +23,7 @@ type Error struct {
 	Unknown bool
 
 	deadlineExceeded bool // a context's deadline has passed
+	exceedsPayload   bool // NATS does not carry the batch, whatever the configs are
 }
 
 func (e *Error) Error() string {

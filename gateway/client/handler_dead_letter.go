@@ -18,8 +18,9 @@ import (
 // whose context had ended before it was passed in, as late in a batch, gets none either.
 //
 // A dead letter has the key, value and headers of its message, and the headers __dlq.errors.topic, .partition, .offset, .group,
-// .delivery.count and .message, as those of a queue. Its publisher has opts, and is closed with c. A dead letter is never
-// truncated: one that is too large is sent again, alone and compressed with zstd, unless opts choose another codec.
+// .delivery.count and .message, as those of a queue. Its publisher has opts, and is closed with c. A dead letter that is too
+// large is sent again, alone and compressed with zstd, unless opts choose another codec. If it still exceeds the 1 MiB that NATS carries,
+// its value is left out, and if need be its key and its own headers. The header __dlq.errors.omitted says so, and where the original is.
 func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption) Handler {
 	if topic == "" || configurePublisher(opts).acks != AcksAll {
 		return func(context.Context, Message) error {
@@ -54,7 +55,7 @@ func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption)
 		letter := newDeadLetter(topic, calls.group, m, failure)
 		_, err := publisher.Publish(ctx, letter)
 		if errors.Is(err, ErrTooLarge) {
-			err = publishLargeLetter(ctx, c, letter, opts)
+			err = publishLargeLetter(ctx, c, letter, m, opts)
 		}
 		if err != nil {
 			return fmt.Errorf("storing the dead letter for offset %d of %v in %s: %w; the handler has failed with: %v", m.Offset,
@@ -72,9 +73,18 @@ const deadLetterBatchBytes = 1_010_000
 
 // publishLargeLetter is for a message that has fitted into its own topic only because its producer has compressed it, or into a topic with
 // a higher limit.
-func publishLargeLetter(ctx context.Context, c Client, letter Message, opts []PublisherOption) error {
+func publishLargeLetter(ctx context.Context, c Client, letter, original Message, opts []PublisherOption) error {
 	publisher := c.Publisher(append([]PublisherOption{BatchBytes(math.MaxInt32), Compress("zstd")}, opts...)...)
 	_, err := publisher.Publish(ctx, letter)
+	if exceedsPayload(err) {
+		letter.Value = []byte{} // nil would be a tombstone
+		_, err = publisher.Publish(ctx, noteOmitted(letter, original, "the value"))
+	}
+	if exceedsPayload(err) {
+		letter.Key = []byte{}
+		letter.Headers = slices.DeleteFunc(slices.Clone(letter.Headers), func(h Header) bool { return !isLetterHeader(h) })
+		_, err = publisher.Publish(ctx, noteOmitted(letter, original, "the key, the value and the headers"))
+	}
 	_ = publisher.Close(ctx) // it has no other message
 	if errors.Is(err, ErrTooLarge) {
 		return fmt.Errorf("%w; raise that topic's max.message.bytes, and any BatchBytes that you pass to DeadLetter", err)
@@ -82,11 +92,25 @@ func publishLargeLetter(ctx context.Context, c Client, letter Message, opts []Pu
 	return err
 }
 
+func exceedsPayload(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.exceedsPayload
+}
+
+func noteOmitted(letter, original Message, what string) Message {
+	note := fmt.Appendf(nil, "%s, as the letter is too large for NATS; the original is at offset %d of partition %d of %s", what,
+		original.Offset, original.Partition, original.Topic)
+	letter.Headers = append(slices.Clip(letter.Headers), Header{queue.LetterHeaders + "omitted", note})
+	return letter
+}
+
+func isLetterHeader(h Header) bool { return strings.HasPrefix(h.Key, queue.LetterHeaders) }
+
 // newDeadLetter leaves out the headers that tell a broker what to do with a message. With its id, the letter of a second group could be
 // dropped as a duplicate.
 func newDeadLetter(topic, group string, m Message, failure error) Message {
 	headers := slices.DeleteFunc(slices.Clone(m.Headers), func(h Header) bool {
-		return strings.HasPrefix(h.Key, queue.LetterHeaders) || due.StagingOnly(h.Key) || isMessageID(h)
+		return isLetterHeader(h) || due.StagingOnly(h.Key) || isMessageID(h)
 	})
 	reason := failure.Error()
 	dying := queue.Dying{Offset: m.Offset, Deliveries: 1, Reason: strings.ToValidUTF8(reason[:min(len(reason), queue.MaxReasonBytes)], "")}

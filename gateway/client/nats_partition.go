@@ -240,8 +240,9 @@ func (p *natsPartition) publish(b *outbox.Batch[*pendingMessage], token uint64) 
 		kind := outbox.Retry
 		if errors.Is(err, nats.ErrMaxPayload) {
 			kind = outbox.Refused
-			err = errorf(kerr.MessageTooLarge, "publishing to %s: the batch takes %d bytes after compression, and NATS allows %d; "+
+			tooLarge := errorf(kerr.MessageTooLarge, "publishing to %s: the batch takes %d bytes after compression, and NATS allows %d; "+
 				"connect over kafka://", p.topic.name, len(m.Data), s.backend.nc.MaxPayload())
+			tooLarge.exceedsPayload, err = true, tooLarge
 		}
 		p.handleResponse(sent, outbox.Response{Kind: kind, Err: linkError(s.backend.ctx, err)})
 	}

@@ -79,6 +79,7 @@ var behaviour = []struct {
 	{"a shutdown costs a valid job no attempt", aShutdownCostsAValidJobNoAttempt},
 	{"a revocation ends only the backoffs of its partitions", aRevocationEndsOnlyTheBackoffsOfItsPartitions},
 	{"a large compressed message gets its whole dead letter", aLargeCompressedMessageGetsItsWholeDeadLetter},
+	{"a letter that NATS can't carry names its original", aLetterThatNATSCannotCarryNamesItsOriginal},
 	{"an attempt that times out names its option", anAttemptThatTimesOutNamesItsOption},
 	{"a batch that times out makes no letters of untried messages", aBatchThatTimesOutMakesNoLettersOfUntriedMessages},
 	{"a handler ends the linger of its messages", aHandlerEndsTheLingerOfItsMessages},
