@@ -26,7 +26,8 @@ import (
 // handle gets the messages that have arrived, MaxBuffered at most, in order within each partition. If it returns nil, the
 // transaction is committed. If it returns an error, the transaction is aborted, and Transact leaves the group and returns
 // that error. handle may be called again with the same messages, also after it has returned nil. Other effects than
-// messages of tx must allow for that. The context of handle ends when the transaction has taken too long.
+// messages of tx must allow for that. The context of handle ends when the transaction has taken too long. Transact then
+// returns ErrAborted, unless messages of tx have had to wait for the cluster.
 //
 // When ctx ends, Transact waits for the current transaction, leaves the group, and returns nil. What handle can't do
 // anything about is repeated: if the cluster can't be reached or the member has lost partitions, the transaction is
@@ -67,6 +68,8 @@ type processor struct {
 	calls  *handlerCalls
 	// failing also gets the aborts after which the session continues.
 	failing *outage
+	// stallAfter is how long a message must wait for the cluster, for a timeout not to be blamed on the handler.
+	stallAfter time.Duration
 	// done counts the transactions that were committed.
 	done int
 	// missing has the topics that did not exist at first.
@@ -105,6 +108,7 @@ func (p *processor) run(application context.Context) error {
 	cfg := &p.group.client.cfg
 	limits := p.group.cfg.limits.withDefaults(cfg)
 	limits.timeout = p.group.cfg.limits.timeout // by default, that of the transaction is the only one
+	p.stallAfter = min(p.cfg.timeout, positiveOr(limits.timeout, p.cfg.timeout))/8 + max(member.publisher.linger, 0)
 	p.calls = startHandlerCalls(ctx, application, cfg, p.group.name, limits)
 	defer p.calls.close()
 	p.failing = cfg.newOutage("transactions keep failing", p.group.name)
@@ -202,10 +206,13 @@ func (p *processor) process(ctx context.Context, session transactionalSession, m
 	if err != nil {
 		return err
 	}
+	stalled := false
 	if len(messages) > 0 {
+		watch := watchStalls(tx, p.stallAfter)
 		handlerCtx := p.calls.attach(tx.ctx)
 		report := c.cfg.hooks.receiveAll(handlerCtx, messages)
 		err = p.calls.callAndWait(handlerCtx, &messages[0], func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
+		stalled = watch.end()
 		report(err)
 	}
 	late := tx.ctx.Err() != nil
@@ -213,6 +220,10 @@ func (p *processor) process(ctx context.Context, session transactionalSession, m
 	defer cancel()
 	failure := tx.firstFailure()
 	switch {
+	case stalled && (late || errors.Is(err, ErrHandlerTimeout)) && !errors.Is(err, errHandlerStuck):
+		_ = tx.abort(commitCtx)
+		return fmt.Errorf("%w: it has run out of time, after the cluster had not acknowledged a message for %v or more", ErrAborted,
+			p.stallAfter)
 	case late && len(messages) > 0:
 		_ = tx.abort(commitCtx) // it is aborted in any case
 		return handlerError{fmt.Errorf("%w: the handler of group %s took longer for %d messages than the transaction may take; raise "+

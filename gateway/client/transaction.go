@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -83,6 +84,8 @@ type Transaction struct {
 	onEnd     func(error)   // called with the outcome before finished is closed
 	// outcomes is the future of the messages of Add.
 	outcomes Future
+	// published and decided count its messages, for a stallWatch.
+	published, decided atomic.Int64
 
 	publishing sync.RWMutex // read-locked while a message is buffered
 	ending     bool         // guarded by publishing
@@ -105,7 +108,7 @@ func (c *client) beginTransaction(ctx context.Context, owner string, s transacti
 		return nil, err
 	}
 	t := &Transaction{owner: owner, client: c, sender: s, managed: managed, finished: make(chan struct{}), onEnd: onEnd}
-	t.outcomes.shared, t.outcomes.hook = true, t.recordFailure
+	t.outcomes.shared, t.outcomes.hook = true, t.recordOutcome
 	t.ctx, t.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	t.publishing.Lock() // expire waits until the timer is known
 	defer t.publishing.Unlock()
@@ -132,10 +135,11 @@ func (t *Transaction) PublishAsync(ctx context.Context, m Message) *Future {
 	f.hook = t.outcomes.hook
 	if hook := t.client.cfg.hooks.publish(ctx, &m); hook != nil {
 		f.hook = func(ack Ack, err error) {
-			t.recordFailure(ack, err)
+			t.recordOutcome(ack, err)
 			hook(ack, err)
 		}
 	}
+	t.published.Add(1)
 	t.client.sendOrStage(ctx, t.sender, m, f)
 	return f
 }
@@ -150,11 +154,13 @@ func (t *Transaction) Add(ctx context.Context, m Message) {
 	t.publishing.RLock()
 	defer t.publishing.RUnlock()
 	if !t.ending {
+		t.published.Add(1)
 		t.client.sendOrStage(ctx, t.sender, m, &t.outcomes)
 	}
 }
 
-func (t *Transaction) recordFailure(_ Ack, err error) {
+func (t *Transaction) recordOutcome(_ Ack, err error) {
+	t.decided.Add(1)
 	if err == nil {
 		return
 	}

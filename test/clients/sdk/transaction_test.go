@@ -308,3 +308,59 @@ func everyMessageIsProcessedOnce(t *testing.T, w *world) {
 	leave()
 	same(t, "copies", copies, want)
 }
+
+func transactOutlastsAnOutageInItsHandler(t *testing.T, w *world) {
+	if w.is("memory") {
+		t.Skip("it has no outages")
+	}
+	t.Parallel()
+	w.subtests([]string{"TransactionTimeout", "HandlerTimeout"}, func(w *world, limit string) {
+		var wire gate
+		other, c := w.connect(), w.connect(client.WithDialer(wire.dial), quiet)
+		from, to := w.topic(other, 1), w.topic(other, 1)
+		w.publish(other, from, "a")
+		timeouts := map[string]time.Duration{limit: 2 * time.Second}
+		running, stop := context.WithCancel(w.ctx())
+		defer stop()
+		calls := 0
+		g := c.Group(from, []string{from}, client.HandlerTimeout(timeouts["HandlerTimeout"]))
+		member := w.start(func(context.Context) error {
+			defer stop()
+			return client.Transact(running, g, func(ctx context.Context, tx *client.Transaction, _ []client.Message) error {
+				calls++
+				if calls == 1 {
+					wire.Lock()
+					context.AfterFunc(ctx, func() { time.AfterFunc(100*time.Millisecond, wire.Unlock) })
+				}
+				_, err := tx.Publish(ctx, message(to, "b"))
+				return err
+			}, client.TransactionTimeout(timeouts["TransactionTimeout"]))
+		})
+		w.eventually("Transact commits or ends", func() bool {
+			time.Sleep(50 * time.Millisecond)
+			return running.Err() != nil || len(w.committedValues(other, to)) > 0
+		})
+		stop()
+		w.must(member.wait())
+		same(w.T, "the results", w.committedValues(other, to), []string{"b"})
+	})
+}
+
+func TestTransactBlamesAHandlerThatKeepsPublishing(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		c := w.connect(quiet)
+		from, to := w.topic(c, 1), w.topic(c, 1)
+		w.publish(c, from, "a")
+		g := c.Group(from, []string{from})
+		err := client.Transact(w.ctx(), g, func(ctx context.Context, tx *client.Transaction, _ []client.Message) error {
+			for ; ctx.Err() == nil; time.Sleep(time.Second) {
+				tx.Add(ctx, message(to, "b"))
+				tx.PublishAsync(ctx, message(to, "c"))
+			}
+			return ctx.Err()
+		})
+		if want := "raise TransactionTimeout"; !errors.Is(err, client.ErrAborted) || !strings.Contains(err.Error(), want) {
+			w.Errorf("got %v, want ErrAborted with %q", err, want)
+		}
+	})
+}

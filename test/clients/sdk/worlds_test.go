@@ -103,6 +103,7 @@ var behaviour = []struct {
 	{"a transaction that takes too long is aborted", aTransactionThatTakesTooLongIsAborted},
 	{"misused transactions fail at once", misusedTransactionsFailAtOnce},
 	{"a failed handler aborts its transaction", aFailedHandlerAbortsItsTransaction},
+	{"Transact outlasts a stalled cluster in its handler", transactOutlastsAnOutageInItsHandler},
 	{"every message is processed once", everyMessageIsProcessedOnce},
 	{"copartitioned members get equal numbers and show their names", copartitionedMembersGetEqualNumbersAndShowTheirNames},
 	{"copartitioned sets stay together and are spread", copartitionedSetsStayTogetherAndAreSpread},
