@@ -46,7 +46,7 @@ func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 		heard: map[*task]time.Time{}, silent: map[*task]bool{}}
 	c.watermarks = false
 	discard := slog.New(slog.DiscardHandler)
-	d.env = &environment{config: c, topology: t, log: discard, lossLog: discard, base: context.Background(),
+	d.env = &environment{config: c, topology: t, log: discard, lossLog: discard, base: context.Background(), findDelays: assumeDelays,
 		now: time.UnixMilli(0), send: d.capture, globals: map[int]Store{}, counts: map[Event]int64{}, warned: map[Event]bool{}}
 	for _, spec := range t.stores {
 		if spec.source == nil {

@@ -40,6 +40,8 @@ type session struct {
 	checkedRoute map[string]bool
 	// processed has the committed offsets of repartition topics that are not deleted yet.
 	processed map[client.TopicPartition]int64
+	// delays caches the results of lookUpDelays.
+	delays map[string]delaySupport
 	// These are the times at which periodic work was last done.
 	committed, ticked, maintained, loggedProgress time.Time
 }
@@ -60,6 +62,7 @@ const (
 func newSession(a *App, parts []*part, e *environment) *session {
 	s := &session{environment: e, app: a, parts: parts, rebalances: make(chan rebalance, 16), over: make(chan struct{}),
 		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}, checkedRoute: map[string]bool{}}
+	s.delays, e.findDelays = map[string]delaySupport{}, s.lookUpDelays
 	e.send, e.now = s.sendAndFollow, time.Now()
 	e.isOverdue, s.leave = s.turnIsOver, sync.OnceFunc(s.abortAndLeave)
 	s.committed, s.maintained, s.loggedProgress = e.now, e.now, e.now

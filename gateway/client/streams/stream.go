@@ -223,7 +223,8 @@ func (s Stream[K, V]) repartition(name string) Stream[K, V] {
 	return out
 }
 
-// To writes the records to a topic, which must exist, with their event time as the timestamp.
+// To writes the records to a topic, which must exist, with their event time as the timestamp. They keep their headers, except for
+// conditions, and for a due time if the topic has no delayed delivery.
 func (s Stream[K, V]) To(topic serde.Topic[K, V]) {
 	if topic.Value == nil {
 		s.topology.reject("topic %s has no Serde for its values", topic.Name)
@@ -252,7 +253,7 @@ func writer[K, V any](topic serde.Topic[K, V]) func(*task, record[K, V]) {
 		if ok && !r.deleted {
 			m.Value, ok = values.encode(t, r.value)
 		}
-		if ok {
+		if ok && t.vetHeaders(&m) {
 			t.publish(m, false)
 		}
 	}

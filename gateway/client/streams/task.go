@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"time"
 
@@ -24,6 +25,8 @@ type environment struct {
 	base context.Context
 	now  time.Time
 	send func(_ context.Context, _ client.Message, wantsFuture bool) (*client.Future, error)
+	// findDelays tells what an output does with due times.
+	findDelays func(topic string) (delaySupport, error)
 	// globals are the stores of global tables, by storeSpec.index.
 	globals map[int]Store
 	counts  map[Event]int64
@@ -242,7 +245,7 @@ func (t *task) deadLetter(step string, err error) client.Message {
 		m.Headers = append(m.Headers, client.Header{Key: prefix + key, Value: []byte(shorten(value))})
 	}
 	if from := t.current; from != nil {
-		m.Key, m.Value, m.Headers = from.Key, from.Value, append(m.Headers, from.Headers...)
+		m.Key, m.Value, m.Headers = from.Key, from.Value, slices.DeleteFunc(slices.Clone(from.Headers), isRequest)
 		add("topic", from.Topic)
 		add("partition", strconv.Itoa(int(from.Partition)))
 		add("offset", strconv.FormatInt(from.Offset, 10))

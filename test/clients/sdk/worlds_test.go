@@ -131,6 +131,7 @@ var behaviour = []struct {
 	{"workers keep the order of keys", workersKeepTheOrderOfKeys},
 	{"large jobs arrive whole", largeJobsArriveWhole},
 	{"a queue names its staging topic last", aQueueNamesItsStagingTopicLast},
+	{"streams pass on only valid headers", streamsPassOnOnlyTheHeadersThatAnOutputTakes},
 	{"what no worker can do", whatNoWorkerCanDo},
 	{"topics are made and changed", topicsAreMadeAndChanged},
 	{"a protected topic is not deleted", aProtectedTopicIsNotDeleted},
