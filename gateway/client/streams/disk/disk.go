@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -58,6 +59,10 @@ type Storage struct {
 	lock *pebble.Lock
 	// damage is the first corruption that was found. A compaction that meets one can't end, so later writes would stall.
 	damage atomic.Pointer[error]
+	// logFailure is the first failure of a log file (log_guard.go).
+	logFailure atomic.Pointer[error]
+	// warned is when an error in the background was last logged, in seconds since 1970.
+	warned atomic.Int64
 
 	mu sync.RWMutex // is held while db is used, which is nil after Close
 	db *pebble.DB
@@ -107,6 +112,9 @@ func (s *Storage) open(o options) error {
 	// Without its manifest, a database would begin anew, and take checkpoints from its log.
 	settings.ErrorIfNotExists = slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, ".sst") })
 	if s.db, err = pebble.Open(dir, settings); err == nil {
+		if failure := s.logFailure.Load(); failure != nil {
+			return errors.Join(*failure, s.db.Close(), s.lock.Close())
+		}
 		return nil
 	}
 	if errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(syscall.Errno)) {
@@ -118,7 +126,7 @@ func (s *Storage) open(o options) error {
 func (s *Storage) settings(o options) *pebble.Options {
 	buffer := min(o.cacheBytes/4, 64<<20) // write buffers are taken from the cache, and there are usually two
 	settings := &pebble.Options{
-		FS: o.files, Lock: s.lock, Logger: quiet{s}, CacheSize: o.cacheBytes,
+		FS: guardedFS{o.files, s}, Lock: s.lock, Logger: quiet{s}, CacheSize: o.cacheBytes,
 		// Space is freed after Clear also if no more is written.
 		FlushDelayDeleteRange: 10 * time.Second,
 		MemTableSize:          uint64(buffer), MemTableStopWritesThreshold: 3,
@@ -126,13 +134,16 @@ func (s *Storage) settings(o options) *pebble.Options {
 		L0CompactionThreshold: 12, L0StopWritesThreshold: 24, LBaseMaxBytes: 5 * buffer,
 		// From this version on, damage within the log is told from its torn end.
 		FormatMajorVersion: pebble.FormatWALSyncChunks,
-		EventListener:      &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) { s.noteDamage(info.Details) }},
+		EventListener: &pebble.EventListener{
+			DataCorruption:  func(info pebble.DataCorruptionInfo) { s.noteDamage(info.Details) },
+			BackgroundError: s.warn,
+		},
 	}
 	settings.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
 	return settings
 }
 
-// quiet is Pebble's logger. Pebble calls Fatalf if it can't write its log or its manifest, and can't go on.
+// quiet is Pebble's logger. Pebble calls Fatalf if it can't write its manifest, and can't go on.
 type quiet struct{ storage *Storage }
 
 func (quiet) Infof(string, ...any)  {}
@@ -147,6 +158,20 @@ func (s *Storage) noteDamage(err error) {
 	s.damage.CompareAndSwap(nil, new(s.describe(fmt.Errorf("%w (%w)", ErrCorrupt, err))))
 }
 
+func (s *Storage) noteLogFailure(err error) {
+	if err != nil {
+		s.logFailure.CompareAndSwap(nil, new(fmt.Errorf("the directory was deleted, or its disk is full or failing: start the instance "+
+			"again when it can write there, and the changelogs restore what is missing (%w)", err)))
+	}
+}
+
+// warn logs an error of a flush or a compaction, once a minute at most. Pebble repeats these without end, and writes stall meanwhile.
+func (s *Storage) warn(err error) {
+	if last, now := s.warned.Load(), time.Now().Unix(); now-last >= 60 && s.warned.CompareAndSwap(last, now) {
+		slog.Warn("state can't be written to disk; that is retried", "error", s.describe(err))
+	}
+}
+
 // Close syncs the state and releases the directory. Call it after Run has returned.
 func (s *Storage) Close() error {
 	s.mu.Lock()
@@ -155,18 +180,24 @@ func (s *Storage) Close() error {
 		return nil
 	}
 	err := errors.Join(s.db.Close(), s.lock.Close())
+	if failure := s.logFailure.Load(); failure != nil {
+		err = errors.Join(*failure, err)
+	}
 	if s.db = nil; err != nil {
 		return s.describe(err)
 	}
 	return nil
 }
 
-// use calls f unless the storage is closed or corrupt.
+// use calls f unless the storage is closed or corrupt, or its log has failed.
 func (s *Storage) use(f func(*pebble.DB) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.db == nil {
 		return s.describe(fs.ErrClosed)
+	}
+	if failure := s.logFailure.Load(); failure != nil {
+		return s.describe(*failure)
 	}
 	if s.damage.Load() == nil {
 		switch err := f(s.db); {

@@ -14,6 +14,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -189,4 +191,65 @@ func TestOpenRejectsWhatCannotHoldState(t *testing.T) {
 			t.Errorf("got %v, want an error with %q", err, c.want)
 		}
 	}
+}
+
+// writeUntilFailure continues the series after its first write.
+func writeUntilFailure(store streams.Store) (err error) {
+	for n := 1; err == nil && n < 10_000; n++ {
+		err = store.Write(numbered(n))
+	}
+	return err
+}
+
+func TestADeletedDirectoryIsAnErrorThatNamesIt(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "state")
+	storage := openSmall(t, dir)
+	store := storeOf(t, storage, "s")
+	must(t, os.RemoveAll(dir))
+	for call, err := range map[string]error{"Write": writeUntilFailure(store), "Close": storage.Close()} {
+		if !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), dir+": the directory was deleted") {
+			t.Errorf("%s: got %v, want an error with the directory and the cause", call, err)
+		}
+	}
+}
+
+// flakyLogs fails one write to a log, after so many others.
+type flakyLogs struct {
+	vfs.FS
+	left *atomic.Int64
+}
+
+func (f flakyLogs) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	file, err := f.FS.Create(name, category)
+	if err != nil || !strings.HasSuffix(name, ".log") {
+		return file, err
+	}
+	return flakyLog{file, f.left}, nil
+}
+
+type flakyLog struct {
+	vfs.File
+	left *atomic.Int64
+}
+
+func (f flakyLog) Write(p []byte) (int, error) {
+	if f.left.Add(-1) == -1 {
+		n, _ := f.File.Write(p[:len(p)/2])
+		return n, syscall.ENOSPC
+	}
+	return f.File.Write(p)
+}
+
+func TestAFailedWriteToTheLogIsAnErrorAndLosesOnlyTheLatestWrites(t *testing.T) {
+	dir, files := t.TempDir(), flakyLogs{vfs.Default, new(atomic.Int64)}
+	files.left.Store(2)
+	storage := openSmall(t, dir, func(o *options) { o.files = files })
+	store := storeOf(t, storage, "s")
+	must(t, store.Write(numbered(0)))
+	for call, err := range map[string]error{"Write": writeUntilFailure(store), "Close": storage.Close()} {
+		if !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("%s: got %v, want %v", call, err, syscall.ENOSPC)
+		}
+	}
+	wantPrefix(t, storeOf(t, openSmall(t, dir), "s"))
 }
