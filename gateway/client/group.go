@@ -135,11 +135,12 @@ func HandlerTimeout(d time.Duration) GroupOption {
 // can't be used with Messages.
 func GracePeriod(d time.Duration) GroupOption { return func(c *groupConfig) { c.limits.grace = d } }
 
-// MaxBuffered is how many messages may be read ahead of the handlers; 1000 by default.
+// MaxBuffered is how many messages may be read ahead of the handlers; 1000 by default. Of large messages, a member reads about 32 MiB
+// ahead, after decompression, or as many as it needs to keep its handlers busy and to fill its batches.
 //
-// With Concurrency, it is also how far handlers get ahead of the oldest unfinished message of a partition, which bounds what a restart
-// repeats. While handlers are idle, the member reads its other partitions. Once it holds n messages and 32 MiB after
-// decompression, each partition is read only up to its share of another 64 MiB, or of n messages if that is more.
+// With Concurrency, it is also how far handlers get ahead of the oldest unfinished message of a partition, which bounds what a clean
+// restart repeats. If Concurrency is greater than n, that counts instead. While handlers are idle, the member reads its other partitions.
+// Once it holds 32 MiB, each partition is read only up to its share of another 64 MiB.
 func MaxBuffered(n int) GroupOption { return func(c *groupConfig) { c.maxBuffered = n } }
 
 // SessionTimeout is how long the coordinator waits for a sign of life before it removes a member from the group; 45 s

@@ -35,7 +35,7 @@ func RunBatches(ctx context.Context, g Group, handle BatchHandler, opts ...Batch
 			inner.cfg.maxBuffered)
 	}
 	handle = wrapBatchHandler(g, handle)
-	return inner.runHandlers(ctx, order.InBatches, func(ctx context.Context, l *handlerLoop) bool {
+	return inner.runHandlers(ctx, order.InBatches, cfg.size, func(ctx context.Context, l *handlerLoop) bool {
 		return l.handleBatch(ctx, cfg, handle)
 	})
 }
@@ -63,7 +63,8 @@ type batchConfig struct {
 // defaultBatchSize is that of Kafka's max.poll.records.
 const defaultBatchSize = 500
 
-// BatchSize is the most messages in a batch; 500 by default. It can't exceed MaxBuffered.
+// BatchSize is the most messages in a batch; 500 by default, or MaxBuffered if that is less. It can't exceed MaxBuffered. A member
+// reads whole batches ahead however large their messages are, so lower it for large ones.
 func BatchSize(n int) BatchOption { return func(c *batchConfig) { c.size = n } }
 
 // BatchWait is how long a batch that is not full waits for more messages, unless a limit of MaxBuffered is reached; 0 by default.
@@ -115,7 +116,7 @@ func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (*assignment, [
 			m.changed.Wait()
 			continue
 		}
-		m.resumeReading(m.cfg.maxBuffered - 1)
+		m.resumeReading(m.capacity - 1)
 		stop := clock.AfterFunc(soonest, m.wakeWaiters)
 		m.changed.Wait()
 		stop()

@@ -1,13 +1,15 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"time"
 )
 
-// A member reads while it holds fewer than MaxBuffered messages. With concurrent handlers it also reads while one of them is idle, but
-// never a partition that has filled its window, or its share of the readAhead. It can avoid such a partition in two ways:
+// A member reads while it holds fewer messages than its capacity, which is MaxBuffered unless they are large. With concurrent handlers it
+// also reads while one of them is idle, but never a partition that has filled its window, or its share of the readAhead. It can avoid such
+// a partition in two ways:
 //
 //   - It waits until the partition has room. That holds up the other partitions.
 //   - It throttles the partition: it pauses it, and reads the others. If they are empty, a fetch is then waiting at the cluster when the
@@ -45,12 +47,12 @@ func (f *fullPartition) outlasts(d time.Duration, now time.Time, left int) bool 
 func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	room := max(0, m.cfg.maxBuffered-m.queue.Held())
+	room := max(0, m.capacity-m.queue.Held())
 	switch {
 	case m.waitsForPartition():
 		room = 0
 	case room == 0 && m.starved:
-		room = m.cfg.maxBuffered
+		room = m.capacity
 	}
 	m.cancelPoll, m.bufferFull = cancelPoll, room == 0
 	return room
@@ -58,12 +60,23 @@ func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
 
 // buffer adds the messages of a poll to the queue. The caller holds mu.
 func (m *member) buffer(got polled) {
+	if len(got.messages) > 0 {
+		m.capacity = m.capacityFor(memoryOf(got.messages) / len(got.messages))
+	}
 	if m.window == 0 {
 		m.enqueue(got.messages)
 		return
 	}
 	m.ahead.update(m.group.client.cfg.clock.Now(), len(m.assignments))
 	m.ahead.add(got, m.enqueue)
+}
+
+// capacityFor returns how many messages of a size fit into rationingBytes. However large they are, it leaves room for the current and the
+// next message of each handler, or for a batch of each handler and each partition. The caller holds mu.
+func (m *member) capacityFor(size int) int {
+	handlers := max(1, m.ahead.handlers)
+	least := cmp.Or(m.batchSize*(handlers+len(m.assignments)), 2*handlers)
+	return min(max(rationingBytes/size, least), m.cfg.maxBuffered)
 }
 
 func (m *member) enqueue(messages []Message) {
@@ -180,5 +193,5 @@ func (m *member) markThrottled(slow map[TopicPartition]bool) {
 		f.throttled = slow[tp]
 		signal(m.filled)
 	}
-	m.resumeReading(m.cfg.maxBuffered / 2)
+	m.resumeReading(m.capacity / 2)
 }

@@ -22,6 +22,8 @@ type member struct {
 	calls        *handlerCalls
 	// window is that of the queue, or 0 if there is only one handler.
 	window int
+	// batchSize is 0 without batches.
+	batchSize int
 	// filled wakes the goroutine of throttle.
 	filled chan struct{}
 	// handlerCtx is the context of callbacks and of the last commits. It does not end with the membership's own context, so that
@@ -33,6 +35,7 @@ type member struct {
 	queue       *order.Queue[*Message]
 	assignments map[TopicPartition]*assignment
 	err         error              // why the membership ends
+	capacity    int                // how many messages it reads ahead
 	bufferFull  bool               // reading has stopped because the buffer is full
 	leaveCtx    context.Context    // bounds the last commit and leaving the group; nil before that
 	turns       []TopicPartition   // the assigned partitions; the last one has had the last batch
@@ -57,17 +60,17 @@ type assignment struct {
 	batchDue              time.Time // zero while no batch waits
 }
 
-func newMember(ctx context.Context, g *group, mode order.Mode, calls *handlerCalls) *member {
+func newMember(ctx context.Context, g *group, mode order.Mode, batchSize int, calls *handlerCalls) *member {
 	m := &member{
 		group: g, cfg: &g.cfg, calls: calls, handlerCtx: calls.attach(context.WithoutCancel(ctx)),
-		log:   g.client.cfg.log.With("group", g.name),
+		log: g.client.cfg.log.With("group", g.name), batchSize: batchSize, capacity: g.cfg.maxBuffered,
 		queue: order.New[*Message](mode), assignments: map[TopicPartition]*assignment{},
 		commitSemaphore: make(chan struct{}, 1), filled: make(chan struct{}, 1), full: map[TopicPartition]*fullPartition{},
 	}
 	if g.cfg.concurrency > 1 && mode != order.Strict {
 		m.window = max(g.cfg.maxBuffered, g.cfg.concurrency)
 		m.queue.SetWindow(m.window)
-		m.ahead = readAhead{window: m.window, handlers: g.cfg.concurrency, sizer: new(fetchSizer),
+		m.ahead = readAhead{window: m.window, handlers: g.cfg.concurrency, batchSize: batchSize, sizer: new(fetchSizer),
 			held: map[TopicPartition]*heldPartition{}, backlog: func(tp TopicPartition) int { return m.queue.Backlog(partitionOf(tp)) }}
 	}
 	m.subscription = newSubscription(g, m)
@@ -126,7 +129,7 @@ func (m *member) discard(tp TopicPartition) {
 	if a := m.assignments[tp]; a != nil {
 		a.committing = false
 		m.queue.Restart(partitionOf(tp))
-		m.resumeReading(m.cfg.maxBuffered - 1)
+		m.resumeReading(m.capacity - 1)
 	}
 }
 
@@ -181,7 +184,7 @@ func (m *member) finishMessages(a *assignment, err error, entries ...*order.Entr
 			m.queue.Abandon(e)
 		}
 	}
-	m.resumeReading(m.cfg.maxBuffered / 2)
+	m.resumeReading(m.capacity / 2)
 	m.changed.Broadcast()
 }
 
@@ -409,7 +412,7 @@ func (m *member) dropPartitions(partitions []TopicPartition) {
 		}
 	}
 	m.turns = slices.DeleteFunc(m.turns, func(tp TopicPartition) bool { return m.assignments[tp] == nil })
-	m.resumeReading(m.cfg.maxBuffered / 2)
+	m.resumeReading(m.capacity / 2)
 	m.changed.Broadcast()
 }
 

@@ -2,13 +2,14 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 )
 
 const (
-	// rationingBytes is how much a member with concurrent handlers holds before it rations its memory.
+	// rationingBytes is how much a member holds before it stops reading ahead, and one with concurrent handlers rations its memory.
 	rationingBytes = 32 << 20
 	// sharedBytes is the sum of the shares.
 	sharedBytes = 64 << 20
@@ -19,18 +20,21 @@ const (
 )
 
 // readAhead bounds the memory of a member with concurrent handlers. It can't stop reading at a limit, as stuck partitions could use all
-// of that up. Beyond rationingBytes and MaxBuffered, it gives each partition a share instead. There need not be more shares than handlers:
-// such a member reads only while a handler is idle, and then each partition with messages occupies another handler.
+// of that up. Beyond rationingBytes, it gives each partition a share instead. There need not be more shares than handlers: such a member
+// reads only while a handler is idle, and then each partition with messages occupies another handler.
 //
 // The member's mu guards it.
 type readAhead struct {
 	window, handlers int
+	batchSize        int // 0 without batches
 	backlog          func(TopicPartition) int
 	sizer            *fetchSizer
 
 	held map[TopicPartition]*heldPartition
 	// bytes is the size of all blocks that have portions.
 	bytes int
+	// messages is the sum of the backlogs.
+	messages int
 	// shares is 0 unless memory is rationed, which then lasts at least until rationedUntil.
 	shares        int
 	rationedUntil time.Time
@@ -65,16 +69,16 @@ func (r *readAhead) limits(tp TopicPartition) (soft, hard int) {
 
 // update forgets the portions that have left the queue, and begins or ends rationing.
 func (r *readAhead) update(now time.Time, assigned int) {
-	messages := 0
+	r.messages = 0
 	for tp, h := range r.held {
 		backlog := r.backlog(tp)
-		messages += backlog
+		r.messages += backlog
 		r.release(h, backlog)
 		if backlog == 0 {
 			delete(r.held, tp)
 		}
 	}
-	if r.bytes >= rationingBytes && messages >= r.window {
+	if r.bytes >= rationingBytes {
 		r.rationedUntil = now.Add(rationingTime)
 	}
 	if now.Before(r.rationedUntil) {
@@ -130,10 +134,21 @@ func (r *readAhead) hold(tp TopicPartition, p portion) {
 	p.block.portions++
 	p.block.bytes += p.bytes
 	r.bytes += p.bytes
+	r.messages += p.messages
 	if r.rationed() {
-		h.soft = max(h.newestWithin(r.fetchShare())+1, r.window/r.shares)
+		h.soft = max(h.newestWithin(r.fetchShare())+1, r.leastShare())
 		h.hard = max(h.newestWithin(2*r.fetchShare())+1, h.soft)
 	}
+}
+
+// leastShare is how many messages a partition may hold however large they are: enough for its current batch and the next, or for its part
+// of the handlers and their next messages.
+func (r *readAhead) leastShare() int {
+	least := cmp.Or(2*r.batchSize, 2*r.handlers/len(r.held))
+	if r.messages >= r.window {
+		return min(least, r.window/r.shares)
+	}
+	return least
 }
 
 // newestWithin returns the number of messages in the newest portions that fit into room. It always counts the last one, so that the next

@@ -52,12 +52,13 @@ func (g *group) Run(ctx context.Context, handle func(context.Context, Message) e
 	if g.cfg.concurrency > 1 {
 		mode = order.ByKey
 	}
-	return g.runHandlers(ctx, mode, func(ctx context.Context, l *handlerLoop) bool { return l.handleNext(ctx, handle) })
+	return g.runHandlers(ctx, mode, 0, func(ctx context.Context, l *handlerLoop) bool { return l.handleNext(ctx, handle) })
 }
 
 // runHandlers runs a membership in which each of the concurrent handlers calls handleNext until that returns false.
-func (g *group) runHandlers(ctx context.Context, mode order.Mode, handleNext func(context.Context, *handlerLoop) bool) error {
-	return g.runMembership(ctx, mode, g.cfg.limits.withDefaults(&g.client.cfg), func(ctx context.Context, m *member) {
+func (g *group) runHandlers(ctx context.Context, mode order.Mode, batchSize int,
+	handleNext func(context.Context, *handlerLoop) bool) error {
+	return g.runMembership(ctx, mode, batchSize, g.cfg.limits.withDefaults(&g.client.cfg), func(ctx context.Context, m *member) {
 		var workers sync.WaitGroup
 		for range g.cfg.concurrency {
 			workers.Add(1)
@@ -75,7 +76,7 @@ func (g *group) Messages(ctx context.Context) iter.Seq2[Message, error] {
 			return
 		}
 		wanted := true
-		err := g.runMembership(ctx, order.Strict, handlerLimits{}, func(ctx context.Context, m *member) {
+		err := g.runMembership(ctx, order.Strict, 0, handlerLimits{}, func(ctx context.Context, m *member) {
 			l := &handlerLoop{member: m, caller: m.calls.addCaller(nil)}
 			for l.handleNext(ctx, func(_ context.Context, msg Message) error {
 				if wanted = yield(msg, nil); !wanted {
@@ -96,7 +97,7 @@ func (g *group) Messages(ctx context.Context) iter.Seq2[Message, error] {
 var errLoopExited = errors.New("the loop was left")
 
 // runMembership joins the group, calls handleMessages, and leaves the group.
-func (g *group) runMembership(application context.Context, mode order.Mode, limits handlerLimits,
+func (g *group) runMembership(application context.Context, mode order.Mode, batchSize int, limits handlerLimits,
 	handleMessages func(context.Context, *member)) error {
 	if err := g.validate(); err != nil {
 		return err
@@ -108,7 +109,7 @@ func (g *group) runMembership(application context.Context, mode order.Mode, limi
 	defer done()
 	calls := startHandlerCalls(ctx, application, &g.client.cfg, g.name, limits)
 	defer calls.close()
-	m := newMember(ctx, g, mode, calls)
+	m := newMember(ctx, g, mode, batchSize, calls)
 	if err := g.markRunning(); err != nil {
 		return err
 	}

@@ -3,15 +3,17 @@ package sdk
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 )
 
 // The first message of each partition but the last is stuck. The others have no key and fit into the window, so all that the member reads
-// is handled, and stays in memory behind the first.
+// is handled, and stays in memory behind the first. MaxBuffered would allow all of them.
 func stuckPartitionsShareABoundedReadAhead(t *testing.T, w *world) {
 	if w.is("websocket") {
 		t.Skip("it is large, and differs from nats only in its connection")
@@ -33,7 +35,7 @@ func stuckPartitionsShareABoundedReadAhead(t *testing.T, w *world) {
 	var begun, read, healthy atomic.Int64
 	stuck, release := context.WithCancel(w.ctx())
 	defer release()
-	g := c.Group(topic, []string{topic}, client.Concurrency(2*partitions), client.MaxBuffered(each+1), commitSoon)
+	g := c.Group(topic, []string{topic}, client.Concurrency(2*partitions), client.MaxBuffered(partitions*each), commitSoon)
 	w.start(func(ctx context.Context) error {
 		return runners["Run"](ctx, g, func(m client.Message) {
 			switch {
@@ -59,4 +61,71 @@ func stuckPartitionsShareABoundedReadAhead(t *testing.T, w *world) {
 	release()
 	w.awaitOffsets(c, topic, slices.Repeat([]int64{each}, partitions)...)
 	same(t, "the intact messages behind the first ones", read.Load(), partitions*(each-1))
+}
+
+// putLarge publishes n messages of 500 kB with distinct keys to partition 0.
+func (w *world) putLarge(c client.Client, topic string, n int) {
+	p, ctx, value := c.Publisher(client.PartitionBy(client.ByPartition), client.Compress("lz4")), w.ctx(), make([]byte, 500_000)
+	rand.Read(value[:50_000])
+	for i := range n {
+		p.PublishAsync(ctx, client.Message{Topic: topic, Key: fmt.Append(nil, i), Value: value})
+	}
+	w.must(p.Close(ctx))
+}
+
+// One partition of eight has messages, more than its share of the memory.
+func largeMessagesFillBatchesAndOccupyAllHandlers(t *testing.T, w *world) {
+	if w.is("websocket") {
+		t.Skip("it is large, and differs from nats only in its connection")
+	}
+	t.Parallel()
+	const n = 130
+	c := w.connect()
+	topic := w.topic(c, 8)
+	w.putLarge(c, topic, n)
+	for _, concurrency := range []int{1, 8} {
+		g := c.Group(fmt.Sprint(topic, " ", concurrency), []string{topic}, client.Concurrency(concurrency))
+		w.failsWith("RunBatches", client.RunBatches(w.ctx(), g, func(_ context.Context, batch []client.Message) error {
+			same(t, fmt.Sprint("the size of the batch with a concurrency of ", concurrency), len(batch), n)
+			return errHandler
+		}, client.BatchSize(n), client.BatchWait(time.Hour)), errHandler)
+	}
+	var begun atomic.Int64
+	stuck, release := context.WithCancel(w.ctx())
+	defer release()
+	w.handle(c, topic, func(context.Context, client.Message) error { begun.Add(1); <-stuck.Done(); return nil }, client.Concurrency(n))
+	w.eventually("all handlers run", func() bool { return begun.Load() == n })
+}
+
+// After a pause, a member delivers what it has read ahead.
+func TestMemberReadsAheadByTheSizeOfItsMessages(t *testing.T) {
+	for _, name := range []string{"Run", "Messages", "RunBatches"} {
+		for _, concurrency := range []int{1, 16} {
+			inVirtualTime(t, func(w *world) {
+				c := w.connect()
+				topic := w.topic(c, 1)
+				w.putLarge(c, topic, 200)
+				var handled atomic.Int64
+				slow := func(client.Message) { time.Sleep(time.Minute / 4); handled.Add(1) }
+				g := c.Group(topic, []string{topic}, client.Concurrency(concurrency))
+				ctx, stop := context.WithCancel(w.Context())
+				defer stop()
+				member := w.start(func(context.Context) error {
+					if name != "RunBatches" {
+						return runners[name](ctx, g, slow)
+					}
+					return client.RunBatches(ctx, g, func(_ context.Context, b []client.Message) error { slow(b[0]); return nil },
+						client.BatchSize(1))
+				})
+				time.Sleep(time.Second)
+				g.Pause(client.TopicPartition{Topic: topic})
+				time.Sleep(time.Hour)
+				stop()
+				w.must(member.wait())
+				if got := handled.Load() * 500_000 >> 20; got < 16 || got > 48 {
+					w.Errorf("%s with a concurrency of %d: got %d MiB that were read ahead, want 16 to 48", name, concurrency, got)
+				}
+			})
+		}
+	}
 }
