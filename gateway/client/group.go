@@ -28,7 +28,8 @@ type Group interface {
 	// Commit commits these messages and everything before them in their partitions, but never past another message
 	// that is not handled yet. It returns when the group's coordinator has stored the offsets.
 	Commit(ctx context.Context, messages ...Message) error
-	// Pause stops reading partitions without giving them up. Messages that were already read are still delivered.
+	// Pause stops reading partitions without giving them up. Messages that were already read are still delivered, with Concurrency at most
+	// MaxBuffered of a partition.
 	// Resume continues reading. Over Kafka's protocol a pause outlasts the assignment; otherwise it ends with it.
 	Pause(partitions ...TopicPartition)
 	Resume(partitions ...TopicPartition)
@@ -132,7 +133,7 @@ func HandlerTimeout(d time.Duration) GroupOption {
 
 // GracePeriod is how long running handlers may take once the member stops. Then their contexts end as for HandlerTimeout, except that an
 // error which they return only leaves their messages to the next owner. There is no limit by default, except with WithSafeDefaults. It
-// can't be used with Messages.
+// can't be used with Messages. Client.Close waits no longer than WithTimeout, whatever d is.
 func GracePeriod(d time.Duration) GroupOption { return func(c *groupConfig) { c.limits.grace = d } }
 
 // MaxBuffered is how many messages may be read ahead of the handlers; 1000 by default. Of large messages, a member reads about 32 MiB

@@ -67,7 +67,8 @@ const defaultBatchSize = 500
 // reads whole batches ahead however large their messages are, so lower it for large ones.
 func BatchSize(n int) BatchOption { return func(c *batchConfig) { c.size = n } }
 
-// BatchWait is how long a batch that is not full waits for more messages, unless a limit of MaxBuffered is reached; 0 by default.
+// BatchWait is how long a batch that is not full waits for more messages, unless a limit of MaxBuffered is reached; 0 by default. Batches
+// that are being handled count towards that limit, so set MaxBuffered to at least BatchSize times Concurrency.
 func BatchWait(d time.Duration) BatchOption { return func(c *batchConfig) { c.wait = d } }
 
 // handleBatch takes a batch and calls its handler. It returns false when the membership ends.

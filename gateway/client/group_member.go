@@ -127,7 +127,7 @@ func (m *member) discard(tp TopicPartition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if a := m.assignments[tp]; a != nil {
-		a.committing = false
+		a.committing, a.batchDue = false, time.Time{}
 		m.queue.Restart(partitionOf(tp))
 		m.resumeReading(m.capacity - 1)
 	}

@@ -63,3 +63,25 @@ func TestBatchesFollowTheirOptions(t *testing.T) {
 		})
 	}
 }
+
+func TestBatchWaitBeginsAnewAfterASeek(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		c := w.connect()
+		topic := w.topic(c, 1)
+		w.put(c, topic, 0, "a")
+		var got journal
+		g, began := c.Group(topic, []string{topic}), time.Now()
+		w.start(func(ctx context.Context) error {
+			return client.RunBatches(ctx, g, func(_ context.Context, b []client.Message) error {
+				got.add("%v %s", time.Since(began), valuesOf(b))
+				return nil
+			}, client.BatchWait(5*time.Second))
+		})
+		time.Sleep(time.Second)
+		w.must(g.Seek(w.ctx(), client.TopicPartition{Topic: topic}, client.Latest()))
+		time.Sleep(9 * time.Second)
+		w.put(c, topic, 0, "b", "c")
+		w.awaitLines(&got, 1)
+		same(w.T, "the batches", got.all(), []string{"15s bc"})
+	})
+}
