@@ -42,7 +42,7 @@ var clocked = []string{"actors", "partitions", "coordinator", "gateway"}
 var onWallClock = []string{
 	"actors/clock",
 	// These never run in a node.
-	"gateway/client", "gateway/client/streams", "gateway/client/telemetry",
+	"gateway/client", "gateway/client/streams", "gateway/client/streams/disk", "gateway/client/telemetry",
 	"gateway/schema/schemaclient", "gateway/mirror/backup", "gateway/ops/perf",
 }
 
