@@ -2,6 +2,7 @@ package order
 
 import (
 	"cmp"
+	"container/heap"
 	"math"
 	"slices"
 	"strings"
@@ -13,7 +14,8 @@ type Mode int8
 const (
 	// Strict keeps the order of the calls of Add.
 	Strict Mode = iota
-	// ByKey keeps only the order of messages with the same partition and key. Messages without a key have no order.
+	// ByKey keeps only the order of messages with the same partition and key. Messages without a key have no order. Partitions take turns,
+	// and each hands out its lowest offset that is ready.
 	ByKey
 	// InBatches hands messages out by Take, and not by Next.
 	InBatches
@@ -35,9 +37,8 @@ type Entry[M any] struct {
 	key   string
 	keyed bool
 	done  bool
-	// nextOfKey is the next entry with the same key, which may be handed out when this one is done. nextReady is the
-	// next one in the list of entries that are ready.
-	nextOfKey, nextReady *Entry[M]
+	// nextOfKey is the next entry with the same key, which may be handed out when this one is done.
+	nextOfKey *Entry[M]
 }
 
 // Queue holds the messages that a member has read and that are not done.
@@ -45,10 +46,10 @@ type Queue[M any] struct {
 	mode       Mode
 	window     int
 	partitions map[Partition]*partitionState[M]
-	// firstReady and lastReady are the ends of the list of entries that Next hands out. Some may belong to partitions
-	// that have been stopped since.
-	firstReady, lastReady *Entry[M]
-	held                  int // entries of assigned partitions that are not done
+	// turns has the lines that are not empty. Some of their entries may belong to partitions that have been stopped since.
+	turns  fifo[*readyLine[M]]
+	shared readyLine[M] // of all partitions, for Strict
+	held   int          // entries of assigned partitions that are not done
 }
 
 // partitionState is the state of an assigned partition.
@@ -58,6 +59,7 @@ type partitionState[M any] struct {
 	// admitted is how many of the entries have entered the window. None does while the partition is paused.
 	admitted int
 	paused   bool
+	ready    *readyLine[M]
 	// lastByKey holds the last entry of each key that has entries that are not done.
 	lastByKey map[string]*Entry[M]
 	// committable is the offset after the last message up to which everything is done; -1 while there is none.
@@ -103,7 +105,11 @@ func (q *Queue[M]) Held() int { return q.held }
 // Assign starts to accept messages of a partition. If the partition is already assigned, its state is reset.
 func (q *Queue[M]) Assign(p Partition) {
 	q.Revoke(p)
-	q.partitions[p] = &partitionState[M]{lastByKey: map[string]*Entry[M]{}, committable: -1, committed: -1}
+	ready := &q.shared
+	if q.mode == ByKey {
+		ready = new(readyLine[M])
+	}
+	q.partitions[p] = &partitionState[M]{ready: ready, lastByKey: map[string]*Entry[M]{}, committable: -1, committed: -1}
 }
 
 // Restart forgets the messages of a partition, and what was handled and committed. Handlers that are running still count for Running.
@@ -166,23 +172,25 @@ func (q *Queue[M]) schedule(state *partitionState[M], e *Entry[M]) {
 			return
 		}
 	}
-	q.pushReady(e)
+	state.ready.fresh.push(e)
+	q.awaitTurn(state.ready)
 }
 
-func (q *Queue[M]) pushReady(e *Entry[M]) {
-	if q.firstReady == nil {
-		q.firstReady = e
-	} else {
-		q.lastReady.nextReady = e
+// awaitTurn puts a line behind the others, unless it is empty or has its place already.
+func (q *Queue[M]) awaitTurn(line *readyLine[M]) {
+	if !line.inTurn && !line.empty() {
+		line.inTurn = true
+		q.turns.push(line)
 	}
-	q.lastReady = e
 }
 
 // Next hands out the next message that may be handled, or nil if there is none.
 func (q *Queue[M]) Next() *Entry[M] {
-	for q.firstReady != nil {
-		e := q.firstReady
-		q.firstReady, e.nextReady = e.nextReady, nil
+	for !q.turns.empty() {
+		line := q.turns.pop()
+		e := line.pop()
+		line.inTurn = false
+		q.awaitTurn(line)
 		if e.state.stopped {
 			continue
 		}
@@ -217,7 +225,8 @@ func (q *Queue[M]) Done(e *Entry[M]) {
 	}
 	if e.keyed {
 		if e.nextOfKey != nil && !state.stopped {
-			q.pushReady(e.nextOfKey)
+			heap.Push(&state.ready.waited, e.nextOfKey)
+			q.awaitTurn(state.ready)
 		} else if state.lastByKey[e.key] == e {
 			delete(state.lastByKey, e.key)
 		}

@@ -47,6 +47,7 @@ var behaviour = []struct {
 	{"manual commits count alone", manualCommitsCountAlone},
 	{"a failed handler commits nothing", aFailedHandlerCommitsNothing},
 	{"keys are handled in order, at the same time", keysAreHandledInOrderAtTheSameTime},
+	{"a message that has waited for its key comes before later ones", aMessageThatHasWaitedForItsKeyComesBeforeLaterOnes},
 	{"members share the work", membersShareTheWork},
 	{"paused partitions wait", pausedPartitionsWait},
 	{"a member seeks", aMemberSeeks},
