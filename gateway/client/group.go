@@ -34,7 +34,8 @@ type Group interface {
 	Pause(partitions ...TopicPartition)
 	Resume(partitions ...TopicPartition)
 	// Seek continues reading an assigned partition at another position. Messages that were already read from it but
-	// not delivered are discarded. It commits nothing. The error for a partition that is not assigned is ErrUnknownMember.
+	// not delivered are discarded, and those from the new position wait until the partition's running handlers have returned. It commits
+	// nothing. The error for a partition that is not assigned is ErrUnknownMember.
 	Seek(ctx context.Context, partition TopicPartition, to Start) error
 }
 
@@ -117,7 +118,7 @@ func CommitEvery(d time.Duration) GroupOption { return func(c *groupConfig) { c.
 
 // Concurrency lets Run call up to n handlers at the same time; 1 by default. Messages with the same key are still
 // handled one after the other, in order; messages without a key are handled in any order. A commit never passes a
-// message that is still being handled.
+// message that is still being handled. Both also hold after a Seek, and if a lost partition comes back.
 func Concurrency(n int) GroupOption { return func(c *groupConfig) { c.concurrency = n } }
 
 // GroupReadCommitted leaves out messages of transactions that were aborted or are still open, as ReadCommitted does for a

@@ -46,6 +46,9 @@ type Queue[M any] struct {
 	mode       Mode
 	window     int
 	partitions map[Partition]*partitionState[M]
+	// outdated has the states from before a Restart or Revoke whose handlers still run. Until those return, their partitions hand out
+	// nothing, since the same keys may come again. So a partition has at most one.
+	outdated map[Partition]*partitionState[M]
 	// turns has the lines that are not empty. Some of their entries may belong to partitions that have been stopped since.
 	turns  fifo[*readyLine[M]]
 	shared readyLine[M] // of all partitions, for Strict
@@ -69,14 +72,15 @@ type partitionState[M any] struct {
 	// afterLast is the offset after the last message, and passed that of Pass.
 	afterLast, passed int64
 	running           int
-	// earlier is the state before a Restart, if handlers were running then.
+	// earlier is the partition's outdated state, while it has one.
 	earlier *partitionState[M]
 	stopped bool // its messages are no longer handed out
 }
 
 // New creates an empty queue.
 func New[M any](mode Mode) *Queue[M] {
-	return &Queue[M]{mode: mode, window: math.MaxInt, partitions: map[Partition]*partitionState[M]{}}
+	return &Queue[M]{mode: mode, window: math.MaxInt, partitions: map[Partition]*partitionState[M]{},
+		outdated: map[Partition]*partitionState[M]{}}
 }
 
 // SetWindow limits how far handlers get ahead of the first message of a partition that is not done: only that one and the n-1 after it are
@@ -109,7 +113,8 @@ func (q *Queue[M]) Assign(p Partition) {
 	if q.mode == ByKey {
 		ready = new(readyLine[M])
 	}
-	q.partitions[p] = &partitionState[M]{ready: ready, lastByKey: map[string]*Entry[M]{}, committable: -1, committed: -1}
+	q.partitions[p] = &partitionState[M]{ready: ready, lastByKey: map[string]*Entry[M]{}, committable: -1, committed: -1,
+		earlier: q.outdated[p]}
 }
 
 // Restart forgets the messages of a partition, and what was handled and committed. Handlers that are running still count for Running.
@@ -120,10 +125,7 @@ func (q *Queue[M]) Restart(p Partition) {
 	}
 	stopped := earlier.stopped
 	q.Assign(p)
-	for earlier != nil && earlier.running == 0 {
-		earlier = earlier.earlier
-	}
-	q.partitions[p].stopped, q.partitions[p].earlier = stopped, earlier
+	q.partitions[p].stopped = stopped
 }
 
 // Pass records that a partition has no messages before next except those that were added, so that commits pass transaction markers.
@@ -155,6 +157,9 @@ func (q *Queue[M]) Add(p Partition, offset int64, key []byte, value M) {
 
 // admit fills the window of a partition.
 func (q *Queue[M]) admit(state *partitionState[M]) {
+	if state.earlier != nil {
+		return
+	}
 	for ; !state.paused && !state.stopped && state.admitted < min(len(state.entries), q.window); state.admitted++ {
 		if q.mode != InBatches {
 			q.schedule(state, state.entries[state.admitted])
@@ -218,11 +223,8 @@ func (q *Queue[M]) Take(p Partition, n int) []*Entry[M] {
 // Done records that a message that was handed out has been handled.
 func (q *Queue[M]) Done(e *Entry[M]) {
 	state := e.state
-	state.running--
+	q.release(e)
 	e.done = true
-	if q.partitions[e.Partition] == state {
-		q.held--
-	}
 	if e.keyed {
 		if e.nextOfKey != nil && !state.stopped {
 			heap.Push(&state.ready.waited, e.nextOfKey)
@@ -245,10 +247,20 @@ func (q *Queue[M]) Done(e *Entry[M]) {
 }
 
 // Abandon records that a message that was handed out will never be done: its partition can't be committed past it.
-func (q *Queue[M]) Abandon(e *Entry[M]) {
+func (q *Queue[M]) Abandon(e *Entry[M]) { q.release(e) }
+
+// release records that the handler of a message has returned.
+func (q *Queue[M]) release(e *Entry[M]) {
 	e.state.running--
-	if q.partitions[e.Partition] == e.state {
+	switch current := q.partitions[e.Partition]; {
+	case current == e.state:
 		q.held--
+	case e.state.running == 0:
+		delete(q.outdated, e.Partition)
+		if current != nil {
+			current.earlier = nil
+			q.admit(current)
+		}
 	}
 }
 
@@ -280,20 +292,23 @@ func (q *Queue[M]) Running(p Partition) (n int) {
 	return n
 }
 
-// Revoke removes a partition. Messages of it that are still being handled no longer count.
+// Revoke removes a partition. Messages of it that are still being handled count again if it is assigned before they return.
 func (q *Queue[M]) Revoke(p Partition) {
 	q.Stop(p)
 	if state := q.partitions[p]; state != nil {
 		q.held -= state.running
 		delete(q.partitions, p)
+		if state.running > 0 {
+			q.outdated[p] = state
+		}
 	}
 }
 
 // Committable returns the offset that may be committed: all messages before it are done. ok is false if it is already
-// committed, or the partition is not assigned.
+// committed, the partition is not assigned, or handlers from before a Restart are running.
 func (q *Queue[M]) Committable(p Partition) (next int64, ok bool) {
 	state := q.partitions[p]
-	if state == nil || state.committable <= state.committed {
+	if state == nil || state.earlier != nil || state.committable <= state.committed {
 		return 0, false
 	}
 	return state.committable, true
@@ -307,24 +322,36 @@ func (q *Queue[M]) CommittableAfter(p Partition, offsets []int64) (next int64, o
 		return 0, false
 	}
 	next = slices.Max(offsets) + 1
-	for _, e := range state.entries {
-		if e.Offset >= next {
-			break
-		}
-		if !e.done && !slices.Contains(offsets, e.Offset) {
-			return e.Offset, e.Offset > state.committed
-		}
+	unhandled := next
+	for s := state; s != nil; s = s.earlier {
+		unhandled = s.firstUnhandled(unhandled, offsets)
 	}
-	if next == state.afterLast {
+	switch {
+	case unhandled < next:
+		next = unhandled
+	case next == state.afterLast:
 		next = state.passed
 	}
 	return next, next > state.committed
 }
 
+// firstUnhandled returns the lowest offset below limit that is neither done nor in handled, or else limit.
+func (s *partitionState[M]) firstUnhandled(limit int64, handled []int64) int64 {
+	for _, e := range s.entries {
+		if e.Offset >= limit {
+			break
+		}
+		if !e.done && !slices.Contains(handled, e.Offset) {
+			return e.Offset
+		}
+	}
+	return limit
+}
+
 // CommittablePastMarkers returns the offset of Pass, if it is not committed although all messages before it are.
 func (q *Queue[M]) CommittablePastMarkers(p Partition) (next int64, ok bool) {
 	state := q.partitions[p]
-	if state == nil || state.committed < state.afterLast {
+	if state == nil || state.earlier != nil || state.committed < state.afterLast {
 		return 0, false
 	}
 	return state.passed, state.passed > state.committed

@@ -13,6 +13,7 @@ import (
 //
 //	new strict|keys        an empty queue
 //	assign, stop, revoke   partitions=(0,1)
+//	restart                partitions=(0,1)
 //	add                    lines of: PARTITION OFFSET [KEY]
 //	next                   everything that may be handed out now, up to n=N
 //	done, abandon          lines of: PARTITION OFFSET, of what was handed out
@@ -39,9 +40,10 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 			mode = ByKey
 		}
 		s.queue, s.handedOut = New[string](mode), map[string]*Entry[string]{}
-	case "assign", "stop", "revoke":
+	case "assign", "stop", "revoke", "restart":
 		for _, p := range scanPartitions(t, d) {
-			map[string]func(Partition){"assign": s.queue.Assign, "stop": s.queue.Stop, "revoke": s.queue.Revoke}[d.Cmd](p)
+			map[string]func(Partition){"assign": s.queue.Assign, "stop": s.queue.Stop, "revoke": s.queue.Revoke,
+				"restart": s.queue.Restart}[d.Cmd](p)
 		}
 	case "add":
 		for _, f := range parseLines(d) {

@@ -51,6 +51,7 @@ var behaviour = []struct {
 	{"members share the work", membersShareTheWork},
 	{"paused partitions wait", pausedPartitionsWait},
 	{"a member seeks", aMemberSeeks},
+	{"a seek waits for the running handlers of its partition", aSeekWaitsForTheRunningHandlersOfItsPartition},
 	{"a group that began at the end misses nothing in a restart", alsoInTransact(aGroupThatBeganAtTheEndMissesNothingInARestart)},
 	{"a manual commit includes the ends at which the group began", aManualCommitIncludesTheEndsAtWhichTheGroupBegan},
 	{"new partitions can be read from their beginning", alsoInTransact(newPartitionsCanBeReadFromTheirBeginning)},
