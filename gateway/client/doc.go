@@ -128,5 +128,6 @@
 // publisher_pool.go lends senders to short-lived publishers, and publisher_scope.go tells whose failure a Flush returns. kafka_link.go and
 // nats_link.go tell slow connections from dead ones, and nats_discovery.go finds other nodes.
 // group_buffer.go decides when a member reads, and group_lease.go when it may begin a handler. All handlers are called by handler_calls.go,
-// and timed by handler_watch.go. handler_interruption.go tells a shutdown or a rebalance from a failure of the message.
+// and timed by handler_watch.go. handler_interruption.go tells a shutdown or a rebalance from a failure of the message, and
+// group_revocation.go gives partitions up.
 package client

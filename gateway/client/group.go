@@ -66,6 +66,9 @@ type groupConfig struct {
 	// renewLease tells the member until when no other one can have its partitions. It is nil for Transact and Join, whose work the
 	// coordinator fences.
 	renewLease func(until time.Time)
+	// drain begins no further handler for partitions, and reports whether they can be revoked without a wait. It is nil for Transact and
+	// Join, which have no handlers that run beside a poll.
+	drain func([]TopicPartition) bool
 	// sizer limits the fetches for concurrent handlers, and is nil otherwise.
 	sizer *fetchSizer
 }
@@ -171,7 +174,8 @@ func OnAssigned(f func(context.Context, []TopicPartition)) GroupOption {
 
 // OnRevoked sets a function that is called with partitions that the member gives up. Before that the member waits for
 // their handlers, for the session timeout at most, and commits, unless ManualCommit is set. No other member reads the
-// partitions before the function returns.
+// partitions before the function returns. While it waits for the handlers, the member goes on with its other partitions,
+// except with Transact and Copartitioned.
 func OnRevoked(f func(context.Context, []TopicPartition)) GroupOption {
 	return func(c *groupConfig) { c.onRevoked = f }
 }

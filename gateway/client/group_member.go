@@ -55,6 +55,10 @@ type assignment struct {
 	cancel context.CancelFunc
 	// revoked is closed when no further message of the partition is handed out. That ends the backoffs of its handlers.
 	revoked chan struct{}
+	// patience runs from then on, which is revokedAt. It sets overdue when the member no longer waits for the handlers.
+	patience  *time.Timer
+	revokedAt time.Time
+	overdue   bool
 	// committed is set by its first commit. committing is set during each, until a seek outdates that.
 	committed, committing bool
 	batchDue              time.Time // zero while no batch waits
@@ -66,6 +70,7 @@ func newMember(ctx context.Context, g *group, mode order.Mode, batchSize int, ca
 		log: g.client.cfg.log.With("group", g.name), batchSize: batchSize, capacity: g.cfg.maxBuffered,
 		queue: order.New[*Message](mode), assignments: map[TopicPartition]*assignment{},
 		commitSemaphore: make(chan struct{}, 1), filled: make(chan struct{}, 1), full: map[TopicPartition]*fullPartition{},
+		cancelPoll: func() {},
 	}
 	if g.cfg.concurrency > 1 && mode != order.Strict {
 		m.window = max(g.cfg.maxBuffered, g.cfg.concurrency)
@@ -82,7 +87,7 @@ func newMember(ctx context.Context, g *group, mode order.Mode, batchSize int, ca
 // sessionConfig returns the configuration with which the member joins.
 func (m *member) sessionConfig() groupConfig {
 	cfg := *m.cfg
-	cfg.renewLease, cfg.sizer = m.renewLease, m.ahead.sizer
+	cfg.renewLease, cfg.drain, cfg.sizer = m.renewLease, m.drain, m.ahead.sizer
 	if m.window == 0 { // Messages ignores Concurrency
 		cfg.concurrency = 1
 	}
@@ -184,6 +189,7 @@ func (m *member) finishMessages(a *assignment, err error, entries ...*order.Entr
 			m.queue.Abandon(e)
 		}
 	}
+	m.noteDrained(entries[0].Partition)
 	m.resumeReading(m.capacity / 2)
 	m.changed.Broadcast()
 }
@@ -319,69 +325,6 @@ func (m *member) partitionsAssigned(partitions []TopicPartition) {
 	m.callRebalanceHook(RebalanceInfo{Assigned: partitions})
 }
 
-// commitTimeout is how long the commit may take after the last handler has returned. The coordinator waits a little
-// longer: see groupConfig.rebalanceTimeout.
-const commitTimeout = 10 * time.Second
-
-// partitionsRevoked gives up partitions, after it has waited for their handlers and committed what they handled.
-func (m *member) partitionsRevoked(partitions []TopicPartition) {
-	if len(partitions) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(m.handlerCtx, m.cfg.sessionTimeout+commitTimeout)
-	defer cancel()
-	handlersCtx, stop := context.WithTimeout(ctx, m.cfg.sessionTimeout)
-	m.awaitHandlers(handlersCtx, partitions)
-	stop()
-	if !m.cfg.manualCommit {
-		if err := m.commitHandled(m.commitContext(ctx), partitions); err != nil {
-			m.calls.warn("committing revoked partitions failed; some messages will be read again", "partitions", partitions, "error", err)
-		}
-	}
-	m.log.Info("partitions revoked", "partitions", partitions)
-	if m.cfg.onRevoked != nil {
-		m.cfg.onRevoked(ctx, partitions)
-	}
-	m.dropPartitions(partitions)
-	m.callRebalanceHook(RebalanceInfo{Revoked: partitions})
-}
-
-// commitContext returns the context that bounds leaving the group if the member is leaving, and ctx otherwise.
-func (m *member) commitContext(ctx context.Context) context.Context {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.leaveCtx != nil {
-		return m.leaveCtx
-	}
-	return ctx
-}
-
-// awaitHandlers stops handing out messages of these partitions, ends their backoffs, and waits until their running handlers have returned
-// or ctx ends.
-func (m *member) awaitHandlers(ctx context.Context, partitions []TopicPartition) {
-	defer context.AfterFunc(ctx, m.wakeWaiters)()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, tp := range partitions {
-		m.queue.Stop(partitionOf(tp))
-		if a := m.assignments[tp]; a != nil && !hasClosed(a.revoked) {
-			close(a.revoked)
-		}
-	}
-	for ctx.Err() == nil {
-		running := 0
-		for _, tp := range partitions {
-			running += m.queue.Running(partitionOf(tp))
-		}
-		if running == 0 {
-			return
-		}
-		m.changed.Wait()
-	}
-	m.calls.warn("handlers still run after the session's timeout; their partitions are given up", "partitions", partitions, "timeout",
-		m.cfg.sessionTimeout)
-}
-
 func (m *member) wakeWaiters() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -408,6 +351,9 @@ func (m *member) dropPartitions(partitions []TopicPartition) {
 		m.queue.Revoke(partitionOf(tp))
 		if a, ok := m.assignments[tp]; ok {
 			a.cancel()
+			if a.patience != nil {
+				a.patience.Stop()
+			}
 			delete(m.assignments, tp)
 		}
 	}

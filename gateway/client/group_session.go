@@ -21,7 +21,7 @@ type groupSession interface {
 
 type poller interface {
 	// poll waits for messages until ctx ends, and then returns ctx's error. It passes up to about maxMessages messages
-	// to add, at most once, before any of their partitions can be given up. If maxMessages is 0, it only takes part in rebalances.
+	// to add, at most once, and never those of an earlier assignment of a partition. If maxMessages is 0, it only takes part in rebalances.
 	// For concurrent handlers it may pass a whole fetch. Messages that it has received when ctx ends are not lost.
 	poll(ctx context.Context, maxMessages int, add func(polled)) error
 }
@@ -42,7 +42,7 @@ func newPolled() polled {
 func (p polled) empty() bool { return len(p.next) == 0 && len(p.outOfRange) == 0 }
 
 // rebalanceListener is how a groupSession notifies its member of changes of the assignment. Only when a call has
-// returned does the session continue, and confirm to its coordinator that partitions are given up. Calls without
+// returned does the session make the next one, and confirm to its coordinator that partitions are given up. Calls without
 // partitions have no effect.
 type rebalanceListener interface {
 	partitionsAssigned(partitions []TopicPartition)

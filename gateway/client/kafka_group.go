@@ -17,8 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// kafkaGroupSession is a group member with a franz-go client. franz-go's rebalance callbacks run only between two polls
-// (BlockRebalanceOnPoll), so the messages of a poll are in the member's queue before their partitions can be given up.
+// kafkaGroupSession is a group member with a franz-go client. Polls go on during franz-go's rebalance callbacks, except in
+// transactions. So a poll may pass on messages of a partition that was given up, which the member drops. It is ended before a partition
+// is assigned, which may be the same one.
 type kafkaGroupSession struct {
 	backend        *kafkaBackend
 	group          string
@@ -44,6 +45,8 @@ type kafkaGroupSession struct {
 
 	mu            sync.Mutex // guards the fields below
 	owned, paused map[TopicPartition]bool
+	// endPoll ends the last poll, and waits until it has passed its messages on.
+	endPoll func()
 }
 
 func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession,
@@ -72,7 +75,7 @@ func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []strin
 func (b *kafkaBackend) newGroupSession(group string, listener rebalanceListener) *kafkaGroupSession {
 	s := &kafkaGroupSession{backend: b, group: group, listener: listener, ready: make(chan struct{}),
 		owned: map[TopicPartition]bool{}, paused: map[TopicPartition]bool{}, renewLease: func(time.Time) {},
-		outage: b.cfg.newOutage(groupOutage, group)}
+		endPoll: func() {}, outage: b.cfg.newOutage(groupOutage, group)}
 	s.ctx, s.cancelRequests = context.WithCancel(context.Background())
 	return s
 }
@@ -86,7 +89,7 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 		kgo.WithContext(s.ctx), kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topics...),
 		kgo.ConsumeStartOffset(kafkaStart(c.sessionStart())), kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.KeepControlRecords(),
 		kgo.Balancers(lossDetector{kgo.CooperativeStickyBalancer(), s}),
-		kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.SessionTimeout(c.sessionTimeout),
+		kgo.DisableAutoCommit(), kgo.SessionTimeout(c.sessionTimeout),
 		kgo.RebalanceTimeout(c.rebalanceTimeout()),
 		kgo.HeartbeatInterval(min(c.sessionTimeout/3, kafkaHeartbeatInterval)),
 		kgo.OnPartitionsAssigned(callback(s.addPartitions)),
@@ -155,7 +158,11 @@ func (s *kafkaGroupSession) addPartitions(partitions []TopicPartition) {
 	for _, tp := range partitions {
 		s.owned[tp] = true
 	}
+	endPoll := s.endPoll
 	s.mu.Unlock()
+	if len(partitions) > 0 {
+		endPoll()
+	}
 	s.listener.partitionsAssigned(partitions)
 }
 
@@ -233,12 +240,20 @@ func (s *kafkaGroupSession) poll(ctx context.Context, maxMessages int, add func(
 	if s.wholeFetches {
 		maxMessages = -1
 	}
-	fetches := s.cl.PollRecords(ctx, maxMessages)
-	defer func() {
-		s.cl.AllowRebalance()
-		s.resubscribe(deletedTopics(fetches))
-	}()
-	return s.deliver(ctx, fetches, add)
+	pollCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	delivered := make(chan struct{})
+	s.mu.Lock()
+	s.endPoll = func() { cancel(); <-delivered }
+	s.mu.Unlock()
+	fetches := s.cl.PollRecords(pollCtx, maxMessages)
+	err := s.deliver(ctx, fetches, add)
+	close(delivered)
+	s.resubscribe(deletedTopics(fetches))
+	if pollCtx.Err() != nil && errors.Is(err, context.Canceled) {
+		return ctx.Err()
+	}
+	return err
 }
 
 // deliver passes the result of a poll to add, and returns the error that ends the membership, if any.

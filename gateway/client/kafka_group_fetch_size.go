@@ -44,7 +44,7 @@ func (l *kafkaFetchLimits) apply() fetchSizes {
 	return sizes
 }
 
-// afterPoll takes the positions of a poll, while rebalances are still blocked.
+// afterPoll takes the positions of a poll, before any of its partitions can be assigned anew.
 //
 // In a fetch session (KIP-227), franz-go sends a partition's limit only when its offset has changed, so each partition would get one more
 // fetch of the old size. A seek, here to where a partition is anyway, makes it begin new sessions.

@@ -30,7 +30,7 @@ func (b *kafkaBackend) joinInTransactions(_ context.Context, m transactionalMemb
 	defer close(s.member.ready)
 	m.cfg.readCommitted = true
 	opts, err := b.options(slices.Concat(s.kafkaSender.options(b.cfg), s.member.options(m.topics, &m.cfg), []kgo.Opt{
-		kgo.TransactionalID(m.id), kgo.TransactionTimeout(m.timeout),
+		kgo.TransactionalID(m.id), kgo.TransactionTimeout(m.timeout), kgo.BlockRebalanceOnPoll(),
 		kgo.RebalanceTimeout(max(m.cfg.rebalanceTimeout(), m.timeout+commitTimeout)),
 	}))
 	if err == nil {

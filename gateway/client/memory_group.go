@@ -11,7 +11,7 @@ import (
 )
 
 // memoryGroup is a consumer group. Its members share the partitions of each topic evenly. A member that has to give
-// up partitions does so in its next poll, and only then does another member get them.
+// up partitions does so in a poll, and only then does another member get them.
 type memoryGroup struct {
 	committed map[TopicPartition]int64
 	metadata  map[TopicPartition]string // of committed
@@ -35,6 +35,8 @@ type memoryGroupSession struct {
 	paused         map[TopicPartition]bool
 	// resumeAt is the index of the partition after the one that has filled the last poll, or 0. The next poll begins there.
 	resumeAt int
+	// revoking has the partitions that are being drained. They are given up even if the member is to have them again.
+	revoking map[TopicPartition]bool
 	// stopExpiry is set while a static member has left and keeps its place.
 	stopExpiry func() bool
 }
@@ -52,7 +54,7 @@ func (b *memoryBackend) joinGroup(_ context.Context, group string, topics []stri
 	s := &memoryGroupSession{
 		backend: b, id: fmt.Sprintf("%s-%d", b.cfg.name, b.lastMemberID), groupName: group, topics: topics, cfg: c, listener: listener,
 		group: g, nextOffsets: map[TopicPartition]int64{}, assignedTopics: map[TopicPartition]*memoryTopic{},
-		paused: map[TopicPartition]bool{},
+		paused: map[TopicPartition]bool{}, revoking: map[TopicPartition]bool{},
 	}
 	absent := func(other *memoryGroupSession) bool {
 		return other.stopExpiry != nil && other.cfg.instanceID == c.instanceID
@@ -103,8 +105,8 @@ func (s *memoryGroupSession) updateAssignment() (revoked, lost, assigned []Topic
 	defer s.backend.mu.Unlock()
 	target := s.targetAssignment()
 	for _, tp := range s.owned() {
-		if !slices.Contains(target, tp) {
-			revoked = append(revoked, tp)
+		if s.revoking[tp] || !slices.Contains(target, tp) {
+			s.revoking[tp], revoked = true, append(revoked, tp)
 		} else if s.assignedTopics[tp] != s.backend.topics[tp.Topic] {
 			lost = append(lost, tp)
 		}
@@ -135,6 +137,7 @@ func (s *memoryGroupSession) releasePartitions(partitions []TopicPartition) {
 		delete(s.nextOffsets, tp)
 		delete(s.assignedTopics, tp)
 		delete(s.paused, tp)
+		delete(s.revoking, tp)
 	}
 	s.backend.notifyChange()
 }
@@ -142,7 +145,7 @@ func (s *memoryGroupSession) releasePartitions(partitions []TopicPartition) {
 func (s *memoryGroupSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	for {
 		revoked, lost, assigned, changed := s.updateAssignment()
-		if len(revoked) > 0 {
+		if len(revoked) > 0 && (s.cfg.drain == nil || s.cfg.drain(revoked)) {
 			s.listener.partitionsRevoked(revoked)
 			s.releasePartitions(revoked)
 		}
@@ -176,7 +179,7 @@ func (s *memoryGroupSession) readAvailable(maxMessages int) polled {
 		at := (first + i) % len(owned)
 		tp := owned[at]
 		t, from := s.backend.topics[tp.Topic], s.nextOffsets[tp]
-		if maxMessages == 0 || s.paused[tp] || t != s.assignedTopics[tp] {
+		if maxMessages == 0 || s.paused[tp] || s.revoking[tp] || t != s.assignedTopics[tp] {
 			continue
 		}
 		log := t.partitions[tp.Partition]

@@ -48,6 +48,8 @@ type natsGroupSession struct {
 	// nextOffsets: after a seek, or because messages arrived during a pause and were dropped.
 	paused map[TopicPartition]bool
 	moved  map[TopicPartition]bool
+	// revoking holds the partitions that are being drained. They are given up even if the coordinator assigns them again.
+	revoking map[TopicPartition]bool
 	// surplus has what was received beyond the limit of a poll, by partition. It is nil unless that limit is exact.
 	surplus map[TopicPartition]surplus
 }
@@ -62,7 +64,7 @@ func (b *natsBackend) joinGroup(_ context.Context, group string, topics []string
 		backend: b, group: group, memberID: nuid.Next(), topics: topics, cfg: c, listener: listener, requester: requester,
 		nextOffsets: map[TopicPartition]int64{}, topicIDs: map[TopicPartition]model.TopicID{},
 		paused: map[TopicPartition]bool{}, moved: map[TopicPartition]bool{}, assignedAt: map[TopicPartition]int32{},
-		outage: b.cfg.newOutage(groupOutage, group),
+		revoking: map[TopicPartition]bool{}, outage: b.cfg.newOutage(groupOutage, group),
 	}, nil
 }
 
@@ -72,6 +74,7 @@ func (s *natsGroupSession) subject(verb string) string { return protocol.GroupSu
 // rebalances.
 func (s *natsGroupSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	for n := 0; ; n++ {
+		s.finishRevocation()
 		s.sendSeeks(ctx)
 		sent := time.Now()
 		got, err := s.pollOnce(ctx, maxMessages)
@@ -308,13 +311,14 @@ func (s *natsGroupSession) removePartition(tp TopicPartition) {
 	delete(s.assignedAt, tp)
 	delete(s.paused, tp)
 	delete(s.moved, tp)
+	delete(s.revoking, tp)
 	delete(s.surplus, tp)
 }
 
 // wanted reports whether messages of a partition are accepted now. The caller holds mu.
 func (s *natsGroupSession) wanted(tp TopicPartition) bool {
 	_, assigned := s.nextOffsets[tp]
-	return assigned && !s.paused[tp] && !s.moved[tp]
+	return assigned && !s.paused[tp] && !s.moved[tp] && !s.revoking[tp]
 }
 
 // acceptMessages returns the wanted messages of a response: not those of paused partitions, and none that were received
@@ -336,7 +340,7 @@ func (s *natsGroupSession) acceptMessages(runs []batchRun) (polled, error) {
 	for i, run := range runs {
 		tp := run.partition
 		switch next, assigned := s.nextOffsets[tp]; {
-		case !assigned:
+		case !assigned, s.revoking[tp]:
 		case !s.wanted(tp):
 			s.moved[tp] = true
 			if next < 0 {
@@ -363,32 +367,6 @@ func (s *natsGroupSession) acceptGaps(gaps []model.Position, got polled) {
 			s.nextOffsets[tp], got.next[tp] = gap.Offset, gap.Offset
 		}
 	}
-}
-
-// revokePartitions gives up the partitions that the coordinator revokes, and meanwhile keeps showing that the member is
-// alive.
-func (s *natsGroupSession) revokePartitions(status *model.Status) {
-	var revoked []TopicPartition
-	s.mu.Lock()
-	for _, tp := range decodePartitions(status.Revoking) {
-		if _, assigned := s.nextOffsets[tp]; assigned {
-			revoked = append(revoked, tp)
-		}
-	}
-	s.mu.Unlock()
-	if len(revoked) == 0 {
-		s.givenUp = append(s.givenUp, decodePartitions(status.Revoking)...)
-		return
-	}
-	stop := s.keepAlive()
-	s.listener.partitionsRevoked(revoked)
-	stop()
-	s.mu.Lock()
-	for _, tp := range revoked {
-		s.removePartition(tp)
-	}
-	s.mu.Unlock()
-	s.givenUp = append(s.givenUp, revoked...)
 }
 
 func (s *natsGroupSession) heartbeatInterval() time.Duration {

@@ -77,7 +77,9 @@ func (s *natsGroupSession) seek(offsets map[TopicPartition]int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for tp, offset := range offsets {
-		s.nextOffsets[tp], s.moved[tp] = offset, true
+		if !s.revoking[tp] {
+			s.nextOffsets[tp], s.moved[tp] = offset, true
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 )
@@ -74,4 +75,70 @@ func (w *world) offsetsOf(c client.Client, topic string) map[int32]int64 {
 		committed[tp.Partition] = offset
 	}
 	return committed
+}
+
+// longSession outlasts a test, so that no timeout ends a wait.
+var longSession = client.SessionTimeout(2 * patience)
+
+// Each partition has a slow attempt, and a backoff whose end shows that the partition is being revoked.
+func partitionsThatStayGoOnWhileARevocationWaits(t *testing.T, w *world) {
+	t.Parallel()
+	c := w.connect(quiet)
+	topic := w.topic(c, 2)
+	for partition := range int32(2) {
+		w.put(c, topic, partition, "slow", "failing")
+	}
+	var begun, moved journal
+	stuck, release := context.WithCancel(w.ctx())
+	defer release()
+	retry := client.Retry(func(ctx context.Context, m client.Message) error {
+		begun.add("%d: %s", m.Partition, m.Value)
+		switch string(m.Value) {
+		case "failing":
+			return errHandler
+		case "slow":
+			<-stuck.Done()
+			w.failsWith("the context of a running attempt", ctx.Err(), nil)
+		}
+		return nil
+	}, client.Backoff(time.Hour, 0), client.AttemptTimeout(time.Hour))
+	revoked := make(chan int32, 2)
+	w.handle(c, topic, func(ctx context.Context, m client.Message) error {
+		err := retry(ctx, m)
+		if err != nil {
+			revoked <- m.Partition
+		}
+		return err
+	}, client.Concurrency(6), longSession)
+	w.awaitLines(&begun, 4)
+	w.handle(w.connect(), topic, func(_ context.Context, m client.Message) error { moved.add("%s", m.Value); return nil })
+	leaving := <-revoked
+	for _, value := range []string{"first", "second"} {
+		w.put(c, topic, leaving, value)
+		w.put(c, topic, 1-leaving, value)
+		w.awaitText(&begun, fmt.Sprintf("%d: %s", 1-leaving, value))
+	}
+	same(t, "the number of messages of the next owner while a handler runs", len(moved.all()), 0)
+	release()
+	w.awaitLines(&moved, 3)
+	same(t, "the next owner's messages", moved.all(), []string{"failing", "first", "second"})
+	same(t, "the number of the first owner's attempts", len(begun.all()), 6)
+}
+
+func TestRevocationWaitsForAHandlerNoLongerThanTheSessionTimeout(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		c := w.connect(quiet)
+		topic := w.topic(c, 2)
+		w.put(c, topic, 1, "slow")
+		ended := make(chan time.Time, 1)
+		w.handle(c, topic, func(ctx context.Context, _ client.Message) error {
+			<-ctx.Done()
+			ended <- time.Now()
+			return ctx.Err()
+		}, client.SessionTimeout(time.Minute))
+		time.Sleep(time.Second)
+		began := time.Now()
+		w.awaitPartitions(w.join(c, topic, []string{topic}), 1)
+		same(w.T, "the time until the handler's context ended", (<-ended).Sub(began), time.Minute)
+	})
 }
