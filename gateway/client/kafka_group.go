@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -23,6 +22,7 @@ import (
 type kafkaGroupSession struct {
 	backend        *kafkaBackend
 	group          string
+	instanceID     *string
 	cl             *kgo.Client
 	listener       rebalanceListener
 	ctx            context.Context // of all requests of cl
@@ -38,6 +38,9 @@ type kafkaGroupSession struct {
 	confirming sync.WaitGroup
 	outage     *outage
 
+	// callbackSemaphore allows one rebalance callback at a time, and guards leaving.
+	callbackSemaphore chan struct{}
+	leaving           bool
 	// ready is closed when cl is set.
 	ready chan struct{}
 	// assignedID is the member id with which the partitions were assigned.
@@ -47,6 +50,10 @@ type kafkaGroupSession struct {
 	owned, paused map[TopicPartition]bool
 	// endPoll ends the last poll, and waits until it has passed its messages on.
 	endPoll func()
+	// settled ends when a join begins.
+	settled    context.Context
+	endSettled context.CancelFunc
+	topicIDs   map[string][16]byte
 }
 
 func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession,
@@ -75,7 +82,9 @@ func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []strin
 func (b *kafkaBackend) newGroupSession(group string, listener rebalanceListener) *kafkaGroupSession {
 	s := &kafkaGroupSession{backend: b, group: group, listener: listener, ready: make(chan struct{}),
 		owned: map[TopicPartition]bool{}, paused: map[TopicPartition]bool{}, renewLease: func(time.Time) {},
-		endPoll: func() {}, outage: b.cfg.newOutage(groupOutage, group)}
+		endPoll: func() {}, outage: b.cfg.newOutage(groupOutage, group), callbackSemaphore: make(chan struct{}, 1),
+		topicIDs: map[string][16]byte{}}
+	s.settle()
 	s.ctx, s.cancelRequests = context.WithCancel(context.Background())
 	return s
 }
@@ -83,7 +92,9 @@ func (b *kafkaBackend) newGroupSession(group string, listener rebalanceListener)
 // options returns the options of the franz-go client.
 func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 	callback := func(f func([]TopicPartition)) func(context.Context, *kgo.Client, map[string][]int32) {
-		return func(_ context.Context, _ *kgo.Client, m map[string][]int32) { f(flattenPartitions(m)) }
+		return func(_ context.Context, _ *kgo.Client, m map[string][]int32) {
+			s.inCallback(func() { f(flattenPartitions(m)) })
+		}
 	}
 	opts := []kgo.Opt{
 		kgo.WithContext(s.ctx), kgo.ConsumerGroup(s.group), kgo.ConsumeTopics(topics...),
@@ -105,6 +116,7 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 		opts = append(opts, kgo.ConsumeRegex(), kgo.ConsumeTopics(patterns...))
 	}
 	if c.instanceID != "" {
+		s.instanceID = new(c.instanceID)
 		opts = append(opts, kgo.InstanceID(c.instanceID))
 	}
 	if c.memberName != "" {
@@ -127,6 +139,7 @@ type lossDetector struct {
 }
 
 func (d lossDetector) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
+	d.session.settle()
 	if s := d.session; len(s.ownedPartitions()) > 0 {
 		id, _ := s.cl.GroupMetadata()
 		if err := s.checkID(id); err != nil {
@@ -258,6 +271,7 @@ func (s *kafkaGroupSession) poll(ctx context.Context, maxMessages int, add func(
 
 // deliver passes the result of a poll to add, and returns the error that ends the membership, if any.
 func (s *kafkaGroupSession) deliver(ctx context.Context, fetches kgo.Fetches, add func(polled)) error {
+	s.noteTopicIDs(fetches)
 	got := newPolled()
 	got.messages = make([]Message, 0, fetches.NumRecords())
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
@@ -345,30 +359,6 @@ func epochOffsets(next map[TopicPartition]int64) map[string]map[int32]kgo.EpochO
 	return offsets
 }
 
-func (s *kafkaGroupSession) commit(ctx context.Context, next map[TopicPartition]int64) error {
-	ctx = kgo.PreCommitFnContext(ctx, func(q *kmsg.OffsetCommitRequest) error { return s.checkID(q.MemberID) })
-	offsets := epochOffsets(next)
-	var commitErr error
-	s.cl.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
-		commitErr = err
-		if err == nil {
-			commitErr = commitResponseError(response)
-		}
-	})
-	return wrapError(fmt.Sprintf("committing for group %s", s.group), commitErr)
-}
-
-func commitResponseError(response *kmsg.OffsetCommitResponse) error {
-	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 func (s *kafkaGroupSession) setPaused(tp TopicPartition, paused bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -396,18 +386,6 @@ func (s *kafkaGroupSession) seek(offsets map[TopicPartition]int64) {
 }
 
 func (s *kafkaGroupSession) refresh() { s.cl.ForceMetadataRefresh() }
-
-func (s *kafkaGroupSession) leave(ctx context.Context) error {
-	defer s.confirming.Wait()
-	defer s.cancelRequests()
-	defer context.AfterFunc(ctx, s.cancelRequests)() // otherwise closing waits for all outstanding responses
-	s.cl.AllowRebalance()
-	err := s.cl.LeaveGroupContext(ctx)
-	s.cl.CloseAllowingRebalance()
-	// Close starts a goroutine that leaves again, and ends with a poll. If that comes first, it blocks the goroutine forever.
-	s.cl.AllowRebalance()
-	return wrapError("leaving group "+s.group, err)
-}
 
 func (s *kafkaGroupSession) stableOffsets(ctx context.Context, partitions []TopicPartition) (map[TopicPartition]Offset, error) {
 	q := kmsg.NewPtrOffsetFetchRequest()

@@ -48,6 +48,7 @@ func (m *kafkaMember) attend(ctx context.Context) (err error) {
 	for err == nil {
 		err = m.poll(ctx, 1, func(polled) {})
 	}
+	m.inCallback(func() {}) // a running callback must not use up the time for leaving
 	return err
 }
 

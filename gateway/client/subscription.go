@@ -26,6 +26,8 @@ type subscription struct {
 	background sync.WaitGroup
 	// placeNow wakes the goroutine of place, checkTopics that of the topicWatch.
 	placeNow, checkTopics chan struct{}
+	// rebalanceSemaphore is held while a change of the assignment is passed on, which may happen beside a poll.
+	rebalanceSemaphore chan struct{}
 	// begun means that the group's first start is over. Only the goroutine of place uses it.
 	begun bool
 
@@ -55,7 +57,7 @@ type cursor struct {
 }
 
 func newSubscription(g *group, listener rebalanceListener) *subscription {
-	return &subscription{group: g, listener: listener, ready: make(chan struct{}),
+	return &subscription{group: g, listener: listener, ready: make(chan struct{}), rebalanceSemaphore: make(chan struct{}, 1),
 		placeNow: make(chan struct{}, 1), checkTopics: make(chan struct{}, 1), paused: map[TopicPartition]bool{},
 		cursors: map[TopicPartition]*cursor{}, seeks: map[TopicPartition]int64{}, skips: map[TopicPartition]int64{},
 		cancelPoll: func() {}, cancelPlacing: func() {}, cancelWait: func() {}}
@@ -77,11 +79,17 @@ func (s *subscription) start(ctx context.Context, session groupSession) {
 	})
 }
 
-// stop ends the work in the background. Rebalances are still passed on.
+// stop ends the work in the background, and waits for a running callback, which must not use up the time for leaving. Rebalances are still
+// passed on.
 func (s *subscription) stop() {
 	s.cancel()
 	s.background.Wait()
+	s.beginRebalance()
+	s.endRebalance()
 }
+
+func (s *subscription) beginRebalance() { s.rebalanceSemaphore <- struct{}{} }
+func (s *subscription) endRebalance()   { <-s.rebalanceSemaphore }
 
 // fail makes poll return err, unless the subscription is stopped.
 func (s *subscription) fail(err error) {
@@ -225,6 +233,8 @@ const startPatience = 5 * time.Second
 
 func (s *subscription) partitionsAssigned(partitions []TopicPartition) {
 	<-s.ready
+	s.beginRebalance()
+	defer s.endRebalance()
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	needsStart := s.group.cfg.start.kind == atLatest
@@ -249,12 +259,16 @@ func (s *subscription) partitionsAssigned(partitions []TopicPartition) {
 }
 
 func (s *subscription) partitionsRevoked(partitions []TopicPartition) {
+	s.beginRebalance()
+	defer s.endRebalance()
 	partitions = s.withoutInternal(partitions)
 	s.listener.partitionsRevoked(slices.Clone(partitions))
 	s.remove(partitions)
 }
 
 func (s *subscription) partitionsLost(partitions []TopicPartition) {
+	s.beginRebalance()
+	defer s.endRebalance()
 	partitions = s.withoutInternal(partitions)
 	s.remove(partitions)
 	s.listener.partitionsLost(partitions)

@@ -3,6 +3,7 @@ package sdk
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -141,4 +142,60 @@ func TestRevocationWaitsForAHandlerNoLongerThanTheSessionTimeout(t *testing.T) {
 		w.awaitPartitions(w.join(c, topic, []string{topic}), 1)
 		same(w.T, "the time until the handler's context ended", (<-ended).Sub(began), time.Minute)
 	})
+}
+
+// The third member takes partitions from each of the others. One of them never lets go, so over Kafka's protocol the other one's
+// next JoinGroup stays pending.
+func aMemberCommitsAndLeavesWhileARebalanceWaitsForAnother(t *testing.T, w *world) {
+	t.Parallel()
+	c := w.connect()
+	topic := w.topic(c, 6)
+	var got journal
+	var holding atomic.Bool
+	stuck, release := context.WithCancel(w.ctx())
+	defer release()
+	member := func(name string, values *journal, onRevoked func(context.Context, []client.TopicPartition)) background {
+		return w.consume(runners["Run"], c.Group(topic, []string{topic}, client.MemberName(name), client.CommitEvery(time.Hour),
+			longSession, client.OnRevoked(onRevoked)), values)
+	}
+	assigned := func() map[string]int {
+		info, _ := c.Admin().Group(w.ctx(), topic)
+		counts := map[string]int{}
+		for _, m := range info.Members {
+			counts[m.ClientID] = len(m.Assigned)
+		}
+		return counts
+	}
+	member("holding", new(journal), func(context.Context, []client.TopicPartition) {
+		if holding.Load() {
+			<-stuck.Done()
+		}
+	})
+	w.eventually("a member has all partitions", func() bool { return assigned()["holding"] == 6 })
+	revoked := make(chan []client.TopicPartition, 6)
+	stopping := member("stopping", &got, func(_ context.Context, partitions []client.TopicPartition) { revoked <- partitions })
+	w.eventually("two members have three partitions each", func() bool { n := assigned(); return n["holding"] == 3 && n["stopping"] == 3 })
+	w.fillEach(c, topic, 6)
+	w.awaitLines(&got, 3)
+	holding.Store(true)
+	member("new", new(journal), nil)
+	kept := 3 - len(<-revoked)
+	w.fillEach(c, topic, 6)
+	w.awaitLines(&got, 3+kept)
+	w.must(stopping.stop())
+	same(t, "the number of further calls of OnRevoked", len(revoked), 1)
+	_, isMember := assigned()["stopping"]
+	same(t, "whether the stopped member is in the group", isMember, false)
+	if !t.Failed() {
+		for _, tp := range <-revoked {
+			same(t, fmt.Sprint("the offset of ", tp), w.offsetsOf(c, topic)[tp.Partition], 2)
+		}
+	}
+}
+
+// fillEach publishes a message to each partition.
+func (w *world) fillEach(c client.Client, topic string, partitions int32) {
+	for partition := range partitions {
+		w.put(c, topic, partition, "a")
+	}
 }

@@ -1,0 +1,62 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// franz-go revokes its partitions and sends LeaveGroup only after a pending JoinGroup has returned, which can take as long as a session.
+// So the member does the first itself, and the second if franz-go does not.
+
+// leavePatience is how long franz-go has to leave the group.
+const leavePatience = 500 * time.Millisecond
+
+func (s *kafkaGroupSession) leave(ctx context.Context) error {
+	defer s.confirming.Wait()
+	defer s.cancelRequests()
+	defer context.AfterFunc(ctx, s.cancelRequests)() // otherwise closing waits for all outstanding responses
+	s.cl.AllowRebalance()
+	s.inCallback(func() {
+		s.leaving = true
+		s.listener.partitionsRevoked(s.removePartitions(s.ownedPartitions()))
+	})
+	err := s.leaveGroup(ctx)
+	s.cl.CloseAllowingRebalance()
+	// Close starts a goroutine that leaves again, and ends with a poll. If that comes first, it blocks the goroutine forever.
+	s.cl.AllowRebalance()
+	return wrapError("leaving group "+s.group, err)
+}
+
+// inCallback calls f when no other rebalance callback runs, unless the member has given up its partitions to leave.
+func (s *kafkaGroupSession) inCallback(f func()) {
+	s.callbackSemaphore <- struct{}{}
+	defer func() { <-s.callbackSemaphore }()
+	if !s.leaving {
+		f()
+	}
+}
+
+func (s *kafkaGroupSession) leaveGroup(ctx context.Context) error {
+	left := make(chan error, 1)
+	go func() { left <- s.cl.LeaveGroupContext(ctx) }()
+	select {
+	case err := <-left:
+		return err
+	case <-time.After(leavePatience):
+	}
+	defer s.cancelRequests() // ends the JoinGroup
+	id, _ := s.cl.GroupMetadata()
+	if id == "" || s.instanceID != nil { // a static member keeps its place
+		return nil
+	}
+	// JoinGroup has a connection to itself, so this does not wait behind it.
+	q := &kmsg.LeaveGroupRequest{Group: s.group, MemberID: id, Members: []kmsg.LeaveGroupRequestMember{{MemberID: id}}}
+	response, err := q.RequestWith(ctx, s.cl)
+	if err != nil || response.ErrorCode == kerr.UnknownMemberID.Code { // franz-go may have left meanwhile
+		return err
+	}
+	return kerr.ErrorForCode(response.ErrorCode)
+}
