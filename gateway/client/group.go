@@ -156,7 +156,9 @@ func SessionTimeout(d time.Duration) GroupOption {
 }
 
 // InstanceID makes the member a static one (KIP-345): if it restarts within the session timeout, it gets its
-// partitions back.
+// partitions back. Over NATS that needs a clean stop. After a crash, the new member warns and waits until the old one's session has
+// expired. If the id is still in use after the session timeout, it fails with UNRELEASED_INSTANCE_ID. Over Kafka's protocol, the new
+// member takes over at once, and the old one fails.
 func InstanceID(id string) GroupOption { return func(c *groupConfig) { c.instanceID = id } }
 
 // Copartitioned selects the range assignor: of topics with the same number of partitions, a member gets the same ones. All members of

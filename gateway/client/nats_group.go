@@ -35,6 +35,7 @@ type natsGroupSession struct {
 	givenUp      []TopicPartition // partitions that were given up, which the next pull reports
 	failingSince time.Time        // when the first of the last pulls was sent, if they have all failed
 	expired      bool             // the member has dropped its partitions by its own clock, and has yet to leave
+	waitingSince time.Time        // when the coordinator first reported that another member has the instance id
 	outage       *outage
 
 	mu          sync.Mutex // guards the fields below
@@ -132,6 +133,10 @@ func (s *natsGroupSession) handleError(err error) error {
 	switch protocolErr.Code {
 	case kerr.InvalidRequest.Code, kerr.UnsupportedAssignor.Code:
 		if s.dropSets() {
+			return nil
+		}
+	case kerr.UnreleasedInstanceID.Code:
+		if s.awaitsInstanceID() {
 			return nil
 		}
 	case kerr.UnknownMemberID.Code, kerr.FencedMemberEpoch.Code, kerr.StaleMemberEpoch.Code, kerr.IllegalGeneration.Code:
@@ -280,6 +285,9 @@ func (s *natsGroupSession) updateAssignment(status *model.Status) {
 	s.mu.Lock()
 	lost := slices.DeleteFunc(decodePartitions(status.Lost), func(tp TopicPartition) bool { _, owned := s.nextOffsets[tp]; return !owned })
 	s.memberEpoch = status.MemberEpoch
+	if status.MemberEpoch > 0 {
+		s.waitingSince = time.Time{}
+	}
 	for _, tp := range lost {
 		s.removePartition(tp)
 	}

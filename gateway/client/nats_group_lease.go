@@ -66,3 +66,16 @@ func (s *natsGroupSession) replaceMember(ctx context.Context) error {
 	s.memberID, s.expired = nuid.Next(), false
 	return nil
 }
+
+// releaseDelay is how long after the end of a session its instance id may still be reported as taken.
+const releaseDelay = 2 * time.Second
+
+// awaitsInstanceID reports whether the member that has the instance id may be a dead predecessor, whose session has yet to expire.
+func (s *natsGroupSession) awaitsInstanceID() bool {
+	if s.waitingSince.IsZero() {
+		s.waitingSince = time.Now()
+		s.backend.cfg.lossLog().Warn("another member has this instance id; waiting for its session to expire, in case it has crashed",
+			"group", s.group, "instance", s.cfg.instanceID, "timeout", s.nodeSession())
+	}
+	return time.Since(s.waitingSince) < s.nodeSession()+releaseDelay
+}

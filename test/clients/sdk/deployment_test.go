@@ -3,6 +3,8 @@ package sdk
 import (
 	"context"
 	"fmt"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -198,4 +200,39 @@ func (w *world) fillEach(c client.Client, topic string, partitions int32) {
 	for partition := range partitions {
 		w.put(c, topic, partition, "a")
 	}
+}
+
+// The first process is stalled, which looks like a crash. When it goes on, it is the duplicate.
+func aStaticMemberReplacesACrashedOneWhichStaysFenced(t *testing.T, w *world) {
+	if w.is("memory") {
+		t.Skip("its members can't crash")
+	}
+	t.Parallel()
+	var wire gate
+	var log, before, after journal
+	c := w.connect(client.WithLogger(log.logger()))
+	topic := w.topic(c, 1)
+	static := func(c client.Client, values *journal) background {
+		g := c.Group(topic, []string{topic}, client.InstanceID("one"), client.SessionTimeout(3*time.Second), commitSoon)
+		return w.consume(runners["Run"], g, values)
+	}
+	first := static(w.connect(client.WithDialer(wire.dial), quiet), &before)
+	w.publish(c, topic, "a")
+	w.awaitOffsets(c, topic, 1)
+	wire.Lock()
+	resume := sync.OnceFunc(wire.Unlock)
+	defer resume()
+	second := static(c, &after)
+	w.awaitText(&log, "partitions assigned")
+	if !w.isKafka() && log.count("has this instance id") != 1 {
+		t.Errorf("got the log %q, want one warning about the instance id", log.all())
+	}
+	resume()
+	if err := first.wait(); err == nil || !strings.Contains(err.Error(), "INSTANCE_ID") {
+		t.Errorf("the first process: got the error %v, want one about its instance id", err)
+	}
+	w.publish(c, topic, "b")
+	w.awaitOffsets(c, topic, 2)
+	w.must(second.stop())
+	same(t, "the messages of both processes", [][]string{before.all(), after.all()}, [][]string{{"a"}, {"b"}})
 }

@@ -68,6 +68,7 @@ var behaviour = []struct {
 	{"a seek reports deleted messages", aSeekReportsDeletedMessages},
 	{"a pause outlasts the assignment only with franz-go", alsoInTransact(aPauseOutlastsTheAssignmentOnlyOverKafka)},
 	{"a static member keeps its place during a restart", aStaticMemberKeepsItsPlaceDuringARestart},
+	{"a static member replaces a crashed one, which stays fenced", aStaticMemberReplacesACrashedOneWhichStaysFenced},
 	{"a pattern subscribes to present and later topics", alsoInTransact(aPatternSubscribesToPresentAndLaterTopics)},
 	{"a batch is committed as a whole", aBatchIsCommittedAsAWhole},
 	{"a stuck key holds up only its partition", aStuckKeyHoldsUpOnlyItsPartition},
