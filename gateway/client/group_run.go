@@ -132,11 +132,7 @@ func (g *group) runMembership(application context.Context, mode order.Mode, batc
 
 // run reads and commits in the background while handleMessages runs, until the membership ends.
 func (m *member) run(ctx context.Context, handleMessages func(context.Context, *member)) {
-	readCtx := ctx
-	if m.calls.limits.grace > 0 { // the session must outlast the grace period
-		readCtx = context.WithoutCancel(ctx)
-	}
-	readCtx, stop := context.WithCancel(readCtx)
+	readCtx, stop := context.WithCancel(context.WithoutCancel(ctx)) // the session must outlast the running handlers
 	var background sync.WaitGroup
 	background.Go(func() { m.read(readCtx) })
 	background.Go(func() { m.commitPeriodically(readCtx) })

@@ -236,3 +236,28 @@ func aStaticMemberReplacesACrashedOneWhichStaysFenced(t *testing.T, w *world) {
 	w.must(second.stop())
 	same(t, "the messages of both processes", [][]string{before.all(), after.all()}, [][]string{{"a"}, {"b"}})
 }
+
+// The commit of one partition shows that the session goes on while the other one's handler runs.
+func aStoppingMemberStaysInItsGroupUntilItsHandlersReturn(t *testing.T, w *world) {
+	t.Parallel()
+	c := w.connect()
+	topic := w.topic(c, 2)
+	w.fillEach(c, topic, 2)
+	var begun journal
+	release := []chan struct{}{make(chan struct{}), make(chan struct{})}
+	releaseLast := sync.OnceFunc(func() { close(release[1]) })
+	defer releaseLast()
+	program, stop := context.WithCancel(w.ctx())
+	defer stop()
+	member := w.start(func(context.Context) error {
+		g := c.Group(topic, []string{topic}, client.Concurrency(2), commitSoon)
+		return runners["Run"](program, g, func(m client.Message) { begun.add("begun"); <-release[m.Partition] })
+	})
+	w.awaitLines(&begun, 2)
+	stop()
+	close(release[0])
+	w.eventually("the finished message is committed", func() bool { return w.offsetsOf(c, topic)[0] == 1 })
+	releaseLast()
+	w.must(member.wait())
+	same(t, "the offsets", w.offsetsOf(c, topic), map[int32]int64{0: 1, 1: 1})
+}

@@ -84,6 +84,7 @@ var behaviour = []struct {
 	{"a revocation ends only the backoffs of its partitions", aRevocationEndsOnlyTheBackoffsOfItsPartitions},
 	{"partitions that stay go on while a revocation waits", partitionsThatStayGoOnWhileARevocationWaits},
 	{"a member commits and leaves while a rebalance waits for another", aMemberCommitsAndLeavesWhileARebalanceWaitsForAnother},
+	{"a stopping member stays in its group until its handlers return", aStoppingMemberStaysInItsGroupUntilItsHandlersReturn},
 	{"a large compressed message gets its whole dead letter", aLargeCompressedMessageGetsItsWholeDeadLetter},
 	{"a letter that NATS can't carry names its original", aLetterThatNATSCannotCarryNamesItsOriginal},
 	{"an attempt that times out names its option", anAttemptThatTimesOutNamesItsOption},
