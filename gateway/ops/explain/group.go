@@ -33,6 +33,8 @@ type GroupStory struct {
 	Partial bool `json:"partial,omitempty"`
 	// Queue is set for a share group. The committed offsets of Partitions are its start offsets then.
 	Queue *Queue `json:"queue,omitempty"`
+
+	fullDisk fullDisk
 }
 
 // rateSpan is the time over which the growth of the logs is measured.
@@ -118,6 +120,7 @@ func (in inquiry) explain(g *msg.ExplainGroup) *GroupStory {
 	if (t.grows || t.shrinks) && read > 0 {
 		arriving = s.arrivals(in, t.since, now)
 	}
+	s.fullDisk = in.fullDiskOf(g.Group)
 	s.judge(t, arriving)
 	return s
 }

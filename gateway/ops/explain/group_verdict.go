@@ -71,6 +71,11 @@ func (s *GroupStory) judge(t trend, arriving float64) {
 	default:
 		s.conclude(v.Lag-a.lag(), t)
 	}
+	s.fullDisk.correct(v)
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		p.Reason, p.Why = s.fullDisk.ofPartition(p.Reason, p.Why)
+	}
 	v.Why += a.String() + s.disturbance()
 	if v.Unknown > 0 {
 		v.Why += fmt.Sprintf("; no leader responded for %s", counted(v.Unknown, "partition"))

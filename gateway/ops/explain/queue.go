@@ -33,6 +33,8 @@ type Queue struct {
 	Partitions []QueuePartition `json:"partitions"`
 	Partial    bool             `json:"partial,omitempty"`
 	Verdict    *Verdict         `json:"verdict"`
+
+	fullDisk fullDisk
 }
 
 // QueueCounts count a share group's records by their state. Those of unfinished ones are up to a few seconds old.
@@ -164,7 +166,8 @@ func (in inquiry) queueStory(g *msg.ExplainGroup) (*GroupStory, error) {
 func (in inquiry) newQueue(g *msg.ExplainGroup, shares *msg.DescribeShares) *Queue {
 	hidden := func(topic string) bool { return !rights.ListedTopic.Shows(in.authority, in.client, topic) }
 	q := &Queue{Group: g.Group, State: g.State, Members: shares.Members, Workers: shares.Workers, Partitions: []QueuePartition{},
-		Partial: slices.ContainsFunc(g.Partitions, func(p msg.GroupProgress) bool { return hidden(p.Topic) })}
+		Partial:  slices.ContainsFunc(g.Partitions, func(p msg.GroupProgress) bool { return hidden(p.Topic) }),
+		fullDisk: in.fullDiskOf(g.Group)}
 	letters := in.groupConfig(g.Group, configs.DeadLetterTopic)
 	if q.Drops = letters == ""; !q.Drops && !hidden(letters) {
 		q.DeadLetterTopic = letters

@@ -23,6 +23,7 @@ func (q *Queue) judge(t trend, read float64) {
 			v.Unknown++
 		}
 		p.judge(q.Members+q.Workers > 0)
+		p.Reason, p.Why = q.fullDisk.ofPartition(p.Reason, p.Why)
 		if (p.Reason == lagDeadLetters || p.Reason == lagStalled || p.Reason == lagTransaction) && p.isWorseThan(stuck) {
 			stuck = p
 		}
@@ -42,6 +43,7 @@ func (q *Queue) judge(t trend, read float64) {
 	default:
 		v.Reason, v.Why, v.Problem = q.Total.judge(t, read)
 	}
+	q.fullDisk.correct(v)
 	q.nameBlockedKeys()
 	q.warnOfRetention()
 	if v.Unknown > 0 {
