@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/ops/shellword"
 )
 
@@ -89,6 +90,29 @@ func (all *findings) checkQueues(e *Examination) {
 		return []string{shellword.Command(prepare, topic, "--set errors.deadletterqueue.group.enable=true"),
 			shellword.Command("troupe group alter", g, "--set", shellword.Quote(key+"="+topic))}
 	}))
+}
+
+func (all *findings) checkJobRetention(e *Examination) {
+	expiring := int64(0)
+	for _, n := range e.nodes {
+		if n.report != nil {
+			expiring += n.report.ExpiringJobs
+		}
+	}
+	if expiring > 0 {
+		all.add(Problem, "queues", "retention will soon delete unfinished jobs, about "+strconv.FormatInt(expiring, 10),
+			"look for a lag with troupe queue list, and let troupe group why name the topic; raise its retention, and then add workers")
+	}
+	var unread []string
+	for topic, own := range e.topics {
+		if _, exists := e.shareGroups[topic]; !exists && configs.FinishedRetentionOf(own) >= 0 && len(e.gaps) == 0 {
+			unread = append(unread, topic)
+		}
+	}
+	if len(unread) > 0 {
+		all.add(Warning, "queues", configs.FinishedRetention+" deletes nothing without a share group of the topic's name, in "+listed(unread),
+			"start the queue's workers, or replace that config by retention.ms")
+	}
 }
 
 // runForEach returns a remedy with the commands for the names that a finding lists.

@@ -58,6 +58,7 @@ func (e *Examination) Findings() []Finding {
 	f.checkRacks(e.cluster)
 	f.checkReplication(e)
 	f.checkQueues(e)
+	f.checkJobRetention(e)
 	f.checkCosts(e)
 	f.checkReplicaMemory(e)
 	f.checkReplicaCount(e.cluster)
