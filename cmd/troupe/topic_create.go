@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -34,8 +35,10 @@ func (s shell) topicCreate() *cobra.Command {
 		validateOnly bool
 	)
 	c := &cobra.Command{
-		Use:     "create TOPIC…",
-		Short:   "Create topics",
+		Use:   "create TOPIC…",
+		Short: "Create topics",
+		Long: "Clients with different partitioners put one key into different partitions. Its order and its conditions then no longer\n" +
+			"hold. --set misplaced.keys=reject prevents that.",
 		Example: "  troupe topic create orders --partitions 3 --set retention.ms=7d",
 		Args:    arguments(cobra.MinimumNArgs(1)),
 	}
@@ -63,6 +66,7 @@ func (s shell) topicCreate() *cobra.Command {
 			}
 		}
 		made, err := created(answers, ifNotExists, validateOnly)
+		warnOfMisplacedKeys(c.ErrOrStderr(), configs, made)
 		return errors.Join(printCreated(c, r.asJSON, made), err)
 	}
 	s.remoteFlags(c, &r)
@@ -78,6 +82,19 @@ func (s shell) topicCreate() *cobra.Command {
 func warnOfMemory(to io.Writer, warning string) {
 	if warning != "" {
 		printWarnings(to, []string{warning})
+	}
+}
+
+// warnOfMisplacedKeys warns of new topics in which two clients can both claim a key, unless the user has decided about that.
+func warnOfMisplacedKeys(to io.Writer, configs map[string]string, made []createdTopic) {
+	if msg.ParseConditionMode(configs[msg.ConditionsConfig]) != msg.KeyConditions || configs[msg.MisplacedKeysConfig] != "" {
+		return
+	}
+	for _, t := range made {
+		if t.Partitions > 1 {
+			fmt.Fprintf(to, "warning: conditions hold within a partition, so clients with different partitioners can both claim a key "+
+				"of %s; to prevent that, set misplaced.keys=reject\n", t.Topic)
+		}
 	}
 }
 
