@@ -185,6 +185,7 @@ func TestNATSRequestsNeedTheRightsOfTheTable(t *testing.T) {
 		if own, strict := map[string]string{
 			protocol.VerbTake: `{"topics":["orders"]}`, protocol.VerbAck: `{"acks":[{"receipt":"orders:0:0:m","outcome":"accept"}]}`,
 			protocol.AlterGroupConfigs: `{"group":"orders","set":{"share.ordering":"key"}}`, protocol.Lookup: `{"topic":"orders","key":"k"}`,
+			protocol.DescribeGroupConfigs: `{"group":"orders"}`,
 		}[r.Verb]; strict {
 			body = own
 		}

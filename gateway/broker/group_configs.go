@@ -12,6 +12,18 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
+// DescribeGroupConfigs returns the configs that were set for a group, which need not exist yet.
+func (b *Broker) DescribeGroupConfigs(client *auth.Client, q model.NamedGroup, done func(model.GroupConfigs, error)) {
+	switch err := rights.DescribeGroupConfigs.Check(b.o.Authority, client, q.Group); {
+	case err != nil:
+		done(model.GroupConfigs{}, err)
+	case q.Group == "":
+		done(model.GroupConfigs{}, msg.Errorf(kerr.InvalidRequest, "describing the configs of a group: name the group"))
+	default:
+		done(model.GroupConfigs{Configs: b.o.Image().Overrides(msg.GroupResource, q.Group)}, nil)
+	}
+}
+
 // AlterGroupConfigs changes the configs of a group, which need not exist yet.
 func (b *Broker) AlterGroupConfigs(client *auth.Client, q model.AlteredGroup, done func(struct{}, error)) {
 	err := rights.AlterGroupConfigs.Check(b.o.Authority, client, q.Group)

@@ -82,6 +82,7 @@ var (
 		protocol.AlterGroupConfigs: {
 			"set": `{"group":"g","set":{<"@":"",>"a":""}}`, "delete": `{"group":"g","delete":[<"@",>""]}`,
 		},
+		protocol.DescribeGroupConfigs: {"group": `{"group":"<g>"}`},
 	}
 )
 

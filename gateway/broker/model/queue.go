@@ -121,3 +121,13 @@ type AlteredGroup struct {
 	Set    ConfigValues `json:"set,omitempty"`
 	Delete []string     `json:"delete,omitempty"`
 }
+
+// NamedGroup names a group, which need not exist.
+type NamedGroup struct {
+	Group string `json:"group"`
+}
+
+// GroupConfigs are the configs that were set for a group, without defaults.
+type GroupConfigs struct {
+	Configs map[string]string `json:"configs"`
+}

@@ -27,7 +27,8 @@ var verbs = map[string]func(*request){
 	protocol.ListGroups:       func(r *request) { r.api.o.Broker.ListGroups(r.from, finish[model.Groups](r)) },
 	protocol.DeleteGroups:     call((*broker.Broker).DeleteGroups),
 
-	protocol.AlterGroupConfigs: call((*broker.Broker).AlterGroupConfigs),
+	protocol.AlterGroupConfigs:    call((*broker.Broker).AlterGroupConfigs),
+	protocol.DescribeGroupConfigs: call((*broker.Broker).DescribeGroupConfigs),
 }
 
 // call returns the handler that decodes a request for a method of the broker, and encodes its result.

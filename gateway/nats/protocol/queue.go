@@ -22,6 +22,9 @@ const (
 // AlterGroupConfigs is a verb of AdminSubject: AlteredGroup to Empty.
 const AlterGroupConfigs = "alter-group-configs"
 
+// DescribeGroupConfigs is a verb of AdminSubject: NamedGroup to GroupConfigs.
+const DescribeGroupConfigs = "describe-group-configs"
+
 // Headers of the messages that respond to a take, beside those of their format.
 const (
 	// LockHeader is how many milliseconds the records are locked.

@@ -75,6 +75,7 @@ func Requests() []Request {
 		{Verb: DeleteGroups, Rights: []Right{{msg.DeleteOperation, msg.GroupACLResource}}},
 		{Verb: AlterGroupConfigs, Rights: []Right{{msg.AlterConfigsOperation, msg.GroupACLResource}},
 			Note: "to set a dead-letter topic, Write on it, too"},
+		{Verb: DescribeGroupConfigs, Rights: []Right{{msg.DescribeConfigsOperation, msg.GroupACLResource}}},
 	} {
 		r.Kind, r.Subject = AdminRequest, Prefix+admin+"."+r.Verb
 		all = append(all, r)
