@@ -6,6 +6,7 @@ import (
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/nats/previous"
 	"github.com/troupe/troupe/gateway/validate"
 )
@@ -38,6 +39,9 @@ func (n *Node) openBroker() error {
 
 // closeBroker ends the broker's requests. The protocols have responded to theirs, as far as they wait for that.
 func (n *Node) closeBroker() {
+	if n.actors.jobRetention != nil {
+		n.actors.jobRetention.Close()
+	}
 	if b := n.gateways.broker.Load(); b != nil {
 		b.CloseAppends()
 		b.Reader().Close()
@@ -45,6 +49,12 @@ func (n *Node) closeBroker() {
 	if n.gateways.previous != nil {
 		n.gateways.previous.Close()
 	}
+}
+
+// newJobRetention returns what deletes finished jobs. Like other retention, it waits for a restored cluster to adopt its store.
+func (n *Node) newJobRetention() *share.Retention {
+	return share.NewRetention(share.RetentionOptions{Node: n.o.ID, Directory: n.actors.host, Router: n.router(),
+		Interval: n.durationConfig("log.retention.check.interval.ms"), MayDelete: n.expiresOffsets})
 }
 
 // adminClient returns the node's client for requests to the controller. Only the steps of the start call it, once the actors exist.

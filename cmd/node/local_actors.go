@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/coordinator/txn"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/delay"
+	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -24,6 +25,7 @@ type localActors struct {
 	transactions     *statelog.Coordinators
 	transactionMeter txn.Meter
 	schedulers       *delay.Schedulers
+	jobRetention     *share.Retention
 	collector        garbageCollector
 	// restorer is nil until the image is up to date.
 	restorer *restore.Restorer

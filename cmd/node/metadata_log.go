@@ -44,6 +44,7 @@ func (n *Node) startActors(context.Context) error {
 	}
 	n.actors.host = n.newHost()
 	n.actors.schedulers = n.newSchedulers()
+	n.actors.jobRetention = n.newJobRetention()
 	n.actors.replicas = replicas.New(replicas.Options{
 		Node: n.configs(), Directory: id.Directory, Host: n.actors.host, Logs: n.deps.logs, Log: n.log,
 		Revisit: func(id msg.TopicID) {
@@ -205,6 +206,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 		n.followCoordinators(i)
 		n.startCollector(i)
 		n.actors.schedulers.Follow(i, c.Created, c.Reconfigured, c.Deleted, c.Moved)
+		n.actors.jobRetention.Follow(i, c.Created, c.Reconfigured, c.Deleted)
 		n.actors.replicas.Remove(c.Deleted)
 		n.forgetLeaders(c.Deleted)
 		if c.Nodes || c.Quorum {
@@ -238,6 +240,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	close(n.startup.upToDate)
 	n.watchStore(markerRetry)
 	n.actors.schedulers.Follow(i, i.Topics())
+	n.actors.jobRetention.Follow(i, i.Topics())
 }
 
 // followCoordinators starts and stops the coordinators of groups and transactions, as their topics' replicas do.

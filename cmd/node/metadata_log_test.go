@@ -71,6 +71,7 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	n.actors.coordinators = group.NewCoordinators(group.Options{Directory: h}, nil, zerolog.Nop())
 	n.actors.transactions = txn.NewCoordinators(txn.Options{Directory: h}, nil, zerolog.Nop())
 	n.actors.schedulers = n.newSchedulers()
+	n.actors.jobRetention = n.newJobRetention()
 	if n.network.bus, err = server.Start(server.Options{Bus: bus.Options{Node: 1, Cluster: "c"}}); err != nil {
 		t.Fatal(err)
 	}

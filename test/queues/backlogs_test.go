@@ -9,10 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
 )
@@ -130,6 +132,37 @@ func TestQueueWithoutWorkersWarnsOfRetentionAndCountsItsLossOnce(t *testing.T) {
 	old.drain(old.member("a"), 1, 1, all(accept))
 	awaitExplanation(t, c, "old", "has no lag; it has lost 99 records")
 	awaitMetric("troupe_share_lost_total", 99, 99)
+}
+
+func TestQueueDeletesOnlyTheJobsThatAllItsGroupsHaveFinished(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Set("offsets.topic.num.partitions", "2"), cluster.Set("log.retention.check.interval.ms", "100"))
+	s := shop{t, c, connectKafka(t, c), "kept"}
+	admin := kadm.NewClient(s.kafka)
+	awaitLogStart := func(want int64) {
+		eventually(t, func() error {
+			starts, err := admin.ListStartOffsets(t.Context(), s.name)
+			if got, _ := starts.Lookup(s.name, 0); err != nil || got.Offset != want {
+				return fmt.Errorf("got the log start %d and the error %v, want %d", got.Offset, err, want)
+			}
+			return nil
+		})
+	}
+	s.open([]string{"retention.ms", "-1", "finished.retention.ms", "0"})
+	s.publish(numbered(10)...)
+	audit := kadm.Offsets{}
+	audit.AddOffset(s.name, 0, 3, -1)
+	eventually(t, func() error { return overview.SetShareStarts(t.Context(), admin, "audit", audit) })
+	s.reset(6)
+	awaitLogStart(3)
+	eventually(t, func() error {
+		_, err := admin.DeleteGroup(t.Context(), "audit")
+		return err
+	})
+	awaitLogStart(6)
+	s.drain(s.member("a"), 4, 1, all(accept))
+	awaitLogStart(10)
 }
 
 // A stall of a second ends a handover, so this may be repeated. The simulator's test is strict.

@@ -24,6 +24,8 @@
 // blocked.go, sync.go, handover.go and dead_letters.go. For workers without a Kafka client: workers.go, take.go, rotation.go,
 // interrupt.go, receipts.go, remote.go.
 //
+// retention.go stands apart: it deletes the records that all groups have finished.
+//
 // # The path of a job
 //
 //  1. A member of a share group sends gateway/kafka/78_share_fetch.go to a partition's leader. A worker of NATS or HTTP asks any node, and

@@ -38,6 +38,8 @@ type topicConfigs struct {
 	reversed bool
 	// upgraded is false while a node here may not know all configs.
 	upgraded bool
+	// noFinishedRetention is set while this cluster rejects that config.
+	noFinishedRetention bool
 }
 
 const minInsync, cleanupPolicy = "min.insync.replicas", "cleanup.policy"
@@ -76,6 +78,7 @@ func (p *plan) compareConfigs(t topicConfigs) {
 		c, have := wanted[key], t.to[key]
 		def, known := t.defaults[key]
 		known = known || configs.HiddenUnlessSet(key) && (t.upgraded || key == configs.AcceptsDeadLetters)
+		known = known && (key != configs.FinishedRetention || !t.noFinishedRetention)
 		if c.Sensitive || c.Value == nil || !known && !isOwn(c) {
 			continue
 		}
