@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,8 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/queues"
+	"github.com/troupe/troupe/gateway/ops/shellword"
 )
 
 func (s shell) queueCreate() *cobra.Command {
@@ -26,9 +30,14 @@ func (s shell) queueCreate() *cobra.Command {
 		Long: "Creates the topic and share group QUEUE, and the topics dlq.QUEUE and QUEUE.delayed. The group begins with the oldest\n" +
 			"job, skips aborted ones, pauses before retries, and keeps a copy of each job that it gives up. Jobs are kept for 14 days,\n" +
 			"finished or not, and dead letters until you delete them.\n\n" +
-			"The command can be repeated. Topics that exist keep their partitions and configs, and the group's configs are set again.",
+			"With --keep-unfinished, a job stays until it is finished. The topic gets retention.ms=-1, and finished.retention.ms takes\n" +
+			"over the time limit. Set retention.bytes, too, or an abandoned queue fills the disk. The flag also changes these three\n" +
+			"configs of an existing topic.\n\n" +
+			"The command can be repeated. Topics that exist keep their partitions and configs, and the group keeps each config that no\n" +
+			"flag sets.",
 		Example: "  troupe queue create emails\n" +
-			"  troupe queue create payments --ordered -p 6 --set share.delivery.count.limit=10 --set-topic retention.ms=30d",
+			"  troupe queue create payments --ordered -p 6 --set share.delivery.count.limit=10 --set-topic retention.ms=30d\n" +
+			"  troupe queue create invoices --keep-unfinished --set-topic finished.retention.ms=7d --set-topic retention.bytes=10GiB",
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -50,7 +59,8 @@ func (s shell) queueCreate() *cobra.Command {
 	}
 	s.remoteFlags(c, &r)
 	f := c.Flags()
-	f.BoolVar(&wanted.Ordered, "ordered", false, "deliver the jobs of a key one after the other, and reject misplaced keys")
+	f.BoolVar(&wanted.Ordered, "ordered", false, "deliver the jobs of a key one after the other; a new topic rejects misplaced keys")
+	f.BoolVar(&wanted.KeepUnfinished, "keep-unfinished", false, "keep jobs until they are finished, whatever their age")
 	f.Int32VarP(&wanted.Topic.Partitions, "partitions", "p", 0, "number of partitions; the cluster's default if not given")
 	f.Int16VarP(&wanted.Topic.Replicas, "replication-factor", "r", 0, "the replication factor; the cluster's default if not given")
 	f.Var(assignments{&wanted.GroupConfigs}, "set", "a group config, `KEY=VALUE`; durations can have units; repeat for more")
@@ -64,18 +74,45 @@ func (r *remote) createQueue(ctx context.Context, name string, wanted client.Que
 		return nil, err
 	}
 	defer cl.Close()
-	sdk, err := r.open(ctx)
+	sdk, err := r.open(ctx, client.WithLogger(slog.New(slog.DiscardHandler))) // the command has warnings of its own
 	if err != nil {
 		return nil, err
 	}
 	defer sdk.Close()
-	if _, err := sdk.Admin().Topic(ctx, name); err == nil {
-		fmt.Fprintf(warnings, "warning: topic %s exists, and keeps its partitions, its retention and its other configs\n", name)
-	}
+	topic, err := client.DescribeTopic(ctx, sdk, name)
+	existed := err == nil // CreateQueue reports the other errors, too
+	before, _ := kafkaclient.OwnConfigsOfGroup(ctx, cl, name)
 	if err := client.CreateQueue(ctx, sdk, name, wanted); err != nil {
 		return nil, err
 	}
-	return r.startQueue(ctx, cl, name)
+	q, err := r.startQueue(ctx, cl, name)
+	if err != nil || !existed {
+		return q, err
+	}
+	warnOfExistingTopic(warnings, topic, q, wanted.KeepUnfinished)
+	if before["share.auto.offset.reset"] != "" {
+		return q, nil
+	}
+	passed, err := retried(ctx, r.timeout, func() (int64, error) { return q.Passed(ctx, kadm.NewClient(cl), name) })
+	if passed > 0 {
+		fmt.Fprintf(warnings, "warning: a worker came before this command and began at the end of the topic, so up to %s never ran; to "+
+			"run all jobs, also finished ones, stop the workers and run %s\n", counted(passed, "job"),
+			shellword.Command("troupe group reset", name, "--to start --execute"))
+	}
+	return q, err
+}
+
+// warnOfExistingTopic says what a queue's topic lacks, since it existed before.
+func warnOfExistingTopic(to io.Writer, topic client.TopicDetails, q *queues.Queue, keepsUnfinished bool) {
+	kept := "its partitions, its retention and its other configs"
+	if keepsUnfinished {
+		kept = "its partitions, and all configs but its retention"
+	}
+	fmt.Fprintf(to, "warning: topic %s exists, and keeps %s\n", topic.Name, kept)
+	if _, rejects := configs.MisplacedKeys(topic.Configs); q.Configs["share.ordering"] == "key" && !rejects {
+		fmt.Fprintf(to, "warning: topic %s accepts a key in any partition, which breaks its order; if all its producers partition "+
+			"by murmur2, run %s\n", topic.Name, shellword.Command("troupe topic alter", topic.Name, "--set misplaced.keys=reject"))
+	}
 }
 
 // startQueue starts a new queue. Some nodes may not know all its parts yet.

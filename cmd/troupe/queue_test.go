@@ -56,6 +56,43 @@ func TestAQueueIsCreatedAgainWithoutHarmAndDeletedWithoutItsTopics(t *testing.T)
 	test.want("", "queue describe orders", "no worker has taken a job yet")
 }
 
+func TestRepeatedQueueCreateSetsOnlyWhatItsFlagsName(t *testing.T) {
+	test := newCreatedQueue(t, "", "a:1\n")
+	test.want("", "topic create dlq.all --set errors.deadletterqueue.group.enable=true", "created")
+	test.want("", "group alter jobs --set share.retry.backoff.ms=600000 --set errors.deadletterqueue.topic.name=dlq.all", "jobs")
+	test.want("", "queue create jobs --json", `"share.retry.backoff.ms": "600000"`, `"dead_letter_topic": "dlq.all"`)
+	test.want("", "queue create jobs --json --set share.retry.backoff.ms=5", `"share.retry.backoff.ms": "5"`)
+	test.want("", "queue create jobs --ordered", "troupe topic alter jobs --set misplaced.keys=reject")
+	test.want("", "queue create jobs --keep-unfinished --set-topic retention.ms=1d", "set finished.retention.ms instead", "exit")
+}
+
+func TestQueueCreateNamesTheCommandForJobsThatAnEarlyWorkerSkipped(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	test.want("", "topic create jobs", "created")
+	test.want("1\n2\n", "produce jobs", "produced")
+	test.want("", "group reset jobs --share --topic jobs --to end --execute", "jobs") // as a worker's first take does
+	const remedy = "group reset jobs --to start --execute"
+	test.want("", "queue create jobs", "up to 2 jobs never ran", remedy)
+	test.want("", remedy, "jobs")
+	test.eventually("queue list", "jobs 2")
+	test.work("jobs", 2, acceptAll)
+	if got := runShell(t, test.env, "", "queue", "create", "jobs"); strings.Contains(got, "never ran") {
+		t.Errorf("got %q, want no warning of finished jobs", got)
+	}
+}
+
+func TestTopicCreateWarnsWhereTwoClientsCanClaimOneKey(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	for flags, want := range map[string]bool{"a -p 2": true, "b -p 1": false, "c -p 2 --set misplaced.keys=ignore": false} {
+		got := runShell(t, test.env, "", shellFields("topic create --set conditional.writes=key "+flags)...)
+		if !strings.Contains(got, "created") || strings.Contains(got, "set misplaced.keys=reject") != want {
+			t.Errorf("%s: got %q, want a warning: %t", flags, got, want)
+		}
+	}
+}
+
 func TestKeysStayInTheirPartitions(t *testing.T) {
 	test := newCreatedQueue(t, "--ordered -p 2", "a:1\n")
 	test.want("", "topic create users -p 2 --set conditional.writes=key", "created")

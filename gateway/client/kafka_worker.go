@@ -118,6 +118,22 @@ func (b *kafkaBackend) isConsumerGroup(ctx context.Context, group string) bool {
 	return anygroup.Find(ctx, b.adminClient.franz, group, anygroup.Classic, anygroup.Consumer, anygroup.Streams).Err == nil
 }
 
+func (b *kafkaBackend) groupConfigs(ctx context.Context, operation, group string) (map[string]string, error) {
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}}
+	r, err := q.RequestWith(ctx, b.adminClient.franz)
+	if err != nil || len(r.Resources) != 1 {
+		return nil, wrapError(operation, cmp.Or(err, error(kerr.UnknownServerError)))
+	}
+	own := map[string]string{}
+	for _, c := range r.Resources[0].Configs {
+		if c.Source == kmsg.ConfigSourceGroupConfig && c.Value != nil {
+			own[c.Name] = *c.Value
+		}
+	}
+	return own, wrapBrokerError(operation, kerr.ErrorForCode(r.Resources[0].ErrorCode), *cmp.Or(r.Resources[0].ErrorMessage, new("")))
+}
+
 func (b *kafkaBackend) setGroupConfigs(ctx context.Context, operation, group string, configs map[string]string) error {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
 	for _, name := range slices.Sorted(maps.Keys(configs)) {

@@ -47,6 +47,15 @@ var shareChoices = map[string][]string{
 	"errors.deadletterqueue.copy.record.enable": {"false", "true"},
 }
 
+func (b *memoryBackend) groupConfigs(_ context.Context, _, group string) (map[string]string, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if g := b.shareGroups[group]; g != nil {
+		return maps.Clone(g.configs), nil
+	}
+	return map[string]string{}, nil
+}
+
 func (b *memoryBackend) setGroupConfigs(_ context.Context, operation, group string, configs map[string]string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

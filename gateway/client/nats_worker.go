@@ -32,6 +32,12 @@ func (b *natsBackend) joinQueue(_ context.Context, c *workerConfig) (workerSessi
 	return &natsWorker{c, b, rand.Text()[:16]}, nil
 }
 
+func (b *natsBackend) groupConfigs(ctx context.Context, operation, group string) (map[string]string, error) {
+	var response model.GroupConfigs
+	err := b.request(ctx, operation, protocol.AdminSubject(protocol.DescribeGroupConfigs), model.NamedGroup{Group: group}, &response)
+	return response.Configs, explainOldCluster(operation, err)
+}
+
 func (b *natsBackend) setGroupConfigs(ctx context.Context, operation, group string, configs map[string]string) error {
 	err := b.request(ctx, operation, protocol.AdminSubject(protocol.AlterGroupConfigs), model.AlteredGroup{Group: group, Set: configs},
 		&struct{}{})

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -23,48 +25,72 @@ type QueueConfig struct {
 	Ordered bool
 	// GroupConfigs are set besides those of CreateQueue, or in their place, such as share.delivery.count.limit.
 	GroupConfigs map[string]string
+	// KeepUnfinished keeps jobs until they are finished, whatever their age. The topic, even an existing one, gets retention.ms=-1, and its
+	// finished.retention.ms takes over the time limit. Topic.Configs may then change that config and retention.bytes, which also deletes
+	// unfinished jobs, but keeps an abandoned queue from filling the disk.
+	KeepUnfinished bool
 }
 
 const (
 	misplacedKeys      = "misplaced.keys"
 	acceptsDeadLetters = "errors.deadletterqueue.group.enable"
+	offsetReset        = "share.auto.offset.reset"
+	retentionTime      = "retention.ms"
+	retentionBytes     = "retention.bytes"
+	finishedRetention  = "finished.retention.ms"
+	jobRetention       = "1209600000"
 	// defaultBatchBytes is Kafka's max.message.bytes, and letterRoom what a dead letter may add to its record.
 	defaultBatchBytes, letterRoom = 1048588, 4 << 10
+	// newTopicPause is the pause before asking again for a topic that another client has just created.
+	newTopicPause = 50 * time.Millisecond
 )
 
 // CreateQueue sets up a queue: a topic and a share group with its name, the topic dlq.NAME, and the staging topic NAME.delayed. Unlike
 // with Kafka's defaults, the group begins with the oldest job, skips aborted ones, pauses before retries, and keeps a copy of each job that
 // it gives up, without a time limit. Publish to the name, and pass it to RunWorker as the group and the topic.
 //
-// It can be repeated, as after a failure. Topics that exist keep their partitions and their other configs, but the group's configs are set
-// again, which undoes an operator's changes to them. So at the start of an application, call it only if DescribeTopic finds no topic, or
-// one without the config troupe.delay.source, which the last step sets. c is as for DescribeTopic.
+// Every instance of an application can call it at its start. Topics that exist keep their partitions and their other configs, and the
+// group keeps each config that q does not set. If nothing is missing, it needs only the permissions to describe the parts and their
+// configs. It logs a warning if a worker has come first, and may have skipped jobs. c is as for DescribeTopic.
 func CreateQueue(ctx context.Context, c Client, name string, q QueueConfig) error {
-	if err := createQueue(ctx, c, name, q); err != nil {
+	inner, err := innerClient(c, "CreateQueue")
+	if err == nil {
+		err = queueSetup{q, name, c, &inner.cfg, inner.backend.(queueBackend)}.run(ctx)
+	}
+	if err != nil {
 		return fmt.Errorf("creating queue %s: %w", name, err)
 	}
 	return nil
 }
 
-func createQueue(ctx context.Context, c Client, name string, q QueueConfig) error {
-	letters, staging := "dlq."+name, name+".delayed"
-	if !protocol.ValidTopic(name) || !protocol.ValidTopic(staging) {
+// queueSetup is one call of CreateQueue.
+type queueSetup struct {
+	QueueConfig
+	name    string
+	client  Client
+	cfg     *config
+	backend queueBackend
+}
+
+func (s queueSetup) run(ctx context.Context) error {
+	letters, staging := "dlq."+s.name, s.name+".delayed"
+	if !protocol.ValidTopic(s.name) || !protocol.ValidTopic(staging) {
 		return fmt.Errorf("%w: invalid name: want 1 to 241 of the characters a-z, A-Z, 0-9, '.', '_' and '-'", ErrOption)
 	}
-	if g, err := c.Admin().Group(ctx, name); err == nil && len(g.Committed) > 0 {
+	if s.KeepUnfinished && cmp.Or(s.Topic.Configs[retentionTime], "-1") != "-1" {
+		return fmt.Errorf("%w: %s would delete unfinished jobs: set %s instead", ErrOption, retentionTime, finishedRetention)
+	}
+	if g, err := s.client.Admin().Group(ctx, s.name); err == nil && len(g.Committed) > 0 {
 		return errorf(kerr.InvalidRequest, "a consumer group has this name: delete it, or use another name")
 	} else if err != nil && !errors.Is(err, ErrUnknownGroup) {
 		return err
 	}
-	group := map[string]string{
-		"share.auto.offset.reset": "earliest", "share.isolation.level": "read_committed", "share.retry.backoff.ms": "1000",
-		deadLetterTopic: letters, "errors.deadletterqueue.copy.record.enable": "true",
+	before, err := s.groupConfigs(ctx)
+	if err != nil {
+		return err
 	}
-	if q.Ordered {
-		group["share.ordering"] = "key"
-	}
-	maps.Copy(group, q.GroupConfigs)
-	jobs, exists, err := planJobTopic(ctx, c, name, q.Topic, group["share.ordering"] == "key")
+	group := s.planGroup(before, letters)
+	jobs, exists, err := s.planJobTopic(ctx, group["share.ordering"] == "key")
 	if err != nil {
 		return err
 	}
@@ -74,36 +100,71 @@ func createQueue(ctx context.Context, c Client, name string, q QueueConfig) erro
 	}
 	roomy := strconv.Itoa(min(batchBytes, 1<<31-1-letterRoom) + letterRoom)
 	if group[deadLetterTopic] == letters {
-		kept := map[string]string{acceptsDeadLetters: "true", "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1",
+		kept := map[string]string{acceptsDeadLetters: "true", "cleanup.policy": "delete", retentionTime: "-1", retentionBytes: "-1",
 			"max.message.bytes": roomy}
-		if err := ensureQueueTopic(ctx, c, letters, TopicConfig{1, jobs.Replicas, kept}, acceptsDeadLetters); err != nil {
+		if err := s.ensureTopicWithRole(ctx, letters, TopicConfig{1, jobs.Replicas, kept}, acceptsDeadLetters); err != nil {
 			return err
 		}
 	}
-	if err := SetGroupConfigs(ctx, c, name, group); err != nil { // before the topic exists, for which workers may be waiting
+	// This comes before the topic exists, for which workers may be waiting.
+	if err := SetGroupConfigs(ctx, s.client, s.name, changedConfigs(before, group)); err != nil {
 		return err
 	}
 	if !exists {
-		if err := c.Admin().CreateTopic(ctx, name, jobs); err != nil && !errors.Is(err, ErrTopicExists) {
+		if jobs, err = s.ensureTopic(ctx, s.name, jobs); err != nil {
 			return err
 		}
+	} else if before != nil && before[offsetReset] == "" && group[offsetReset] == "earliest" {
+		s.warnOfEarlyWorker(ctx)
+	}
+	if err := s.keepUnfinished(ctx, jobs.Configs); err != nil {
+		return err
 	}
 	if cmp.Or(jobs.Configs[due.SourceConfig], staging) != staging || jobs.Configs[model.ConditionsConfig] == "key" {
 		return nil // it has another staging topic, or can have none
 	}
-	staged := map[string]string{due.TargetConfig: name, "max.message.bytes": roomy}
-	if err := ensureQueueTopic(ctx, c, staging, TopicConfig{jobs.Partitions, jobs.Replicas, staged}, due.TargetConfig); err != nil {
+	staged := map[string]string{due.TargetConfig: s.name, "max.message.bytes": roomy}
+	if err := s.ensureTopicWithRole(ctx, staging, TopicConfig{jobs.Partitions, jobs.Replicas, staged}, due.TargetConfig); err != nil {
 		return err
 	}
-	return c.Admin().SetTopicConfigs(ctx, name, map[string]string{due.SourceConfig: staging})
+	return s.changeJobTopic(ctx, jobs.Configs, map[string]string{due.SourceConfig: staging})
 }
 
-// planJobTopic returns the topic of a queue's jobs as it exists, or else as it is to be created.
-func planJobTopic(ctx context.Context, c Client, name string, wanted TopicConfig, ordered bool) (_ TopicConfig, exists bool, _ error) {
-	if t, err := DescribeTopic(ctx, c, name); !errors.Is(err, ErrUnknownTopic) {
+// groupConfigs returns the configs that were set for the group, or nil if a node of release 0.6.0 can't tell them over NATS.
+func (s queueSetup) groupConfigs(ctx context.Context) (map[string]string, error) {
+	ctx, cancel := s.cfg.withTimeout(ctx)
+	defer cancel()
+	own, err := s.backend.groupConfigs(ctx, "describing the configs of group "+s.name, s.name)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil, nil
+	}
+	return own, err
+}
+
+// planGroup returns the configs that the group is to have. A default applies only where it has no value.
+func (s queueSetup) planGroup(before map[string]string, letters string) map[string]string {
+	all := map[string]string{
+		offsetReset: "earliest", "share.isolation.level": "read_committed", "share.retry.backoff.ms": "1000",
+		deadLetterTopic: letters, "errors.deadletterqueue.copy.record.enable": "true",
+	}
+	maps.Copy(all, before)
+	if s.Ordered {
+		all["share.ordering"] = "key"
+	}
+	maps.Copy(all, s.GroupConfigs)
+	return all
+}
+
+// planJobTopic returns the topic of the jobs as it exists, or else as it is to be created.
+func (s queueSetup) planJobTopic(ctx context.Context, ordered bool) (_ TopicConfig, exists bool, _ error) {
+	wanted := s.Topic
+	if t, err := DescribeTopic(ctx, s.client, s.name); !errors.Is(err, ErrUnknownTopic) {
 		return TopicConfig{int32(len(t.Partitions)), wanted.Replicas, t.Configs}, true, err
 	}
-	all := map[string]string{"cleanup.policy": "delete", "retention.ms": "1209600000", "retention.bytes": "-1"}
+	all := map[string]string{"cleanup.policy": "delete", retentionTime: jobRetention, retentionBytes: "-1"}
+	if s.KeepUnfinished {
+		all[retentionTime], all[finishedRetention] = "-1", jobRetention
+	}
 	if ordered {
 		all[misplacedKeys] = "reject"
 	}
@@ -112,13 +173,73 @@ func planJobTopic(ctx context.Context, c Client, name string, wanted TopicConfig
 	return wanted, false, nil
 }
 
-// ensureQueueTopic creates a topic. One that exists must have the same value of the config that gives it its role, since it may be
-// somebody else's.
-func ensureQueueTopic(ctx context.Context, c Client, name string, wanted TopicConfig, role string) error {
-	if err := c.Admin().CreateTopic(ctx, name, wanted); !errors.Is(err, ErrTopicExists) {
-		return err
+// warnOfEarlyWorker is for a group that had Kafka's default of beginning at the end of its topic.
+func (s queueSetup) warnOfEarlyWorker(ctx context.Context) {
+	groups, _ := s.client.Admin().Groups(ctx) // the queue works without the warning
+	if slices.Contains(groups, s.name) {
+		s.cfg.lossLog().Warn("a worker came before CreateQueue and skipped any earlier jobs; to run all jobs, also finished ones, "+
+			"stop the workers and run `troupe group reset "+s.name+" --to start --execute`", "queue", s.name)
 	}
-	t, err := DescribeTopic(ctx, c, name)
+}
+
+// keepUnfinished carries out KeepUnfinished for a topic with these configs. Finished jobs stay for as long as all jobs did before.
+func (s queueSetup) keepUnfinished(ctx context.Context, before map[string]string) error {
+	if !s.KeepUnfinished {
+		return nil
+	}
+	wanted := map[string]string{retentionTime: "-1",
+		finishedRetention: cmp.Or(s.Topic.Configs[finishedRetention], before[finishedRetention], before[retentionTime], jobRetention)}
+	if limit, given := s.Topic.Configs[retentionBytes]; given {
+		wanted[retentionBytes] = limit
+	}
+	return s.changeJobTopic(ctx, before, wanted)
+}
+
+func (s queueSetup) changeJobTopic(ctx context.Context, before, wanted map[string]string) error {
+	if changed := changedConfigs(before, wanted); len(changed) > 0 {
+		return s.client.Admin().SetTopicConfigs(ctx, s.name, changed)
+	}
+	return nil
+}
+
+// changedConfigs returns the wanted configs that had another value before, or none.
+func changedConfigs(before, wanted map[string]string) map[string]string {
+	changed := maps.Clone(wanted)
+	maps.DeleteFunc(changed, func(name, value string) bool {
+		old, set := before[name]
+		return set && old == value
+	})
+	return changed
+}
+
+// ensureTopic creates a topic unless it exists, and returns it as it is.
+func (s queueSetup) ensureTopic(ctx context.Context, name string, wanted TopicConfig) (TopicConfig, error) {
+	t, err := DescribeTopic(ctx, s.client, name)
+	if err != nil {
+		if err := s.client.Admin().CreateTopic(ctx, name, wanted); !errors.Is(err, ErrTopicExists) {
+			return wanted, err
+		}
+		t, err = s.awaitTopic(ctx, name)
+	}
+	return TopicConfig{int32(len(t.Partitions)), wanted.Replicas, t.Configs}, err
+}
+
+// awaitTopic describes a topic that another client has just created, and that some nodes may not know yet.
+func (s queueSetup) awaitTopic(ctx context.Context, name string) (TopicDetails, error) {
+	ctx, cancel := s.cfg.withTimeout(ctx)
+	defer cancel()
+	for {
+		t, err := DescribeTopic(ctx, s.client, name)
+		if !errors.Is(err, ErrUnknownTopic) || s.cfg.sleep(ctx, newTopicPause) != nil {
+			return t, err
+		}
+	}
+}
+
+// ensureTopicWithRole is ensureTopic for a topic that may be somebody else's. One that exists must have the wanted value of the config
+// that gives it its role.
+func (s queueSetup) ensureTopicWithRole(ctx context.Context, name string, wanted TopicConfig, role string) error {
+	t, err := s.ensureTopic(ctx, name, wanted)
 	if err == nil && t.Configs[role] != wanted.Configs[role] {
 		return errorf(kerr.TopicAlreadyExists, "topic %s exists without %s=%s: set that, or use another name", name, role,
 			wanted.Configs[role])

@@ -12,6 +12,8 @@ import (
 // queueBackend is what each protocol has for share groups.
 type queueBackend interface {
 	joinQueue(ctx context.Context, c *workerConfig) (workerSession, error)
+	// groupConfigs returns those that were set for a group, without defaults.
+	groupConfigs(ctx context.Context, operation, group string) (map[string]string, error)
 	setGroupConfigs(ctx context.Context, operation, group string, configs map[string]string) error
 }
 

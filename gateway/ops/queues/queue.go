@@ -154,6 +154,23 @@ func (q *Queue) Start(ctx context.Context, admin *kadm.Client) error {
 	return nil
 }
 
+// Passed counts the offsets that a topic still has before the start offsets of a group that is to begin with the oldest job. The group
+// has either finished them, or skipped them while it had another config.
+func (q *Queue) Passed(ctx context.Context, admin *kadm.Client, topic string) (n int64, _ error) {
+	if !q.beginsEarliest() {
+		return 0, nil
+	}
+	starts, _, err := overview.Positions(ctx, admin, q.Name)
+	if err != nil || len(starts[topic]) == 0 {
+		return 0, err
+	}
+	moves, err := reset.Plan(ctx, admin, starts, map[string][]int32{topic: nil}, overview.Position{})
+	for _, m := range moves {
+		n += max(m.From-m.To, 0)
+	}
+	return n, err
+}
+
 // List returns the queues, sorted by name. With an error, they are those that could be looked up.
 func List(ctx context.Context, cl *kgo.Client) ([]*Queue, error) {
 	admin, all := kadm.NewClient(cl), []*Queue{}

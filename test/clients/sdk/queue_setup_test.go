@@ -1,12 +1,16 @@
 package sdk
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
 )
 
-// The queue guide's worker relies on this to skip CreateQueue, which would undo an operator's configs.
+// Programs that were written for release 0.6.0 rely on this to skip CreateQueue.
 func aQueueNamesItsStagingTopicLast(t *testing.T, w *world) {
 	t.Parallel()
 	c := w.connect()
@@ -22,4 +26,45 @@ func aQueueNamesItsStagingTopicLast(t *testing.T, w *world) {
 	w.deleteTopic(c, name+".delayed")
 	w.must(client.CreateQueue(w.ctx(), c, name, client.QueueConfig{}))
 	same(t, "the staging topic of the queue", staging(), name+".delayed")
+}
+
+func aQueueIsCreatedByManyAndKeepsAnOperatorsConfigs(t *testing.T, w *world) {
+	t.Parallel()
+	c, name := w.connect(), fmt.Sprint("queue.", w.number.Add(1))
+	var instances sync.WaitGroup
+	failures := make([]error, 3)
+	for i := range failures {
+		own := w.connect()
+		instances.Go(func() { failures[i] = client.CreateQueue(w.ctx(), own, name, client.QueueConfig{}) })
+	}
+	instances.Wait()
+	w.must(errors.Join(failures...))
+	letters := "dlq.other." + name
+	w.create(c, letters, client.TopicConfig{Partitions: 1, Configs: map[string]string{"errors.deadletterqueue.group.enable": "true"}})
+	w.must(client.SetGroupConfigs(w.ctx(), c, name, map[string]string{"errors.deadletterqueue.topic.name": letters}))
+	w.awaitChanges(c)
+	stop := w.work(name, func(context.Context, client.Job) error { return client.Reject(nil) })
+	for n := range 2 { // the second time, the group exists
+		w.must(client.CreateQueue(w.ctx(), c, name, client.QueueConfig{}))
+		w.put(c, name, 0, "job")
+		w.eventually("the operator's topic gets the dead letter", func() bool { return w.end(c, letters) > int64(n) })
+	}
+	w.must(stop())
+}
+
+func aQueueThatKeepsItsJobsLimitsOnlyTheFinishedOnes(t *testing.T, w *world) {
+	t.Parallel()
+	c := w.connect()
+	retention := func(name string, configs map[string]string) string {
+		w.must(client.CreateQueue(w.ctx(), c, name, client.QueueConfig{KeepUnfinished: true, Topic: client.TopicConfig{Configs: configs}}))
+		w.awaitChanges(c)
+		topic, err := client.DescribeTopic(w.ctx(), c, name)
+		w.must(err)
+		return topic.Configs["retention.ms"] + " " + topic.Configs["finished.retention.ms"] + " " + topic.Configs["retention.bytes"]
+	}
+	same(t, "a new topic", retention(fmt.Sprint("queue.", w.number.Add(1)), nil), "-1 1209600000 -1")
+	name := fmt.Sprint("queue.", w.number.Add(1))
+	w.create(c, name, client.TopicConfig{Partitions: 1, Configs: map[string]string{"retention.ms": "90000"}})
+	same(t, "an existing topic", retention(name, map[string]string{"retention.bytes": "5000"}), "-1 90000 5000")
+	same(t, "a repeat", retention(name, nil), "-1 90000 5000")
 }

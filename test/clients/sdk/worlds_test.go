@@ -139,6 +139,8 @@ var behaviour = []struct {
 	{"large jobs arrive whole", largeJobsArriveWhole},
 	{"a queue names its staging topic last", aQueueNamesItsStagingTopicLast},
 	{"streams pass on only valid headers", streamsPassOnOnlyTheHeadersThatAnOutputTakes},
+	{"a queue is created by many and keeps an operator's configs", aQueueIsCreatedByManyAndKeepsAnOperatorsConfigs},
+	{"a queue that keeps its jobs limits only the finished ones", aQueueThatKeepsItsJobsLimitsOnlyTheFinishedOnes},
 	{"what no worker can do", whatNoWorkerCanDo},
 	{"topics are made and changed", topicsAreMadeAndChanged},
 	{"a protected topic is not deleted", aProtectedTopicIsNotDeleted},
