@@ -170,18 +170,7 @@ func metadataSpec(id *bootstrap.Identity) replica.Spec {
 // Until the image has the registration of this start, it is replaying the past. What it contains may have been deleted
 // since, so nothing is started from it.
 func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
-	if i.Level() >= metadata.HealthLevel {
-		n.actors.host.EnablePatches()
-	}
-	if i.Level() >= metadata.RestoreLevel {
-		n.actors.host.EnableTierHints()
-	}
-	if i.Level() >= metadata.FortificationLevel {
-		n.actors.host.EnableFortification()
-	}
-	if i.Level() >= metadata.RecoveryLevel {
-		n.network.announcer.EnableVersions(n.member.incarnation)
-	}
+	n.enableFeatures(i)
 	n.monitorNodes(i)
 	n.applyStoreConfigs(i)
 	if n.startup.isUpToDate() {
@@ -241,6 +230,22 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.watchStore(markerRetry)
 	n.actors.schedulers.Follow(i, i.Topics())
 	n.actors.jobRetention.Follow(i, i.Topics())
+}
+
+// enableFeatures lets the node send what all nodes know at the image's feature level.
+func (n *Node) enableFeatures(i *metadata.Image) {
+	if i.Level() >= metadata.HealthLevel {
+		n.actors.host.EnablePatches()
+	}
+	if i.Level() >= metadata.RestoreLevel {
+		n.actors.host.EnableTierHints()
+	}
+	if i.Level() >= metadata.FortificationLevel {
+		n.actors.host.EnableFortification()
+	}
+	if i.Level() >= metadata.RecoveryLevel {
+		n.network.announcer.EnableVersions(n.member.incarnation)
+	}
 }
 
 // followCoordinators starts and stops the coordinators of groups and transactions, as their topics' replicas do.

@@ -110,7 +110,8 @@ func (all *findings) checkJobRetention(e *Examination) {
 		}
 	}
 	if len(unread) > 0 {
-		all.add(Warning, "queues", configs.FinishedRetention+" deletes nothing without a share group of the topic's name, in "+listed(unread),
+		all.add(Warning, "queues",
+			configs.FinishedRetention+" deletes nothing without a share group of the topic's name, in "+listed(unread),
 			"start the queue's workers, or replace that config by retention.ms")
 	}
 }
