@@ -329,6 +329,10 @@ func transactOutlastsAnOutageInItsHandler(t *testing.T, w *world) {
 			return client.Transact(running, g, func(ctx context.Context, tx *client.Transaction, _ []client.Message) error {
 				calls++
 				if calls == 1 {
+					// After this message the topic is known, so the next one waits for its acknowledgement.
+					if _, err := tx.Publish(ctx, message(to, "aborted")); err != nil {
+						return err
+					}
 					wire.Lock()
 					context.AfterFunc(ctx, func() { time.AfterFunc(100*time.Millisecond, wire.Unlock) })
 				}
