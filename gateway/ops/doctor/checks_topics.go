@@ -100,7 +100,7 @@ func (all *findings) checkJobRetention(e *Examination) {
 		}
 	}
 	if expiring > 0 {
-		all.add(Problem, "queues", "retention will soon delete unfinished jobs, about "+strconv.FormatInt(expiring, 10),
+		all.add(Warning, "queues", "retention will soon delete unfinished jobs, about "+strconv.FormatInt(expiring, 10),
 			"look for a lag with troupe queue list, and let troupe group why name the topic; raise its retention, and then add workers")
 	}
 	var unread []string

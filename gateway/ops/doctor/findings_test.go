@@ -97,7 +97,7 @@ func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 		"warning replication [2] node 2 has":     func() { p.ISR = p.ISR[:2] },
 		"warning replication [] acks=all":        func() { e.topics["orders"]["min.insync.replicas"] = "3" },
 		"warning queues []":                      func() { clear(e.shareGroups["jobs"]) },
-		"problem queues [] retention will soon":  func() { r.ExpiringJobs = 3 },
+		"warning queues [] retention will soon":  func() { r.ExpiringJobs = 3 },
 		"warning queues [] finished.retention":   func() { e.topics["orders"][configs.FinishedRetention] = "1000" },
 		"warning clocks [1] the clock is 3s":     func() { r.ClockAhead = -3 * time.Second },
 		"problem clocks [1] node 1 is sick":      func() { r.ClockAhead, r.Sick = time.Hour, []string{"wrong_clock"} },
