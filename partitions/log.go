@@ -84,6 +84,7 @@ type ReaderFiles interface {
 	Verify(pace func(bytes int64) error) (bytes int64, damage []wal.Damage, err error)
 	Scrub(offset, maxBytes int64) (next, bytes int64, more bool)
 	HasDamage() bool
+	Segments() []wal.Segment
 }
 
 // storageError is an error of a log that clients get as KAFKA_STORAGE_ERROR, unless it has a Kafka error code of its own,

@@ -1,10 +1,12 @@
 package partitions
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/wal"
 )
 
 // openingTime is how long a msg.ReadHorizons waits for idle logs. The actor must not block on them.
@@ -57,12 +59,7 @@ func (r *logReporter) horizon(l msg.LogLimits, now time.Time) msg.Horizon {
 		return h
 	}
 	if l.Bytes >= 0 {
-		size := s.Size
-		if s.Tier != nil && s.Tier.Remote.Exists() {
-			size = s.Tier.Remote.Bytes + s.Tier.Backlog
-		}
-		beyond := float64(max(size-l.Bytes, 0)) / float64(max(size, 1))
-		h.BySize = s.LogStart + int64(beyond*float64(s.HighWatermark-s.LogStart))
+		h.BySize = min(max(offsetOfLastBytes(extentsOf(view), l.Bytes), s.LogStart), s.HighWatermark)
 	}
 	if l.Time < 0 || s.Idle {
 		return h
@@ -77,6 +74,30 @@ func (r *logReporter) horizon(l msg.LogLimits, now time.Time) msg.Horizon {
 		h.ByTime = s.HighWatermark
 	}
 	return h
+}
+
+// extentsOf divides a log into parts of known sizes: its files, or else the whole log.
+func extentsOf(of msg.View) []wal.Segment {
+	s := of.State()
+	whole := wal.Segment{BaseOffset: s.LogStart, NextOffset: s.HighWatermark, Bytes: s.Size}
+	if s.Tier != nil && s.Tier.Remote.Exists() {
+		whole.Bytes = s.Tier.Remote.Bytes + s.Tier.Backlog
+	} else if v, local := of.(*view); local && v.reader != nil && v.reader.Files() != nil {
+		return v.reader.Files().Segments()
+	}
+	return []wal.Segment{whole}
+}
+
+// offsetOfLastBytes returns where the last bytes of a log begin, or 0 if it has no more. It assumes that the records of an extent have
+// one size.
+func offsetOfLastBytes(extents []wal.Segment, bytes int64) int64 {
+	for _, e := range slices.Backward(extents) {
+		if e.Bytes > bytes {
+			return e.BaseOffset + int64(float64(e.Bytes-bytes)/float64(e.Bytes)*float64(e.NextOffset-e.BaseOffset))
+		}
+		bytes -= e.Bytes
+	}
+	return 0
 }
 
 // estimateOffset returns the offset for a time up to l.NewestTime, assuming a steady rate. Monitoring must not read object storage.

@@ -120,9 +120,13 @@ type Segment struct {
 // Segments describes the files for retention, oldest first. The last one is the tail.
 func (l *Log) Segments() []Segment { return l.FirstSegments(len(l.sealed) + 1) }
 
+// Segments is Log.Segments at the time when the reader was made.
+func (r *Reader) Segments() []Segment { return r.firstSegments(r.spanCount()) }
+
 // FirstSegments returns the first n of Segments, or all if there are fewer. Its cost does not grow with the log.
-func (l *Log) FirstSegments(n int) []Segment {
-	r := l.Reader()
+func (l *Log) FirstSegments(n int) []Segment { return l.Reader().firstSegments(n) }
+
+func (r *Reader) firstSegments(n int) []Segment {
 	out := make([]Segment, min(n, r.spanCount()))
 	for i := range out {
 		out[i] = r.span(i).segment()
