@@ -93,6 +93,7 @@ func (c *core) watchRetention(groups []*group, topics map[msg.TopicID]topicLogs)
 		if !is || c.groups[g.id] != g {
 			continue
 		}
+		c.adoptAddedPartitions(g, k)
 		for _, at := range k.progress.partitions(nil) {
 			s, id := k.states[at], msg.TopicPartition{Topic: k.progress[at.topic][at.partition].topic, Partition: at.partition}
 			logs := topics[id.Topic]
@@ -107,6 +108,27 @@ func (c *core) watchRetention(groups []*group, topics map[msg.TopicID]topicLogs)
 		}
 	}
 	c.askForHorizons(behind)
+}
+
+// adoptAddedPartitions gives a state to the partitions that were added since a group began to read their topics. Otherwise their lag, and
+// what retention deletes of it, would be unknown until a worker asks for them. A copy gets the states of its source.
+func (c *core) adoptAddedPartitions(g *group, k *shared) {
+	for _, name := range slices.Sorted(maps.Keys(k.progress)) {
+		t, exists := c.image.Topic(name)
+		if !exists || len(k.progress[name]) >= len(t.Partitions) || c.topicConfig(name).StoredBatches {
+			continue
+		}
+		for at := (namedPartition{name, k.fewestPartitions(t)}); t.Has(at.partition); at.partition++ {
+			if k.stateOf(at, t.ID) != nil {
+				continue
+			}
+			s, err := c.newShareState(g, t)
+			if err != nil {
+				return // a worker's request gets this error too
+			}
+			c.storeShareState(g, k, at, t.ID, s)
+		}
+	}
 }
 
 func (c *core) askForHorizons(logs []msg.TopicPartition) {
