@@ -165,6 +165,16 @@ func TestQueueDeletesOnlyTheJobsThatAllItsGroupsHaveFinished(t *testing.T) {
 	awaitLogStart(10)
 }
 
+func TestGroupForWhichATopicKeepsItsJobsBeginsWithTheOldest(t *testing.T) {
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(1), cluster.Room(0), cluster.Set("offsets.topic.num.partitions", "1"))
+	s := shop{t, c, connectKafka(t, c), "kept"}
+	createTopic(t, c, s.name, 1, 1, "retention.ms", "-1", "finished.retention.ms", "0")
+	s.publish(numbered(2)...)
+	s.reset()
+	s.take(s.member("a"), 10, "0:1 1:1")
+}
+
 // A stall of a second ends a handover, so this may be repeated. The simulator's test is strict.
 func TestLocksOfHTTPWorkersOutlastARollingRestart(t *testing.T) {
 	long.Test(t)

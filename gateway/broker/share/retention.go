@@ -92,6 +92,13 @@ func finishedRetention(image *metadata.Image, name string) (*metadata.Topic, tim
 	return t, keep
 }
 
+// keepsUnfinished reports whether the group is the one for which a topic keeps its records, and was not told where to begin. With
+// Kafka's default it would begin at the end, and so have all earlier records deleted as finished.
+func (a *actor) keepsUnfinished(p *partition) bool {
+	_, keep := finishedRetention(a.image, a.group)
+	return p.topic == a.group && keep >= 0 && a.image.Overrides(msg.GroupResource, a.group)["share.auto.offset.reset"] == ""
+}
+
 // schedule sets the timer if it is needed. The caller holds mu.
 func (r *Retention) schedule() {
 	if r.timer == nil && len(r.due) > 0 && !r.closed {

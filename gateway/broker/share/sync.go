@@ -132,7 +132,7 @@ func (a *actor) firstOffset(p *partition, view msg.View) (int64, error) {
 	case !state.ServesAsLeader(a.o.Node, a.now):
 		a.wake(a.now.Add(5 * tickSpacing))
 		return 0, errLater
-	case a.config.Earliest:
+	case a.config.Earliest, a.keepsUnfinished(p):
 		return state.LogStart, nil
 	case a.config.Back > 0 && state.Idle && state.LogStart < state.Readable(a.config.Isolation):
 		a.awaitLog(p, state.LogStart) // opens it
