@@ -36,6 +36,21 @@ func (m *member) partitionsRevoked(partitions []TopicPartition) {
 	m.callRebalanceHook(RebalanceInfo{Revoked: partitions})
 }
 
+// leaveGrace is how long a member has at least to leave its group after its last callback.
+const leaveGrace = 2 * time.Second
+
+// revokeBeforeLeaving calls revoke, and returns the context for leaving. That is ctx, unless a slow OnRevoked has used up its time: a
+// member that does not leave keeps its partitions for a whole session.
+func revokeBeforeLeaving(ctx context.Context, revoke func()) (context.Context, context.CancelFunc) {
+	deadline, _ := ctx.Deadline()
+	before := time.Until(deadline)
+	revoke()
+	if left := time.Until(deadline); left < leaveGrace && left < before/2 && before > 0 {
+		return context.WithTimeout(context.WithoutCancel(ctx), min(before, leaveGrace))
+	}
+	return context.WithCancel(ctx)
+}
+
 // revokedAt returns when the revocation of partitions began.
 func (m *member) revokedAt(partitions []TopicPartition) time.Time {
 	m.mu.Lock()

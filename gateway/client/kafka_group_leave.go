@@ -17,12 +17,16 @@ const leavePatience = 500 * time.Millisecond
 func (s *kafkaGroupSession) leave(ctx context.Context) error {
 	defer s.confirming.Wait()
 	defer s.cancelRequests()
-	defer context.AfterFunc(ctx, s.cancelRequests)() // otherwise closing waits for all outstanding responses
 	s.cl.AllowRebalance()
+	keepRequests := context.AfterFunc(ctx, s.cancelRequests) // a running callback may wait for a response
+	cancel := func() {}
 	s.inCallback(func() {
+		keepRequests()
 		s.leaving = true
-		s.listener.partitionsRevoked(s.removePartitions(s.ownedPartitions()))
+		ctx, cancel = revokeBeforeLeaving(ctx, func() { s.listener.partitionsRevoked(s.removePartitions(s.ownedPartitions())) })
 	})
+	defer cancel()
+	defer context.AfterFunc(ctx, s.cancelRequests)() // otherwise closing waits for all outstanding responses
 	err := s.leaveGroup(ctx)
 	s.cl.CloseAllowingRebalance()
 	// Close starts a goroutine that leaves again, and ends with a poll. If that comes first, it blocks the goroutine forever.

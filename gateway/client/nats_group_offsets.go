@@ -127,7 +127,8 @@ func (s *natsGroupSession) leave(ctx context.Context) error {
 	}
 	s.mu.Unlock()
 	stop := s.keepAlive()
-	giveUp(owned)
+	ctx, cancel := revokeBeforeLeaving(ctx, func() { giveUp(owned) })
+	defer cancel()
 	stop()
 	operation := "leaving group " + s.group
 	request := model.LeaveRequest{Member: s.memberID, Returns: s.cfg.instanceID != ""}

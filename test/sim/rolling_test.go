@@ -64,6 +64,28 @@ func TestServiceOutlastsARollingRestartOfTheNodes(t *testing.T) {
 	})
 }
 
+func TestMemberLeavesItsGroupAfterASlowCallback(t *testing.T) {
+	sim.Test(t, 1, func(t *testing.T, s *sim.Scenario) {
+		s.CreateTopic("orders", 1)
+		run := func(ctx context.Context, c client.Client) error {
+			flush := client.OnRevoked(func(context.Context, []client.TopicPartition) { time.Sleep(20 * time.Second) })
+			return c.Group("billing", []string{"orders"}, flush).Run(ctx, func(context.Context, client.Message) error { return nil })
+		}
+		for _, start := range []func(string, func(context.Context, client.Client) error, ...client.Option) *sim.Instance{
+			s.Start, s.StartKafka,
+		} {
+			instance := start("billing", run)
+			time.Sleep(10 * time.Second)
+			if err := instance.Stop(); err != nil {
+				t.Errorf("stopping: got %v, want no error", err)
+			}
+			if g, err := s.Client().Admin().Group(t.Context(), "billing"); err != nil || len(g.Members) > 0 {
+				t.Errorf("got %+v and %v, want a group without members", g, err)
+			}
+		}
+	}, sim.Nodes(1))
+}
+
 // billingService runs instances of the manual's service on a standing backlog, and counts what they do.
 type billingService struct {
 	*sim.Scenario
