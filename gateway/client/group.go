@@ -144,8 +144,9 @@ func GracePeriod(d time.Duration) GroupOption { return func(c *groupConfig) { c.
 // ahead, after decompression, or as many as it needs to keep its handlers busy and to fill its batches.
 //
 // With Concurrency, it is also how far handlers get ahead of the oldest unfinished message of a partition, which bounds what a clean
-// restart repeats. If Concurrency is greater than n, that counts instead. While handlers are idle, the member reads its other partitions.
-// Once it holds 32 MiB, each partition is read only up to its share of another 64 MiB.
+// restart repeats. If Concurrency is greater than n, that counts instead. The member reads its other partitions while handlers are idle,
+// and once a second while it holds no message of one of them. Once it holds 32 MiB, each partition is read only up to its share of
+// another 64 MiB.
 func MaxBuffered(n int) GroupOption { return func(c *groupConfig) { c.maxBuffered = n } }
 
 // SessionTimeout is how long the coordinator waits for a sign of life before it removes a member from the group; 45 s

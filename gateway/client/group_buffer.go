@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"time"
 )
 
 // A member reads while it holds fewer messages than its capacity, which is MaxBuffered unless they are large. With concurrent handlers it
-// also reads while one of them is idle, but never a partition that has filled its window, or its share of the readAhead. It can avoid such
-// a partition in two ways:
+// also reads while one of them is idle, or a partition without messages has waited for its turn. But it never reads a partition that has
+// filled its window, or its share of the readAhead. It can avoid such a partition in two ways:
 //
 //   - It waits until the partition has room. That holds up the other partitions.
 //   - It throttles the partition: it pauses it, and reads the others. If they are empty, a fetch is then waiting at the cluster when the
@@ -22,6 +23,8 @@ const (
 	throttleInterval = 25 * time.Millisecond
 	// resumeDelay is the longest that a resumed partition waits for an earlier fetch.
 	resumeDelay = 100 * time.Millisecond
+	// turnInterval is how long a full buffer keeps the member from reading for a partition that has no messages in it.
+	turnInterval = time.Second
 )
 
 // fullPartition is a partition whose backlog fills its window or its share.
@@ -53,6 +56,9 @@ func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
 		room = 0
 	case room == 0 && m.starved:
 		room = m.capacity
+	}
+	if room == 0 && !m.bufferFull {
+		m.turnDue = m.group.client.cfg.clock.Now().Add(turnInterval)
 	}
 	m.cancelPoll, m.bufferFull = cancelPoll, room == 0
 	return room
@@ -136,6 +142,25 @@ func (m *member) noteStarved() {
 	if m.window > 0 {
 		m.starved = true
 		m.resumeReading(0)
+	}
+}
+
+// readForEmptyPartitions has a member with busy handlers read once more if its buffer has been full for a while, and lacks a partition.
+// One fetch of small messages can occupy the handlers for minutes, in which the partitions that it has missed, or that were assigned
+// later, would stand still. The caller holds mu.
+func (m *member) readForEmptyPartitions() {
+	if m.window == 0 || !m.bufferFull {
+		return
+	}
+	now := m.group.client.cfg.clock.Now()
+	if now.Before(m.turnDue) {
+		return
+	}
+	m.turnDue = now.Add(turnInterval)
+	if slices.ContainsFunc(m.turns, func(tp TopicPartition) bool { return m.queue.Backlog(partitionOf(tp)) == 0 }) {
+		m.ahead.sharesAll = true
+		m.ahead.update(now, len(m.assignments))
+		m.starved = m.starved || m.ahead.bytes < sharedBytes
 	}
 }
 

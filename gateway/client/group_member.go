@@ -40,7 +40,8 @@ type member struct {
 	leaveCtx    context.Context    // bounds the last commit and leaving the group; nil before that
 	turns       []TopicPartition   // the assigned partitions; the last one has had the last batch
 	cancelPoll  context.CancelFunc // ends the current poll
-	starved     bool               // a handler has found no work since the last poll
+	starved     bool               // since the last poll, a handler has found no work, or an empty partition's turn has come
+	turnDue     time.Time          // of such partitions, while the buffer is full
 	full        map[TopicPartition]*fullPartition
 	ahead       readAhead // unused if there is only one handler
 	lease       lease
@@ -190,6 +191,7 @@ func (m *member) finishMessages(a *assignment, err error, entries ...*order.Entr
 		}
 	}
 	m.noteDrained(entries[0].Partition)
+	m.readForEmptyPartitions()
 	m.resumeReading(m.capacity / 2)
 	m.changed.Broadcast()
 }

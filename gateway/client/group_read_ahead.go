@@ -21,7 +21,8 @@ const (
 
 // readAhead bounds the memory of a member with concurrent handlers. It can't stop reading at a limit, as stuck partitions could use all
 // of that up. Beyond rationingBytes, it gives each partition a share instead. There need not be more shares than handlers: such a member
-// reads only while a handler is idle, and then each partition with messages occupies another handler.
+// reads only while a handler is idle, and then each partition with messages occupies another handler. That ends once it has read for the
+// sake of an empty partition.
 //
 // The member's mu guards it.
 type readAhead struct {
@@ -38,6 +39,8 @@ type readAhead struct {
 	// shares is 0 unless memory is rationed, which then lasts at least until rationedUntil.
 	shares        int
 	rationedUntil time.Time
+	// sharesAll gives each assigned partition a share.
+	sharesAll bool
 }
 
 type heldPartition struct {
@@ -82,7 +85,10 @@ func (r *readAhead) update(now time.Time, assigned int) {
 		r.rationedUntil = now.Add(rationingTime)
 	}
 	if now.Before(r.rationedUntil) {
-		r.shares = max(1, min(assigned, r.handlers))
+		if !r.sharesAll {
+			assigned = min(assigned, r.handlers)
+		}
+		r.shares = max(1, assigned)
 		r.sizer.ration(r.fetchShare())
 	} else {
 		r.shares = 0

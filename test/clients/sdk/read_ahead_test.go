@@ -63,6 +63,33 @@ func stuckPartitionsShareABoundedReadAhead(t *testing.T, w *world) {
 	same(t, "the intact messages behind the first ones", read.Load(), partitions*(each-1))
 }
 
+// The first partition's backlog arrives in one fetch, and keeps all handlers busy for minutes.
+func partitionDoesNotWaitForTheFetchOfAnother(t *testing.T, w *world) {
+	t.Parallel()
+	const backlog = 20_000
+	c, ctx := w.connect(), w.ctx()
+	topic := w.topic(c, 2)
+	p := c.Publisher(client.PartitionBy(client.ByPartition), client.Linger(time.Second))
+	for range backlog {
+		p.PublishAsync(ctx, client.Message{Topic: topic, Value: []byte("x")})
+	}
+	w.must(p.Close(ctx))
+	var handled [2]atomic.Int64
+	w.handle(c, topic, func(_ context.Context, m client.Message) error {
+		time.Sleep(50 * time.Millisecond)
+		handled[m.Partition].Add(1)
+		return nil
+	}, client.Concurrency(2))
+	w.eventually("the first partition has begun", func() bool { return handled[0].Load() > 0 })
+	for sent := range int64(2) { // the first may be in a fetch that was under way
+		w.put(c, topic, 1, "x")
+		w.eventually("the second partition has its turn", func() bool { return handled[1].Load() > sent })
+	}
+	if got := handled[0].Load(); got > backlog/2 {
+		t.Errorf("got %d messages of the first partition before those of the second, want far less than its backlog", got)
+	}
+}
+
 // putLarge publishes n messages of 500 kB with distinct keys to partition 0.
 func (w *world) putLarge(c client.Client, topic string, n int) {
 	p, ctx, value := c.Publisher(client.PartitionBy(client.ByPartition), client.Compress("lz4")), w.ctx(), make([]byte, 500_000)

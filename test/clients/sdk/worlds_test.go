@@ -73,6 +73,7 @@ var behaviour = []struct {
 	{"a batch is committed as a whole", aBatchIsCommittedAsAWhole},
 	{"a stuck key holds up only its partition", aStuckKeyHoldsUpOnlyItsPartition},
 	{"stuck partitions share a bounded read-ahead", stuckPartitionsShareABoundedReadAhead},
+	{"a partition does not wait for the fetch of another", partitionDoesNotWaitForTheFetchOfAnother},
 	{"large messages fill batches and occupy all handlers", largeMessagesFillBatchesAndOccupyAllHandlers},
 	{"handlers work on all partitions of a backlog", handlersWorkOnAllPartitionsOfABacklog},
 	{"a transaction gets at most MaxBuffered messages", aTransactionGetsAtMostMaxBufferedMessages},
