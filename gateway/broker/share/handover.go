@@ -102,14 +102,27 @@ func (a *actor) endHandover(p *partition) {
 	p.unsaved = nil
 }
 
-// AwaitHandovers returns when the states that were open at Close are saved, or that was given up.
+// AwaitHandovers returns when the states that were open at Close are saved, and other nodes have responded to this node's workers, or that
+// was given up. A record that one of them has locked for a take must be returned, or it would wait for its lock's end and lose an attempt.
 func (s *Shares) AwaitHandovers(ctx context.Context) {
+	defer s.awaitRemoteCalls(ctx, s.o.Clock.Now().Add(handoverTime))
 	s.mu.Lock()
 	all := slices.Collect(maps.Values(s.groups))
 	s.mu.Unlock()
 	for _, r := range all {
 		select {
 		case <-r.handedOver:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *Shares) awaitRemoteCalls(ctx context.Context, deadline time.Time) {
+	for s.remoteCalls.Load() > 0 && ctx.Err() == nil && s.o.Clock.Now().Before(deadline) {
+		ticked := make(chan struct{})
+		s.o.Clock.AfterFunc(tickSpacing, func() { close(ticked) })
+		select {
+		case <-ticked:
 		case <-ctx.Done():
 		}
 	}

@@ -51,6 +51,19 @@ func (s *Shares) Interrupt(w Worker) error {
 	return nil
 }
 
+// endTakes fails all Takes after Close. What their leaders still hand out is returned.
+func (s *Shares) endTakes() {
+	all := map[uint64]*taking{}
+	s.takings.mu.Lock()
+	for _, own := range s.takings.all {
+		maps.Copy(all, own)
+	}
+	s.takings.mu.Unlock()
+	for _, turn := range slices.Sorted(maps.Keys(all)) {
+		all[turn].step(func() {})
+	}
+}
+
 func (t *taking) interrupt() {
 	if !t.finished && !t.interrupted {
 		t.interrupted, t.served, t.deadline = true, true, t.o.Clock.Now()

@@ -56,6 +56,11 @@ func (s *Shares) send(to msg.NodeID, q *Request, done func(*Response)) {
 	if q.Yield != nil {
 		timeout = yieldTimeout
 	}
+	s.remoteCalls.Add(1)
+	finish := func(r *Response) {
+		done(r) // first, as it may send a further request
+		s.remoteCalls.Add(-1)
+	}
 	body, err := json.Marshal(q)
 	if err == nil {
 		_, err = s.o.Calls.Send(remote.Request{To: to, Service: remote.Share, Body: [][]byte{body}, Timeout: timeout,
@@ -69,11 +74,11 @@ func (s *Shares) send(to msg.NodeID, q *Request, done func(*Response)) {
 				} else if err != nil {
 					r = failed(q, err)
 				}
-				done(r)
+				finish(r)
 			}})
 	}
 	if err != nil {
-		done(failed(q, err))
+		finish(failed(q, err))
 	}
 }
 

@@ -64,8 +64,10 @@ type Shares struct {
 	// lastID numbers the requests of workers, and turn their calls of Take.
 	lastID, turn   atomic.Uint64
 	letterFailures atomic.Int64
-	takings        takings
-	rotations      rotations
+	// remoteCalls counts the requests to other nodes that are in flight.
+	remoteCalls atomic.Int64
+	takings     takings
+	rotations   rotations
 
 	mu     sync.Mutex
 	groups map[string]*running
@@ -188,6 +190,7 @@ func (s *Shares) Close() {
 		close(s.closing)
 	}
 	s.mu.Unlock()
+	s.endTakes()
 	s.endWaits()
 	s.tellAll((*actor).closeAll)
 }
