@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,7 +33,7 @@ func (s shell) queueCreate() *cobra.Command {
 			"finished or not, and dead letters until you delete them.\n\n" +
 			"With --keep-unfinished, a job stays until it is finished. The topic gets retention.ms=-1, and finished.retention.ms takes\n" +
 			"over the time limit. Set retention.bytes, too, or an abandoned queue fills the disk. The flag also changes these three\n" +
-			"configs of an existing topic.\n\n" +
+			"configs of an existing topic. Once that has finished.retention.ms, a repeat leaves its limits alone.\n\n" +
 			"The command can be repeated. Topics that exist keep their partitions and configs, and the group keeps each config that no\n" +
 			"flag sets.",
 		Example: "  troupe queue create emails\n" +
@@ -106,9 +107,13 @@ func (r *remote) createQueue(ctx context.Context, name string, wanted client.Que
 func warnOfExistingTopic(to io.Writer, topic client.TopicDetails, q *queues.Queue, keepsUnfinished bool) {
 	kept := "its partitions, its retention and its other configs"
 	if keepsUnfinished {
-		kept = "its partitions, and all configs but its retention"
+		kept = "its partitions, and all configs but its time limit"
 	}
 	fmt.Fprintf(to, "warning: topic %s exists, and keeps %s\n", topic.Name, kept)
+	if keepsUnfinished && strings.Contains(topic.Configs["cleanup.policy"], "compact") {
+		fmt.Fprintf(to, "warning: topic %s is compacted, which deletes an unfinished job if a later one has its key; to keep it, run %s\n",
+			topic.Name, shellword.Command("troupe topic alter", topic.Name, "--set cleanup.policy=delete"))
+	}
 	if _, rejects := configs.MisplacedKeys(topic.Configs); q.Configs["share.ordering"] == "key" && !rejects {
 		fmt.Fprintf(to, "warning: topic %s accepts a key in any partition, which breaks its order; if all its producers partition "+
 			"by murmur2, run %s\n", topic.Name, shellword.Command("troupe topic alter", topic.Name, "--set misplaced.keys=reject"))

@@ -64,6 +64,8 @@ func TestRepeatedQueueCreateSetsOnlyWhatItsFlagsName(t *testing.T) {
 	test.want("", "queue create jobs --json --set share.retry.backoff.ms=5", `"share.retry.backoff.ms": "5"`)
 	test.want("", "queue create jobs --ordered", "troupe topic alter jobs --set misplaced.keys=reject")
 	test.want("", "queue create jobs --keep-unfinished --set-topic retention.ms=1d", "set finished.retention.ms instead", "exit")
+	test.want("", "topic create latest --set cleanup.policy=compact", "created")
+	test.want("", "queue create latest --keep-unfinished", "troupe topic alter latest --set cleanup.policy=delete")
 }
 
 func TestQueueCreateNamesTheCommandForJobsThatAnEarlyWorkerSkipped(t *testing.T) {

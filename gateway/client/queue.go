@@ -27,7 +27,7 @@ type QueueConfig struct {
 	GroupConfigs map[string]string
 	// KeepUnfinished keeps jobs until they are finished, whatever their age. The topic, even an existing one, gets retention.ms=-1, and its
 	// finished.retention.ms takes over the time limit. Topic.Configs may then change that config and retention.bytes, which also deletes
-	// unfinished jobs, but keeps an abandoned queue from filling the disk.
+	// unfinished jobs, but keeps an abandoned queue from filling the disk. A topic that has finished.retention.ms already keeps both.
 	KeepUnfinished bool
 }
 
@@ -182,15 +182,18 @@ func (s queueSetup) warnOfEarlyWorker(ctx context.Context) {
 	}
 }
 
-// keepUnfinished carries out KeepUnfinished for a topic with these configs. Finished jobs stay for as long as all jobs did before.
+// keepUnfinished carries out KeepUnfinished for a topic with these configs. Finished jobs stay for as long as all jobs did before. A repeat
+// leaves the limits alone, since an operator may have raised them for a backlog.
 func (s queueSetup) keepUnfinished(ctx context.Context, before map[string]string) error {
 	if !s.KeepUnfinished {
 		return nil
 	}
-	wanted := map[string]string{retentionTime: "-1",
-		finishedRetention: cmp.Or(s.Topic.Configs[finishedRetention], before[finishedRetention], before[retentionTime], jobRetention)}
-	if limit, given := s.Topic.Configs[retentionBytes]; given {
-		wanted[retentionBytes] = limit
+	wanted := map[string]string{retentionTime: "-1"}
+	if before[finishedRetention] == "" {
+		wanted[finishedRetention] = cmp.Or(s.Topic.Configs[finishedRetention], before[retentionTime], jobRetention)
+		if limit, given := s.Topic.Configs[retentionBytes]; given {
+			wanted[retentionBytes] = limit
+		}
 	}
 	return s.changeJobTopic(ctx, before, wanted)
 }

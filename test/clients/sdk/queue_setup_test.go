@@ -67,4 +67,6 @@ func aQueueThatKeepsItsJobsLimitsOnlyTheFinishedOnes(t *testing.T, w *world) {
 	w.create(c, name, client.TopicConfig{Partitions: 1, Configs: map[string]string{"retention.ms": "90000"}})
 	same(t, "an existing topic", retention(name, map[string]string{"retention.bytes": "5000"}), "-1 90000 5000")
 	same(t, "a repeat", retention(name, nil), "-1 90000 5000")
+	same(t, "a repeat with lower limits", retention(name, map[string]string{"retention.bytes": "1", "finished.retention.ms": "1"}),
+		"-1 90000 5000")
 }
