@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -140,5 +141,31 @@ func TestTakesAreFairBesideOtherGroupsAndToDistantNodes(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// With long jobs, a node has nothing to do between two takes, for longer than it keeps the state of an unused partition.
+func TestRareTakesReachAllPartitions(t *testing.T) {
+	long.Test(t)
+	const partitions, takes = 4, 24
+	for name, c := range map[string]struct{ job, rest time.Duration }{
+		"long jobs": {job: 40 * time.Second}, "pauses": {rest: 40 * time.Second},
+	} {
+		sim.Test(t, 1, func(t *testing.T, s *sim.Scenario) {
+			s.SetTimeLimit(time.Hour)
+			createQueue(t, s, "jobs", partitions, 2*takes)
+			must(t, client.SetGroupConfigs(t.Context(), s.Client(), "jobs", map[string]string{"share.record.lock.duration.ms": "60000"}))
+			w, got := connectWorker(t, s), map[string]int{}
+			for n := 0; n < takes && len(got) < partitions; n++ {
+				job := w.take("jobs", "w", time.Minute)
+				got[job.Header.Get(protocol.PartitionHeader)]++
+				time.Sleep(c.job)
+				w.accept("jobs", job)
+				time.Sleep(c.rest)
+			}
+			if len(got) < partitions {
+				t.Errorf("%s: got %v, want jobs of all %d partitions", name, got, partitions)
+			}
+		}, sim.Nodes(1))
 	}
 }

@@ -68,8 +68,8 @@ type member struct {
 	seen                 time.Time
 	// fetches are its requests that wait for records.
 	fetches []*call
-	// newestTake is the latest Request.Began.
-	newestTake int64
+	// newestTake is the latest Request.Began. lastFetch is the number of its last request for records, or 0 once it is forgotten.
+	newestTake, lastFetch int64
 }
 
 // task is a message that runs on the actor.
@@ -246,9 +246,14 @@ func (a *actor) memberOf(c *call) *member {
 }
 
 func (a *actor) forget(id string) {
-	if m := a.members[id]; m != nil && m.worker {
+	m := a.members[id]
+	if m == nil {
+		return
+	}
+	if m.worker {
 		a.workers--
 		a.sync.reports = a.sync.reports || a.workers == 0
 	}
+	m.lastFetch = 0
 	delete(a.members, id)
 }

@@ -15,6 +15,7 @@ func (a *actor) beginFetch(c *call) {
 		a.endFetch(c)
 		return
 	}
+	c.member.lastFetch = c.arrival
 	for _, id := range a.partitionsOf(c) {
 		p, err := a.openPartition(c, id, false)
 		switch {
@@ -24,7 +25,7 @@ func (a *actor) beginFetch(c *call) {
 			a.markDirty(p)
 			fallthrough
 		default:
-			c.from = append(c.from, p)
+			c.from, p.asker, p.askedIn = append(c.from, p), c.member, c.arrival
 		}
 	}
 	sortByTurn(c.from)

@@ -49,6 +49,9 @@ type partition struct {
 	waiting int
 	// turn orders the partitions that a request reads, from the lowest on (turns.go).
 	turn int64
+	// asker has last asked for its records, in the request with the number askedIn.
+	asker   *member
+	askedIn int64
 	// unread is set while the log has records that could not be looked at yet.
 	unread bool
 	// rereading is set while backlogs wait for their next step.
@@ -278,7 +281,7 @@ func (a *actor) tidyPartition(p *partition) {
 	}
 	if busy {
 		p.used = a.now
-	} else if a.now.Sub(p.used) >= partitionLife || p.queue == nil {
+	} else if a.now.Sub(p.used) >= partitionLife && !p.awaitsTurn() || p.queue == nil {
 		a.close(p, nil)
 	}
 }

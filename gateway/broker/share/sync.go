@@ -97,6 +97,7 @@ func (a *actor) sendLoads() {
 	}
 	q := &msg.LoadShares{Group: a.group, Workers: msg.ShareWorkers{Node: a.o.Node, Count: a.workers}}
 	var sent []*partition
+	shuffle(s.unloaded, a.now)
 	s.unloaded = slices.DeleteFunc(s.unloaded, func(p *partition) bool {
 		view := a.viewOf(p)
 		if view == nil || len(sent) == loadPartitions || p.handover.awaited || a.leaving[p.id] != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/quota"
 )
 
 const (
@@ -145,7 +146,11 @@ func (t *taking) step(f func()) {
 func (t *taking) advance() {
 	now := t.o.Clock.Now()
 	nodes, err := t.leaders()
-	if err = cmp.Or(t.recheck(), err, t.o.Quotas.Consume(t.q.Client, 0)); err != nil {
+	throttled := t.o.Quotas.Consume(t.q.Client, 0)
+	if err = cmp.Or(t.recheck(), err); err == nil && (!t.hasPromptLeg() || now.Sub(t.began) >= legWait) {
+		err = throttled
+	}
+	if err != nil {
 		t.finish(nil, err)
 		return
 	}
@@ -155,6 +160,8 @@ func (t *taking) advance() {
 		untried = -1
 	}
 	switch {
+	case throttled != nil: // the leg began in time, and may still bring records
+		wakeAt = t.began.Add(legWait)
 	case untried >= 0 && len(nodes) > 1:
 		if len(t.legs) == 0 || !now.Before(t.nextTry) {
 			t.beginNextUntried(now)
@@ -184,6 +191,16 @@ func (t *taking) advance() {
 	if !t.finished {
 		t.timer = t.o.Clock.AfterFunc(wakeAt.Sub(now), func() { t.step(func() {}) })
 	}
+}
+
+// hasPromptLeg reports whether a request without a wait is in flight.
+func (t *taking) hasPromptLeg() bool {
+	for _, q := range t.legs {
+		if q.Wait == 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // recheck returns why the worker may not go on.
@@ -275,7 +292,11 @@ func (t *taking) receive(node msg.NodeID, q *Request, sent time.Time, names map[
 		}
 	}
 	wanted := taken.Deliveries != nil && !t.finished && t.recheck() == nil
-	if wanted && node != t.o.Node { // another node knows nothing of the quota here
+	switch {
+	case !wanted || node == t.o.Node: // only another node knows nothing of the quota here
+	case q.Wait == 0: // nearer nodes have always used up the quota meanwhile, so this one would never be served
+		t.o.Quotas.Charge(t.q.Client, quota.Consumed, float64(r.Bytes()))
+	default:
 		wanted = t.o.Quotas.Consume(t.q.Client, r.Bytes()) == nil
 	}
 	switch {

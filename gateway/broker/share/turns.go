@@ -3,7 +3,9 @@ package share
 import (
 	"cmp"
 	"iter"
+	"math/rand/v2"
 	"slices"
+	"time"
 )
 
 // The partitions of a node share the requests by start-time fair queueing: each delivered record moves its partition's turn back by one.
@@ -17,6 +19,16 @@ func sortByTurn(all []*partition) {
 func (a *actor) advanceTurn(p *partition, records int) {
 	a.turn = max(a.turn, p.turn)
 	p.turn = a.turn + int64(records)
+}
+
+// awaitsTurn reports whether the member that has last asked for a partition is still at work on what it got instead. The partition must
+// stay loaded, or the member's next request would find only the one from which it has its long job.
+func (p *partition) awaitsTurn() bool { return p.asker != nil && p.asker.lastFetch == p.askedIn }
+
+// shuffle is for partitions that are to be loaded. They have no turns yet, and the first one gets the request that waits. Requests that
+// are further apart than partitionLife would otherwise all get the same one.
+func shuffle(all []*partition, now time.Time) {
+	rand.New(rand.NewPCG(uint64(now.UnixNano()), 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 }
 
 // inServingOrder returns the requests that have waited longest first. But a take comes last if its worker has sent a newer one: a NATS
