@@ -160,7 +160,9 @@ func (s *kafkaGroupSession) checkID(id string) error {
 func (s *kafkaGroupSession) addPartitions(partitions []TopicPartition) {
 	<-s.ready
 	id, _ := s.cl.GroupMetadata()
-	s.assignedID.Store(&id)
+	if first := s.assignedID.Swap(&id) == nil; first && s.instanceID != nil {
+		s.confirming.Go(s.rebalanceIfIncomplete)
+	}
 	// In transactions, franz-go does not report every partition that was given up.
 	s.listener.partitionsRevoked(s.removePartitions(partitions))
 	s.outage.note(nil)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,6 +84,40 @@ func TestMemberLeavesItsGroupAfterASlowCallback(t *testing.T) {
 				t.Errorf("got %+v and %v, want a group without members", g, err)
 			}
 		}
+	}, sim.Nodes(1))
+}
+
+func TestPartitionGetsAnOwnerIfAStaticMemberIsKilledWhileItGivesItUp(t *testing.T) {
+	sim.Test(t, 1, func(t *testing.T, s *sim.Scenario) {
+		const partitions = 6
+		s.CreateTopic("orders", partitions)
+		var owned [3]atomic.Int64
+		start := func(n int, revocation time.Duration) *sim.Instance {
+			owned[n].Store(0)
+			return s.StartKafka("billing", func(ctx context.Context, c client.Client) error {
+				return c.Group("billing", []string{"orders"}, client.InstanceID(fmt.Sprint(n)),
+					client.OnAssigned(func(_ context.Context, got []client.TopicPartition) { owned[n].Add(int64(len(got))) }),
+					client.OnRevoked(func(ctx context.Context, gone []client.TopicPartition) {
+						if sim.Work(ctx, revocation) == nil && revocation == 0 {
+							owned[n].Add(-int64(len(gone)))
+						}
+					})).Run(ctx, func(context.Context, client.Message) error { return nil })
+			})
+		}
+		start(0, 0) // the leader, whose restart would cause a rebalance
+		time.Sleep(10 * time.Second)
+		slow := start(1, 20*time.Second)
+		time.Sleep(10 * time.Second)
+		start(2, 0)
+		time.Sleep(5 * time.Second)
+		slow.Kill()
+		start(1, 0)
+		s.Await(time.Minute, func() error {
+			if got := owned[0].Load() + owned[1].Load() + owned[2].Load(); got != partitions {
+				return fmt.Errorf("got %d partitions with an owner, want %d", got, partitions)
+			}
+			return nil
+		})
 	}, sim.Nodes(1))
 }
 
