@@ -28,7 +28,7 @@ var (
 	kafkaInputs = inputs{
 		withKey: "", withPartition: "", withTimestamp: "", withHeader: "", withTombstone: "", transactional: "", withLeaderAcks: "",
 		compressed: "", withDelay: "troupe-delay-ms", withDueTime: "troupe-deliver-at", ifEndOffset: "End-Offset",
-		ifKeyOffset: "Key-Offset", ifKeyAbsent: "Key-Absent",
+		ifKeyOffset: "Key-Offset", ifKeyAbsent: "Key-Absent", noOption: "troupe-retry-of",
 	}
 	natsInputs = inputs{
 		withKey: "Troupe-Key", withSecondKey: "Troupe-Key-Base64", withPartition: "", withTimestamp: "Troupe-Timestamp",
