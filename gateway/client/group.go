@@ -34,9 +34,8 @@ type Group interface {
 	Pause(partitions ...TopicPartition)
 	Resume(partitions ...TopicPartition)
 	// Seek continues reading an assigned partition at another position. Messages that were already read from it but
-	// not delivered are discarded, and those from the new position wait until the partition's running handlers have returned, in which
-	// Retry begins no further attempt. It commits nothing.
-	// The error for a partition that is not assigned is ErrUnknownMember.
+	// not delivered are discarded, and those from the new position wait until the partition's running handlers have returned. It commits
+	// nothing. The error for a partition that is not assigned is ErrUnknownMember.
 	Seek(ctx context.Context, partition TopicPartition, to Start) error
 }
 

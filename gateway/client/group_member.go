@@ -128,16 +128,12 @@ func (m *member) addMessages(got polled) {
 	m.changed.Broadcast()
 }
 
-// discard forgets what was read of a partition. Its running handlers, for which the new messages wait, begin no further attempt.
+// discard forgets what was read of a partition.
 func (m *member) discard(tp TopicPartition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if a := m.assignments[tp]; a != nil {
 		a.committing, a.batchDue = false, time.Time{}
-		if !hasClosed(a.revoked) {
-			close(a.revoked)
-			m.assignments[tp] = &assignment{ctx: a.ctx, cancel: a.cancel, revoked: make(chan struct{}), committed: a.committed}
-		}
 		m.queue.Restart(partitionOf(tp))
 		m.resumeReading(m.capacity - 1)
 	}

@@ -49,7 +49,7 @@ func AttemptTimeout(d time.Duration) RetryOption {
 // each attempt ends after 30 s, unless AttemptTimeout sets another time.
 //
 // When the member stops, or the partition is revoked or lost, a backoff ends and no further attempt begins. The message is left to the
-// partition's next owner, and the error wraps context.Canceled. A revocation lets a running attempt finish. Group.Seek has the same effect.
+// partition's next owner, and the error wraps context.Canceled. A revocation lets a running attempt finish.
 func Retry(handle Handler, opts ...RetryOption) Handler {
 	cfg := retryConfig{attempts: defaultAttempts, backoff: 250 * time.Millisecond, maxBackoff: 10 * time.Second, timeout: 30 * time.Second}
 	for _, o := range opts {

@@ -128,30 +128,6 @@ func partitionsThatStayGoOnWhileARevocationWaits(t *testing.T, w *world) {
 	same(t, "the number of the first owner's attempts", len(begun.all()), 6)
 }
 
-func TestSeekEndsTheRetriesOfTheMessageThatItSkips(t *testing.T) {
-	inVirtualTime(t, func(w *world) {
-		c := w.connect()
-		topic := w.topic(c, 1)
-		w.put(c, topic, 0, "stuck", "next")
-		var attempts, handled atomic.Int64
-		g := c.Group(topic, []string{topic})
-		w.start(func(ctx context.Context) error {
-			return g.Run(ctx, client.Retry(func(_ context.Context, m client.Message) error {
-				if m.Offset == 0 {
-					attempts.Add(1)
-					return errHandler
-				}
-				handled.Add(1)
-				return nil
-			}, client.Attempts(1000), client.Backoff(time.Minute, time.Minute)))
-		})
-		time.Sleep(time.Second)
-		w.must(g.Seek(w.ctx(), client.TopicPartition{Topic: topic}, client.AtOffset(1)))
-		time.Sleep(time.Second)
-		same(t, "the attempts, and the messages after the seek", [2]int64{attempts.Load(), handled.Load()}, [2]int64{1, 1})
-	})
-}
-
 func TestRevocationWaitsForAHandlerNoLongerThanTheSessionTimeout(t *testing.T) {
 	inVirtualTime(t, func(w *world) {
 		c := w.connect(quiet)
