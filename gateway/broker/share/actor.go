@@ -42,8 +42,8 @@ type actor struct {
 	list []*partition
 	// stirred has those that may have something for waiting requests.
 	stirred []*partition
-	// turn is the latest turn that was served (turns.go).
-	turn int64
+	// turn is the latest turn that was served (turns.go), and rank that of the partition that was loaded last.
+	turn, rank int64
 	// leaving has the closed partitions whose last save is not committed yet.
 	leaving map[msg.TopicPartition]*partition
 

@@ -47,8 +47,8 @@ type partition struct {
 	// waiters has the requests that wait for records, of which there are waiting, and some that no longer do.
 	waiters []*call
 	waiting int
-	// turn orders the partitions that a request reads, from the lowest on (turns.go).
-	turn int64
+	// turn orders the partitions that a request reads, from the lowest on (turns.go). rank numbers the loads, and breaks ties.
+	turn, rank int64
 	// asker has last asked for its records, in the request with the number askedIn.
 	asker   *member
 	askedIn int64

@@ -29,6 +29,9 @@ type rotation struct {
 	next int
 	// latency has how long each node's last response with records took, if the request had no wait.
 	latency map[msg.NodeID]time.Duration
+	// owed has the nodes whose records were returned. One Take may then overdraw its quota for them, or the nearer nodes would always use
+	// that up first. If all Takes could, many at once would overdraw it by far.
+	owed map[msg.NodeID]bool
 }
 
 // find returns the rotation of a Take. A new one begins at the index first.
@@ -45,7 +48,7 @@ func (rs *rotations) find(q *Take, first int) *rotation {
 		if rs.all == nil || len(rs.all) >= keptRotations {
 			rs.all = map[uint64]*rotation{}
 		}
-		rs.all[key] = &rotation{next: first, latency: map[msg.NodeID]time.Duration{}}
+		rs.all[key] = &rotation{next: first, latency: map[msg.NodeID]time.Duration{}, owed: map[msg.NodeID]bool{}}
 	}
 	return rs.all[key]
 }
@@ -69,4 +72,13 @@ func (r *rotation) noteLatency(node msg.NodeID, latency time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.latency[node] = latency
+}
+
+// swapOwed sets whether a node is owed a turn, and returns whether it was.
+func (r *rotation) swapOwed(node msg.NodeID, owed bool) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	was := r.owed[node]
+	r.owed[node] = owed
+	return was
 }

@@ -179,7 +179,8 @@ func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, fai
 			a.close(p, err)
 			continue
 		}
-		p.owner, p.confirmed, progress = got.Owner, arrivals, true
+		a.rank++
+		p.owner, p.confirmed, p.rank, progress = got.Owner, arrivals, a.rank, true
 		p.queue.ResumeLocks(a.now)
 		p.settleMemory()
 		if a.stir(p); arrivals < a.arrivals {

@@ -117,6 +117,8 @@ type taking struct {
 	// legs has the request in flight at each node. rest has an entry for each node that was asked, with the earliest time to ask again.
 	legs map[msg.NodeID]*Request
 	rest map[msg.NodeID]time.Time
+	// owed is the leg in flight, if any, whose records are accepted even if the quota is used up by then.
+	owed *Request
 	// nextTry is when the next node is asked for the first time.
 	nextTry time.Time
 	topics  []*metadata.Topic
@@ -147,7 +149,7 @@ func (t *taking) advance() {
 	now := t.o.Clock.Now()
 	nodes, err := t.leaders()
 	throttled := t.o.Quotas.Consume(t.q.Client, 0)
-	if err = cmp.Or(t.recheck(), err); err == nil && (!t.hasPromptLeg() || now.Sub(t.began) >= legWait) {
+	if err = cmp.Or(t.recheck(), err); err == nil && (t.owed == nil || now.Sub(t.began) >= legWait) {
 		err = throttled
 	}
 	if err != nil {
@@ -160,7 +162,7 @@ func (t *taking) advance() {
 		untried = -1
 	}
 	switch {
-	case throttled != nil: // the leg began in time, and may still bring records
+	case throttled != nil:
 		wakeAt = t.began.Add(legWait)
 	case untried >= 0 && len(nodes) > 1:
 		if len(t.legs) == 0 || !now.Before(t.nextTry) {
@@ -191,16 +193,6 @@ func (t *taking) advance() {
 	if !t.finished {
 		t.timer = t.o.Clock.AfterFunc(wakeAt.Sub(now), func() { t.step(func() {}) })
 	}
-}
-
-// hasPromptLeg reports whether a request without a wait is in flight.
-func (t *taking) hasPromptLeg() bool {
-	for _, q := range t.legs {
-		if q.Wait == 0 {
-			return true
-		}
-	}
-	return false
 }
 
 // recheck returns why the worker may not go on.
@@ -254,6 +246,9 @@ func (t *taking) beginNextUntried(now time.Time) {
 	})
 	if t.nextTry = now.Add(delay); node != msg.NoNode { // the leaders may have changed since they were looked up
 		t.begin(node, 0)
+		if t.owed == nil && t.rotation.swapOwed(node, false) {
+			t.owed = t.legs[node]
+		}
 	}
 }
 
@@ -294,10 +289,13 @@ func (t *taking) receive(node msg.NodeID, q *Request, sent time.Time, names map[
 	wanted := taken.Deliveries != nil && !t.finished && t.recheck() == nil
 	switch {
 	case !wanted || node == t.o.Node: // only another node knows nothing of the quota here
-	case q.Wait == 0: // nearer nodes have always used up the quota meanwhile, so this one would never be served
+	case q == t.owed:
 		t.o.Quotas.Charge(t.q.Client, quota.Consumed, float64(r.Bytes()))
 	default:
 		wanted = t.o.Quotas.Consume(t.q.Client, r.Bytes()) == nil
+	}
+	if q == t.owed {
+		t.owed = nil
 	}
 	switch {
 	case wanted:
@@ -305,6 +303,9 @@ func (t *taking) receive(node msg.NodeID, q *Request, sent time.Time, names map[
 		return
 	case taken.Deliveries != nil:
 		t.later = append(t.later, taken.Return)
+		if q.Wait == 0 {
+			t.rotation.swapOwed(node, true)
+		}
 	case failure == nil:
 		t.served = true
 	case passes(failure) && msg.Code(failure) != kerr.KafkaStorageError.Code:

@@ -12,7 +12,7 @@ import (
 // So all partitions with a backlog deliver equally many records, whatever the sizes of the requests, and whatever else the group sends.
 
 func sortByTurn(all []*partition) {
-	slices.SortStableFunc(all, func(p, q *partition) int { return cmp.Compare(p.turn, q.turn) })
+	slices.SortStableFunc(all, func(p, q *partition) int { return cmp.Or(cmp.Compare(p.turn, q.turn), cmp.Compare(p.rank, q.rank)) })
 }
 
 // advanceTurn charges a partition for a delivery. One that has had no records saves up no turns.
@@ -25,8 +25,8 @@ func (a *actor) advanceTurn(p *partition, records int) {
 // stay loaded, or the member's next request would find only the one from which it has its long job.
 func (p *partition) awaitsTurn() bool { return p.asker != nil && p.asker.lastFetch == p.askedIn }
 
-// shuffle is for partitions that are to be loaded. They have no turns yet, and the first one gets the request that waits. Requests that
-// are further apart than partitionLife would otherwise all get the same one.
+// shuffle is for partitions that are to be loaded. They have no turns yet, and are served in the order of their loads. A worker that
+// comes less often than partitionLife would otherwise always get the same ones.
 func shuffle(all []*partition, now time.Time) {
 	rand.New(rand.NewPCG(uint64(now.UnixNano()), 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 }
