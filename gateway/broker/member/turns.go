@@ -2,6 +2,7 @@ package member
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -22,6 +23,7 @@ type turns struct {
 
 // next returns the partition to read next, or nil.
 func (m *Member) next() *partition {
+	m.drawFirstTurn()
 	var first *partition
 	for _, p := range m.partitions {
 		if !m.readable(p) {
@@ -35,6 +37,15 @@ func (m *Member) next() *partition {
 		}
 	}
 	return first
+}
+
+// drawFirstTurn lets a new member of a group that has read before begin at a partition that its start time decides. A client that joins
+// for each pull, or sends each to another node, would otherwise read only the first.
+func (m *Member) drawFirstTurn() {
+	if m.turns.last == (Place{}) && slices.ContainsFunc(m.partitions, func(p *partition) bool { return p.committed > 0 }) {
+		started := uint64(m.first / 1000) // in milliseconds
+		m.turns.last, m.turns.again = m.partitions[started%uint64(len(m.partitions))].place, true
+	}
 }
 
 // turnEnd returns until when the other partitions wait for the awaited one, or zero. A slow leader gets twice the time that it last took.
