@@ -34,6 +34,23 @@ func (s *kafkaGroupSession) leave(ctx context.Context) error {
 	return wrapError("leaving group "+s.group, err)
 }
 
+// noteRemoval reports the partitions as lost if the coordinator no longer knows the member. A transaction can fail for that reason before
+// franz-go has noticed it, and leave would call them revoked.
+func (s *kafkaGroupSession) noteRemoval(ctx context.Context) {
+	if len(s.ownedPartitions()) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaveGrace)
+	defer cancel()
+	q := kmsg.NewPtrHeartbeatRequest()
+	q.Group = s.group
+	q.MemberID, q.Generation = s.cl.GroupMetadata()
+	r, err := q.RequestWith(ctx, s.cl)
+	if s.checkID(q.MemberID) != nil || err == nil && r.ErrorCode == kerr.UnknownMemberID.Code {
+		s.inCallback(func() { s.listener.partitionsLost(s.removePartitions(s.ownedPartitions())) })
+	}
+}
+
 // inCallback calls f when no other rebalance callback runs, unless the member has given up its partitions to leave.
 func (s *kafkaGroupSession) inCallback(f func()) {
 	s.callbackSemaphore <- struct{}{}

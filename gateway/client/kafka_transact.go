@@ -152,6 +152,7 @@ func (s *kafkaTransactionalSession) abort(ctx context.Context) error {
 func (s *kafkaTransactionalSession) close(ctx context.Context) error {
 	s.budget.close()
 	defer s.cancel()
+	s.member.noteRemoval(ctx)
 	err := s.member.leave(ctx)
 	if errors.Is(err, context.Canceled) {
 		return nil
