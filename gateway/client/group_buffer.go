@@ -57,9 +57,6 @@ func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
 	case room == 0 && m.starved:
 		room = m.capacity
 	}
-	if room == 0 && !m.bufferFull {
-		m.turnDue = m.group.client.cfg.clock.Now().Add(turnInterval)
-	}
 	m.cancelPoll, m.bufferFull = cancelPoll, room == 0
 	return room
 }
@@ -73,8 +70,14 @@ func (m *member) buffer(got polled) {
 		m.enqueue(got.messages)
 		return
 	}
-	m.ahead.update(m.group.client.cfg.clock.Now(), len(m.assignments))
+	now := m.group.client.cfg.clock.Now()
+	m.ahead.update(now, len(m.assignments))
+	before := len(m.ahead.held)
 	m.ahead.add(got, m.enqueue)
+	m.turnDue = now.Add(turnInterval)
+	if m.starved && m.ahead.sharesAll && len(m.ahead.held) > before { // a poll may reach only a few of many empty partitions
+		m.turnDue = now
+	}
 }
 
 // capacityFor returns how many messages of a size fit into rationingBytes. However large they are, it leaves room for the current and the

@@ -81,7 +81,7 @@ func (r *readAhead) update(now time.Time, assigned int) {
 			delete(r.held, tp)
 		}
 	}
-	if r.bytes >= rationingBytes {
+	if r.bytes >= rationingBytes || r.sharesAll && r.bytes >= rationingBytes/4 { // or the first partitions leave no room for the last
 		r.rationedUntil = now.Add(rationingTime)
 	}
 	if now.Before(r.rationedUntil) {
