@@ -60,6 +60,7 @@ func (m *Member) fetchNext() {
 	if !m.mayDeliver() || m.now.Before(m.turnEnd()) {
 		return
 	}
+	m.drawFirstTurn()
 	if p := m.next(); p != nil {
 		m.turns.last, m.turns.again, m.turns.awaited = p.place, false, nil
 		at := p.position
@@ -111,6 +112,9 @@ func (m *Member) startFetch(p *partition, from model.Start, maxBytes int, wait t
 // forgetFetch makes the member ignore the answer to the partition's fetch.
 func (m *Member) forgetFetch(p *partition) {
 	p.fetch = nil
+	if m.turns.drawn == p {
+		m.turns.drawn = nil
+	}
 	if m.fetchingFrom == p {
 		m.fetchingFrom = nil
 	}
@@ -146,7 +150,7 @@ func (m *Member) Waiting(now time.Time, token int64, nothing bool) {
 	if p := m.fetched(token); p != nil && m.fetchingFrom == p {
 		m.fetchingFrom = nil
 		p.tried, p.hasMore = true, p.hasMore && !nothing
-		if p.hasMore && !p.fetch.resolveOnly {
+		if (p.hasMore || p == m.turns.drawn && !nothing) && !p.fetch.resolveOnly {
 			m.turns.awaited = p
 		}
 		m.settle()

@@ -17,13 +17,14 @@ type turns struct {
 	// awaited is known to have records, which are fetched in the background. Nothing else is fetched until turnEnd, or the partitions of
 	// this node would always have used up the demand when they arrive.
 	awaited *partition
+	// drawn is awaited in its next fetch (drawFirstTurn).
+	drawn *partition
 	// first is the first partition that has delivered since the demand was last used up.
 	first *partition
 }
 
 // next returns the partition to read next, or nil.
 func (m *Member) next() *partition {
-	m.drawFirstTurn()
 	var first *partition
 	for _, p := range m.partitions {
 		if !m.readable(p) {
@@ -40,11 +41,17 @@ func (m *Member) next() *partition {
 }
 
 // drawFirstTurn lets a new member of a group that has read before begin at a partition that its start time decides. A client that joins
-// for each pull, or sends each to another node, would otherwise read only the first.
+// for each pull, or sends each to another node, would otherwise read only the first. For the same reason that partition is awaited,
+// though nothing is known of it, unless the pull could end meanwhile.
 func (m *Member) drawFirstTurn() {
-	if m.turns.last == (Place{}) && slices.ContainsFunc(m.partitions, func(p *partition) bool { return p.committed > 0 }) {
-		started := uint64(m.first / 1000) // in milliseconds
-		m.turns.last, m.turns.again = m.partitions[started%uint64(len(m.partitions))].place, true
+	if m.turns.last != (Place{}) || !slices.ContainsFunc(m.partitions, func(p *partition) bool { return p.committed > 0 }) {
+		return
+	}
+	started := uint64(m.first / 1000) // in milliseconds
+	p := m.partitions[started%uint64(len(m.partitions))]
+	m.turns.last, m.turns.again = p.place, true
+	if wait := m.waitTime(); !m.demand.push && (wait == 0 || wait > transferTimeout) {
+		m.turns.drawn = p
 	}
 }
 

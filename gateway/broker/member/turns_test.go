@@ -10,11 +10,17 @@ func TestMembersThatJoinForOnePullBeginAtDifferentPartitions(t *testing.T) {
 	got := map[int32]bool{}
 	for started := range int64(partitions) {
 		m := New(time.UnixMilli(started), "g", "m", "")
-		m.demand = &demand{push: true}
+		m.demand, m.unacknowledged = &demand{records: 1, bytes: 1, until: m.now}, make([]sent, 0, 1)
 		for n := range int32(partitions) {
 			m.partitions = append(m.partitions, &partition{place: Place{"a", n}, committed: 5, position: 5})
 		}
-		got[m.next().place.Partition] = true
+		m.fetchNext()
+		first := m.Effects()[0].(Fetch)
+		got[first.Place.Partition] = true
+		m.Waiting(m.now, first.Token, false)
+		if fetches := m.tokens; fetches != 1 {
+			t.Errorf("got %d fetches, want none beside the one at another node", fetches)
+		}
 	}
 	if len(got) != partitions {
 		t.Errorf("got the first partitions %v, want all %d", got, partitions)
