@@ -90,9 +90,8 @@ func (r *remote) createQueue(ctx context.Context, name string, wanted client.Que
 	if err != nil || !existed {
 		return q, err
 	}
-	keptJobs := topic.Configs[configs.FinishedRetention] != "" // then its limits stay, and a worker has begun with the oldest job
-	warnOfExistingTopic(warnings, topic, q, wanted.KeepUnfinished && !keptJobs)
-	if before["share.auto.offset.reset"] != "" || keptJobs {
+	warnOfExistingTopic(warnings, topic, q, wanted.KeepUnfinished)
+	if before["share.auto.offset.reset"] != "" {
 		return q, nil
 	}
 	passed, err := retried(ctx, r.timeout, func() (int64, error) { return q.Passed(ctx, kadm.NewClient(cl), name) })

@@ -114,7 +114,7 @@ func (s queueSetup) run(ctx context.Context) error {
 		if jobs, err = s.ensureTopic(ctx, s.name, jobs); err != nil {
 			return err
 		}
-	} else if before != nil && before[offsetReset] == "" && group[offsetReset] == "earliest" && jobs.Configs[finishedRetention] == "" {
+	} else if before != nil && before[offsetReset] == "" && group[offsetReset] == "earliest" {
 		s.warnOfEarlyWorker(ctx)
 	}
 	if err := s.keepUnfinished(ctx, jobs.Configs); err != nil {
