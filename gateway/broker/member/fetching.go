@@ -57,10 +57,13 @@ func (m *Member) fetchNext() {
 			return
 		}
 	}
-	if !m.mayDeliver() || m.now.Before(m.turnEnd()) {
+	if !m.mayDeliver() {
 		return
 	}
 	m.drawFirstTurn()
+	if m.now.Before(m.turnEnd()) {
+		return
+	}
 	if p := m.next(); p != nil {
 		m.turns.last, m.turns.again, m.turns.awaited = p.place, false, nil
 		at := p.position
@@ -111,10 +114,10 @@ func (m *Member) startFetch(p *partition, from model.Start, maxBytes int, wait t
 
 // forgetFetch makes the member ignore the answer to the partition's fetch.
 func (m *Member) forgetFetch(p *partition) {
-	p.fetch = nil
-	if m.turns.drawn == p {
+	if m.turns.drawn == p && p.fetch != nil && !p.fetch.resolveOnly {
 		m.turns.drawn = nil
 	}
+	p.fetch = nil
 	if m.fetchingFrom == p {
 		m.fetchingFrom = nil
 	}

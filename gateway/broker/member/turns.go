@@ -52,6 +52,9 @@ func (m *Member) drawFirstTurn() {
 	m.turns.last, m.turns.again = p.place, true
 	if wait := m.waitTime(); !m.demand.push && (wait == 0 || wait > transferTimeout) {
 		m.turns.drawn = p
+		if p.fetch != nil { // its start is being looked up
+			m.turns.awaited = p
+		}
 	}
 }
 

@@ -5,6 +5,19 @@ import (
 	"time"
 )
 
+func TestFirstTurnOfAMemberWaitsForTheStartOfItsPartition(t *testing.T) {
+	m := New(time.UnixMilli(0), "g", "m", "")
+	m.demand, m.unacknowledged = &demand{records: 1, bytes: 1, until: m.now}, make([]sent, 0, 1)
+	m.partitions = []*partition{
+		{place: Place{"a", 0}, committed: -1, position: -1, fetch: &fetching{began: m.now, resolveOnly: true}},
+		{place: Place{"a", 1}, committed: 5, position: 5},
+	}
+	m.fetchNext()
+	if got := m.Effects(); len(got) > 0 {
+		t.Errorf("got %+v, want no fetch of the other partition yet", got)
+	}
+}
+
 func TestMembersThatJoinForOnePullBeginAtDifferentPartitions(t *testing.T) {
 	const partitions = 3
 	got := map[int32]bool{}
