@@ -135,8 +135,11 @@ func TestRevocationWaitsForAHandlerNoLongerThanTheSessionTimeout(t *testing.T) {
 		w.put(c, topic, 1, "slow")
 		ended := make(chan time.Time, 1)
 		w.handle(c, topic, func(ctx context.Context, _ client.Message) error {
-			<-ctx.Done()
-			ended <- time.Now()
+			select {
+			case <-ctx.Done():
+				ended <- time.Now()
+			case <-w.Context().Done(): // the message comes back when the other member leaves
+			}
 			return ctx.Err()
 		}, client.SessionTimeout(time.Minute))
 		time.Sleep(time.Second)
