@@ -18,7 +18,8 @@ func TestIDOfADeliveredRecordOutlastsARestartForTheTargetsWindow(t *testing.T) {
 		publish := func(want bool) {
 			t.Helper()
 			_, duplicate, err := client.PublishOnce(t.Context(), c, "id", delayed("job", time.Second))
-			if check(t, err); duplicate != want {
+			check(t, err)
+			if duplicate != want {
 				t.Fatalf("got the duplicate %v, want %v", duplicate, want)
 			}
 		}

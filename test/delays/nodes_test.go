@@ -198,7 +198,8 @@ func TestEachDelayedRetryOfAMessageWithAnIDIsStoredOnce(t *testing.T) {
 	retry("b", "1", false)
 	await(t, holds(t, c, target, "a0", "a1", "b1"))
 	delivered, err := committed(t.Context(), c, target)
-	if check(t, err); len(delivered[0].Headers) != 1 {
+	check(t, err)
+	if len(delivered[0].Headers) != 1 {
 		t.Errorf("got the headers %s, want only the id", delivered[0].Headers)
 	}
 }

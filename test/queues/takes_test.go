@@ -53,7 +53,8 @@ func (w natsWorker) take(group, name string, timeout time.Duration) *nats.Msg {
 	if errors.Is(err, nats.ErrTimeout) {
 		return nil
 	}
-	if must(w.t, err); m.Header.Get(protocol.ReceiptHeader) == "" {
+	must(w.t, err)
+	if m.Header.Get(protocol.ReceiptHeader) == "" {
 		w.t.Fatalf("got %s, want a job", m.Data)
 	}
 	return m
@@ -63,7 +64,8 @@ func (w natsWorker) accept(group string, job *nats.Msg) {
 	w.t.Helper()
 	body, _ := json.Marshal(model.JobAcks{Acks: []model.JobAck{{Receipt: job.Header.Get(protocol.ReceiptHeader), Outcome: "accept"}}})
 	m, err := w.conn.Request(protocol.GroupSubject(group, protocol.VerbAck), body, time.Minute)
-	if must(w.t, err); m.Header.Get(protocol.ErrorName) != "" {
+	must(w.t, err)
+	if m.Header.Get(protocol.ErrorName) != "" {
 		w.t.Fatalf("got %s, want the job accepted", m.Data)
 	}
 }
