@@ -29,4 +29,12 @@ type Resolved interface {
 type Chooser interface {
 	// Choose returns a codec that encodes values of the type with this name.
 	Choose(name string) (Codec, error)
+	// TypeOf returns the full name of a value's type, or "" if the bytes name none.
+	TypeOf(data []byte) string
+}
+
+// Readable is implemented by codecs whose standard JSON shows some values as they are stored, such as a decimal as its bytes.
+type Readable interface {
+	// Readable returns a codec that writes decimals as numbers, and dates, times and UUIDs as text. It reads both forms.
+	Readable() Codec
 }

@@ -71,6 +71,15 @@ func (c *codec) Choose(name string) (schema.Codec, error) {
 	return nil, fmt.Errorf("the schema has no message %q; its first one is %s", name, c.file.Messages().Get(0).FullName())
 }
 
+// TypeOf implements schema.Chooser.
+func (c *codec) TypeOf(data []byte) string {
+	kind, _, err := indexes.Read(c.file, data, "", new(schema.Meter))
+	if err != nil {
+		return ""
+	}
+	return string(kind.FullName())
+}
+
 // addFiles adds a file and those that it imports, directly or through others, by their paths.
 func addFiles(all map[string]protoreflect.FileDescriptor, file protoreflect.FileDescriptor) {
 	all[file.Path()] = file

@@ -46,6 +46,47 @@ func New(s *schemaclient.Stored, parsed schema.Schema) (*Codec, error) {
 	return &Codec{values, s.ID, s.Type, s.Type == schema.Avro && avro.IsBytes(parsed), s.CheckWritable()}, nil
 }
 
+// Readable returns a codec that decodes to the readable rendering: decimals are numbers with all their digits, and dates, times and
+// UUIDs are text. It encodes that rendering, and all that c does.
+func (c *Codec) Readable() *Codec {
+	readable := *c
+	if values, ok := c.values.(schema.Readable); ok {
+		readable.values = values.Readable()
+	}
+	return &readable
+}
+
+// Choose returns a codec that encodes the Protobuf message with this name, which may lack the package. For "", it returns c.
+func (c *Codec) Choose(message string) (*Codec, error) {
+	if message == "" {
+		return c, nil
+	}
+	chooser, ok := c.values.(schema.Chooser)
+	if !ok {
+		return nil, fmt.Errorf("schema %d has the type %s, and only Protobuf has messages to choose from", c.id, c.kind)
+	}
+	values, err := chooser.Choose(message)
+	if err != nil {
+		return nil, fmt.Errorf("schema %d: %w", c.id, err)
+	}
+	chosen := *c
+	chosen.values = values
+	return &chosen, nil
+}
+
+// Message returns the full name of the Protobuf message that a key or value is. It is "" for other types, and for invalid indexes.
+func (c *Codec) Message(p schemaid.Part) string {
+	chooser, ok := c.values.(schema.Chooser)
+	if !ok {
+		return ""
+	}
+	data, err := p.Payload(true)
+	if err != nil {
+		return ""
+	}
+	return chooser.TypeOf(data)
+}
+
 // Encode returns a key or value, also if the error is a schema.Doubt.
 func (c *Codec) Encode(text []byte, f Framing, m *schema.Meter) ([]byte, error) {
 	if err := checkJSON(text, m); err != nil {

@@ -50,9 +50,19 @@ func fetch(ctx context.Context, registry *schemaclient.Client, s *schemaclient.S
 	return &fetched{c, cmp.Or(err, s.CheckReadable())}, nil
 }
 
+// rendering returns the codec for the readable rendering, or for the standard one.
+func (c *Codec) rendering(readable bool) *Codec {
+	if readable {
+		return c.Readable()
+	}
+	return c
+}
+
 // Encoder encodes JSON with one schema.
 type Encoder struct {
 	Framing Framing
+	// Readable also accepts the rendering of Codec.Readable.
+	Readable bool
 
 	codec *Codec
 }
@@ -63,22 +73,19 @@ func NewEncoder(ctx context.Context, registry *schemaclient.Client, s *schemacli
 	if err != nil {
 		return nil, err
 	}
-	if err = cmp.Or(c.unusable, s.CheckWritable()); err == nil && message != "" {
-		chooser, ok := c.values.(schema.Chooser)
-		if !ok {
-			return nil, fmt.Errorf("schema %d has the type %s, and only Protobuf has messages to choose from", s.ID, s.Type)
-		}
-		c.values, err = chooser.Choose(message)
-	}
-	if err != nil {
+	if err := cmp.Or(c.unusable, s.CheckWritable()); err != nil {
 		return nil, fmt.Errorf("schema %d: %w", s.ID, err)
 	}
-	return &Encoder{codec: c.Codec}, nil
+	chosen, err := c.Choose(message)
+	if err != nil {
+		return nil, err
+	}
+	return &Encoder{codec: chosen}, nil
 }
 
 // Encode returns a key or value.
 func (e *Encoder) Encode(text []byte) ([]byte, error) {
-	data, err := e.codec.Encode(text, e.Framing, new(schema.Meter))
+	data, err := e.codec.rendering(e.Readable).Encode(text, e.Framing, new(schema.Meter))
 	if err != nil && !errors.As(err, new(malformed)) {
 		return nil, fmt.Errorf("invalid for schema %d: %w", e.codec.id, err)
 	}
@@ -89,6 +96,8 @@ func (e *Encoder) Encode(text []byte) ([]byte, error) {
 type Decoder struct {
 	Registry *schemaclient.Client
 	Framing  Framing
+	// Readable selects the rendering of Codec.Readable.
+	Readable bool
 
 	codecs schemaclient.Cache[schemaid.ID, *fetched]
 }
@@ -99,13 +108,7 @@ func (d *Decoder) Decode(ctx context.Context, p schemaid.Part) ([]byte, schemaid
 	if !named {
 		return nil, id, Undecodable{schemaid.ErrNoSchema}
 	}
-	c, err := d.codecs.Get(ctx, id, func() (*fetched, error) {
-		s, err := d.Registry.ByID(ctx, id, "", schemaclient.AsText)
-		if err != nil {
-			return nil, err
-		}
-		return fetch(ctx, d.Registry, s)
-	})
+	c, err := d.codec(ctx, id)
 	if schemaclient.HasCode(err, schemaclient.SchemaNotFound) {
 		return nil, id, Undecodable{fmt.Errorf("it names schema %s, which the registry at %s does not have", id, d.Registry)}
 	} else if err != nil {
@@ -113,7 +116,7 @@ func (d *Decoder) Decode(ctx context.Context, p schemaid.Part) ([]byte, schemaid
 	}
 	var text []byte
 	if err = c.unusable; err == nil {
-		text, err = c.Decode(p, d.Framing, maxJSON, new(schema.Meter))
+		text, err = c.rendering(d.Readable).Decode(p, d.Framing, maxJSON, new(schema.Meter))
 	}
 	if err != nil {
 		return nil, id, Undecodable{fmt.Errorf("schema %s: %.1000s", id, err)}
@@ -121,4 +124,27 @@ func (d *Decoder) Decode(ctx context.Context, p schemaid.Part) ([]byte, schemaid
 	var line bytes.Buffer
 	err = json.Compact(&line, text)
 	return line.Bytes(), id, err
+}
+
+// Message is Codec.Message for a key or value that Decode has accepted.
+func (d *Decoder) Message(ctx context.Context, p schemaid.Part) string {
+	id, _, named := p.Schema()
+	if !named {
+		return ""
+	}
+	c, err := d.codec(ctx, id)
+	if err != nil || c.unusable != nil {
+		return ""
+	}
+	return c.Message(p)
+}
+
+func (d *Decoder) codec(ctx context.Context, id schemaid.ID) (*fetched, error) {
+	return d.codecs.Get(ctx, id, func() (*fetched, error) {
+		s, err := d.Registry.ByID(ctx, id, "", schemaclient.AsText)
+		if err != nil {
+			return nil, err
+		}
+		return fetch(ctx, d.Registry, s)
+	})
 }
