@@ -134,6 +134,7 @@ func (c *comparison) fits(r, w *jsonschema.Schema, path string) []string {
 		for _, options := range [][]*jsonschema.Schema{r.AnyOf, r.OneOf} {
 			if len(options) > 0 && !c.fitsOne(options, w, path) {
 				found = append(found, path+": none of the alternatives accepts all that was accepted before")
+				found = append(found, c.explainChoice(options, w, path)...)
 			}
 		}
 		if len(r.OneOf) > 1 && len(w.AnyOf) > 1 && len(w.OneOf) == 0 && c.charge(len(r.OneOf), 0) && shareType(r.OneOf) {
