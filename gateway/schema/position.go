@@ -22,3 +22,20 @@ func Position(text string, offset int) string {
 	line := before[strings.LastIndexByte(before, '\n')+1:]
 	return fmt.Sprintf("line %d, column %d", 1+strings.Count(before, "\n"), 1+utf8.RuneCountInString(line))
 }
+
+// FieldError is an error with the path to its field.
+type FieldError struct {
+	path string
+	err  error
+}
+
+func (e *FieldError) Error() string { return fmt.Sprintf("field %s: %v", e.path, e.err) }
+func (e *FieldError) Unwrap() error { return e.err }
+
+// InField returns an error that names the field of a value in which err was found. The names of nested fields are joined by dots.
+func InField(name string, err error) error {
+	if inner, ok := errors.AsType[*FieldError](err); ok {
+		return &FieldError{fmt.Sprintf("%.200s.%.200s", name, inner.path), inner.err}
+	}
+	return &FieldError{name, err}
+}

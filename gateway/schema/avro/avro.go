@@ -1,9 +1,9 @@
 // Package avro checks Avro schemas for the schema registry, and converts their values.
 //
 // Avro's Java library decides which schemas are valid (parse.go, defaults.go) and compatible (compatible.go), since Confluent's registry
-// and serializers use it. test/interop compares the two. Values are decoded here, and encoded by a Go library, which gets a schema
-// without the parts that it would reject (write.go). That library has no limit on memory, so memory.go and defaults.go estimate its work
-// before it begins. The package must not resolve anything from outside.
+// and serializers use it. test/interop compares the two. Values are converted here (decode.go, encode*.go). The Go client's
+// serializer uses a Go library, which gets a schema without the parts that it would reject (write.go). That library has no limit on
+// memory, so memory.go and defaults.go estimate its work before it begins. The package must not resolve anything from outside.
 package avro
 
 import (

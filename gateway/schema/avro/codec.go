@@ -11,20 +11,21 @@ import (
 )
 
 // codec implements schema.Codec. The JSON is that of Avro's own JSON encoding: a value of a union names its type, as in {"string": "x"},
-// bytes are text with a character for each, and logical types are what they are stored as.
+// bytes are text with a character for each, and logical types are what they are stored as. The readable rendering differs in the
+// last of these (logical.go).
 type codec struct {
-	// schema encodes values. It is nil if err is set.
-	schema   *avro.Schema
-	err      error
 	root     *node
 	defaults amount
-	// unions is set if arrays or maps hold unions, whose values take a map each.
-	unions bool
-	// padding is the most that a number grows by as a decimal.
-	padding                int
-	hasDecimals, hasFloats bool
-	// byName has the fields of all records, also by their aliases, and the branches of all unions.
-	byName map[partName]*part
+	// readable selects the readable forms of logical types.
+	readable bool
+	logical  map[*node]logical
+	// byName has the positions of the fields of all records, the symbols of all enums and the branches of all unions, under each name
+	// that a value may use.
+	byName map[partName]int
+	// firstObject has the first record or map of each union.
+	firstObject map[*node]*node
+	// filled has the bytes of the fields that a value may leave out.
+	filled map[*part][]byte
 }
 
 type partName struct {
@@ -32,31 +33,42 @@ type partName struct {
 	name string
 }
 
-// Codec implements schema.Schema. If the library rejects the schema, values can still be decoded.
-func (s *parsed) Codec() (schema.Codec, error) { return s.newCodec(), nil }
+// Codec implements schema.Schema.
+func (s *parsed) Codec() (schema.Codec, error) {
+	c := &codec{root: s.root, defaults: s.defaults, logical: map[*node]logical{}, byName: map[partName]int{},
+		firstObject: map[*node]*node{}, filled: map[*part][]byte{}}
+	c.survey(s.root, nil, map[*node]bool{})
+	for _, r := range s.records {
+		for i := range r.parts {
+			c.fill(&r.parts[i])
+		}
+	}
+	return c, nil
+}
 
-func (s *parsed) newCodec() *codec {
-	c := &codec{root: s.root, defaults: s.defaults, byName: map[partName]*part{}}
-	c.survey(s.root, map[*node]bool{})
-	anyName := avro.WithLaxNames(func(string) error { return nil })
-	var known avro.SchemaCache
-	if len(s.references) > 0 {
-		_, c.err = known.Parse(bundle(s.references), anyName)
-	}
-	if c.err == nil {
-		c.schema, c.err = known.Parse(s.text, anyName)
-	}
-	if c.err != nil {
-		c.err = fmt.Errorf("values of this schema can't be encoded: %.1000v", c.err)
-	}
-	return c
+// Readable implements schema.Readable.
+func (c *codec) Readable() schema.Codec {
+	readable := *c
+	readable.readable = true
+	return &readable
 }
 
 // Compiled returns the library's form of a schema that this package has parsed. It has all that encoding and decoding need, and lacks
 // what only a reader's schema needs for resolution: the aliases of types and the defaults of enums.
-func Compiled(s schema.Schema) (*avro.Schema, error) {
-	c := s.(*parsed).newCodec()
-	return c.schema, c.err
+func Compiled(of schema.Schema) (compiled *avro.Schema, err error) {
+	s := of.(*parsed)
+	anyName := avro.WithLaxNames(func(string) error { return nil })
+	var known avro.SchemaCache
+	if len(s.references) > 0 {
+		_, err = known.Parse(bundle(s.references), anyName)
+	}
+	if err == nil {
+		compiled, err = known.Parse(s.text, anyName)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("values of this schema can't be encoded: %.1000v", err)
+	}
+	return compiled, nil
 }
 
 // IsBytes reports whether a schema that this package has parsed is the type bytes alone. Confluent's serializers write such a value
@@ -73,72 +85,68 @@ func bundle(texts []string) string {
 	return b.String() + "]}"
 }
 
-// survey sets unions, padding, hasDecimals, hasFloats and byName.
-func (c *codec) survey(n *node, seen map[*node]bool) {
+// survey sets logical, byName and firstObject. field is the nearest one around the type, and may name its logical type.
+func (c *codec) survey(n *node, field *part, seen map[*node]bool) {
 	if n == nil || seen[n] {
 		return
 	}
 	seen[n] = true
-	c.unions, c.padding = c.unions || n.item != nil && n.item.kind == "union", max(c.padding, paddingOf(n.attributes, n))
-	c.hasDecimals = c.hasDecimals || isDecimal(n.attributes, n)
-	c.hasFloats = c.hasFloats || n.kind == "float" || n.kind == "double"
-	c.survey(n.item, seen)
+	l := logicalOf(n.attributes, n)
+	if l.name == "" && field != nil && field.annotated() == n {
+		l = logicalOf(field.attributes, n)
+	}
+	if l = cmp.Or(l, connectTypeOf(n)); l != (logical{}) {
+		c.logical[n] = l
+	}
+	c.survey(n.item, nil, seen)
 	for i, p := range n.parts {
-		c.byName[partName{n, p.name}] = &n.parts[i]
-		for _, alias := range p.aliases {
-			c.byName[partName{n, alias}] = cmp.Or(c.byName[partName{n, alias}], &n.parts[i])
+		if n.kind == "record" {
+			field = &n.parts[i]
 		}
-		if p.attributes["logicalType"] != nil {
-			c.padding = max(c.padding, paddingOf(p.attributes, p.annotated()))
-			c.hasDecimals = c.hasDecimals || isDecimal(p.attributes, p.annotated())
+		c.survey(p.node, field, seen)
+		c.byName[partName{n, p.name}] = i
+	}
+	switch n.kind {
+	case "enum":
+		symbols, _ := stringsOf(n.attributes["symbols"])
+		for i, symbol := range symbols {
+			c.byName[partName{n, symbol}] = i
 		}
-		c.survey(p.node, seen)
+	case "record":
+		for i, f := range n.parts {
+			for _, alias := range f.aliases {
+				c.addName(n, alias, i)
+			}
+		}
+	case "union":
+		c.surveyUnion(n)
 	}
 }
 
-// paddingOf returns the bytes that a decimal has however small its number is.
-func paddingOf(attributes map[string]any, n *node) int {
-	if _, scale, valid := decimalOf(attributes, n); valid {
-		return min(max(n.size, scale/2), 1<<20)
+// surveyUnion adds the other names of branches, unless they are ambiguous: "long.timestamp-millis", and names without their namespace.
+func (c *codec) surveyUnion(n *node) {
+	claims := map[string][]int{}
+	for i, b := range n.parts {
+		if name := c.logical[b.node].name; name != "" {
+			claims[b.node.kind+"."+name] = append(claims[b.node.kind+"."+name], i)
+		}
+		if b.node.isNamed() {
+			claims[shortName(b.name)] = append(claims[shortName(b.name)], i)
+		}
+		if takesObject(b.node) && c.firstObject[n] == nil {
+			c.firstObject[n] = b.node
+		}
 	}
-	return 0
+	for name, branches := range claims {
+		if len(branches) == 1 {
+			c.addName(n, name, branches[0])
+		}
+	}
 }
 
-// Encode implements schema.Codec. Fields that are missing get their defaults, and a union's value may come without its type.
-func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
-	if c.err != nil {
-		return nil, c.err
+// addName gives a part another name, unless that is taken.
+func (c *codec) addName(of *node, name string, position int) {
+	if _, taken := c.byName[partName{of, name}]; !taken {
+		c.byName[partName{of, name}] = position
 	}
-	shape := schema.ShapeOf(text)
-	if shape.Objects*c.defaults.values > maxFilled {
-		return nil, fmt.Errorf("the value may leave out more than %d defaults: split it", maxFilled)
-	}
-	wrapped := shape.Members
-	if c.unions {
-		wrapped = shape.Values
-	}
-	decimals := 4 * (shape.Exponents + shape.Values*c.padding)
-	if err := m.Charge(shape.Decoded() + wrapped*mapBytes + decimals + shape.Objects*c.defaults.bytes); err != nil {
-		return nil, err
-	}
-	var v any
-	if err := c.schema.DecodeJSON(text, &v, avro.TaggedUnions(), avro.RejectUnknownKeys()); err != nil {
-		return nil, err
-	}
-	if c.hasDecimals {
-		if err := checkDecimals(c.root, nil, v); err != nil {
-			return nil, err
-		}
-	}
-	l := losses{text: text, byName: c.byName, members: map[int]int{}}
-	if c.hasDecimals || c.hasFloats {
-		if err := l.check(c.root, v); err != nil {
-			return nil, err
-		}
-	}
-	data, err := c.schema.Encode(v)
-	if err == nil && l.doubt != nil {
-		err = schema.Doubt{Reason: l.doubt}
-	}
-	return data, err
 }

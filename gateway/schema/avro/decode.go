@@ -20,6 +20,7 @@ var errShort = errors.New("the value ends too early")
 // decoding writes a value as JSON while it reads it. Each value takes at least a byte of the JSON, so the limit bounds the time, too:
 // a few bytes can stand for an array of any length.
 type decoding struct {
+	codec *codec
 	data  []byte
 	out   []byte
 	limit int
@@ -30,7 +31,7 @@ type decoding struct {
 
 // Decode implements schema.Codec.
 func (c *codec) Decode(data []byte, limit int, m *schema.Meter) ([]byte, error) {
-	d := decoding{data: data, limit: limit, meter: m, room: min(limit, 2*len(data)+64)}
+	d := decoding{codec: c, data: data, limit: limit, meter: m, room: min(limit, 2*len(data)+64)}
 	if err := m.Charge(growth * d.room); err != nil {
 		return nil, err
 	}
@@ -68,6 +69,14 @@ func (d *decoding) value(n *node, ofField map[string]any, depth int) error {
 	if depth > maxDepth {
 		return fmt.Errorf("the value nests more than %d levels", maxDepth)
 	}
+	if d.codec.readable && d.readable(n, d.codec.logical[n]) {
+		return d.grow()
+	}
+	return d.stored(n, ofField, depth)
+}
+
+// stored writes a value as its underlying type.
+func (d *decoding) stored(n *node, ofField map[string]any, depth int) error {
 	switch n.kind {
 	case "record":
 		return d.record(n, depth)
@@ -129,7 +138,11 @@ func (d *decoding) union(n *node, ofField map[string]any, depth int) error {
 		return nil
 	}
 	d.out = append(d.out, branch.label...)
-	err = d.value(branch.node, ofField, depth+1)
+	if l := d.codec.logical[branch.node]; l.meaning != asStored && !l.takesNumber() && d.codec.isShadowed(n, branch.name) {
+		err = d.stored(branch.node, ofField, depth+1) // Encode could take the readable form for a record or a map
+	} else {
+		err = d.value(branch.node, ofField, depth+1)
+	}
 	d.out = append(d.out, '}')
 	return err
 }
@@ -243,6 +256,15 @@ func (d *decoding) length() (int, error) {
 	return int(n), err
 }
 
+// sized reads a length and that many bytes.
+func (d *decoding) sized() ([]byte, error) {
+	size, err := d.length()
+	if err != nil {
+		return nil, err
+	}
+	return d.take(size)
+}
+
 func (d *decoding) index(count int, what string) (int, error) {
 	i, err := d.long()
 	if err == nil && (i < 0 || i >= int64(count)) {
@@ -253,11 +275,7 @@ func (d *decoding) index(count int, what string) (int, error) {
 
 // text writes a string. Bytes that are not UTF-8 become U+FFFD.
 func (d *decoding) text() error {
-	size, err := d.length()
-	if err != nil {
-		return err
-	}
-	b, err := d.take(size)
+	b, err := d.sized()
 	if err != nil {
 		return err
 	}
@@ -283,7 +301,8 @@ func (d *decoding) bytes(n *node, ofField map[string]any, size int) error {
 		return err
 	}
 	d.out = append(d.out, '"')
-	if (n.attributes["logicalType"] == "decimal" || ofField["logicalType"] == "decimal") && len(b) > 0 && isPlainText(b) {
+	isDecimal := n.attributes["logicalType"] == "decimal" || ofField["logicalType"] == "decimal" || d.codec.logical[n].takesNumber()
+	if isDecimal && len(b) > 0 && isPlainText(b) {
 		d.out, b = hex.AppendEncode(append(d.out, `\u00`...), b[:1]), b[1:]
 	}
 	for _, c := range b {

@@ -1,4 +1,4 @@
-// Package schematest helps the tests of each type of schema to build large schemas and to reach limits.
+// Package schematest helps the tests of each type of schema to build large schemas, to reach limits, and to generate schemas and values.
 package schematest
 
 import (

@@ -80,13 +80,12 @@ func checkValidity(t *testing.T, text string, inJava, oneChange bool) {
 
 func checkCodec(t *testing.T, s schema.Schema, text string) {
 	t.Helper()
-	codec, err := s.Codec()
-	if err == nil {
-		if _, err = codec.Encode([]byte("{}"), new(schema.Meter)); err == nil || !strings.Contains(err.Error(), "can't be encoded") {
-			return
-		}
+	if _, err := s.Codec(); err != nil {
+		t.Errorf("got %v, want a codec: %s", err, text)
 	}
-	t.Errorf("got %v, want a codec: %s", err, text)
+	if _, err := avro.Compiled(s); err != nil {
+		t.Errorf("got %v, want that the Go client can use the schema: %s", err, text)
+	}
 }
 
 func checkCompatibility(t *testing.T, reader, writer, want string) {
