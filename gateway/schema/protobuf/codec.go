@@ -1,8 +1,6 @@
 package protobuf
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/bufbuild/protocompile/linker"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
@@ -26,7 +23,8 @@ const (
 	maxValueDepth = 200
 )
 
-// codec implements schema.Codec. The JSON is Protobuf's own. The bytes of a value begin with the indexes of its message.
+// codec implements schema.Codec. The JSON is Protobuf's own, with the additions of decode.go. The bytes of a value begin with the
+// indexes of its message.
 type codec struct {
 	file     protoreflect.FileDescriptor
 	resolver linker.Resolver // for google.protobuf.Any
@@ -36,6 +34,8 @@ type codec struct {
 	encoded protoreflect.MessageDescriptor
 	path    []byte
 	text    string // of file
+	// readable selects the forms of readable.go, and shows unknown fields.
+	readable bool
 }
 
 // Codec implements schema.Schema.
@@ -71,6 +71,13 @@ func (c *codec) Choose(name string) (schema.Codec, error) {
 	return nil, fmt.Errorf("the schema has no message %q; its first one is %s", name, c.file.Messages().Get(0).FullName())
 }
 
+// Readable implements schema.Readable.
+func (c *codec) Readable() schema.Codec {
+	readable := *c
+	readable.readable = true
+	return &readable
+}
+
 // TypeOf implements schema.Chooser.
 func (c *codec) TypeOf(data []byte) string {
 	kind, _, err := indexes.Read(c.file, data, "", new(schema.Meter))
@@ -102,34 +109,19 @@ func (c *codec) Decode(data []byte, limit int, meter *schema.Meter) (_ []byte, e
 	if err != nil {
 		return nil, err
 	}
-	m := dynamicpb.NewMessage(kind)
-	if err := c.unmarshal(data, m, meter); err != nil {
-		return nil, err
-	}
-	e := estimate{codec: c, meter: meter, left: limit}
-	if !e.message(m, 0) {
-		return nil, cmp.Or(e.err, schema.ErrTooLarge)
-	}
-	if err := meter.Charge(jsonBytes * (limit - e.left)); err != nil {
-		return nil, err
-	}
-	text, err := protojson.MarshalOptions{Resolver: c.resolver, EmitDefaultValues: true, AllowPartial: true}.Marshal(m)
+	m, err := c.unmarshal(data, kind, meter)
 	if err != nil {
 		return nil, err
 	}
-	var to bytes.Buffer
-	err = json.Compact(&to, text) // the library adds spaces at random
-	if to.Len() > limit {
-		return nil, schema.ErrTooLarge
+	if formOf(kind) == jsonForm && !c.isJSON(m) {
+		return nil, fmt.Errorf("the %s has a value that JSON can't express, such as NaN", kind.FullName())
 	}
-	return to.Bytes(), err
-}
-
-func (c *codec) unmarshal(data []byte, m proto.Message, meter *schema.Meter) error {
-	if err := meter.Charge(c.wireCost(data, m.ProtoReflect().Descriptor(), 0)); err != nil {
-		return err
+	d := decoding{codec: c, limit: limit, meter: meter}
+	d.message(m)
+	if d.err != nil {
+		return nil, d.err
 	}
-	return proto.UnmarshalOptions{Resolver: c.resolver, RecursionLimit: maxValueDepth, AllowPartial: true}.Unmarshal(data, m)
+	return d.out, nil
 }
 
 // Encode implements schema.Codec. The value is of the first message in the file, unless another was chosen.
@@ -142,8 +134,14 @@ func (c *codec) Encode(text []byte, meter *schema.Meter) (_ []byte, err error) {
 		return nil, err
 	}
 	m := dynamicpb.NewMessage(c.encoded)
-	if err := (protojson.UnmarshalOptions{Resolver: c.resolver, RecursionLimit: maxValueDepth}).Unmarshal(text, m); err != nil {
-		return nil, err
+	if err := c.readWithLibrary(text, m); err != nil {
+		if !json.Valid(text) {
+			return nil, err
+		}
+		m = dynamicpb.NewMessage(c.encoded)
+		if err := c.readAllForms(text, m, meter); err != nil {
+			return nil, err
+		}
 	}
 	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(slices.Clip(c.path), m)
 }

@@ -112,8 +112,7 @@ func TestValuesThatExplodeAreRefusedAtOnce(t *testing.T) {
 	}
 }
 
-// The library decodes an Any again for its JSON, with a higher limit for the depth.
-func TestAnyThatIsTooDeepToEstimateIsNotWritten(t *testing.T) {
+func TestAnyThatIsTooDeepIsWrittenAsBytes(t *testing.T) {
 	c := codecOf(t, `syntax = "proto3"; import "google/protobuf/any.proto"; message M { M m = 1; google.protobuf.Any any = 2; }`)
 	field := func(number protowire.Number, value []byte) []byte {
 		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), value)
@@ -123,8 +122,8 @@ func TestAnyThatIsTooDeepToEstimateIsNotWritten(t *testing.T) {
 		inner = field(1, inner)
 	}
 	data := append([]byte{0}, field(2, append(field(1, []byte("x/M")), field(2, inner)...))...)
-	if got, err := c.Decode(data, 1<<20, new(schema.Meter)); err == nil {
-		t.Errorf("got %d bytes of JSON, want an error", len(got))
+	if got, err := c.Decode(data, 1<<20, new(schema.Meter)); !strings.HasPrefix(string(got), `{"any":{"typeUrl":"x/M","value":"`) {
+		t.Errorf("got %.100s, %v; want the type and the bytes", got, err)
 	}
 }
 

@@ -14,6 +14,41 @@ var specialJSON = map[string]bool{
 	"google/protobuf/wrappers.proto": true,
 }
 
+const (
+	valueName = "google.protobuf.Value"
+	nullName  = "google.protobuf.NullValue"
+	emptyName = "google.protobuf.Empty"
+)
+
+// form is how Protobuf's JSON writes a type of message.
+type form int
+
+const (
+	ordinaryForm form = iota
+	anyForm
+	// textForm is a string, wrapperForm the message's only field, and jsonForm any JSON.
+	textForm
+	wrapperForm
+	jsonForm
+)
+
+func formOf(m protoreflect.MessageDescriptor) form {
+	if m.FullName().Parent() != "google.protobuf" {
+		return ordinaryForm
+	}
+	switch m.Name() {
+	case "Any":
+		return anyForm
+	case "Timestamp", "Duration", "FieldMask":
+		return textForm
+	case "BoolValue", "Int32Value", "Int64Value", "UInt32Value", "UInt64Value", "FloatValue", "DoubleValue", "StringValue", "BytesValue":
+		return wrapperForm
+	case "Struct", "Value", "ListValue":
+		return jsonForm
+	}
+	return ordinaryForm
+}
+
 // checkWellKnown rejects messages that have the name of such a type and other fields. The library goes by the name alone: it panics at
 // most of them, and a wrapper that contains itself overflows the stack, which ends the process.
 func checkWellKnown(messages protoreflect.MessageDescriptors) error {
