@@ -1,0 +1,77 @@
+package schemajson
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schematest"
+	"github.com/troupe/troupe/test/long"
+)
+
+func codecOf(t *testing.T, kind schema.Type, text string) *Codec {
+	t.Helper()
+	parsed, err := languages[kind].ParseStored(text, nil, new(schema.Meter))
+	if err != nil {
+		t.Fatalf("parsing %s: %v", text, err)
+	}
+	stored := new(schemaclient.Stored)
+	stored.ID, stored.Type = 1, kind
+	c, err := New(stored, parsed)
+	if err != nil {
+		t.Fatalf("the codec of %s: %v", text, err)
+	}
+	return c
+}
+
+// Equal bytes mean both an equal record and an encoder that does not vary, as keys need.
+func TestDecodedValuesEncodeToTheSameBytes(t *testing.T) {
+	for seed := range uint64(long.Size(100, 400)) {
+		r, readable := rand.New(rand.NewPCG(seed, 0)), seed%2 == 0
+		for _, c := range []struct {
+			kind schema.Type
+			schematest.Generated
+		}{
+			{schema.Avro, schematest.Avro(r)}, {schema.Avro, schematest.Avro(r)}, {schema.Avro, schematest.Avro(r)},
+			{schema.JSON, schematest.JSONSchema(r)},
+			{schema.Protobuf, schematest.Protobuf(r, readable)}, // the standard rendering leaves out unknown fields
+		} {
+			codec := codecOf(t, c.kind, c.Text)
+			for range 10 {
+				data := append(schemaid.Prefix(1), c.Value()...)
+				text, err := codec.rendering(readable).Decode(schemaid.Part{Data: data}, WithLength, maxJSON, new(schema.Meter))
+				if err != nil {
+					t.Fatalf("seed %d: decoding %x of %s: %v", seed, data, c.Text, err)
+				}
+				for _, encoder := range []*Codec{codec.rendering(readable), codec.Readable()} {
+					if got, err := encoder.Encode(text, WithLength, new(schema.Meter)); err != nil || !bytes.Equal(got, data) {
+						t.Fatalf("seed %d: encoding %s of %s:\ngot  %x, %v\nwant %x", seed, text, c.Text, got, err, data)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestMessageIsNamedAndCanBeChosen(t *testing.T) {
+	c := codecOf(t, schema.Protobuf, `syntax = "proto3"; package shop; message Placed {} message Cancelled { message Why {} }`)
+	names := map[string]string{"": "shop.Placed", "Cancelled": "shop.Cancelled", "shop.Cancelled.Why": "shop.Cancelled.Why"}
+	for given, want := range names {
+		chosen, err := c.Choose(given)
+		if err != nil {
+			t.Fatal(err)
+		}
+		data, err := chosen.Readable().Encode([]byte("{}"), Raw, new(schema.Meter))
+		for _, p := range []schemaid.Part{{Data: data}, {Header: data, Data: []byte{}}} {
+			if got := c.Message(p); got != want || err != nil {
+				t.Errorf("choosing %q: got %q, %v; want %q", given, got, err, want)
+			}
+		}
+	}
+	if got := codecOf(t, schema.Avro, `"int"`).Message(schemaid.Part{Data: append(schemaid.Prefix(1), 0)}); got != "" {
+		t.Errorf("got the message %q for Avro, want none", got)
+	}
+}
