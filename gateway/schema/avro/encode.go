@@ -176,7 +176,7 @@ func (e *encoding) entries(n *node, v schema.Tree) error {
 		e.long(len(last))
 	}
 	for member := range v.Parts() {
-		if &last[member.Name()][0] != &member[0] {
+		if &last[member.Name()][0] != &member[0] { // the key comes again
 			continue
 		}
 		e.steps += len(member.Name()) / 16

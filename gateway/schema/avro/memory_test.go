@@ -98,6 +98,11 @@ func TestWhatExpandsIsChargedFirst(t *testing.T) {
 		"a long default in a value": encode(`{"type":"array","items":`+long+`}`, "["+repeat(200, "{}", ",")+"]"),
 		"long decimals": encode(`{"type":"array","items":{"type":"bytes","logicalType":"decimal","precision":50000}}`,
 			"["+repeat(2000, "1e4000", ",")+"]"),
+		"a number for a huge fixed": encode(`{"type":"fixed","name":"F","size":200000000,"logicalType":"decimal","precision":1}`, "1"),
+		"decimals with many zeros": func(m *schema.Meter) (any, error) {
+			c := codecOf(t, `{"type":"array","items":{"type":"bytes","logicalType":"decimal","precision":1000,"scale":1000}}`)
+			return c.(schema.Readable).Readable().Decode([]byte("\xa0\x9c\x01"+strings.Repeat("\x00", 10_001)), 64<<20, m)
+		},
 		"a billion nulls": func(m *schema.Meter) (any, error) {
 			return codecOf(t, `{"type":"array","items":"null"}`).Decode([]byte("\x80\xa8\xd6\xb9\x07\x00"), 8<<20, m)
 		},

@@ -65,6 +65,14 @@ func TestWhatExpandsIsChargedFirst(t *testing.T) {
 		"empty messages": func(m *schema.Meter) (any, error) {
 			return list.Decode([]byte("\x00"+strings.Repeat("\n\x00", 50_000)), 8<<20, m)
 		},
+		"numbers that stand for messages": func(m *schema.Meter) (any, error) {
+			c := withField(t, "repeated confluent.type.Decimal").(schema.Readable).Readable()
+			return c.Encode([]byte(`{"v":[`+repeat(20_000, "0", ",")+`]}`), m)
+		},
+		"decimals with many zeros": func(m *schema.Meter) (any, error) {
+			c := withField(t, "repeated confluent.type.Decimal").(schema.Readable).Readable()
+			return c.Decode([]byte("\x00"+strings.Repeat("\n\x08\n\x01\x01\x10\x01\x18\xe8\x07", 2000)), 8<<20, m)
+		},
 		"JSON values": func(m *schema.Meter) (any, error) {
 			return list.Encode([]byte(`{"any":[`+repeat(20_000, "0", ",")+`]}`), m)
 		},
