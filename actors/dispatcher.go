@@ -39,8 +39,8 @@ type goroutines struct {
 	waiting, starting *stepQueue
 	turns             atomic.Uint64 // taken by steps that had to wait
 	starts            stepGate
-	// bulk admits the steps for bulk work, and light those for other work of clients while too many steps wait.
-	bulk, light stepGate
+	// bulk and large admit the steps for work of these weights, and light those for other work of clients while too many steps wait.
+	bulk, large, light stepGate
 	stepLimit
 }
 
@@ -53,10 +53,11 @@ func newGoroutines(together int) *goroutines {
 	g := &goroutines{steps: make(chan func()), idle: make(chan struct{}, 32), waiting: newStepQueue(), starting: newStepQueue()}
 	start := func(step func()) { g.schedule(step, g.starting) }
 	g.starts = stepGate{together: startsTogether, stalled: startsStalled, clock: clock.System(), schedule: start}
-	for _, gate := range []*stepGate{&g.bulk, &g.light} {
+	for _, gate := range []*stepGate{&g.bulk, &g.large, &g.light} {
 		*gate = stepGate{together: deferredTogether(), stalled: deferredStalled, clock: clock.System(), schedule: g.Schedule,
 			follow: g.waiting.add}
 	}
+	g.large.together = largeTogether()
 	g.init(together)
 	return g
 }

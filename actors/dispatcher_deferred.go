@@ -21,6 +21,10 @@ const (
 // deferredTogether returns how many deferred steps pass a gate at the same time. It is called before the node adds processors for syncs.
 func deferredTogether() int { return max(2, runtime.GOMAXPROCS(0)) }
 
+// largeTogether is deferredTogether for large work. Its responses free the memory of many producers at once, whose next requests then
+// come in a burst. The disk is their limit, so they lose nothing by leaving a processor to others. Bulk work would lose a fifth.
+func largeTogether() int { return max(1, runtime.GOMAXPROCS(0)-1) }
+
 // Overloaded reports whether the work of clients, or the starts of actors, queue for the processors. A step may then take long although
 // nothing hangs.
 func (s *System) Overloaded() bool {
@@ -41,6 +45,8 @@ func (m *mailbox) gateFor(message msg.Message) *stepGate {
 	case weight == msg.FollowUp:
 	case weight == msg.Bulk:
 		m.gate = &g.bulk
+	case weight == msg.Large:
+		m.gate = &g.large
 	case weight == msg.Light && g.waiting.len() >= congestedSteps:
 		m.gate = &g.light
 	default:

@@ -38,6 +38,7 @@ func newGatedSystem(t *testing.T) *gatedSystem {
 	g := newGoroutines(4)
 	hold := func(step func()) { s.turns = append(s.turns, step) }
 	g.bulk = stepGate{together: 2, stalled: deferredStalled, clock: s.virtual, schedule: hold}
+	g.large = stepGate{together: 1, stalled: deferredStalled, clock: s.virtual, schedule: hold}
 	s.System = NewSystem(Options{Dispatcher: g})
 	return s
 }
@@ -160,5 +161,22 @@ func TestBulkWorkThatHangsIsNoOverloadAndBlocksNoOther(t *testing.T) {
 	}
 	if got, want := len(s.handled), 50-hanging; got != want {
 		t.Errorf("got %d messages handled while %d steps hang, want all the other %d", got, hanging, want)
+	}
+}
+
+func TestLargeWorkTakesTurnsAndIsNoOverload(t *testing.T) {
+	s := newGatedSystem(t)
+	for i := range 20 {
+		s.post(s.spawn(fmt.Sprint("heavy-", i), true), msg.Large, "append")
+	}
+	for range backlogChecks + 2 {
+		if len(s.turns) != 1 || s.Overloaded() {
+			t.Fatalf("got %d actors woken, and overloaded: %t; want 1 and false", len(s.turns), s.Overloaded())
+		}
+		s.post(s.spawn(fmt.Sprint("light-", s.virtual.Passed()), true), msg.Light, "light append")
+		s.want("beside large work", "light append")
+		s.runTurn()
+		s.want("in its turn", "append")
+		s.virtual.Advance(deferredStalled)
 	}
 }

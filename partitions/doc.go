@@ -68,7 +68,8 @@
 // Overload should slow only producers. The appends of a request with many partitions are bulk work (msg.Weighted), and so are the
 // syncs, entries and acknowledgements that follow from them, also on the followers (messages.go). Bulk work wakes only a few actors at a
 // time, while heartbeats, votes and light clients pass. On such a node a slow step counts as stuck only after 4 s (sweep.go), and a
-// wait for a descriptor never does (fortify.go).
+// wait for a descriptor never does (fortify.go). The appends of a large request with few partitions take turns in the same way, but only
+// on the leader, and they delay no verdict.
 //
 // # Distant nodes
 //

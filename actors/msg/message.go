@@ -40,7 +40,9 @@ const (
 	Light
 	// Bulk is a heavy client's work. Only a few actors at a time are woken for that, and it gathers in the mailboxes of the others.
 	Bulk
-	// FollowUp continues the actor's last Critical, Light or Bulk work, and is treated as that was.
+	// Large is like Bulk, for work that copies many bytes to few actors. It leaves a processor to others, and is no sign of overload.
+	Large
+	// FollowUp continues the actor's last Critical, Light, Bulk or Large work, and is treated as that was.
 	FollowUp
 )
 

@@ -35,6 +35,8 @@ type Append struct {
 	FollowsRejected bool
 	// Bulk is set if the sender posts appends to many partitions at once. They then wait for the work of others (Weighted).
 	Bulk bool
+	// Large is set if the sender posts many bytes at once, which has a similar effect.
+	Large bool
 	// Transaction is set if a producer writes transactional batches: the partition registers itself with the producer's
 	// transaction before it appends the first one. A coordinator that has registered its batches leaves it nil.
 	Transaction *AppendTransaction
@@ -65,6 +67,9 @@ type Append struct {
 func (a *Append) Weight() Weight {
 	if a.Bulk {
 		return Bulk
+	}
+	if a.Large {
+		return Large
 	}
 	return Light
 }

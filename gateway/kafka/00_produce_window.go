@@ -88,7 +88,7 @@ func (p *produceRequest) post() {
 		p.frame.Retain() // until Appended; under the lock, as the response to a timeout releases the frame for reuse
 		p.mu.Unlock()
 		yieldInBulk(a.Slot)
-		a.Bulk = len(p.appends) >= bulkPartitions
+		a.Bulk, a.Large = len(p.appends) >= bulkPartitions, len(p.frame.Bytes()) >= largeRequestBytes
 		p.countProduced(a)
 		if again := produce.Post(&p.reposter, a.target, &a.Append); again > 0 {
 			p.repostAfter(again)

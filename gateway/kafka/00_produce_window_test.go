@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -175,4 +176,19 @@ func TestClosedConnectionReleasesARequestThatWaitsForItsWindow(t *testing.T) {
 	_ = w.server.Shutdown(ended) // it reports the ended context
 	w.answer(0, len(w.parts))
 	waitFor(t, "the budget to be returned", func() bool { return w.server.requestBudget.InUse() == 0 })
+}
+
+func TestOnlyALargeRequestTakesTurns(t *testing.T) {
+	for size, want := range map[int]msg.Weight{largeRequestBytes / 2: msg.Light, largeRequestBytes: msg.Large} {
+		env := newTestEnv(t)
+		p := env.createTopic("topic", 1)[0]
+		p.holdAppends = true
+		_, addr := env.startServer()
+		dial(t, addr).send(newProduceRequest(9, "topic", 0, -1, newBatch(strings.Repeat("a", size))))
+		waitFor(t, "the append", func() bool { return p.heldAppend() != nil })
+		if got := p.heldAppend().Weight(); got != want {
+			t.Errorf("a request of %d bytes: got the weight %d, want %d", size, got, want)
+		}
+		p.answerHeld()
+	}
 }

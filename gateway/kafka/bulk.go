@@ -5,6 +5,8 @@ import "runtime"
 const (
 	// bulkPartitions is the number of partitions from which on a request is bulk work.
 	bulkPartitions = 32
+	// largeRequestBytes is the size from which on a Produce request with fewer partitions is large work.
+	largeRequestBytes = 128 << 10
 	// partitionsPerTurn takes less than a tenth of a millisecond.
 	partitionsPerTurn = 64
 )
