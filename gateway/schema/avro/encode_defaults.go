@@ -93,12 +93,12 @@ func (c *codec) appendScalarDefault(to []byte, n *node, value any) []byte {
 	case "boolean":
 		return appendBoolean(to, value == true)
 	case "int", "long":
-		if whole, ok := parseInteger([]byte(number)); ok {
+		if whole, err := parseInteger(n, []byte(number)); err == nil {
 			return binary.AppendVarint(to, whole)
 		}
 		return nil
 	case "float", "double":
-		f, _ := strconv.ParseFloat(text+string(number), floatBits(n)) // beyond the range, it is infinite, as in Java
+		f, _ := strconv.ParseFloat(text+string(number), bitsOf(n)) // beyond the range, it is infinite, as in Java
 		return appendFloat(to, n, f)
 	case "string":
 		return appendSized(to, text)

@@ -35,9 +35,9 @@ func (e *encoding) scalar(n *node, v schema.Tree) error {
 	case "boolean":
 		e.out = appendBoolean(e.out, v.Text()[0] == 't')
 	case "int", "long":
-		number, ok := parseInteger(v.Text())
-		if !ok || n.kind == "int" && number != int64(int32(number)) {
-			return mismatch(n, v)
+		number, err := parseInteger(n, v.Text())
+		if err != nil {
+			return err
 		}
 		e.out = binary.AppendVarint(e.out, number)
 	case "float", "double":
@@ -66,18 +66,27 @@ func appendBoolean(to []byte, b bool) []byte {
 	return append(to, 0)
 }
 
-// parseInteger reads a whole number, which may be written as 1.0 or 1e3.
-func parseInteger(number []byte) (int64, bool) {
-	if !bytes.ContainsAny(number, ".eE") {
-		n, err := strconv.ParseInt(string(number), 10, 64)
-		return n, err == nil
+// parseInteger reads an int or a long, which may be written as 1.0 or 1e3.
+func parseInteger(n *node, number []byte) (int64, error) {
+	text := string(number)
+	if bytes.ContainsAny(number, ".eE") {
+		d, err := schema.ParseDecimal(number)
+		if err != nil {
+			return 0, err
+		}
+		d, isWhole := d.Rescale(0)
+		if !isWhole {
+			return 0, fmt.Errorf("value %.40s is not a whole number", number)
+		}
+		if d.Unscaled.IsInt64() {
+			text = d.Unscaled.String()
+		}
 	}
-	d, err := schema.ParseDecimal(number)
+	whole, err := strconv.ParseInt(text, 10, bitsOf(n))
 	if err != nil {
-		return 0, false
+		return 0, fmt.Errorf("value %.40s overflows int%d", number, bitsOf(n))
 	}
-	d, isWhole := d.Rescale(0)
-	return d.Unscaled.Int64(), isWhole && d.Unscaled.IsInt64()
+	return whole, nil
 }
 
 var namedFloats = map[string]float64{
@@ -94,7 +103,7 @@ func (e *encoding) float(n *node, v schema.Tree) error {
 		e.out = appendFloat(e.out, n, f)
 		return nil
 	}
-	f, err := strconv.ParseFloat(string(v.Text()), floatBits(n))
+	f, err := strconv.ParseFloat(string(v.Text()), bitsOf(n))
 	if err != nil {
 		return loss{fmt.Errorf("%s is out of range for a %s", v.Shown(), n.kind)}
 	}
@@ -102,8 +111,9 @@ func (e *encoding) float(n *node, v schema.Tree) error {
 	return nil
 }
 
-func floatBits(n *node) int {
-	if n.kind == "float" {
+// bitsOf returns the size of a type of numbers.
+func bitsOf(n *node) int {
+	if n.kind == "int" || n.kind == "float" {
 		return 32
 	}
 	return 64

@@ -49,7 +49,7 @@ func enumValue(of protoreflect.EnumDescriptor, v schema.Tree) (protoreflect.Valu
 func scalar(kind protoreflect.Kind, v schema.Tree) (protoreflect.Value, error) {
 	wrapper := wrapperOf(kind)
 	if protojson.Unmarshal(v.Text(), wrapper) != nil {
-		return protoreflect.Value{}, fmt.Errorf("got %s, want a value of the type %s", v.Shown(), kind)
+		return protoreflect.Value{}, fmt.Errorf("invalid value for %s: got %s", kind, v.Shown())
 	}
 	return get(wrapper.ProtoReflect(), 1), nil
 }
