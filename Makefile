@@ -28,7 +28,7 @@ RACED_SUITES = ./test/clients/mixed ./test/clients/publishing ./test/clients/res
 # The race detector has nothing to find in packages whose tests run on one goroutine.
 NO_GOROUTINES = ./actors/network/bus/presence ./actors/pattern ./actors/point ./cmd/releasetest ./coordinator/bootstrap \
 	./coordinator/planner ./coordinator/controller ./coordinator/group ./coordinator/metadata% ./coordinator/statelog ./coordinator/txn ./gateway/client/order \
-	./gateway/client/outbox ./gateway/schema/avro ./gateway/schema/jsonschema ./gateway/schema/protobuf \
+	./gateway/client/outbox ./gateway/schema/avro ./gateway/schema/jsonschema ./gateway/schema/protobuf ./gateway/schema/schemajson \
 	./gateway/nats ./gateway/broker/member ./gateway/nats/payload ./gateway/nats/protocol ./gateway/broker/model \
 	./gateway/mirror/backup ./partitions/compaction ./partitions/replica ./test/fuzzing ./wal/invariants ./wal/record \
 	./actors/network/detour ./actors/network/endpoint ./cmd/node/datadir ./cmd/troupe/clientconfig ./cmd/troupe/input ./cmd/troupe/offsetsfile \
