@@ -46,7 +46,11 @@ func steadyProducer(t *testing.T, s *Store, appends int, each func()) {
 	for range appends {
 		each()
 		appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, value))
-		l.Sync(nil, func(error) {})
+		syncChecked(l, backlogBatch, func(err error) {
+			if err != nil {
+				t.Error(err)
+			}
+		})
 		time.Sleep(2 * time.Millisecond)
 	}
 	syncLog(t, l, nil)

@@ -18,7 +18,7 @@ import (
 	"github.com/troupe/troupe/test/scratch"
 )
 
-// queuedDisk is a network volume in the time of a synctest bubble: one queue, a throughput and a latency. It makes nothing durable.
+// queuedDisk is a network volume in the time of a synctest bubble: one queue, a throughput and a latency. It only records what would be durable.
 type queuedDisk struct {
 	noBallastDisk
 	perMiB, latency time.Duration
@@ -27,12 +27,14 @@ type queuedDisk struct {
 	mu            sync.Mutex
 	busyUntil     time.Time
 	clean         map[string]int64 // bytes of each file that were written back
+	synced        map[string]int64 // bytes that each file had when its last completed sync began
 	writeBacks    int
 	failWriteBack error
 }
 
 func newQueuedDisk(mibPerSecond int, latency time.Duration) *queuedDisk {
-	return &queuedDisk{perMiB: time.Second / time.Duration(mibPerSecond), latency: latency, clean: map[string]int64{}}
+	return &queuedDisk{perMiB: time.Second / time.Duration(mibPerSecond), latency: latency, clean: map[string]int64{},
+		synced: map[string]int64{}}
 }
 
 func (d *queuedDisk) transfer(n int64) {
@@ -70,7 +72,34 @@ func (d *queuedDisk) Sync(f *os.File) error {
 		d.transfer(dirty)
 	}
 	d.transfer(commitBlock) // the file system's journal
+	d.mu.Lock()
+	d.synced[f.Name()] = max(d.synced[f.Name()], info.Size())
+	d.mu.Unlock()
 	return nil
+}
+
+// checkDurable fails if a power cut now could lose bytes before end. A write-back makes nothing durable: the file's size is not stored.
+func (d *queuedDisk) checkDurable(dir string, end position) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	path := segmentPath(dir, end.file)
+	if d.synced[path] < end.pos {
+		return fmt.Errorf("got a response with %d bytes of %s synced, want %d", d.synced[path], path, end.pos)
+	}
+	return nil
+}
+
+// syncChecked is Log.Sync after an append of that size. On a queuedDisk, a response before the sync of the file is an error, unless
+// the append is small enough for the commit log.
+func syncChecked(l *Log, size int, done func(error)) {
+	d, isQueued := l.store.opts.Disk.(*queuedDisk)
+	end := l.position()
+	l.Sync(nil, func(err error) {
+		if err == nil && isQueued && size > maxCommittedAppend {
+			err = d.checkDurable(l.dir, end)
+		}
+		done(err)
+	})
 }
 
 func (d *queuedDisk) SyncAll(*os.File) error { return ErrNoSyncAll }
@@ -115,7 +144,7 @@ func produce(l *Log, size int) (time.Duration, error) {
 	if err := l.Append(l.LastIndex()+1, []Frame{recordsFrame(1, l.NextOffset(), 1, 1, make([]byte, size))}); err != nil {
 		return 0, err
 	}
-	l.Sync(nil, func(err error) { done <- err })
+	syncChecked(l, size, func(err error) { done <- err })
 	err := <-done
 	return time.Since(began), err
 }
