@@ -15,25 +15,24 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/volume"
 )
 
-// thinVolume is an ext4 file system that can refuse to write blocks that were never written before, like a thin volume
+// thinVolume is a file system that can refuse to write blocks that were never written before, like a thin volume
 // whose pool is full. It is a sparse file on a small tmpfs, which is then filled.
 type thinVolume struct {
 	t                 *testing.T
 	pool, image, data string
 }
 
-func newThinVolume(t *testing.T) *thinVolume {
+func newThinVolume(t *testing.T, fs volume.FileSystem) *thinVolume {
 	t.Helper()
-	long.Test(t)
 	v := &thinVolume{t: t, pool: t.TempDir(), data: t.TempDir()}
 	v.image = filepath.Join(v.pool, "image")
-	v.need("mount", "-t", "tmpfs", "-o", "size=96m", "none", v.pool)
+	v.need("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", fs.Bytes+32<<20), "none", v.pool)
 	t.Cleanup(func() { v.unmount(v.pool) })
-	v.need("truncate", "-s", "64M", v.image)
-	v.need("mkfs.ext4", "-q", "-F", "-E", "lazy_itable_init=0,lazy_journal_init=0,nodiscard", v.image)
-	v.provision()
+	fs.Format(t, v.image)
+	v.provision(fs.Bytes)
 	v.need("mount", "-o", "loop", v.image, v.data)
 	t.Cleanup(func() { v.unmount(v.data) })
 	v.need("fstrim", v.data)
@@ -71,14 +70,14 @@ func (v *thinVolume) need(command ...string) {
 }
 
 // provision writes every block of the image, so that only blocks that are trimmed later can be refused.
-func (v *thinVolume) provision() {
+func (v *thinVolume) provision(size int64) {
 	v.t.Helper()
 	f, err := os.OpenFile(v.image, os.O_RDWR, 0)
 	if err != nil {
 		v.t.Fatal(err)
 	}
 	defer f.Close()
-	if _, err := io.Copy(io.NewOffsetWriter(f, 0), io.NewSectionReader(f, 0, 64<<20)); err != nil {
+	if _, err := io.Copy(io.NewOffsetWriter(f, 0), io.NewSectionReader(f, 0, size)); err != nil {
 		v.t.Fatal(err)
 	}
 }
@@ -127,81 +126,91 @@ func failingStore(t *testing.T, dir string) (s *Store, failed chan error) {
 
 func TestRecordsSyncedAfterFailedSyncSurviveCacheLoss(t *testing.T) {
 	long.Test(t)
-	t.Run("the page cache can be dropped", func(t *testing.T) { failedSync(t, func(string) func() { return func() {} }) })
-	t.Run("another process has the file mapped", func(t *testing.T) { failedSync(t, func(path string) func() { return mapAll(t, path) }) })
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		t.Run("the page cache can be dropped", func(t *testing.T) {
+			failedSync(t, fs, func(string) func() { return func() {} })
+		})
+		t.Run("another process has the file mapped", func(t *testing.T) {
+			failedSync(t, fs, func(path string) func() { return mapAll(t, path) })
+		})
+	})
 }
 
 // With write.caching, records are acknowledged before they are synced, so a failed sync loses acknowledged ones.
 func TestFailedSyncMarksCachedLogAsIncomplete(t *testing.T) {
 	long.Test(t)
-	v := newThinVolume(t)
-	dir := filepath.Join(v.data, "data")
-	s, failed := failingStore(t, dir)
-	l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 16))
-	l.SetOwner(Owner{Replica: 1, Cached: true})
-	appendTo(t, l, w.add(rng, 50_000))
-	syncLog(t, l, &HardState{Term: 1})
-	v.refuse()
-	for range 40 {
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		v := newThinVolume(t, fs)
+		dir := filepath.Join(v.data, "data")
+		s, failed := failingStore(t, dir)
+		l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 16))
+		l.SetOwner(Owner{Replica: 1, Cached: true})
 		appendTo(t, l, w.add(rng, 50_000))
-	}
-	l.SyncLater(nil)
-	<-failed
-	s.Close()
-	v.accept()
+		syncLog(t, l, &HardState{Term: 1})
+		v.refuse()
+		for range 40 {
+			appendTo(t, l, w.add(rng, 50_000))
+		}
+		l.SyncLater(nil)
+		<-failed
+		s.Close()
+		v.accept()
 
-	s, _ = failingStore(t, dir)
-	l = openLog(t, s, "a-0")
-	lost := l.LastIndex() < w.last() // unless the kernel made the store copy the file from the page cache
-	if got, want := l.Owner(), (Owner{Replica: 1, Cached: true, Forgot: lost}); got != want {
-		t.Errorf("owner after the start with %d of %d entries: got %+v, want %+v", l.LastIndex(), w.last(), got, want)
-	}
-	if damage := l.Damage(); len(damage) > 0 {
-		t.Errorf("damage after the start: %v", damage)
-	}
+		s, _ = failingStore(t, dir)
+		l = openLog(t, s, "a-0")
+		lost := l.LastIndex() < w.last() // unless the kernel made the store copy the file from the page cache
+		if got, want := l.Owner(), (Owner{Replica: 1, Cached: true, Forgot: lost}); got != want {
+			t.Errorf("owner after the start with %d of %d entries: got %+v, want %+v", l.LastIndex(), w.last(), got, want)
+		}
+		if damage := l.Damage(); len(damage) > 0 {
+			t.Errorf("damage after the start: %v", damage)
+		}
+	})
 }
 
 // The blocks of the commit log were written before, so it acknowledges appends for which the volume has no room in their segment.
 func TestCommittedRecordsSurviveFailedCheckpoint(t *testing.T) {
 	long.Test(t)
-	for name, limit := range map[string]int64{"the commit log has its size": 1 << 20, "it can't grow": 16 << 20} {
-		t.Run(name, func(t *testing.T) {
-			v := newThinVolume(t)
-			dir := filepath.Join(v.data, "data")
-			s, d := openDrivenStore(t, dir, limit)
-			l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 18))
-			for s.Stats().CommitLogSize < 1<<20 {
-				if err := writeDriven(t, d, l, w.add(rng, 20_000)); err != nil {
-					t.Fatal(err)
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		for name, limit := range map[string]int64{"the commit log has its size": 1 << 20, "it can't grow": 16 << 20} {
+			t.Run(name, func(t *testing.T) {
+				v := newThinVolume(t, fs)
+				dir := filepath.Join(v.data, "data")
+				s, d := openDrivenStore(t, dir, limit)
+				l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 18))
+				for s.Stats().CommitLogSize < 1<<20 {
+					if err := writeDriven(t, d, l, w.add(rng, 20_000)); err != nil {
+						t.Fatal(err)
+					}
 				}
-			}
-			for range checkpointTicks + 2 {
-				d.run(tickEvent)
-				d.drain(syncEvent, pauseEvent)
-			}
-			v.refuse()
-			synced, acked := w.last(), w.last()
-			for acked < 1000 && writeDriven(t, d, l, w.add(rng, 20_000)) == nil {
-				acked++
-			}
-			if err := s.Close(); err == nil || acked == synced {
-				t.Fatalf("got %d acknowledged entries on the full volume, and the stop %v; want some, and an error", acked-synced, err)
-			}
-			v.accept()
+				for range checkpointTicks + 2 {
+					d.run(tickEvent)
+					d.drain(syncEvent, pauseEvent)
+				}
+				v.refuse()
+				synced, acked := w.last(), w.last()
+				for acked < 1000 && writeDriven(t, d, l, w.add(rng, 20_000)) == nil {
+					acked++
+				}
+				if err := s.Close(); err == nil || acked == synced {
+					t.Fatalf("got %d acknowledged entries on the full volume, and the stop %v; want some, and an error", acked-synced, err)
+				}
+				v.accept()
 
-			for range 2 {
-				s, _ = failingStore(t, dir)
-				if l = openLog(t, s, "a-0"); l.LastIndex() < acked || len(l.Damage()) > 0 {
-					t.Fatalf("got %d entries and the damage %v, want at least %d and none", l.LastIndex(), l.Damage(), acked)
+				for range 2 {
+					s, _ = failingStore(t, dir)
+					if l = openLog(t, s, "a-0"); l.LastIndex() < acked || len(l.Damage()) > 0 {
+						t.Fatalf("got %d entries and the damage %v, want at least %d and none", l.LastIndex(), l.Damage(), acked)
+					}
+					w.firstFrames(l.LastIndex()).checkLog(t, l)
+					if err := s.Close(); err != nil {
+						t.Fatal(err)
+					}
+					v.dropCaches()
 				}
-				w.firstFrames(l.LastIndex()).checkLog(t, l)
-				if err := s.Close(); err != nil {
-					t.Fatal(err)
-				}
-				v.dropCaches()
-			}
-		})
-	}
+			})
+		}
+	})
 }
 
 // mapAll keeps a file's pages in the page cache until release is called.
@@ -230,8 +239,8 @@ func mapAll(t *testing.T, path string) (release func()) {
 
 // failedSync causes a failed sync, starts the store again, appends, and drops the page cache. hold is called with the
 // segment before the first start.
-func failedSync(t *testing.T, hold func(path string) (release func())) {
-	v := newThinVolume(t)
+func failedSync(t *testing.T, fs volume.FileSystem, hold func(path string) (release func())) {
+	v := newThinVolume(t, fs)
 	dir := filepath.Join(v.data, "data")
 	s, failed := failingStore(t, dir)
 	l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 14))
@@ -281,35 +290,37 @@ func failedSync(t *testing.T, hold func(path string) (release func())) {
 
 func TestSyncAllReportsRefusedWrites(t *testing.T) {
 	long.Test(t)
-	for name, on := range map[string]func(*thinVolume) string{
-		"ext4":      func(v *thinVolume) string { return v.data },
-		"overlayfs": (*thinVolume).overlay,
-	} {
-		t.Run(name, func(t *testing.T) {
-			v := newThinVolume(t)
-			dir := on(v)
-			root, err := os.Open(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer root.Close()
-			f, err := os.Create(filepath.Join(dir, "file"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer f.Close()
-			if err := errors.Join(syncFile(f), syncDir(realDisk{}, dir)); err != nil {
-				t.Fatal(err)
-			}
-			v.refuse()
-			if _, err := f.Write(randomBytes(rand.New(rand.NewPCG(1, 15)), 4<<20)); err != nil {
-				t.Fatal(err)
-			}
-			if err := (realDisk{}).SyncAll(root); err == nil {
-				t.Error("SyncAll: got success, want an error: the volume refused the writes")
-			}
-		})
-	}
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		for name, on := range map[string]func(*thinVolume) string{
+			"directly":  func(v *thinVolume) string { return v.data },
+			"overlayfs": (*thinVolume).overlay,
+		} {
+			t.Run(name, func(t *testing.T) {
+				v := newThinVolume(t, fs)
+				dir := on(v)
+				root, err := os.Open(dir)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer root.Close()
+				f, err := os.Create(filepath.Join(dir, "file"))
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer f.Close()
+				if err := errors.Join(syncFile(f), syncDir(realDisk{}, dir)); err != nil {
+					t.Fatal(err)
+				}
+				v.refuse()
+				if _, err := f.Write(randomBytes(rand.New(rand.NewPCG(1, 15)), 4<<20)); err != nil {
+					t.Fatal(err)
+				}
+				if err := (realDisk{}).SyncAll(root); err == nil {
+					t.Error("SyncAll: got success, want an error: the volume refused the writes")
+				}
+			})
+		}
+	})
 }
 
 func TestFreeSpaceUsesFragmentSize(t *testing.T) {

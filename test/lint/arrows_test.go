@@ -22,6 +22,7 @@ var arrows = []struct {
 	{manualPages, nil},
 	{parallelTests, nil},
 	{scratchDirs, nil},
+	{smallVolumes, []string{longTests}},
 	{"wal/remote", []string{"wal"}},
 	{"wal/objects", []string{"wal/objects"}},
 	{"wal/record", nil},
@@ -101,7 +102,7 @@ var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "g
 const (
 	invariants                                              = "wal/invariants"
 	longTests, programs, fuzzChecks, freePorts, manualPages = "test/long", "test/program", "test/fuzzing", "test/ports", "test/manual"
-	parallelTests, scratchDirs                              = "test/parallel", "test/scratch"
+	parallelTests, scratchDirs, smallVolumes                = "test/parallel", "test/scratch", "test/volume"
 )
 
 // owners name the only folders that may import a dependency, so that it can be understood and replaced in one place. The
@@ -157,7 +158,8 @@ func checkArrow(t *testing.T, s source, ours string) {
 		if !below(s.pkg, a.folder) {
 			continue
 		}
-		forTests := slices.Contains([]string{longTests, programs, fuzzChecks, freePorts, manualPages, parallelTests, scratchDirs}, ours)
+		forTests := slices.Contains([]string{longTests, programs, fuzzChecks, freePorts, manualPages, parallelTests, scratchDirs,
+			smallVolumes}, ours)
 		if ours == s.pkg || ours == invariants || s.isTest && forTests {
 			return
 		}

@@ -5,7 +5,6 @@ package diskfull
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,28 +17,8 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
-	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/volume"
 )
-
-// smallDisk mounts an ext4 file system of 64 MiB for the test's time and returns its directory.
-func smallDisk(t *testing.T) string {
-	t.Helper()
-	long.Test(t)
-	image, dir := filepath.Join(t.TempDir(), "disk.img"), filepath.Join(t.TempDir(), "disk")
-	for _, step := range [][]string{
-		{"truncate", "-s", "64M", image}, {"mkfs.ext4", "-q", image}, {"mkdir", dir}, {"mount", "-o", "loop", image, dir},
-	} {
-		if out, err := exec.Command(step[0], step[1:]...).CombinedOutput(); err != nil {
-			long.Missing(t, fmt.Errorf("a small file system needs root and loop devices: %v: %w: %s", step, err, out))
-		}
-	}
-	t.Cleanup(func() {
-		if out, err := exec.Command("umount", dir).CombinedOutput(); err != nil {
-			t.Errorf("umount: %v: %s", err, out)
-		}
-	})
-	return dir
-}
 
 // client never retries, so that the test sees each refusal, and doesn't compress, so that each record takes its room.
 func client(t *testing.T, n *process.Node) *kgo.Client {
@@ -75,131 +54,139 @@ func fill(ctx context.Context, cl *kgo.Client, topic string) (int, error) {
 }
 
 func TestFullDisk(t *testing.T) {
-	n := process.Start(t, process.Dir(filepath.Join(smallDisk(t), "data")))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	cl := client(t, n)
-	adm := kadm.NewClient(cl)
-	create(ctx, t, cl, nil, "full", "other")
-	taken, err := fill(ctx, cl, "full")
-	if !errors.Is(err, kerr.KafkaStorageError) {
-		t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
-	}
-	if taken < 40 {
-		t.Fatalf("the broker took only %d records of 512 KiB on a disk of 64 MiB", taken)
-	}
-	if got := count(ctx, t, n, "full", taken); got != taken {
-		t.Errorf("read %d of %d records from the full disk", got, taken)
-	}
-	if _, err := adm.CreateTopic(ctx, 1, 1, nil, "made-when-full"); err != nil {
-		t.Errorf("create a topic on the full disk: %v", err)
-	}
-	if _, err := adm.DeleteTopic(ctx, "full"); err != nil {
-		t.Fatalf("delete a topic on the full disk: %v", err)
-	}
-	recovers(ctx, t, cl)
-	n.Kill()
-	n.Restart()
-	recovers(ctx, t, client(t, n))
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		n := process.Start(t, process.Dir(filepath.Join(fs.Mount(t), "data")))
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		cl := client(t, n)
+		adm := kadm.NewClient(cl)
+		create(ctx, t, cl, nil, "full", "other")
+		taken, err := fill(ctx, cl, "full")
+		if !errors.Is(err, kerr.KafkaStorageError) {
+			t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
+		}
+		if int64(taken)*512<<10 < fs.Bytes*5/16 {
+			t.Fatalf("the broker took only %d records of 512 KiB on a disk of %d MiB", taken, fs.Bytes>>20)
+		}
+		if got := count(ctx, t, n, "full", taken); got != taken {
+			t.Errorf("read %d of %d records from the full disk", got, taken)
+		}
+		if _, err := adm.CreateTopic(ctx, 1, 1, nil, "made-when-full"); err != nil {
+			t.Errorf("create a topic on the full disk: %v", err)
+		}
+		if _, err := adm.DeleteTopic(ctx, "full"); err != nil {
+			t.Fatalf("delete a topic on the full disk: %v", err)
+		}
+		recovers(ctx, t, cl)
+		n.Kill()
+		n.Restart()
+		recovers(ctx, t, client(t, n))
+	})
 }
 
 // Another process uses up the disk, including the broker's reserve.
 func TestReserveUsedUpByOthersRefusesProducers(t *testing.T) {
-	disk := smallDisk(t)
-	n := process.Start(t, process.Dir(filepath.Join(disk, "data")))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	cl := client(t, n)
-	create(ctx, t, cl, nil, "mine")
-	if err := cl.ProduceSync(ctx, &kgo.Record{Topic: "mine", Value: []byte("before")}).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
-	theirs := filepath.Join(disk, "theirs")
-	// dd ends with an error when nothing is left, as it should.
-	if err := exec.Command("dd", "if=/dev/zero", "of="+theirs, "bs=64k").Run(); err == nil {
-		t.Fatal("the disk did not fill up")
-	}
-	if _, err := fill(ctx, cl, "mine"); !errors.Is(err, kerr.KafkaStorageError) {
-		t.Fatalf("the broker refused with %v, want KAFKA_STORAGE_ERROR", err)
-	}
-	if got := count(ctx, t, n, "mine", 1); got < 1 {
-		t.Error("what was there before can't be read")
-	}
-	if err := os.Remove(theirs); err != nil {
-		t.Fatal(err)
-	}
-	recovers(ctx, t, cl)
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		disk := fs.Mount(t)
+		n := process.Start(t, process.Dir(filepath.Join(disk, "data")))
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		cl := client(t, n)
+		create(ctx, t, cl, nil, "mine")
+		if err := cl.ProduceSync(ctx, &kgo.Record{Topic: "mine", Value: []byte("before")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		theirs := filepath.Join(disk, "theirs")
+		// dd ends with an error when nothing is left, as it should.
+		if err := exec.Command("dd", "if=/dev/zero", "of="+theirs, "bs=64k").Run(); err == nil {
+			t.Fatal("the disk did not fill up")
+		}
+		if _, err := fill(ctx, cl, "mine"); !errors.Is(err, kerr.KafkaStorageError) {
+			t.Fatalf("the broker refused with %v, want KAFKA_STORAGE_ERROR", err)
+		}
+		if got := count(ctx, t, n, "mine", 1); got < 1 {
+			t.Error("what was there before can't be read")
+		}
+		if err := os.Remove(theirs); err != nil {
+			t.Fatal(err)
+		}
+		recovers(ctx, t, cl)
+	})
 }
 
 // Small records are durable in the commit log, which can't grow on the full disk. The start after a kill replays them without space.
 func TestCommitLogIsReplayedOnAFullDisk(t *testing.T) {
-	disk := smallDisk(t)
-	n := process.Start(t, process.Dir(filepath.Join(disk, "data")))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	cl := client(t, n)
-	create(ctx, t, cl, nil, "mine", "other")
-	produce := func() error {
-		return cl.ProduceSync(ctx, &kgo.Record{Topic: "mine", Value: []byte("small")}).FirstErr()
-	}
-	taken := 0
-	for ; taken < 20; taken++ {
-		if err := produce(); err != nil {
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		disk := fs.Mount(t)
+		n := process.Start(t, process.Dir(filepath.Join(disk, "data")))
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		cl := client(t, n)
+		create(ctx, t, cl, nil, "mine", "other")
+		produce := func() error {
+			return cl.ProduceSync(ctx, &kgo.Record{Topic: "mine", Value: []byte("small")}).FirstErr()
+		}
+		taken := 0
+		for ; taken < 20; taken++ {
+			if err := produce(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if info, err := os.Stat(filepath.Join(n.Dir, "commitlog")); err != nil || info.Size() == 0 {
+			t.Fatalf("the commit log after %d small records: got %v, %v, want a file that has grown", taken, info, err)
+		}
+		theirs := filepath.Join(disk, "theirs")
+		if err := exec.Command("dd", "if=/dev/zero", "of="+theirs, "bs=4k").Run(); err == nil {
+			t.Fatal("the disk did not fill up")
+		}
+		err := produce()
+		for ; err == nil; err = produce() {
+			taken++
+		}
+		if !errors.Is(err, kerr.KafkaStorageError) {
+			t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
+		}
+		n.Kill()
+		n.Restart()
+		if got := count(ctx, t, n, "mine", taken); got < taken {
+			t.Errorf("read %d of %d records from the full disk", got, taken)
+		}
+		if err := os.Remove(theirs); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if info, err := os.Stat(filepath.Join(n.Dir, "commitlog")); err != nil || info.Size() == 0 {
-		t.Fatalf("the commit log after %d small records: got %v, %v, want a file that has grown", taken, info, err)
-	}
-	theirs := filepath.Join(disk, "theirs")
-	if err := exec.Command("dd", "if=/dev/zero", "of="+theirs, "bs=4k").Run(); err == nil {
-		t.Fatal("the disk did not fill up")
-	}
-	err := produce()
-	for ; err == nil; err = produce() {
-		taken++
-	}
-	if !errors.Is(err, kerr.KafkaStorageError) {
-		t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
-	}
-	n.Kill()
-	n.Restart()
-	if got := count(ctx, t, n, "mine", taken); got < taken {
-		t.Errorf("read %d of %d records from the full disk", got, taken)
-	}
-	if err := os.Remove(theirs); err != nil {
-		t.Fatal(err)
-	}
-	recovers(ctx, t, client(t, n))
+		recovers(ctx, t, client(t, n))
+	})
 }
 
 // Retention frees space although it must first write the new log start, also if another process has used up the
 // broker's reserve.
 func TestRetentionFreesAFullDisk(t *testing.T) {
-	for name, others := range map[string]bool{"by itself": false, "by others": true} {
-		t.Run(name, func(t *testing.T) {
-			disk := smallDisk(t)
-			n := process.Start(t, process.Dir(filepath.Join(disk, "data")), process.Args("--set", "log.retention.check.interval.ms=200"))
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-			defer cancel()
-			cl := client(t, n)
-			adm := kadm.NewClient(cl)
-			create(ctx, t, cl, map[string]*string{"segment.bytes": kadm.StringPtr("4194304")}, "full", "other")
-			if taken, err := fill(ctx, cl, "full"); !errors.Is(err, kerr.KafkaStorageError) {
-				t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
-			}
-			if others {
-				if err := exec.Command("dd", "if=/dev/zero", "of="+filepath.Join(disk, "theirs"), "bs=4k").Run(); err == nil {
-					t.Fatal("the disk did not fill up")
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		for name, others := range map[string]bool{"by itself": false, "by others": true} {
+			t.Run(name, func(t *testing.T) {
+				disk := fs.Mount(t)
+				n := process.Start(t, process.Dir(filepath.Join(disk, "data")), process.Args("--set", "log.retention.check.interval.ms=200"))
+				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+				defer cancel()
+				cl := client(t, n)
+				adm := kadm.NewClient(cl)
+				create(ctx, t, cl, map[string]*string{"segment.bytes": kadm.StringPtr("4194304")}, "full", "other")
+				if taken, err := fill(ctx, cl, "full"); !errors.Is(err, kerr.KafkaStorageError) {
+					t.Fatalf("after %d records the broker refused with %v, want KAFKA_STORAGE_ERROR", taken, err)
 				}
-			}
-			few := []kadm.AlterConfig{{Name: "retention.bytes", Value: kadm.StringPtr("8388608")}}
-			if answers, err := adm.AlterTopicConfigs(ctx, few, "full"); err != nil || answers[0].Err != nil {
-				t.Fatal(err, answers)
-			}
-			recovers(ctx, t, cl)
-		})
-	}
+				if others {
+					if err := exec.Command("dd", "if=/dev/zero", "of="+filepath.Join(disk, "theirs"), "bs=4k").Run(); err == nil {
+						t.Fatal("the disk did not fill up")
+					}
+				}
+				few := []kadm.AlterConfig{{Name: "retention.bytes", Value: kadm.StringPtr("8388608")}}
+				if answers, err := adm.AlterTopicConfigs(ctx, few, "full"); err != nil || answers[0].Err != nil {
+					t.Fatal(err, answers)
+				}
+				recovers(ctx, t, cl)
+			})
+		}
+	})
 }
 
 // recovers waits until a producer gets in again.

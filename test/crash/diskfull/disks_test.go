@@ -4,7 +4,6 @@ package diskfull
 
 import (
 	"context"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/volume"
 )
 
 // awaitDirectory waits until DescribeLogDirs reports a directory in the wanted state.
@@ -27,62 +27,57 @@ func awaitDirectory(ctx context.Context, t *testing.T, cl *kgo.Client, dir, want
 	}
 }
 
-// abort makes ext4 react as to an error of its device.
-func abort(t *testing.T, disk string) {
-	t.Helper()
-	out, err := exec.Command("mount", "-o", "remount,abort", disk).CombinedOutput()
-	if err != nil {
-		t.Fatalf("aborting the file system: %v: %s", err, out)
-	}
-}
-
 func TestReadOnlyDiskFailsWithoutTraffic(t *testing.T) {
-	first, second := smallDisk(t), smallDisk(t)
-	other := filepath.Join(second, "data")
-	n := process.Start(t, process.Dir(filepath.Join(first, "data")), process.Args("--data", other))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	cl := client(t, n)
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		first, second := fs.Mount(t), fs.Mount(t)
+		other := filepath.Join(second, "data")
+		n := process.Start(t, process.Dir(filepath.Join(first, "data")), process.Args("--data", other))
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		cl := client(t, n)
 
-	abort(t, second)
-	awaitDirectory(ctx, t, cl, other, "offline", func(d kadm.DescribedLogDir) bool { return d.Err != nil })
-	for _, topic := range []string{"a", "b", "c"} {
-		create(ctx, t, cl, nil, topic)
-		err := cl.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr()
-		if err != nil {
-			t.Errorf("producing to the new topic %s: got %v, want it on the disk that works", topic, err)
+		fs.Abort(t, second)
+		awaitDirectory(ctx, t, cl, other, "offline", func(d kadm.DescribedLogDir) bool { return d.Err != nil })
+		for _, topic := range []string{"a", "b", "c"} {
+			create(ctx, t, cl, nil, topic)
+			err := cl.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr()
+			if err != nil {
+				t.Errorf("producing to the new topic %s: got %v, want it on the disk that works", topic, err)
+			}
 		}
-	}
 
-	abort(t, first)
-	select {
-	case <-n.Exited():
-	case <-ctx.Done():
-		t.Fatal("the node still runs with a read-only first disk, want it to exit")
-	}
-	if got := n.ExitCode(); got != 3 {
-		t.Errorf("got exit code %d, want 3", got)
-	}
+		fs.Abort(t, first)
+		select {
+		case <-n.Exited():
+		case <-ctx.Done():
+			t.Fatal("the node still runs with a read-only first disk, want it to exit")
+		}
+		if got := n.ExitCode(); got != 3 {
+			t.Errorf("got exit code %d, want 3", got)
+		}
+	})
 }
 
 func TestAddedDiskRelievesAFullDisk(t *testing.T) {
-	added := filepath.Join(t.TempDir(), "data")
-	n := process.Start(t, process.Dir(filepath.Join(smallDisk(t), "data")))
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	cl := client(t, n)
-	create(ctx, t, cl, nil, "full", "other")
-	taken, _ := fill(ctx, cl, "full")
-	n.Kill()
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		added := filepath.Join(t.TempDir(), "data")
+		n := process.Start(t, process.Dir(filepath.Join(fs.Mount(t), "data")))
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer cancel()
+		cl := client(t, n)
+		create(ctx, t, cl, nil, "full", "other")
+		taken, _ := fill(ctx, cl, "full")
+		n.Kill()
 
-	n = process.Start(t, process.Dir(n.Dir), process.Args("--data", added))
-	cl = client(t, n)
-	awaitDirectory(ctx, t, cl, added, "to hold the large log", func(d kadm.DescribedLogDir) bool {
-		p, found := d.Topics.Lookup("full", 0)
-		return found && !p.IsFuture
+		n = process.Start(t, process.Dir(n.Dir), process.Args("--data", added))
+		cl = client(t, n)
+		awaitDirectory(ctx, t, cl, added, "to hold the large log", func(d kadm.DescribedLogDir) bool {
+			p, found := d.Topics.Lookup("full", 0)
+			return found && !p.IsFuture
+		})
+		recovers(ctx, t, cl)
+		if got := count(ctx, t, n, "full", taken); got != taken {
+			t.Errorf("got %d records after the move, want %d", got, taken)
+		}
 	})
-	recovers(ctx, t, cl)
-	if got := count(ctx, t, n, "full", taken); got != taken {
-		t.Errorf("got %d records after the move, want %d", got, taken)
-	}
 }
