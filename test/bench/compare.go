@@ -35,11 +35,12 @@ type comparison struct {
 func runComparison(ctx context.Context, o figures.Options, commit, troupe, dir string) error {
 	loads := slices.DeleteFunc(mixedLoads(), func(l mixedLoad) bool { return !o.Selects(l) })
 	if len(loads) == 0 {
-		return fmt.Errorf("-only %q selects nothing: try commits, crowd, transactions, cold, SDK, rest or 3 nodes", o.Only)
+		return fmt.Errorf("-only %q selects nothing: try commits, crowd, transactions, cold, SDK, rest, slow volume or 3 nodes", o.Only)
 	}
 	if o.Rounds < 1 || o.Scale <= 0 {
 		return fmt.Errorf("got -rounds %d and -scale %g, want both above 0", o.Rounds, o.Scale)
 	}
+	loads = withoutImpossible(loads)
 	c := comparison{o, [2]build{base: {name: commit, troupe: troupe}, checkout: {name: "checkout"}}}
 	if err := c.build(ctx, loads, dir); err != nil {
 		return err
@@ -66,6 +67,18 @@ func runComparison(ctx context.Context, o figures.Options, commit, troupe, dir s
 		}
 	}
 	return errors.Join(printVerdicts(os.Stdout, commit, outcomes), context.Cause(ctx))
+}
+
+// withoutImpossible leaves out the loads that this machine can't run, and prints why.
+func withoutImpossible(loads []mixedLoad) []mixedLoad {
+	why := checkSlowVolume()
+	return slices.DeleteFunc(loads, func(l mixedLoad) bool {
+		isSkipped := l.onSlowVolume && why != nil
+		if isSkipped {
+			fmt.Fprintf(os.Stderr, "skipping the load %q: %v\n", l.name, why)
+		}
+		return isSkipped
+	})
 }
 
 // build compiles the binaries that the loads need.
@@ -97,15 +110,23 @@ func (c *comparison) build(ctx context.Context, loads []mixedLoad, dir string) (
 }
 
 // turn runs a load once, on new nodes. With the same nodes in all rounds, a lucky placement of leaders would look like a better build.
-func (c *comparison) turn(ctx context.Context, l mixedLoad, side int, dir string) ([]figure, error) {
+func (c *comparison) turn(ctx context.Context, l mixedLoad, side int, dir string) (_ []figure, err error) {
 	span := time.Duration(c.Scale * float64(brief))
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+10*span)
 	defer cancel()
-	dir, err := os.MkdirTemp(dir, "turn")
+	dir, err = os.MkdirTemp(dir, "turn")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+	if l.onSlowVolume {
+		v, mountErr := mountSlowVolume(dir)
+		defer func() { err = errors.Join(err, v.unmount()) }()
+		if mountErr != nil {
+			return nil, fmt.Errorf("mounting a slow volume: %w", mountErr)
+		}
+		dir = v.dir
+	}
 	troupe := c.builds[side].troupe
 	if l.sdk {
 		troupe = c.builds[checkout].troupe

@@ -23,6 +23,7 @@ type mixedLoad struct {
 	name                          string
 	nodes, partitions, recordSize int
 	sdk                           bool // both sides use the checkout's broker, so that only the SDK differs
+	onSlowVolume                  bool
 	// run returns the same figures each time. More is better if a figure's name ends in "/s", and otherwise less.
 	run func(trial, context.Context) ([]figure, error)
 }
@@ -39,6 +40,7 @@ func mixedLoads() []mixedLoad {
 		{name: "bulk and commits", nodes: 1, partitions: 6, recordSize: 1024, run: trial.produceAndCommit},
 		{name: "bulk and commits, 3 nodes", nodes: 3, partitions: 6, recordSize: 1024, run: trial.produceAndCommit},
 		{name: "crowd", nodes: 1, partitions: heavyPartitions, recordSize: heavyRecord, run: trial.crowd},
+		{name: "slow volume", nodes: 1, partitions: 6, recordSize: 1000, onSlowVolume: true, run: trial.saturateVolume},
 	}
 }
 
@@ -188,6 +190,33 @@ func (t trial) crowd(ctx context.Context) ([]figure, error) {
 	})
 	stop()
 	return all, cmp.Or(g.Wait(), err)
+}
+
+// saturateVolume measures producers that wait for their responses. Alone with small batches, they depend on group commit. Then they
+// send large batches, beside which a light client depends on the pacer.
+func (t trial) saturateVolume(ctx context.Context) ([]figure, error) {
+	t.span /= 2
+	saturate := func(batchSize, producers int) (mibPerSecond float64, err error) {
+		var u usage
+		common, err := t.engine(t.span/4, t.span*3/4, t.observe, &u)
+		if err != nil {
+			return 0, err
+		}
+		defer common.Client.Close()
+		res, err := perf.Throughput{Load: common, BatchSize: batchSize, Producers: producers}.Run(ctx)
+		if err != nil {
+			return 0, err
+		}
+		return float64(res.Acknowledged) * float64(t.size) / (1 << 20) / u.wall.Seconds(), nil
+	}
+	alone, err := saturate(16<<10, 4)
+	if err != nil {
+		return nil, err
+	}
+	return t.besideLightClient(ctx, func() {}, func() ([]figure, error) {
+		beside, err := saturate(512<<10, 1)
+		return []figure{{"small batches alone, MiB/s", alone}, {"large batches, MiB/s", beside}}, err
+	})
 }
 
 func bulkFigures(mib float64, u usage) []figure {

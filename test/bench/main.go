@@ -39,6 +39,7 @@ import (
 
 func main() {
 	actAsBareNode()
+	actAsSlowDevice()
 	var o figures.Options
 	o.Flags(3, 40*time.Minute)
 	kafka := flag.Bool("kafka", true, "run Apache Kafka beside Troupe")
