@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/registry"
+	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/gateway/schema/schemajson"
@@ -83,7 +84,7 @@ func (q *request) newData(p schemaid.Part, size, limit int) *Data {
 		d.Schema = id.Number
 		return d
 	}
-	decoded, err := q.console.o.Serde.Decode(q.Context(), q.client, p, schemajson.WithLength)
+	decoded, err := q.console.o.Serde.Decode(q.Context(), q.client, p, serde.Options{Framing: schemajson.WithLength})
 	if err != nil { // any bytes can begin like this
 		d := plainData(b, size)
 		d.Schema, d.Unreadable = id.Number, errorOf(err, q.client).Message
@@ -143,7 +144,7 @@ func (q *request) decodeValue(ctx context.Context, value schemaid.Part) (json []
 	if q.console.o.Serde == nil {
 		return nil, false, false
 	}
-	d, err := q.console.o.Serde.Decode(ctx, q.client, value, schemajson.WithLength)
+	d, err := q.console.o.Serde.Decode(ctx, q.client, value, serde.Options{Framing: schemajson.WithLength})
 	// Any bytes can begin like a value with a schema, so an id that is not registered means nothing.
 	if e, ok := errors.AsType[*registry.Error](err); ok && e.Status() != http.StatusNotFound && ctx.Err() == nil {
 		q.undecoded.CompareAndSwap(nil, e)

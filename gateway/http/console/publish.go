@@ -98,7 +98,7 @@ func (q *request) encode(what string, d *outgoingData) ([]byte, error) {
 	case q.console.o.Serde == nil:
 		return nil, fail(http.StatusUnprocessableEntity, "this cluster has no schema registry")
 	}
-	b, err := q.console.o.Serde.Encode(q.Context(), q.client, d.Schema, []byte(d.Text), schemajson.WithLength)
+	b, err := q.console.o.Serde.Encode(q.Context(), q.client, d.Schema, []byte(d.Text), serde.Options{Framing: schemajson.WithLength})
 	if misfit := new(serde.Mismatch); errors.As(err, &misfit) {
 		return nil, fail(http.StatusUnprocessableEntity, "The %s: %v", what, misfit)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
@@ -19,10 +20,11 @@ import (
 
 // Found is a schema that records name by its id or its GUID.
 type Found struct {
-	// Topic and ID identify the schema. If the registry's topic is created again, the ids begin again.
-	Topic msg.TopicID
-	ID    int
-	Type  schema.Type
+	// Topic, Context and ID identify the schema. If the registry's topic is created again, the ids begin again.
+	Topic   msg.TopicID
+	Context string
+	ID      int
+	Type    schema.Type
 
 	registry *Registry
 	version  *catalog.Version
@@ -30,13 +32,18 @@ type Found struct {
 
 // Find returns the schema with an id for a client that passes a rule for at least one subject with it. As the subjects
 // T-key and T-value follow topic T, the rights to a topic suffice for the schemas of its records.
-func (r *Registry) Find(ctx context.Context, client *auth.Client, id schemaid.ID, to rights.SubjectRule) (*Found, error) {
+//
+// The id is one of the default context, unless only another context has it under subject, which may be "".
+func (r *Registry) Find(ctx context.Context, client *auth.Client, subject string, id schemaid.ID, to rights.SubjectRule) (*Found, error) {
 	f := &Found{registry: r}
-	all, err := r.lookUpID(ctx, id, &f.Topic, func(c *catalog.Catalog) []*catalog.Version { return c.Named(id) })
+	all, err := r.lookUpID(ctx, id, &f.Topic, func(c *catalog.Catalog) []*catalog.Version { return c.NamedFor(subject, id) })
 	if err != nil {
 		return nil, err
 	}
 	if err := r.needForID(client, all, to); err != nil {
+		return nil, err
+	}
+	if err := checkContexts(all); err != nil {
 		return nil, err
 	}
 	if f.version = all[0]; slices.ContainsFunc(all, func(v *catalog.Version) bool { return v.ID != f.version.ID }) {
@@ -44,8 +51,43 @@ func (r *Registry) Find(ctx context.Context, client *auth.Client, id schemaid.ID
 			return nil, err
 		}
 	}
-	f.ID, f.Type = f.version.ID, f.version.Language()
+	f.Context, f.ID, f.Type = catalog.ContextOf(f.version.Subject), f.version.ID, f.version.Language()
 	return f, nil
+}
+
+// checkContexts returns an error if versions of several contexts may be different schemas. References are resolved in each context.
+func checkContexts(all []*catalog.Version) error {
+	first := all[0]
+	for _, v := range all[1:] {
+		same := v.GUID == first.GUID && v.Language() == first.Language() && len(v.References) == 0
+		if !same && catalog.ContextOf(v.Subject) != catalog.ContextOf(first.Subject) {
+			return fail(unprocessableEntity, "both %s and %s have the schema %d, and a record does not name its context: "+
+				"use troupe consume --decode, with the context in --registry", first.Subject, v.Subject, first.ID)
+		}
+	}
+	return nil
+}
+
+// refreshTimeout is how long Refresh waits for the leader of the registry's topic.
+const refreshTimeout = time.Second
+
+// Refresh reads what other nodes have registered. Find does so only for an unknown id, and would miss that another context has got
+// a known one. Without a leader, the node continues with what it knows.
+func (r *Registry) Refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	_ = r.store.refresh(ctx) // Find reports the error if it lacks a schema
+}
+
+// HasSubject reports whether any context has a subject with this name.
+func (r *Registry) HasSubject(ctx context.Context, client *auth.Client, name string) (has bool, err error) {
+	if err := r.need(client, rights.ReadSubject, name); err != nil {
+		return false, err
+	}
+	_, err = r.store.view(ctx, func(c *catalog.Catalog) {
+		has = slices.ContainsFunc(c.Contexts(), func(in string) bool { return c.CountOf(catalog.InContext(in, name)) > 0 })
+	})
+	return has, err
 }
 
 // chooseByGUID returns the first version that the client may use, of several schemas with one GUID. They can differ, as the hash has

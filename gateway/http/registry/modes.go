@@ -96,7 +96,7 @@ func (r *Registry) setMode(q *request) (any, error) {
 
 // hasVersions reports whether a subject has versions, or for a context or "" any subject in it.
 func hasVersions(c *catalog.Catalog, scope string) bool {
-	if withoutContext(scope) != "" {
+	if catalog.WithoutContext(scope) != "" {
 		return len(c.Versions(scope, false)) > 0
 	}
 	return slices.ContainsFunc(c.Subjects(), func(subject string) bool {
@@ -109,7 +109,7 @@ func (r *Registry) removeMode(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	recursive := q.flag("recursive") && withoutContext(subject) == ""
+	recursive := q.flag("recursive") && catalog.WithoutContext(subject) == ""
 	if recursive {
 		err = q.view(ofModes, func(*catalog.Catalog) error { return nil })
 	} else if q.flag("recursive") {

@@ -16,7 +16,8 @@ func (s *Store) ReadPage(a *auth.Authority, client *auth.Client, cursor []byte) 
 	err := json.Unmarshal(cursor, &at)
 	if err == nil {
 		err = s.current(context.Background(), func(c *catalog.Catalog) error {
-			page = c.PageAfter(at, func(subject string) bool { return rights.ReadSubject.Shows(a, client, withoutContext(subject)) })
+			sees := func(subject string) bool { return rights.ReadSubject.Shows(a, client, catalog.WithoutContext(subject)) }
+			page = c.PageAfter(at, sees)
 			return nil
 		})
 	}

@@ -125,9 +125,9 @@ func (g *registration) checkLimits(c *catalog.Catalog) error {
 
 // checkShares returns an error if the version would exceed what its prefix may take of a limit. As for ACLs, contexts don't count.
 func (g *registration) checkShares(c *catalog.Catalog, growth, maxSubjects, maxMemory int) error {
-	shares, name := g.registry.o.Shares(), withoutContext(g.v.Subject)
+	shares, name := g.registry.o.Shares(), catalog.WithoutContext(g.v.Subject)
 	useOf := func(s configs.StateShare) (subjects, memory int) {
-		return c.Use(func(subject string) bool { return s.Covers(withoutContext(subject)) })
+		return c.Use(func(subject string) bool { return s.Covers(catalog.WithoutContext(subject)) })
 	}
 	if s, exceeded := shares.Exceeded(name, maxSubjects, func(s configs.StateShare, part int) bool {
 		subjects, _ := useOf(s)

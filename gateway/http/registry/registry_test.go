@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -350,7 +351,7 @@ func TestRightsFollowTheTopic(t *testing.T) {
 		"orders-value": "orders", "orders-key": "orders", "shop.Order": "shop.Order", "-value": "-value", ":.test:orders-value": "orders",
 		"": "", ":.test:": "",
 	} {
-		if _, got := rights.ReadSubject.For(withoutContext(subject)); got != want {
+		if _, got := rights.ReadSubject.For(catalog.WithoutContext(subject)); got != want {
 			t.Errorf("subject %q is checked as %q, want %q", subject, got, want)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,17 +12,9 @@ import (
 	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
-// withoutContext returns the name of a subject in its context. It is "" for what concerns all subjects, or a whole context.
-func withoutContext(subject string) string {
-	if context := catalog.ContextOf(subject); context != catalog.DefaultContext {
-		return strings.TrimPrefix(subject, ":"+context+":")
-	}
-	return subject
-}
-
 // need returns an error if the client lacks a right to a subject.
 func (r *Registry) need(client *auth.Client, to rights.SubjectRule, subject string) error {
-	rule, name := to.For(withoutContext(subject))
+	rule, name := to.For(catalog.WithoutContext(subject))
 	if rule.Allows(r.o.Authority, client, name) {
 		return nil
 	}
@@ -44,7 +35,7 @@ func (r *Registry) needForID(client *auth.Client, all []*catalog.Version, to rig
 		r.need(client, to, all[0].Subject) == nil { // which logs the denial
 		return nil
 	}
-	rule, _ := to.For(withoutContext(all[0].Subject))
+	rule, _ := to.For(catalog.WithoutContext(all[0].Subject))
 	op := kmsg.ACLOperation(rule.Operation())
 	return denied(client, fmt.Sprintf("this request needs %s on a subject with the schema %d", op, all[0].ID))
 }
@@ -82,5 +73,5 @@ func (q *request) sees(subject string) bool {
 }
 
 func (r *Registry) shows(client *auth.Client, to rights.SubjectRule, subject string) bool {
-	return to.Shows(r.o.Authority, client, withoutContext(subject))
+	return to.Shows(r.o.Authority, client, catalog.WithoutContext(subject))
 }

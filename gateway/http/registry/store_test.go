@@ -29,7 +29,7 @@ func TestUnknownIDIsUnavailableWithoutLeader(t *testing.T) {
 	r.store.loaded = true
 	ended, end := context.WithCancel(t.Context())
 	end()
-	if _, err := r.Find(ended, nil, schemaid.ID{Number: 7}, rights.ReadSubject); err == nil || errorOf(err).Code != leaderUnknown {
+	if _, err := r.Find(ended, nil, "", schemaid.ID{Number: 7}, rights.ReadSubject); err == nil || errorOf(err).Code != leaderUnknown {
 		t.Errorf("got %v, want error %d", err, leaderUnknown)
 	}
 }

@@ -88,7 +88,7 @@ func (q *request) writeShown(w *jsonstream.Writer, name, format string, p schema
 // showWithSchema shows a key or value that has no schema as the format json does, and in base64 one that can't be read with its schema,
 // so that such a record does not keep a consumer from the ones behind it.
 func (q *request) showWithSchema(p schemaid.Part, left *int) (shown, error) {
-	decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, p, q.framing)
+	decoded, err := q.api.o.Schemas.Decode(q.Context(), q.client, p, serde.Options{Framing: q.framing})
 	*left -= len(decoded.JSON)
 	switch e := new(registry.Error); {
 	case errors.As(err, &e) && e.Status() >= http.StatusInternalServerError:

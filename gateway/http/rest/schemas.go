@@ -93,7 +93,7 @@ func (e *encoder) encodeWithSchema(given json.RawMessage) ([]byte, error) {
 		e.used = &id
 	}
 	release := guard.Mark(e.q.Context())
-	data, err := e.q.api.o.Schemas.Encode(e.q.Context(), e.q.client, *e.used, given, e.q.framing)
+	data, err := e.q.api.o.Schemas.Encode(e.q.Context(), e.q.client, *e.used, given, serde.Options{Framing: e.q.framing})
 	release()
 	if doubt, ok := errors.AsType[kinds.Doubt](err); ok {
 		e.q.warn("accepted a key or value for schema %d, though %.300s", *e.used, doubt)

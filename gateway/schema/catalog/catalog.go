@@ -23,6 +23,8 @@ type Catalog struct {
 	users  index[versionKey]
 	byID   index[contextID]
 	byGUID index[schemaid.GUID]
+	// inContexts has the versions outside the default context.
+	inContexts index[subjectID]
 	// Each version is in one of these two (identity.go).
 	byIdentity index[identityKey]
 	unindexed  index[family]
@@ -47,11 +49,17 @@ type contextID struct {
 	id      int
 }
 
+// subjectID has the name of a subject without its context.
+type subjectID struct {
+	subject string
+	id      int
+}
+
 // New returns an empty catalog.
 func New() *Catalog {
 	return &Catalog{
 		subjects: map[string]map[int]*Version{}, live: index[string]{}, users: index[versionKey]{}, byID: index[contextID]{},
-		byGUID: index[schemaid.GUID]{}, byIdentity: index[identityKey]{}, unindexed: index[family]{},
+		byGUID: index[schemaid.GUID]{}, inContexts: index[subjectID]{}, byIdentity: index[identityKey]{}, unindexed: index[family]{},
 		configs: map[string]Config{}, modes: map[string]string{}, keys: map[itemKey][]string{},
 	}
 }
@@ -154,6 +162,9 @@ func (c *Catalog) add(v *Version) {
 	}
 	c.byID.add(contextID{ContextOf(v.Subject), v.ID}, v)
 	c.byGUID.add(v.GUID, v)
+	if ContextOf(v.Subject) != DefaultContext {
+		c.inContexts.add(subjectID{WithoutContext(v.Subject), v.ID}, v)
+	}
 	c.unindexed.add(familyOf(v), v)
 	c.count(v.ID)
 }
@@ -175,6 +186,7 @@ func (c *Catalog) drop(subject string, version int) {
 	}
 	c.byID.remove(contextID{ContextOf(subject), v.ID}, v)
 	c.byGUID.remove(v.GUID, v)
+	c.inContexts.remove(subjectID{WithoutContext(subject), v.ID}, v)
 	c.unindexed.remove(familyOf(v), v)
 	if d := v.identities[Exactly].Load(); d != nil {
 		c.byIdentity.remove(identityKey{ContextOf(subject), *d}, v)
@@ -201,6 +213,14 @@ func ContextOf(subject string) string {
 		}
 	}
 	return DefaultContext
+}
+
+// WithoutContext returns the name of a subject in its context. It is "" for what concerns all subjects, or a whole context.
+func WithoutContext(subject string) string {
+	if context := ContextOf(subject); context != DefaultContext {
+		return strings.TrimPrefix(subject, ":"+context+":")
+	}
+	return subject
 }
 
 // InContext returns the full name of a subject in a context. A name that has a context keeps it.

@@ -127,3 +127,23 @@ func (c *Catalog) Named(id schemaid.ID) []*Version {
 	}
 	return slices.DeleteFunc(c.ByGUID(id.GUID), func(v *Version) bool { return ContextOf(v.Subject) != DefaultContext })
 }
+
+// NamedFor is Named for a record whose topic has this subject. If only other contexts have the schema under the subject, it returns
+// their versions.
+func (c *Catalog) NamedFor(subject string, id schemaid.ID) []*Version {
+	own := c.Named(id)
+	if len(c.inContexts) == 0 || slices.ContainsFunc(own, func(v *Version) bool { return v.Subject == subject }) {
+		return own
+	}
+	others := c.inContexts.list(subjectID{subject, id.Number})
+	if id.GUID != (schemaid.GUID{}) {
+		others = slices.DeleteFunc(c.ByGUID(id.GUID), func(v *Version) bool { return WithoutContext(v.Subject) != subject })
+	}
+	if len(others) == 0 {
+		return own
+	}
+	slices.SortFunc(others, func(a, b *Version) int {
+		return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
+	})
+	return others
+}

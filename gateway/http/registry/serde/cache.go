@@ -27,8 +27,9 @@ type cache struct {
 }
 
 type key struct {
-	topic msg.TopicID
-	id    int
+	topic   msg.TopicID
+	context string
+	id      int
 }
 
 type entry struct {
@@ -41,7 +42,7 @@ type entry struct {
 // get returns what converts the values of a schema, and charges for it, since it may leave the cache while it is used. A request that
 // does not find it parses it, and does not wait for another: that one may be waiting for the memory that this one holds.
 func (c *cache) get(f *registry.Found, m *registry.Memory) (*schemajson.Codec, error) {
-	k, before := key{f.Topic, f.ID}, m.Used()
+	k, before := key{f.Topic, f.Context, f.ID}, m.Used()
 	if err := m.Charge(c.find(k).size); err != nil {
 		return nil, err
 	}

@@ -46,7 +46,8 @@ func FuzzConvert(f *testing.F) {
 	f.Add(byte(1), []byte(`[{"a":"a"},[[1]]]`))
 	f.Add(byte(2), []byte("\x00\n\x02\n\x00\x12\x02\x01\x02\x1a\x03\n\x01k\x22\x09\n\x03x/M\x12\x02\n\x00\x2a\x02\x20\x01\x32\x01\x01"))
 	f.Fuzz(func(t *testing.T, id byte, data []byte) {
-		_, codec, err := s.codec(t.Context(), nil, registry.NewMemory(t.Context()), schemaid.ID{Number: 1 + int(id%3)}, rights.ReadSubject)
+		_, codec, err := s.codec(t.Context(), nil, registry.NewMemory(t.Context()), schemaid.ID{Number: 1 + int(id%3)}, Options{},
+			rights.ReadSubject)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,17 +71,17 @@ func TestConversionsUseTheReservationOfTheRequest(t *testing.T) {
 	own, other := memory.For(user("ann").Principal), memory.For(user("bob").Principal)
 	ctx, cancel := context.WithCancel(budget.NewContext(t.Context(), &own))
 	defer cancel()
-	data, err := s.Encode(ctx, nil, 1, []byte(`"`+strings.Repeat("x", 200_000)+`"`), schemajson.WithLength)
+	data, err := s.Encode(ctx, nil, 1, []byte(`"`+strings.Repeat("x", 200_000)+`"`), withLength)
 	if want := len(data); err != nil || own.Held() != want {
 		t.Fatalf("after encoding: got %d bytes reserved and error %v, want the %d of the result", own.Held(), err, want)
 	}
 	own.Release()
-	if _, err := s.Decode(ctx, nil, schemaid.Part{Data: data}, schemajson.WithLength); err != nil || own.Held() != 0 {
+	if _, err := s.Decode(ctx, nil, schemaid.Part{Data: data}, withLength); err != nil || own.Held() != 0 {
 		t.Fatalf("after decoding: got %d bytes reserved and error %v, want none", own.Held(), err)
 	}
 	other.Grow(nil, 2<<20) // the overdraft
 	cancel()
-	_, err = s.Decode(ctx, nil, schemaid.Part{Data: data}, schemajson.WithLength)
+	_, err = s.Decode(ctx, nil, schemaid.Part{Data: data}, withLength)
 	if err == nil || !strings.Contains(err.Error(), "waited for memory") {
 		t.Errorf("without room in the budget: got %v, want that it has waited", err)
 	}

@@ -37,39 +37,55 @@ type Decoded struct {
 	JSON     json.RawMessage
 	SchemaID int
 	Type     schema.Type
+	// Message is the full name of a Protobuf message.
+	Message string
+}
+
+// Options say how to convert a key or value.
+type Options struct {
+	Framing schemajson.Framing
+	// Readable selects the rendering of schemajson.Codec.Readable.
+	Readable bool
+	// Subject is that of the topic's keys or values. If only another context than the default one has the id under it, that is used.
+	Subject string
+	// Message is the Protobuf message to encode, or "" for the first one of its file.
+	Message string
 }
 
 // Decode returns a key or value as JSON for a client: in Avro's own encoding, in which a value of a union names its type, or in that of
 // Protobuf. The caller accounts for the result.
-func (s *Serde) Decode(ctx context.Context, c *auth.Client, p schemaid.Part, f schemajson.Framing) (Decoded, error) {
+func (s *Serde) Decode(ctx context.Context, c *auth.Client, p schemaid.Part, o Options) (Decoded, error) {
 	id, _, named := p.Schema()
 	if !named {
 		return Decoded{}, ErrNoSchema
 	}
 	m := registry.NewMemory(ctx)
 	defer m.ShrinkTo(0)
-	found, codec, err := s.codec(ctx, c, m, id, rights.ReadSubject)
+	found, codec, err := s.codec(ctx, c, m, id, o, rights.ReadSubject)
 	if err != nil {
 		return Decoded{}, err
 	}
-	text, err := codec.Decode(p, f, maxJSON, &m.Meter)
+	text, err := codec.Decode(p, o.Framing, maxJSON, &m.Meter)
 	if err != nil {
 		return Decoded{}, fmt.Errorf("reading a value with schema %d: %w", found.ID, err)
 	}
-	return Decoded{text, found.ID, found.Type}, nil
+	return Decoded{text, found.ID, found.Type, codec.Message(p)}, nil
 }
 
 // Encode returns the bytes of a key or value that a client has sent as JSON. The errors of values that do not fit are of type *Mismatch.
 // The result stays in the reservation of the request. Defaults can make it much larger than the JSON, so a caller that encodes many
 // values has to limit their sum. If the error is a schema.Doubt, the result is valid.
-func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.RawMessage, f schemajson.Framing) ([]byte, error) {
+func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.RawMessage, o Options) ([]byte, error) {
 	m, kept := registry.NewMemory(ctx), 0
 	defer func() { m.ShrinkTo(kept) }()
-	_, codec, err := s.codec(ctx, c, m, schemaid.ID{Number: id}, rights.EncodeWithSchema)
+	_, codec, err := s.codec(ctx, c, m, schemaid.ID{Number: id}, o, rights.EncodeWithSchema)
 	if err != nil {
 		return nil, err
 	}
-	data, err := codec.Encode(text, f, &m.Meter)
+	if codec, err = codec.Choose(o.Message); err != nil {
+		return nil, &Mismatch{id, err}
+	}
+	data, err := codec.Encode(text, o.Framing, &m.Meter)
 	if err != nil && !errors.As(err, new(*registry.Error)) {
 		err = &Mismatch{id, err}
 	}
@@ -96,19 +112,22 @@ func (m *Mismatch) Error() string {
 func (m *Mismatch) Unwrap() error { return m.Err }
 
 // codec returns what converts the values of a schema, if the client passes the rule for it.
-func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, id schemaid.ID, to rights.SubjectRule,
+func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, id schemaid.ID, o Options, to rights.SubjectRule,
 ) (*registry.Found, *schemajson.Codec, error) {
-	if err := s.unknown.get(id); err != nil {
+	if err := s.unknown.get(lookup{id, o.Subject}); err != nil {
 		return nil, nil, err
 	}
-	found, err := s.registry.Find(ctx, c, id, to)
+	found, err := s.registry.Find(ctx, c, o.Subject, id, to)
 	if err != nil {
-		s.unknown.put(id, err)
+		s.unknown.put(lookup{id, o.Subject}, err)
 		return nil, nil, err
 	}
 	codec, err := s.cache.get(found, m)
 	if err != nil {
 		return nil, nil, fmt.Errorf("schema %d can't be used: %w", found.ID, err)
+	}
+	if o.Readable {
+		codec = codec.Readable()
 	}
 	return found, codec, nil
 }

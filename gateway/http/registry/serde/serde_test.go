@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/gateway/schema/schemajson"
 	"github.com/troupe/troupe/gateway/schema/storage"
@@ -56,6 +57,8 @@ func (l *topic) Append(_ context.Context, at storage.Position, records []record.
 
 func user(name string) *auth.Client { return &auth.Client{Principal: auth.User(name)} }
 
+var withLength = Options{Framing: schemajson.WithLength}
+
 const order = `{"type":"record","name":"Order","fields":[{"name":"n","type":["null","int"]}]}`
 
 func TestValuesKeepTheirSchema(t *testing.T) {
@@ -73,16 +76,16 @@ func TestValuesKeepTheirSchema(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		data, err := s.Encode(ctx, nil, id, []byte(c.json), schemajson.WithLength)
+		data, err := s.Encode(ctx, nil, id, []byte(c.json), withLength)
 		if want := fmt.Sprintf("\x00\x00\x00\x00%c%s", id, c.data); err != nil || string(data) != want {
 			t.Errorf("encoding %s: got %q, %v; want %q", c.json, data, err, want)
 		}
-		got, err := s.Decode(ctx, nil, schemaid.Part{Data: data}, schemajson.WithLength)
+		got, err := s.Decode(ctx, nil, schemaid.Part{Data: data}, withLength)
 		if err != nil || string(got.JSON) != c.json || got.SchemaID != id || got.Type != c.kind {
 			t.Errorf("decoding %q: got %+v, %v; want %s of schema %d", data, got, err, c.json, id)
 		}
 		if mismatch := new(Mismatch); c.kind != schema.JSON {
-			if _, err := s.Encode(ctx, nil, id, []byte(`{"other":1}`), schemajson.WithLength); !errors.As(err, &mismatch) {
+			if _, err := s.Encode(ctx, nil, id, []byte(`{"other":1}`), withLength); !errors.As(err, &mismatch) {
 				t.Errorf("encoding a value that does not fit: got %v, want a mismatch", err)
 			}
 		}
@@ -94,13 +97,13 @@ func TestUnknownIDsAreLookedUpOnce(t *testing.T) {
 	log := &topic{}
 	s := New(registry.New(registry.Options{Store: registry.NewStore(log, zerolog.Nop())}))
 	for _, data := range []string{"", "text", "\x00\x00\x00"} {
-		if _, err := s.Decode(t.Context(), nil, schemaid.Part{Data: []byte(data)}, schemajson.WithLength); !errors.Is(err, ErrNoSchema) {
+		if _, err := s.Decode(t.Context(), nil, schemaid.Part{Data: []byte(data)}, withLength); !errors.Is(err, ErrNoSchema) {
 			t.Errorf("decoding %q: got %v, want that it names no schema", data, err)
 		}
 	}
 	for range 1000 {
 		p := schemaid.Part{Data: []byte("\x00\x00\x00\x00\x07 ")}
-		if _, err := s.Decode(t.Context(), nil, p, schemajson.WithLength); err == nil || !strings.Contains(err.Error(), "id 7") {
+		if _, err := s.Decode(t.Context(), nil, p, withLength); err == nil || !strings.Contains(err.Error(), "id 7") {
 			t.Fatalf("got %v, want that there is no schema 7", err)
 		}
 	}
@@ -144,12 +147,12 @@ func TestRightsToTheTopicSuffice(t *testing.T) {
 		user           string
 		reads, encodes bool
 	}{{"other", false, false}, {"reader", true, true}, {"writer", false, true}} {
-		data, err := s.Encode(t.Context(), user(c.user), id, []byte(`{"n":null}`), schemajson.WithLength)
+		data, err := s.Encode(t.Context(), user(c.user), id, []byte(`{"n":null}`), withLength)
 		if (err == nil) != c.encodes {
 			t.Errorf("%s encodes a value: got %q, %v", c.user, data, err)
 		}
 		p := schemaid.Part{Data: fmt.Append(nil, "\x00\x00\x00\x00\x01\x00")}
-		if got, err := s.Decode(t.Context(), user(c.user), p, schemajson.WithLength); (err == nil) != c.reads {
+		if got, err := s.Decode(t.Context(), user(c.user), p, withLength); (err == nil) != c.reads {
 			t.Errorf("%s decodes a value: got %s, %v", c.user, got.JSON, err)
 		}
 	}
@@ -165,7 +168,7 @@ func TestTheSchemasUsedLastAreKept(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.Encode(t.Context(), nil, id, []byte(`{}`), schemajson.WithLength); err != nil {
+		if _, err := s.Encode(t.Context(), nil, id, []byte(`{}`), withLength); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -191,7 +194,7 @@ func TestSchemaInAHeaderDecodesTheWholeValue(t *testing.T) {
 		{guid(file) + "\x02", "\x02", "lacks the indexes"},
 		{guid("other"), "\x00\x00\x00\x00\x01\x00", "no schema has the id"},
 	} {
-		got, err := New(r).Decode(t.Context(), nil, schemaid.Part{Header: []byte(c.header), Data: []byte(c.data)}, schemajson.WithLength)
+		got, err := New(r).Decode(t.Context(), nil, schemaid.Part{Header: []byte(c.header), Data: []byte(c.data)}, withLength)
 		if string(got.JSON) != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%q with the header %q: got %s and %v, want %s", c.data, c.header, got.JSON, err, c.want)
 		}
@@ -209,9 +212,47 @@ func TestGUIDOfSchemasOfTwoTypesIsNotGuessed(t *testing.T) {
 	// The first quote is also Avro's length of the rest.
 	s, p := New(r), schemaid.Part{Header: fmt.Appendf(nil, "\x01%s", md5.Sum([]byte(text))), Data: []byte(`"0123456789abcdef"`)}
 	for _, c := range [][2]string{{"all", ""}, {"j", `"0123456789abcdef"`}, {"a", `"0123456789abcdef\""`}} {
-		got, err := s.Decode(t.Context(), user(c[0]), p, schemajson.WithLength)
+		got, err := s.Decode(t.Context(), user(c[0]), p, withLength)
 		if string(got.JSON) != c[1] || (err != nil) != (c[1] == "") {
 			t.Errorf("user %s: got %s and %v, want %s", c[0], got.JSON, err, cmp.Or(c[1], "an error"))
+		}
+	}
+}
+
+func TestAnotherContextIsUsedIfItAloneHasTheIDUnderTheSubject(t *testing.T) {
+	log := &topic{}
+	r := registry.New(registry.Options{Store: registry.NewStore(log, zerolog.Nop())})
+	text := func(field string) string {
+		return fmt.Sprintf(`{"type":"record","name":"R","fields":[{"name":%q,"type":"string"}]}`, field)
+	}
+	add := func(subject string, id int, field string) {
+		v := &catalog.Version{Subject: subject, Version: id, ID: id, Schema: text(field)}
+		_ = log.Append(t.Context(), storage.Position{Offset: int64(len(log.records))}, catalog.New().Put(v)) // it has no errors
+	}
+	add("places-value", 1, "city")
+	r.Refresh(t.Context())
+	for subject, field := range map[string]string{":.hr:staff-value": "surname", ":.hr:places-value": "surname",
+		":.hr:both-value": "surname", ":.it:both-value": "host", ":.a:same-value": "name", ":.b:same-value": "name"} {
+		add(subject, 1, field)
+	}
+	add(":.hr:staff-value", 2, "nickname")
+	r.Refresh(t.Context())
+	s, byID := New(r), func(id int) schemaid.Part { return schemaid.Part{Data: append(schemaid.Prefix(id), "\x06Lee"...)} }
+	for _, c := range []struct {
+		subject string
+		part    schemaid.Part
+		want    string
+	}{
+		{"places-value", byID(1), `{"city":"Lee"}`}, {"staff-value", byID(1), `{"surname":"Lee"}`}, {"", byID(1), `{"city":"Lee"}`},
+		{"other-value", byID(1), `{"city":"Lee"}`}, {"same-value", byID(1), `{"name":"Lee"}`},
+		{"both-value", byID(1), "both :.hr:both-value and :.it:both-value"},
+		{"other-value", byID(2), "no schema has the id 2"}, {"staff-value", byID(2), `{"nickname":"Lee"}`},
+		{"staff-value", schemaid.Part{Header: fmt.Appendf(nil, "\x01%s", md5.Sum([]byte(text("surname")))), Data: []byte("\x06Lee")},
+			`{"surname":"Lee"}`},
+	} {
+		got, err := s.Decode(t.Context(), nil, c.part, Options{Subject: c.subject})
+		if string(got.JSON) != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%q for %q: got %s and %v, want %s", c.part, c.subject, got.JSON, err, c.want)
 		}
 	}
 }

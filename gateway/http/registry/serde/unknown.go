@@ -17,14 +17,20 @@ const (
 	maxUnknown  = 10_000
 )
 
+// lookup is an id, and the subject that may select its context.
+type lookup struct {
+	schemaid.ID
+	subject string
+}
+
 // unknown has the ids that were not found a moment ago. The zero value is empty.
 type unknown struct {
 	mu    sync.Mutex
-	byID  map[schemaid.ID]error
+	byID  map[lookup]error
 	until time.Time
 }
 
-func (u *unknown) get(id schemaid.ID) error {
+func (u *unknown) get(id lookup) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.until.Before(clock.System().Now()) {
@@ -34,7 +40,7 @@ func (u *unknown) get(id schemaid.ID) error {
 }
 
 // put keeps an error, unless it is about the client's rights.
-func (u *unknown) put(id schemaid.ID, err error) {
+func (u *unknown) put(id lookup, err error) {
 	if e := new(registry.Error); !errors.As(err, &e) || e.Forbids() {
 		return
 	}
@@ -44,7 +50,7 @@ func (u *unknown) put(id schemaid.ID, err error) {
 		return
 	}
 	if u.byID == nil {
-		u.byID, u.until = map[schemaid.ID]error{}, clock.System().Now().Add(unknownTime)
+		u.byID, u.until = map[lookup]error{}, clock.System().Now().Add(unknownTime)
 	}
 	u.byID[id] = err
 }
