@@ -14,15 +14,35 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-const csvColumns = "partition,offset,time,key,value,headers"
+// columnNames returns the first row. Programs count the columns, so those for the names of Protobuf messages are an option.
+func columnNames(withMessages bool) string {
+	const always = "partition,offset,time,key,value,headers"
+	if withMessages {
+		return always + ",key_message,value_message"
+	}
+	return always
+}
+
+// cells returns those of a row that follow the time.
+func cells(h *search.Hit, key, value part, withMessages bool) []iter.Seq[part] {
+	cell := func(p part) iter.Seq[part] { return slices.Values([]part{p}) }
+	all := []iter.Seq[part]{cell(key), cell(value), headerParts(h.Headers)}
+	if withMessages {
+		all = append(all, cell(plainPart([]byte(key.message))), cell(plainPart([]byte(value.message))))
+	}
+	return all
+}
+
+// csvTable writes plain CSV.
+type csvTable struct{ withMessages bool }
 
 // writeRow writes a message as a row of CSV. encoding/csv would need copies of the cells, which can have 256 MiB.
-func writeRow(w *jsonstream.Writer, h *search.Hit, key, value part) {
+func (t csvTable) writeRow(w *jsonstream.Writer, h *search.Hit, key, value part) {
 	w.Int(int64(h.Partition))
 	w.Raw(",")
 	w.Int(h.Offset)
 	w.Raw("," + timeOf(h))
-	for _, cell := range []iter.Seq[part]{slices.Values([]part{key}), slices.Values([]part{value}), headerParts(h.Headers)} {
+	for _, cell := range cells(h, key, value, t.withMessages) {
 		w.Raw(",")
 		writeCell(w, cell)
 	}
@@ -34,14 +54,14 @@ const namePiece = 4 << 10
 
 // headerParts returns a line for each header, with its name and its value.
 func headerParts(headers []record.Header) iter.Seq[part] {
-	newline, colon := part{[]byte("\n"), true}, part{[]byte(": "), true}
+	newline, colon := plainPart([]byte("\n")), plainPart([]byte(": "))
 	return func(yield func(part) bool) {
 		for i, h := range headers {
 			if i > 0 && !yield(newline) {
 				return
 			}
 			for at := 0; at < len(h.Key); at += namePiece {
-				if !yield(part{[]byte(h.Key[at:min(at+namePiece, len(h.Key))]), true}) {
+				if !yield(part{bytes: []byte(h.Key[at:min(at+namePiece, len(h.Key))]), text: true}) {
 					return
 				}
 			}

@@ -2,8 +2,10 @@ package console
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/hex"
+	"errors"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -11,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
+	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -24,53 +27,56 @@ const (
 	downloadTime = 30 * time.Minute
 )
 
-// download answers with what a search finds as a file: JSON lines or, with another format, a table. An answer that can't be completed ends
-// as a broken one, so that nobody takes the file for complete.
+// download answers with what a search finds as a file: JSON lines or, with another format, a table. Its summary follows in a trailer.
+// With summary=true it is also the last line, as browsers can't read trailers. Without that line, an answer that can't be completed
+// ends as a broken one, so that nobody takes the file for complete.
 func download(q *request) (any, error) {
 	o, err := q.newSearch(defaultDownload, maxDownload)
 	if err != nil {
 		return nil, err
 	}
-	o.Time = downloadTime
 	f := &file{q: q, w: jsonstream.New(q.call)}
 	defer f.w.Release()
-	q.call.Stream(writeTimeout)
-	switch format := q.URL.Query().Get("format"); format {
-	case "", "json":
-		q.attach(q.PathValue("topic")+".jsonl", "application/x-ndjson")
-		f.write = writeLine
-	case "csv":
-		q.attach(q.PathValue("topic")+".csv", "text/csv; charset=utf-8")
-		f.w.Raw(csvColumns + "\n")
-		f.write = writeRow
-	case "excel", "excel-semicolon":
-		q.attach(q.PathValue("topic")+".csv", "text/csv; charset=utf-8")
-		table := excel(",")
-		if format == "excel-semicolon" {
-			table = ";"
-		}
-		f.w.Raw(table.header())
-		f.write = table.writeRow
-	default:
-		return nil, fail(http.StatusUnprocessableEntity, "invalid format: got %.20q, want json, csv, excel or excel-semicolon", format)
+	if f.readable, err = flag(q.URL.Query(), "readable"); err != nil {
+		return nil, err
 	}
+	withSummary, err := flag(q.URL.Query(), "summary")
+	if err != nil {
+		return nil, err
+	}
+	q.call.Stream(writeTimeout)
+	if err := f.begin(q.URL.Query().Get("format")); err != nil {
+		return nil, err
+	}
+	o.Time, o.Sized = downloadTime, func(total int64) { warnOfLimit(q.call.Header(), total, o.Limit) }
+	q.call.Header().Set("Trailer", summaryTrailer)
 	result, err := q.console.searches.Run(q.Context(), o, f)
 	if !f.w.Begun() && !f.flushed && err != nil {
-		for _, name := range []string{"Content-Type", "Content-Disposition"} {
+		for _, name := range []string{"Content-Type", "Content-Disposition", "Trailer"} {
 			q.call.Header().Del(name)
 		}
 		return nil, searchError(err)
 	}
-	if err == nil {
-		err = f.w.Flush()
+	broken := err != nil || result.Late || len(result.Failed) > 0 || q.decoding.unavailable.Load() && !o.Filter.All()
+	text := f.summarize(result, err)
+	if withSummary {
+		f.w.Raw(`{"summary":` + text + "}\n")
 	}
-	if e := q.undecoded.Load(); e != nil && !o.Filter.All() && e.Status() >= http.StatusInternalServerError {
-		err = e // records may be missing
-	}
-	if err != nil || result.Late || len(result.Failed) > 0 {
+	if q.Context().Err() != nil || f.w.Flush() != nil || broken && !withSummary {
 		panic(http.ErrAbortHandler)
 	}
+	_ = q.call.FlushError() // sends the header, which would otherwise get the trailer too; it fails only if the client is gone
+	q.call.Header().Set(summaryTrailer, text)
 	return streamed{}, nil
+}
+
+// flag returns a parameter that is true or false.
+func flag(given url.Values, name string) (bool, error) {
+	text := given.Get(name)
+	if given.Has(name) && text != "true" && text != "false" {
+		return false, fail(http.StatusUnprocessableEntity, "invalid %s: got %.20q, want true or false", name, text)
+	}
+	return text == "true", nil
 }
 
 // file writes what a search finds. It is its Sink.
@@ -78,22 +84,58 @@ type file struct {
 	q     *request
 	w     *jsonstream.Writer
 	write func(w *jsonstream.Writer, h *search.Hit, key, value part)
+	// readable selects that rendering of the schemas, and forExcel is set if cells are cut.
+	readable, forExcel bool
 	// flushed is set once the response has begun.
 	flushed bool
+	summary summary
+}
+
+// begin chooses the format, and writes the names of its columns.
+func (f *file) begin(format string) error {
+	topic := f.q.PathValue("topic")
+	switch format {
+	case "", "json":
+		f.q.attach(topic+".jsonl", "application/x-ndjson")
+		f.write = writeLine
+	case "csv":
+		f.q.attach(topic+".csv", "text/csv; charset=utf-8")
+		f.w.Raw(columnNames(f.readable) + "\n")
+		f.write = csvTable{f.readable}.writeRow
+	case "excel", "excel-semicolon":
+		f.q.attach(topic+".csv", "text/csv; charset=utf-8")
+		separator := excel(",")
+		if format == "excel-semicolon" {
+			separator = ";"
+		}
+		table := excelTable{separator, f.readable}
+		f.w.Raw(table.header())
+		f.write, f.forExcel = table.writeRow, true
+	default:
+		return fail(http.StatusUnprocessableEntity, "invalid format: got %.20q, want json, csv, excel or excel-semicolon", format)
+	}
+	return nil
 }
 
 // Found implements search.Sink.
 func (f *file) Found(h *search.Hit) error {
 	defer guard.Mark(f.q.Context())()
-	key, err := f.q.newPart(schemaid.Key(&h.Record))
+	key, err := f.q.decoding.keys.newPart(schemaid.Key(&h.Record), f.readable)
 	if err != nil {
 		return err
 	}
-	value, err := f.q.newPart(schemaid.Value(&h.Record))
+	value, err := f.q.decoding.values.newPart(schemaid.Value(&h.Record), f.readable)
 	if err != nil {
 		return err
 	}
 	f.write(f.w, h, key, value)
+	f.summary.Records++
+	if key.undecoded || value.undecoded {
+		f.summary.AsStored++
+	}
+	if f.forExcel && slices.ContainsFunc(cells(h, key, value, false), exceedsExcelCell) {
+		f.summary.Shortened++
+	}
 	return cmp.Or(f.w.Err(), f.q.Context().Err())
 }
 
@@ -107,18 +149,50 @@ func (f *file) Progress(*search.Progress) error {
 type part struct {
 	bytes []byte
 	text  bool
+	// form is how JSON lines have the text.
+	form form
+	// message is the name of a Protobuf message.
+	message string
+	// undecoded is set if the schema or the format could not read the bytes.
+	undecoded bool
 }
 
-func plainPart(b []byte) part { return part{b, isText(b)} }
+type form int
 
-// newPart returns a key or value: as JSON if its schema can read it.
-func (q *request) newPart(p schemaid.Part) (part, error) {
-	if _, _, named := p.Schema(); named {
-		release := guard.Mark(q.Context())
-		text, _, ok := q.decodeValue(q.Context(), p)
-		if release(); ok {
-			return part{text, true}, guard.Reserve(q.Context(), len(text))
+const (
+	// documentAsJSON is JSON for an object or an array, and otherwise a string.
+	documentAsJSON form = iota
+	alwaysJSON
+	alwaysString
+)
+
+func plainPart(b []byte) part { return part{bytes: b, text: isText(b)} }
+
+// newPart returns a key or value: as JSON if its schema or format can read it. Bytes that the format can't read stay without a loss.
+func (d *decoder) newPart(p schemaid.Part, readable bool) (part, error) {
+	ctx := d.q.Context()
+	release := guard.Mark(ctx)
+	decoded, err := d.decode(ctx, p, readable)
+	release()
+	d.remember(ctx, err)
+	switch {
+	case err == nil && decoded.Type == "":
+		return part{bytes: decoded.JSON, text: true, form: alwaysJSON}, nil
+	case err == nil:
+		one := part{bytes: decoded.JSON, text: true, message: decoded.Message}
+		if readable {
+			one.form = alwaysJSON
 		}
+		return one, guard.Reserve(ctx, len(one.bytes))
+	case !errors.Is(err, serde.ErrNoSchema):
+		return part{bytes: p.Data, text: len(p.Data) == 0 || !d.format.IsBinary() && isText(p.Data), undecoded: true}, nil
+	case d.format == search.Text:
+		return part{bytes: p.Data, text: utf8.Valid(p.Data), form: alwaysString}, nil
+	case d.format == search.Hex && len(p.Data) > 0:
+		if err := guard.Reserve(ctx, hex.EncodedLen(len(p.Data))); err != nil {
+			return part{}, err
+		}
+		return part{bytes: hex.AppendEncode(nil, p.Data), text: true}, nil
 	}
 	return plainPart(p.Data), nil
 }
@@ -172,10 +246,15 @@ func writeMember(w *jsonstream.Writer, name string, p part) {
 		w.Base64(p.bytes)
 		return
 	}
-	if w.Raw(`,"` + name + `":`); len(p.bytes) > 0 && (p.bytes[0] == '{' || p.bytes[0] == '[') && json.Valid(p.bytes) {
+	w.Raw(`,"` + name + `":`)
+	if p.form == alwaysJSON || p.form == documentAsJSON && isDocument(p.bytes) {
 		w.Compact(p.bytes)
 	} else {
 		w.Text(p.bytes)
+	}
+	if p.message != "" {
+		w.Raw(`,"` + name + `_message":`)
+		w.String(p.message)
 	}
 }
 

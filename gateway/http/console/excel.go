@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -21,19 +20,38 @@ type excel string
 // the next row, where the rest could be a formula.
 const maxExcelCell = 32_000
 
-// header begins with a byte order mark, without which Excel does not read UTF-8.
-func (separator excel) header() string {
-	return "\ufeff" + strings.ReplaceAll(csvColumns, ",", string(separator)) + "\r\n"
+// exceedsExcelCell reports whether a cell is cut.
+func exceedsExcelCell(parts iter.Seq[part]) bool {
+	size := 0
+	for p := range parts {
+		if p.text {
+			size += len(p.bytes)
+		} else {
+			size += base64.StdEncoding.EncodedLen(len(p.bytes))
+		}
+	}
+	return size > maxExcelCell
 }
 
-func (separator excel) writeRow(w *jsonstream.Writer, h *search.Hit, key, value part) {
+// excelTable writes the rows.
+type excelTable struct {
+	separator    excel
+	withMessages bool
+}
+
+// header begins with a byte order mark, without which Excel does not read UTF-8.
+func (t excelTable) header() string {
+	return "\ufeff" + strings.ReplaceAll(columnNames(t.withMessages), ",", string(t.separator)) + "\r\n"
+}
+
+func (t excelTable) writeRow(w *jsonstream.Writer, h *search.Hit, key, value part) {
 	w.Int(int64(h.Partition))
-	w.Raw(string(separator))
+	w.Raw(string(t.separator))
 	w.Int(h.Offset)
-	w.Raw(string(separator) + timeOf(h))
-	for _, cell := range []iter.Seq[part]{slices.Values([]part{key}), slices.Values([]part{value}), headerParts(h.Headers)} {
-		w.Raw(string(separator))
-		if text := separator.text(cell); text != "" {
+	w.Raw(string(t.separator) + timeOf(h))
+	for _, cell := range cells(h, key, value, t.withMessages) {
+		w.Raw(string(t.separator))
+		if text := t.separator.text(cell); text != "" {
 			w.Raw(`"` + strings.ReplaceAll(text, `"`, `""`) + `"`)
 		}
 	}

@@ -17,13 +17,14 @@ func TestExcelEvaluatesAndConvertsNoCell(t *testing.T) {
 		"-5": "-5", "-1.5": "-1.5", "-0": "'-0", "-05": "'-05", "-1.50": "'-1.50", "-5\n": "'-5\n", "-123456789012": "'-123456789012",
 		long + "y": long + "y", long + "ø=1": long + "… [cut after 32000 bytes]",
 	} {
-		for _, table := range []excel{",", ";"} {
+		for _, separator := range []excel{",", ";"} {
+			table := excelTable{separator: separator}
 			file, marked := strings.CutPrefix(table.header()+saved(table.writeRow, record.Record{Value: []byte(text)}), "\ufeff")
 			reader := csv.NewReader(strings.NewReader(file))
-			reader.Comma = rune(table[0])
+			reader.Comma = rune(separator[0])
 			rows, err := reader.ReadAll()
 			if err != nil || !marked || len(rows) != 2 || len(rows[1]) != 6 || rows[1][4] != want {
-				t.Errorf("%.30q with %s: got %.40q, error %v and BOM %v, want the value %.30q", text, table, rows, err, marked, want)
+				t.Errorf("%.30q with %s: got %.40q, error %v and BOM %v, want the value %.30q", text, separator, rows, err, marked, want)
 			}
 		}
 	}

@@ -3,18 +3,16 @@ package console
 import (
 	"context"
 	"errors"
-	"net/http"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
-	"github.com/troupe/troupe/gateway/schema/schemajson"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -28,6 +26,8 @@ type Message struct {
 	Headers   []Header `json:"headers"`
 	// MoreHeaders is the number of headers that are left out.
 	MoreHeaders int `json:"more_headers,omitempty"`
+	// HeadersCut is set if headers, or the ends of their names or values, are left out.
+	HeadersCut bool `json:"headers_cut,omitempty"`
 	// Size is that of all parts together, in bytes.
 	Size int `json:"size"`
 }
@@ -38,17 +38,19 @@ type Header struct {
 	Value *Data  `json:"value"`
 }
 
-// Data is a key or a value. It is in Text if it is text, or if a schema has made text of it, and otherwise in Bytes.
+// Data is a key or a value. It is in Text if it is text, and otherwise in Bytes. It is in both if a schema or a format has made text of it.
 type Data struct {
 	Size  int    `json:"size"`
 	Text  string `json:"text,omitempty"`
 	Bytes []byte `json:"bytes,omitempty"`
 	// Cut is set if there is more.
 	Cut bool `json:"cut,omitempty"`
-	// Schema is the id of the schema that the data names, and Type the schema's. Unreadable says why it could not be used.
-	Schema     int         `json:"schema,omitempty"`
-	Type       schema.Type `json:"type,omitempty"`
-	Unreadable string      `json:"unreadable,omitempty"`
+	// Schema is the id of the schema that the data names, and Type the schema's. Message is the name of a Protobuf message.
+	Schema  int         `json:"schema,omitempty"`
+	Type    schema.Type `json:"type,omitempty"`
+	Message string      `json:"message,omitempty"`
+	// Unreadable says why the schema or the format could not be used.
+	Unreadable string `json:"unreadable,omitempty"`
 }
 
 // messageCopies is the memory for a message as JSON, in which a byte can take six, as a multiple of its size.
@@ -58,40 +60,63 @@ const messageCopies = 20
 func (q *request) newMessage(h *search.Hit, limit int) (*Message, error) {
 	release := guard.Mark(q.Context())
 	m := &Message{Partition: h.Partition, Offset: h.Offset, Time: h.Timestamp, Size: h.Size, Headers: make([]Header, len(h.Headers)),
-		MoreHeaders: h.MoreHeaders, Key: q.newData(schemaid.Key(&h.Record), h.KeySize, limit),
-		Value: q.newData(schemaid.Value(&h.Record), h.ValueSize, limit)}
+		MoreHeaders: h.MoreHeaders, Key: q.decoding.keys.newData(schemaid.Key(&h.Record), h.KeySize, limit),
+		Value: q.decoding.values.newData(schemaid.Value(&h.Record), h.ValueSize, limit)}
 	release()
+	shown := h.KeySize + h.ValueSize
 	for i, f := range h.Headers {
 		m.Headers[i] = Header{f.Key, plainData(f.Value, len(f.Value))}
+		shown += len(f.Key) + len(f.Value)
 	}
+	m.HeadersCut = shown < h.Size || h.MoreHeaders > 0
 	size := search.Held(&h.Record, 0)
 	for _, d := range []*Data{m.Key, m.Value} {
-		if d != nil && d.Type != "" {
+		if d != nil && d.Bytes != nil {
 			size += len(d.Text)
 		}
 	}
 	return m, guard.Reserve(q.Context(), messageCopies*size)
 }
 
-func (q *request) newData(p schemaid.Part, size, limit int) *Data {
-	b := p.Data
+// newData returns a key or value of a size, of which p may have only the beginning.
+func (d *decoder) newData(p schemaid.Part, size, limit int) *Data {
+	data := d.withoutSchema(p.Data, size)
+	if data == nil {
+		return nil
+	}
 	id, _, named := p.Schema()
-	if !named || q.console.o.Serde == nil {
-		return plainData(b, size)
+	if data.Cut {
+		if named && d.q.console.o.Serde != nil {
+			data.Schema = id.Number
+		}
+		return data
 	}
-	if size > len(b) {
-		d := plainData(b, size)
-		d.Schema = id.Number
-		return d
-	}
-	decoded, err := q.console.o.Serde.Decode(q.Context(), q.client, p, serde.Options{Framing: schemajson.WithLength})
-	if err != nil { // any bytes can begin like this
-		d := plainData(b, size)
-		d.Schema, d.Unreadable = id.Number, errorOf(err, q.client).Message
-		return d
+	decoded, err := d.decode(d.q.Context(), p, true)
+	switch {
+	case errors.Is(err, serde.ErrNoSchema):
+		return data
+	case err != nil:
+		data.Unreadable = errorOf(err, d.q.client).Message
+		return data
+	case decoded.Type == "" && d.format == search.JSON:
+		return data
 	}
 	text := cutText(decoded.JSON, limit)
-	return &Data{Size: size, Text: string(text), Cut: len(text) < len(decoded.JSON), Schema: decoded.SchemaID, Type: decoded.Type, Bytes: b}
+	return &Data{Size: size, Text: string(text), Cut: len(text) < len(decoded.JSON), Schema: decoded.SchemaID, Type: decoded.Type,
+		Message: decoded.Message, Bytes: p.Data}
+}
+
+// withoutSchema returns data as text or as bytes, by the format.
+func (d *decoder) withoutSchema(b []byte, size int) *Data {
+	data := plainData(b, size)
+	switch {
+	case len(b) == 0:
+	case d.format.IsBinary():
+		data.Text, data.Bytes = "", b
+	case d.format == search.Text && data.Bytes != nil:
+		data.Text = strings.ToValidUTF8(string(b), "\ufffd")
+	}
+	return data
 }
 
 // plainData returns data without a schema, of which b has at least the beginning.
@@ -137,29 +162,6 @@ func isText(b []byte) bool {
 		}
 	}
 	return true
-}
-
-// decodeValue is the search.Decode for the client's rights.
-func (q *request) decodeValue(ctx context.Context, value schemaid.Part) (json []byte, unions, ok bool) {
-	if q.console.o.Serde == nil {
-		return nil, false, false
-	}
-	d, err := q.console.o.Serde.Decode(ctx, q.client, value, serde.Options{Framing: schemajson.WithLength})
-	// Any bytes can begin like a value with a schema, so an id that is not registered means nothing.
-	if e, ok := errors.AsType[*registry.Error](err); ok && e.Status() != http.StatusNotFound && ctx.Err() == nil {
-		q.undecoded.CompareAndSwap(nil, e)
-	}
-	return d.JSON, d.Type == schema.Avro, err == nil
-}
-
-// hasKeySchema reports whether the keys of a topic may have a schema, so that their bytes are not what people search for.
-func (q *request) hasKeySchema(topic string) bool {
-	if q.console.o.Schemas == nil {
-		return false
-	}
-	defer guard.Mark(q.Context())()
-	s, err := q.console.o.Schemas.Subject(q.Context(), q.client, topic+"-key")
-	return err != nil || len(s.Versions) > 0
 }
 
 // fetcher returns what reads the partitions of a topic for a search.

@@ -18,7 +18,7 @@ func TestSpreadsheetsTakeNoCellForAFormula(t *testing.T) {
 		"": "", "plain": "plain", "=1+1": "'=1+1", "+1": "'+1", "-1": "'-1", "@SUM(A1)": "'@SUM(A1)", "\t=1": "'\t=1", "\r=1": "'\r=1",
 		"a=1": "a=1",
 	} {
-		row, err := csv.NewReader(strings.NewReader(saved(writeRow, record.Record{Value: []byte(text)}))).Read()
+		row, err := csv.NewReader(strings.NewReader(saved(csvTable{}.writeRow, record.Record{Value: []byte(text)}))).Read()
 		if err != nil || row[4] != want {
 			t.Errorf("%q: got the row %q and error %v, want the value %q", text, row, err, want)
 		}
@@ -52,7 +52,7 @@ func TestDownloadsKeepTheirFormats(t *testing.T) {
 		if got, want := saved(writeLine, c.Record), line+c.line+"\n"; got != want {
 			t.Errorf("got the line %s, want %s", got, want)
 		}
-		if got, want := saved(writeRow, c.Record), row+c.row+"\n"; got != want {
+		if got, want := saved(csvTable{}.writeRow, c.Record), row+c.row+"\n"; got != want {
 			t.Errorf("got the row %q, want %q", got, want)
 		}
 	}

@@ -50,12 +50,15 @@ const (
 //	find        a condition of search.Parse, any number of times. By default, a key without a schema is searched in its partition
 //	at, since   positions from an earlier answer: where to go on, and what is older than wanted
 //	limit       how many messages to find, otherwise as many as given here
+//
+// key_format and value_format are names of search.ParseFormat.
 func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
 	name := q.PathValue("topic")
 	if err := q.call.RequireRead(name); err != nil {
 		return nil, err
 	}
-	given, err := q.query("from", "partition", "find...", "at", "since", "limit", "format")
+	given, err := q.query("from", "partition", "find...", "at", "since", "limit", "key_format", "value_format", "format", "readable",
+		"summary")
 	if err != nil {
 		return nil, err
 	}
@@ -67,10 +70,13 @@ func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
 		return nil, fail(http.StatusUnprocessableEntity, "%s is an internal topic. The console does not show its records.", name)
 	}
 	o := &search.Options{Clock: q.console.o.Clock, Time: searchTime, Client: *q.client}
-	if o.Filter, err = search.Parse(given["find"], q.decodeValue); err != nil {
+	if err := q.chooseFormats(given); err != nil {
+		return nil, err
+	}
+	if o.Filter, err = search.Parse(given["find"], q.decoding.keys.reader(), q.decoding.values.reader()); err != nil {
 		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
 	}
-	if _, byKey := keyOf(given); byKey && !given.Has("partition") && q.hasKeySchema(name) {
+	if _, byKey := keyOf(given); byKey && !given.Has("partition") && q.hasEncodedKeys() {
 		given.Set("partition", "all")
 	}
 	if o.Partitions, err = partitionsFor(given, len(t.Partitions)); err != nil {
@@ -136,7 +142,7 @@ func partitionsFor(given url.Values, count int) ([]int32, error) {
 	}
 	if count > maxPartitions {
 		return nil, fail(http.StatusUnprocessableEntity,
-			"The topic has %d partitions, and %d can be read at once: choose one of them, or a key without a schema.", count, maxPartitions)
+			"The topic has %d partitions, and %d can be read at once: choose one of them, or a key that is text.", count, maxPartitions)
 	}
 	all := make([]int32, count)
 	for i := range all {
@@ -195,12 +201,9 @@ func listMessages(q *request) (any, error) {
 		*search.Result
 		Partitions []int32          `json:"partitions"`
 		Failed     map[int32]string `json:"failed,omitempty"`
-		// Undecoded is why the conditions could not be applied to some records with a schema.
+		// Undecoded is why the conditions could not be applied to the records of LeftOut.Undecoded.
 		Undecoded string `json:"undecoded,omitempty"`
-	}{Result: result, Partitions: o.Partitions, Failed: map[int32]string{}}
-	if e := q.undecoded.Load(); e != nil {
-		end.Undecoded = e.Message
-	}
+	}{Result: result, Partitions: o.Partitions, Failed: map[int32]string{}, Undecoded: q.decoding.reasonFor(result.LeftOut.Undecoded)}
 	for p, err := range result.Failed {
 		end.Failed[p] = errorOf(err, q.client).Message
 	}
@@ -257,6 +260,9 @@ const detailBytes = 1 << 20
 
 // showMessage answers with one message, with more of its value than a list has.
 func showMessage(q *request) (any, error) {
+	if err := q.chooseFormats(q.URL.Query()); err != nil {
+		return nil, err
+	}
 	return q.one(detailBytes, func(h *search.Hit) error {
 		defer guard.Mark(q.Context())()
 		m, err := q.newMessage(h, detailBytes)

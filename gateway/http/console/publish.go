@@ -8,7 +8,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
-	"github.com/troupe/troupe/gateway/schema/schemajson"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -18,8 +17,11 @@ type outgoing struct {
 	Key     *outgoingData `json:"key"`
 	Value   *outgoingData `json:"value"`
 	Headers []struct {
-		Name  string `json:"name"`
+		Name string `json:"name"`
+		// The value is the text Value, Bytes, or null if Null is set.
 		Value string `json:"value"`
+		Bytes []byte `json:"bytes"`
+		Null  bool   `json:"null"`
 	} `json:"headers"`
 	// Partition is chosen by the key if it is nil.
 	Partition *int32 `json:"partition"`
@@ -30,6 +32,8 @@ type outgoingData struct {
 	Text   string `json:"text"`
 	Bytes  []byte `json:"bytes"`
 	Schema int    `json:"schema"`
+	// Message is the name of a Protobuf message, or "" for the first one.
+	Message string `json:"message"`
 }
 
 // published is the answer: where the message is.
@@ -60,7 +64,14 @@ func publish(q *request) (any, error) {
 		return nil, err
 	}
 	for _, h := range m.Headers {
-		one.Headers = append(one.Headers, record.Header{Key: h.Name, Value: []byte(h.Value)})
+		value := append([]byte(h.Value), h.Bytes...)
+		switch {
+		case h.Value != "" && h.Bytes != nil || h.Null && len(value) > 0:
+			return nil, fail(http.StatusUnprocessableEntity, "The header %.100s has several of value, bytes and null: send one.", h.Name)
+		case h.Null:
+			value = nil
+		}
+		one.Headers = append(one.Headers, record.Header{Key: h.Name, Value: value})
 	}
 	if err := m.checkHeaders(); err != nil {
 		return nil, err
@@ -91,6 +102,8 @@ func (q *request) encode(what string, d *outgoingData) ([]byte, error) {
 		return nil, nil
 	case d.Bytes != nil && (d.Text != "" || d.Schema != 0):
 		return nil, fail(http.StatusUnprocessableEntity, "The %s has bytes, and a text or a schema too: send one of them.", what)
+	case d.Message != "" && d.Schema == 0:
+		return nil, fail(http.StatusUnprocessableEntity, "The %s has the name of a message, which needs a Protobuf schema.", what)
 	case d.Bytes != nil:
 		return d.Bytes, nil
 	case d.Schema == 0:
@@ -98,7 +111,9 @@ func (q *request) encode(what string, d *outgoingData) ([]byte, error) {
 	case q.console.o.Serde == nil:
 		return nil, fail(http.StatusUnprocessableEntity, "this cluster has no schema registry")
 	}
-	b, err := q.console.o.Serde.Encode(q.Context(), q.client, d.Schema, []byte(d.Text), serde.Options{Framing: schemajson.WithLength})
+	o := q.schemaOptions(q.Context(), what, true)
+	o.Message = d.Message
+	b, err := q.console.o.Serde.Encode(q.Context(), q.client, d.Schema, []byte(d.Text), o)
 	if misfit := new(serde.Mismatch); errors.As(err, &misfit) {
 		return nil, fail(http.StatusUnprocessableEntity, "The %s: %v", what, misfit)
 	}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -24,7 +23,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
-	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 )
 
@@ -59,8 +57,7 @@ type request struct {
 	connected *kgo.Client
 	// reservedGroups is for how many groups reserveForGroups has reserved.
 	reservedGroups int
-	// undecoded is why a search could not use the schema of a record, the first time that this happened.
-	undecoded atomic.Pointer[registry.Error]
+	decoding       decoding
 }
 
 func (c *Console) handle(r route) http.HandlerFunc {

@@ -11,10 +11,12 @@ import (
 type comparison struct {
 	name string
 	op   operator
-	// with is what to compare with. It is a number, too, if numeric is set.
+	// with is what to compare with. It is a number, too, if numeric is set. It may also be a moment, or a UUID.
 	with     string
 	number   decimal
 	numeric  bool
+	moment   moment
+	isUUID   bool
 	contains *text
 }
 
@@ -43,6 +45,7 @@ var (
 	conjunction     = regexp.MustCompile(`(?i)(?:\sand\s|\sor\s|&&|\|\|).*[=<>~]`)
 	// quoted is a value that is in quotes as a whole.
 	quoted = regexp.MustCompile(`^(?:"[^"]*"|'[^']*')$`)
+	uuid   = regexp.MustCompile(`^(?i)[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 )
 
 // parseComparison parses "NAME", or "NAME OPERATOR VALUE". A value in quotes is text, never a number.
@@ -73,15 +76,40 @@ func parseComparison(text string) (*comparison, error) {
 		return nil, fmt.Errorf("invalid condition %.80q: it has one comparison. Add a condition for each further one, or put a text in "+
 			"quotes", text)
 	}
-	if n := len(c.with); n >= 2 && (c.with[0] == '"' || c.with[0] == '\'') && c.with[n-1] == c.with[0] {
-		c.with = c.with[1 : n-1]
-	} else {
-		c.number, c.numeric = parseDecimal(c.with)
+	inQuotes := c.parseValue()
+	if c.op.orders() && !inQuotes && beginsAsDate(c.with) && c.moment.unit == noTime {
+		return nil, fmt.Errorf("invalid time: got %.80q, want one like 2026-01-31, 2026-01-31T12:00:00Z or 2026-01-31T12:00:00.5+01:00. "+
+			"In a URL, write + as %%2B. Put a text in quotes", c.with)
 	}
 	if c.op == containing {
 		c.contains = newText(c.with)
 	}
 	return c, nil
+}
+
+// parseValue removes the quotes of with, and determines what else it is than a text.
+func (c *comparison) parseValue() (inQuotes bool) {
+	n := len(c.with)
+	inQuotes = n >= 2 && (c.with[0] == '"' || c.with[0] == '\'') && c.with[n-1] == c.with[0]
+	if inQuotes {
+		c.with = c.with[1 : n-1]
+	} else {
+		c.number, c.numeric = parseDecimal(c.with)
+	}
+	c.moment, c.isUUID = parseMoment(c.with), uuid.MatchString(c.with)
+	return inQuotes
+}
+
+// storedDigits is the length of the days since 1970. Fewer digits would be found in many a stored time, and in JSON's escapes.
+const storedDigits = 5
+
+// mayBeStoredTime reports whether the value may be the number that a date or time is stored as.
+func (c *comparison) mayBeStoredTime() bool {
+	return c.numeric && (c.op != containing || len(c.with) >= storedDigits)
+}
+
+func (op operator) orders() bool {
+	return op == less || op == lessOrEqual || op == greater || op == greaterOrEqual
 }
 
 // kind is the type of a value.
@@ -93,24 +121,45 @@ const (
 	isOther // true, false, null, an object or an array
 )
 
-// fits reports whether a value fits. For unequal it reports the opposite.
-func (c *comparison) fits(value string, k kind) bool {
+// judge compares a value. For unequal it returns the verdict of equal.
+func (c *comparison) judge(value string, k kind) verdict {
 	switch c.op {
 	case exists:
-		return true
+		return selected
 	case containing:
-		return c.contains.in([]byte(value))
+		return verdictOf(c.contains.in([]byte(value)))
 	}
-	order, ordered := strings.Compare(value, c.with), k == isText && !c.numeric
-	if c.numeric && k != isOther {
-		if number, ok := parseDecimal(value); ok {
-			order, ordered = number.compare(c.number), true
-		}
+	order, ordered := c.order(value, k)
+	switch {
+	case ordered:
+		return verdictOf(c.op.accepts(order))
+	case c.op.orders() && (k != isOther || value != "null"):
+		return incomparable
+	case k == isNumber && c.moment.unit != noTime: // it may be that time, in a unit that no schema names
+		return incomparable
 	}
-	if !ordered && c.op != equal && c.op != unequal {
-		return false // only two numbers, or two texts, have an order
+	return verdictOf(!c.op.orders() && value == c.with)
+}
+
+// order compares a value with that of the condition. Only two numbers, two moments of a unit, or two texts have an order.
+func (c *comparison) order(value string, k kind) (order int, ordered bool) {
+	switch {
+	case k == isOther:
+		return 0, false
+	case c.numeric:
+		number, ok := parseDecimal(value)
+		return number.compare(c.number), ok
+	case c.moment.unit != noTime:
+		m := parseMoment(value)
+		return m.Compare(c.moment.Time), m.unit == c.moment.unit
+	case c.isUUID && strings.EqualFold(value, c.with):
+		return 0, true
 	}
-	switch c.op {
+	return strings.Compare(value, c.with), k == isText
+}
+
+func (op operator) accepts(order int) bool {
+	switch op {
 	case less:
 		return order < 0
 	case lessOrEqual:
@@ -123,15 +172,27 @@ func (c *comparison) fits(value string, k kind) bool {
 	return order == 0
 }
 
-// seen is what a record has under a name, of which there can be several.
-type seen struct{ any, fits bool }
-
-func (s *seen) add(fits bool) { s.any, s.fits = true, s.fits || fits }
-
-// decide reports whether the condition holds. Something without the name is not unequal.
-func (s *seen) decide(op operator) bool {
-	if op == unequal {
-		return s.any && !s.fits
+func verdictOf(holds bool) verdict {
+	if holds {
+		return selected
 	}
-	return s.fits
+	return rejected
+}
+
+// seen is what a record has under a name, of which there can be several.
+type seen struct{ any, fits, incomparable bool }
+
+func (s *seen) add(v verdict) {
+	s.any, s.fits, s.incomparable = true, s.fits || v == selected, s.incomparable || v == incomparable
+}
+
+// decide returns the verdict of the condition. Something without the name is not unequal.
+func (s *seen) decide(op operator) verdict {
+	switch {
+	case s.fits:
+		return verdictOf(op != unequal)
+	case s.incomparable:
+		return incomparable
+	}
+	return verdictOf(op == unequal && s.any)
 }

@@ -3,6 +3,9 @@ package search
 import (
 	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -25,7 +28,12 @@ type field struct {
 	// parsing most values.
 	members [2][]byte
 	literal []byte
+	// mayBePart is set if the path may lead into a decimal, a date or a time, whose members only the stored form has.
+	mayBePart bool
 }
+
+// partOfValue matches the members of Debezium's VariableScaleDecimal, and of Protobuf's types for decimals, money, dates and times.
+var partOfValue = regexp.MustCompile(`\.(value|scale|precision|units|nanos|year|month|day|hours|minutes|seconds)$`)
 
 func newField(c *comparison) (*field, error) {
 	path, err := parsePath(c.name)
@@ -33,7 +41,8 @@ func newField(c *comparison) (*field, error) {
 		return nil, err
 	}
 	f := &field{comparison: *c, path: path, members: [2][]byte{lastMember(path), lastMember(c.name)}}
-	if c.op == equal && !c.numeric {
+	f.mayBePart = partOfValue.MatchString(path)
+	if c.op == equal && !c.numeric && !c.isUUID && c.moment.unit == noTime {
 		f.literal = []byte(c.with)
 	}
 	return f, nil
@@ -41,7 +50,7 @@ func newField(c *comparison) (*field, error) {
 
 func lastMember(path string) []byte {
 	last := path[strings.LastIndexByte(path, '.')+1:]
-	if _, err := strconv.Atoi(last); err == nil || last == wildcard {
+	if _, err := strconv.Atoi(last); err == nil || last == wildcard || last == "" {
 		return nil
 	}
 	return []byte(last + `"`)
@@ -53,26 +62,50 @@ func (f *field) mayHold(value []byte) bool {
 	return named && bytes.Contains(value, f.literal) || bytes.IndexByte(value, '\\') >= 0
 }
 
-func (f *field) holds(ctx context.Context, filter *Filter, r *record.Record) (bool, error) {
-	value, unions := r.Value, false
-	if p := schemaid.Value(r); filter.hasSchema(p) {
+func (f *field) judge(ctx context.Context, filter *Filter, r *record.Record) (verdict, error) {
+	p, value, isDecoded, unreadable := schemaid.Value(r), Decoded{JSON: r.Value}, false, notJSON
+	if filter.values.mayDecode(p) {
 		defer guard.Mark(ctx)()
-		if decoded, hasUnions, ok := filter.decode(ctx, p); ok { // otherwise it may be plain JSON, with a header for another registry
-			value, unions = decoded, hasUnions
+		d, err := filter.values.Decode(ctx, p, false)
+		switch {
+		case err == nil:
+			value, isDecoded = d, true
+		case errors.Is(err, schemaid.ErrNoSchema):
+		case filter.values.Format.IsBinary():
+			return undecoded, nil
+		default:
+			unreadable = undecoded
 		}
 	}
-	value = bytes.TrimLeft(bytes.TrimPrefix(value, []byte("\ufeff")), " \t\r\n")
-	if len(value) == 0 || value[0] != '{' && value[0] != '[' || !f.mayHold(value) {
-		return false, nil
+	value.JSON = bytes.TrimLeft(bytes.TrimPrefix(value.JSON, []byte("\ufeff")), " \t\r\n")
+	switch text := value.JSON; {
+	case len(text) == 0:
+		return rejected, nil
+	case text[0] != '{' && text[0] != '[' && !json.Valid(text):
+		return unreadable, nil
 	}
-	w := walker{field: f, unions: unions}
-	err := comparing(ctx, r, len(value), func() {
-		parsed := gjson.ParseBytes(quoteNonFinite(value))
-		if w.walk(parsed, f.path, 0); !w.seen.any && f.name != f.path {
-			w.walk(parsed, f.name, 0)
-		}
-	})
-	return err == nil && w.seen.decide(f.op), err
+	w := walker{field: f, unions: value.Avro}
+	if err := w.search(ctx, r, value.JSON); err != nil {
+		return rejected, err
+	}
+	if value.Avro && w.metTime && !w.seen.fits || isDecoded && f.mayBePart && !w.seen.any {
+		return f.judgeStored(ctx, filter, r, &w)
+	}
+	return w.seen.decide(f.op), nil
+}
+
+// judgeStored looks for the field in the stored form of decimals, dates and times. If it is not there, the first walk decides.
+func (f *field) judgeStored(ctx context.Context, filter *Filter, r *record.Record, first *walker) (verdict, error) {
+	d, err := filter.values.Decode(ctx, schemaid.Value(r), true)
+	if err != nil {
+		return undecoded, ctx.Err()
+	}
+	w := walker{field: f, unions: d.Avro, onlyNumbers: first.metTime}
+	err = w.search(ctx, r, d.JSON)
+	if !w.seen.any {
+		w.seen = first.seen
+	}
+	return w.seen.decide(f.op), err
 }
 
 // quoteNonFinite puts NaN and Infinity, which Python writes into JSON, in quotes. gjson would skip them, and take the name of the next
@@ -105,7 +138,25 @@ func quoteNonFinite(value []byte) []byte {
 type walker struct {
 	*field
 	unions bool
-	seen   seen
+	// onlyNumbers is set to look for the number that a time is stored as. Strings may then be the bytes of decimals.
+	onlyNumbers bool
+	seen        seen
+	// metTime is set if a date or time was compared with a number.
+	metTime bool
+}
+
+// search looks for the field in the JSON of a record's value.
+func (w *walker) search(ctx context.Context, r *record.Record, value []byte) error {
+	if !w.mayHold(value) {
+		return nil
+	}
+	return comparing(ctx, r, len(value), func() {
+		parsed := gjson.ParseBytes(quoteNonFinite(value))
+		w.walk(parsed, w.path, 0)
+		if !w.seen.any && w.name != w.path {
+			w.walk(parsed, w.name, 0)
+		}
+	})
 }
 
 // walk looks at everything that path leads to. Names may contain dots.
@@ -114,7 +165,9 @@ func (w *walker) walk(v gjson.Result, path string, nested int) {
 	switch {
 	case path == "":
 		w.reach(v, nested)
-	case first == wildcard && v.Type == gjson.JSON && nested < maxNested:
+	case nested >= maxNested && (v.IsArray() || first == wildcard && v.IsObject()):
+		w.seen.incomparable = true
+	case first == wildcard && v.Type == gjson.JSON:
 		v.ForEach(func(_, element gjson.Result) bool {
 			w.walk(element, behind, nested+1)
 			return !w.seen.fits
@@ -129,10 +182,13 @@ func (w *walker) walk(v gjson.Result, path string, nested int) {
 			}
 			return !w.seen.fits
 		})
-		if w.unions && !found && members == 1 && nested < maxNested {
+		switch isUnion := w.unions && !found && members == 1; {
+		case isUnion && nested < maxNested:
 			w.walk(only, path, nested+1)
+		case isUnion:
+			w.seen.incomparable = true
 		}
-	case v.IsArray() && nested < maxNested:
+	case v.IsArray():
 		index, err := strconv.Atoi(first)
 		at := 0
 		v.ForEach(func(_, element gjson.Result) bool {
@@ -149,22 +205,28 @@ func (w *walker) walk(v gjson.Result, path string, nested int) {
 
 // reach compares the value that the path has led to.
 func (w *walker) reach(v gjson.Result, nested int) {
+	only, isUnion := gjson.Result{}, false
+	if w.unions && v.IsObject() {
+		only, isUnion = onlyMember(v)
+	}
 	switch {
 	case v.Type == gjson.Number:
-		w.seen.add(w.fits(v.Raw, isNumber))
+		w.seen.add(w.comparison.judge(v.Raw, isNumber))
+	case v.Type == gjson.String && w.onlyNumbers:
 	case v.Type == gjson.String:
-		w.seen.add(w.fits(v.Str, isText))
-	case v.IsArray() && w.op != exists && nested < maxNested:
+		w.seen.add(w.comparison.judge(v.Str, isText))
+		w.metTime = w.metTime || w.mayBeStoredTime() && (beginsAsDate(v.Str) || beginsAsTime(v.Str))
+	case w.op == exists || !v.IsArray() && !isUnion:
+		w.seen.add(w.comparison.judge(v.Raw, isOther))
+	case nested >= maxNested:
+		w.seen.incomparable = true
+	case isUnion:
+		w.reach(only, nested+1)
+	default:
 		v.ForEach(func(_, element gjson.Result) bool {
 			w.reach(element, nested+1)
 			return !w.seen.fits
 		})
-	case v.IsObject() && w.unions && w.op != exists && nested < maxNested:
-		if only, ok := onlyMember(v); ok {
-			w.reach(only, nested+1)
-		}
-	default:
-		w.seen.add(w.fits(v.Raw, isOther))
 	}
 }
 

@@ -3,6 +3,7 @@ package search
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -31,30 +32,24 @@ const (
 	unreservedBytes = 64 << 10
 )
 
-// Decode returns a value that was written with a schema as JSON. unions means that an object can stand for the value of its only
-// member, as in Avro.
-type Decode func(ctx context.Context, value schemaid.Part) (json []byte, unions, ok bool)
-
 // Filter selects the records for which all its conditions hold.
 type Filter struct {
-	conditions []condition
-	decode     Decode
+	conditions   []condition
+	keys, values Reader
 }
 
 type condition interface {
-	holds(ctx context.Context, f *Filter, r *record.Record) (bool, error)
+	judge(ctx context.Context, f *Filter, r *record.Record) (verdict, error)
 }
 
 // Parse returns the filter for conditions that people have written, each after its kind:
 //
 //	text:error                    the key or the value contains it, in any case
-//	key:4711                      the key is exactly this, or what its schema makes of it
+//	key:4711                      the key is exactly this, or what its schema or format makes of it
 //	field:customer.city = Oslo    a field of the value, which is JSON; or != < <= > >=, or ~ for contains, or only the name
 //	header:trace-id = 1f          the same for a header
-//
-// decode is nil if there are no schemas.
-func Parse(conditions []string, decode Decode) (*Filter, error) {
-	f := &Filter{decode: decode}
+func Parse(conditions []string, keys, values Reader) (*Filter, error) {
+	f := &Filter{keys: keys, values: values}
 	if len(conditions) > maxConditions {
 		return nil, fmt.Errorf("there are %d conditions, and %d are the limit", len(conditions), maxConditions)
 	}
@@ -91,32 +86,23 @@ func parseCondition(kind, text string) (condition, error) {
 	return nil, fmt.Errorf("%.40q is no kind of condition: one begins with text, key, field or header, and a colon", kind)
 }
 
-// hasSchema reports whether a key or value begins as those with a schema do, or has a header for it.
-func (f *Filter) hasSchema(p schemaid.Part) bool {
-	return (p.Header != nil || len(p.Data) > 0 && p.Data[0] == 0) && f.decode != nil
-}
-
-// decodedFits reports whether a key or value has a schema, and fits as JSON.
-func (f *Filter) decodedFits(ctx context.Context, p schemaid.Part, fits func(json []byte, unions bool) bool) bool {
-	if !f.hasSchema(p) {
-		return false
-	}
-	defer guard.Mark(ctx)()
-	decoded, unions, ok := f.decode(ctx, p)
-	return ok && fits(decoded, unions)
-}
-
-// Selects reports whether all conditions hold. A nil Filter selects everything. It uses the reservation of ctx.
-func (f *Filter) Selects(ctx context.Context, r *record.Record) (bool, error) {
+// judge returns selected if all conditions hold, and rejected if one does not. Otherwise it returns why one could not be applied.
+// A nil Filter selects everything. It uses the reservation of ctx.
+func (f *Filter) judge(ctx context.Context, r *record.Record) (verdict, error) {
+	all := selected
 	if f == nil {
-		return true, nil
+		return all, nil
 	}
 	for _, c := range f.conditions {
-		if holds, err := c.holds(ctx, f, r); !holds {
-			return false, err
+		v, err := c.judge(ctx, f, r)
+		if err != nil || v == rejected {
+			return rejected, err
+		}
+		if all == selected {
+			all = v
 		}
 	}
-	return true, nil
+	return all, nil
 }
 
 // comparing calls compare with the memory for copies of a part of a record, which has that size.
@@ -138,14 +124,29 @@ func comparing(ctx context.Context, r *record.Record, size int, compare func()) 
 // All reports whether the filter selects every record.
 func (f *Filter) All() bool { return f == nil || len(f.conditions) == 0 }
 
-// key holds for records with a key that is this text or, with its schema, this JSON. A string needs no quotes.
+// key holds for records with a key that is this text or, with its schema or format, this JSON. A string needs no quotes.
 type key struct {
 	text string
-	// compact is the text without white space if it is JSON, and otherwise nil.
-	compact []byte
+	// compact is the text without white space if it is JSON, and hex the bytes that it stands for if it is hex. Otherwise they are nil.
+	compact, hex []byte
+	// value compares a key that is a number, a time or a UUID.
+	value comparison
 }
 
-func newKey(text string) *key { return &key{text, compact([]byte(text))} }
+func newKey(text string) *key {
+	k := &key{text: text, compact: compact([]byte(text)), hex: parseHex(text), value: comparison{op: equal, with: text}}
+	k.value.parseValue()
+	return k
+}
+
+// parseHex returns the bytes of hex digits, which may have spaces between them, or nil.
+func parseHex(text string) []byte {
+	b, err := hex.DecodeString(strings.ReplaceAll(strings.TrimPrefix(text, "0x"), " ", ""))
+	if err != nil {
+		return nil
+	}
+	return b
+}
 
 func compact(text []byte) []byte {
 	var b bytes.Buffer
@@ -155,43 +156,60 @@ func compact(text []byte) []byte {
 	return b.Bytes()
 }
 
-func (k *key) holds(ctx context.Context, f *Filter, r *record.Record) (bool, error) {
-	return r.Key != nil && string(r.Key) == k.text || f.decodedFits(ctx, schemaid.Key(r), k.fits), nil
+func (k *key) judge(ctx context.Context, f *Filter, r *record.Record) (verdict, error) {
+	format := f.keys.Format
+	if r.Key != nil && (!format.IsBinary() && string(r.Key) == k.text || format == Hex && k.hex != nil && bytes.Equal(r.Key, k.hex)) {
+		return selected, nil
+	}
+	return f.keys.match(ctx, schemaid.Key(r), k), nil
 }
 
-func (k *key) fits(decoded []byte, unions bool) bool {
-	if len(decoded) > keyExpansion*maxCondition {
+func (k *key) matches(d Decoded, stored bool) bool {
+	if len(d.JSON) > keyExpansion*maxCondition {
 		return false
 	}
-	v := gjson.ParseBytes(decoded)
-	if k.is(v) {
+	v := gjson.ParseBytes(d.JSON)
+	if k.is(v, stored) {
 		return true
 	}
 	only, ok := onlyMember(v)
-	return unions && ok && k.is(only)
+	return d.Avro && ok && k.is(only, stored)
 }
+
+func (k *key) mayBeStoredTime() bool { return k.compact != nil }
 
 // keyExpansion is how much longer than a condition the JSON of its key can be, with escapes and white space.
 const keyExpansion = 16
 
-func (k *key) is(v gjson.Result) bool {
-	if v.Type == gjson.String && v.Str == k.text {
-		return true
+func (k *key) is(v gjson.Result, stored bool) bool {
+	switch {
+	case v.Type == gjson.Number && k.value.numeric:
+		return k.value.judge(v.Raw, isNumber) == selected
+	case v.Type == gjson.String && !stored: // as stored, it may be the bytes of a decimal
+		if v.Str == k.text || !k.value.numeric && k.value.judge(v.Str, isText) == selected {
+			return true
+		}
 	}
 	return k.compact != nil && bytes.Equal(compact([]byte(v.Raw)), k.compact)
 }
 
-// contains holds for records with a text in their key or value, or in what their schemas make of these. It has the forms of the text.
-type contains []*text
+// contains holds for records with a text in their key or value, or in what their schemas or formats make of these.
+type contains struct {
+	// forms are the ways to write the text, and hex the bytes that it stands for if it is hex.
+	forms []*text
+	hex   []byte
+	// longNumber is set for an integer of at least storedDigits.
+	longNumber bool
+}
 
-func newContains(s string) contains {
+func newContains(s string) *contains {
 	forms := []string{s}
 	if escapeJSON(s) != s {
 		forms = append(forms, slices.Compact([]string{escapeJSON(strings.ToLower(s)), escapeJSON(s), escapeJSON(strings.ToUpper(s))})...)
 	}
-	var c contains
+	c := &contains{hex: parseHex(s), longNumber: len(s) >= storedDigits && strings.Trim(s, "-0123456789") == ""}
 	for _, form := range forms {
-		c = append(c, newText(form))
+		c.forms = append(c.forms, newText(form))
 	}
 	return c
 }
@@ -209,26 +227,47 @@ func escapeJSON(s string) string {
 	return b.String()
 }
 
-func (c contains) holds(ctx context.Context, f *Filter, r *record.Record) (bool, error) {
-	return c.fits(r.Value, false) || c.fits(r.Key, false) || f.decodedFits(ctx, schemaid.Value(r), c.fits) ||
-		f.decodedFits(ctx, schemaid.Key(r), c.fits), nil
+func (c *contains) judge(ctx context.Context, f *Filter, r *record.Record) (verdict, error) {
+	if c.inBytes(r.Value, f.values.Format) || c.inBytes(r.Key, f.keys.Format) {
+		return selected, nil
+	}
+	ofValue := f.values.match(ctx, schemaid.Value(r), c)
+	if ofValue == selected {
+		return selected, nil
+	}
+	if ofKey := f.keys.match(ctx, schemaid.Key(r), c); ofKey != rejected {
+		return ofKey, nil
+	}
+	return ofValue, nil
 }
 
-func (c contains) fits(b []byte, _ bool) bool {
-	return slices.ContainsFunc(c, func(t *text) bool { return t.in(b) })
+func (c *contains) inBytes(b []byte, format Format) bool {
+	if format == Hex {
+		return c.hex != nil && bytes.Contains(b, c.hex)
+	}
+	return !format.IsBinary() && c.in(b)
 }
+
+func (c *contains) in(b []byte) bool {
+	return slices.ContainsFunc(c.forms, func(t *text) bool { return t.in(b) })
+}
+
+func (c *contains) matches(d Decoded, _ bool) bool { return c.in(d.JSON) }
+
+func (c *contains) mayBeStoredTime() bool { return c.longNumber }
 
 // header holds for records with a header that fits.
 type header struct{ comparison }
 
-func (h *header) holds(ctx context.Context, _ *Filter, r *record.Record) (bool, error) {
+func (h *header) judge(ctx context.Context, _ *Filter, r *record.Record) (verdict, error) {
 	var s seen
 	for _, one := range r.Headers {
 		if one.Key != h.name {
 			continue
 		}
-		if err := comparing(ctx, r, len(one.Value), func() { s.add(h.fits(string(bytes.TrimSpace(one.Value)), isText)) }); err != nil {
-			return false, err
+		compare := func() { s.add(h.comparison.judge(string(bytes.TrimSpace(one.Value)), isText)) }
+		if err := comparing(ctx, r, len(one.Value), compare); err != nil {
+			return rejected, err
 		}
 	}
 	return s.decide(h.op), nil

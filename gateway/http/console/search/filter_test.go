@@ -36,7 +36,7 @@ func TestConditions(t *testing.T) {
 		"field:items.sku = x2": true, "field:items.1.sku = x2": true, "field:items.0.sku = x2": false,
 		"header:trace-id = 1f": true, "header:trace-id": true, "header:try > 2": true, "header:other": false, "header:other != 1": false,
 	} {
-		f, err := Parse([]string{condition}, nil)
+		f, err := Parse([]string{condition}, Reader{}, Reader{})
 		if err != nil {
 			t.Errorf("%s: %v", condition, err)
 			continue
@@ -51,12 +51,12 @@ func TestConditionsThatCannotBeReadAreRefused(t *testing.T) {
 	for _, c := range []string{"", "city = Oslo", "field:", "field: = 3", "field:a ! 3", "text:" + strings.Repeat("x", 2000),
 		"field:$..id = 1", "field:items[?(@.n > 1)]", "field:items[-1] = 1", "field:items[0:2].sku", "field:items[0", "field:a. = 1",
 		"field:a <> 1", "field:a => 1", "field:a === 1", `field:"a": 1`, "header:trace-id: 1f", "field:a contains b",
-		"field:a = 1 AND b = 2", `field:a = "x" || b = "y"`} {
-		if _, err := Parse([]string{c}, nil); err == nil {
+		"field:a = 1 AND b = 2", `field:a = "x" || b = "y"`, "field:a > 2026-13-01", "field:a > 2026-01-01T00:00:00 01:00"} {
+		if _, err := Parse([]string{c}, Reader{}, Reader{}); err == nil {
 			t.Errorf("%.40q: got no error", c)
 		}
 	}
-	if _, err := Parse(make([]string, 100), nil); err == nil {
+	if _, err := Parse(make([]string, 100), Reader{}, Reader{}); err == nil {
 		t.Error("100 conditions: got no error")
 	}
 }
@@ -64,12 +64,12 @@ func TestConditionsThatCannotBeReadAreRefused(t *testing.T) {
 // checkConditions checks which conditions hold for a record. A part that begins with 0 has a schema, which makes the rest of it.
 func checkConditions(t *testing.T, r record.Record, conditions map[string]bool) {
 	t.Helper()
-	decode := func(_ context.Context, p schemaid.Part) ([]byte, bool, bool) {
+	decode := func(_ context.Context, p schemaid.Part, _ bool) (Decoded, error) {
 		text, err := hex.DecodeString(string(p.Data[1:]))
-		return text, true, err == nil
+		return Decoded{text, true}, err
 	}
 	for condition, want := range conditions {
-		if f, err := Parse([]string{condition}, decode); err != nil {
+		if f, err := Parse([]string{condition}, Reader{Decode: decode}, Reader{Decode: decode}); err != nil {
 			t.Errorf("%s: %v", condition, err)
 		} else if got := selects(t, f, &r); got != want {
 			t.Errorf("%s: got %v, want %v", condition, got, want)
@@ -127,10 +127,10 @@ func TestKeysAndTextsAreFoundAsTheyAreShown(t *testing.T) {
 }
 
 func TestUnionsOfAvroStandForTheirValue(t *testing.T) {
-	decode := func(context.Context, schemaid.Part) ([]byte, bool, bool) {
-		return []byte(`{"customer": {"com.x.Customer": {"city": {"string": "Oslo"}}}}`), true, true
+	decode := func(context.Context, schemaid.Part, bool) (Decoded, error) {
+		return Decoded{[]byte(`{"customer": {"com.x.Customer": {"city": {"string": "Oslo"}}}}`), true}, nil
 	}
-	f, err := Parse([]string{"field:customer.city = Oslo"}, decode)
+	f, err := Parse([]string{"field:customer.city = Oslo"}, Reader{Decode: decode}, Reader{Decode: decode})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestUnionsOfAvroStandForTheirValue(t *testing.T) {
 
 // Values are written by strangers.
 func TestDeepValuesAreSearchedQuickly(t *testing.T) {
-	f, err := Parse([]string{"field:a = 1"}, nil)
+	f, err := Parse([]string{"field:a = 1"}, Reader{}, Reader{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,20 +182,20 @@ func BenchmarkText(b *testing.B) {
 
 func selects(t *testing.T, f *Filter, r *record.Record) bool {
 	t.Helper()
-	selected, err := f.Selects(t.Context(), r)
+	v, err := f.judge(t.Context(), r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return selected
+	return v == selected
 }
 
 func TestHugeHeaderIsAnErrorAndNotACopy(t *testing.T) {
-	f, err := Parse([]string{"header:h = 1"}, nil)
+	f, err := Parse([]string{"header:h = 1"}, Reader{}, Reader{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := &record.Record{Headers: []record.Header{{Key: "h", Value: make([]byte, maxComparedBytes+1)}}}
-	if _, err := f.Selects(t.Context(), r); !errors.Is(err, kerr.MessageTooLarge) {
+	if _, err := f.judge(t.Context(), r); !errors.Is(err, kerr.MessageTooLarge) {
 		t.Errorf("got error %v, want %v", err, kerr.MessageTooLarge)
 	}
 }

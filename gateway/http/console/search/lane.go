@@ -32,15 +32,20 @@ const (
 type chunk struct {
 	lane int
 	hits []Hit
+	// leftOut has the records that the filter could not judge, and deleted the offsets that were gone when the lane reached them.
+	leftOut LeftOut
+	deleted int64
 	// next is where to go on: behind a record or, with the newest first, before it.
 	next int64
 	// at is the time that the search has reached.
 	at int64
 	// total is how many offsets there are to search in all. Only the first chunk has it, and end, the next offset of the partition.
 	total, end int64
-	first      bool
-	done       bool
-	err        error
+	// uncommitted is how many offsets follow end, from the start of an open transaction on.
+	uncommitted int64
+	first       bool
+	done        bool
+	err         error
 }
 
 // lane searches a partition, on a goroutine of its own.
@@ -104,8 +109,14 @@ func (l *lane) backwards(ctx context.Context) error {
 	if at := positionOf(l.Positions, l.index); at >= 0 {
 		to = min(to, at)
 	}
-	from = max(from, positionOf(l.Since, l.index))
-	if !l.send(ctx, &chunk{first: true, next: to, total: max(0, to-from), end: status.End, done: to <= from}) {
+	first := &chunk{first: true, next: to, end: status.End, uncommitted: max(0, status.HighWatermark-status.End)}
+	if since := positionOf(l.Since, l.index); since >= 0 {
+		first.deleted, from = max(0, from-since), max(from, since)
+	} else {
+		first.deleted = max(0, from-to) // the least: an earlier search's start is not known
+	}
+	first.total, first.done = max(0, to-from), to <= from
+	if !l.send(ctx, first) {
 		return nil
 	}
 	step := int64(firstStep)
@@ -121,16 +132,19 @@ func (l *lane) backwards(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
+			if logStart > 0 {
+				w.deleted += max(0, start-from)
+			}
 			at, from = next, max(from, logStart)
 		}
-		c := &chunk{next: start, at: w.at}
+		c := &chunk{next: start, at: w.at, deleted: w.deleted}
 		if w.seen > 0 {
 			c.next = min(start, w.first)
 		}
 		if w.full {
 			c.next = w.kept[0].Offset
 		}
-		c.hits = w.hits()
+		c.hits, c.leftOut = w.hits()
 		to, c.done = c.next, c.next <= from
 		if !l.send(ctx, c) {
 			return nil
@@ -152,8 +166,10 @@ func (l *lane) fill(ctx context.Context, w *window, at int64) (next, logStart in
 	status, err := l.fetch(ctx, &model.FetchRequest{Start: model.Start{Offset: &at}}, add)
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange) && status.LogStart > at:
+		w.deleted += min(status.LogStart, w.to) - at
 		return status.LogStart, status.LogStart, nil
 	case err == nil && status.End <= at: // the log has become shorter
+		w.deleted += w.to - at
 		return w.to, 0, nil
 	}
 	return status.Next, 0, cmp.Or(err, w.err)
@@ -193,7 +209,11 @@ func (l *lane) forwards(ctx context.Context) error {
 		return err
 	}
 	at, end := status.Offset, status.End
-	if !l.send(ctx, &chunk{first: true, next: at, total: max(0, end-at), end: end, done: at >= end}) {
+	first := &chunk{first: true, next: at, total: max(0, end-at), end: end, done: at >= end, uncommitted: max(0, status.HighWatermark-end)}
+	if start.Offset != nil {
+		first.deleted = max(0, at-*start.Offset)
+	}
+	if !l.send(ctx, first) {
 		return nil
 	}
 	for at < end {
@@ -206,7 +226,8 @@ func (l *lane) forwards(ctx context.Context) error {
 		if w.full {
 			next = w.last + 1
 		}
-		c := &chunk{hits: w.hits(), next: next, at: w.at, done: next >= end}
+		c := &chunk{next: next, at: w.at, done: next >= end, deleted: w.deleted}
+		c.hits, c.leftOut = w.hits()
 		if at = next; !l.send(ctx, c) {
 			return nil
 		}

@@ -9,6 +9,9 @@ import (
 // wildcard in a path stands for every element or member.
 const wildcard = "*"
 
+// root is the name of the whole value, such as a number.
+const root = "$"
+
 // pathStep is the first step of a path as JSONPath, jq or JavaScript have it: a name in quotes, anything in brackets, or a plain name.
 var pathStep = regexp.MustCompile(`^\.?(?:\[\s*"([^"]+)"\s*\]|\[\s*'([^']+)'\s*\]|"([^"]+)"|'([^']+)'|\[\s*([\pL\pN_]+|\*|)\s*\]|([^.\[]+))`)
 
@@ -19,7 +22,7 @@ func parsePath(name string) (string, error) {
 		return strings.ReplaceAll(pointer, "/", "."), nil
 	}
 	rest := name
-	if strings.HasPrefix(name, "$.") || strings.HasPrefix(name, "$[") {
+	if name == root || strings.HasPrefix(name, "$.") || strings.HasPrefix(name, "$[") {
 		rest = name[1:]
 	}
 	var steps []string

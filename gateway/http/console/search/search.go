@@ -39,6 +39,8 @@ type Options struct {
 	Clock clock.Clock
 	// Client identifies who searches.
 	Client auth.Client
+	// Sized is called with Progress.Total before anything is passed on. If it is nil, the search does not wait for that number.
+	Sized func(total int64)
 }
 
 // Fetch reads a partition, and passes the records of whole batches to visit until that returns false. It uses the reservation of ctx.
@@ -77,6 +79,10 @@ type Progress struct {
 	Ends []int64 `json:"ends"`
 	// Next has the positions from which another search goes on.
 	Next []int64 `json:"next"`
+	// LeftOut is what was left out before Next.
+	LeftOut LeftOut `json:"left_out,omitzero"`
+	// Uncommitted is the number of offsets after Ends, which an open transaction holds back.
+	Uncommitted int64 `json:"uncommitted,omitempty"`
 }
 
 // Result says how a search has ended.
@@ -84,6 +90,8 @@ type Result struct {
 	Progress
 	// Complete is set if there is nothing more to search.
 	Complete bool `json:"complete"`
+	// Unsearched is the number of offsets that the search has not reached, because of a limit or in partitions that have failed.
+	Unsearched int64 `json:"unsearched,omitempty"`
 	// Late is set if the search ended because of its time limit.
 	Late bool `json:"late"`
 	// Failed has the errors of partitions that can't be read.
@@ -121,7 +129,9 @@ type search struct {
 	lanes []progress
 	// waited counts the reports since which a record waits for its turn.
 	waited int
-	done   Progress
+	// deleted counts the offsets that were gone when the search reached them.
+	deleted int64
+	done    Progress
 }
 
 // progress is what is known of a lane.
@@ -130,8 +140,12 @@ type progress struct {
 	hits []Hit
 	// first is where the lane began, and next where it goes on behind its hits.
 	first, next int64
-	at          int64
-	done        bool
+	// total is how many offsets there are to search.
+	total int64
+	at    int64
+	done  bool
+	// earlier is what the lane's earlier chunks have left out, and latest what the one with the hits has.
+	earlier, latest LeftOut
 }
 
 // Run searches until the limit is reached, everything is searched, or ctx ends.
@@ -161,6 +175,11 @@ func (l *Limits) Run(ctx context.Context, o *Options, to Sink) (*Result, error) 
 	s.measure()
 	result.Progress = s.done
 	result.Complete = !slices.ContainsFunc(s.lanes, func(p progress) bool { return !p.done || len(p.hits) > 0 })
+	for _, p := range s.lanes {
+		if !p.done || len(p.hits) > 0 || result.Failed[p.lane.partition] != nil {
+			result.Unsearched += max(0, p.total-p.searched(o.Newest))
+		}
+	}
 	return result, err
 }
 
@@ -175,8 +194,43 @@ func (p *progress) position(newest bool) int64 {
 	return p.hits[0].Offset
 }
 
+// searched returns the number of offsets before the position.
+func (p *progress) searched(newest bool) int64 {
+	next := p.position(newest)
+	return max(p.first-next, next-p.first)
+}
+
+// leftOut returns what was left out before the position.
+func (p *progress) leftOut() LeftOut {
+	if len(p.hits) == 0 {
+		return p.earlier.plus(p.latest)
+	}
+	return p.earlier.plus(p.hits[0].leftOut)
+}
+
+// awaitSize waits until each lane has failed or knows how much it has to search, or the search is late.
+func (s *search) awaitSize(ctx context.Context, late <-chan struct{}, r *Result) error {
+	for slices.ContainsFunc(s.lanes, func(p progress) bool { return !p.done && s.done.Ends[p.lane.index] < 0 }) {
+		select {
+		case c := <-s.chunks:
+			s.receive(c, r)
+		case <-late:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
 // merge passes on what the lanes find, until the search ends.
 func (s *search) merge(ctx context.Context, late <-chan struct{}, to Sink, r *Result) error {
+	if s.Sized != nil {
+		if err := s.awaitSize(ctx, late, r); err != nil {
+			return err
+		}
+		s.Sized(s.done.Total)
+	}
 	tick := make(chan struct{}, 1)
 	timer := s.Clock.AfterFunc(progressInterval, func() { tick <- struct{}{} })
 	defer func() { timer.Stop() }()
@@ -223,13 +277,15 @@ func (s *search) pass(ctx context.Context, h *Hit, to Sink) (failed error) {
 	if !h.deferred {
 		return to.Found(h)
 	}
+	found := false
 	_, err := s.retry(ctx, func() (model.FetchStatus, error) {
 		return s.Fetch.One(ctx, h.Partition, h.Offset, func(r *record.Record) {
 			whole := NewHit(h.Partition, r, s.Keep)
-			failed = to.Found(&whole)
+			found, failed = true, to.Found(&whole)
 		})
 	})
-	if errors.Is(err, kerr.OffsetOutOfRange) {
+	if !found && (err == nil || errors.Is(err, kerr.OffsetOutOfRange)) {
+		s.deleted++
 		return nil
 	}
 	return cmp.Or(failed, err)
@@ -270,7 +326,8 @@ func (s *search) receive(c *chunk, r *Result) {
 	p := &s.lanes[c.lane]
 	if c.first {
 		s.done.Total += c.total
-		s.done.Ends[c.lane], p.first, p.next = c.end, c.next, c.next
+		s.done.Uncommitted += c.uncommitted
+		s.done.Ends[c.lane], p.first, p.next, p.total = c.end, c.next, c.next, c.total
 	}
 	if c.err != nil {
 		r.Failed[p.lane.partition] = c.err
@@ -281,16 +338,18 @@ func (s *search) receive(c *chunk, r *Result) {
 		p.at = c.at
 	}
 	p.hits, p.done = c.hits, c.done
+	p.earlier, p.latest = p.earlier.plus(p.latest), c.leftOut
+	s.deleted += c.deleted
 }
 
 // measure determines where to go on, and the time that all lanes have reached.
 func (s *search) measure() {
-	s.done.Next, s.done.Searched = nil, 0
+	s.done.Next, s.done.Searched, s.done.LeftOut = nil, 0, LeftOut{Deleted: s.deleted}
 	for i := range s.lanes {
 		p := &s.lanes[i]
-		next := p.position(s.Newest)
-		s.done.Next = append(s.done.Next, next)
-		s.done.Searched += max(p.first-next, next-p.first)
+		s.done.Next = append(s.done.Next, p.position(s.Newest))
+		s.done.LeftOut = s.done.LeftOut.plus(p.leftOut())
+		s.done.Searched += p.searched(s.Newest)
 	}
 	s.done.At = 0
 	for i := range s.lanes {

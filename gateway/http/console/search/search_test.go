@@ -170,7 +170,7 @@ func TestPagesHaveEachRecordOnceInTheOrderOfTime(t *testing.T) {
 
 func TestFilterFindsAllThatFit(t *testing.T) {
 	logs := newTopic(7, 4, 20_000)
-	filter, err := Parse([]string{"field:n > 19000", "text:7"}, nil)
+	filter, err := Parse([]string{"field:n > 19000", "text:7"}, Reader{}, Reader{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -215,7 +215,7 @@ func TestSlowPartitionDoesNotHoldBackWhatWasFound(t *testing.T) {
 	o := logs.options()
 	o.Newest, o.Limit = true, 1
 	var err error
-	if o.Filter, err = Parse([]string{"text:n"}, nil); err != nil {
+	if o.Filter, err = Parse([]string{"text:n"}, Reader{}, Reader{}); err != nil {
 		t.Fatal(err)
 	}
 	f := &found{}

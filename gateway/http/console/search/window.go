@@ -20,6 +20,8 @@ type Hit struct {
 
 	// deferred means that the record was too large to keep, and is read again when it is passed on. It has only its offset and time.
 	deferred bool
+	// leftOut is what its window has left out before it.
+	leftOut LeftOut
 }
 
 const (
@@ -61,13 +63,16 @@ type window struct {
 	seen, bytes int
 	// full is set if the search has to go on at the last record that was kept, as there was no room for others.
 	full bool
+	// leftOut has the records that the filter could not judge, and deleted the offsets that were gone.
+	leftOut LeftOut
+	deleted int64
 	// err is why the filter could not look at a record.
 	err error
 }
 
 // add looks at a record, and returns false if the window needs no more.
 func (w *window) add(ctx context.Context, r *record.Record) bool {
-	if r.Offset < w.from {
+	if r.Offset < w.from || w.seen > 0 && r.Offset <= w.last { // a fetch that is repeated begins with the same records
 		return true
 	}
 	if r.Offset >= w.to {
@@ -81,8 +86,9 @@ func (w *window) add(ctx context.Context, r *record.Record) bool {
 		w.at = r.Timestamp
 	}
 	w.bytes += len(r.Key) + len(r.Value) + 8
-	var selected bool
-	if selected, w.err = w.filter.Selects(ctx, r); !selected {
+	var v verdict
+	if v, w.err = w.filter.judge(ctx, r); v != selected || w.err != nil {
+		w.leftOut.count(v)
 		return w.err == nil
 	}
 	if Held(r, w.keep) > w.room {
@@ -93,6 +99,7 @@ func (w *window) add(ctx context.Context, r *record.Record) bool {
 		hit.Record = guard.Detach(hit.Record)
 		w.kept = append(w.kept, hit)
 	}
+	w.kept[len(w.kept)-1].leftOut = w.leftOut
 	w.held += Held(&w.kept[len(w.kept)-1].Record, 0)
 	if !w.newest {
 		w.full = len(w.kept) == w.limit || w.held > w.room
@@ -141,12 +148,19 @@ func schemaHeaders(all []record.Header) (found []record.Header) {
 	return found
 }
 
-// hits returns what was kept, in the order of the search.
-func (w *window) hits() []Hit {
-	if w.newest {
-		slices.Reverse(w.kept)
+// hits returns what was kept in the order of the search, and what was left out up to where the search continues.
+func (w *window) hits() ([]Hit, LeftOut) {
+	if !w.newest {
+		return w.kept, w.leftOut
 	}
-	return w.kept
+	slices.Reverse(w.kept)
+	for i := range w.kept {
+		w.kept[i].leftOut = w.leftOut.minus(w.kept[i].leftOut)
+	}
+	if w.full {
+		return w.kept, w.kept[len(w.kept)-1].leftOut
+	}
+	return w.kept, w.leftOut
 }
 
 // NewHit returns a record with at most keep bytes of each part, or all for 0. It shares memory with the record.
