@@ -2,9 +2,12 @@ import { html, nothing } from '../../vendor/lit-html.js';
 import { api, part, request } from '../../api.js';
 import { confirm, toast } from '../../ui.js';
 
+/** Whether the API has sent all of a record, so that a copy can be exact. A header's name that is not UTF-8 arrives with U+FFFD. */
+export const canCopy = (m) => !m.key?.cut && !m.value?.cut && !m.headers_cut && !m.headers.some((h) => h.name.includes('\ufffd'));
+
 /**
  * Asks for a message, and publishes it.
- * @param {any} [like] a message to begin with
+ * @param {any} [like] a message to begin with. What is not changed in the form keeps its bytes
  * @returns {Promise<boolean>} whether a message was published
  */
 export async function publish(topic, path, partitions, like) {
@@ -15,47 +18,119 @@ export async function publish(topic, path, partitions, like) {
     toast(`Can't look up the schemas of ${topic}: ${e.message}`, 'bad');
     return false;
   }
-  const format = (name, schema, was) => (schema || was?.schema ? html`
-    <label class="field wide"><span>${name === 'key' ? 'Format of the key' : 'Format of the value'}</span><select name="${name}-schema">
-      ${was?.schema && was.schema !== schema?.id ? html`<option value=${was.schema} selected>JSON, encoded with schema ${was.schema}</option>` : nothing}
-      ${schema ? html`<option value=${schema.id} ?selected=${!was || was.schema === schema.id}>
-        JSON, encoded with ${schema.subject} version ${schema.version}</option>` : nothing}
-      <option value="0" ?selected=${was && !was.schema}>Text as it is</option></select></label>` : nothing);
-  // The id of a schema is not text, and the copy has it before its bytes.
-  const headers = (like?.headers ?? []).filter((h) => !['__key_schema_id', '__value_schema_id'].includes(h.name))
-    .map((h) => `${h.name}: ${h.value?.text ?? ''}`).join('\n');
+  const key = new Field('key', keySchema, like?.key);
+  const value = new Field('value', valueSchema, like?.value);
+  const shownHeaders = (like?.headers ?? []).filter((h) => !schemaHeaders.includes(h.name));
+  const headerText = shownHeaders.map((h) => `${h.name}: ${h.value ? textOf(h.value) : '(null)'}`).join('\n');
+  const fixedHeaders = !shownHeaders.every(fitsLine);
+  let partitionChosen = false;
+  // Another key belongs into the partition that it chooses.
+  const followKey = (form) => {
+    if (like && !partitionChosen) form.elements.partition.value = key.isUnchanged(new FormData(form)) ? like.partition : '';
+  };
   return confirm({
     title: `Produce to ${topic}`,
     button: 'Produce',
-    text: html`<div class="fields">
+    text: html`<div class="fields" @input=${(e) => { if (e.target.name.startsWith('key')) followKey(e.target.form); }}>
       <label class="field wide"><span>Key</span>
-        <input name="key" class="mono" autocomplete="off" spellcheck="false" value=${like?.key?.text ?? ''} placeholder="none">
+        ${key.text.includes('\n')
+          ? html`<textarea name="key" class="short" spellcheck="false" ?readonly=${key.fixed} .value=${key.text}></textarea>`
+          : html`<input name="key" class="mono" autocomplete="off" spellcheck="false" ?readonly=${key.fixed} value=${key.text}
+            placeholder=${like?.key ? 'empty' : 'none'}>`}
         <small>Records with the same key are in the same partition, in order.</small></label>
-      ${format('key', keySchema, like?.key)}
-      <label class="field wide"><span>Value</span><textarea name="value" spellcheck="false" .value=${like?.value?.text ?? ''}></textarea></label>
-      ${format('value', valueSchema, like?.value)}
+      ${key.options()}
+      <label class="field wide"><span>Value</span>
+        <textarea name="value" spellcheck="false" ?readonly=${value.fixed} .value=${value.text}></textarea></label>
+      ${value.options()}
       <label class="check wide"><input type="checkbox" name="tombstone" ?checked=${like && !like.value}>
         Tombstone: no value, which deletes the key in a compacted topic</label>
       <label class="field wide"><span>Headers</span>
-        <textarea name="headers" class="short" spellcheck="false" placeholder="trace-id: 1f" .value=${headers}></textarea>
-        <small>One per line, as name: value.</small></label>
+        <textarea name="headers" class="short" spellcheck="false" placeholder="trace-id: 1f" ?readonly=${fixedHeaders} .value=${headerText}></textarea>
+        <small>${fixedHeaders ? 'These headers are copied unchanged, as lines of text can’t hold them.' : 'One per line, as name: value.'}</small></label>
       <label class="field"><span>Partition</span>
-        <input name="partition" type="number" min="0" max=${partitions ? partitions - 1 : nothing} placeholder="chosen by the key"></label>
+        <input name="partition" type="number" min="0" max=${partitions ? partitions - 1 : nothing} placeholder="chosen by the key"
+          value=${like?.partition ?? ''} @input=${() => { partitionChosen = true; }}></label>
     </div>`,
     act: async (given) => {
-      const data = (name) => ({ text: given.get(name), schema: Number(given.get(`${name}-schema`) ?? 0) });
-      const at = await api(`${path}/messages`, {
-        body: {
-          key: given.get('key') ? data('key') : null,
-          value: given.get('tombstone') ? null : data('value'),
-          headers: headersOf(given.get('headers')),
-          partition: given.get('partition') === '' ? null : Number(given.get('partition')),
-        },
-      });
+      const body = {
+        key: given.get('key') || (like?.key && key.isUnchanged(given)) ? key.data(given) : null,
+        value: given.get('tombstone') ? null : value.data(given),
+        partition: given.get('partition') === '' ? null : Number(given.get('partition')),
+      };
+      // A header with the id of a schema describes the old bytes. New ones have their id before them.
+      const outdated = [key, value].filter((f) => body[f.name]?.schema || (f.was?.type && body[f.name]?.bytes === undefined))
+        .map((f) => `__${f.name}_schema_id`);
+      const copies = (like?.headers ?? []).map(({ name, value: v }) => ({ name, value: v?.text, bytes: v?.bytes, null: !v }))
+        .filter(({ name }) => !outdated.includes(name));
+      body.headers = fixedHeaders || given.get('headers') === headerText ? copies
+        : [...headersOf(given.get('headers')), ...copies.filter((h) => schemaHeaders.includes(h.name))];
+      const at = await api(`${path}/messages`, { body });
       return `Produced to partition ${at.partition} at offset ${at.offset}.`;
     },
   });
 }
+
+const schemaHeaders = ['__key_schema_id', '__value_schema_id'];
+
+/** The key or the value in the form. */
+class Field {
+  /**
+   * @param {'key' | 'value'} name
+   * @param {any} [schema] the latest version of its subject
+   * @param {any} [was] the data of the record that is copied
+   */
+  constructor(name, schema, was) {
+    Object.assign(this, { name, schema, was });
+    /** Whether the bytes can't be made of a text. */
+    this.fixed = Boolean(was?.bytes && !was.type);
+    /** The text, with the line ends that a browser's fields have. */
+    this.text = was ? textOf(was).replace(/\r\n?/g, '\n') : '';
+  }
+
+  /** The fields for the schema and the Protobuf message. */
+  options() {
+    const { name, schema, was } = this;
+    if (this.fixed) return html`<small class="wide quiet">The ${name} is binary, and is copied unchanged.</small>`;
+    if (!schema && !was?.schema) return nothing;
+    return html`
+      <label class="field wide"><span>Format of the ${name}</span><select name="${name}-schema">
+        ${was?.schema && was.schema !== schema?.id ? html`<option value=${was.schema} selected>JSON, encoded with schema ${was.schema}</option>` : nothing}
+        ${schema ? html`<option value=${schema.id} ?selected=${!was || was.schema === schema.id}>
+          JSON, encoded with ${schema.subject} version ${schema.version}</option>` : nothing}
+        <option value="0" ?selected=${was && !was.schema}>Text as it is</option></select></label>
+      ${was?.message || schema?.schemaType === 'PROTOBUF' ? html`<label class="field wide"><span>Protobuf message of the ${name}</span>
+        <input name="${name}-message" class="mono" autocomplete="off" spellcheck="false" value=${was?.message ?? ''}
+          placeholder="the first one of the schema"></label>` : nothing}`;
+  }
+
+  /** What the form has. */
+  read(given) {
+    const schema = Number(given.get(`${this.name}-schema`) ?? 0);
+    return { text: given.get(this.name), schema, message: (schema && given.get(`${this.name}-message`)?.trim()) || '' };
+  }
+
+  isUnchanged(given) {
+    const { text, schema, message } = this.read(given);
+    if (!this.was) return !text;
+    return this.fixed || (text === this.text && schema === (this.was.schema ?? 0) && message === (this.was.message ?? ''));
+  }
+
+  /** What to send. A text that had only CRLF gets it back after a change. */
+  data(given) {
+    const { was } = this;
+    if (was && this.isUnchanged(given)) return was.bytes || !was.size ? { bytes: was.bytes ?? '' } : { text: was.text };
+    const data = this.read(given);
+    if (was?.text?.includes('\r\n') && !/(^|[^\r])\n/.test(was.text)) data.text = data.text.replaceAll('\n', '\r\n');
+    return data;
+  }
+}
+
+/** The text of data, or its bytes in hex. */
+const textOf = (p) => p.text ?? Array.from(atob(p.bytes ?? ''), (c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join(' ');
+
+/** Whether a header stays the same as a line of the form name: value. */
+const fitsLine = ({ name, value }) => value && !value.bytes && name && !name.includes(':')
+  && [name, value.text ?? ''].every((text) => text === text.trim() && !/[\r\n]/.test(text));
 
 /** The newest schema of a subject, or undefined. */
 async function latest(subject) {
