@@ -44,15 +44,31 @@ export async function request(path, { method, body, signal } = {}) {
   return value;
 }
 
+/** Sends a request below /console/api/ whose answer takes long, and returns that answer once it has begun. */
+async function begin(path, signal) {
+  const answer = await fetch('/console/api/' + path, { signal });
+  if (answer.ok) return answer;
+  const { error, code } = await answer.json();
+  throw new Failure(answer.status, error, code);
+}
+
+/** The error for one that has ended such a request. */
+const interruption = (e) => (e.name === 'AbortError' || e instanceof Failure ? e
+  : new Failure(0, 'The node no longer responds. It may be restarting, or the connection is broken.'));
+
+/** Sends a request below /console/api/, and returns all of its answer. Browsers keep a large one on disk. */
+export async function blob(path) {
+  try {
+    return await (await begin(path)).blob();
+  } catch (e) {
+    throw interruption(e);
+  }
+}
+
 /** Sends a request below /console/api/ whose answer is lines of JSON, and yields each as it arrives. */
 export async function* lines(path, { signal } = {}) {
-  let answer;
   try {
-    answer = await fetch('/console/api/' + path, { signal });
-    if (!answer.ok) {
-      const { error, code } = await answer.json();
-      throw new Failure(answer.status, error, code);
-    }
+    const answer = await begin(path, signal);
     const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
     for (let rest = ''; ; ) {
       const { value, done } = await reader.read();
@@ -62,8 +78,7 @@ export async function* lines(path, { signal } = {}) {
       for (const line of all) yield JSON.parse(line);
     }
   } catch (e) {
-    if (e.name === 'AbortError' || e instanceof Failure) throw e;
-    throw new Failure(0, 'The node no longer responds. It may be restarting, or the connection is broken.');
+    throw interruption(e);
   }
 }
 

@@ -221,6 +221,80 @@ test('what is found is downloaded, and stays text in a spreadsheet', async (t) =
   assert.deepEqual(all.map((m) => m.value), [{ a: 'ø' }]);
 });
 
+/** Registers a schema, and returns its id. */
+async function register(subject, schemaType, schema) {
+  const answer = await fetch(`${node}/subjects/${subject}/versions`, { method: 'POST', body: JSON.stringify({ schemaType, schema }) });
+  assert.equal(answer.status, 200, 'status of registering a schema');
+  return (await answer.json()).id;
+}
+
+test('decimals and times are shown with all their digits, and what a search leaves out is counted', async (t) => {
+  const schema = await register('sales-value', 'AVRO', JSON.stringify({ type: 'record', name: 'Sale', fields: [
+    { name: 'amount', type: { type: 'bytes', logicalType: 'decimal', precision: 30, scale: 2 } },
+    { name: 'at', type: { type: 'long', logicalType: 'timestamp-micros' } },
+  ] }));
+  const sale = '{"amount":12345678901234567890.10,"at":"2026-01-01T00:00:00.000001Z"}';
+  await fill('sales', 1, [{ value: { schema, text: sale } }, 'plain', '{"amount":"much"}']);
+  const page = await open(t, `/topics/sales?${new URLSearchParams({ find: 'field:amount > 100' })}`);
+  await page.getByText('1 record had a value that is not JSON.').waitFor();
+  await page.getByText("1 record had a field or header that can't be compared").waitFor();
+  assert.deepEqual(await shown(page, 1), [sale]);
+});
+
+test('numbers without a schema are read in the chosen format, which the URL keeps', async (t) => {
+  await fill('counts', 1, [{ key: { bytes: 'AAAAAAAAACo=' }, value: { bytes: 'ACAAAAAAAAE=' } }]);
+  const page = await open(t, '/topics/counts?find=key%3A42');
+  await page.getByText('1 record could not be decoded').waitFor();
+  await page.getByLabel('Keys without a schema').selectOption('long');
+  await page.getByLabel('Values without a schema').selectOption('long');
+  await page.waitForURL(/key_format=long&value_format=long/);
+  await page.reload();
+  assert.deepEqual(await shown(page, 1), ['9007199254740993']);
+});
+
+test('a download that is cut says so in its name and on the page', async (t) => {
+  await fill('cut', 1, ['a', 'b', 'c']);
+  const page = await open(t, '/topics/cut');
+  await page.getByRole('button', { name: 'Download…' }).click();
+  await page.getByLabel('At most').fill('2');
+  const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Download', exact: true }).click()]);
+  await page.getByText('It has not reached 1 offset').waitFor();
+  assert.equal(file.suggestedFilename(), 'cut-incomplete.jsonl');
+  assert.deepEqual((await readFile(await file.path(), 'utf8')).split('\n').map((line) => line && JSON.parse(line).value), ['c', 'b', '']);
+});
+
+test('a record that is produced again keeps all that was not changed', async (t) => {
+  const file = 'syntax = "proto3"; message Placed { string id = 1; } message Cancelled { string id = 1; }';
+  const schema = await register('again-value', 'PROTOBUF', file);
+  const id = Buffer.from([0, 0, 0, 0, schema, 2, 2]).toString('base64');
+  const headers = [{ name: 'null', null: true }, { name: 'empty' }, { name: ' a:b', bytes: '/wA=' }];
+  const cases = [
+    { record: { key: { text: '' }, value: { text: 'a\r\nb\nc\r' }, headers } },
+    { record: { key: { text: 'x\r\ny' }, value: { text: '' } } },
+    { record: { key: { bytes: 'AAAAAAAAACo=' }, value: null } },
+    { record: { value: { bytes: '' }, headers: [{ name: '__value_schema_id', bytes: id }, { name: 'a', value: 'b' }] } },
+    { record: { value: { text: 'a\r\nb' } }, edit: 'a\nc', want: { text: 'a\r\nc' } },
+    { record: { value: { schema, message: 'Cancelled', text: '{"id":"7"}' } }, edit: '{"id":"8"}', want: { text: '{"id":"8"}', message: 'Cancelled' } },
+  ];
+  await fill('again', 7, [...cases.map((c, partition) => ({ ...c.record, partition })),
+    { partition: 6, headers: [{ name: 'long', value: 'x'.repeat(70_000) }] }]);
+  const page = await open(t, '/topics/again?open=6:0');
+  await page.getByText('Long headers are cut').waitFor();
+  assert.equal(await page.getByRole('button', { name: 'Produce again…' }).count(), 0, 'offers to copy a header that is cut');
+  const stored = async (partition, offset) => (await fetch(`${api}/topics/again/messages/${partition}/${offset}`)).json();
+  for (const [partition, { edit, want }] of cases.entries()) {
+    await page.goto(`/console/topics/again?open=${partition}:0`);
+    await page.getByRole('button', { name: 'Produce again…' }).click();
+    const dialog = page.getByRole('dialog');
+    if (edit) await dialog.getByRole('textbox', { name: 'Value', exact: true }).fill(edit);
+    await dialog.getByRole('button', { name: 'Produce' }).click();
+    await page.getByText(`Produced to partition ${partition} at offset 1.`).waitFor();
+    const [was, copy] = [await stored(partition, 0), await stored(partition, 1)];
+    if (edit) assert.deepEqual([copy.value.text, copy.value.message], [want.text, want.message]);
+    else assert.deepEqual([copy.key, copy.value, copy.headers], [was.key, was.value, was.headers]);
+  }
+});
+
 test('chosen JSON fields are columns, and the URL shows the same to others', async (t) => {
   const long = `{"id":3,"deep":${'['.repeat(200)}1${']'.repeat(200)},"padding":"${'x'.repeat(5000)}","customer":{"city":"Rome"}}`;
   await fill('fields', 1, ['{"id":12345678901234567890,"customer":{"city":"<b>Oslo</b>"},"items":[{"a.b":1},{"a.b":2}]}', 'no JSON', long]);

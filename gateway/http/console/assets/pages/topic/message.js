@@ -2,6 +2,7 @@ import { html, nothing, render } from '../../vendor/lit-html.js';
 import { api, part } from '../../api.js';
 import { drawJSON, fields, isJSON } from '../../json.js';
 import { badge, bytes, copy, time, toast } from '../../ui.js';
+import { canCopy } from './publish.js';
 
 /** What is loaded at once when a message is opened, and what is drawn of a text at first. */
 const opened = 64 * 1024;
@@ -12,7 +13,8 @@ export class Message {
   /**
    * @param {string} topic
    * @param {any} data as the API sends it
-   * @param {{publish: (m: any) => void, turned: (m: Message) => void, columns: () => string[]}} actions
+   * @param {{publish: (m: any) => void, turned: (m: Message) => void, columns: () => string[], formats: Record<string, string>}} actions
+   *   formats has the parameters key_format and value_format, if they are chosen
    */
   constructor(topic, data, actions) {
     this.topic = topic;
@@ -35,12 +37,13 @@ export class Message {
     this.actions.turned(this);
     const d = this.data;
     const cut = [d.key, d.value].filter((part) => part?.cut);
-    if (this.node.open && cut.length && cut.every((part) => part.size <= opened)) await this.complete();
+    const incomplete = cut.length || (d.headers_cut && d.size <= opened);
+    if (this.node.open && incomplete && cut.every((part) => part.size <= opened)) await this.complete();
   }
 
   async complete() {
     try {
-      this.data = await api(this.path);
+      this.data = await api(`${this.path}?${new URLSearchParams(this.actions.formats)}`);
     } catch (e) {
       toast(e.message, 'bad');
     }
@@ -70,7 +73,7 @@ export class Message {
     const { value } = this.data;
     const columns = this.actions.columns();
     const found = columns.length ? this.fields() : new Map();
-    if (!found.size) return html`<span class="mono cut">${line(value) ?? badge('tombstone')}</span>`;
+    if (!found.size) return html`<span class="mono cut">${messageBadge(value)}${line(value) ?? badge('tombstone')}</span>`;
     const absent = value.cut ? html`<i class="quiet" title="Not in the part of the value that is loaded">unknown</i>` : nothing;
     return html`<span class="cells">${columns.map((path) => html`<span class="mono cut">${found.get(path)?.slice(0, 300) ?? absent}</span>`)}</span>`;
   }
@@ -83,14 +86,15 @@ export class Message {
         <dt>Size</dt><dd>${bytes(d.size)}</dd>
         ${d.headers.length ? html`<dt>Headers</dt><dd><table class="headers"><tbody>
           ${d.headers.map((h) => html`<tr><td class="mono">${h.name}</td><td class="mono">${header(h.value)}</td></tr>`)}
-          ${d.more_headers ? html`<tr><td class="quiet" colspan="2">and ${d.more_headers} more, which a download has</td></tr>` : nothing}
+          ${d.more_headers ? html`<tr><td class="quiet" colspan="2">and ${d.more_headers} more, which a download has</td></tr>`
+            : d.headers_cut ? html`<tr><td class="quiet" colspan="2">Long headers are cut. A download has all of them.</td></tr>` : nothing}
         </tbody></table></dd>` : nothing}
       </dl>
       ${this.part('key', 'Key')}
       ${this.part('value', 'Value')}
       <div class="bar">
         <button @click=${() => this.copyLink()}>Copy link</button>
-        ${[d.key, d.value].every(editable) && editableHeaders(d) ? html`<button @click=${() => this.actions.publish(d)}>Produce again…</button>` : nothing}
+        ${canCopy(d) ? html`<button @click=${() => this.actions.publish(d)}>Produce again…</button>` : nothing}
       </div>
     </div>`;
   }
@@ -102,7 +106,7 @@ export class Message {
       ? 'None: in a compacted topic, this deletes the key.' : 'None'}</span></section>`;
     const text = p.text ?? '';
     const forms = [];
-    if (text && !p.cut && isJSON(text)) forms.push('json');
+    if (text && !p.cut && isJSON(text) && (p.type || this.actions.formats[`${name}_format`] !== 'text')) forms.push('json');
     if (text || !p.size) forms.push('text');
     if (!p.schema || p.bytes) forms.push('hex');
     const form = forms.includes(this.forms[name]) ? this.forms[name] : forms[0];
@@ -114,7 +118,8 @@ export class Message {
     return html`<section class="part" aria-label=${title}>
       <header>
         <h3>${title}</h3>
-        ${p.schema ? html`<span class="quiet">${p.type ? `${p.type.toLowerCase()}, ` : ''}schema ${p.schema}</span>` : nothing}
+        ${p.schema ? html`<span class="quiet">
+          ${[p.type?.toLowerCase(), `schema ${p.schema}`, p.message && `message ${p.message}`].filter(Boolean).join(', ')}</span>` : nothing}
         <div class="actions">
           ${forms.length > 1
             ? forms.map((f) => html`<button class="small" aria-pressed=${f === form} @click=${() => choose(f)}>${names[f]}</button>`) : nothing}
@@ -122,7 +127,7 @@ export class Message {
           ${name === 'value' && p.size ? html`<a class="button small" download href="/console/api/${this.path}/value">Save</a>` : nothing}
         </div>
       </header>
-      ${p.unreadable ? html`<div class="quiet">It can't be read with ${p.schema ? `schema ${p.schema}` : 'its schema'}: ${p.unreadable}</div>` : nothing}
+      ${p.unreadable ? html`<div class="quiet">It can't be decoded: ${p.unreadable}</div>` : nothing}
       ${form === 'json' && !long ? drawJSON(text)
         : html`<pre>${form === 'hex' ? dump(bytesOf(p), long ? drawn / 4 : Infinity) : long ? text.slice(0, drawn) : text}</pre>`}
       ${long || p.cut ? html`<button class="small" @click=${() => this.showAll(name)}>${p.cut && p.size > maxShown
@@ -138,7 +143,7 @@ export class Message {
 
   copyLink() {
     const { partition, offset } = this.data;
-    const query = new URLSearchParams({ partition, from: `offset:${offset}`, open: this.id });
+    const query = new URLSearchParams({ partition, from: `offset:${offset}`, open: this.id, ...this.actions.formats });
     copy(`${location.origin}/console/topics/${part(this.topic)}?${query}`, 'The link to this record is copied.');
   }
 }
@@ -157,12 +162,8 @@ function line(p) {
 
 const header = (value) => (value === null ? html`<i class="quiet">null</i>` : value.text ?? (value.bytes ? hex(decode(value.bytes)) : ''));
 
-/** Whether a key or value is all there, as text. */
-const editable = (p) => !p || (!p.cut && (!p.bytes || p.text));
-
-/** Whether the headers are all there, and stay the same as lines of the form name: value. */
-const editableHeaders = (d) => !d.more_headers && d.headers.every(({ name, value }) => value && !value.bytes && !value.cut
-  && name && !name.includes(':') && [name, value.text ?? ''].every((text) => text === text.trim() && !/[\r\n]/.test(text)));
+/** The name of a Protobuf message, without its package. */
+const messageBadge = (p) => (p?.message ? html`${badge(p.message.split('.').at(-1))} ` : nothing);
 
 const decode = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
 const bytesOf = (p) => (p.bytes ? decode(p.bytes) : new TextEncoder().encode(p.text ?? ''));

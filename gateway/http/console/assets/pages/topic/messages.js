@@ -1,7 +1,9 @@
 import { html, nothing } from '../../vendor/lit-html.js';
 import { api, Failure, lines } from '../../api.js';
-import { confirm, count, plural, time } from '../../ui.js';
+import { count, plural, time } from '../../ui.js';
 import { chooseColumns, maxColumns } from './columns.js';
+import { download } from './download.js';
+import { notice, reasons, sum } from './left-out.js';
 import { Message, MessageList } from './message.js';
 import { publish } from './publish.js';
 import { TopicPage } from './topic.js';
@@ -19,9 +21,11 @@ const kinds = {
   header: ['Header', 'trace-id = 1f, or only the name'],
 };
 
-/** The formats for Excel. It expects semicolons where the decimal mark is a comma, so the browser's language decides which comes first. */
-const excelFormats = [['excel', 'CSV for Excel, with commas'], ['excel-semicolon', 'CSV for Excel, with semicolons']];
-if ((0.5).toLocaleString().includes(',')) excelFormats.reverse();
+/** How keys and values without a schema can be read. */
+const formats = {
+  '': 'automatic', text: 'text', json: 'JSON', hex: 'hex',
+  short: 'Short', integer: 'Integer', long: 'Long', float: 'Float', double: 'Double', uuid: 'UUID',
+};
 
 /** Messages of a topic: found, followed, published and saved. What is searched is in the URL. */
 export default class Messages extends TopicPage {
@@ -50,6 +54,7 @@ export default class Messages extends TopicPage {
     this.from = from;
     this.start = start;
     this.partition = given.get('partition') ?? '';
+    this.formats = Object.fromEntries([...given].filter(([name, format]) => ['key_format', 'value_format'].includes(name) && format));
     this.live = given.get('live') !== null;
     this.columns = given.getAll('column').slice(0, maxColumns);
     this.conditions = given.getAll('find').map(split);
@@ -58,7 +63,7 @@ export default class Messages extends TopicPage {
 
   /** The parameters for what is chosen, for the API and for the URL of the page. */
   parameters() {
-    const all = new URLSearchParams();
+    const all = new URLSearchParams(this.formats);
     if (this.from !== 'newest') all.set('from', this.from + (this.start && ':' + this.start));
     if (this.partition !== '') all.set('partition', this.partition);
     for (const [kind, text] of this.conditions) if (text.trim()) all.append('find', `${kind}:${text}`);
@@ -76,7 +81,7 @@ export default class Messages extends TopicPage {
     if (this.from !== 'newest') this.live = false;
     const text = this.address();
     if (text !== location.pathname + location.search) history.pushState(null, '', text);
-    this.pinned = this.missing = undefined;
+    this.pinned = this.missing = this.downloaded = undefined;
     await this.restart();
     if (this.failure?.status === 401) this.reload(); // which leads to the login
   }
@@ -93,7 +98,10 @@ export default class Messages extends TopicPage {
     this.list = new MessageList(this.from === 'newest');
     this.next = this.ends = undefined;
     this.searched = 0;
-    this.shortened = this.skipped = this.interrupted = false;
+    this.shortened = this.interrupted = false;
+    this.skipped = 0;
+    this.progress = { searched: 0, total: 0, at: 0 };
+    this.leftOut = this.undecoded = undefined;
     return this.search();
   }
 
@@ -107,6 +115,7 @@ export default class Messages extends TopicPage {
     if (this.next) all.set('at', this.next.join());
     this.searched += this.progress.searched;
     if (!this.next) this.searched = 0;
+    this.leftOut = sum(this.leftOut, this.progress.left_out);
     this.progress = { searched: 0, total: 0, at: 0 };
     this.update();
     return new Promise((begun) => this.receive(mine, all, begun).finally(begun));
@@ -143,6 +152,7 @@ export default class Messages extends TopicPage {
     this.reach(end);
     this.ends ??= end.ends; // without those of partitions that can't be read
     this.result = end;
+    this.undecoded ??= end.undecoded;
   }
 
   stop() {
@@ -175,8 +185,11 @@ export default class Messages extends TopicPage {
         if (line.end) {
           const [failed] = Object.entries(line.end.failed ?? {});
           this.interrupted = failed && `partition ${failed[0]}: ${failed[1]}`;
-          this.ends = line.end.ends.map((end, i) => Math.max(end, this.ends[i] ?? 0));
-          this.skipped ||= !line.end.complete;
+          const hasFailed = (i) => line.end.failed?.[line.end.partitions[i]]; // its records are looked for again
+          this.ends = line.end.ends.map((end, i) => Math.max(hasFailed(i) ? -1 : end, this.ends[i] ?? 0));
+          if (!line.end.complete) this.skipped += line.end.unsearched ?? 0;
+          this.leftOut = sum(this.leftOut, line.end.left_out);
+          this.undecoded ??= line.end.undecoded;
         }
       }
       this.shortened = list.shorten(kept) || this.shortened;
@@ -194,6 +207,11 @@ export default class Messages extends TopicPage {
     history.replaceState(null, '', this.address());
     this.update();
     this.follow();
+  }
+
+  setFormat(name, format) {
+    this.formats = Object.fromEntries(Object.entries({ ...this.formats, [name]: format }).filter(([, chosen]) => chosen));
+    this.submit();
   }
 
   add(data) {
@@ -222,7 +240,7 @@ export default class Messages extends TopicPage {
     if (!message) {
       const [partition, offset] = id.split(':').map(Number);
       try {
-        const data = await api(`${this.at}/messages/${partition}/${offset}`, { signal: this.signal });
+        const data = await api(`${this.at}/messages/${partition}/${offset}?${new URLSearchParams(this.formats)}`, { signal: this.signal });
         message = this.list.all.find((m) => m.id === id) ?? new Message(this.name, data, this.handlers());
         if (!this.list.ids.has(id)) this.pinned = message;
       } catch (e) {
@@ -234,7 +252,7 @@ export default class Messages extends TopicPage {
   }
 
   handlers() {
-    return { publish: (m) => this.publish(m), turned: (m) => this.turned(m), columns: () => this.columns };
+    return { publish: (m) => this.publish(m), turned: (m) => this.turned(m), columns: () => this.columns, formats: this.formats };
   }
 
   buttons() {
@@ -257,32 +275,10 @@ export default class Messages extends TopicPage {
     if (done && this.from === 'newest' && this.ends && !this.running) await this.poll();
   }
 
-  async save() {
-    await confirm({
-      title: 'Download records',
-      button: 'Download',
-      text: html`
-        <p>${this.filtered ? 'The records that match your conditions' : 'The records'},
-          ${this.from === 'newest' ? 'the newest first' : 'from where the list begins'}. They are read with <code>read_committed</code>, like the list.</p>
-        ${this.columns.length ? html`<p>The columns that you chose are not in the file: it has the whole value of each record.</p>` : nothing}
-        <div class="fields">
-          <label class="field"><span>Format</span>
-            <select name="format">
-              <option value="json">JSON lines</option>
-              ${excelFormats.map(([format, text]) => html`<option value=${format}>${text}</option>`)}
-              <option value="csv">Plain CSV</option>
-            </select></label>
-          <label class="field"><span>At most</span><input name="limit" type="number" min="1" max="1000000" value="10000" required></label>
-        </div>`,
-      act: async (given) => {
-        const all = this.parameters();
-        all.set('format', given.get('format'));
-        all.set('limit', given.get('limit'));
-        const link = document.createElement('a');
-        link.href = `/console/api/${this.at}/download?${all}`;
-        link.download = '';
-        link.click();
-      },
+  save() {
+    return download(this, (report) => {
+      this.downloaded = report;
+      this.later();
     });
   }
 
@@ -292,6 +288,7 @@ export default class Messages extends TopicPage {
       ${this.failure ? html`<div class="notice bad" role="alert">
         ${this.failure.message} <button @click=${() => this.restart()}>Try again</button></div>` : nothing}
       ${this.missing ? html`<div class="notice warn">${this.missing}</div>` : nothing}
+      ${this.downloaded ?? nothing}
       ${this.pinned ? html`<div class="messages panel">${this.pinned.node}</div>` : nothing}
       ${this.state()}
       ${this.list.all.length ? html`
@@ -314,6 +311,9 @@ export default class Messages extends TopicPage {
       this.submit();
     };
     const option = (value, text, current) => html`<option value=${value} .selected=${value === current}>${text}</option>`;
+    const format = (name, title) => html`<select aria-label="${title} without a schema" title="How ${title.toLowerCase()} without a schema are read"
+      @change=${(e) => this.setFormat(name, e.target.value)}>
+      ${Object.entries(formats).map(([value, text]) => option(value, `${title}: ${text}`, this.formats[name] ?? ''))}</select>`;
     const count = this.topic?.partitions ?? 0;
     return html`<form class="query" @submit=${(e) => { e.preventDefault(); this.submit(); }}>
       <div class="bar">
@@ -330,6 +330,7 @@ export default class Messages extends TopicPage {
           ${count ? Array.from({ length: count }, (_, i) => option(String(i), `Partition ${i}`, this.partition))
             : this.partition && this.partition !== 'all' ? option(this.partition, `Partition ${this.partition}`, this.partition) : nothing}
         </select>
+        ${format('key_format', 'Keys')}${format('value_format', 'Values')}
         ${this.from === 'newest' ? html`<button type="button" class=${this.live ? 'on' : ''} @click=${() => this.setLive(!this.live)}
           title=${this.live ? 'New records appear on top' : 'Show new records as they arrive'}>${this.live ? 'Pause' : 'Follow'}</button>` : nothing}
         <button type="button" class="end" @click=${() => this.setColumns()}>Columns…</button>
@@ -372,18 +373,23 @@ export default class Messages extends TopicPage {
       </div>`;
     }
     const failed = Object.entries(this.result?.failed ?? {});
+    const leftOut = reasons({
+      left_out: sum(this.leftOut, this.progress.left_out), undecoded: this.undecoded, uncommitted: this.live ? 0 : this.progress.uncommitted,
+    });
+    const unsearched = this.result ? this.result.unsearched : total - searched;
     return html`
       ${failed.length ? html`<div class="notice warn">
         ${failed.length === 1 ? `Partition ${failed[0][0]}` : `${failed.length} partitions`} can't be read: ${failed[0][1]}</div>` : nothing}
-      ${this.result?.undecoded ? html`<div class="notice warn">
-        Records may be missing, as their schema can't be used: ${this.result.undecoded}</div>` : nothing}
+      ${leftOut.length ? notice('warn', 'Records may be missing.', leftOut) : nothing}
       ${this.partition === '' && this.result?.partitions.length === 1 && this.topic?.partitions > 1 ? html`<div class="notice">
         Only partition ${this.result.partitions[0]} was searched, which Kafka's Java producer chooses for this key. Other producers may choose another.
         <button @click=${() => { this.partition = 'all'; this.submit(); }}>Search all partitions</button></div>` : nothing}
       ${this.live && this.interrupted ? html`<div class="notice warn">New records can't be read at the moment: ${this.interrupted}</div>` : nothing}
-      ${this.skipped ? html`<div class="notice">New records come faster than they can be shown, so some are left out.</div>` : nothing}
+      ${this.skipped ? html`<div class="notice">
+        New records come faster than they can be shown: the list has skipped ${plural(this.skipped, 'offset')}.</div>` : nothing}
       ${this.filtered && !this.failure ? html`<div class="quiet" role="status">
-        ${plural(this.list.all.length, 'record')} found among ${count(this.searched + searched)}${where}.</div>` : nothing}
+        ${plural(this.list.all.length, 'record')} found among ${count(this.searched + searched)}${where}.
+        ${unsearched > 0 ? `Not searched yet: ${plural(unsearched, 'offset')}.` : nothing}</div>` : nothing}
       ${!this.list.all.length && this.result?.complete && !failed.length && !this.filtered
         ? html`<div class="panel empty">${this.live ? 'Waiting for records…' : 'There are no records here.'}</div>` : nothing}`;
   }
