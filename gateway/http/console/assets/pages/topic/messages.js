@@ -379,7 +379,8 @@ export default class Messages extends TopicPage {
     const unsearched = this.result ? this.result.unsearched : total - searched;
     return html`
       ${failed.length ? html`<div class="notice warn">
-        ${failed.length === 1 ? `Partition ${failed[0][0]}` : `${failed.length} partitions`} can't be read: ${failed[0][1]}</div>` : nothing}
+        ${failed.length === 1 ? `Partition ${failed[0][0]}` : `${failed.length} partitions`} can't be read: ${failed[0][1]}
+        ${unsearched && !this.filtered && this.result.complete ? `(at least ${plural(unsearched, 'offset')} left out)` : nothing}</div>` : nothing}
       ${leftOut.length ? notice('warn', 'Records may be missing.', leftOut) : nothing}
       ${this.partition === '' && this.result?.partitions.length === 1 && this.topic?.partitions > 1 ? html`<div class="notice">
         Only partition ${this.result.partitions[0]} was searched, which Kafka's Java producer chooses for this key. Other producers may choose another.
