@@ -64,6 +64,9 @@ func (r *round) alterResource(a *msg.AlteredResource, by string, validateOnly bo
 	if err := r.checkResourceExists(a.Type, a.Name); err != nil {
 		return err
 	}
+	if err := r.checkSchemasStay(a, after); err != nil {
+		return err
+	}
 	if a.Type == msg.TopicResource {
 		if err := r.checkConfigBounds(a.Name, before, after); err != nil {
 			return err

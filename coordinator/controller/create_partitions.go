@@ -47,6 +47,9 @@ func (r *round) addPartitions(t *msg.ExpandedTopic, validateOnly bool) error {
 		return msg.Errorf(kerr.InvalidPartitions, "The topic %s currently has %d partition(s); %d would not be an increase.", t.Name, has,
 			want)
 	}
+	if err := r.checkSchemasOrdered(t); err != nil {
+		return err
+	}
 	if n := len(t.Assignment); n > 0 && n != want-has {
 		return msg.Errorf(kerr.InvalidReplicaAssignment,
 			"Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", want-has, n)

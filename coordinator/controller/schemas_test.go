@@ -1,0 +1,69 @@
+package controller
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+)
+
+// roundWithRegistry has the topic _schemas with some configs.
+func roundWithRegistry(partitions int, configs ...metadata.Record) *round {
+	id := msg.TopicID{1}
+	r := roundAtLevel(metadata.RestoreLevel, metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "a"}},
+		metadata.TopicCreated{ID: id, Name: msg.SchemasTopic})
+	for number := range partitions {
+		for _, record := range r.partitionRecords(id, number, [][]msg.NodeID{{1}}) {
+			r.must(record)
+		}
+	}
+	for _, record := range configs {
+		r.must(record)
+	}
+	return r
+}
+
+func TestASoundRegistryTopicCannotBeMadeUnsound(t *testing.T) {
+	const policy, inherited = "cleanup.policy", "log.cleanup.policy"
+	own := func(key, value string) metadata.Record {
+		return metadata.SetConfig(msg.TopicResource, msg.SchemasTopic, key, value)
+	}
+	op := func(kind msg.ConfigOpKind, key, value string) []msg.ConfigOp {
+		return []msg.ConfigOp{{Kind: kind, Name: key, Value: &value}}
+	}
+	topic := func(ops []msg.ConfigOp, replace, byLink bool) msg.AlteredResource {
+		return msg.AlteredResource{Type: msg.TopicResource, Name: msg.SchemasTopic, Ops: ops, Replace: replace, ByLink: byLink}
+	}
+	compact, byDefault := own(policy, "compact"), metadata.SetConfig(msg.BrokerResource, "", inherited, "compact")
+	deletes, rejected := op(msg.ConfigSet, policy, "delete"), kerr.PolicyViolation.Code
+	defaultDeletes := msg.AlteredResource{Type: msg.BrokerResource, Ops: op(msg.ConfigSet, inherited, "delete")}
+	for name, c := range map[string]struct {
+		r     *round
+		alter msg.AlteredResource
+		want  int16
+	}{
+		"set":               {roundWithRegistry(1, compact), topic(deletes, false, false), rejected},
+		"append":            {roundWithRegistry(1, compact), topic(op(msg.ConfigAppend, policy, "delete"), false, false), rejected},
+		"delete":            {roundWithRegistry(1, compact), topic(op(msg.ConfigDelete, policy, ""), false, false), rejected},
+		"replace":           {roundWithRegistry(1, compact), topic(op(msg.ConfigSet, "retention.ms", "1"), true, false), rejected},
+		"inherited default": {roundWithRegistry(1, byDefault), defaultDeletes, rejected},
+		"unused default":    {roundWithRegistry(1, compact), defaultDeletes, 0},
+		"another config":    {roundWithRegistry(1, compact), topic(op(msg.ConfigSet, "retention.ms", "1"), false, false), 0},
+		"by a link":         {roundWithRegistry(1, compact), topic(deletes, false, true), 0},
+		"an imported copy":  {roundWithRegistry(1, compact, own(msg.StoredBatchesConfig, "true")), topic(deletes, false, false), 0},
+		"already unsound":   {roundWithRegistry(2, compact), topic(deletes, false, false), 0},
+		"repair":            {roundWithRegistry(1), topic(op(msg.ConfigSet, policy, "compact"), false, false), 0},
+	} {
+		if err := c.r.alterResource(&c.alter, "", true); msg.Code(err) != c.want {
+			t.Errorf("%s: got %v, want code %d", name, err, c.want)
+		}
+	}
+	for _, byLink := range []bool{false, true} {
+		err := roundWithRegistry(1, compact).addPartitions(&msg.ExpandedTopic{Name: msg.SchemasTopic, Count: 2, ByLink: byLink}, true)
+		if got := msg.Code(err) == rejected; got == byLink {
+			t.Errorf("adding a partition, by a link: %v: got %v, want a rejection: %v", byLink, err, !byLink)
+		}
+	}
+}
