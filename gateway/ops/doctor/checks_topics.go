@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/ops/shellword"
 )
@@ -71,6 +72,15 @@ func replicationSteps(topic string, factor, minISR int) (steps []string) {
 		setMinISR(want)
 	}
 	return steps
+}
+
+// checkRegistry leaves out a copy, whose configs are those of its source.
+func (all *findings) checkRegistry(e *Examination) {
+	own, exists := e.topics[msg.SchemasTopic]
+	if exists && own[configs.DeletionProtection] != "true" && own[msg.StoredBatchesConfig] != "true" {
+		all.add(Warning, "configs", "a Kafka client that deletes "+msg.SchemasTopic+" deletes all schemas, and their ids are then reused",
+			"run "+shellword.Command("troupe topic alter", msg.SchemasTopic, "--set "+configs.DeletionProtection+"=true"))
+	}
 }
 
 var unfitForTopic = regexp.MustCompile(`[^a-zA-Z0-9._-]`)

@@ -57,6 +57,7 @@ func (e *Examination) Findings() []Finding {
 	f.checkRestorePoints(e)
 	f.checkRacks(e.cluster)
 	f.checkReplication(e)
+	f.checkRegistry(e)
 	f.checkQueues(e)
 	f.checkJobRetention(e)
 	f.checkCosts(e)
