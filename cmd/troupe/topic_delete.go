@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/gateway/ops/deletion"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -25,20 +26,28 @@ func (s shell) topicDelete() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete TOPIC…",
 		Short: "Delete topics and all their records",
-		Args:  arguments(cobra.MinimumNArgs(1)),
+		Long: "Deleting _schemas deletes all schemas of the registry. The command first raises schema.registry.min.id, so that new schemas\n" +
+			"don't get the ids that old records still name.",
+		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.ValidArgsFunction = completeTopics(&r)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		admin, err := r.admin(c.Context())
+		cl, err := r.connect(c.Context())
+		admin, err := r.asAdmin(cl, err)
 		if err != nil {
 			return err
 		}
 		defer admin.Close()
-		answers, err := admin.DeleteTopics(c.Context(), names...)
+		result, err := deletion.Topics(c.Context(), cl, admin, names...)
 		if err != nil {
 			return fmt.Errorf("deleting topics: %w", err)
 		}
-		gone := []deletedTopic{}
+		for _, warning := range []string{result.Loss, result.Warning} {
+			if warning != "" {
+				fmt.Fprintln(c.ErrOrStderr(), "warning:", printable(warning, ""))
+			}
+		}
+		answers, gone := result.Topics, []deletedTopic{}
 		failed := map[string]error{}
 		for _, name := range slices.Sorted(maps.Keys(answers)) { // answers.Sorted depends on the ids, which are random
 			a := answers[name]

@@ -73,6 +73,7 @@ var arrows = []struct {
 	{"gateway/mirror", append([]string{"gateway/mirror", "gateway/ops", "gateway/client", "gateway/schema"}, belowProtocols...)},
 	{"gateway/ops/anygroup", nil},
 	{"gateway/ops/shellword", nil},
+	{"gateway/ops/deletion", append([]string{"gateway/ops/kafkaclient", "gateway/schema/catalog"}, belowProtocols...)},
 	{"gateway/ops/clusterhealth", []string{"actors/msg", "actors/nodehealth", "coordinator/metadata", "gateway/ops/shellword"}},
 	{"gateway/ops/overview", []string{"gateway/auth", "gateway/broker/model", "gateway/ops/anygroup", "gateway/ops/clusterhealth"}},
 	{"gateway/ops", append([]string{"gateway/ops", "gateway/mirror/linkapi"}, belowProtocols...)},

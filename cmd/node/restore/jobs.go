@@ -131,6 +131,9 @@ func (r *Restorer) runJob(ctx context.Context, name string, j *job) (err error) 
 	if err != nil {
 		return err
 	}
+	if name == msg.SchemasTopic {
+		warnings = append(warnings, t.skipLostSchemaIDs(ctx))
+	}
 	r.locked(func() {
 		s := &j.status
 		s.Point, s.Partitions, s.Bytes, s.Warnings = t.point.ID, len(t.source.Partitions), t.bytes(), warnings

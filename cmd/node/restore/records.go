@@ -103,26 +103,32 @@ const (
 // minSchemaID grows with each restore, so it also tells a restored cluster from its ancestors.
 func (p *Point) minSchemaID() int { return configs.MinSchemaIDOf(p.original().Broker(p.image)) }
 
-func (c *Cluster) firstSchemaID(get remote.Get) (int, error) {
-	schemas, last := catalog.New(), c.point.minSchemaID()
+func (c *Cluster) firstSchemaID(get remote.Get) (_ int, err error) {
+	last := 0
 	if slices.Contains(c.o.Skip, msg.SchemasTopic) {
-		last = max(last, assumedSchemaID)
+		last = assumedSchemaID
 	} else if t, exists := c.point.image.Topic(msg.SchemasTopic); exists {
-		d := &download{get: get, PointPartition: new(c.point.partition(t.ID, 0))}
-		for frame, err := range d.allFrames {
-			if c.o.AllowGaps && remote.IsLost(err) {
-				last = max(last, assumedSchemaID)
-				break
-			}
-			if err == nil {
-				err = replica.EachBatch(frame, func(b record.Batch) error { return applySchemas(schemas, b) })
-			}
-			if err != nil {
-				return 0, err
-			}
+		last, err = c.point.lastSchemaID(get, t)
+	}
+	if c.o.AllowGaps && remote.IsLost(err) {
+		last, err = max(last, assumedSchemaID), nil
+	}
+	return min(max(last, c.point.minSchemaID())+skippedSchemaIDs, maxFirstSchemaID), err
+}
+
+// lastSchemaID returns the highest id in a registry's topic. With an error, it is that of the records before the failure.
+func (p *Point) lastSchemaID(get remote.Get, t *metadata.Topic) (int, error) {
+	schemas := catalog.New()
+	d := &download{get: get, PointPartition: new(p.partition(t.ID, 0))}
+	for frame, err := range d.allFrames {
+		if err == nil {
+			err = replica.EachBatch(frame, func(b record.Batch) error { return applySchemas(schemas, b) })
+		}
+		if err != nil {
+			return schemas.LastID(), err
 		}
 	}
-	return min(max(last, schemas.LastID())+skippedSchemaIDs, maxFirstSchemaID), nil
+	return schemas.LastID(), nil
 }
 
 func applySchemas(to *catalog.Catalog, b record.Batch) error {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/ops/deletion"
 )
 
 var topicRoutes = []route{
@@ -232,15 +234,18 @@ func createTopic(q *request) (any, error) {
 
 func deleteTopic(q *request) (any, error) {
 	name := q.PathValue("topic")
-	admin, err := q.admin()
+	cl, err := q.kafka()
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := admin.DeleteTopics(q.Context(), name)
+	deleted, err := deletion.Topics(q.Context(), cl, kadm.NewClient(cl), name)
 	if err != nil {
 		return nil, adminErr("deleting topic "+name, err, "")
 	}
-	one := deleted[name]
+	if deleted.Loss != "" {
+		return map[string]string{"loss": deleted.Loss, "warning": deleted.Warning}, nil
+	}
+	one := deleted.Topics[name]
 	return nil, adminErr("deleting topic "+name, one.Err, one.ErrMessage)
 }
 
