@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/broker/model"
 )
 
 const (
@@ -46,6 +48,19 @@ func (l *linkedTopics) reason(ctx context.Context, cl *kgo.Client, r *kgo.Record
 }
 
 func probeLinked(ctx context.Context, cl *kgo.Client, topic string, partition int32) string {
+	response := probePartition(ctx, cl, topic, partition, nil)
+	if response == nil {
+		return ""
+	}
+	if message := response.Topics[0].Partitions[0].ErrorMessage; message != nil && strings.HasPrefix(*message, linkedReason) {
+		return *message
+	}
+	return ""
+}
+
+// probePartition sends a Produce request that appends nothing, with a batch to validate unless that is nil. It returns a response with one
+// partition, or nil.
+func probePartition(ctx context.Context, cl *kgo.Client, topic string, partition int32, batch []byte) *kmsg.ProduceResponse {
 	ctx, cancel := context.WithTimeout(ctx, linkedProbeTimeout)
 	defer cancel()
 	lookup := kmsg.NewPtrMetadataRequest()
@@ -53,22 +68,18 @@ func probeLinked(ctx context.Context, cl *kgo.Client, topic string, partition in
 	found, err := cl.RequestCachedMetadata(ctx, lookup, 0)
 	leader, _, _ := cl.PartitionLeader(topic, partition) // -1 with an error
 	if err != nil || len(found.Topics) != 1 || leader < 0 {
-		return ""
+		return nil
 	}
 	probe := kmsg.NewPtrProduceRequest()
 	probe.Acks = -1
 	probe.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, TopicID: found.Topics[0].TopicID,
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: []byte{}}}}}
+	if batch != nil {
+		probe.UnknownTags.Set(model.ValidateTag, batch)
+	}
 	response, err := probe.RequestWith(ctx, cl.Broker(int(leader)))
-	if err != nil {
-		return ""
+	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return nil
 	}
-	for _, t := range response.Topics {
-		for _, p := range t.Partitions {
-			if p.ErrorMessage != nil && strings.HasPrefix(*p.ErrorMessage, linkedReason) {
-				return *p.ErrorMessage
-			}
-		}
-	}
-	return ""
+	return response
 }

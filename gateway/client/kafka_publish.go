@@ -34,8 +34,9 @@ type kafkaSender struct {
 	buffer   kafkaBuffer
 	delivery *kafkaDelivery // for messages that are buffered now
 
-	topics kafkaTopics
-	linked linkedTopics
+	topics  kafkaTopics
+	linked  linkedTopics
+	reasons rejectionReasons
 
 	splitter kafkaSplitter
 	// aborts counts the aborted transactions, whose messages must not be sent again in a later one. It changes only with resending locked.
@@ -260,9 +261,9 @@ func (s *kafkaSender) publishError(cl *kgo.Client, d *kafkaDelivery, r *kgo.Reco
 	switch {
 	case errors.Is(err, kgo.ErrClientClosed):
 		return ErrClosed
-	case errors.Is(err, kerr.InvalidRecord):
-		if reason := s.linked.reason(s.ctx, cl, r); reason != "" {
-			return errorf(kerr.InvalidRecord, "publishing to %s: %s", r.Topic, reason)
+	case errors.As(err, &brokerErr) && (brokerErr == kerr.InvalidRecord || brokerErr == kerr.InvalidTimestamp):
+		if reason := s.rejectionReason(cl, r, brokerErr); reason != "" {
+			return errorf(brokerErr, "publishing to %s: %s", r.Topic, reason)
 		}
 	case errors.As(err, &brokerErr) && !brokerErr.Retriable:
 	case d.ctx.Err() != nil:
@@ -274,6 +275,16 @@ func (s *kafkaSender) publishError(cl *kgo.Client, d *kafkaDelivery, r *kgo.Reco
 		return e
 	}
 	return wrapError("publishing to "+r.Topic, err)
+}
+
+// rejectionReason returns the node's message for an invalid record, or "".
+func (s *kafkaSender) rejectionReason(cl *kgo.Client, r *kgo.Record, rejection *kerr.Error) string {
+	if rejection == kerr.InvalidRecord {
+		if reason := s.linked.reason(s.ctx, cl, r); reason != "" {
+			return reason
+		}
+	}
+	return s.reasons.find(s.ctx, cl, r, rejection)
 }
 
 // timeoutError returns the error of a message whose delivery timeout has passed.

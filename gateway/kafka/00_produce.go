@@ -100,6 +100,10 @@ func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 	p.number = p.rejected().beginRequest()
 	p.setTransaction(req)
 	_, p.conditional = findTag(&req.UnknownTags, model.ConditionalTag)
+	if batch, tagged := findTag(&req.UnknownTags, model.ValidateTag); tagged {
+		p.validateOnly(req, batch)
+		return
+	}
 	p.validate(req)
 	if len(p.appends) == 0 {
 		p.answer()

@@ -42,6 +42,9 @@ const (
 	// IdentifiedTag in a Produce request has a batch of one record with a message id, and in the response an IdentifiedResult as JSON. The
 	// request's only partition has no records, so a broker that would ignore the id appends nothing.
 	IdentifiedTag = 10_010
+	// ValidateTag in a Produce request has a batch that is validated and not appended, and is empty in the response. The request's only
+	// partition has no records, as for IdentifiedTag.
+	ValidateTag = 10_011
 )
 
 const (
