@@ -1,12 +1,8 @@
 package main
 
 import (
-	"context"
-	"fmt"
 	"log/slog"
 	"slices"
-	"sort"
-	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -107,13 +103,12 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if err != nil {
 		return err
 	}
-	d := delivery{publisher: cl.Publisher(opts...), topic: topic, partition: p.partition, ranges: map[int32]*producedRange{}}
-	d.ctx, d.cancel = context.WithCancelCause(c.Context())
-	defer d.cancel(nil)
+	d := newDelivery(c.Context(), cl.Publisher(opts...), topic)
+	defer d.cancel()
 	var notCreated error
-	err = p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message) error {
-		m.DeliverAt, m.Delay = p.due.at, p.due.delay
-		if err := d.send(m); err != nil || exists {
+	err = p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
+		m.Topic, m.Partition, m.DeliverAt, m.Delay = topic, max(p.partition, 0), p.due.at, p.due.delay
+		if err := d.send(m, from); err != nil || exists {
 			return err
 		}
 		exists, notCreated = true, p.reportCreation(c, topic, d.flush())
@@ -125,11 +120,8 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if !exists && err == nil { // there was no record to create it with
 		return kafkaclient.NoTopic(topic)
 	}
-	if flushed := d.flush(); flushed != nil {
-		err = flushed
-	}
-	if err != nil {
-		return fmt.Errorf("producing to %s, %s acknowledged: %w", topic, counted(d.records, "record"), withoutLeader(topic, err))
+	if err := d.finish(err); err != nil {
+		return err
 	}
 	return d.report(c, topic, p.asJSON)
 }
@@ -154,80 +146,4 @@ func (p *producing) options() ([]client.PublisherOption, error) {
 		opts = append(opts, client.PartitionBy(client.ByPartition))
 	}
 	return opts, nil
-}
-
-// delivery publishes records and counts those that are acknowledged. The first failure ends it.
-type delivery struct {
-	publisher client.Publisher
-	topic     string
-	partition int32
-	ctx       context.Context
-	cancel    context.CancelCauseFunc
-
-	mu      sync.Mutex // guards the fields below, as acknowledgements arrive on the client's goroutines
-	records int64
-	bytes   int64
-	ranges  map[int32]*producedRange
-}
-
-// producedRange summarizes the records that were appended to one partition.
-type producedRange struct {
-	Partition int32 `json:"partition"`
-	Records   int64 `json:"records"`
-	First     int64 `json:"first_offset"`
-	Last      int64 `json:"last_offset"`
-}
-
-func (d *delivery) send(m *client.Message) error {
-	if err := context.Cause(d.ctx); err != nil {
-		return err
-	}
-	m.Topic, m.Partition = d.topic, max(d.partition, 0)
-	size := int64(len(m.Key) + len(m.Value))
-	d.publisher.PublishAsync(d.ctx, *m).Then(func(ack client.Ack, err error) { d.delivered(ack, size, err) })
-	return nil
-}
-
-func (d *delivery) delivered(ack client.Ack, size int64, err error) {
-	if err != nil {
-		d.cancel(err)
-		return
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.records++
-	d.bytes += size
-	one := d.ranges[ack.Partition]
-	if one == nil {
-		one = &producedRange{Partition: ack.Partition, First: ack.Offset}
-		d.ranges[ack.Partition] = one
-	}
-	one.Records++
-	one.Last = ack.Offset
-}
-
-// flush waits until every record is acknowledged or has failed, and returns the first failure.
-func (d *delivery) flush() error {
-	if err := d.publisher.Flush(d.ctx); err != nil && context.Cause(d.ctx) == nil {
-		return err
-	}
-	return context.Cause(d.ctx)
-}
-
-func (d *delivery) report(c *cobra.Command, topic string, asJSON bool) error {
-	if !asJSON {
-		_, err := fmt.Fprintf(c.OutOrStdout(), "produced %s to %s\n", counted(d.records, "record"), topic)
-		return err
-	}
-	ranges := []*producedRange{}
-	for _, one := range d.ranges {
-		ranges = append(ranges, one)
-	}
-	sort.Slice(ranges, func(i, j int) bool { return ranges[i].Partition < ranges[j].Partition })
-	return printJSON(c.OutOrStdout(), struct {
-		Topic      string           `json:"topic"`
-		Records    int64            `json:"records"`
-		Bytes      int64            `json:"bytes"`
-		Partitions []*producedRange `json:"partitions"`
-	}{topic, d.records, d.bytes, ranges})
 }

@@ -1,11 +1,17 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"math"
+	"sort"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/due"
 )
@@ -41,17 +47,19 @@ func (p *producing) produceIf(c *cobra.Command, cl client.Client, condition clie
 		return misusef("a conditional write is not compressed, and waits for all acknowledgements: leave out --compression and --acks")
 	}
 	var all []client.Message
+	var origins []inputLine
 	size := 0
-	err := p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message) error {
+	err := p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
 		if size += 1 + len(m.Key) + len(m.Value); size > int(p.maxBatchBytes) {
-			return fmt.Errorf("the records of a conditional write are one batch, and take more than --max-batch-bytes, %d", p.maxBatchBytes)
+			return fmt.Errorf("%s: the records of a conditional write are one batch, and take more than --max-batch-bytes, %d", from,
+				p.maxBatchBytes)
 		}
 		m.Topic, m.DeliverAt, m.Delay = topic, p.due.at, p.due.delay
-		all = append(all, *m)
+		all, origins = append(all, *m), append(origins, from)
 		return nil
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("producing to %s, 0 records acknowledged: %w", topic, err)
 	}
 	if len(all) == 0 {
 		return errors.New("the input has no record, so the condition was not checked")
@@ -67,12 +75,47 @@ func (p *producing) produceIf(c *cobra.Command, cl client.Client, condition clie
 		return misusef("%w", due.ErrConditional)
 	case errors.Is(err, client.ErrOption):
 		return misusef("%w; see --key and --partition", err)
+	case isInvalidRecord(err):
+		if i, reason := p.findInvalid(c.Context(), cl, all); reason != nil {
+			err = fmt.Errorf("%s: %w", origins[i], reason)
+		}
+		return fmt.Errorf("producing to %s, 0 records acknowledged: %w", topic, err)
 	case err != nil:
 		return err
 	}
 	d := delivery{ranges: map[int32]*producedRange{}}
 	for i, m := range all {
-		d.delivered(client.Ack{Partition: ack.Partition, Offset: ack.Offset + int64(i)}, int64(len(m.Key)+len(m.Value)), nil)
+		d.count(client.Ack{Partition: ack.Partition, Offset: ack.Offset + int64(i)}, int64(len(m.Key)+len(m.Value)))
 	}
 	return d.report(c, topic, p.asJSON)
+}
+
+// isInvalidRecord reports whether a write was rejected for one of its records, and not because the topic takes no conditions.
+func isInvalidRecord(err error) bool {
+	return errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.InvalidRecord) && !strings.Contains(err.Error(), msg.ConditionsConfig)
+}
+
+// findInvalid returns the first record that the topic rejects, and the reason, which is nil if there is none. It bisects the batch with a
+// condition that never holds: a node validates records before it evaluates their condition.
+func (p *producing) findInvalid(ctx context.Context, cl client.Client, all []client.Message) (index int, reason error) {
+	never := client.EndOffsetIs(math.MaxInt64)
+	if p.partition >= 0 {
+		never = never.In(p.partition)
+	}
+	failed := false
+	index = sort.Search(len(all), func(i int) bool {
+		if failed {
+			return true
+		}
+		_, err := client.PublishIf(ctx, cl, never, all[:i+1]...)
+		if errors.Is(err, client.ErrConflict) {
+			return false
+		}
+		reason, failed = err, !isInvalidRecord(err)
+		return true
+	})
+	if failed {
+		return 0, nil
+	}
+	return index, reason
 }

@@ -27,6 +27,21 @@ type lines struct {
 	parsed []client.Header
 }
 
+// inputLine is where a record is in the input.
+type inputLine struct {
+	file string
+	line int // 0: the whole file
+}
+
+func (o inputLine) String() string {
+	if o.line == 0 {
+		return o.file
+	}
+	return fmt.Sprintf("%s, line %d", o.file, o.line)
+}
+
+type sendFunc func(*client.Message, inputLine) error
+
 // check parses the headers.
 func (l *lines) check() error {
 	for _, h := range l.headers {
@@ -41,7 +56,7 @@ func (l *lines) check() error {
 
 // each sends a record for each line of the files, or of in if there are none. If whole is set, each file is one
 // record.
-func (l *lines) each(in io.Reader, files []string, whole bool, limit int, send func(*client.Message) error) error {
+func (l *lines) each(in io.Reader, files []string, whole bool, limit int, send sendFunc) error {
 	if len(files) == 0 {
 		return l.eachLine("standard input", in, limit, send)
 	}
@@ -53,7 +68,7 @@ func (l *lines) each(in io.Reader, files []string, whole bool, limit int, send f
 	return nil
 }
 
-func (l *lines) eachOf(name string, whole bool, limit int, send func(*client.Message) error) error {
+func (l *lines) eachOf(name string, whole bool, limit int, send sendFunc) error {
 	f, err := os.Open(name)
 	if err != nil {
 		return err
@@ -80,10 +95,10 @@ func (l *lines) eachOf(name string, whole bool, limit int, send func(*client.Mes
 	if err := l.schemas.encode(r); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	return send(r)
+	return send(r, inputLine{file: name})
 }
 
-func (l *lines) eachLine(name string, in io.Reader, limit int, send func(*client.Message) error) error {
+func (l *lines) eachLine(name string, in io.Reader, limit int, send sendFunc) error {
 	text := input.DecodeText(in)
 	scanner := bufio.NewScanner(text)
 	scanner.Buffer(make([]byte, 0, min(64<<10, limit+1)), limit+1)
@@ -99,7 +114,7 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send func(*client
 		if err = errors.Join(text.Check(line), err); err != nil {
 			return fmt.Errorf("%s, line %d: %w", name, n, err)
 		}
-		if err := send(r); err != nil {
+		if err := send(r, inputLine{name, n}); err != nil {
 			return err
 		}
 	}

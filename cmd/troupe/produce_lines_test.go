@@ -23,7 +23,7 @@ func sent(t *testing.T, l lines, in string, files []string, whole bool, limit in
 		return string(b)
 	}
 	var out strings.Builder
-	err := l.each(strings.NewReader(in), files, whole, limit, func(r *client.Message) error {
+	err := l.each(strings.NewReader(in), files, whole, limit, func(r *client.Message, _ inputLine) error {
 		fmt.Fprintf(&out, "%s=%s", show(r.Key), show(r.Value))
 		for _, h := range r.Headers {
 			fmt.Fprintf(&out, " %s:%s", h.Key, h.Value)

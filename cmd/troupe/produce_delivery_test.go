@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestARejectedRecordIsReportedWithItsLineAndReason(t *testing.T) {
+	t.Parallel()
+	kafka, operator, nats := serveNode(t)
+	for protocol, bootstrap := range map[string]string{"kafka": kafka, "nats": "nats://" + nats} {
+		t.Run(protocol, func(t *testing.T) {
+			test := &txnTest{T: t, env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
+			for i, c := range []struct{ config, flags, bad, reason string }{
+				{"max.message.bytes=10000", "", "k:" + strings.Repeat("x", 20_000), "max.message.bytes"},
+				{"cleanup.policy=compact", "", "NULL:v", "without a key"},
+				{"cleanup.policy=compact", "--compression zstd --acks 1", "NULL:v", "without a key"},
+				{"confluent.value.schema.validation=true", "", "k:plain", "the value does not begin with the id of a schema"},
+				{"cleanup.policy=compact --set conditional.writes=partition", "--if-end-offset 0", "NULL:v", "without a key"},
+			} {
+				topic := fmt.Sprint(protocol, i)
+				test.want("", "topic create "+topic+" --set "+c.config, "created")
+				file := savedAs(t, "rows.txt", strings.Repeat("k:NULL\n", 36)+c.bad+"\n"+strings.Repeat("k:NULL\n", 500))
+				line := fmt.Sprintf("produce %s %s --key-separator : --null NULL --bootstrap %s %s", topic, file, bootstrap, c.flags)
+				got := runShell(t, test.env, "", strings.Fields(line)...)
+				stored := int64(strings.Count(runShell(t, test.env, "", "consume", topic, "--until-end"), "\n"))
+				wanted := []string{", " + counted(stored, "record") + " acknowledged: " + file + ", line 37: ", c.reason, "exit 1"}
+				if stored > 0 {
+					wanted = append(wanted, fmt.Sprintf("sent was %s, line %d; not stored: %[1]s, line 37\n", file, stored+1))
+				}
+				for _, want := range wanted {
+					if !strings.Contains(got, want) {
+						t.Errorf("%s, with %s: got %s, want %q", line, c.config, got, want)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestFailedLinesAreListedAsRanges(t *testing.T) {
+	var scattered []inputLine
+	for i := range listedRanges + 2 {
+		scattered = append(scattered, inputLine{"a", 2*i + 1})
+	}
+	for want, all := range map[string][]inputLine{
+		"a, line 3":                  {{"a", 3}},
+		"a, lines 3-5, 9; b, line 1": {{"b", 1}, {"a", 9}, {"a", 4}, {"a", 3}, {"a", 5}},
+		"cat.png; dog.png":           {{"cat.png", 0}, {"dog.png", 0}},
+		"37, 39 and 2 more":          scattered,
+	} {
+		if got := listLines(all); !strings.HasSuffix(got, want) || strings.HasPrefix(got, ";") {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
