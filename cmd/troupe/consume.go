@@ -44,7 +44,7 @@ func (s shell) consume() *cobra.Command {
 			"group's committed offsets, and commits what it has printed. Without --group it commits nothing.\n\n" + formatHelp,
 		Example: "  troupe consume orders --until-end\n" +
 			"  troupe consume orders --last 10 --read-committed\n" +
-			"  troupe consume orders --decode --json\n" +
+			"  troupe consume orders --decode --readable --json\n" +
 			"  troupe consume orders --group billing --until-end\n" +
 			"  troupe consume orders --from 15m --format '%T %k %v\\n'\n" +
 			"  troupe consume orders --from end --partition 0 --count 1 --json",

@@ -161,6 +161,7 @@ type shownRecord struct {
 
 type shownHeader struct {
 	Key      string  `json:"key"`
+	KeyRaw   []byte  `json:"key_base64,omitempty"`
 	Value    *string `json:"value"`
 	ValueRaw []byte  `json:"value_base64,omitempty"`
 }
@@ -179,6 +180,7 @@ func showRecord(r *client.Message) shownRecord {
 	s.Value, s.ValueRaw = textOrRaw(r.Value)
 	for _, h := range r.Headers {
 		shown := shownHeader{Key: h.Key}
+		_, shown.KeyRaw = textOrRaw([]byte(h.Key))
 		shown.Value, shown.ValueRaw = textOrRaw(h.Value)
 		s.Headers = append(s.Headers, shown)
 	}

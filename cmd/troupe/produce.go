@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 
@@ -21,6 +22,8 @@ type producing struct {
 	whole         bool // each file is one record
 	conditions    conditionFlags
 	due           dueTime
+	json          jsonInput
+	partitions    int // of the topic, if it existed
 }
 
 func (s shell) produce() *cobra.Command {
@@ -31,11 +34,13 @@ func (s shell) produce() *cobra.Command {
 		Long: "Each line is a record; lines end with a line feed, with or without a carriage return before it. A byte-order mark at\n" +
 			"the beginning names the encoding, and such text is stored as UTF-8. Without one, bytes are stored unchanged. With\n" +
 			"--key-separator, blank lines are skipped. --whole stores files unchanged.\n\n" +
+			"With --input-format json, each line is a record as `consume --json` prints it, with its key, headers, timestamp and schemas.\n" +
 			"With --schema, values are JSON, and are encoded with a schema of the registry, as Confluent's serializers do it.\n" +
 			"A topic that does not exist is created with the first record, if auto.create.topics.enable and the ACLs allow it.",
 		Example: "  echo hello | troupe produce orders\n" +
 			"  troupe produce orders --key-separator : --header source=shell lines.txt\n" +
 			"  troupe produce orders --schema latest orders.jsonl\n" +
+			"  troupe consume failed --until-end --json | troupe produce orders --input-format json\n" +
 			"  troupe produce pictures --whole cat.png dog.png",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
@@ -64,6 +69,7 @@ func (s shell) produce() *cobra.Command {
 	p.schemas.addFlags(c, &p.remote)
 	p.conditions.addFlags(c)
 	p.due.addFlags(c)
+	p.json.addFlags(c, &p.schemas.access)
 	c.MarkFlagsMutuallyExclusive("key", "key-separator")
 	return c
 }
@@ -85,12 +91,10 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if err := p.lines.check(); err != nil {
 		return err
 	}
-	if err := p.schemas.check(c, p.hasKey || p.separator != "", p.parsed); err != nil {
+	if err := p.chooseFormat(c, topic); err != nil {
 		return err
 	}
-	if err := p.schemas.load(c.Context(), topic); err != nil {
-		return err
-	}
+	defer p.json.close()
 	cl, err := p.open(c.Context(), client.WithLogger(slog.New(slog.DiscardHandler))) // the command reports failures itself
 	if err != nil {
 		return err
@@ -103,11 +107,20 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if err != nil {
 		return err
 	}
+	if !exists && p.json.keepPartition { // the default number of partitions may be too low
+		return kafkaclient.NoTopic(topic)
+	}
 	d := newDelivery(c.Context(), cl.Publisher(opts...), topic)
 	defer d.cancel()
 	var notCreated error
 	err = p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
-		m.Topic, m.Partition, m.DeliverAt, m.Delay = topic, max(p.partition, 0), p.due.at, p.due.delay
+		m.Topic = topic
+		p.due.apply(m, p.warnings)
+		if !p.json.keepPartition {
+			m.Partition = max(p.partition, 0)
+		} else if err := kafkaclient.CheckPartition(topic, p.partitions, m.Partition); err != nil {
+			return fmt.Errorf("%s: %w", from, err)
+		}
 		if err := d.send(m, from); err != nil || exists {
 			return err
 		}
@@ -126,6 +139,21 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	return d.report(c, topic, p.asJSON)
 }
 
+// chooseFormat validates the flags that say how a line becomes a record, and gets the schemas that they name.
+func (p *producing) chooseFormat(c *cobra.Command, topic string) error {
+	if err := p.json.check(c); err != nil {
+		return err
+	}
+	if p.json.chosen() {
+		p.parseJSON = func(line []byte) (*client.Message, error) { return p.json.record(c.Context(), line) }
+		return nil
+	}
+	if err := p.schemas.check(c, p.hasKey || p.separator != "", p.parsed); err != nil {
+		return err
+	}
+	return p.schemas.load(c.Context(), topic)
+}
+
 // options converts the flags into options of the publisher.
 func (p *producing) options() ([]client.PublisherOption, error) {
 	if !slices.Contains([]string{"none", "gzip", "snappy", "lz4", "zstd"}, p.compression) {
@@ -142,7 +170,7 @@ func (p *producing) options() ([]client.PublisherOption, error) {
 	default:
 		return nil, misusef("--acks %s: want all, 1 or 0", p.acks)
 	}
-	if p.partition >= 0 {
+	if p.partition >= 0 || p.json.keepPartition {
 		opts = append(opts, client.PartitionBy(client.ByPartition))
 	}
 	return opts, nil

@@ -54,6 +54,13 @@ func (p *producing) produceIf(c *cobra.Command, cl client.Client, condition clie
 			return fmt.Errorf("%s: the records of a conditional write are one batch, and take more than --max-batch-bytes, %d", from,
 				p.maxBatchBytes)
 		}
+		if p.json.keepPartition {
+			if m.Partition < 0 || len(all) > 0 && m.Partition != p.partition {
+				return fmt.Errorf("%s: invalid partition: got %d, want one partition for all records of a conditional write", from,
+					m.Partition)
+			}
+			p.partition = m.Partition
+		}
 		m.Topic, m.DeliverAt, m.Delay = topic, p.due.at, p.due.delay
 		all, origins = append(all, *m), append(origins, from)
 		return nil

@@ -1,9 +1,14 @@
 package main
 
 import (
+	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/due"
 )
 
 // dueTime holds the flags of produce that delay records.
@@ -11,6 +16,7 @@ type dueTime struct {
 	delay  time.Duration
 	atText string
 	at     time.Time
+	warned bool
 }
 
 func (d *dueTime) addFlags(c *cobra.Command) {
@@ -18,6 +24,15 @@ func (d *dueTime) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&d.atText, "deliver-at", "", "deliver the records at a `TIME`, as 2006-01-02T15:04:05Z; the topic needs a "+
 		"staging topic")
 	c.MarkFlagsMutuallyExclusive("delay", "deliver-at")
+}
+
+// apply delays a record, and warns of the first one that loses its timestamp.
+func (d *dueTime) apply(m *client.Message, warnings io.Writer) {
+	m.DeliverAt, m.Delay = d.at, d.delay
+	if (d.delay > 0 || !d.at.IsZero()) && !m.Time.IsZero() && !d.warned {
+		d.warned = true
+		fmt.Fprintln(warnings, "warning:", due.TimestampWarning)
+	}
 }
 
 // check parses the flags.

@@ -23,6 +23,8 @@ type lines struct {
 	headers   []string // KEY=VALUE
 	schemas   schemaEncoding
 	warnings  io.Writer
+	// parseJSON is set if each line is a whole record as JSON.
+	parseJSON func(line []byte) (*client.Message, error)
 
 	parsed []client.Header
 }
@@ -99,17 +101,28 @@ func (l *lines) eachOf(name string, whole bool, limit int, send sendFunc) error 
 }
 
 func (l *lines) eachLine(name string, in io.Reader, limit int, send sendFunc) error {
+	if l.parseJSON != nil {
+		limit *= jsonExpansion
+	}
 	text := input.DecodeText(in)
 	scanner := bufio.NewScanner(text)
 	scanner.Buffer(make([]byte, 0, min(64<<10, limit+1)), limit+1)
 	scanner.Split(l.splitLines(name, limit))
-	n := 0
+	n, first := 0, true
 	for scanner.Scan() {
 		n++
 		line := bytes.Clone(scanner.Bytes())
+		if l.parseJSON != nil {
+			line = bytes.TrimPrefix(line, []byte("\ufeff")) // of files that were concatenated
+		}
 		if l.skips(line) {
 			continue
 		}
+		if first && l.parseJSON == nil && looksLikeRecord(line) {
+			fmt.Fprintf(l.warnings, "warning: %s, line %d looks like the output of `troupe consume --json`, and is read as plain text; to "+
+				"restore its key, value and headers, add --input-format json\n", printable(name, ""), n)
+		}
+		first = first && len(bytes.TrimSpace(line)) == 0
 		r, err := l.record(line)
 		if err = errors.Join(text.Check(line), err); err != nil {
 			return fmt.Errorf("%s, line %d: %w", name, n, err)
@@ -154,6 +167,8 @@ func (l *lines) skips(line []byte) bool {
 	switch {
 	case len(bytes.TrimSpace(line)) > 0:
 		return false
+	case l.parseJSON != nil:
+		return true
 	case l.separator != "":
 		return !bytes.Contains(line, []byte(l.separator))
 	}
@@ -162,6 +177,11 @@ func (l *lines) skips(line []byte) bool {
 
 // record converts a line into a record, which refers to the line's memory.
 func (l *lines) record(line []byte) (*client.Message, error) {
+	if l.parseJSON != nil {
+		r, err := l.parseJSON(line)
+		r.Headers = append(r.Headers, l.parsed...)
+		return r, err
+	}
 	r := &client.Message{Headers: l.parsed}
 	if l.separator == "" {
 		r.Key, r.Value = l.fixedKey(), l.maybeNull(line)

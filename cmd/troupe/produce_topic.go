@@ -15,6 +15,7 @@ import (
 // checkTopic reports whether the topic exists, and returns an error if it lacks the chosen partition.
 func (p *producing) checkTopic(ctx context.Context, cl client.Client, topic string) (exists bool, err error) {
 	t, err := cl.Admin().Topic(ctx, topic)
+	p.partitions = len(t.Partitions)
 	switch {
 	case errors.Is(err, client.ErrUnknownTopic):
 		return false, nil

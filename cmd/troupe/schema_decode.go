@@ -2,6 +2,8 @@ package main
 
 import (
 	"bufio"
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,6 +26,7 @@ type schemaDecoding struct {
 	skip   bool
 
 	decoder schemajson.Decoder
+	encoder reencoder
 }
 
 // decodeAuto decodes all values, and the keys that name a schema. Topics often have plain keys beside values with a schema.
@@ -36,6 +39,7 @@ func (d *schemaDecoding) addFlags(c *cobra.Command, r *remote) {
 			" is all values, and the keys that name a schema")
 		f.Lookup(name).NoOptDefVal, f.Lookup(name).Hidden = decodeAuto, name != "decode"
 	}
+	f.BoolVar(&d.decoder.Readable, "readable", false, "with --decode, print decimals as numbers, and dates, times and UUIDs as text")
 	f.BoolVar(&d.skip, "skip-undecodable", false, "report a record that can't be decoded on standard error, and continue")
 	framingFlag(c, &d.decoder.Framing)
 	registryFlag(c, r, &d.access)
@@ -48,12 +52,15 @@ func (d *schemaDecoding) connect(c *cobra.Command) (err error) {
 		return misusef("--registry and --skip-undecodable have no effect without --decode")
 	case !given && d.decoder.Framing == schemajson.WithLength:
 		return misusef("--bytes-with-length has no effect without --decode")
+	case !given && d.decoder.Readable:
+		return misusef("--readable has no effect without --decode")
 	case !given:
 		return nil
 	case !slices.Contains([]string{decodeAuto, "key", "value", "key,value", "value,key"}, d.parts):
 		return misusef("invalid --decode: got %q, want key, value, key,value or %s", d.parts, decodeAuto)
 	}
 	d.decoder.Registry, err = d.access.connect(c.Context())
+	d.encoder.registry = d.decoder.Registry
 	return err
 }
 
@@ -66,7 +73,9 @@ func (d *schemaDecoding) close() {
 // decodedMessage is a record whose key or value may have been replaced by its JSON.
 type decodedMessage struct {
 	client.Message
-	keySchema, valueSchema *schemaid.ID // nil if it was not
+	keySchema, valueSchema *partSchema // nil if it was not
+	// storedKey has the bytes of a key that its JSON would not be encoded to.
+	storedKey []byte
 }
 
 // printer returns the function with which reading prepares a record.
@@ -87,16 +96,40 @@ func (d *schemaDecoding) printer(ctx context.Context, warnings io.Writer, format
 		case err != nil:
 			return nil, err
 		case asJSON:
+			out.storedKey = d.irreproducibleKey(ctx, m, out)
 			return func(w *bufio.Writer) { decodedLine(w, out) }, nil
 		}
 		return func(w *bufio.Writer) { format(w, &out.Message) }, nil
 	}
 }
 
+// irreproducibleKey returns the key of m if another serializer has encoded it differently, as with spaces in JSON. Partitioning and
+// compaction go by its bytes, so produce has to know them.
+func (d *schemaDecoding) irreproducibleKey(ctx context.Context, m *client.Message, decoded *decodedMessage) []byte {
+	if decoded.keySchema == nil {
+		return nil
+	}
+	header, _ := m.Header(schemaid.KeyHeader)
+	again, err := d.encoder.encode(ctx, *decoded.keySchema, header, decoded.Key)
+	if err == nil && bytes.Equal(again, m.Key) {
+		return nil
+	}
+	return m.Key
+}
+
+// decodeToJSON returns a key or value as consume prints it.
+func decodeToJSON(ctx context.Context, d *schemajson.Decoder, p schemaid.Part) ([]byte, *partSchema, error) {
+	text, id, err := d.Decode(ctx, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	return []byte(escapeInJSON(string(text))), &partSchema{id, d.Message(ctx, p), d.Framing}, nil
+}
+
 type skippedRecord struct{ error }
 
 func (d *schemaDecoding) decodePart(ctx context.Context, m *client.Message, name string, data []byte, header string,
-) ([]byte, *schemaid.ID, error) {
+) ([]byte, *partSchema, error) {
 	p := schemaid.Part{Data: data}
 	p.Header, _ = m.Header(header)
 	id, _, _ := p.Schema()
@@ -105,9 +138,9 @@ func (d *schemaDecoding) decodePart(ctx context.Context, m *client.Message, name
 	if data == nil || d.parts != decodeAuto && !strings.Contains(d.parts, name) || optional && p.Header == nil && id == (schemaid.ID{}) {
 		return data, nil, nil
 	}
-	text, id, err := d.decoder.Decode(ctx, p)
+	text, schema, err := decodeToJSON(ctx, &d.decoder, p)
 	if err == nil {
-		return []byte(escapeInJSON(string(text))), &id, nil
+		return text, schema, nil
 	}
 	_, undecodable := errors.AsType[schemajson.Undecodable](err)
 	err = fmt.Errorf("can't decode the %s at offset %d of partition %d: %w", name, m.Offset, m.Partition, d.access.explain(err))
@@ -128,28 +161,35 @@ type decodedRecord struct {
 	Key             json.RawMessage `json:"key"`
 	KeySchemaID     int             `json:"key_schema_id,omitempty"`
 	KeySchemaGUID   string          `json:"key_schema_guid,omitempty"`
+	KeyMessage      string          `json:"key_message,omitempty"`
+	KeyStored       []byte          `json:"key_stored_base64,omitempty"`
 	Value           json.RawMessage `json:"value"`
 	ValueSchemaID   int             `json:"value_schema_id,omitempty"`
 	ValueSchemaGUID string          `json:"value_schema_guid,omitempty"`
+	ValueMessage    string          `json:"value_message,omitempty"`
+	BytesWithLength bool            `json:"bytes_with_length,omitempty"`
 }
 
 // decodedLine prints a record as one line of JSON.
 func decodedLine(w *bufio.Writer, m *decodedMessage) {
-	r := decodedRecord{shownRecord: showRecord(&m.Message)}
-	r.Key, r.KeySchemaID, r.KeySchemaGUID = showDecoded(r.shownRecord.Key, m.keySchema)
-	r.Value, r.ValueSchemaID, r.ValueSchemaGUID = showDecoded(r.shownRecord.Value, m.valueSchema)
+	r := decodedRecord{shownRecord: showRecord(&m.Message), KeyStored: m.storedKey}
+	r.Key, r.KeySchemaID, r.KeySchemaGUID, r.KeyMessage = showDecoded(r.shownRecord.Key, m.keySchema)
+	r.Value, r.ValueSchemaID, r.ValueSchemaGUID, r.ValueMessage = showDecoded(r.shownRecord.Value, m.valueSchema)
+	if s := cmp.Or(m.keySchema, m.valueSchema); s != nil {
+		r.BytesWithLength = s.framing == schemajson.WithLength
+	}
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
 	_ = e.Encode(r) // the JSON is valid, and the writer keeps its error until it is flushed
 }
 
-func showDecoded(text *string, schema *schemaid.ID) (_ json.RawMessage, id int, guid string) {
+func showDecoded(text *string, schema *partSchema) (_ json.RawMessage, id int, guid, message string) {
 	switch {
 	case schema == nil:
 		quoted, _ := json.Marshal(text) // strings can always be encoded
-		return quoted, 0, ""
-	case schema.GUID != schemaid.GUID{}:
-		return json.RawMessage(*text), 0, schema.String()
+		return quoted, 0, "", ""
+	case schema.id.GUID != schemaid.GUID{}:
+		return json.RawMessage(*text), 0, schema.id.String(), schema.message
 	}
-	return json.RawMessage(*text), schema.Number, ""
+	return json.RawMessage(*text), schema.id.Number, "", schema.message
 }

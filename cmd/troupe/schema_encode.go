@@ -93,7 +93,7 @@ func (e *schemaEncoding) load(ctx context.Context, topic string) error {
 		if err != nil {
 			return fmt.Errorf("--%sschema %s: %w", p.flag, p.schema, e.access.explain(err))
 		}
-		p.encoder.Framing = e.framing
+		p.encoder.Framing, p.encoder.Readable = e.framing, true
 	}
 	return nil
 }

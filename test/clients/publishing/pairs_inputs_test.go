@@ -58,11 +58,16 @@ var (
 		withDelay: "delay", withDueTime: "deliver-at", ifEndOffset: "if-end-offset", ifKeyOffset: "if-key-offset",
 		ifKeyAbsent: "if-key-absent", asFile: "whole", withLeaderAcks: "acks", compressed: "compression", noOption: "max-batch-bytes",
 	}
+	commandJSONInputs = inputs{
+		withKey: "", withPartition: "keep-partition", withTimestamp: "", withHeader: "", withTombstone: "", withDelay: "", withDueTime: "",
+		ifEndOffset: "", ifKeyOffset: "", ifKeyAbsent: "", withLeaderAcks: "", compressed: "", noOption: "input-format",
+	}
 )
 
 // The inputs are taken from the sources, so that a new one fails here until it takes part in the test of pairs.
 func TestEveryInputOfAPublishIsTestedInPairs(t *testing.T) {
 	const all, header = `(?s).+`, `= "((?i:troupe|nats)-[\w-]+\w)"`
+	const flag = `VarP?\([^,]+, "([\w-]+)"`
 	for _, c := range []struct {
 		known inputs
 		// name matches the inputs in those parts of the files that match part.
@@ -75,7 +80,9 @@ func TestEveryInputOfAPublishIsTestedInPairs(t *testing.T) {
 		{recordInputs, "gateway/http/rest/*.go", `(?s)type (produceRequest|newRecord|newEvent) struct.*?\n}`, `json:"(\w+)`},
 		{sdkInputs, "gateway/client/message.go", `(?s)type Message struct.*?\n}`, `\n\t([A-Z]\w*)`},
 		{sdkInputs, "gateway/client/*.go", `\nfunc .*`, ` ([A-Z]\w*)\(.*\) (?:PublisherOption|Condition) {`},
-		{commandInputs, "cmd/troupe/produce*.go", all, `VarP?\([^,]+, "([\w-]+)"`},
+		{commandInputs, "cmd/troupe/produce.go", all, flag},
+		{commandInputs, "cmd/troupe/produce_[^j]*.go", all, flag},
+		{commandJSONInputs, "cmd/troupe/produce_j*.go", all, flag},
 	} {
 		known := strings.Fields(strings.Join(slices.Collect(maps.Values(c.known)), " "))
 		parts := regexp.MustCompile(c.part).FindAllString(readSources(t, c.files), -1)

@@ -276,15 +276,10 @@ func publishWithSDK(t *testing.T, c client.Client, q attempt) error {
 }
 
 func (h *testNode) sendWithCommand(t *testing.T, q attempt) (bool, error) {
-	args, input := []string{"produce", q.topic, "--timeout", patience.String()}, pairValue
-	for name, value := range q.pick(map[option]string{
-		withKey: "--key", withPartition: "--partition", withHeader: "--header=color", withDueTime: "--deliver-at", withLeaderAcks: "--acks",
-		ifEndOffset: "--if-end-offset", ifKeyOffset: "--if-key-offset", ifKeyAbsent: "--if-key-absent", compressed: "--compression",
-	}) {
+	var args []string
+	input := pairValue
+	for name, value := range q.pick(map[option]string{withKey: "--key", withPartition: "--partition", withHeader: "--header=color"}) {
 		args = append(args, name+"="+value)
-	}
-	if q.has(withDelay) {
-		args = append(args, "--delay", pairDelay.String())
 	}
 	if q.has(withTombstone) {
 		args = append(args, "--null", pairValue)
@@ -297,10 +292,48 @@ func (h *testNode) sendWithCommand(t *testing.T, q attempt) (bool, error) {
 		succeed(t, os.WriteFile(file, []byte(input), 0o600))
 		args = append(args, "--whole", file)
 	}
+	return h.runProduce(t, q, input, args)
+}
+
+func (h *testNode) sendJSONWithCommand(t *testing.T, q attempt) (bool, error) {
+	args, line := []string{"--input-format", "json"}, map[string]any{"value": pairValue}
+	for name, value := range q.pick(map[option]string{withKey: "key", withHeader: "headers"}) {
+		line[name] = value
+	}
+	if q.has(withHeader) {
+		line["headers"] = []map[string]any{{"key": "color", "value": line["headers"]}}
+	}
+	if q.has(withPartition) {
+		args, line["partition"] = append(args, "--keep-partition"), q.partition
+	}
+	if q.has(withTimestamp) {
+		line["timestamp"] = pairTime
+	}
+	if q.has(withTombstone) {
+		line["value"] = nil
+	}
+	input, err := json.Marshal(line)
+	succeed(t, err)
+	return h.runProduce(t, q, string(input), args)
+}
+
+// runProduce adds the flags that don't depend on the format of the input.
+func (h *testNode) runProduce(t *testing.T, q attempt, input string, args []string) (warned bool, _ error) {
+	args = append([]string{"produce", q.topic, "--timeout", patience.String()}, args...)
+	for name, value := range q.pick(map[option]string{
+		withDueTime: "--deliver-at", withLeaderAcks: "--acks", ifEndOffset: "--if-end-offset", ifKeyOffset: "--if-key-offset",
+		ifKeyAbsent: "--if-key-absent", compressed: "--compression",
+	}) {
+		args = append(args, name+"="+value)
+	}
+	if q.has(withDelay) {
+		args = append(args, "--delay", pairDelay.String())
+	}
 	cmd := exec.CommandContext(t.Context(), program.Troupe(t), args...)
 	cmd.Env, cmd.Stdin = []string{"TROUPE_BOOTSTRAP=" + h.node.KafkaAddr()}, strings.NewReader(input)
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		return false, fmt.Errorf("%w: %s", err, out)
 	}
-	return false, nil
+	return bytes.Contains(out, []byte("warning:")), nil
 }

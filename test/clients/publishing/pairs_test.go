@@ -118,6 +118,7 @@ func TestAnyTwoOptionsTakeEffectOrAreRejected(t *testing.T) {
 		{"sdk-nats", sdkInputs, sendWithSDK(overNATS), overNATS},
 		{"sdk-memory", sdkInputs, sendWithSDK(inMemory), inMemory},
 		{"command", commandInputs, h.sendWithCommand, overNATS},
+		{"command-json", commandJSONInputs, h.sendJSONWithCommand, overNATS},
 	} {
 		t.Run(way.name, func(t *testing.T) {
 			t.Parallel()

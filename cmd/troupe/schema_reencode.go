@@ -1,0 +1,80 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/schemaclient"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/schema/schemajson"
+)
+
+// partSchema is what encoding a decoded key or value again needs.
+type partSchema struct {
+	id      schemaid.ID
+	message string
+	framing schemajson.Framing
+}
+
+// reencoder encodes keys and values that each name their own schema.
+type reencoder struct {
+	registry *schemaclient.Client
+	encoders schemaclient.Cache[partSchema, loadedEncoder]
+}
+
+// loadedEncoder keeps an error too, so that the registry is not asked again for each record.
+type loadedEncoder struct {
+	*schemajson.Encoder
+	isProtobuf bool
+	err        error
+}
+
+func (r *reencoder) load(ctx context.Context, s partSchema) loadedEncoder {
+	stored, err := r.registry.ByID(ctx, s.id, "", schemaclient.AsText)
+	if err != nil {
+		return loadedEncoder{err: err}
+	}
+	e, err := schemajson.NewEncoder(ctx, r.registry, stored, s.message)
+	if err != nil {
+		return loadedEncoder{err: err}
+	}
+	e.Framing, e.Readable = s.framing, true
+	return loadedEncoder{Encoder: e, isProtobuf: stored.Type == schema.Protobuf}
+}
+
+// encode returns a key or value. header is the record's header with its schema id, or nil. The result then lacks what that has.
+func (r *reencoder) encode(ctx context.Context, s partSchema, header, text []byte) ([]byte, error) {
+	e, err := r.encoders.Get(ctx, s, func() (loadedEncoder, error) { return r.load(ctx, s), nil })
+	if err = errors.Join(err, e.err); err != nil {
+		return nil, err
+	}
+	data, err := e.Encode(text)
+	switch {
+	case err != nil:
+		return nil, err
+	case header == nil && s.id.GUID != schemaid.GUID{}:
+		return nil, errors.New("only a header can name a schema by its GUID, and the record has no such header")
+	case header == nil:
+		return data, nil
+	}
+	empty := schemaid.Part{Header: header, Data: []byte{}}
+	if id, _, _ := empty.Schema(); id != s.id {
+		return nil, fmt.Errorf("its header does not name schema %s; remove the header to change the schema", s.id)
+	}
+	indexes, err := empty.Payload(e.isProtobuf)
+	if err != nil {
+		return nil, err
+	}
+	if bytes.Equal(indexes, []byte{2, 0}) { // the long form of the first message
+		indexes = []byte{0}
+	}
+	_, body, _ := schemaid.Part{Data: data}.Schema()
+	payload, matches := bytes.CutPrefix(body, indexes)
+	if !matches {
+		return nil, errors.New("its header names another Protobuf message; remove the header to change the message")
+	}
+	return payload, nil
+}
