@@ -99,7 +99,8 @@ func (p *producing) produceIf(c *cobra.Command, cl client.Client, condition clie
 
 // isInvalidRecord reports whether a write was rejected for one of its records, and not because the topic takes no conditions.
 func isInvalidRecord(err error) bool {
-	return errors.Is(err, kerr.InvalidTimestamp) || errors.Is(err, kerr.InvalidRecord) && !strings.Contains(err.Error(), msg.ConditionsConfig)
+	return errors.Is(err, kerr.InvalidTimestamp) ||
+		errors.Is(err, kerr.InvalidRecord) && !strings.Contains(err.Error(), msg.ConditionsConfig)
 }
 
 // findInvalid returns the first record that the topic rejects, and the reason, which is nil if there is none. It bisects the batch with a

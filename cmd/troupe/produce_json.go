@@ -41,7 +41,7 @@ type jsonInput struct {
 func (j *jsonInput) addFlags(c *cobra.Command, access *registryAccess) {
 	j.access = access
 	c.Flags().StringVar(&j.format, "input-format", "text", "the `FORMAT` of a line: text, or json for a record as consume --json prints it")
-	c.Flags().BoolVar(&j.keepPartition, "keep-partition", false, "with --input-format json, append each record to the partition in its line")
+	c.Flags().BoolVar(&j.keepPartition, "keep-partition", false, "with --input-format json, use the partition in each line")
 	c.MarkFlagsMutuallyExclusive("keep-partition", "partition")
 }
 

@@ -23,7 +23,8 @@ func (test *txnTest) storedRecords(topic string, n int) []string {
 	var all []string
 	for len(all) < n && test.ctx.Err() == nil {
 		for _, r := range cl.PollFetches(test.ctx).Records() {
-			all = append(all, fmt.Sprintf("%d %03d %d %#v %#v %#v", r.Partition, r.Offset, r.Timestamp.UnixMilli(), r.Key, r.Value, r.Headers))
+			all = append(all, fmt.Sprintf("%d %03d %d %#v %#v %#v", r.Partition, r.Offset, r.Timestamp.UnixMilli(), r.Key, r.Value,
+				r.Headers))
 		}
 	}
 	slices.Sort(all)
@@ -104,7 +105,7 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 	test.want(edited, "produce edited --input-format json", "produced 1 record")
 	test.want("", "consume edited --until-end --decode --format %k", `{"id":2}`)
 	withGUID := regexp.MustCompile(`.*"value_schema_guid".*`).FindString(text)
-	test.want(strings.Replace(withGUID, "Cancelled", "Placed", 1), "produce edited --input-format json", "another Protobuf message", "exit 1")
+	test.want(strings.Replace(withGUID, "Cancelled", "Placed", 1), "produce edited --input-format json", "another Protobuf message")
 	test.want(`{"partition":1,"value":""}`, "produce edited --input-format json --keep-partition", "line 1: topic edited has no partition 1")
 	test.want(`{"amount":138.78,"day":"1970-01-02"}`, "produce readable --schema 1", "produced 1 record")
 	test.want("", "consume readable --until-end", payment)

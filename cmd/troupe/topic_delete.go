@@ -26,8 +26,8 @@ func (s shell) topicDelete() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete TOPIC…",
 		Short: "Delete topics and all their records",
-		Long: "Deleting _schemas deletes all schemas of the registry. The command first raises schema.registry.min.id, so that new schemas\n" +
-			"don't get the ids that old records still name.",
+		Long: "Deleting _schemas deletes all schemas of the registry. The command first raises schema.registry.min.id, so that new\n" +
+			"schemas don't get the ids that old records still name.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.ValidArgsFunction = completeTopics(&r)
