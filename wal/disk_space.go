@@ -31,6 +31,8 @@ const (
 	defaultReserve = 256 << 20
 	minReserve     = 8 << 20
 	ballastBytes   = 4 << 20
+	// fullBelow is the spare space from which on a disk never counts as full. It holds any batch of the default max.message.bytes.
+	fullBelow = 2 << 20
 	// spaceCheckInterval is how long a result is used. Other processes write to the disk, too.
 	spaceCheckInterval = 500 * time.Millisecond
 	// maxSpaceBudget limits the bytes that are written before the free space is checked again.
@@ -60,7 +62,8 @@ func newDiskSpace(s *Store) (*diskSpace, error) {
 }
 
 // Room returns nil if a producer may write n more bytes to the disk, or an error that clients see as
-// KAFKA_STORAGE_ERROR. If it finds that the file system has failed, the store fails as after a failed sync.
+// KAFKA_STORAGE_ERROR. A large request that doesn't fit is rejected alone. If Room finds that the file system has failed, the store
+// fails as after a failed sync.
 func (s *Store) Room(n int) error {
 	r := s.space
 	if r.budget.Add(int64(-n)) >= 0 && s.opts.Now().UnixNano()-r.checkedAt.Load() < int64(spaceCheckInterval) {
@@ -125,11 +128,11 @@ func (r *diskSpace) check(n int64) error {
 		r.createBallast()
 		spare -= ballastBytes
 	}
-	full := spare < n
+	full := spare < min(n, fullBelow)
 	if r.refused.Swap(full) != full {
 		r.store.log.Warn().Bool("full", full).Int64("free", free).Int64("reserve", r.reserve).Msg("disk space")
 	}
-	if full {
+	if spare < n {
 		r.budget.Store(0)
 		return fmt.Errorf("writing to %s: %w", r.store.opts.Dir, errDiskFull)
 	}

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,5 +20,16 @@ func TestFreeSpaceIsNoticedAfterClockIsSetBack(t *testing.T) {
 	d.set(func(d *faultyDisk) { d.free = 1 << 40 })
 	if err := s.Room(1); err != nil {
 		t.Errorf("there is room again, and producers are refused: %v", err)
+	}
+}
+
+func TestLargeRequestThatDoesNotFitLeavesRoomToOthers(t *testing.T) {
+	now := int64(1e9)
+	s := openStore(t, t.TempDir(), withDisk(&faultyDisk{free: 166 << 20}), func(o *Options) { o.Reserve, o.Now = 20<<20, clockAt(&now) })
+	if err := s.Room(240 << 20); !errors.Is(err, errDiskFull) {
+		t.Errorf("240 MiB: got %v, want %v", err, errDiskFull)
+	}
+	if err := s.Room(1 << 20); err != nil {
+		t.Errorf("1 MiB after that: got %v, want room", err)
 	}
 }
