@@ -44,15 +44,27 @@ func (s *Store) CopyTo(to *Store, name string) *LogCopy {
 }
 
 // Prepare copies all files except for the tail, durably. The log may be in use. If it is called again, it copies the files
-// that are new or have changed since.
-func (c *LogCopy) Prepare() (err error) {
-	if c.dir == "" {
+// that are new or have changed since. It returns a NoSpaceError rather than fill the disk with a part of the files.
+func (c *LogCopy) Prepare() error {
+	err := c.to.checkFits(c.missingBytes(), c.to.space.reserve)
+	if err == nil && c.dir == "" {
 		err = c.createDir()
 	}
 	if err == nil {
 		err = c.copyFiles(true)
 	}
 	return c.explain(err)
+}
+
+// missingBytes returns the size of the files that have yet to be copied, as far as they can be listed.
+func (c *LogCopy) missingBytes() (n int64) {
+	entries, _ := os.ReadDir(filepath.Join(c.from.opts.Dir, partitionsDir, c.name))
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && c.copied[e.Name()] == nil {
+			n += info.Size()
+		}
+	}
+	return n
 }
 
 // createDir creates the directory for the copy. Those of earlier copies may still be there, and are being deleted.

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -31,5 +32,17 @@ func TestLargeRequestThatDoesNotFitLeavesRoomToOthers(t *testing.T) {
 	}
 	if err := s.Room(1 << 20); err != nil {
 		t.Errorf("1 MiB after that: got %v, want room", err)
+	}
+}
+
+func TestCopyThatDoesNotFitWritesNothing(t *testing.T) {
+	from := openStore(t, t.TempDir())
+	l, _ := newFilledLog(t, from, "p", rand.New(rand.NewPCG(1, 90)), 4, 10)
+	to := openStore(t, t.TempDir(), withDisk(&faultyDisk{free: minReserve + l.Size()/2}), func(o *Options) { o.Reserve = minReserve })
+	c := from.CopyTo(to, "p")
+	defer c.Discard()
+	var noSpace *NoSpaceError
+	if err := c.Prepare(); !errors.As(err, &noSpace) || len(c.copied) > 0 {
+		t.Errorf("got %v and %d files, want a NoSpaceError and none", err, len(c.copied))
 	}
 }

@@ -61,6 +61,7 @@ func TestLogMovesWhileItIsWritten(t *testing.T) {
 		write(5)
 		close(reopened)
 	}
+	m.disk.set(func() { m.disk.free = map[string]int{"b": 200} })
 	m.move("log", "b")
 	<-reopened
 	write(5)
@@ -105,6 +106,7 @@ func TestPartitionWaitsForLastRecordsOnlyWhenItsLogMoves(t *testing.T) {
 		}
 		l = m.open(log)
 	}
+	m.disk.set(func() { m.disk.free = map[string]int{"b": 200} })
 	m.move("log", "b")
 	l.Close()
 	m.check("log", 16)
