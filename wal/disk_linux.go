@@ -181,9 +181,13 @@ func endOfData(f *os.File, from, size int64) int64 {
 	return size
 }
 
-// exchangeDirs makes two directories change places, atomically.
+// exchangeDirs makes two directories change places, atomically. The error is errors.ErrUnsupported if the file system or the kernel can't.
 func exchangeDirs(a, b string) error {
-	return unix.Renameat2(unix.AT_FDCWD, a, unix.AT_FDCWD, b, unix.RENAME_EXCHANGE)
+	err := unix.Renameat2(unix.AT_FDCWD, a, unix.AT_FDCWD, b, unix.RENAME_EXCHANGE)
+	if errors.Is(err, unix.EINVAL) {
+		return errors.ErrUnsupported
+	}
+	return err
 }
 
 // prefetch has the kernel read a part of a file into the page cache, without waiting for that. It is only advice.

@@ -64,10 +64,7 @@ func (realDisk) Reserve(*os.File, int64, int64) error { return errors.ErrUnsuppo
 
 func endOfData(_ *os.File, _, size int64) int64 { return size }
 
-// exchangeDirs makes two directories change places. A crash in between leaves a at b with the suffix of temporary files.
-func exchangeDirs(a, b string) error {
-	return errors.Join(os.Rename(a, b+tempSuffix), os.Rename(b, a), os.Rename(b+tempSuffix, b))
-}
+func exchangeDirs(_, _ string) error { return errors.ErrUnsupported }
 
 func prefetch(*os.File, int64, int64) {}
 

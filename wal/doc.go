@@ -111,6 +111,7 @@
 //	incoming/NAME.fork/    the files of a log that is being forked (fork.go)
 //	incoming/NAME.install  marks these files as the log, until they are in partitions/NAME (install.go)
 //	damaged/NAME-TIME/   a log or the journal as it was before a repair (repair.go); only its name is read
+//	damaged/NAME-TIME.tmp/ a repaired log, until it is in partitions/NAME (repair_swap.go)
 //	partitions/NAME/     one log
 //	    manifest                     which segments belong to the log, once one was sealed (log_manifest.go)
 //	    manifest.more                the newest sealed segments of a long log (log_manifest_more.go)

@@ -13,7 +13,7 @@ import (
 
 // Repairer repairs the logs of a data directory that no process uses. A repair drops the damaged entries: entries without
 // records take their places, so that the other ones keep their indexes and offsets. The files that are intact are linked
-// into a new directory, which then changes places with the log's. So a crash leaves the log as it was, or repaired.
+// into a new directory, which then takes the log's place (repair_swap.go). So a crash leaves the log as it was, or repaired.
 //
 // Offsets are used again only if the end of the log is missing, and with it any trace of them.
 //
@@ -32,6 +32,7 @@ type Repairer struct {
 	// pending is what Examine sees beside the files. It is empty once replayed is set.
 	pending  *PendingReplay
 	replayed bool
+	exchange func(a, b string) error // exchangeDirs, except in tests
 }
 
 // Repair is what is wrong with a log, and what a repair drops.
@@ -70,7 +71,7 @@ func NewRepairer(dir string) (*Repairer, error) {
 	}
 	s := &Store{opts: Options{Dir: dir}, disk: realDisk{}, lock: lock}
 	s.opts.setDefaults()
-	r := &Repairer{dir: dir, store: s}
+	r := &Repairer{dir: dir, store: s, exchange: exchangeDirs}
 	if r.journal, err = peekJournal(dir); errors.Is(err, ErrJournalCorrupt) {
 		r.journalErr = err
 		r.journal, err = salvageJournal(dir)
@@ -93,6 +94,9 @@ func (r *Repairer) Close() error {
 // Examine returns what is wrong with a log once the commit log is replayed. It changes nothing.
 func (r *Repairer) Examine(name string) (Repair, error) {
 	if isBeingInstalled(r.dir, name) { // the journal may describe either of the two logs, and the new one was verified on arrival
+		return Repair{}, nil
+	}
+	if interruptedSwaps(r.dir)[name] != "" { // the repaired log was checked before the swap began
 		return Repair{}, nil
 	}
 	s, err := r.salvage(name, "")
@@ -127,13 +131,10 @@ func (r *Repairer) Repair(name string) (Repair, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil { // it may be what is missing
 		return found, err
 	}
-	if err := exchangeDirs(dir, repaired); err != nil {
+	if err := r.swap(dir, found.Copy); err != nil {
 		return found, fmt.Errorf("putting the repaired log in the place of %s: %w", dir, err)
 	}
-	if err := os.Rename(repaired, found.Copy); err != nil {
-		return found, err
-	}
-	return found, errors.Join(syncDir(r.store.disk, filepath.Dir(dir)), syncDir(r.store.disk, filepath.Dir(repaired)))
+	return found, nil
 }
 
 // copyPath returns the directory that keeps what a repair replaces.

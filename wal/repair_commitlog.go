@@ -15,14 +15,18 @@ func (r *Repairer) Pending() *PendingReplay {
 	return r.pending
 }
 
-// Replay completes the installations and removals that a crash has interrupted, replays the commit log, and discards it, so that no start
-// writes it into a repaired log. If it is corrupt, the rest is replayed, and the journal notes that the logs which have used it may lack
-// acknowledged entries. It returns that damage and these logs. A corrupt journal or format file is replaced first, and returned likewise.
+// Replay completes the repairs, installations and removals that a crash has interrupted, replays the commit log, and discards it, so that
+// no start writes it into a repaired log. If it is corrupt, the rest is replayed, and the journal notes that the logs which have used it
+// may lack acknowledged entries. It returns that damage and these logs. A corrupt journal or format file is replaced first, and returned
+// likewise.
 //
 // The marks of the boot and of a clean stop stay as they are, so the next start still finds out what else a crash may have lost.
 func (r *Repairer) Replay() (damage *Damage, affected []string, err error) {
 	if r.replayed {
 		return nil, nil, nil
+	}
+	if err := r.store.finishSwaps(); err != nil {
+		return nil, nil, err
 	}
 	if damage, affected, err = r.replaceCorruptFiles(); err != nil {
 		return nil, nil, err

@@ -161,6 +161,9 @@ func (s *Store) start() (err error) {
 			return err
 		}
 	}
+	if err := s.finishSwaps(); err != nil {
+		return err
+	}
 	if s.clean, err = hasCleanMark(s.opts.Dir); err != nil {
 		return fmt.Errorf("looking for the marker of the last clean stop: %w", err)
 	}
