@@ -100,7 +100,7 @@ func isRemoved(dir string) bool {
 func (d *descriptors) keep(seg *segment, h *handle) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.bySeg[seg] != nil || seg.closed.Load() || seg.valid.Load() == 0 { // nothing would forget the last two
+	if d.bySeg[seg] != nil || seg.closed.Load() || seg.valid.Load() == 0 || seg.replaced.Load() { // nothing would forget the last three
 		h.release()
 		return
 	}

@@ -22,6 +22,7 @@ type diskSpace struct {
 	budget    atomic.Int64 // bytes that producers may still write before the free space is checked again
 	checkedAt atomic.Int64 // time of the last check, in unix nanoseconds
 	refused   atomic.Bool
+	lacked    atomic.Int64 // bytes of the last request for which a check has found no room
 
 	mu         sync.Mutex
 	hasBallast bool // the ballast exists
@@ -133,6 +134,7 @@ func (r *diskSpace) check(n int64) error {
 		r.store.log.Warn().Bool("full", full).Int64("free", free).Int64("reserve", r.reserve).Msg("disk space")
 	}
 	if spare < n {
+		r.lacked.Store(n)
 		r.budget.Store(0)
 		return fmt.Errorf("writing to %s: %w", r.store.opts.Dir, errDiskFull)
 	}

@@ -156,7 +156,7 @@
 // offsets, with gaps, and its entries can't be read by their index. So three places may differ: the first file, the log
 // start, which is the offset of its first record, and FirstIndex, from which on entries can be read by their index. The
 // terms are known from the log start on. A replaced file is deleted once no reader and no transfer needs it, or when
-// the log is closed.
+// the log is closed. The garbage collector finds that out, unless the disk is short of space and the owner says so (replace_space.go).
 //
 // A log can begin with the files of another one (fork.go). These are shared by hard links, so a file that belonged to
 // another log once is never written to or cut. The exception to these rules is a patch, which writes the bytes that a file had

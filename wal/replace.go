@@ -37,6 +37,8 @@ type Replacement struct {
 	// aborted are the aborted transactions of the new segment, once SetAborted was called.
 	aborted    []AbortedTransaction
 	setAborted bool
+	room       *replacementRoom // nil until LeaveRoom is called
+	replaced   *replacedFiles   // of the log
 
 	file *os.File // nil as long as nothing is written
 	out  *bufio.Writer
@@ -75,7 +77,7 @@ func (l *Log) NewReplacement(first, last uint64) (*Replacement, error) {
 		return nil, fmt.Errorf("rewriting entries %d to %d of %s, which are not those of some durable sealed segments: %w", first, last,
 			l.name, ErrOutOfRange)
 	}
-	r := &Replacement{manifest: &l.manifest, reader: l.Reader(), old: l.sealed[from:to:to], currentAt: -1}
+	r := &Replacement{manifest: &l.manifest, replaced: &l.replaced, reader: l.Reader(), old: l.sealed[from:to:to], currentAt: -1}
 	seg := r.old[0].seg
 	r.g = newSpanBuilder(newSegment(l.dir, seg.number, seg.first, seg.base, seg.createdAt()), 0)
 	r.g.seg.rewritten = true
@@ -143,6 +145,9 @@ func (r *Replacement) create() error {
 		return nil
 	}
 	s, old := r.reader.store, r.old[0].seg
+	if err := r.room.check(0); err != nil {
+		return err
+	}
 	err := r.manifest.whileOpen(func() (err error) {
 		r.file, err = os.OpenFile(old.path()+"-new"+tempSuffix, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o640)
 		return err
@@ -151,7 +156,7 @@ func (r *Replacement) create() error {
 		r.file = nil
 		return err
 	}
-	r.out = bufio.NewWriterSize(io.NewOffsetWriter(diskFile{s.disk, r.file}, 0), 256<<10)
+	r.out = bufio.NewWriterSize(roomWriter{io.NewOffsetWriter(diskFile{s.disk, r.file}, 0), r.room}, 256<<10)
 	if r.g.end == 0 {
 		return nil
 	}
@@ -317,7 +322,8 @@ func (l *Log) writeManifestLater() (number uint64) {
 
 // deleteUnused deletes a replaced segment once the manifest with that number is written, and no reader and no offer
 // refers to the segment. Neither of them reports that, so the garbage collector does. Closing the log deletes the segment in any
-// case, and earlier readers then get ErrCutOff. If the manifest was not written, the next opening finds the segment in use.
+// case, as does FreeReplaced, and earlier readers then get ErrCutOff. If the manifest was not written, the next opening finds the
+// segment in use.
 func (l *Log) deleteUnused(seg *segment, manifest uint64) {
 	seg.replaced.Store(true)
 	l.store.files.forget(seg)
