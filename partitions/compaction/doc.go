@@ -41,6 +41,11 @@
 // one continues there. Groups must be replaced in their order: then an older record of a key is gone before a tombstone
 // is. So a pass may end at any point, and the log remains correct. The next pass begins again at plan.From.
 //
+// # Little disk space
+//
+// Plan.Split divides a group, so that each segment can be freed before the next one is written. A group for which there is still no room
+// is left out (Pass.Skip). The later ones then lose only their overwritten and aborted records, and SetCompacted is not called.
+//
 // # What stays for a while
 //
 // The first pass that covers a tombstone sets a delete horizon in the header of its batch (KIP-534). Passes after that

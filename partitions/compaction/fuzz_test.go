@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/fuzzing"
+	"github.com/troupe/troupe/test/long"
 )
 
 const retention = 500 * time.Millisecond
@@ -60,6 +61,43 @@ func TestCrashAtAnyWriteLeavesCorrectLog(t *testing.T) {
 		}
 		complete = h.compactAndCrash(n, writes)
 	}
+}
+
+// A pass skips a group if the disk has no room for it. The group may have any part of a transaction, or the value before a tombstone.
+func TestPassThatSkipsGroupsLeavesCorrectLog(t *testing.T) {
+	for seed := range uint64(long.Size(12, 100)) {
+		rng := rand.New(rand.NewPCG(seed, 3))
+		input := make([]byte, 1500)
+		for i := range input {
+			input[i] = byte(rng.Uint32())
+		}
+		n := startNode(t)
+		h := newHistory(n.log, input)
+		for steps := 1; len(h.choices) > 0; steps++ {
+			if err := h.step(n); err != nil {
+				t.Fatal(err)
+			}
+			if steps%4 == 0 {
+				h.compactSkipping(n, func() bool { return rng.IntN(6) == 0 })
+			}
+		}
+		h.compactEverything(n)
+	}
+}
+
+// compactSkipping makes a pass with a group for each segment, and skips some of them.
+func (h *history) compactSkipping(n *node, skips func() bool) {
+	n.t.Helper()
+	p, o := h.plan(n), Options{Now: time.UnixMilli(h.now), MapBytes: 1 << 16, Producers: h.producerEnds()}
+	if !p.Due() {
+		return
+	}
+	p.groups, n.skips = p.segments, skips
+	if err := n.compact(p, o, h.cover); err != nil {
+		n.t.Fatal(err)
+	}
+	n.skips = nil
+	h.check(n.t)
 }
 
 // step does one random thing.

@@ -75,6 +75,8 @@ type node struct {
 	disk  *killableDisk
 	store *wal.Store
 	log   *wal.Log
+	// skips, if set, reports whether a pass gives up the current group at the next frame.
+	skips func() bool
 }
 
 func startNode(t testing.TB) *node {
@@ -164,12 +166,20 @@ func (n *node) compact(p Plan, o Options, covered func(end int64)) error {
 	groups := pass.Groups()
 	covered(pass.End())
 	n.log.StartCompacting(pass.End())
+	complete := true
+groups:
 	for _, g := range groups {
 		r, err := n.log.NewReplacement(g.First, g.Last)
 		if err != nil {
 			return err
 		}
 		for f, err := range r.Frames() {
+			if n.skips != nil && n.skips() {
+				r.Discard()
+				pass.Skip()
+				complete = false
+				continue groups
+			}
 			if err == nil {
 				f, err = pass.Rewrite(f)
 			}
@@ -188,6 +198,9 @@ func (n *node) compact(p Plan, o Options, covered func(end int64)) error {
 		if err := n.log.Replace(r); err != nil {
 			return err
 		}
+	}
+	if !complete {
+		return nil
 	}
 	return n.log.SetCompacted(pass.End())
 }

@@ -111,6 +111,14 @@ func (p *Pass) Groups() []Group {
 // End returns the offset up to which the log is compacted once all groups are replaced.
 func (p *Pass) End() int64 { return p.end }
 
+// Skip leaves the current group as it is, however much of it Rewrite has seen. That group may have older records of any key, and batches
+// of any transaction. So all tombstones and markers stay from now on, and the log must not count as compacted up to End.
+func (p *Pass) Skip() {
+	p.options.Now = time.Time{}
+	p.txns = newTransactions(p.options.Aborted)
+	p.txns.incomplete = true
+}
+
 // Aborted returns the aborted transactions whose markers were in the frames rewritten since the last call. Without
 // those of which no records are left, since nobody has to know these any more.
 func (p *Pass) Aborted() []wal.AbortedTransaction {

@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"sort"
 	"time"
 
 	"github.com/troupe/troupe/wal"
@@ -47,10 +48,12 @@ type Plan struct {
 	// DirtyRatio is the share of bytes between From and To in those before To.
 	DirtyRatio float64
 
-	window  int64 // the first offset that may be in the window of message ids
-	groups  []Group
-	overdue bool // a record has remained uncompacted for longer than MaxLag
-	config  Config
+	window int64 // the first offset that may be in the window of message ids
+	groups []Group
+	// segments has a group for each segment of groups.
+	segments []Group
+	overdue  bool // a record has remained uncompacted for longer than MaxLag
+	config   Config
 }
 
 // Due reports whether the log should be compacted now.
@@ -106,10 +109,29 @@ func windowStart(segments []wal.Segment, highWatermark int64, c Config, now time
 
 // addToGroup adds a segment to the last group, unless they would exceed the size of a segment together.
 func (p *Plan) addToGroup(s wal.Segment, last uint64) {
-	if n := len(p.groups); n > 0 && p.groups[n-1].Bytes+s.Bytes <= p.config.SegmentBytes {
-		g := &p.groups[n-1]
-		g.Last, g.NextOffset, g.Bytes = last, s.NextOffset, g.Bytes+s.Bytes
-		return
+	alone := Group{s.FirstIndex, last, s.BaseOffset, s.NextOffset, s.Bytes}
+	p.segments, p.groups = append(p.segments, alone), appendJoined(p.groups, alone, p.config.SegmentBytes)
+}
+
+// appendJoined joins next with the last group if they have at most limit bytes together, and else appends it.
+func appendJoined(groups []Group, next Group, limit int64) []Group {
+	if n := len(groups); n > 0 && groups[n-1].Bytes+next.Bytes <= limit {
+		g := &groups[n-1]
+		g.Last, g.NextOffset, g.Bytes = next.Last, next.NextOffset, g.Bytes+next.Bytes
+		return groups
 	}
-	p.groups = append(p.groups, Group{s.FirstIndex, last, s.BaseOffset, s.NextOffset, s.Bytes})
+	return append(groups, next)
+}
+
+// smallGroupBytes is the size up to which Split keeps segments together. Otherwise those that compaction has emptied would pile up on a
+// disk that stays short of space.
+const smallGroupBytes = 1 << 20
+
+// Split divides a group into its segments, for a disk that may have no room to rewrite them all at once.
+func (p *Plan) Split(g Group) (parts []Group) {
+	i := sort.Search(len(p.segments), func(i int) bool { return p.segments[i].First >= g.First })
+	for ; i < len(p.segments) && p.segments[i].Last <= g.Last; i++ {
+		parts = appendJoined(parts, p.segments[i], smallGroupBytes)
+	}
+	return parts
 }

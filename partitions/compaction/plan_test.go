@@ -2,6 +2,7 @@ package compaction
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -65,5 +66,17 @@ func TestEmptyLogIsNotDue(t *testing.T) {
 		if p := NewPlan(segments, Bounds{Stable: 10, Index: 10}, Config{}, time.UnixMilli(1)); p.Due() {
 			t.Errorf("a log with %d segments is due", len(segments))
 		}
+	}
+}
+
+func TestSplitKeepsOnlySmallSegmentsTogether(t *testing.T) {
+	var segments []wal.Segment
+	for i, bytes := range []int64{0, 100, 16 << 20, 16 << 20, 100, 0} {
+		segments = append(segments, wal.Segment{FirstIndex: uint64(i + 1), BaseOffset: int64(i), NextOffset: int64(i + 1), Bytes: bytes})
+	}
+	p := NewPlan(segments, Bounds{Stable: 6, Index: 6}, Config{SegmentBytes: 1 << 30}, time.Time{})
+	want := []Group{{1, 2, 0, 2, 100}, {3, 3, 2, 3, 16 << 20}, {4, 4, 3, 4, 16 << 20}, {5, 5, 4, 5, 100}}
+	if got := p.Split(p.groups[0]); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

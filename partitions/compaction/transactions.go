@@ -15,6 +15,8 @@ type transactions struct {
 	aborted map[int64]wal.AbortedTransaction // the current ones, by producer
 	read    map[int64]bool                   // producers with batches in their current transaction
 	kept    []wal.AbortedTransaction         // those with batches whose markers were read
+	// incomplete is set if batches were skipped, so that no transaction is known to have none left.
+	incomplete bool
 }
 
 func newTransactions(aborted []wal.AbortedTransaction) *transactions {
@@ -48,7 +50,7 @@ func (t *transactions) readBatch(b record.Batch) (aborted bool) {
 func (t *transactions) readMarker(b record.Batch) (empty bool) {
 	t.beginUpTo(b)
 	id := b.ProducerID()
-	empty = !t.read[id]
+	empty = !t.read[id] && !t.incomplete
 	if a, ok := t.aborted[id]; ok && !empty {
 		t.kept = append(t.kept, a)
 	}
