@@ -61,7 +61,8 @@ type replicaActor struct {
 	// handling is true while a message is handled. Stopped finds it true after a panic; then the core can't be trusted.
 	handling bool
 	idleness idleness
-	hasIDs   atomic.Bool // compaction has found message ids in the log
+	hasIDs   atomic.Bool  // compaction has found message ids in the log
+	surveys  atomic.Int32 // that are reading the log
 }
 
 var _ actors.Actor = (*replicaActor)(nil)
@@ -195,6 +196,9 @@ func (r *replicaActor) retain(c *actors.Context) {
 	r.reportLocalStart()
 	r.discardFetched(c)
 	r.closeReadFiles()
+	if r.spec.TopicConfig.Compact && r.core.DiskFull() { // a log with few new records is compacted then, too
+		r.reportLogChange()
+	}
 }
 
 // applyRetention also forgets producers that have expired.

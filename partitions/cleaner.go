@@ -118,7 +118,7 @@ func (n *cleaner) ended(c *actors.Context, m cleaningEnded) {
 		fallthrough
 	default:
 		n.host.counters.cleaningFailures.Add(1)
-		c.Log().Warn().Err(m.err).Stringer("partition", m.id).Msg("a log could not be compacted; it is as it was, and is tried again later")
+		c.Log().Warn().Err(m.err).Stringer("partition", m.id).Msg("a log could not be compacted; it is tried again later")
 	}
 }
 

@@ -65,26 +65,51 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	log := r.log.Files()
 	config := r.spec.TopicConfig
 	if log == nil || !config.Compact || r.core.Damage() != nil {
+		r.setHoldup(CompactionLacksRoom, false)
+		r.setHoldup(CompactionHeldBack, false)
 		q.answer(&cleaningPlan{})
 		return
+	}
+	full, minDirtyRatio := r.core.DiskFull(), config.MinDirtyRatio
+	if full {
+		minDirtyRatio = 0 // whatever is freed may let producers continue
 	}
 	index, stable := r.core.CompactBefore(c.Now())
 	segments, now := r.log.Segments(), r.host.trustedTime(c.Now())
 	bounds := compaction.Bounds{Compacted: log.Compacted(), Stable: stable, Index: min(index, log.LastReplaceable()),
 		HighWatermark: r.published.HighWatermark, HasIDs: r.hasIDs.Load()}
 	plan := compaction.NewPlan(segments, bounds, compaction.Config{
-		MinDirtyRatio: config.MinDirtyRatio, MinLag: config.MinCompactionLag, MaxLag: config.MaxCompactionLag,
+		MinDirtyRatio: minDirtyRatio, MinLag: config.MinCompactionLag, MaxLag: config.MaxCompactionLag,
 		DeleteRetention: config.DeleteRetention, SegmentBytes: config.SegmentBytes,
 		IDCount: config.MessageIDCount, IDTime: config.MessageIDTime, IDHeader: []byte(msg.MessageIDHeader),
 	}, now)
 	p := &cleaningPlan{plan: plan, hasIDs: &r.hasIDs}
-	p.waits = plan.To < segments[len(segments)-1].BaseOffset || plan.From < plan.To && config.LimitsCompactionLag()
+	heldBack := plan.To < segments[len(segments)-1].BaseOffset
+	p.waits = heldBack || plan.From < plan.To && config.LimitsCompactionLag()
+	if (plan.From < plan.To || log.HasReplaced()) && log.LowOnSpace() {
+		p.waits = true // for the disk to be full, or for the readers of replaced files
+		r.freeReplaced(log, func() {})
+	}
+	r.setHoldup(CompactionHeldBack, full && heldBack && !plan.Due())
 	r.cleaning.Store(plan.Due()) // the plan is for this open log; the cleaner or its pass resets it
 	if plan.Due() {
 		p.log, p.reader = log, r.log.Reader().Files()
 		p.options = compaction.Options{Now: now, Aborted: p.reader.Aborted(0, plan.To), Producers: r.producerEnds()}
+	} else {
+		r.setHoldup(CompactionLacksRoom, false)
 	}
 	q.answer(p)
+}
+
+// freeReplaced deletes the files that compaction has replaced, unless they may be needed by work that reads one state of the log for a
+// long time. The log knows about transfers and forks, and views continue with the new files. done may be called on any goroutine.
+func (r *replicaActor) freeReplaced(log LogFiles, done func()) {
+	pinned := r.pins != nil && r.pins.count.Any()
+	if !log.HasReplaced() || pinned || r.upload != nil || r.check != nil || r.surveys.Load() > 0 || r.core.LoadsKeys() {
+		done()
+		return
+	}
+	log.FreeReplaced(done)
 }
 
 func (r *replicaActor) producerEnds() map[int64]compaction.ProducerEnd {
@@ -102,8 +127,10 @@ type changeLog struct {
 	change func(LogFiles) (*wal.Replacement, error)
 	// file is a finished file that change needs, or nil. It is deleted if change is not called.
 	file *wal.Replacement
-	pass msg.Target
-	done bool
+	// frees is set if the answer has to wait until replaced files are deleted.
+	frees bool
+	pass  msg.Target
+	done  bool
 }
 
 func (*changeLog) Bytes() int { return 0 }
@@ -145,5 +172,9 @@ func (r *replicaActor) changeLog(q *changeLog) {
 	q.file = nil
 	file, err := q.change(q.log)
 	r.showLog() // readers of the old view would keep replaced files on the disk
+	if q.frees {
+		r.freeReplaced(q.log, func() { q.answer(file, err) })
+		return
+	}
 	q.answer(file, err)
 }

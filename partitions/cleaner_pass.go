@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
+	"syscall"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -17,6 +19,9 @@ import (
 // cleaningPass is an actor that compacts one log once: it reads what no pass has covered, and then writes the remaining
 // records of the log into new files. It reads and writes by itself, in small steps, and has the partition's actor start
 // and place each new file. If it ends early, the log remains as it is, or partly compacted.
+//
+// If the disk may have no room for a group, the pass rewrites one segment at a time, and frees each before the next. It skips a segment
+// for which there is still no room, since the later ones may make some.
 type cleaningPass struct {
 	*cleaningPlan
 	host     *Host
@@ -30,6 +35,8 @@ type cleaningPass struct {
 	indexed bool // the keys are known, and groups are being rewritten
 	groups  []compaction.Group
 	file    *wal.Replacement // of the first group, or nil
+	short   bool             // of disk space
+	skipped error            // why the last group was skipped, or nil if none was
 	changed func(c *actors.Context)
 	ended   bool
 	// next returns the next frame to index or to rewrite, and stop ends that.
@@ -86,6 +93,7 @@ func (s *cleaningPass) Receive(c *actors.Context, m msg.Message) {
 			return
 		}
 		if s.file = m.file; s.file != nil {
+			s.file.LeaveRoom()
 			s.next, s.stop = iter.Pull2(s.file.Frames())
 		}
 		s.changed(c)
@@ -104,13 +112,13 @@ func (s *cleaningPass) step(c *actors.Context) {
 	}
 	switch {
 	case err != nil:
-		s.finish(c, err)
+		s.failGroup(c, err)
 	case !end:
 		c.After(s.delay(c.Now(), bytes), nextStep{})
 	case !s.indexed:
 		s.stop()
 		s.reader = nil // it would keep all replaced files on the disk until the pass ends
-		s.indexed, s.groups = true, s.pass.Groups()
+		s.indexed, s.groups = true, slices.Clone(s.pass.Groups())
 		if s.pass.FoundID() {
 			s.hasIDs.Store(true)
 		}
@@ -145,18 +153,20 @@ func (s *cleaningPass) index() (bytes int, end bool, err error) {
 
 // beginGroup has the partition begin the file that replaces the next group. After the last group, the pass is complete.
 func (s *cleaningPass) beginGroup(c *actors.Context) {
+	if len(s.groups) == 0 && s.skipped != nil {
+		s.finish(c, fmt.Errorf("%w: %w", errNoRoom, s.skipped))
+		return
+	}
 	if len(s.groups) == 0 {
 		end := s.pass.End()
 		s.change(c, nil, func(l LogFiles) (*wal.Replacement, error) { return nil, l.SetCompacted(end) },
 			func(c *actors.Context) { s.finish(c, nil) })
 		return
 	}
-	g := s.groups[0]
-	if err := s.log.Room(int(g.Bytes)); err != nil {
-		s.finish(c, fmt.Errorf("%w: %w", errNoRoom, err))
-		return
+	if !s.log.HasRoomToReplace(s.groups[0].Bytes) {
+		s.short, s.groups = true, slices.Replace(s.groups, 0, 1, s.plan.Split(s.groups[0])...)
 	}
-	end := s.pass.End()
+	g, end := s.groups[0], s.pass.End()
 	s.change(c, nil, func(l LogFiles) (*wal.Replacement, error) {
 		l.StartCompacting(end)
 		return l.NewReplacement(g.First, g.Last)
@@ -190,7 +200,7 @@ func (s *cleaningPass) placeGroup(c *actors.Context) {
 	s.stop()
 	s.file.SetAborted(s.pass.Aborted())
 	if err := s.file.Finish(); err != nil {
-		s.finish(c, err)
+		s.failGroup(c, err)
 		return
 	}
 	file := s.file
@@ -201,11 +211,25 @@ func (s *cleaningPass) placeGroup(c *actors.Context) {
 	})
 }
 
+// failGroup continues with the next group if the disk has no room for this one, and else ends the pass.
+func (s *cleaningPass) failGroup(c *actors.Context, err error) {
+	var noSpace *wal.NoSpaceError
+	if !errors.As(err, &noSpace) && !errors.Is(err, syscall.ENOSPC) || s.file == nil {
+		s.finish(c, err)
+		return
+	}
+	s.stop()
+	s.file.Discard()
+	s.pass.Skip()
+	s.file, s.groups, s.short, s.skipped = nil, s.groups[1:], true, err
+	s.beginGroup(c)
+}
+
 // change has the partition's actor change the log, and then calls next. file is one that the change needs, or nil.
 func (s *cleaningPass) change(c *actors.Context, file *wal.Replacement, change func(LogFiles) (*wal.Replacement, error),
 	next func(*actors.Context)) {
 	s.changed = next
-	q := &changeLog{log: s.log, change: change, file: file, pass: c.Self()}
+	q := &changeLog{log: s.log, change: change, file: file, frees: s.short, pass: c.Self()}
 	p, here := s.host.partitions.Load(s.id)
 	if !here {
 		q.Refuse(errStopped)
@@ -226,6 +250,7 @@ func (s *cleaningPass) end(err error) {
 	}
 	s.ended = true
 	if s.partition != nil {
+		s.partition.setHoldup(CompactionLacksRoom, errors.Is(err, errNoRoom))
 		s.partition.cleaning.Store(false)
 	}
 	if s.stop != nil {

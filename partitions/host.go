@@ -135,6 +135,7 @@ type Host struct {
 	keyLoaders keyLoaders
 	uploader   *upload.Uploader
 	corrupt    sync.Map // msg.TopicPartition to *hosted, see Corrupt
+	holdups    sync.Map // holdupKey to *hosted, see Holdups
 	patches    atomic.Bool
 	tierHints  atomic.Bool
 	stopping   atomic.Bool

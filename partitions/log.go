@@ -48,6 +48,9 @@ type LogFiles interface {
 	SetCompacted(offset int64) error
 	NewReplacement(first, last uint64) (*wal.Replacement, error)
 	Replace(*wal.Replacement) error
+	HasRoomToReplace(bytes int64) bool
+	HasReplaced() bool
+	FreeReplaced(done func())
 
 	// File transfers and forks.
 	OfferFrom(from, index uint64, state []byte) (*wal.Offer, error)

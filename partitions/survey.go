@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,7 +47,7 @@ func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
 		q.Answer(nil)
 		return
 	}
-	o := &surveyOrder{request: q, survey: *q.Survey, of: *r.spec}
+	o := &surveyOrder{request: q, survey: *q.Survey, of: *r.spec, running: &r.surveys}
 	if o.survey.From == -1 {
 		o.survey.From = now.LogStart
 	}
@@ -62,8 +63,10 @@ func (r *replicaActor) survey(c *actors.Context, q *msg.SurveyPartition) {
 			r.spec.ID, r.spec.Topic, s.End, now.LogStart, now.End))
 	case r.published.Tier != nil: // the reader blocks on object storage
 		host := r.host
+		r.surveys.Add(1)
 		host.o.Go(func() { o.Refuse(o.carryOut(host)) })
 	default:
+		r.surveys.Add(1)
 		r.host.startForker("survey/"+r.spec.ID.String(), o)
 	}
 }
@@ -79,12 +82,16 @@ type surveyOrder struct {
 	survey  msg.Survey
 	reader  frameReader
 	of      replica.Spec
+	running *atomic.Int32 // counts the order until it is answered
 }
 
 func (*surveyOrder) Bytes() int { return 0 }
 
 // Refuse answers the request.
-func (o *surveyOrder) Refuse(err error) { o.request.Answer(err) }
+func (o *surveyOrder) Refuse(err error) {
+	o.running.Add(-1)
+	o.request.Answer(err)
+}
 
 func (o *surveyOrder) carryOut(h *Host) (err error) {
 	clock := h.o.System.Clock()

@@ -103,10 +103,31 @@ func (v *view) Read(req msg.ReadRequest) (msg.ReadResult, error) {
 
 func (v *view) readLocal(req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
 	res, err := v.readBatches(req, limit)
+	if later := v.afterCompaction(err); later != nil {
+		return later.readLocal(req, limit)
+	}
 	if err == nil && req.Isolation == msg.ReadCommitted && v.reader.HasAborted() {
 		res.Aborted = convertAborted(v.reader.Aborted(req.Offset, res.End(req.Offset)))
 	}
 	return res, err
+}
+
+// afterCompaction returns v with the log's current files if err may mean that compaction has freed one of its own, and else nil. A view
+// may be kept for any time, so the cleaner doesn't wait for views on a disk that is short of space.
+func (v *view) afterCompaction(err error) *view {
+	if !errors.Is(err, wal.ErrCutOff) || v.hosted == nil {
+		return nil
+	}
+	current := v.hosted.view.Load()
+	if current.files() == nil || current.reader == v.reader || current.state.Tier != nil || current.state.Epoch != v.state.Epoch {
+		return nil
+	}
+	if current.files().Segments()[0].BaseOffset > v.state.LogStart { // retention has deleted records that v has
+		return nil
+	}
+	later := *v
+	later.reader = current.reader
+	return &later
 }
 
 func convertAborted(list []wal.AbortedTransaction) (converted []msg.AbortedTransaction) {
@@ -196,6 +217,9 @@ func (v *view) OffsetForTime(ts int64, iso msg.Isolation) (msg.TimedOffset, erro
 		}
 	}
 	offset, at, ok, err := v.reader.ForTime(ts, local, limit)
+	if later := v.afterCompaction(err); later != nil {
+		return later.OffsetForTime(ts, iso)
+	}
 	return v.timedOffset(offset, at, ok, err)
 }
 
@@ -207,6 +231,9 @@ func (v *view) MaxTimestamp() (msg.TimedOffset, error) {
 	}
 	local := v.localStart()
 	offset, at, ok, err := v.reader.MaxTimestamp(local, v.state.HighWatermark)
+	if later := v.afterCompaction(err); later != nil {
+		return later.MaxTimestamp()
+	}
 	if err == nil && searchesRemotely(&v.state, local, at) {
 		found, miss := v.remoteReader(searcher).MaxTimestamp(v.state.LogStart)
 		if miss != nil {

@@ -86,6 +86,9 @@ func (c *Core) awaitsKeys() bool {
 // AwaitsLoad reports whether the core still needs a load.
 func (c *Core) AwaitsLoad(l *KeyLoad) bool { return c.keys.load == l }
 
+// LoadsKeys reports whether the core awaits any load.
+func (c *Core) LoadsKeys() bool { return c.keys.load != nil }
+
 // KeysLoaded ends a load that the core awaits, which is complete unless there is an error.
 func (c *Core) KeysLoaded(l *KeyLoad, err error, now time.Time) {
 	k := &c.keys

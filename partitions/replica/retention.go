@@ -170,6 +170,9 @@ func (c *Core) Retain(now time.Time) {
 	if untimed := tail.MaxTimestamp < 0 && tail.NextOffset > tail.BaseOffset; untimed && c.exceedsRetentionTime(tail.Created, now) {
 		u.roll = true // for the records in it, retention.ms counts from now on
 	}
+	if c.TopicConfig.Compact && tail.Bytes >= worthCompacting && c.DiskFull() {
+		u.roll = true // the last files of many partitions may be all that fills the disk
+	}
 	u.checkTail = tail.BaseOffset < c.logStart
 	if c.tier != nil {
 		c.retainTiered(tail, now)
@@ -186,6 +189,9 @@ func (c *Core) Retain(now time.Time) {
 		c.Logger.Debug().Err(err).Msg("retention waits for a leader")
 	}
 }
+
+// worthCompacting is the size from which on a full disk ends the last file of a compacted log.
+const worthCompacting = 1 << 20
 
 // ExpiryCause is why retention deletes records.
 type ExpiryCause uint8
