@@ -193,6 +193,7 @@ func (r *replicaActor) configure(m *msg.Configure) {
 
 func (r *replicaActor) retain(c *actors.Context) {
 	r.applyRetention(c.Now())
+	r.checkTimestamps(c.Now())
 	r.reportLocalStart()
 	r.discardFetched(c)
 	r.closeReadFiles()

@@ -14,6 +14,9 @@ const (
 	CompactionLacksRoom Holdup = iota
 	// CompactionHeldBack: the disk is full, and the log has sealed segments that must not be compacted yet.
 	CompactionHeldBack
+	// FutureTimestamp: the oldest segment or object has a timestamp in the future, so retention.ms deletes neither it nor later ones. Only
+	// the leader has this cause.
+	FutureTimestamp
 )
 
 // HeldUp is a partition with a Holdup.

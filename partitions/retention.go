@@ -76,7 +76,12 @@ func (h *hosted) needsRetention(canUpload bool, now time.Time) bool {
 	if h.phase != idle || h.log == nil {
 		return false
 	}
-	if t := h.view.Load().state.Tier; t != nil {
+	t, oldest := h.view.Load().state.Tier, h.log.Oldest
+	if t != nil && t.Remote.Exists() {
+		oldest = t.Remote.OldestTime
+	}
+	h.reportFutureTimestamp(oldest, now)
+	if t != nil {
 		return replica.TieringDue(h.log, &t.Remote, h.spec, canUpload, now)
 	}
 	return replica.RetentionDue(h.log, h.spec.TopicConfig, now)
@@ -87,6 +92,24 @@ func (h *Host) afterUnlessClosing(d time.Duration, f func()) {
 	defer h.mu.Unlock()
 	if !h.closing {
 		h.o.System.Clock().AfterFunc(d, f)
+	}
+}
+
+// checkTimestamps finds out whether a timestamp holds up the retention of a partition that is open.
+func (r *replicaActor) checkTimestamps(now time.Time) {
+	oldest := int64(-1)
+	if r.core.Leads() {
+		oldest = r.core.OldestTimestamp()
+	}
+	r.reportFutureTimestamp(oldest, r.host.trustedTime(now))
+}
+
+// reportFutureTimestamp warns once if oldest, the timestamp from which retention.ms counts for the oldest records, is in the future.
+func (h *hosted) reportFutureTimestamp(oldest int64, now time.Time) {
+	if h.setHoldup(FutureTimestamp, replica.HoldsUpRetention(oldest, h.spec.TopicConfig, now)) {
+		h.host.o.Log.Warn().Str("topic", h.spec.Topic).Int32("partition", h.spec.ID.Partition).Int64("timestamp_ms", oldest).
+			Msg("a timestamp in the future holds up retention.ms for this and all later records; check the producer's timestamps " +
+				"(milliseconds since 1970), and set retention.bytes or delete the oldest records")
 	}
 }
 

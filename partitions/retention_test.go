@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // The next round of retention would come only after five minutes.
@@ -68,4 +69,34 @@ func TestRetentionReachesAllOpenPartitions(t *testing.T) {
 		t.Fatal(a.Err)
 	}
 	n.expire(p, func(s *msg.State) bool { return !s.Idle })
+}
+
+func TestFutureTimestampThatHoldsUpRetentionIsListedUntilItIsDeleted(t *testing.T) {
+	for name, idleAfter := range map[string]time.Duration{"open": 0, "idle": shortly} {
+		t.Run(name, func(t *testing.T) {
+			n := startIdlingNode(t, t.TempDir(), idleAfter)
+			defer n.stop()
+			config := replicatest.TopicConfig()
+			config.Delete, config.RetentionTime = true, time.Hour
+			var p msg.Partition
+			for i, ahead := range []time.Duration{time.Minute, 1000 * time.Hour} {
+				p = n.lead(int32(i))
+				mustAppend(t, p, record.Build([]record.Record{{Timestamp: time.Now().Add(ahead).UnixMilli()}}, time.Now()))
+				if idleAfter > 0 {
+					n.awaitIdle(p)
+				}
+				if err := p.Post(&msg.Configure{Config: config}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			eventually(t, "a partition is listed", func() bool { return len(n.host.Holdups(FutureTimestamp)) > 0 })
+			if got := n.host.Holdups(FutureTimestamp); len(got) != 1 || got[0].ID.Partition != 1 {
+				t.Errorf("got %v, want only partition 1", got)
+			}
+			if err := p.Post(&msg.DeleteRecords{Offset: -1, Done: func(int64, error) {}}); err != nil {
+				t.Fatal(err)
+			}
+			eventually(t, "none is listed", func() bool { return len(n.host.Holdups(FutureTimestamp)) == 0 })
+		})
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -289,6 +290,26 @@ func (c *Core) segmentExpired(segments []wal.Segment, now time.Time) bool {
 		return c.exceedsRetentionTime(segments[1].Created, now)
 	}
 	return false
+}
+
+// OldestTimestamp returns the greatest timestamp of the object or segment that retention has to delete next, or -1.
+func (c *Core) OldestTimestamp() int64 {
+	if c.HasObjects() {
+		return c.tier.remote.OldestTime
+	}
+	for _, s := range c.Log.Segments() {
+		if s.NextOffset > c.logStart {
+			return s.MaxTimestamp
+		}
+	}
+	return -1
+}
+
+// HoldsUpRetention reports whether that timestamp is so far in the future that it matters: by more than an hour, or than retention.ms if
+// that is shorter. now is zero if the clock is not trusted.
+func HoldsUpRetention(oldest int64, config *msg.TopicConfig, now time.Time) bool {
+	tolerance := max(usualDelay, min(config.RetentionTime, time.Hour))
+	return config.Delete && config.RetentionTime >= 0 && !now.IsZero() && oldest > now.Add(tolerance).UnixMilli()
 }
 
 // exceedsRetentionTime reports whether something written at the given time is older than retention.ms.
