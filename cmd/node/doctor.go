@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/doctor"
+	"github.com/troupe/troupe/partitions"
 )
 
 // maxBundledSeries is how many series of each metric a bundle has.
@@ -34,6 +35,11 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		ExpiringJobs: n.actors.coordinators.Losses.Expiring.Load(),
 	}
 	r.RestorePoints.Leaderless = n.topicsThatPreventPoints(sees)
+	r.Holdups = doctor.Holdups{
+		CompactionLacksRoom: n.heldUp(partitions.CompactionLacksRoom, sees),
+		CompactionHeldBack:  n.heldUp(partitions.CompactionHeldBack, sees),
+		FutureTimestamp:     n.heldUp(partitions.FutureTimestamp, sees),
+	}
 	for _, other := range n.Image().Nodes() {
 		if other.Draining && !other.Leaving {
 			r.Drained = append(r.Drained, other.ID)
@@ -59,6 +65,15 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 	}
 	text, _ := json.Marshal(r) // it has nothing that could fail
 	return text
+}
+
+func (n *Node) heldUp(cause partitions.Holdup, sees func(topic string) bool) (names []string) {
+	for _, p := range n.actors.host.Holdups(cause) {
+		if sees(p.Topic) {
+			names = append(names, fmt.Sprintf("partition %d of %s", p.ID.Partition, p.Topic))
+		}
+	}
+	return names
 }
 
 func (n *Node) bundledFiles() map[string]string {

@@ -72,7 +72,9 @@ var kinds = []kind{
 	{NoResponse, Problem, "nodes", false, "node {node} does not respond to this client",
 		"if it runs, check the network and --kafka-advertise"},
 	{WrongClock, Problem, "clocks", false, sickNode + "its clock is far from the majority's", "synchronize it"},
-	{"full_disk", Problem, "disks", true, sickNode + "a disk is full", "free some space, or shorten the retention of large topics"},
+	{"full_disk", Problem, "disks", true, sickNode + "a disk is full",
+		"free some space, or shorten the retention of large topics; a compacted topic shrinks only by compaction, and the doctor " +
+			"warns if that can't run"},
 	{"slow_disk", Problem, "disks", true, sickNode + "a disk is slow or hangs", "check the device"},
 	{OfflineDisk, Problem, "disks", false, "node {node}: a data directory is offline, with its replicas",
 		"check the disk, then start the node again"},

@@ -126,6 +126,23 @@ func (all *findings) checkDisks(n *node) {
 	}
 }
 
+func (all *findings) checkHoldups(n *node) {
+	warn := func(partitions []string, text, remedy string) {
+		if len(partitions) > 0 {
+			all.add(Warning, "disks", text+listed(partitions), remedy, n.id)
+		}
+	}
+	h := n.report.Holdups
+	warn(h.CompactionLacksRoom, "the disk has no room for the compaction of ",
+		"free some space or enlarge the disk, and compaction continues by itself; a fork keeps the files that it shares")
+	warn(h.CompactionHeldBack, "a disk is full, and compaction has to wait in ",
+		"lower min.compaction.lag.ms, end open transactions, or bring back the replicas that are behind; see "+
+			"docs/reference/topics.md#what-compaction-skips")
+	warn(h.FutureTimestamp, "a timestamp in the future holds up retention.ms in ",
+		"correct the producer, and set retention.bytes or delete the oldest records; see "+
+			"docs/build/topics.md#records-that-are-kept-too-long")
+}
+
 func (all *findings) checkLimits(n *node) {
 	r := n.report
 	if want := uint64(filesPerPartition*r.ActivePartitions + filesForClients); r.OpenFiles > 0 && r.OpenFiles < want {

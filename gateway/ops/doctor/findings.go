@@ -71,6 +71,7 @@ func (e *Examination) Findings() []Finding {
 		if n.report != nil {
 			f.checkClock(n)
 			f.checkDisks(n)
+			f.checkHoldups(n)
 			f.checkLimits(n)
 			f.checkCertificate(n, e.at)
 		}

@@ -47,9 +47,17 @@ type Report struct {
 	// UnseenGroupsClaims are those of auth.Authority.UnseenGroupsClaims.
 	UnseenGroupsClaims []string `json:"unseen_groups_claims,omitempty"`
 	// ExpiringJobs counts the unfinished records that retention deletes soon, in the share groups that the node coordinates.
-	ExpiringJobs int64 `json:"expiring_jobs,omitempty"`
+	ExpiringJobs int64   `json:"expiring_jobs,omitempty"`
+	Holdups      Holdups `json:"holdups,omitzero"`
 	// Files are for a bundle, by name. They are sent only on request.
 	Files map[string]string `json:"files,omitempty"`
+}
+
+// Holdups names the partitions of a node that keep records which should have been removed, by the cause (partitions.Holdup).
+type Holdups struct {
+	CompactionLacksRoom []string `json:"compaction_lacks_room,omitempty"`
+	CompactionHeldBack  []string `json:"compaction_held_back,omitempty"`
+	FutureTimestamp     []string `json:"future_timestamp,omitempty"`
 }
 
 // Machine describes where a node runs. What is unknown is zero.
