@@ -46,6 +46,8 @@ var (
 	// quoted is a value that is in quotes as a whole.
 	quoted = regexp.MustCompile(`^(?:"[^"]*"|'[^']*')$`)
 	uuid   = regexp.MustCompile(`^(?i)[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	// lostPlus is a timestamp whose + a URL has turned into a space.
+	lostPlus = regexp.MustCompile(`^\d{4}-\d\d-\d\dT[\d:.]+ \d\d(:?\d\d)?$`)
 )
 
 // parseComparison parses "NAME", or "NAME OPERATOR VALUE". A value in quotes is text, never a number.
@@ -77,9 +79,8 @@ func parseComparison(text string) (*comparison, error) {
 			"quotes", text)
 	}
 	inQuotes := c.parseValue()
-	if c.op.orders() && !inQuotes && beginsAsDate(c.with) && c.moment.unit == noTime {
-		return nil, fmt.Errorf("invalid time: got %.80q, want one like 2026-01-31, 2026-01-31T12:00:00Z or 2026-01-31T12:00:00.5+01:00. "+
-			"In a URL, write + as %%2B. Put a text in quotes", c.with)
+	if c.op.orders() && !inQuotes && lostPlus.MatchString(c.with) {
+		return nil, fmt.Errorf("invalid time: got %.80q, want an offset like +01:00. In a URL, write + as %%2B. Put a text in quotes", c.with)
 	}
 	if c.op == containing {
 		c.contains = newText(c.with)
@@ -151,6 +152,9 @@ func (c *comparison) order(value string, k kind) (order int, ordered bool) {
 		return number.compare(c.number), ok
 	case c.moment.unit != noTime:
 		m := parseMoment(value)
+		if m.unit == noTime && beginsAsDate(value) && beginsAsDate(c.with) { // such as one with the name of its zone
+			break
+		}
 		return m.Compare(c.moment.Time), m.unit == c.moment.unit
 	case c.isUUID && strings.EqualFold(value, c.with):
 		return 0, true

@@ -152,7 +152,9 @@ func (w *walker) search(ctx context.Context, r *record.Record, value []byte) err
 	}
 	return comparing(ctx, r, len(value), func() {
 		parsed := gjson.ParseBytes(quoteNonFinite(value))
-		w.walk(parsed, w.path, 0)
+		if w.name != root || !parsed.Get(gjson.Escape(root)).Exists() { // XML that was converted to JSON has members named $
+			w.walk(parsed, w.path, 0)
+		}
 		if !w.seen.any && w.name != w.path {
 			w.walk(parsed, w.name, 0)
 		}

@@ -37,6 +37,16 @@ func TestTimesAreComparedAsTimes(t *testing.T) {
 	})
 }
 
+func TestTextsThatOnlyBeginAsDatesAreComparedAsTexts(t *testing.T) {
+	checkVerdicts(t, Reader{}, record.Record{Value: []byte(`{"at": "2026-02-03T10:00:00Z", "zoned": "2026-02-03 10:00:00 CET"}`)},
+		map[string]verdict{"field:at >= 2026-02-03T10": selected, "field:at > 2026-02-31": rejected, "field:zoned > 2026-02-01": selected,
+			"field:zoned < 2026-02-01": rejected})
+}
+
+func TestMemberWithTheNameOfTheRootIsFound(t *testing.T) {
+	checkVerdicts(t, Reader{}, record.Record{Value: []byte(`{"$": 5}`)}, map[string]verdict{"field:$ = 5": selected, "field:$ > 5": rejected})
+}
+
 func TestTimesOfAvroAreAlsoFoundByTheirStoredNumbers(t *testing.T) {
 	decode := func(_ context.Context, p schemaid.Part, stored bool) (Decoded, error) {
 		forms := map[byte][2]string{
