@@ -148,7 +148,7 @@ func explainRejection(topic string, err error) error {
 func (d *delivery) describeFailures() string {
 	var rejected, unknown []inputLine
 	for _, f := range d.failures {
-		if e, ok := errors.AsType[*client.Error](f.err); ok && e.Unknown {
+		if e, ok := errors.AsType[*client.Error](f.err); !ok || e.Unknown {
 			unknown = append(unknown, f.inputLine)
 		} else {
 			rejected = append(rejected, f.inputLine)
