@@ -155,6 +155,26 @@ func TestTombstoneStaysForDeleteRetention(t *testing.T) {
 }
 
 // A pass that has no room for the tombstone's key must not begin its retention, since the older value is still there.
+func TestTombstoneStaysBehindSkippedGroup(t *testing.T) {
+	s := newScenario(t)
+	s.write(nil, "a=1")
+	s.write(nil, "a")
+	s.write(nil, "b=1")
+	for range 2 { // the first pass would set the delete horizon, and the second one remove the tombstone
+		s.now += 2000
+		s.options.Now = time.UnixMilli(s.now)
+		pass := NewPass(Plan{To: s.next, config: Config{DeleteRetention: time.Second}}, s.options)
+		pass.Groups()
+		pass.Skip()
+		kept, err := pass.Rewrite(s.frames[1])
+		if err != nil || kept == nil {
+			t.Fatalf("got the frame %v and the error %v, want the tombstone", kept, err)
+		}
+		s.frames[1] = append(wal.Frame(nil), kept...)
+	}
+	s.expect("0: a=1", "1: a", "2: b=1")
+}
+
 func TestTombstoneBeyondPassKeepsItsRetention(t *testing.T) {
 	s := newScenario(t)
 	s.write(nil, "a=1")
