@@ -197,7 +197,7 @@ func (r *replicaActor) retain(c *actors.Context) {
 	r.reportLocalStart()
 	r.discardFetched(c)
 	r.closeReadFiles()
-	if r.spec.TopicConfig.Compact && r.core.DiskFull() { // a log with few new records is compacted then, too
+	if r.spec.TopicConfig.Compact && isNearlyFull(r.log.Files()) { // a log with few new records is compacted then, too
 		r.reportLogChange()
 	}
 }

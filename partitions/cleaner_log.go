@@ -70,7 +70,7 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 		q.answer(&cleaningPlan{})
 		return
 	}
-	full, minDirtyRatio := r.core.DiskFull(), config.MinDirtyRatio
+	full, minDirtyRatio := isNearlyFull(log), config.MinDirtyRatio
 	if full {
 		minDirtyRatio = 0 // whatever is freed may let producers continue
 	}
@@ -100,6 +100,10 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	}
 	q.answer(p)
 }
+
+// isNearlyFull reports whether the disk of a log has little room beyond its reserve. Room would not tell: between two large batches that
+// are rejected, it accepts a small one.
+func isNearlyFull(log LogFiles) bool { return log != nil && !log.HasRoomToReplace(0) }
 
 // freeReplaced deletes the files that compaction has replaced, unless they may be needed by work that reads one state of the log for a
 // long time. The log knows about transfers and forks, and views continue with the new files. done may be called on any goroutine.

@@ -166,10 +166,11 @@ func TestSegmentThatDoesNotFitIsSkippedWithoutHarmToWriters(t *testing.T) {
 }
 
 func TestCompactionThatCannotRunIsListedUntilItCan(t *testing.T) {
-	n := startCrowdedNode(t, smallReserve/8, cycling("a", 1, 31))
+	n := startCrowdedNode(t, smallReserve+valueBytes/2, cycling("a", 1, 31)) // too little for a value, but not for a byte
 	n.config.MinCompactionLag = 100 * 365 * 24 * time.Hour
 	n.startCleaner()
 	eventually(t, "it is held back", func() bool { return len(n.host.Holdups(CompactionHeldBack)) == 1 })
+	n.leave(smallReserve / 8)
 	n.config.MinCompactionLag = 0
 	n.configure()
 	eventually(t, "it lacks room", func() bool { return len(n.host.Holdups(CompactionLacksRoom)) == 1 })

@@ -12,7 +12,7 @@ type Holdup uint8
 const (
 	// CompactionLacksRoom: the disk had no room for a file of the last pass.
 	CompactionLacksRoom Holdup = iota
-	// CompactionHeldBack: the disk is full, and the log has sealed segments that must not be compacted yet.
+	// CompactionHeldBack: the disk is nearly full, and the log has sealed segments that must not be compacted yet.
 	CompactionHeldBack
 	// FutureTimestamp: the oldest segment or object has a timestamp in the future, so retention.ms deletes neither it nor later ones. Only
 	// the leader has this cause.

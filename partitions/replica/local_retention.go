@@ -94,7 +94,7 @@ func (c *Core) firstNeededEntry(now time.Time) uint64 {
 	}
 	needed := uint64(math.MaxUint64)
 	for i := range c.peers {
-		if p := &c.peers[i]; !p.Down() && !p.Full() && now.Sub(p.Heard()) < msg.InSyncLag && !c.DiskFull() {
+		if p := &c.peers[i]; !p.Down() && !p.Full() && now.Sub(p.Heard()) < msg.InSyncLag && !c.diskFull() {
 			needed = min(needed, p.Match()+1)
 		}
 	}

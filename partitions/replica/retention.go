@@ -171,7 +171,7 @@ func (c *Core) Retain(now time.Time) {
 	if untimed := tail.MaxTimestamp < 0 && tail.NextOffset > tail.BaseOffset; untimed && c.exceedsRetentionTime(tail.Created, now) {
 		u.roll = true // for the records in it, retention.ms counts from now on
 	}
-	if c.TopicConfig.Compact && tail.Bytes >= worthCompacting && c.DiskFull() {
+	if c.TopicConfig.Compact && tail.Bytes >= worthCompacting && c.diskFull() {
 		u.roll = true // the last files of many partitions may be all that fills the disk
 	}
 	u.checkTail = tail.BaseOffset < c.logStart

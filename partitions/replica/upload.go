@@ -85,11 +85,10 @@ func hasWaited(s *Spec, since, now time.Time) bool {
 // isLate reports whether a segment is to be uploaded whatever its size. On a full disk, it can't grow. A full follower has room
 // only for a short log.
 func (c *Core) isLate(s wal.Segment, now time.Time) bool {
-	return hasWaited(&c.Spec, s.Created, now) || c.DiskFull() || s.Bytes > frameTarget && c.hasFullFollower()
+	return hasWaited(&c.Spec, s.Created, now) || c.diskFull() || s.Bytes > frameTarget && c.hasFullFollower()
 }
 
-// DiskFull reports whether the disk has no room for producers.
-func (c *Core) DiskFull() bool { return c.Room != nil && c.Room(1) != nil }
+func (c *Core) diskFull() bool { return c.Room != nil && c.Room(1) != nil }
 
 // Tiered reports whether the replica needs AdvanceUpload.
 func (c *Core) Tiered() bool { return c.tier != nil }

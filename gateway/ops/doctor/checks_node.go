@@ -135,7 +135,7 @@ func (all *findings) checkHoldups(n *node) {
 	h := n.report.Holdups
 	warn(h.CompactionLacksRoom, "the disk has no room for the compaction of ",
 		"free some space or enlarge the disk, and compaction continues by itself; a fork keeps the files that it shares")
-	warn(h.CompactionHeldBack, "a disk is full, and compaction has to wait in ",
+	warn(h.CompactionHeldBack, "a disk is nearly full, and compaction has to wait in ",
 		"lower min.compaction.lag.ms, end open transactions, or bring back the replicas that are behind; see "+
 			"docs/reference/topics.md#what-compaction-skips")
 	warn(h.FutureTimestamp, "a timestamp in the future holds up retention.ms in ",

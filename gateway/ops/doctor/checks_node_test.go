@@ -16,7 +16,7 @@ func TestHoldupsOfCompactionAndRetentionAreWarnings(t *testing.T) {
 	}
 	want := []string{"warning [0 1] the disk has no room for the compaction of partition 0 of a",
 		"warning [0] a timestamp in the future holds up retention.ms in partition 2 of c",
-		"warning [1] a disk is full, and compaction has to wait in partition 1 of b"}
+		"warning [1] a disk is nearly full, and compaction has to wait in partition 1 of b"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
