@@ -132,7 +132,7 @@ func (o *Observer) comparePartition(j *Judgement, t *metadata.Topic, number int3
 	}
 	short := false
 	for _, r := range required {
-		if !replicated || o.inSync(s, p, r) {
+		if !replicated || o.inSync(s, p, r) || o.movedAway(s, p, r) {
 			continue
 		}
 		j.AddPartition(OutOfSync, r.Node, t.Name, number, true)

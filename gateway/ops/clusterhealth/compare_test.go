@@ -139,6 +139,14 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 				metadata.PartitionMoving{Topic: id, Target: replicasOn(2, 3, 4)})
 			w.announce(msg.TopicPartition{Topic: id}, 2, 3)
 		}, "out_of_sync@4!"},
+		"a move that has just removed its old replica": {func(w *world) {
+			w.apply(metadata.PartitionMoving{Topic: orders.Topic, Target: replicasOn(1, 2, 4)})
+			w.announce(orders, 1, 2, 4)
+		}, ""},
+		"a move whose old and new replicas are both behind": {func(w *world) {
+			w.apply(metadata.PartitionMoving{Topic: orders.Topic, Target: replicasOn(1, 2, 4)})
+			w.announce(orders, 1, 2)
+		}, "out_of_sync@3!"},
 		"a move to the observer, which has not heard of the leader yet": {func(w *world) {
 			w.apply(metadata.PartitionMoving{Topic: single.Topic, Target: replicasOn(1)})
 			w.local[single] = &msg.State{Leader: msg.NoNode}

@@ -96,6 +96,14 @@ func (o *Observer) inSync(s sighting, p *metadata.Partition, r metadata.Replica)
 	return slices.Contains(s.announced.InSync, r.Node)
 }
 
+// movedAway reports whether a move no longer needs a replica, as all nodes of its target are in sync. The leader then removes that
+// replica, a moment before the metadata does.
+func (o *Observer) movedAway(s sighting, p *metadata.Partition, r metadata.Replica) bool {
+	return len(p.Target) > 0 && !slices.ContainsFunc(p.Target, func(to metadata.Replica) bool {
+		return to.Node == r.Node || !o.reaches(to.Node) || !slices.Contains(s.announced.InSync, to.Node)
+	})
+}
+
 // Awaits reports whether the observer's own replica of a partition has yet to get in sync. It does not wait for a partition of which
 // nothing is left to copy.
 func (o *Observer) Awaits(id msg.TopicPartition, p *metadata.Partition) bool {
