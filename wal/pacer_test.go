@@ -18,7 +18,8 @@ import (
 	"github.com/troupe/troupe/test/scratch"
 )
 
-// queuedDisk is a network volume in the time of a synctest bubble: one queue, a throughput and a latency. It only records what would be durable.
+// queuedDisk is a network volume in the time of a synctest bubble: one queue, a throughput and a latency. It makes nothing durable,
+// and only records what would be.
 type queuedDisk struct {
 	noBallastDisk
 	perMiB, latency time.Duration

@@ -165,7 +165,8 @@ func TestRetentionFreesAFullDisk(t *testing.T) {
 		for name, others := range map[string]bool{"by itself": false, "by others": true} {
 			t.Run(name, func(t *testing.T) {
 				disk := fs.Mount(t)
-				n := process.Start(t, process.Dir(filepath.Join(disk, "data")), process.Args("--set", "log.retention.check.interval.ms=200"))
+				n := process.Start(t, process.Dir(filepath.Join(disk, "data")),
+					process.Args("--set", "log.retention.check.interval.ms=200"))
 				ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 				defer cancel()
 				cl := client(t, n)

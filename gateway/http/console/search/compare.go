@@ -80,7 +80,8 @@ func parseComparison(text string) (*comparison, error) {
 	}
 	inQuotes := c.parseValue()
 	if c.op.orders() && !inQuotes && lostPlus.MatchString(c.with) {
-		return nil, fmt.Errorf("invalid time: got %.80q, want an offset like +01:00. In a URL, write + as %%2B. Put a text in quotes", c.with)
+		return nil, fmt.Errorf("invalid time: got %.80q, want an offset like +01:00. In a URL, write + as %%2B. "+
+			"Put a text in quotes", c.with)
 	}
 	if c.op == containing {
 		c.contains = newText(c.with)

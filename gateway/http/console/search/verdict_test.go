@@ -44,7 +44,8 @@ func TestTextsThatOnlyBeginAsDatesAreComparedAsTexts(t *testing.T) {
 }
 
 func TestMemberWithTheNameOfTheRootIsFound(t *testing.T) {
-	checkVerdicts(t, Reader{}, record.Record{Value: []byte(`{"$": 5}`)}, map[string]verdict{"field:$ = 5": selected, "field:$ > 5": rejected})
+	checkVerdicts(t, Reader{}, record.Record{Value: []byte(`{"$": 5}`)},
+		map[string]verdict{"field:$ = 5": selected, "field:$ > 5": rejected})
 }
 
 func TestTimesOfAvroAreAlsoFoundByTheirStoredNumbers(t *testing.T) {
