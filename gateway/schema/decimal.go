@@ -26,11 +26,16 @@ func DecimalOf(unscaled []byte, scale int64) (Decimal, bool) {
 	if len(unscaled) > maxShownDecimalBytes || scale < -maxShownScale || scale > maxShownScale {
 		return Decimal{}, false
 	}
-	n := new(big.Int).SetBytes(unscaled)
-	if len(unscaled) > 0 && unscaled[0] >= 0x80 {
-		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(unscaled))))
+	return Decimal{Signed(unscaled), int(scale)}, true
+}
+
+// Signed returns the integer that is in big-endian two's complement.
+func Signed(b []byte) *big.Int {
+	n := new(big.Int).SetBytes(b)
+	if len(b) > 0 && b[0] >= 0x80 {
+		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
 	}
-	return Decimal{n, int(scale)}, true
+	return n
 }
 
 // ParseDecimal reads a valid JSON number. Its scale is as it is written: that of 1.50 is 2, and that of 1e3 is -3.

@@ -106,7 +106,11 @@ func (c *codec) appendScalarDefault(to []byte, n *node, value any) []byte {
 		return binary.AppendVarint(to, int64(c.byName[partName{n, text}]))
 	case "bytes", "fixed":
 		b, _ := bytesOf(text)
-		return appendBytes(to, n, b)
+		l := c.logical[n]
+		if _, _, valid := splitBigDecimal(b); l.meaning == bigDecimal && !valid {
+			return nil
+		}
+		return appendBytes(to, n, l.normalize(n, b, lowestDefaultScale))
 	}
 	return to
 }

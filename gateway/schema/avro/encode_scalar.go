@@ -177,6 +177,13 @@ func (e *encoding) bytes(n *node, v schema.Tree) error {
 		e.doubt = fmt.Errorf(`the duration %s has 12 characters, and would be read as bytes: write all its parts, as in "P0Y1M2DT3H4M5S"`,
 			v.Shown())
 	}
+	b = l.normalize(n, b, -bigDecimalScale)
+	e.steps += len(b) / 16
+	if l.meaning == bigDecimal { // a negative scale makes it grow
+		if err := e.reserve(len(b)); err != nil {
+			return err
+		}
+	}
 	e.out = appendBytes(e.out, n, b)
 	return nil
 }
@@ -206,10 +213,7 @@ func (e *encoding) number(n *node, v schema.Tree) error {
 		e.out = appendSized(e.out, d.Bytes())
 		return nil
 	case bigDecimal:
-		if !e.readable { // there, a number's zeros have no meaning
-			d = withLeastScale(d)
-		}
-		e.out = appendSized(e.out, binary.AppendVarint(appendSized(nil, d.Bytes()), int64(d.Scale)))
+		e.out = appendSized(e.out, bigDecimalBytes(d))
 		return nil
 	}
 	d, exact := d.Rescale(l.scale)
@@ -229,16 +233,6 @@ func (e *encoding) number(n *node, v schema.Tree) error {
 	}
 	e.out = appendBytes(e.out, n, b)
 	return nil
-}
-
-// withLeastScale returns a number without zeros at the end of its fraction, and without an exponent.
-func withLeastScale(d schema.Decimal) schema.Decimal {
-	digits, scale := d.Digits(), 0
-	if digits != "0" {
-		scale = max(0, d.Scale-len(digits)+len(strings.TrimRight(digits, "0")))
-	}
-	d, _ = d.Rescale(scale) // only zeros are dropped
-	return d
 }
 
 // hasReadableForm reports whether a value is of the kind that only the readable rendering has for a type.

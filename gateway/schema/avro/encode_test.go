@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -15,8 +16,9 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
-// Programs rely on the branches that the library chooses for JSON without types. Only numbers that it changes silently are rejected.
-func TestInputThatTheLibraryAcceptsKeepsItsValueAndBranch(t *testing.T) {
+// Programs rely on the branches that the library chooses for JSON without types, and keys on its bytes. Only numbers that it changes
+// silently are rejected.
+func TestInputThatTheLibraryAcceptsKeepsItsBytes(t *testing.T) {
 	compared := 0
 	for seed := range uint64(long.Size(300, 3000)) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -32,6 +34,10 @@ func TestInputThatTheLibraryAcceptsKeepsItsValueAndBranch(t *testing.T) {
 			text := schematest.Retype(r, printed)
 			var want any
 			if twin.DecodeJSON(text, &want, library.TaggedUnions(), library.RejectUnknownKeys()) != nil {
+				continue
+			}
+			wantData, err := twin.Encode(want)
+			if err != nil {
 				continue
 			}
 			for _, encoder := range renderings {
@@ -50,11 +56,54 @@ func TestInputThatTheLibraryAcceptsKeepsItsValueAndBranch(t *testing.T) {
 				if err != nil || !reflect.DeepEqual(got, want) && fmt.Sprint(got) != fmt.Sprint(want) { // NaN equals nothing
 					t.Fatalf("seed %d: %s as %s:\ngot  %v, %v\nwant %v", seed, text, g.Text, got, err, want)
 				}
+				stored, _ := c.Decode(data, 1<<20, new(schema.Meter))
+				if !bytes.Equal(data, wantData) && !hasSeveralKeys(c.(*codec), c.(*codec).root, schema.NewTree(stored, schema.ShapeOf(stored))) {
+					t.Fatalf("seed %d: %s as %s:\ngot  %x\nwant %x", seed, text, g.Text, data, wantData)
+				}
 			}
 		}
 	}
 	if compared < 1000 {
 		t.Errorf("compared %d values, want at least 1000", compared)
+	}
+}
+
+// hasSeveralKeys reports whether a decoded value has a map whose entries the library writes in a random order.
+func hasSeveralKeys(c *codec, n *node, v schema.Tree) bool {
+	parts := 0
+	for part := range v.Parts() {
+		parts++
+		inner := n.item
+		if inner == nil {
+			inner = n.parts[c.byName[partName{n, part.Name()}]].node
+		}
+		if n.kind == "map" && parts > 1 || hasSeveralKeys(c, inner, part) {
+			return true
+		}
+	}
+	return false
+}
+
+func TestEqualDecimalsGetEqualBytes(t *testing.T) {
+	big := logicalOn("bytes", "big-decimal")
+	for _, c := range []struct{ kind, text, want string }{
+		{price, `""`, "\x02\x00"}, {price, `"\u0000\u0000\u0007"`, "\x02\x07"}, {price, `"\u00ff\u0080"`, "\x02\x80"},
+		{price, `"\u0000\u0080"`, "\x04\x00\x80"}, {big, `12.30`, "\x06\x02\x7b\x02"}, {big, `1e2`, "\x06\x02\x64\x00"},
+		{big, `0.00`, "\x06\x02\x00\x00"}, {big, `"\u0004\u0004\u00ce\u0004"`, "\x06\x02\x7b\x02"},
+		{big, `"\u0002\u0001\u0003"`, "\x06\x02\x64\x00"},
+	} {
+		inputs := map[string]string{c.kind: c.text}
+		if c.text[0] == '"' {
+			inputs[`{"type":"record","name":"R","fields":[{"name":"a","type":`+c.kind+`,"default":`+c.text+`}]}`] = "{}"
+		}
+		for kind, text := range inputs {
+			standard := codecOf(t, kind)
+			for _, encoder := range []schema.Codec{standard, standard.(schema.Readable).Readable()} {
+				if got, err := encoder.Encode([]byte(text), new(schema.Meter)); string(got) != c.want {
+					t.Errorf("%s as %s: got %x, %v; want %x", text, kind, got, err, c.want)
+				}
+			}
+		}
 	}
 }
 

@@ -28,7 +28,7 @@ func TestLogicalTypesAreReadable(t *testing.T) {
 		{`{"type":"fixed","name":"F","size":2,"logicalType":"decimal","precision":4,"scale":2}`, `"ÿ\u009c"`, `-1.00`},
 		{`{"type":"record","name":"R","fields":[{"name":"d","type":["null","int"],"logicalType":"date"}]}`, `{"d":{"int":-1}}`,
 			`{"d":{"int":"1969-12-31"}}`},
-		{logicalOn("bytes", "big-decimal"), `"\u0002\u000a\u0003"`, `10e+2`},
+		{logicalOn("bytes", "big-decimal"), `"\u0002\u000a\u0003"`, `1000`},
 		{`["null",` + variable + `]`, `{"io.debezium.data.VariableScaleDecimal":{"scale":2,"value":"d"}}`,
 			`{"io.debezium.data.VariableScaleDecimal":1.00}`},
 		{variable, `{"scale":2000000000,"value":"d"}`, `{"scale":2000000000,"value":"d"}`},

@@ -41,11 +41,30 @@ func TestJSONIsThatOfTheLibraryWhereItHasOne(t *testing.T) {
 				if err != nil || !proto.Equal(own, want) {
 					t.Fatalf("seed %d: reading %s:\ngot  %v, %v\nwant %v", seed, text, own, err, want)
 				}
+				wantBytesOfLibrary(t, c, text)
 			}
 		}
 	}
 	if printed < 100 || read < 100 {
 		t.Errorf("compared %d printed and %d read values, want at least 100 of each", printed, read)
+	}
+}
+
+// wantBytesOfLibrary checks that a text gets the same bytes in both renderings as from the library alone, since it may be a key.
+func wantBytesOfLibrary(t *testing.T, c *codec, text []byte) {
+	t.Helper()
+	m := dynamicpb.NewMessage(c.encoded)
+	if err := (protojson.UnmarshalOptions{Resolver: c.resolver}).Unmarshal(text, m); err != nil {
+		t.Fatalf("reading %s: %v", text, err)
+	}
+	want, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte{0}, m)
+	if err != nil {
+		t.Fatalf("marshalling %s: %v", text, err)
+	}
+	for _, encoder := range []schema.Codec{c, c.Readable()} {
+		if got, err := encoder.Encode(text, new(schema.Meter)); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("encoding %s:\ngot  %x, %v\nwant %x", text, got, err, want)
+		}
 	}
 }
 

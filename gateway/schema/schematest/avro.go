@@ -106,9 +106,13 @@ func (g *avroGenerator) binary() avroType {
 		return avroType{Generated{fmt.Sprintf(`{"type":"fixed","name":%q,"size":%d,%s}`, name, size, attributes), value}, name, ""}
 	}
 	decimal := fmt.Sprintf(`"logicalType":"decimal","precision":18,"scale":%d`, pick(g.Rand, 0, 2, 18))
-	return pick(g.Rand,
-		bytes(decimal, number),
-		bytes(`"logicalType":"big-decimal"`, func() []byte { return append(sized(number()), scale()...) }),
+	padded := bytes(decimal, number)
+	padded.fallback = pick(g.Rand, "", `""`, `"\u0000\u0000\u0007"`, `"\u00ff\u0080"`)
+	bigDecimal := bytes(`"logicalType":"big-decimal"`, func() []byte { // an odd number has its least scale
+		return append(sized(unscaled(integer(g.Rand, 56)|1)), long(pick[int64](g.Rand, 0, 2, 30, 1001, math.MaxInt32))...)
+	})
+	bigDecimal.fallback = pick(g.Rand, "", `"\u0004\u0000d\u0002"`, `"\u0002\u0007\u0003"`)
+	return pick(g.Rand, padded, bigDecimal,
 		bytes(`"connect.name":"org.apache.kafka.connect.data.Decimal","connect.parameters":{"scale":"127"}`, number),
 		fixed(8, decimal, func() []byte { return binary.BigEndian.AppendUint64(nil, uint64(integer(g.Rand, 56))) }),
 		fixed(16, `"logicalType":"uuid"`, func() []byte { return randomBytes(g.Rand, 16) }),

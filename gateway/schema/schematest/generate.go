@@ -77,7 +77,8 @@ func Retype(r *rand.Rand, text []byte) []byte {
 func retype(r *rand.Rand, v schema.Tree) string {
 	if r.IntN(20) == 0 {
 		return pick(r, "null", "true", "1", "1.0", "1e2", "0.1", "1.50", "-128", "16777217", "4294967297", "1e39", "{}", "[]", `"7"`, `"ab"`,
-			`"2026-01-31T12:00:00Z"`, `{"null":null}`, `{"int":"2026-01-31"}`, `{"int.date":1}`, `"2026-01-31"`, `"NaN"`, `"A"`)
+			`"2026-01-31T12:00:00Z"`, `{"null":null}`, `{"int":"2026-01-31"}`, `{"int.date":1}`, `"2026-01-31"`, `"NaN"`, `"A"`, `""`,
+			`"\u0000\u0000\u0007"`, `"\u00ff\u0080"`, `"\u0004\u0000d\u0002"`, `"\u0002\u0007\u0003"`, "0.00", "-0")
 	}
 	if member := v.OnlyMember(); member != nil && r.IntN(2) == 0 {
 		return retype(r, member)
