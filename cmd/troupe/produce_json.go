@@ -191,10 +191,16 @@ func (j *jsonInput) isSame(ctx context.Context, stored schemaid.Part, framing sc
 	if j.decoders[framing] == nil {
 		j.decoders[framing] = &schemajson.Decoder{Registry: j.encoder.registry, Framing: framing}
 	}
-	text, s, err := decodeToJSON(ctx, j.decoders[framing], stored)
-	if err != nil {
-		return false
+	for _, readable := range []bool{false, true} { // the line does not say which rendering it has, and only one keeps padding
+		j.decoders[framing].Readable = readable
+		text, s, err := decodeToJSON(ctx, j.decoders[framing], stored)
+		if err != nil {
+			continue
+		}
+		again, err := j.encoder.encode(ctx, *s, stored.Header, text)
+		if err == nil && bytes.Equal(again, encoded) {
+			return true
+		}
 	}
-	again, err := j.encoder.encode(ctx, *s, stored.Header, text)
-	return err == nil && bytes.Equal(again, encoded)
+	return false
 }

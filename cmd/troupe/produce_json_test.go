@@ -41,6 +41,7 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 		{"2.proto", `syntax = "proto3"; package shop; message Placed { string id = 1; } message Cancelled { string id = 1; }`},
 		{"3.json", `{"type": "object"}`},
 		{"4.avsc", `["null", "string"]`},
+		{"5.avsc", `{"type": "bytes", "connect.name": "org.apache.kafka.connect.data.Decimal", "connect.parameters": {"scale": "2"}}`},
 	} {
 		test.want("", fmt.Sprintf("schema register s%d %s", i, savedAs(t, s.file, s.text)), fmt.Sprintf("with id %d\n", i+1))
 	}
@@ -59,6 +60,8 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 		{Key: with(2, "\x02\x02"+cancelled), Value: with(2, "\x00"+cancelled)},
 		{Key: with(3, `{"id": 1}`), Value: with(3, `{"b":1.50,"a":"<ü>"}`)},
 		{Key: with(3, `{"id": 1}`)},
+		{Key: with(1, "\x04\xff\x80\x00")},
+		{Key: with(5, "\x00\x00\x07")},
 		{Key: []byte{}, Value: with(4, "\x00")},
 		{Value: []byte(payment), Headers: inHeader(with(1, ""))},
 		{Value: []byte(cancelled), Headers: inHeader(slices.Concat([]byte{1}, guid[:], []byte{2, 2}))},
@@ -111,11 +114,11 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 	test.want("", "consume readable --until-end", payment)
 	test.want("\n"+text, "produce envelopes --json", "line 2 looks like the output of `troupe consume --json`")
 
-	test.want("", "schema register bytes "+savedAs(t, "5.avsc", `"bytes"`), "with id 5\n")
-	test.want(`"ab"`, "produce framed --schema 5 --bytes-with-length", "produced 1 record")
+	test.want("", "schema register bytes "+savedAs(t, "6.avsc", `"bytes"`), "with id 6\n")
+	test.want(`"ab"`, "produce framed --schema 6 --bytes-with-length", "produced 1 record")
 	text = runShell(t, test.env, "", "consume", "framed", "--until-end", "--json", "--decode", "--bytes-with-length")
 	test.want(text, "produce framed --input-format json", "produced 1 record")
-	test.want("", "consume framed --until-end --from 1", "\x05\x04ab\n")
+	test.want("", "consume framed --until-end --from 1", "\x06\x04ab\n")
 }
 
 func TestInvalidJSONRecordsAreRejected(t *testing.T) {
