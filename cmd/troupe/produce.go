@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -144,14 +145,21 @@ func (p *producing) chooseFormat(c *cobra.Command, topic string) error {
 	if err := p.json.check(c); err != nil {
 		return err
 	}
+	var once sync.Once
+	warn := func(reason error) {
+		once.Do(func() {
+			fmt.Fprintf(p.warnings, "warning: %s; further such values are not reported\n", printable(reason.Error(), ""))
+		})
+	}
 	if p.json.chosen() {
+		p.json.encoder.warn = warn
 		p.parseJSON = func(line []byte) (*client.Message, error) { return p.json.record(c.Context(), line) }
 		return nil
 	}
 	if err := p.schemas.check(c, p.hasKey || p.separator != "", p.parsed); err != nil {
 		return err
 	}
-	return p.schemas.load(c.Context(), topic)
+	return p.schemas.load(c.Context(), topic, warn)
 }
 
 // options converts the flags into options of the publisher.

@@ -114,6 +114,13 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 	test.want("", "consume readable --until-end", payment)
 	test.want("\n"+text, "produce envelopes --json", "line 2 looks like the output of `troupe consume --json`")
 
+	for flags, line := range map[string]string{"--schema 5": `"12.30"`, "--input-format json": `{"value":"12.30","value_schema_id":5}`} {
+		got := runShell(t, test.env, line+"\n"+line, strings.Fields("produce readable "+flags)...)
+		if !strings.Contains(got, "produced 2 records") || strings.Count(got, `warning: the decimal "12.30" is read as bytes`) != 1 {
+			t.Errorf("%s: got %s, want 2 records and one warning", flags, got)
+		}
+	}
+
 	test.want("", "schema register bytes "+savedAs(t, "6.avsc", `"bytes"`), "with id 6\n")
 	test.want(`"ab"`, "produce framed --schema 6 --bytes-with-length", "produced 1 record")
 	text = runShell(t, test.env, "", "consume", "framed", "--until-end", "--json", "--decode", "--bytes-with-length")

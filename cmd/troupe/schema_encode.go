@@ -73,7 +73,7 @@ func (e *schemaEncoding) check(c *cobra.Command, hasKeys bool, headers []client.
 }
 
 // load gets the schemas.
-func (e *schemaEncoding) load(ctx context.Context, topic string) error {
+func (e *schemaEncoding) load(ctx context.Context, topic string, warn func(error)) error {
 	if e.key.schema == "" && e.value.schema == "" {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (e *schemaEncoding) load(ctx context.Context, topic string) error {
 		if err != nil {
 			return fmt.Errorf("--%sschema %s: %w", p.flag, p.schema, e.access.explain(err))
 		}
-		p.encoder.Framing, p.encoder.Readable = e.framing, true
+		p.encoder.Framing, p.encoder.Readable, p.encoder.Warn = e.framing, true, warn
 	}
 	return nil
 }

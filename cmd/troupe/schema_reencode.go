@@ -23,6 +23,7 @@ type partSchema struct {
 type reencoder struct {
 	registry *schemaclient.Client
 	encoders schemaclient.Cache[partSchema, loadedEncoder]
+	warn     func(error) // may be nil
 }
 
 // loadedEncoder keeps an error too, so that the registry is not asked again for each record.
@@ -41,7 +42,7 @@ func (r *reencoder) load(ctx context.Context, s partSchema) loadedEncoder {
 	if err != nil {
 		return loadedEncoder{err: err}
 	}
-	e.Framing, e.Readable = s.framing, true
+	e.Framing, e.Readable, e.Warn = s.framing, true, r.warn
 	return loadedEncoder{Encoder: e, isProtobuf: stored.Type == schema.Protobuf}
 }
 

@@ -51,12 +51,24 @@ type Codec interface {
 
 // Doubt is the error for a value that can be encoded, though perhaps not as its author means. What people type is rejected for it. The
 // REST API only warns, since programs send such values and mean them.
-type Doubt struct{ Reason error }
+type Doubt struct {
+	Reason error
+	// Minor is set if everyone only warns, as the standard rendering prints such values.
+	Minor bool
+}
 
 func (d Doubt) Error() string { return d.Reason.Error() }
 
 // IsDoubt reports whether an error is, or wraps, a Doubt.
 func IsDoubt(err error) bool { return errors.As(err, new(Doubt)) }
+
+// MinorDoubt returns the reason of a minor Doubt in an error, or nil.
+func MinorDoubt(err error) error {
+	if d, ok := errors.AsType[Doubt](err); ok && d.Minor {
+		return d.Reason
+	}
+	return nil
+}
 
 // ErrTooLarge is returned for a value whose JSON is above the limit.
 var ErrTooLarge = errors.New("the value as JSON is too large")

@@ -2,11 +2,13 @@ package console
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
+	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -38,8 +40,9 @@ type outgoingData struct {
 
 // published is the answer: where the message is.
 type published struct {
-	Partition int32 `json:"partition"`
-	Offset    int64 `json:"offset"`
+	Partition int32    `json:"partition"`
+	Offset    int64    `json:"offset"`
+	Warnings  []string `json:"warnings,omitempty"`
 }
 
 func publish(q *request) (any, error) {
@@ -56,11 +59,12 @@ func publish(q *request) (any, error) {
 			return nil, fail(http.StatusUnprocessableEntity, "there is no partition %d", one.Partition)
 		}
 	}
+	var warnings []string
 	var err error
-	if one.Key, err = q.encode("key", m.Key); err != nil {
+	if one.Key, err = q.encode("key", m.Key, &warnings); err != nil {
 		return nil, err
 	}
-	if one.Value, err = q.encode("value", m.Value); err != nil {
+	if one.Value, err = q.encode("value", m.Value, &warnings); err != nil {
 		return nil, err
 	}
 	for _, h := range m.Headers {
@@ -80,7 +84,7 @@ func publish(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return published{all[0].Partition, all[0].Offset}, all[0].Err
+	return published{all[0].Partition, all[0].Offset, warnings}, all[0].Err
 }
 
 // checkHeaders rejects a header with the id of a schema if the bytes get one too. Deserializers prefer the header, and would take the
@@ -95,8 +99,8 @@ func (m *outgoing) checkHeaders() error {
 	return nil
 }
 
-// encode returns the bytes of a key or value.
-func (q *request) encode(what string, d *outgoingData) ([]byte, error) {
+// encode returns the bytes of a key or value, and may add a warning.
+func (q *request) encode(what string, d *outgoingData, warnings *[]string) ([]byte, error) {
 	switch {
 	case d == nil:
 		return nil, nil
@@ -114,6 +118,10 @@ func (q *request) encode(what string, d *outgoingData) ([]byte, error) {
 	o := q.schemaOptions(q.Context(), what, true)
 	o.Message = d.Message
 	b, err := q.console.o.Serde.Encode(q.Context(), q.client, d.Schema, []byte(d.Text), o)
+	if reason := schema.MinorDoubt(err); reason != nil {
+		*warnings = append(*warnings, fmt.Sprintf("The %s: %.300s.", what, reason))
+		return b, nil
+	}
 	if misfit := new(serde.Mismatch); errors.As(err, &misfit) {
 		return nil, fail(http.StatusUnprocessableEntity, "The %s: %v", what, misfit)
 	}

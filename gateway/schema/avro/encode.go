@@ -17,6 +17,8 @@ type encoding struct {
 	room int
 	// doubt is the first reason for a schema.Doubt. It does not end the work, as an error may follow.
 	doubt error
+	// minor is the same for a minor one.
+	minor error
 	// fatal is an error after which a union must not try another branch.
 	fatal error
 	// steps measures the work so far, and wasted the part of it that went into branches of unions that did not fit.
@@ -44,6 +46,9 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 	}
 	if e.doubt != nil {
 		return e.out, schema.Doubt{Reason: e.doubt}
+	}
+	if e.minor != nil {
+		return e.out, schema.Doubt{Reason: e.minor, Minor: true}
 	}
 	return e.out, nil
 }
@@ -139,10 +144,13 @@ func (e *encoding) field(f *part, v schema.Tree) error {
 		e.out = append(e.out, e.filled[f]...)
 		return nil
 	}
-	doubted := e.doubt != nil
+	doubted, hadMinor := e.doubt != nil, e.minor != nil
 	err := e.value(f.node, v)
 	if !doubted && e.doubt != nil {
 		e.doubt = schema.InField(f.name, e.doubt)
+	}
+	if !hadMinor && e.minor != nil {
+		e.minor = schema.InField(f.name, e.minor)
 	}
 	return err
 }

@@ -132,7 +132,7 @@ func TestObjectWithoutItsTypeFindsItsRecord(t *testing.T) {
 // reencoded returns what a text is after it is encoded and decoded, or the error.
 func reencoded(encoder, decoder schema.Codec, text string) string {
 	data, err := encoder.Encode([]byte(text), new(schema.Meter))
-	if err == nil {
+	if err == nil || schema.MinorDoubt(err) != nil {
 		data, err = decoder.Decode(data, 1<<20, new(schema.Meter))
 	}
 	if err != nil {

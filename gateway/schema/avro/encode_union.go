@@ -59,12 +59,12 @@ func (c *codec) isShadowed(union *node, name string) bool {
 
 // attempt writes a value as a branch of a union. After an error, it has written nothing.
 func (e *encoding) attempt(union *node, i int, v schema.Tree, write func(*node, schema.Tree) error) error {
-	length, doubt := len(e.out), e.doubt
+	length, doubt, minor := len(e.out), e.doubt, e.minor
 	e.long(i)
 	err := write(union.parts[i].node, v)
 	if err != nil {
 		e.steps += (len(e.out) - length) / 16
-		e.out, e.doubt = e.out[:length], doubt
+		e.out, e.doubt, e.minor = e.out[:length], doubt, minor
 	}
 	return err
 }

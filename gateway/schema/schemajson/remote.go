@@ -63,6 +63,8 @@ type Encoder struct {
 	Framing Framing
 	// Readable also accepts the rendering of Codec.Readable.
 	Readable bool
+	// Warn gets the reasons of minor doubts, which are no errors. It may be nil.
+	Warn func(error)
 
 	codec *Codec
 }
@@ -86,6 +88,12 @@ func NewEncoder(ctx context.Context, registry *schemaclient.Client, s *schemacli
 // Encode returns a key or value.
 func (e *Encoder) Encode(text []byte) ([]byte, error) {
 	data, err := e.codec.rendering(e.Readable).Encode(text, e.Framing, new(schema.Meter))
+	if reason := schema.MinorDoubt(err); reason != nil {
+		if e.Warn != nil {
+			e.Warn(reason)
+		}
+		return data, nil
+	}
 	if err != nil && !errors.As(err, new(malformed)) {
 		return nil, fmt.Errorf("invalid for schema %d: %w", e.codec.id, err)
 	}

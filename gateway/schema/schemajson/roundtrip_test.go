@@ -47,7 +47,8 @@ func TestDecodedValuesEncodeToTheSameBytes(t *testing.T) {
 					t.Fatalf("seed %d: decoding %x of %s: %v", seed, data, c.Text, err)
 				}
 				for _, encoder := range []*Codec{codec.rendering(readable), codec.Readable()} {
-					if got, err := encoder.Encode(text, WithLength, new(schema.Meter)); err != nil || !bytes.Equal(got, data) {
+					got, err := encoder.Encode(text, WithLength, new(schema.Meter))
+					if err != nil && schema.MinorDoubt(err) == nil || !bytes.Equal(got, data) {
 						t.Fatalf("seed %d: encoding %s of %s:\ngot  %x, %v\nwant %x", seed, text, c.Text, got, err, data)
 					}
 				}

@@ -119,6 +119,11 @@ func checkDownloadSchemas(h caller, k client.Client) {
 	h.want(http.StatusOK, `"value":{"amount":138.78,"day":"2026-01-01"}}`, "GET",
 		path+"readable=true"+finding("field:amount > 100")+finding("field:day = 20454"), "")
 
+	id = registerSchema(h, "fees-value", "AVRO",
+		`{"type":"bytes","connect.name":"org.apache.kafka.connect.data.Decimal","connect.parameters":{"scale":"2"}}`)
+	h.want(http.StatusOK, "is read as bytes", "POST", "/console/api/topics/sales/messages",
+		fmt.Sprintf(`{"value":{"schema":%d,"text":"\"12.30\""}}`, id))
+
 	id = registerSchema(h, "orders-value", "PROTOBUF", `syntax = "proto3"; package shop; message Placed {} message Cancelled {}`)
 	path = produceInConsole(h, k, "orders", fmt.Sprintf(`{"value":{"schema":%d,"message":"Cancelled","text":"{}"}}`, id))
 	h.want(http.StatusOK, `"value":{},"value_message":"shop.Cancelled"}`, "GET", path, "")

@@ -65,6 +65,7 @@ export async function publish(topic, path, partitions, like) {
       body.headers = fixedHeaders || given.get('headers') === headerText ? copies
         : [...headersOf(given.get('headers')), ...copies.filter((h) => schemaHeaders.includes(h.name))];
       const at = await api(`${path}/messages`, { body });
+      for (const warning of at.warnings ?? []) toast(warning, 'bad');
       return `Produced to partition ${at.partition} at offset ${at.offset}.`;
     },
   });
