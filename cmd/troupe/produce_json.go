@@ -98,7 +98,7 @@ func (j *jsonInput) record(ctx context.Context, line []byte) (*client.Message, e
 
 // readTimestamp returns the zero time if there is none.
 func readTimestamp(m *jsonMembers) (t time.Time) {
-	const want = "a time as 2006-01-02T15:04:05.000Z, in whole milliseconds, and in the years 1678 to 2261"
+	const want = "a time as 2006-01-02T15:04:05.000Z, in whole milliseconds, and in the years 1678 to 2261; remove it for a new time"
 	// franz-go converts times to nanoseconds, which overflow in other years.
 	if m.read("timestamp", &t, want) && (t.Year() < 1678 || t.Year() > 2261 || t.Nanosecond()%int(time.Millisecond) != 0) {
 		m.invalid("timestamp", want)

@@ -114,11 +114,22 @@ func (l kafkaLog) Log(level kgo.LogLevel, text string, pairs ...any) {
 
 // messageFromRecord converts a franz-go record into a Message.
 func messageFromRecord(r *kgo.Record) Message {
-	m := Message{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Time: r.Timestamp, Key: r.Key, Value: r.Value}
+	m := Message{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Time: withoutOverflow(r.Timestamp), Key: r.Key, Value: r.Value}
 	for _, h := range r.Headers {
 		m.Headers = append(m.Headers, Header(h))
 	}
 	return m
+}
+
+// withoutOverflow returns the time of a record. franz-go multiplies its milliseconds by a million, which overflows after the year 2262.
+// That factor is 2^6 * 15625, and an odd one can be inverted, so the lowest 58 bits of the milliseconds can be restored.
+func withoutOverflow(t time.Time) time.Time {
+	const inverse = 0x790fb65668c26139 // of 15625, modulo 2^64
+	nanos := t.UnixNano()
+	if nanos%int64(time.Millisecond) == 0 {
+		return t
+	}
+	return time.UnixMilli(int64(uint64(nanos)*inverse) >> 6)
 }
 
 // deletedTopics returns the topics that can no longer be read because they were deleted. There may be new topics with
