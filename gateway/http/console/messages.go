@@ -83,6 +83,7 @@ func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
 		return nil, err
 	}
 	if !given.Has("partition") && len(o.Partitions) < len(t.Partitions) {
+		q.skippedPartitions = len(t.Partitions) - len(o.Partitions)
 		input.Warn(q.call.Header(), "searched only partition %d, which Kafka's Java producer chooses for the key: add partition=all for "+
 			"other producers", o.Partitions[0])
 	}

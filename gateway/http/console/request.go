@@ -57,7 +57,9 @@ type request struct {
 	connected *kgo.Client
 	// reservedGroups is for how many groups reserveForGroups has reserved.
 	reservedGroups int
-	decoding       decoding
+	// skippedPartitions is how many partitions a search leaves out because of its key.
+	skippedPartitions int
+	decoding          decoding
 }
 
 func (c *Console) handle(r route) http.HandlerFunc {

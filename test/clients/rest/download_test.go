@@ -40,6 +40,11 @@ func produceInConsole(h caller, k client.Client, topic string, bodies ...string)
 func finding(condition string) string { return "&find=" + url.QueryEscape(condition) }
 
 func checkDownloadSummary(h caller, k client.Client) {
+	create(h.T, k, "keyed", 3)
+	byKey := "/console/api/topics/keyed/download?summary=true" + finding("key:ann")
+	h.want(http.StatusOK, `{"complete":false,"records":0,"unsearched_partitions":2}`, "GET", byKey, "")
+	h.want(http.StatusOK, `{"complete":true,"records":0}`, "GET", byKey+"&partition=all", "")
+
 	path := produceInConsole(h, k, "summed", `{"value":{"text":"{\"n\":1}"}}`, `{"value":{"text":"{\"n\":\"x\"}"}}`,
 		`{"value":{"text":"`+strings.Repeat("x", 40_000)+`"}}`)
 	for query, want := range map[string]string{

@@ -72,6 +72,8 @@ function report(name, s) {
   return notice(s.complete ? 'good' : 'warn', `Saved ${plural(s.records, 'record')} as ${name}.`, [
     s.error && `The download has ended early: ${s.error}`,
     s.unsearched && `It has not reached ${plural(s.unsearched, 'offset')}${s.error ? '' : `, as it ends after ${count(s.records)}. Raise “At most”`}.`,
+    s.unsearched_partitions && `It has skipped ${plural(s.unsearched_partitions, 'partition')} that Kafka's Java producer does not choose for this key. `
+      + 'Other producers may: choose “Search all partitions”, and download again.',
     ...reasons(s),
     s.as_stored && `The file has the stored bytes of ${plural(s.as_stored, 'record')} that could not be decoded (${s.undecoded}).`,
     s.shortened && `Cells that are too long for Excel are cut in ${plural(s.shortened, 'record')}.`,
