@@ -118,12 +118,13 @@ func (d *decoding) reasonFor(undecoded int64) string {
 }
 
 // reader returns the decoder for a search.
-func (d *decoder) reader() search.Reader {
-	return search.Reader{Format: d.format, Decode: func(ctx context.Context, p schemaid.Part, stored bool) (search.Decoded, error) {
+func (d *decoder) reader(alsoStored bool) search.Reader {
+	decode := func(ctx context.Context, p schemaid.Part, stored bool) (search.Decoded, error) {
 		decoded, err := d.decode(ctx, p, !stored)
 		d.remember(ctx, err)
 		return search.Decoded{JSON: decoded.JSON, Avro: decoded.Type == schema.Avro}, err
-	}}
+	}
+	return search.Reader{Format: d.format, AlsoStored: alsoStored, Decode: decode}
 }
 
 // hasEncodedKeys reports whether the keys may have a schema or a format, so that their bytes are not what people search for.

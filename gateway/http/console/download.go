@@ -31,7 +31,7 @@ const (
 // With summary=true it is also the last line, as browsers can't read trailers. Without that line, an answer that can't be completed
 // ends as a broken one, so that nobody takes the file for complete.
 func download(q *request) (any, error) {
-	o, err := q.newSearch(defaultDownload, maxDownload)
+	o, err := q.newSearch(defaultDownload, maxDownload, q.URL.Query().Get("readable") != "true")
 	if err != nil {
 		return nil, err
 	}

@@ -51,8 +51,8 @@ const (
 //	at, since   positions from an earlier answer: where to go on, and what is older than wanted
 //	limit       how many messages to find, otherwise as many as given here
 //
-// key_format and value_format are names of search.ParseFormat.
-func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
+// key_format and value_format are names of search.ParseFormat. alsoStored is that of search.Reader.
+func (q *request) newSearch(otherwise, most int, alsoStored bool) (*search.Options, error) {
 	name := q.PathValue("topic")
 	if err := q.call.RequireRead(name); err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (q *request) newSearch(otherwise, most int) (*search.Options, error) {
 	if err := q.chooseFormats(given); err != nil {
 		return nil, err
 	}
-	if o.Filter, err = search.Parse(given["find"], q.decoding.keys.reader(), q.decoding.values.reader()); err != nil {
+	if o.Filter, err = search.Parse(given["find"], q.decoding.keys.reader(alsoStored), q.decoding.values.reader(alsoStored)); err != nil {
 		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
 	}
 	if _, byKey := keyOf(given); byKey && !given.Has("partition") && q.hasEncodedKeys() {
@@ -183,7 +183,7 @@ func number(given url.Values, name string, otherwise, limit int) (int, error) {
 // listMessages streams what a search finds, as lines of JSON that have one member each: message, progress, and at last end, or
 // error if the search fails.
 func listMessages(q *request) (any, error) {
-	o, err := q.newSearch(defaultMessages, maxMessages)
+	o, err := q.newSearch(defaultMessages, maxMessages, false)
 	if err != nil {
 		return nil, err
 	}

@@ -121,6 +121,7 @@ func checkDownloadSchemas(h caller, k client.Client) {
 		{"name":"day","type":{"type":"int","logicalType":"date"}}]}`)
 	path := produceInConsole(h, k, "sales", fmt.Sprintf(`{"value":{"schema":%d,"text":"{\"amount\":138.78,\"day\":\"2026-01-01\"}"}}`, id))
 	h.want(http.StatusOK, `"value":{"amount":"\u00366","day":20454}}`, "GET", path+finding("field:day > 2025-12-31")[1:], "")
+	h.want(http.StatusOK, `"day":20454}}`, "GET", path+finding(`text:"day":20454`)[1:], "")
 	h.want(http.StatusOK, `"value":{"amount":138.78,"day":"2026-01-01"}}`, "GET",
 		path+"readable=true"+finding("field:amount > 100")+finding("field:day = 20454"), "")
 

@@ -98,7 +98,9 @@ func (c *comparison) parseValue() (inQuotes bool) {
 	} else {
 		c.number, c.numeric = parseDecimal(c.with)
 	}
-	c.moment, c.isUUID = parseMoment(c.with), uuid.MatchString(c.with)
+	if !inQuotes || c.op.orders() {
+		c.moment, c.isUUID = parseMoment(c.with), uuid.MatchString(c.with)
+	}
 	return inQuotes
 }
 

@@ -88,10 +88,23 @@ func (f *field) judge(ctx context.Context, filter *Filter, r *record.Record) (ve
 	if err := w.search(ctx, r, value.JSON); err != nil {
 		return rejected, err
 	}
-	if value.Avro && w.metTime && !w.seen.fits || isDecoded && f.mayBePart && !w.seen.any {
+	v, alsoStored := w.seen.decide(f.op), filter.values.AlsoStored
+	switch {
+	case value.Avro && w.metTime && !w.seen.fits || isDecoded && f.mayBePart && !w.seen.any:
 		return f.judgeStored(ctx, filter, r, &w)
+	case !alsoStored || v == selected:
+		return v, nil
+	case f.op == unequal && w.seen.any: // a date is not unequal to itself because it is stored as a number
+		return verdictOf(!w.seen.fits), nil
+	case !isDecoded:
+		return v, nil
 	}
-	return w.seen.decide(f.op), nil
+	w.onlyNumbers = value.Avro && w.seen.any && (f.numeric || f.op != equal)
+	stored, err := f.judgeStored(ctx, filter, r, &w)
+	if stored == selected {
+		return selected, err
+	}
+	return v, err
 }
 
 // judgeStored looks for the field in the stored form of decimals, dates and times. If it is not there, the first walk decides.
@@ -100,7 +113,7 @@ func (f *field) judgeStored(ctx context.Context, filter *Filter, r *record.Recor
 	if err != nil {
 		return undecoded, ctx.Err()
 	}
-	w := walker{field: f, unions: d.Avro, onlyNumbers: first.metTime}
+	w := walker{field: f, unions: d.Avro, onlyNumbers: first.metTime || first.onlyNumbers}
 	err = w.search(ctx, r, d.JSON)
 	if !w.seen.any {
 		w.seen = first.seen

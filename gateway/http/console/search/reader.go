@@ -18,6 +18,8 @@ type Decoded struct {
 // Reader reads the keys or the values of a topic. The zero value leaves them as they are.
 type Reader struct {
 	Format Format
+	// AlsoStored applies conditions to the stored form of decimals, dates and times too, for a file that has this form.
+	AlsoStored bool
 	// Decode applies the schema or the format. With stored, decimals, dates and times are as they are stored. The error is
 	// schemaid.ErrNoSchema if there is nothing to apply.
 	Decode func(ctx context.Context, p schemaid.Part, stored bool) (Decoded, error)
@@ -45,7 +47,7 @@ func (r *Reader) match(ctx context.Context, p schemaid.Part, m matcher) verdict 
 	if err == nil && m.matches(d, false) {
 		return selected
 	}
-	if err == nil && d.Avro && m.mayBeStoredTime() && mayHaveMoment(d.JSON) {
+	if err == nil && (r.AlsoStored || d.Avro && m.mayBeStoredTime() && mayHaveMoment(d.JSON)) {
 		d, err = r.Decode(ctx, p, true)
 		if err == nil && m.matches(d, true) {
 			return selected

@@ -69,6 +69,35 @@ func TestTimesOfAvroAreAlsoFoundByTheirStoredNumbers(t *testing.T) {
 	})
 }
 
+func TestQuotedValuesAreEqualOnlyAsTexts(t *testing.T) {
+	checkVerdicts(t, Reader{}, record.Record{Value: []byte(`{"at":"2026-01-31T00:00:00Z","n":20260130}`)}, map[string]verdict{
+		`field:at = "2026-01-31"`: rejected, `field:at != "2026-01-31"`: selected, `field:n != "2026-01-31"`: selected})
+}
+
+func TestConditionsOfAFileInTheStoredFormAlsoApplyToThat(t *testing.T) {
+	decode := func(_ context.Context, p schemaid.Part, stored bool) (Decoded, error) {
+		forms := map[byte][2]string{
+			'a': {`{"day":{"int":"2024-11-24"},"amount":138.78,"rate":1.5,"n":7}`,
+				`{"day":{"int":20051},"amount":"66","rate":{"scale":1,"value":"x"},"n":7}`},
+			'p': {`{"day":"2026-01-31"}`, `{"day":{"year":2026,"month":1,"day":31}}`},
+		}[p.Data[1]]
+		if stored {
+			forms[0] = forms[1]
+		}
+		return Decoded{JSON: []byte(forms[0]), Avro: p.Data[1] == 'a'}, nil
+	}
+	reader := Reader{AlsoStored: true, Decode: decode}
+	checkVerdicts(t, reader, record.Record{Value: []byte("\x00a")}, map[string]verdict{
+		`text:"scale":1`: selected, `text:"int":20051`: selected, "field:day ~ 200": selected, `field:amount = "66"`: selected,
+		"field:n != 2026-01-31": selected, "field:amount > 100": selected, "field:amount < 100": rejected, "field:amount = 66": rejected,
+		"field:amount != 138.78": rejected, "field:day != 2024-11-24": rejected, "field:day != 20051": rejected,
+	})
+	checkVerdicts(t, reader, record.Record{Key: []byte("\x00p"), Value: []byte("\x00p")}, map[string]verdict{
+		`text:"year":2026`: selected, "field:day.* = 2026": selected, "field:day.* = 2025": rejected,
+		`key:{"day":{"year":2026,"month":1,"day":31}}`: selected,
+	})
+}
+
 func TestConditionsThatCannotBeAppliedSayWhy(t *testing.T) {
 	deep := strings.Repeat("[", maxNested+1) + `{"n":1}` + strings.Repeat("]", maxNested+1)
 	checkVerdicts(t, Reader{}, record.Record{Value: []byte(`{"n":1767225600000,"s":"NjY=","no":null,"o":{},"deep":` + deep + "}"),
@@ -86,7 +115,7 @@ func TestConditionsThatCannotBeAppliedSayWhy(t *testing.T) {
 }
 
 func TestFormatsAreSearchedAsTheyAreShown(t *testing.T) {
-	long := Reader{"long", func(_ context.Context, p schemaid.Part, _ bool) (Decoded, error) {
+	long := Reader{Format: "long", Decode: func(_ context.Context, p schemaid.Part, _ bool) (Decoded, error) {
 		return Decoded{JSON: Format("long").Fixed(p.Data)}, nil
 	}}
 	r := record.Record{Key: []byte("\x00\x00\x00\x00\x00\x00\x001"), Value: []byte("\x7f\xff\xff\xff\xff\xff\xff\xfe")}
