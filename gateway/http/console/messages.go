@@ -37,7 +37,7 @@ const (
 	maxMessages = 1000
 	// searchTime is how long one request searches.
 	searchTime = time.Minute
-	// previewBytes is how much a list has of each key, value and header.
+	// previewBytes is how much a list has of each header, and of each key and value without a schema.
 	previewBytes = 4 << 10
 	// writeTimeout is how long a browser may read nothing before its answer ends.
 	writeTimeout = 30 * time.Second
@@ -228,7 +228,7 @@ type lines struct {
 // Found implements search.Sink.
 func (l *lines) Found(h *search.Hit) error {
 	defer guard.Mark(l.q.Context())()
-	m, err := l.q.newMessage(h, previewBytes)
+	m, err := l.q.newMessage(h, search.MaxWithSchema)
 	if err != nil {
 		return err
 	}

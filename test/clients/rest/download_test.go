@@ -130,6 +130,10 @@ func checkDownloadSchemas(h caller, k client.Client) {
 	h.want(http.StatusOK, "is read as bytes", "POST", "/console/api/topics/sales/messages",
 		fmt.Sprintf(`{"value":{"schema":%d,"text":"\"12.30\""}}`, id))
 
+	id = registerSchema(h, "wide-value", "AVRO", `{"type":"array","items":"string"}`)
+	produceInConsole(h, k, "wide", fmt.Sprintf(`{"value":{"schema":%d,"text":"[\"%s\",\"last\"]"}}`, id, strings.Repeat("x", 10_000)))
+	h.want(http.StatusOK, `x\",\"last\"]`, "GET", "/console/api/topics/wide/messages", "")
+
 	id = registerSchema(h, "orders-value", "PROTOBUF", `syntax = "proto3"; package shop; message Placed {} message Cancelled {}`)
 	path = produceInConsole(h, k, "orders", fmt.Sprintf(`{"value":{"schema":%d,"message":"Cancelled","text":"{}"}}`, id))
 	h.want(http.StatusOK, `"value":{},"value_message":"shop.Cancelled"}`, "GET", path, "")

@@ -31,7 +31,7 @@ type Options struct {
 	Filter *Filter
 	// Limit is how many records to find at most.
 	Limit int
-	// Keep is how many bytes of each key, value and header are kept, 0 for all.
+	// Keep is how many bytes of each key, value and header are kept, 0 for all. MaxWithSchema is an exception.
 	Keep int
 	// Time limits how long the search takes.
 	Time  time.Duration

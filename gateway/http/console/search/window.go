@@ -35,6 +35,8 @@ const (
 	// hitBytes and headerBytes are the memory for a Hit and for each of its headers, without their contents.
 	hitBytes    = 200
 	headerBytes = 50
+	// MaxWithSchema is the size up to which a key or value with a schema is kept whole, since its beginning can't be decoded.
+	MaxWithSchema = 64 << 10
 	// maxShownHeaders is the limit of the headers of a record that is cut.
 	maxShownHeaders = 1000
 	// maxShownHeaderBytes is the size of such headers after which no further one is kept.
@@ -116,7 +118,7 @@ func (w *window) add(ctx context.Context, r *record.Record) bool {
 
 // Held returns the memory that a record takes with at most keep bytes of each part, or all for 0.
 func Held(r *record.Record, keep int) int {
-	size := hitBytes + cut(len(r.Key), keep) + cut(len(r.Value), keep)
+	size := hitBytes + len(kept(schemaid.Key(r), keep)) + len(kept(schemaid.Value(r), keep))
 	for _, h := range shownHeaders(r, keep) {
 		size += headerBytes + cut(len(h.Key), keep) + cut(len(h.Value), keep)
 	}
@@ -170,13 +172,21 @@ func NewHit(partition int32, r *record.Record, keep int) Hit {
 		h.Size += len(f.Key) + len(f.Value)
 	}
 	if keep > 0 {
-		h.Key, h.Value, h.Headers = r.Key[:cut(len(r.Key), keep)], r.Value[:cut(len(r.Value), keep)], slices.Clone(shownHeaders(r, keep))
+		h.Key, h.Value, h.Headers = kept(schemaid.Key(r), keep), kept(schemaid.Value(r), keep), slices.Clone(shownHeaders(r, keep))
 		for i, f := range h.Headers {
 			h.Headers[i] = record.Header{Key: f.Key[:cut(len(f.Key), keep)], Value: f.Value[:cut(len(f.Value), keep)]}
 		}
 		h.MoreHeaders = len(r.Headers) - len(h.Headers)
 	}
 	return h
+}
+
+// kept returns what is kept of a key or value.
+func kept(p schemaid.Part, keep int) []byte {
+	if _, _, named := p.Schema(); named && len(p.Data) <= MaxWithSchema {
+		return p.Data
+	}
+	return p.Data[:cut(len(p.Data), keep)]
 }
 
 func cut(size, keep int) int {
