@@ -114,7 +114,13 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	d := newDelivery(c.Context(), cl.Publisher(opts...), topic)
 	defer d.cancel()
 	var notCreated error
-	err = p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
+	reading, stop := untilInterrupt(c.Context())
+	defer stop()
+	in := &interruptible{ctx: reading, in: c.InOrStdin()}
+	err = p.lines.each(in, files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
+		if err := reading.Err(); err != nil {
+			return err
+		}
 		m.Topic = topic
 		p.due.apply(m, p.warnings)
 		if !p.json.keepPartition {
@@ -130,6 +136,9 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	})
 	if notCreated != nil {
 		return notCreated
+	}
+	if err != nil && reading.Err() != nil {
+		err = errInterrupted
 	}
 	if !exists && err == nil { // there was no record to create it with
 		return kafkaclient.NoTopic(topic)
