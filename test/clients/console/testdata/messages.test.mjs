@@ -166,6 +166,9 @@ test('a message is published as it was filled in', async (t) => {
   await page.getByRole('button', { name: 'Produce again…' }).click();
   assert.equal(await dialog.getByRole('textbox', { name: 'Value', exact: true }).inputValue(), '{"a":1}');
   await dialog.getByLabel('Tombstone').check();
+  await dialog.getByRole('textbox', { name: 'Value', exact: true }).fill('typed');
+  assert.equal(await dialog.getByLabel('Tombstone').isChecked(), false, 'a tombstone after a value was typed');
+  await dialog.getByLabel('Tombstone').check();
   await dialog.getByRole('button', { name: 'Produce' }).click();
   await messages(page).getByText('tombstone').waitFor();
 });

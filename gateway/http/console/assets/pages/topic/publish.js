@@ -40,7 +40,8 @@ export async function publish(topic, path, partitions, like) {
         <small>Records with the same key are in the same partition, in order.</small></label>
       ${key.options()}
       <label class="field wide"><span>Value</span>
-        <textarea name="value" spellcheck="false" ?readonly=${value.fixed} .value=${value.text}></textarea></label>
+        <textarea name="value" spellcheck="false" ?readonly=${value.fixed} .value=${value.text}
+          @input=${(e) => { e.target.form.elements.tombstone.checked = false; }}></textarea></label>
       ${value.options()}
       <label class="check wide"><input type="checkbox" name="tombstone" ?checked=${like && !like.value}>
         Tombstone: no value, which deletes the key in a compacted topic</label>
