@@ -78,6 +78,12 @@ func looksLikeRecord(line []byte) bool {
 	return m.err == nil && m.has("partition") && m.has("offset") && m.values["value"] != nil
 }
 
+// looksLikeDownload reports whether a line is probably one of the console's download.
+func looksLikeDownload(line []byte) bool {
+	m := parseMembers(line, append([]string{"time", "header_list"}, recordMembers...))
+	return m.err == nil && m.has("partition") && m.has("offset") && m.has("time")
+}
+
 // record converts a line into a record. It ignores the topic and the offset.
 func (j *jsonInput) record(ctx context.Context, line []byte) (*client.Message, error) {
 	m := parseMembers(line, recordMembers)
@@ -148,7 +154,11 @@ func (j *jsonInput) readPart(ctx context.Context, m *jsonMembers, name string, r
 	header, _ := r.Header(headerName)
 	data, err := j.encoder.encode(ctx, s, header, m.values[name])
 	if err != nil {
-		m.fail(fmt.Errorf("can't encode the %s: %w", name, j.access.explain(err)))
+		err = fmt.Errorf("can't encode the %s: %w", name, j.access.explain(err))
+		if m.has("offset") { // consume has printed it, and decodes more than can be encoded
+			err = fmt.Errorf("%w; to copy records unchanged, run consume without --decode", err)
+		}
+		m.fail(err)
 		return nil
 	}
 	if stored != nil && j.isSame(ctx, schemaid.Part{Data: stored, Header: header}, s.framing, data) {

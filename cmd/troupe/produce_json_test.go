@@ -113,6 +113,8 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 	test.want(`{"amount":138.78,"day":"1970-01-02"}`, "produce readable --schema 1", "produced 1 record")
 	test.want("", "consume readable --until-end", payment)
 	test.want("\n"+text, "produce envelopes --json", "line 2 looks like the output of `troupe consume --json`")
+	test.want(`{"partition":0,"offset":0,"time":"1970-01-01T00:00:00Z","value":"a"}`, "produce envelopes", "looks like a download")
+	test.want(`{"offset":0,"value":5,"value_schema_id":3}`, "produce edited --input-format json", "run consume without --decode")
 
 	for flags, line := range map[string]string{"--schema 5": `"12.30"`, "--input-format json": `{"value":"12.30","value_schema_id":5}`} {
 		got := runShell(t, test.env, line+"\n"+line, strings.Fields("produce readable "+flags)...)

@@ -122,6 +122,10 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send sendFunc) er
 			fmt.Fprintf(l.warnings, "warning: %s, line %d looks like the output of `troupe consume --json`, and is read as plain text; to "+
 				"restore its key, value and headers, add --input-format json\n", printable(name, ""), n)
 		}
+		if first && l.parseJSON == nil && looksLikeDownload(line) {
+			fmt.Fprintf(l.warnings, "warning: %s, line %d looks like a download of the console, and is read as plain text; to copy "+
+				"records, use `troupe consume --json` and --input-format json\n", printable(name, ""), n)
+		}
 		first = first && len(bytes.TrimSpace(line)) == 0
 		r, err := l.record(line)
 		if err = errors.Join(text.Check(line), err); err != nil {
