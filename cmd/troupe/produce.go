@@ -137,7 +137,7 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if notCreated != nil {
 		return notCreated
 	}
-	if err != nil && reading.Err() != nil {
+	if reading.Err() != nil {
 		err = errInterrupted
 	}
 	if !exists && err == nil { // there was no record to create it with
