@@ -17,7 +17,7 @@ const signedURL = "gs://bucket/x?signature=hidden"
 var suggestsPath = regexp.MustCompile(`(?i)(file|\bdir|director(y|ie)|path|folder|location|archive)s?\b|^(out|output|input)\b|^\S*-config `)
 
 // notPaths are the flags that only seem to take one. --object-store takes URLs, too.
-var notPaths = []string{"message", "key-message", "commit-log-size", "object-store"}
+var notPaths = []string{"message", "key-message", "commit-log-size", "input-format", "object-store"}
 
 func expectRejectedURL(t *testing.T, what string, err error) {
 	t.Helper()
