@@ -111,13 +111,18 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if !exists && p.json.keepPartition { // the default number of partitions may be too low
 		return kafkaclient.NoTopic(topic)
 	}
-	d := newDelivery(c.Context(), cl.Publisher(opts...), topic)
+	return p.produceAll(c, cl.Publisher(opts...), topic, exists, files)
+}
+
+// produceAll appends the input record by record, and reports what is stored.
+func (p *producing) produceAll(c *cobra.Command, publisher client.Publisher, topic string, exists bool, files []string) error {
+	d := newDelivery(c.Context(), publisher, topic)
 	defer d.cancel()
 	var notCreated error
 	reading, stop := untilInterrupt(c.Context())
 	defer stop()
 	in := &interruptible{ctx: reading, in: c.InOrStdin()}
-	err = p.lines.each(in, files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
+	err := p.lines.each(in, files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
 		if err := reading.Err(); err != nil {
 			return err
 		}

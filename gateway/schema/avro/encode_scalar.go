@@ -174,8 +174,8 @@ func (e *encoding) bytes(n *node, v schema.Tree) error {
 		e.doubt = fmt.Errorf("the decimal %s would be read as bytes: write a number without quotes, or bytes as \\u00XX", v.Shown())
 	}
 	if l.meaning == connectDecimal && e.minor == nil && isPlainText(v.Text()[1:len(v.Text())-1]) {
-		e.minor = fmt.Errorf("the decimal %s is read as bytes, not as digits: the command line and the console take a number without quotes",
-			v.Shown())
+		e.minor = fmt.Errorf("the decimal %s is read as bytes, not as digits: the command line and the console take a number "+
+			"without quotes", v.Shown())
 	}
 	if l.meaning == duration && e.readable && e.doubt == nil && parseDuration(string(v.Text()[1:len(v.Text())-1])) != nil {
 		e.doubt = fmt.Errorf(`the duration %s has 12 characters, and would be read as bytes: write all its parts, as in "P0Y1M2DT3H4M5S"`,

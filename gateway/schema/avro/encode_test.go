@@ -57,7 +57,8 @@ func TestInputThatTheLibraryAcceptsKeepsItsBytes(t *testing.T) {
 					t.Fatalf("seed %d: %s as %s:\ngot  %v, %v\nwant %v", seed, text, g.Text, got, err, want)
 				}
 				stored, _ := c.Decode(data, 1<<20, new(schema.Meter))
-				if !bytes.Equal(data, wantData) && !hasSeveralKeys(c.(*codec), c.(*codec).root, schema.NewTree(stored, schema.ShapeOf(stored))) {
+				tree := schema.NewTree(stored, schema.ShapeOf(stored))
+				if !bytes.Equal(data, wantData) && !hasSeveralKeys(c.(*codec), c.(*codec).root, tree) {
 					t.Fatalf("seed %d: %s as %s:\ngot  %x\nwant %x", seed, text, g.Text, data, wantData)
 				}
 			}
