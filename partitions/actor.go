@@ -196,6 +196,7 @@ func (r *replicaActor) retain(c *actors.Context) {
 	r.checkTimestamps(c.Now())
 	r.reportLocalStart()
 	r.discardFetched(c)
+	r.setHoldup(CopyLacksRoom, r.core.LacksRoomForFiles())
 	r.closeReadFiles()
 	if r.spec.TopicConfig.Compact && isNearlyFull(r.log.Files()) { // a log with few new records is compacted then, too
 		r.reportLogChange()

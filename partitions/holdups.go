@@ -6,7 +6,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// Holdup is why a replica keeps records that compaction or retention should have removed.
+// Holdup is why a replica keeps records that compaction or retention should have removed, or does not catch up.
 type Holdup uint8
 
 const (
@@ -17,6 +17,8 @@ const (
 	// FutureTimestamp: the oldest segment or object has a timestamp in the future, so retention.ms deletes neither it nor later ones. Only
 	// the leader has this cause.
 	FutureTimestamp
+	// CopyLacksRoom: the replica is behind, and the disk has no room for the leader's files beside its own.
+	CopyLacksRoom
 )
 
 // HeldUp is a partition with a Holdup.

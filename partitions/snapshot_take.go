@@ -122,10 +122,15 @@ func (r *replicaActor) finishFetch(c *actors.Context, m *fetched) {
 		r.host.files.Send(m.order.from, r.spec.ID, transfer.FetchAbandoned{Snapshot: m.order.data.manifest.Last, Member: r.spec.Self})
 		var short *wal.NoSpaceError
 		if errors.As(m.err, &short) {
+			if r.core.Damage() == nil {
+				r.core.FilesDidNotFit()
+				r.setHoldup(CopyLacksRoom, true)
+			}
 			r.runRepair(c, r.repair.NoSpace(r.condition(c), short.Missing))
 		}
 		return
 	}
+	r.setHoldup(CopyLacksRoom, false)
 	if r.needsSnapshot(m.order.message, m.order.data) {
 		r.install(c, m.order)
 	}

@@ -39,6 +39,7 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		CompactionLacksRoom: n.heldUp(partitions.CompactionLacksRoom, sees),
 		CompactionHeldBack:  n.heldUp(partitions.CompactionHeldBack, sees),
 		FutureTimestamp:     n.heldUp(partitions.FutureTimestamp, sees),
+		CopyLacksRoom:       n.heldUp(partitions.CopyLacksRoom, sees),
 	}
 	for _, other := range n.Image().Nodes() {
 		if other.Draining && !other.Leaving {

@@ -130,6 +130,8 @@ type Core struct {
 	shortage    shortage
 	witness     witness
 	tier        *tiering // nil unless the topic is or was tiered
+	// filesDidNotFitBefore is the entry that followed the log when FilesDidNotFit was last called, or 0.
+	filesDidNotFitBefore uint64
 }
 
 // termState is what the replica knows of raft's term and its leader.

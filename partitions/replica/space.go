@@ -61,7 +61,7 @@ func (c *Core) checkSpace(m *raftpb.Message, now time.Time) error {
 		if s.reminds {
 			s.remindedAt = now
 		}
-		if start := int64(m.GetRejectHint()); start > c.logStart && (s.bytes > 0 || c.Room(1) != nil) {
+		if start := int64(m.GetRejectHint()); start > c.logStart && (s.bytes > 0 || c.LacksRoomForFiles() || c.Room(1) != nil) {
 			c.followLogStart(start)
 		}
 	case raftpb.MsgPreVote:
@@ -95,6 +95,13 @@ func (c *Core) checkRoomForEntries(m *raftpb.Message, now time.Time) error {
 	}
 	return nil
 }
+
+// FilesDidNotFit reports that the disk has no room for the leader's files beside this replica's own. The replica then follows the log
+// start as on a full disk, since most of what it has may have expired.
+func (c *Core) FilesDidNotFit() { c.filesDidNotFitBefore = c.last + 1 }
+
+// LacksRoomForFiles reports whether the replica has got no entry since FilesDidNotFit.
+func (c *Core) LacksRoomForFiles() bool { return c.filesDidNotFitBefore > c.last }
 
 // followLogStart advances the log start towards one that the leader has applied, as far as entries are applied here.
 func (c *Core) followLogStart(start int64) {

@@ -138,6 +138,9 @@ func (all *findings) checkHoldups(n *node) {
 	warn(h.CompactionHeldBack, "a disk is nearly full, and compaction has to wait in ",
 		"lower min.compaction.lag.ms, end open transactions, or bring back the replicas that are behind; see "+
 			"docs/reference/topics.md#what-compaction-skips")
+	warn(h.CopyLacksRoom, "a replica can't catch up, as the disk has no room for the leader's files beside its own, in ",
+		"free some space or enlarge the disk, or move the replica to another node with `troupe cluster move`; the node's log has the "+
+			"missing bytes")
 	warn(h.FutureTimestamp, "a timestamp in the future holds up retention.ms in ",
 		"correct the producer, and set retention.bytes or delete the oldest records; see "+
 			"docs/build/topics.md#records-that-are-kept-too-long")

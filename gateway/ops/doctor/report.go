@@ -53,11 +53,12 @@ type Report struct {
 	Files map[string]string `json:"files,omitempty"`
 }
 
-// Holdups names the partitions of a node that keep records which should have been removed, by the cause (partitions.Holdup).
+// Holdups names the partitions of a node whose compaction, retention or catching up is held up, by the cause (partitions.Holdup).
 type Holdups struct {
 	CompactionLacksRoom []string `json:"compaction_lacks_room,omitempty"`
 	CompactionHeldBack  []string `json:"compaction_held_back,omitempty"`
 	FutureTimestamp     []string `json:"future_timestamp,omitempty"`
+	CopyLacksRoom       []string `json:"copy_lacks_room,omitempty"`
 }
 
 // Machine describes where a node runs. What is unknown is zero.
