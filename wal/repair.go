@@ -96,8 +96,10 @@ func (r *Repairer) Examine(name string) (Repair, error) {
 	if isBeingInstalled(r.dir, name) { // the journal may describe either of the two logs, and the new one was verified on arrival
 		return Repair{}, nil
 	}
-	if interruptedSwaps(r.dir)[name] != "" { // the repaired log was checked before the swap began
-		return Repair{}, nil
+	if waiting := interruptedSwaps(r.dir)[name]; waiting != "" { // the repaired log was checked before the swap began
+		reason := fmt.Sprintf("a repair was interrupted, and the log is in %s; don't delete that: the next start or repair moves it back",
+			waiting)
+		return Repair{Damage: []Damage{{File: filepath.Join(r.dir, partitionsDir, name), FirstIndex: 1, Reason: reason}}}, nil
 	}
 	s, err := r.salvage(name, "")
 	if err != nil {

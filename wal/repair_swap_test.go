@@ -56,6 +56,12 @@ func TestRepairWithoutExchangeSurvivesCrashAfterEachRename(t *testing.T) {
 			if crashes := test.renames >= 0; crashes && !errors.Is(err, errDead) || !crashes && err != nil {
 				t.Fatalf("got %v, want a crash: %v", err, crashes)
 			}
+			if test.renames == 1 {
+				found, err := r.Examine("a-0")
+				if err != nil || len(found.Damage) != 1 || !strings.Contains(found.Damage[0].Reason, done.Copy+tempSuffix) {
+					t.Errorf("got %+v, %v, want damage that names the waiting log", found, err)
+				}
+			}
 			mustSucceed(t, r.Close())
 			if test.repairsAgain {
 				repairLog(t, dir)
