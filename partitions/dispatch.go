@@ -80,6 +80,7 @@ func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 		r.checkIdle(c)
 	case retainIdle:
 		r.applyRetention(c.Now())
+		r.checkTimestamps(c.Now())
 	case saved:
 		r.core.Saved(m.index)
 	case commitsDue:

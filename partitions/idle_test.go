@@ -28,13 +28,18 @@ import (
 // startIdlingNode starts a node whose partitions become idle after a moment.
 func startIdlingNode(t testing.TB, dir string, after time.Duration) *node {
 	t.Helper()
+	return startIdlingNodeWithLog(t, dir, after, zerolog.Nop())
+}
+
+func startIdlingNodeWithLog(t testing.TB, dir string, after time.Duration, log zerolog.Logger) *node {
+	t.Helper()
 	store, err := wal.OpenStore(wal.Options{Dir: dir, Log: zerolog.Nop(), Fatal: func(err error) { t.Error(err) }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := &node{t: t, dir: dir, sys: actors.NewSystem(actors.Options{Node: 1, Log: zerolog.Nop()}), store: store,
 		watch: leaders.NewWatch(clock.System())}
-	n.host = NewHost(HostOptions{System: n.sys, Store: store, Node: 1, Log: zerolog.Nop(), LeadershipChanged: n.leadershipChanged,
+	n.host = NewHost(HostOptions{System: n.sys, Store: store, Node: 1, Log: log, LeadershipChanged: n.leadershipChanged,
 		IdleAfter: after, RetentionInterval: 5 * time.Millisecond})
 	return n
 }

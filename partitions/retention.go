@@ -80,7 +80,11 @@ func (h *hosted) needsRetention(canUpload bool, now time.Time) bool {
 	if t != nil && t.Remote.Exists() {
 		oldest = t.Remote.OldestTime
 	}
-	h.reportFutureTimestamp(oldest, now)
+	if !replica.HoldsUpRetention(oldest, h.spec.TopicConfig, now) {
+		h.setHoldup(FutureTimestamp, false)
+	} else if !h.hasHoldup(FutureTimestamp) {
+		return true // the warning needs the open log
+	}
 	if t != nil {
 		return replica.TieringDue(h.log, &t.Remote, h.spec, canUpload, now)
 	}
@@ -95,22 +99,28 @@ func (h *Host) afterUnlessClosing(d time.Duration, f func()) {
 	}
 }
 
-// checkTimestamps finds out whether a timestamp holds up the retention of a partition that is open.
+// checkTimestamps warns once if the timestamp from which retention.ms counts for the oldest records is in the future.
 func (r *replicaActor) checkTimestamps(now time.Time) {
-	oldest := int64(-1)
+	oldest, end := int64(-1), int64(-1)
 	if r.core.Leads() {
-		oldest = r.core.OldestTimestamp()
+		oldest, end = r.core.OldestTimestamp()
 	}
-	r.reportFutureTimestamp(oldest, r.host.trustedTime(now))
+	begins := r.setHoldup(FutureTimestamp, replica.HoldsUpRetention(oldest, r.spec.TopicConfig, r.host.trustedTime(now)))
+	if !begins {
+		return
+	}
+	line := r.host.o.Log.Warn().Str("topic", r.spec.Topic).Int32("partition", r.spec.ID.Partition).Int64("timestamp_ms", oldest)
+	if end >= 0 {
+		line.Int64("segment_end_offset", end)
+	}
+	line.Msg("a timestamp in the future holds up retention.ms for this and all later records; check the producer's timestamps " +
+		"(milliseconds since 1970), and set retention.bytes or delete the records up to the end of the segment")
 }
 
-// reportFutureTimestamp warns once if oldest, the timestamp from which retention.ms counts for the oldest records, is in the future.
-func (h *hosted) reportFutureTimestamp(oldest int64, now time.Time) {
-	if h.setHoldup(FutureTimestamp, replica.HoldsUpRetention(oldest, h.spec.TopicConfig, now)) {
-		h.host.o.Log.Warn().Str("topic", h.spec.Topic).Int32("partition", h.spec.ID.Partition).Int64("timestamp_ms", oldest).
-			Msg("a timestamp in the future holds up retention.ms for this and all later records; check the producer's timestamps " +
-				"(milliseconds since 1970), and set retention.bytes or delete the oldest records")
-	}
+// hasHoldup reports whether the partition is listed for a cause.
+func (h *hosted) hasHoldup(cause Holdup) bool {
+	listed, _ := h.host.holdups.Load(holdupKey{h.view.Load().id, cause})
+	return listed == h
 }
 
 // reportExpired logs and counts the records that retention has deleted.

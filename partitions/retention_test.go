@@ -3,8 +3,11 @@ package partitions
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
@@ -99,4 +102,34 @@ func TestFutureTimestampThatHoldsUpRetentionIsListedUntilItIsDeleted(t *testing.
 			eventually(t, "none is listed", func() bool { return len(n.host.Holdups(FutureTimestamp)) == 0 })
 		})
 	}
+}
+
+func TestWarningOfFutureTimestampHasEndOfSegmentThoughPartitionIsIdle(t *testing.T) {
+	lines := make(lineWriter, 1)
+	n := startIdlingNodeWithLog(t, t.TempDir(), shortly, zerolog.New(lines))
+	defer n.stop()
+	p := n.lead(0)
+	for range 3 {
+		mustAppend(t, p, record.Build([]record.Record{{Timestamp: time.Now().Add(1000 * time.Hour).UnixMilli()}}, time.Now()))
+	}
+	n.awaitIdle(p)
+	config := replicatest.TopicConfig()
+	config.Delete, config.RetentionTime = true, time.Hour
+	if err := p.Post(&msg.Configure{Config: config}); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "there is a warning", func() bool { return len(lines) > 0 })
+	if got, want := <-lines, `"segment_end_offset":3`; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s in it", got, want)
+	}
+}
+
+// lineWriter keeps the warnings of timestamps, as far as it has room.
+type lineWriter chan string
+
+func (w lineWriter) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), "timestamp_ms") && len(w) < cap(w) {
+		w <- string(p)
+	}
+	return len(p), nil
 }

@@ -292,17 +292,18 @@ func (c *Core) segmentExpired(segments []wal.Segment, now time.Time) bool {
 	return false
 }
 
-// OldestTimestamp returns the greatest timestamp of the object or segment that retention has to delete next, or -1.
-func (c *Core) OldestTimestamp() int64 {
+// OldestTimestamp returns the greatest timestamp of the object or segment that retention has to delete next, or -1. end is the offset
+// after that segment, or -1 for an object.
+func (c *Core) OldestTimestamp() (timestamp, end int64) {
 	if c.HasObjects() {
-		return c.tier.remote.OldestTime
+		return c.tier.remote.OldestTime, -1
 	}
 	for _, s := range c.Log.Segments() {
 		if s.NextOffset > c.logStart {
-			return s.MaxTimestamp
+			return s.MaxTimestamp, s.NextOffset
 		}
 	}
-	return -1
+	return -1, -1
 }
 
 // HoldsUpRetention reports whether that timestamp is so far in the future that it matters: by more than an hour, or than retention.ms if
