@@ -62,6 +62,7 @@ type replicaActor struct {
 	handling bool
 	idleness idleness
 	hasIDs   atomic.Bool  // compaction has found message ids in the log
+	resumeAt atomic.Int64 // where the next pass of compaction begins (compaction.Pass.ResumeAt)
 	surveys  atomic.Int32 // that are reading the log
 }
 

@@ -34,6 +34,8 @@ type cleaner struct {
 	CleanerOptions
 	// logs are those that may need compaction, and running those that are being compacted.
 	logs, running map[msg.TopicPartition]bool
+	// changed has the number of early rounds that are left for each of logs (cleaner_space.go).
+	changed map[msg.TopicPartition]int
 	// asked is how many partitions have yet to answer in this round, and due are the logs that should be compacted.
 	asked int
 	due   []*cleaningPlan
@@ -73,7 +75,7 @@ func (h *Host) ConfigureCleaner(o CleanerOptions) {
 	}
 	ref, err := h.o.System.Spawn(actors.Spec{Name: cleanerName, New: func() actors.Actor {
 		return &cleaner{host: h, limit: rate.NewLimiter(rate.Inf, cleaningBurst), logs: map[msg.TopicPartition]bool{},
-			running: map[msg.TopicPartition]bool{}}
+			running: map[msg.TopicPartition]bool{}, changed: map[msg.TopicPartition]int{}}
 	}})
 	if err == nil {
 		err = ref.Post(&o)
@@ -95,10 +97,12 @@ func (n *cleaner) Receive(c *actors.Context, m msg.Message) {
 			n.limit.SetLimit(rate.Limit(m.BytesPerSecond))
 		}
 	case logChanged:
-		n.logs[m.id] = true
+		n.logs[m.id], n.changed[m.id] = true, earlyRounds
 	case cleaningDue:
 		n.timed = false
-		n.ask(c)
+		n.ask(c, false)
+	case earlyRoundDue:
+		n.ask(c, true)
 	case *cleaningPlan:
 		n.answered(m)
 	case cleaningEnded:
@@ -112,7 +116,7 @@ func (n *cleaner) ended(c *actors.Context, m cleaningEnded) {
 	switch {
 	case m.err == nil:
 		n.logs[m.id] = true
-		n.ask(c) // there may be more to do, here or elsewhere
+		n.ask(c, false) // there may be more to do, here or elsewhere
 	case errors.Is(m.err, errNoRoom) || errors.Is(m.err, kerr.ThrottlingQuotaExceeded):
 		n.logs[m.id] = true
 		fallthrough
@@ -131,13 +135,13 @@ func (n *cleaner) Idle(c *actors.Context) {
 }
 
 // ask begins a round, unless one is in progress or enough logs are being compacted.
-func (n *cleaner) ask(c *actors.Context) {
+func (n *cleaner) ask(c *actors.Context, early bool) {
 	if n.asked > 0 || len(n.running) >= n.Threads {
 		return
 	}
 	ids := make([]msg.TopicPartition, 0, len(n.logs))
 	for id := range n.logs {
-		if !n.running[id] {
+		if !n.running[id] && (!early || n.changed[id] > 0 || n.passedOver[id] > 0) {
 			ids = append(ids, id)
 		}
 	}
@@ -146,7 +150,11 @@ func (n *cleaner) ask(c *actors.Context) {
 		p, here := n.host.partitions.Load(id)
 		if !here || p.(*hosted).Post(&planCleaning{id: id, cleaner: c.Self()}) != nil {
 			delete(n.logs, id)
+			delete(n.changed, id)
 			continue
+		}
+		if early && n.changed[id] > 0 {
+			n.changed[id]--
 		}
 		n.asked++
 	}
@@ -157,6 +165,9 @@ func (n *cleaner) answered(p *cleaningPlan) {
 	n.asked--
 	if !p.waits {
 		delete(n.logs, p.id)
+	}
+	if !p.waits || p.log != nil { // a pass that fails is repeated only after the pause
+		delete(n.changed, p.id)
 	}
 	if p.log != nil {
 		n.due = append(n.due, p)

@@ -28,8 +28,9 @@ type cleaningPlan struct {
 	reader  ReaderFiles
 	plan    compaction.Plan
 	options compaction.Options
-	// hasIDs is the partition's replicaActor.hasIDs.
-	hasIDs *atomic.Bool
+	// hasIDs and resumeAt are those of the partition's replicaActor.
+	hasIDs   *atomic.Bool
+	resumeAt *atomic.Int64
 }
 
 func (*cleaningPlan) Bytes() int { return 0 }
@@ -46,6 +47,7 @@ func (q *planCleaning) Refuse(error) { q.answer(&cleaningPlan{}) }
 
 // reportLogChange reports to the cleaner that the log may need compaction.
 func (r *replicaActor) reportLogChange() {
+	r.noteSealedSize()
 	if r.log.Files() != nil && r.spec.TopicConfig.Compact {
 		_ = r.host.o.System.Lookup(cleanerName).Post(logChanged{r.spec.ID}) // the cleaner stops with the node
 	}
@@ -55,6 +57,11 @@ func (r *replicaActor) reportLogChange() {
 // compact, as the last one never is, unless max.compaction.lag.ms ends that file. The caller holds mu.
 func (h *hosted) reportClosedLog() {
 	l, config := h.log, h.spec.TopicConfig
+	if config.Compact {
+		h.rollAtSize.CompareAndSwap(0, worthRolling) // until the log is opened, all of it may be in the last file
+	} else {
+		h.rollAtSize.Store(0)
+	}
 	if l != nil && config.Compact && (l.Size > l.FirstSize || l.End > l.Start && config.LimitsCompactionLag()) {
 		_ = h.host.o.System.Lookup(cleanerName).Post(logChanged{h.spec.ID}) // the cleaner stops with the node
 	}
@@ -64,15 +71,19 @@ func (h *hosted) reportClosedLog() {
 func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	log := r.log.Files()
 	config := r.spec.TopicConfig
+	r.noteSealedSize()
 	if log == nil || !config.Compact || r.core.Damage() != nil {
 		r.setHoldup(CompactionLacksRoom, false)
 		r.setHoldup(CompactionHeldBack, false)
 		q.answer(&cleaningPlan{})
 		return
 	}
-	full, minDirtyRatio := isNearlyFull(log), config.MinDirtyRatio
-	if full {
+	low, minDirtyRatio := log.LowOnSpace(), config.MinDirtyRatio
+	if low {
 		minDirtyRatio = 0 // whatever is freed may let producers continue
+	}
+	if low && r.log.Tail().Bytes >= worthRolling && log.OutOfSpace() {
+		r.core.Roll() // the last files of many partitions may be all that fills the disk
 	}
 	index, stable := r.core.CompactBefore(c.Now())
 	segments, now := r.log.Segments(), r.host.trustedTime(c.Now())
@@ -80,17 +91,19 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 		HighWatermark: r.published.HighWatermark, HasIDs: r.hasIDs.Load()}
 	plan := compaction.NewPlan(segments, bounds, compaction.Config{
 		MinDirtyRatio: minDirtyRatio, MinLag: config.MinCompactionLag, MaxLag: config.MaxCompactionLag,
-		DeleteRetention: config.DeleteRetention, SegmentBytes: config.SegmentBytes,
+		DeleteRetention: config.DeleteRetention, SegmentBytes: min(config.SegmentBytes, log.JoinLimit()),
 		IDCount: config.MessageIDCount, IDTime: config.MessageIDTime, IDHeader: []byte(msg.MessageIDHeader),
 	}, now)
-	p := &cleaningPlan{plan: plan, hasIDs: &r.hasIDs}
+	plan.Resume(r.resumeAt.Load())
+	p := &cleaningPlan{plan: plan, hasIDs: &r.hasIDs, resumeAt: &r.resumeAt}
 	heldBack := plan.To < segments[len(segments)-1].BaseOffset
 	p.waits = heldBack || plan.From < plan.To && config.LimitsCompactionLag()
-	if (plan.From < plan.To || log.HasReplaced()) && log.LowOnSpace() {
-		p.waits = true // for the disk to be full, or for the readers of replaced files
+	if low && log.HasReplaced() {
+		p.waits = true // for the readers of replaced files
 		r.freeReplaced(log, func() {})
 	}
-	r.setHoldup(CompactionHeldBack, full && heldBack && !plan.Due())
+	r.hasSpareFiles.Store(!low && (plan.From < plan.To || log.HasReplaced()))
+	r.setHoldup(CompactionHeldBack, low && heldBack && !plan.Due() && isNearlyFull(log))
 	r.cleaning.Store(plan.Due()) // the plan is for this open log; the cleaner or its pass resets it
 	if plan.Due() {
 		p.log, p.reader = log, r.log.Reader().Files()

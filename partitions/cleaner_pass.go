@@ -153,16 +153,11 @@ func (s *cleaningPass) index() (bytes int, end bool, err error) {
 
 // beginGroup has the partition begin the file that replaces the next group. After the last group, the pass is complete.
 func (s *cleaningPass) beginGroup(c *actors.Context) {
-	if len(s.groups) == 0 && s.skipped != nil {
-		s.finish(c, fmt.Errorf("%w: %w", errNoRoom, s.skipped))
-		return
-	}
 	if len(s.groups) == 0 {
-		end := s.pass.End()
-		s.change(c, nil, func(l LogFiles) (*wal.Replacement, error) { return nil, l.SetCompacted(end) },
-			func(c *actors.Context) { s.finish(c, nil) })
+		s.complete(c)
 		return
 	}
+	s.short = s.short || s.log.LowOnSpace()
 	if !s.log.HasRoomToReplace(s.groups[0].Bytes) {
 		s.short, s.groups = true, slices.Replace(s.groups, 0, 1, s.plan.Split(s.groups[0])...)
 	}
@@ -171,6 +166,20 @@ func (s *cleaningPass) beginGroup(c *actors.Context) {
 		l.StartCompacting(end)
 		return l.NewReplacement(g.First, g.Last)
 	}, s.step)
+}
+
+// complete ends the pass after its last group.
+func (s *cleaningPass) complete(c *actors.Context) {
+	s.resumeAt.Store(s.pass.ResumeAt())
+	switch end := s.pass.End(); {
+	case s.skipped != nil:
+		s.finish(c, fmt.Errorf("%w: %w", errNoRoom, s.skipped))
+	case s.pass.Partial():
+		s.finish(c, nil)
+	default:
+		s.change(c, nil, func(l LogFiles) (*wal.Replacement, error) { return nil, l.SetCompacted(end) },
+			func(c *actors.Context) { s.finish(c, nil) })
+	}
 }
 
 // rewrite copies what remains of the next frames of the group. end is true after the last one.

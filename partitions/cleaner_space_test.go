@@ -64,6 +64,11 @@ type crowdedNode struct {
 // startCrowdedNode writes a value for each key, and then shrinks the disk until free bytes are left. The cleaner is not running yet.
 func startCrowdedNode(t *testing.T, free int64, keys ...[]string) *crowdedNode {
 	t.Helper()
+	return startIdlingCrowdedNode(t, 0, free, keys...)
+}
+
+func startIdlingCrowdedNode(t *testing.T, idleAfter time.Duration, free int64, keys ...[]string) *crowdedNode {
+	t.Helper()
 	dir := scratch.Dir(t)
 	n := &crowdedNode{disk: &smallDisk{Disk: wal.RealDisk(), dir: dir}, config: *compacted()}
 	n.disk.size.Store(1 << 30)
@@ -75,7 +80,8 @@ func startCrowdedNode(t *testing.T, free int64, keys ...[]string) *crowdedNode {
 	}
 	n.node = &node{t: t, dir: dir, sys: actors.NewSystem(actors.Options{Node: 1, Log: zerolog.Nop()}), store: store,
 		watch: leaders.NewWatch(clock.System())}
-	n.host = NewHost(HostOptions{System: n.sys, Store: store, Node: 1, Log: zerolog.Nop(), LeadershipChanged: n.leadershipChanged})
+	n.host = NewHost(HostOptions{System: n.sys, Store: store, Node: 1, Log: zerolog.Nop(), LeadershipChanged: n.leadershipChanged,
+		IdleAfter: idleAfter})
 	t.Cleanup(n.stop)
 	n.p, n.config.SegmentBytes = n.lead(0), 1<<30
 	n.configure()
@@ -107,6 +113,16 @@ func (n *crowdedNode) hasRoom() bool {
 	n.ahead.Add(int64(time.Second))
 	return n.store.Room(1) == nil
 }
+
+// watchSpace does what the node does twice a second. It returns the number of logs that may have something to free.
+func (n *crowdedNode) watchSpace() (logs int) {
+	if n.store.LowOnSpace() {
+		n.host.CompactForSpace(func(string) bool { logs++; return true }, func(string) bool { logs++; return n.store.OutOfSpace() })
+	}
+	return logs
+}
+
+func (n *crowdedNode) segments() []wal.Segment { return n.p.View().(*view).files().Segments() }
 
 // cycling returns count keys, which repeat after some.
 func cycling(prefix string, different, count int) (keys []string) {
@@ -214,4 +230,52 @@ func TestReplacedFilesStayUntilRestorePointHasReadThem(t *testing.T) {
 	q.Log.Release()
 	eventually(t, "there is room", n.hasRoom)
 	runtime.KeepAlive(earlier)
+}
+
+// The disk has room for a byte, but not for a value.
+func TestFullDiskOpensIdleLogOnlyWhileItHasSomethingToFree(t *testing.T) {
+	n := startIdlingCrowdedNode(t, shortly, smallReserve+valueBytes/2, cycling("a", 1, 14))
+	n.awaitIdle(n.p)
+	n.startCleaner()
+	eventually(t, "the log is compacted", func() bool { n.watchSpace(); return n.p.View().State().Size < 2*valueBytes })
+	n.awaitIdle(n.p)
+	n.leave(smallReserve)
+	if got := n.watchSpace(); got > 0 {
+		t.Errorf("got %d logs to check, want none", got)
+	}
+}
+
+func TestDiskThatIsLowOnSpaceIsCompactedEarlyAndKeepsActiveSegment(t *testing.T) {
+	n := startCrowdedNode(t, 1<<29, cycling("a", 1, 15+14))
+	n.config.MinDirtyRatio = 1
+	n.startCleaner()
+	eventually(t, "the log was checked", n.p.(*hosted).hasSpareFiles.Load)
+	n.host.ConfigureCleaner(CleanerOptions{Threads: 1, MapBytes: 1 << 20, Pause: time.Hour})
+	n.leave(2*smallReserve + valueBytes*5)
+	eventually(t, "a pass is complete", func() bool { n.watchSpace(); return n.host.Stats().Cleanings > 0 })
+	if got := n.segments(); len(got) != 2 || got[1].Bytes < 14*valueBytes {
+		t.Errorf("got the segments %+v, want a compacted one, and the active one with 14 values", got)
+	}
+}
+
+func TestSegmentsAreJoinedOnlyUpToWhatFullDiskCanRewrite(t *testing.T) {
+	n := startCrowdedNode(t, 1<<29, cycling("a", 46, 46))
+	n.startCleaner()
+	eventually(t, "a pass is complete", func() bool { return n.host.Stats().Cleanings > 0 })
+	for _, s := range n.segments() {
+		if s.Bytes > smallReserve {
+			t.Errorf("got a segment of %d bytes, want at most the reserve of %d", s.Bytes, smallReserve)
+		}
+	}
+}
+
+// What remains of the first segment doesn't fit, and the smallest key map is full before the overwritten values begin.
+func TestCompactionContinuesBehindSkippedSegmentAndFullKeyMap(t *testing.T) {
+	n := startCrowdedNode(t, smallReserve*3/4, []string{"a0"}, cycling("a", 14, 14), cycling("b", 60, 60), cycling("c", 1, 46))
+	n.host.ConfigureCleaner(CleanerOptions{Threads: 1, MapBytes: 1, Pause: 10 * time.Millisecond})
+	n.configure()
+	eventually(t, "there is room", n.hasRoom)
+	if got := countKeys(t, n.p.View()); got != 75 || n.host.Stats().CleaningFailures == 0 {
+		t.Errorf("got %d keys and %+v, want 75 and a failed pass", got, n.host.Stats())
+	}
 }

@@ -34,6 +34,10 @@ type hosted struct {
 	waiters waiters
 	// cleaning is true while a pass of the cleaner needs the log to stay open.
 	cleaning atomic.Bool
+	// hasSpareFiles is true if the cleaner's last check has left uncompacted or replaced files, while the disk had ample room.
+	hasSpareFiles atomic.Bool
+	// rollAtSize is the size of the log from which on a full disk ends its last file, or 0 if the log is not compacted.
+	rollAtSize atomic.Int64
 	// fetchedBytes is the size of the files that are to replace the log, as far as they are here.
 	fetchedBytes atomic.Int64
 

@@ -49,6 +49,8 @@ type LogFiles interface {
 	NewReplacement(first, last uint64) (*wal.Replacement, error)
 	Replace(*wal.Replacement) error
 	HasRoomToReplace(bytes int64) bool
+	JoinLimit() int64
+	OutOfSpace() bool
 	HasReplaced() bool
 	FreeReplaced(done func())
 

@@ -20,6 +20,22 @@ func (l *Log) HasRoomToReplace(bytes int64) bool {
 	return l.store.checkFits(max(bytes, 1), 2*l.store.space.reserve) == nil
 }
 
+// JoinLimit returns the size up to which segments may be joined. A larger file might not be rewritten on a full disk.
+func (l *Log) JoinLimit() int64 { return l.store.space.reserve / 2 }
+
+// OutOfSpace reports whether the disk is full for producers. Room would not tell: between two large batches that are rejected, it accepts
+// a small one.
+func (s *Store) OutOfSpace() bool {
+	free, _, err := s.disk.Space(s.opts.Dir)
+	return err == nil && free-s.space.reserve < s.space.leastSpare()
+}
+
+// OutOfSpace is that of the log's store.
+func (l *Log) OutOfSpace() bool { return l.store.OutOfSpace() }
+
+// leastSpare returns what producers need beyond the reserve. For a writer of large batches, the disk is full earlier.
+func (r *diskSpace) leastSpare() int64 { return max(fullBelow, min(r.lacked.Load(), r.reserve)) }
+
 // LeaveRoom makes Append and Finish return a NoSpaceError rather than take disk space that others need. Call it before them.
 func (r *Replacement) LeaveRoom() {
 	r.room = &replacementRoom{store: r.reader.store, oldStay: r.replaced.any() || slices.ContainsFunc(r.old, isLinked)}
@@ -58,7 +74,7 @@ func (r *replacementRoom) check(n int64) error {
 	case n == 0:
 	case r.oldStay:
 		left = 2 * reserve
-	case spare >= max(fullBelow, min(r.store.space.lacked.Load(), reserve)): // for a writer of large batches, the disk is full earlier
+	case spare >= r.store.space.leastSpare():
 		left = reserve + min(spare/2, reserve)
 	}
 	if missing := n + left - free; missing > 0 {

@@ -45,6 +45,7 @@
 //
 // Plan.Split divides a group, so that each segment can be freed before the next one is written. A group for which there is still no room
 // is left out (Pass.Skip). The later ones then lose only their overwritten and aborted records, and SetCompacted is not called.
+// If the key map of such a pass was full, the next one resumes at its end (Plan.Resume), with the same restrictions.
 //
 // # What stays for a while
 //

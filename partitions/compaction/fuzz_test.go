@@ -85,12 +85,15 @@ func TestPassThatSkipsGroupsLeavesCorrectLog(t *testing.T) {
 	}
 }
 
-// compactSkipping makes a pass with a group for each segment, and skips some of them.
+// compactSkipping makes a pass with a group for each segment, and skips some of them. Some passes resume at a random offset.
 func (h *history) compactSkipping(n *node, skips func() bool) {
 	n.t.Helper()
 	p, o := h.plan(n), Options{Now: time.UnixMilli(h.now), MapBytes: 1 << 16, Producers: h.producerEnds()}
 	if !p.Due() {
 		return
+	}
+	if skips() || skips() {
+		p.Resume(p.From + (p.To-p.From)*int64(h.choices.n(8))/8)
 	}
 	p.groups, n.skips = p.segments, skips
 	if err := n.compact(p, o, h.cover); err != nil {

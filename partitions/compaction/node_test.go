@@ -166,7 +166,6 @@ func (n *node) compact(p Plan, o Options, covered func(end int64)) error {
 	groups := pass.Groups()
 	covered(pass.End())
 	n.log.StartCompacting(pass.End())
-	complete := true
 groups:
 	for _, g := range groups {
 		r, err := n.log.NewReplacement(g.First, g.Last)
@@ -177,7 +176,6 @@ groups:
 			if n.skips != nil && n.skips() {
 				r.Discard()
 				pass.Skip()
-				complete = false
 				continue groups
 			}
 			if err == nil {
@@ -199,7 +197,7 @@ groups:
 			return err
 		}
 	}
-	if !complete {
+	if pass.Partial() {
 		return nil
 	}
 	return n.log.SetCompacted(pass.End())

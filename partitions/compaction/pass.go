@@ -38,14 +38,18 @@ type Pass struct {
 	end     int64 // the key map is complete up to this offset
 	full    bool
 	foundID bool
+	partial bool // overwritten records may remain before end
 	txns    *transactions
 	frame   wal.Frame // the last rewritten one
 }
 
 // NewPass starts a pass.
 func NewPass(p Plan, o Options) *Pass {
+	if p.resumed {
+		o.Now = time.Time{} // as after Skip: a tombstone before From may be all that hides an older record
+	}
 	return &Pass{plan: p, options: o, keys: NewKeyMap(o.MapBytes, p.To-p.From), end: p.From, txns: newTransactions(o.Aborted),
-		filter: record.Filter{Memory: o.Memory}}
+		filter: record.Filter{Memory: o.Memory}, partial: p.resumed}
 }
 
 // Index adds the keys of a frame to the key map. The first frame is the one that contains Plan.From. Once the map is full, or
@@ -114,9 +118,21 @@ func (p *Pass) End() int64 { return p.end }
 // Skip leaves the current group as it is, however much of it Rewrite has seen. That group may have older records of any key, and batches
 // of any transaction. So all tombstones and markers stay from now on, and the log must not count as compacted up to End.
 func (p *Pass) Skip() {
-	p.options.Now = time.Time{}
+	p.options.Now, p.partial = time.Time{}, true
 	p.txns = newTransactions(p.options.Aborted)
 	p.txns.incomplete = true
+}
+
+// Partial reports whether the pass was resumed or has skipped a group. The log then must not count as compacted up to End.
+func (p *Pass) Partial() bool { return p.partial }
+
+// ResumeAt returns where the next pass should begin, or 0 if that is where the log is compacted. Otherwise every pass after a partial one
+// would fill its key map with the same keys, and never reach the later records.
+func (p *Pass) ResumeAt() int64 {
+	if p.partial && p.full && !p.foundID {
+		return p.end
+	}
+	return 0
 }
 
 // Aborted returns the aborted transactions whose markers were in the frames rewritten since the last call. Without

@@ -313,3 +313,22 @@ func TestTombstoneDoesNotAgeWhileTheTimeIsUnknown(t *testing.T) {
 		s.expect("0: a b=1")
 	}
 }
+
+// The first frame stands for a group that an earlier pass has skipped.
+func TestResumedPassKeepsTombstoneOfKeyThatItHasNotIndexed(t *testing.T) {
+	s := newScenario(t)
+	s.write(nil, "a=1")
+	s.write(nil, "a")
+	s.write(nil, "b=1")
+	plan := Plan{To: s.next}
+	plan.Resume(2)
+	pass := NewPass(plan, Options{Now: time.UnixMilli(5000), MapBytes: 1 << 10})
+	if _, err := pass.Index(s.frames[2]); err != nil {
+		t.Fatal(err)
+	}
+	pass.Groups()
+	got, err := pass.Rewrite(s.frames[1])
+	if err != nil || len(got) == 0 || &got[0] != &s.frames[1][0] || !pass.Partial() {
+		t.Errorf("got %x, %v, partial: %v, want the tombstone without a delete horizon, and a partial pass", got, err, pass.Partial())
+	}
+}

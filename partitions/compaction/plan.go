@@ -14,7 +14,7 @@ type Config struct {
 	MinLag          time.Duration // min.compaction.lag.ms
 	MaxLag          time.Duration // max.compaction.lag.ms; 0: no limit
 	DeleteRetention time.Duration // delete.retention.ms
-	SegmentBytes    int64         // segment.bytes
+	SegmentBytes    int64         // segment.bytes, or less: segments are joined up to this size
 	IDCount         int64         // message.id.window.count
 	IDTime          time.Duration // message.id.window.ms
 	IDHeader        []byte        // the name of the header with a message id
@@ -53,12 +53,20 @@ type Plan struct {
 	// segments has a group for each segment of groups.
 	segments []Group
 	overdue  bool // a record has remained uncompacted for longer than MaxLag
+	resumed  bool // From is behind what earlier passes have covered
 	config   Config
 }
 
 // Due reports whether the log should be compacted now.
 func (p *Plan) Due() bool {
 	return p.From < p.To && (p.overdue || p.DirtyRatio > p.config.MinDirtyRatio)
+}
+
+// Resume lets the pass begin at the result of the last one's Pass.ResumeAt, if that is within the plan.
+func (p *Plan) Resume(offset int64) {
+	if p.From < offset && offset < p.To {
+		p.From, p.resumed = offset, true
+	}
 }
 
 // NewPlan plans the next pass over a log with these segments, of which the last one is the tail.

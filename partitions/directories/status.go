@@ -43,9 +43,14 @@ func (s *Set) Full() (full bool) {
 }
 
 // LowOnSpace returns the paths of the directories that are online and nearly full.
-func (s *Set) LowOnSpace() (paths []string) {
+func (s *Set) LowOnSpace() []string { return s.pathsWhere((*wal.Store).LowOnSpace) }
+
+// OutOfSpace returns the paths of the directories that are online and full.
+func (s *Set) OutOfSpace() []string { return s.pathsWhere((*wal.Store).OutOfSpace) }
+
+func (s *Set) pathsWhere(holds func(*wal.Store) bool) (paths []string) {
 	for _, d := range s.dirs {
-		if d.err() == nil && d.store.LowOnSpace() {
+		if d.err() == nil && holds(d.store) {
 			paths = append(paths, d.Path)
 		}
 	}

@@ -171,9 +171,6 @@ func (c *Core) Retain(now time.Time) {
 	if untimed := tail.MaxTimestamp < 0 && tail.NextOffset > tail.BaseOffset; untimed && c.exceedsRetentionTime(tail.Created, now) {
 		u.roll = true // for the records in it, retention.ms counts from now on
 	}
-	if c.TopicConfig.Compact && tail.Bytes >= worthCompacting && c.diskFull() {
-		u.roll = true // the last files of many partitions may be all that fills the disk
-	}
 	u.checkTail = tail.BaseOffset < c.logStart
 	if c.tier != nil {
 		c.retainTiered(tail, now)
@@ -191,8 +188,8 @@ func (c *Core) Retain(now time.Time) {
 	}
 }
 
-// worthCompacting is the size from which on a full disk ends the last file of a compacted log.
-const worthCompacting = 1 << 20
+// Roll has the next Ready end the log's last file.
+func (c *Core) Roll() { c.maintenance.roll = true }
 
 // ExpiryCause is why retention deletes records.
 type ExpiryCause uint8

@@ -134,7 +134,8 @@ func (all *findings) checkHoldups(n *node) {
 	}
 	h := n.report.Holdups
 	warn(h.CompactionLacksRoom, "the disk has no room for the compaction of ",
-		"free some space or enlarge the disk, and compaction continues by itself; a fork keeps the files that it shares")
+		"free some space or enlarge the disk, and compaction continues by itself; a fork keeps the files that it shares, and so does "+
+			"the directory damaged/ after a repair")
 	warn(h.CompactionHeldBack, "a disk is nearly full, and compaction has to wait in ",
 		"lower min.compaction.lag.ms, end open transactions, or bring back the replicas that are behind; see "+
 			"docs/reference/topics.md#what-compaction-skips")
@@ -142,7 +143,7 @@ func (all *findings) checkHoldups(n *node) {
 		"free some space or enlarge the disk, or move the replica to another node with `troupe cluster move`; the node's log has the "+
 			"missing bytes")
 	warn(h.FutureTimestamp, "a timestamp in the future holds up retention.ms in ",
-		"correct the producer, and set retention.bytes or delete the oldest records; see "+
+		"correct the producer, and set retention.bytes or delete the records up to the offset in the leader's warning; see "+
 			"docs/build/topics.md#records-that-are-kept-too-long")
 }
 
