@@ -248,9 +248,13 @@ func TestFullDiskOpensIdleLogOnlyWhileItHasSomethingToFree(t *testing.T) {
 func TestDiskThatIsLowOnSpaceIsCompactedEarlyAndKeepsActiveSegment(t *testing.T) {
 	n := startCrowdedNode(t, 1<<29, cycling("a", 1, 15+14))
 	n.config.MinDirtyRatio = 1
-	n.startCleaner()
-	eventually(t, "the log was checked", n.p.(*hosted).hasSpareFiles.Load)
 	n.host.ConfigureCleaner(CleanerOptions{Threads: 1, MapBytes: 1 << 20, Pause: time.Hour})
+	never := func(string) bool { return false }
+	eventually(t, "the log was checked", func() bool {
+		n.configure()
+		n.host.CompactForSpace(never, never)
+		return n.p.(*hosted).hasSpareFiles.Load()
+	})
 	n.leave(2*smallReserve + valueBytes*5)
 	eventually(t, "a pass is complete", func() bool { n.watchSpace(); return n.host.Stats().Cleanings > 0 })
 	if got := n.segments(); len(got) != 2 || got[1].Bytes < 14*valueBytes {
