@@ -33,7 +33,7 @@ func (n *Node) startMonitor() {
 		Corrupt: func() bool { return len(n.actors.host.Corrupt()) > 0 },
 		Defects: n.defects, Overloaded: n.overloaded,
 	})
-	if n.o.ObjectStore != nil && n.directories != nil { // a simulation has no directories
+	if n.directories != nil { // a simulation has no directories
 		n.watchSpace(time.Time{})
 	}
 }
