@@ -122,7 +122,7 @@ func (d *decoder) reader(alsoStored bool) search.Reader {
 	decode := func(ctx context.Context, p schemaid.Part, stored bool) (search.Decoded, error) {
 		decoded, err := d.decode(ctx, p, !stored)
 		d.remember(ctx, err)
-		return search.Decoded{JSON: decoded.JSON, Avro: decoded.Type == schema.Avro, Protobuf: decoded.Type == schema.Protobuf}, err
+		return search.Decoded{JSON: decoded.JSON, Avro: decoded.Type == schema.Avro}, err
 	}
 	return search.Reader{Format: d.format, AlsoStored: alsoStored, Decode: decode}
 }

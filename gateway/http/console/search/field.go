@@ -84,7 +84,7 @@ func (f *field) judge(ctx context.Context, filter *Filter, r *record.Record) (ve
 	case text[0] != '{' && text[0] != '[' && !json.Valid(text):
 		return unreadable, nil
 	}
-	w := walker{field: f, unions: value.Avro, camelCase: value.Protobuf && strings.Contains(f.path, "_")}
+	w := walker{field: f, unions: value.Avro}
 	if err := w.search(ctx, r, value.JSON); err != nil {
 		return rejected, err
 	}
@@ -113,7 +113,7 @@ func (f *field) judgeStored(ctx context.Context, filter *Filter, r *record.Recor
 	if err != nil {
 		return undecoded, ctx.Err()
 	}
-	w := walker{field: f, unions: d.Avro, camelCase: first.camelCase, onlyNumbers: first.metTime || first.onlyNumbers}
+	w := walker{field: f, unions: d.Avro, onlyNumbers: first.metTime || first.onlyNumbers}
 	err = w.search(ctx, r, d.JSON)
 	if !w.seen.any {
 		w.seen = first.seen
@@ -151,8 +151,6 @@ func quoteNonFinite(value []byte) []byte {
 type walker struct {
 	*field
 	unions bool
-	// camelCase is set if order_id also names the member orderId.
-	camelCase bool
 	// onlyNumbers is set to look for the number that a time is stored as. Strings may then be the bytes of decimals.
 	onlyNumbers bool
 	seen        seen
@@ -162,7 +160,7 @@ type walker struct {
 
 // search looks for the field in the JSON of a record's value.
 func (w *walker) search(ctx context.Context, r *record.Record, value []byte) error {
-	if !w.camelCase && !w.mayHold(value) {
+	if !w.mayHold(value) {
 		return nil
 	}
 	return comparing(ctx, r, len(value), func() {
@@ -191,17 +189,11 @@ func (w *walker) walk(v gjson.Result, path string, nested int) {
 		})
 	case v.IsObject():
 		only, members, found := gjson.Result{}, 0, false
-		alias := ""
-		if w.camelCase {
-			alias = jsonName(first)
-		}
 		v.ForEach(func(name, member gjson.Result) bool {
 			only, members = member, members+1
 			if rest, ok := strings.CutPrefix(path, name.Str); ok && (rest == "" || rest[0] == '.') && path != rest {
 				found = true
 				w.walk(member, strings.TrimPrefix(rest, "."), nested)
-			} else if alias != "" && name.Str == alias {
-				w.walk(member, behind, nested)
 			}
 			return !w.seen.fits
 		})
@@ -224,17 +216,6 @@ func (w *walker) walk(v gjson.Result, path string, nested int) {
 			return !w.seen.fits && (err != nil || at <= index)
 		})
 	}
-}
-
-// jsonName returns the member that Protobuf's JSON has for a field.
-func jsonName(declared string) string {
-	words := strings.Split(declared, "_")
-	for i, word := range words {
-		if i > 0 && word != "" {
-			words[i] = strings.ToUpper(word[:1]) + word[1:]
-		}
-	}
-	return strings.Join(words, "")
 }
 
 // reach compares the value that the path has led to.

@@ -66,7 +66,7 @@ func checkConditions(t *testing.T, r record.Record, conditions map[string]bool) 
 	t.Helper()
 	decode := func(_ context.Context, p schemaid.Part, _ bool) (Decoded, error) {
 		text, err := hex.DecodeString(string(p.Data[1:]))
-		return Decoded{JSON: text, Avro: true}, err
+		return Decoded{text, true}, err
 	}
 	for condition, want := range conditions {
 		if f, err := Parse([]string{condition}, Reader{Decode: decode}, Reader{Decode: decode}); err != nil {
@@ -128,7 +128,7 @@ func TestKeysAndTextsAreFoundAsTheyAreShown(t *testing.T) {
 
 func TestUnionsOfAvroStandForTheirValue(t *testing.T) {
 	decode := func(context.Context, schemaid.Part, bool) (Decoded, error) {
-		return Decoded{JSON: []byte(`{"customer": {"com.x.Customer": {"city": {"string": "Oslo"}}}}`), Avro: true}, nil
+		return Decoded{[]byte(`{"customer": {"com.x.Customer": {"city": {"string": "Oslo"}}}}`), true}, nil
 	}
 	f, err := Parse([]string{"field:customer.city = Oslo"}, Reader{Decode: decode}, Reader{Decode: decode})
 	if err != nil {

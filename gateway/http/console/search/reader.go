@@ -13,8 +13,6 @@ type Decoded struct {
 	JSON []byte
 	// Avro means that an object can stand for the value of its only member, as a union does, and that times are stored as numbers.
 	Avro bool
-	// Protobuf means that members are in lowerCamelCase, though their fields may be declared with underscores.
-	Protobuf bool
 }
 
 // Reader reads the keys or the values of a topic. The zero value leaves them as they are.

@@ -56,9 +56,9 @@ func TestTimesOfAvroAreAlsoFoundByTheirStoredNumbers(t *testing.T) {
 				`{"at":{"long":1767225600000},"amount":"12","rate":{"scale":1,"value":"x"},"note":"2026-01-01"}`},
 		}[p.Data[1]]
 		if stored {
-			return Decoded{JSON: []byte(forms[1]), Avro: true}, nil
+			return Decoded{[]byte(forms[1]), true}, nil
 		}
-		return Decoded{JSON: []byte(forms[0]), Avro: true}, nil
+		return Decoded{[]byte(forms[0]), true}, nil
 	}
 	checkVerdicts(t, Reader{Decode: decode}, record.Record{Key: []byte("\x00k"), Value: []byte("\x00v")}, map[string]verdict{
 		"field:at = 1767225600000": selected, "field:at != 1767225600000": rejected, "field:at > 1767225599999": selected,
@@ -96,15 +96,6 @@ func TestConditionsOfAFileInTheStoredFormAlsoApplyToThat(t *testing.T) {
 		`text:"year":2026`: selected, "field:day.* = 2026": selected, "field:day.* = 2025": rejected,
 		`key:{"day":{"year":2026,"month":1,"day":31}}`: selected,
 	})
-}
-
-func TestFieldsOfProtobufAreFoundByTheirDeclaredNames(t *testing.T) {
-	decode := func(context.Context, schemaid.Part, bool) (Decoded, error) {
-		return Decoded{JSON: []byte(`{"orderId":"7","byRegion":{"eu_west":{"itemCount":2}}}`), Protobuf: true}, nil
-	}
-	checkVerdicts(t, Reader{Decode: decode}, record.Record{Value: []byte{0}}, map[string]verdict{"field:order_id = 7": selected,
-		"field:orderId = 7": selected, "field:order_id != 7": rejected, "field:by_region.eu_west.item_count > 1": selected})
-	checkVerdicts(t, Reader{}, record.Record{Value: []byte(`{"orderId":7}`)}, map[string]verdict{"field:order_id = 7": rejected})
 }
 
 func TestConditionsThatCannotBeAppliedSayWhy(t *testing.T) {
