@@ -31,8 +31,10 @@ type schemaIDs struct {
 	cl    *kgo.Client
 	admin *kadm.Client
 
-	// first is the lowest id that is safe after the deletion.
+	// first is the lowest id that is safe after the deletion, or 0 if the config can't be read.
 	first int
+	// last is the last id of the registry, which may be assumed.
+	last int
 	undo  []kadm.AlterConfig
 }
 
@@ -42,7 +44,7 @@ func (s *schemaIDs) raise(ctx context.Context) error {
 	if unread != nil {
 		last = assumedLastID
 	}
-	s.first = last + skippedIDs
+	s.last = last
 	before, err := s.describe(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the config: %w", err)
@@ -61,6 +63,15 @@ func (s *schemaIDs) raise(ctx context.Context) error {
 		s.undo = []kadm.AlterConfig{{Name: before.Key, Value: before.Value}}
 	}
 	return nil
+}
+
+// remedy says how to do what raise could not. It has a command only if that is known not to lower the config.
+func (s *schemaIDs) remedy() string {
+	if s.first == 0 {
+		return fmt.Sprintf("use `troupe cluster config` to raise %s to %d above both its present value and %d", configs.MinSchemaID,
+			skippedIDs, s.last)
+	}
+	return fmt.Sprintf("run `troupe cluster config --set %s=%d`", configs.MinSchemaID, s.first)
 }
 
 // revert undoes raise, for a topic that stays.

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // Result is the outcome of Topics.
@@ -43,7 +42,7 @@ func Topics(ctx context.Context, cl *kgo.Client, admin *kadm.Client, names ...st
 	r.Loss = "all schemas were deleted with " + msg.SchemasTopic + ", so the records that use them can't be decoded"
 	if unraised != nil {
 		r.Warning = fmt.Sprintf("new schemas may get the ids of deleted ones, and old records would then decode wrongly; before any is "+
-			"registered, run `troupe cluster config --set %s=%d`: %v", configs.MinSchemaID, ids.first, unraised)
+			"registered, %s: %v", ids.remedy(), unraised)
 		return r, nil
 	}
 	r.Loss += fmt.Sprintf("; new schemas get ids from %d on", ids.first)
