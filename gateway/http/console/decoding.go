@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/gateway/schema/schemajson"
 )
@@ -21,6 +24,8 @@ import (
 // decoding is how a request reads the records of its topic. The lanes of a search share it.
 type decoding struct {
 	keys, values decoder
+	// context is the registry's context that the user has chosen, with its dot.
+	context string
 	// refresh updates the node's schemas, before the first one is used.
 	refresh sync.Once
 	// reason is why a key or value could not be decoded, the first time that this happened.
@@ -37,8 +42,15 @@ type decoder struct {
 	format search.Format
 }
 
-// chooseFormats applies the parameters key_format and value_format. It is called before anything is decoded.
+var contextName = regexp.MustCompile(`^[\w.-]{0,255}$`)
+
+// chooseFormats applies the parameters key_format, value_format and context. It is called before anything is decoded or encoded.
 func (q *request) chooseFormats(given url.Values) error {
+	name := given.Get("context")
+	if !contextName.MatchString(name) {
+		return fail(http.StatusUnprocessableEntity, "invalid context: got %.40q, want a name of letters, digits, dots, _ and -", name)
+	}
+	q.decoding.context = "." + strings.TrimPrefix(name, ".")
 	q.decoding.keys, q.decoding.values = decoder{q: q, side: "key"}, decoder{q: q, side: "value"}
 	for _, d := range []*decoder{&q.decoding.keys, &q.decoding.values} {
 		var err error
@@ -52,7 +64,8 @@ func (q *request) chooseFormats(given url.Values) error {
 // schemaOptions returns the options for the keys or the values of the request's topic, with the schemas that all nodes have by now.
 func (q *request) schemaOptions(ctx context.Context, side string, readable bool) serde.Options {
 	q.decoding.refresh.Do(func() { q.console.o.Schemas.Refresh(ctx) })
-	return serde.Options{Framing: schemajson.WithLength, Readable: readable, Subject: q.PathValue("topic") + "-" + side}
+	subject := catalog.InContext(q.decoding.context, q.PathValue("topic")+"-"+side)
+	return serde.Options{Framing: schemajson.WithLength, Readable: readable, Subject: subject}
 }
 
 // decode returns the JSON that a schema or the format makes of a key or value, or serde.ErrNoSchema if neither applies.

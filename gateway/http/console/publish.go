@@ -49,6 +49,9 @@ func publish(q *request) (any, error) {
 	if err := q.require(rights.Produce, q.PathValue("topic")); err != nil {
 		return nil, err
 	}
+	if err := q.chooseFormats(q.URL.Query()); err != nil {
+		return nil, err
+	}
 	var m outgoing
 	if err := q.decode(&m); err != nil {
 		return nil, err

@@ -33,7 +33,7 @@ type Found struct {
 // Find returns the schema with an id for a client that passes a rule for at least one subject with it. As the subjects
 // T-key and T-value follow topic T, the rights to a topic suffice for the schemas of its records.
 //
-// The id is one of the default context, unless only another context has it under subject, which may be "".
+// The id is one of the default context, unless only another context has it under subject, which may be "" or name a context.
 func (r *Registry) Find(ctx context.Context, client *auth.Client, subject string, id schemaid.ID, to rights.SubjectRule) (*Found, error) {
 	f := &Found{registry: r}
 	all, err := r.lookUpID(ctx, id, &f.Topic, func(c *catalog.Catalog) []*catalog.Version { return c.NamedFor(subject, id) })
@@ -62,7 +62,7 @@ func checkContexts(all []*catalog.Version) error {
 		same := v.GUID == first.GUID && v.Language() == first.Language() && len(v.References) == 0
 		if !same && catalog.ContextOf(v.Subject) != catalog.ContextOf(first.Subject) {
 			return fail(unprocessableEntity, "both %s and %s have the schema %d, and a record does not name its context: "+
-				"use troupe consume --decode, with the context in --registry", first.Subject, v.Subject, first.ID)
+				"add context=NAME to the URL", first.Subject, v.Subject, first.ID)
 		}
 	}
 	return nil

@@ -121,16 +121,21 @@ func (c *Catalog) ByGUID(guid schemaid.GUID) []*Version {
 }
 
 // Named returns the versions of the default context with the schema that a record names.
-func (c *Catalog) Named(id schemaid.ID) []*Version {
+func (c *Catalog) Named(id schemaid.ID) []*Version { return c.namedIn(DefaultContext, id) }
+
+func (c *Catalog) namedIn(context string, id schemaid.ID) []*Version {
 	if id.GUID == (schemaid.GUID{}) {
-		return c.ByID(DefaultContext, id.Number)
+		return c.ByID(context, id.Number)
 	}
-	return slices.DeleteFunc(c.ByGUID(id.GUID), func(v *Version) bool { return ContextOf(v.Subject) != DefaultContext })
+	return slices.DeleteFunc(c.ByGUID(id.GUID), func(v *Version) bool { return ContextOf(v.Subject) != context })
 }
 
 // NamedFor is Named for a record whose topic has this subject. If only other contexts have the schema under the subject, it returns
-// their versions.
+// their versions. A subject that names its context gets the versions of that context, under any subject.
 func (c *Catalog) NamedFor(subject string, id schemaid.ID) []*Version {
+	if context := ContextOf(subject); context != DefaultContext {
+		return c.namedIn(context, id)
+	}
 	own := c.Named(id)
 	if len(c.inContexts) == 0 || slices.ContainsFunc(own, func(v *Version) bool { return v.Subject == subject }) {
 		return own

@@ -246,6 +246,8 @@ func TestAnotherContextIsUsedIfItAloneHasTheIDUnderTheSubject(t *testing.T) {
 		{"places-value", byID(1), `{"city":"Lee"}`}, {"staff-value", byID(1), `{"surname":"Lee"}`}, {"", byID(1), `{"city":"Lee"}`},
 		{"other-value", byID(1), `{"city":"Lee"}`}, {"same-value", byID(1), `{"name":"Lee"}`},
 		{"both-value", byID(1), "both :.hr:both-value and :.it:both-value"},
+		{":.hr:dead-value", byID(1), `{"surname":"Lee"}`}, {":.it:both-value", byID(1), `{"host":"Lee"}`},
+		{":.none:places-value", byID(1), "no schema has the id 1"},
 		{"other-value", byID(2), "no schema has the id 2"}, {"staff-value", byID(2), `{"nickname":"Lee"}`},
 		{"staff-value", schemaid.Part{Header: fmt.Appendf(nil, "\x01%s", md5.Sum([]byte(text("surname")))), Data: []byte("\x06Lee")},
 			`{"surname":"Lee"}`},

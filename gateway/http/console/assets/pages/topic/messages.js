@@ -54,7 +54,8 @@ export default class Messages extends TopicPage {
     this.from = from;
     this.start = start;
     this.partition = given.get('partition') ?? '';
-    this.formats = Object.fromEntries([...given].filter(([name, format]) => ['key_format', 'value_format'].includes(name) && format));
+    const ofReading = ['key_format', 'value_format', 'context'];
+    this.formats = Object.fromEntries([...given].filter(([name, format]) => ofReading.includes(name) && format));
     this.live = given.get('live') !== null;
     this.columns = given.getAll('column').slice(0, maxColumns);
     this.conditions = given.getAll('find').map(split);
@@ -271,7 +272,7 @@ export default class Messages extends TopicPage {
   }
 
   async publish(like) {
-    const done = await publish(this.name, this.at, this.topic?.partitions, like);
+    const done = await publish(this.name, this.at, this.topic?.partitions, like, this.formats.context);
     if (done && this.from === 'newest' && this.ends && !this.running) await this.poll();
   }
 

@@ -8,12 +8,14 @@ export const canCopy = (m) => !m.key?.cut && !m.value?.cut && !m.headers_cut && 
 /**
  * Asks for a message, and publishes it.
  * @param {any} [like] a message to begin with. What is not changed in the form keeps its bytes
+ * @param {string} [context] the registry's context that the page's URL names
  * @returns {Promise<boolean>} whether a message was published
  */
-export async function publish(topic, path, partitions, like) {
+export async function publish(topic, path, partitions, like, context = '') {
+  const subject = context ? `:.${context.replace(/^\./, '')}:${topic}` : topic;
   let keySchema, valueSchema;
   try {
-    [keySchema, valueSchema] = await Promise.all([latest(`${topic}-key`), latest(`${topic}-value`)]);
+    [keySchema, valueSchema] = await Promise.all([latest(`${subject}-key`), latest(`${subject}-value`)]);
   } catch (e) { // plain text would be unreadable for consumers that expect a schema
     toast(`Can't look up the schemas of ${topic}: ${e.message}`, 'bad');
     return false;
@@ -59,13 +61,14 @@ export async function publish(topic, path, partitions, like) {
         partition: given.get('partition') === '' ? null : Number(given.get('partition')),
       };
       // A header with the id of a schema describes the old bytes. New ones have their id before them.
-      const outdated = [key, value].filter((f) => body[f.name]?.schema || (f.was?.type && body[f.name]?.bytes === undefined))
+      const outdated = [key, value].filter((f) => body[f.name]?.schema || (!f.was && body[f.name])
+        || (f.was?.type && body[f.name]?.bytes === undefined))
         .map((f) => `__${f.name}_schema_id`);
       const copies = (like?.headers ?? []).map(({ name, value: v }) => ({ name, value: v?.text, bytes: v?.bytes, null: !v }))
         .filter(({ name }) => !outdated.includes(name));
       body.headers = fixedHeaders || given.get('headers') === headerText ? copies
         : [...headersOf(given.get('headers')), ...copies.filter((h) => schemaHeaders.includes(h.name))];
-      const at = await api(`${path}/messages`, { body });
+      const at = await api(`${path}/messages${context && `?context=${encodeURIComponent(context)}`}`, { body });
       for (const warning of at.warnings ?? []) toast(warning, 'bad');
       return `Produced to partition ${at.partition} at offset ${at.offset}.`;
     },
