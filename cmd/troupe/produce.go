@@ -41,7 +41,7 @@ func (s shell) produce() *cobra.Command {
 		Example: "  echo hello | troupe produce orders\n" +
 			"  troupe produce orders --key-separator : --header source=shell lines.txt\n" +
 			"  troupe produce orders --schema latest orders.jsonl\n" +
-			"  troupe consume failed --until-end --json | troupe produce orders --input-format json\n" +
+			"  troupe consume failed --until-end --read-committed --json | troupe produce orders --input-format json\n" +
 			"  troupe produce pictures --whole cat.png dog.png",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
