@@ -24,9 +24,8 @@ const (
 	exitStorage = 3 // serve: a sync has failed, so the data on the disk can't be trusted any more
 	exitUnmet   = 4 // produce: the condition does not hold; lookup: the key is absent
 
-	exitBrokenPipe  = 141 // what a shell reports for a process that SIGPIPE has ended
-	exitHangup      = 129 // the same for SIGHUP
-	exitInterrupted = 130 // the same for SIGINT
+	exitBrokenPipe = 141 // what a shell reports for a process that SIGPIPE has ended
+	exitHangup     = 129 // the same for SIGHUP
 )
 
 // shell holds the input, output and environment of one invocation, so that tests can replace them.

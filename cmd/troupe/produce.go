@@ -119,13 +119,7 @@ func (p *producing) produceAll(c *cobra.Command, publisher client.Publisher, top
 	d := newDelivery(c.Context(), publisher, topic)
 	defer d.cancel()
 	var notCreated error
-	reading, stop := untilInterrupt(c.Context())
-	defer stop()
-	in := &interruptible{ctx: reading, in: c.InOrStdin()}
-	err := p.lines.each(in, files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
-		if err := reading.Err(); err != nil {
-			return err
-		}
+	err := p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
 		m.Topic = topic
 		p.due.apply(m, p.warnings)
 		if !p.json.keepPartition {
@@ -141,9 +135,6 @@ func (p *producing) produceAll(c *cobra.Command, publisher client.Publisher, top
 	})
 	if notCreated != nil {
 		return notCreated
-	}
-	if reading.Err() != nil {
-		err = errInterrupted
 	}
 	if !exists && err == nil { // there was no record to create it with
 		return kafkaclient.NoTopic(topic)

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 )
@@ -38,27 +36,6 @@ func TestARejectedRecordIsReportedWithItsLineAndReason(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestAnInterruptReportsTheCountAndDropsAHalfLine(t *testing.T) {
-	t.Parallel()
-	test := newTxnTest(t)
-	test.want("", "topic create typed", "created")
-	ctx, interrupt := context.WithCancel(test.ctx)
-	defer interrupt()
-	in, typed := io.Pipe()
-	defer in.Close()
-	var out strings.Builder
-	s := shell{in: in, out: &out, err: &out, lookup: func(name string) (string, bool) { v, ok := test.env[name]; return v, ok }}
-	code := make(chan int)
-	go func() { code <- s.run(ctx, []string{"produce", "typed"}) }()
-	go io.WriteString(typed, "a\nb\nhalf")
-	test.want("", "consume typed --count 2", "a\nb\n")
-	interrupt()
-	const want = "2 records acknowledged: interrupted"
-	if got := <-code; got != exitInterrupted || !strings.Contains(out.String(), want) {
-		t.Errorf("got %q and the exit code %d, want %q and %d", &out, got, want, exitInterrupted)
 	}
 }
 

@@ -39,7 +39,6 @@ func commandReference(_ *testing.T, page *markdown) {
 		{fmt.Sprint(exitMisused), "an invalid command, flag, argument or setting"},
 		{fmt.Sprint(exitStorage), "`serve`: a sync has failed, so the data on the disk can't be trusted"},
 		{fmt.Sprint(exitUnmet), "`produce`: the [condition](../build/conditional-writes.md) does not hold; `lookup`: the key is absent"},
-		{fmt.Sprint(exitInterrupted), "`produce`: Ctrl-C has interrupted it"},
 		{fmt.Sprint(exitBrokenPipe), "standard output is a pipe that was closed, as by `head`"},
 	})
 	page.block("## Common flags")
