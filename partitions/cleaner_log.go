@@ -82,8 +82,11 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	if low {
 		minDirtyRatio = 0 // whatever is freed may let producers continue
 	}
-	if low && r.log.Tail().Bytes >= worthRolling && log.OutOfSpace() {
-		r.core.Roll() // the last files of many partitions may be all that fills the disk
+	if low && log.OutOfSpace() {
+		r.core.SkipAbsentMembers(c.Now())
+		if r.log.Tail().Bytes >= worthRolling {
+			r.core.Roll() // the last files of many partitions may be all that fills the disk
+		}
 	}
 	index, stable := r.core.CompactBefore(c.Now())
 	segments, now := r.log.Segments(), r.host.trustedTime(c.Now())

@@ -36,17 +36,30 @@ func (c *Core) CompactBefore(now time.Time) (index uint64, offset int64) {
 // announceShared has a leader look up which entries may be compacted. If these have become more, it wakes a quiesced group, whose
 // members learn of it from heartbeats only.
 func (c *Core) announceShared(now time.Time) {
+	c.announceSharedAfter(c.TopicConfig.AbsentReplicaWait, now)
+}
+
+// SkipAbsentMembers ends the wait for members that are away now. It is for a full disk, where no record can be written until then.
+func (c *Core) SkipAbsentMembers(now time.Time) {
+	if c.damage == nil {
+		c.announceSharedAfter(electionTicks*c.TickInterval, now)
+	}
+}
+
+func (c *Core) announceSharedAfter(wait time.Duration, now time.Time) {
 	if c.role != msg.Leader && !c.onlyMember {
 		return
 	}
 	before := c.shared
-	c.updateShared(now)
+	c.updateSharedAfter(wait, now)
 	c.leadership.NoteShared(c.shared > before, now)
 }
 
 // updateShared looks up, at a leader, which entries all members have that count.
-func (c *Core) updateShared(now time.Time) {
-	index, wait := c.commit, c.TopicConfig.AbsentReplicaWait
+func (c *Core) updateShared(now time.Time) { c.updateSharedAfter(c.TopicConfig.AbsentReplicaWait, now) }
+
+func (c *Core) updateSharedAfter(wait time.Duration, now time.Time) {
+	index := c.commit
 	for i := range c.peers {
 		p := &c.peers[i]
 		switch silent := c.leadership.Silence(p.Follower, now); {

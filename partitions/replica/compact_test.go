@@ -66,6 +66,26 @@ func TestNoMemberCompactsWhatAnotherOneLacks(t *testing.T) {
 	}
 }
 
+func TestLeaderWithAFullDiskWaitsOnlyForMembersThatRespond(t *testing.T) {
+	g := newSavedGroup(t)
+	all, leader := g.logs[1].LastIndex(), g.members[1].core
+	g.cut[3] = true
+	g.write(5)
+	leader.SkipAbsentMembers(g.now)
+	if got := g.compactBefore(1); got != all {
+		t.Errorf("beside a member that has just responded: got entry %d, want %d", got, all)
+	}
+	g.now = g.now.Add(time.Minute)
+	g.heartbeat()
+	leader.SkipAbsentMembers(g.now)
+	g.heartbeat()
+	for _, id := range g.voters[:2] {
+		if got, want := g.compactBefore(id), g.logs[1].LastIndex(); got != want {
+			t.Errorf("member %d may compact up to entry %d, want %d", id, got, want)
+		}
+	}
+}
+
 func TestOnlySavedEntriesAreCompacted(t *testing.T) {
 	g := newGroup(t, 1)
 	g.elect(1)

@@ -137,8 +137,8 @@ func (all *findings) checkHoldups(n *node) {
 		"free some space or enlarge the disk, and compaction continues by itself; a fork keeps the files that it shares, and so does "+
 			"the directory damaged/ after a repair")
 	warn(h.CompactionHeldBack, "a disk is nearly full, and compaction has to wait in ",
-		"lower min.compaction.lag.ms, end open transactions, or bring back the replicas that are behind; see "+
-			"docs/reference/topics.md#what-compaction-skips")
+		"lower min.compaction.lag.ms, end open transactions, and bring back absent replicas or lower log.cleaner.absent.replica.wait.ms; "+
+			"if this node's replica is behind, free some space; see docs/reference/topics.md#what-compaction-skips")
 	warn(h.CopyLacksRoom, "a replica can't catch up, as the disk has no room for the leader's files beside its own, in ",
 		"free some space or enlarge the disk, or move the replica to another node with `troupe cluster move`; the node's log has the "+
 			"missing bytes")
