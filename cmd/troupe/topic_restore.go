@@ -80,6 +80,10 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 		r.name = r.backup.Topic
 	}
 	r.warnOfGaps()
+	if r.name == msg.SchemasTopic {
+		fmt.Fprintln(r.says, "warning: if schemas were registered after this backup, new ones may get their ids, and their records would "+
+			"decode wrongly; before any is registered, raise schema.registry.min.id above them with `troupe cluster config`")
+	}
 	if r.dryRun {
 		err = r.backup.WarnOfRetention(r.says, r.dir, r.backup.Configs, r.configs)
 	} else {

@@ -142,7 +142,7 @@ func (d *decoder) reader(alsoStored bool) search.Reader {
 
 // hasEncodedKeys reports whether the keys may have a schema or a format, so that their bytes are not what people search for.
 func (q *request) hasEncodedKeys() bool {
-	if format := q.decoding.keys.format; format != search.Auto && format != search.Text {
+	if format := q.decoding.keys.format; format != search.Auto && format != search.Text || q.decoding.context != catalog.DefaultContext {
 		return true
 	}
 	if q.console.o.Schemas == nil {

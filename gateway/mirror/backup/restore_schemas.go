@@ -38,7 +38,7 @@ const useOwnRegistry = "decode the records only with the registry that they were
 func (r *restoring) warnOfSchemas() (err error) {
 	s := r.backup.Schemas
 	if s == nil {
-		if s, err = r.backup.findSchemas(r.Dir, catalog.New()); err != nil {
+		if s, err = r.backup.findSchemas(r.Dir, catalog.New(), r.Says); err != nil {
 			return err
 		}
 	}

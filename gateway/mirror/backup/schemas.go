@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"path/filepath"
 	"slices"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/schemas"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
@@ -49,7 +51,7 @@ func (b *backingUp) readSchemas(ctx context.Context) (err error) {
 	case !whole:
 		why += ", or you lack Read on their subjects or on those that they refer to"
 	}
-	if b.backup.Schemas, err = b.backup.findSchemas(b.Dir, registry); err != nil {
+	if b.backup.Schemas, err = b.backup.findSchemas(b.Dir, registry, b.Says); err != nil {
 		return err
 	}
 	if missing := b.backup.Schemas.Missing; len(missing) > 0 {
@@ -59,7 +61,7 @@ func (b *backingUp) readSchemas(ctx context.Context) (err error) {
 }
 
 // findSchemas looks up the schemas that the records name.
-func (b *Backup) findSchemas(dir string, registry *catalog.Catalog) (*Schemas, error) {
+func (b *Backup) findSchemas(dir string, registry *catalog.Catalog, says io.Writer) (*Schemas, error) {
 	keys, values := newNamedIDs(registry, b.Topic+"-key"), newNamedIDs(registry, b.Topic+"-value")
 	err := b.eachRecord(dir, func(r *record.Record) {
 		keys.add(schemaid.Key(r))
@@ -70,7 +72,9 @@ func (b *Backup) findSchemas(dir string, registry *catalog.Catalog) (*Schemas, e
 		return cmp.Or(cmp.Compare(a.Number, b.Number), slices.Compare(a.GUID[:], b.GUID[:]))
 	})
 	s := &Schemas{}
-	for _, id := range slices.Compact(ids) {
+	ids = slices.Compact(ids)
+	warnOfContexts(says, b.Topic, registry, ids)
+	for _, id := range ids {
 		var named []*catalog.Version
 		if keys.ids[id] && !keys.numbers || values.ids[id] && !values.numbers {
 			named = registry.Named(id)
@@ -86,6 +90,20 @@ func (b *Backup) findSchemas(dir string, registry *catalog.Catalog) (*Schemas, e
 	}
 	s.Versions = subjectsOf(b.Topic, s.found(), registry)
 	return s, err
+}
+
+// warnOfContexts warns if only another context than the default one has an id under the topic's subjects.
+func warnOfContexts(says io.Writer, topic string, registry *catalog.Catalog, ids []schemaid.ID) {
+	for _, id := range ids {
+		for _, v := range slices.Concat(registry.NamedFor(topic+"-key", id), registry.NamedFor(topic+"-value", id)) {
+			if catalog.ContextOf(v.Subject) != catalog.DefaultContext {
+				fmt.Fprintf(says, "warning: the records seem to use the schemas of %q, but a backup has only those of the default "+
+					"context, with which they may decode wrongly: back up %s too, and restore with --skip-schemas\n", v.Subject,
+					msg.SchemasTopic)
+				return
+			}
+		}
+	}
 }
 
 // eachRecord leaves out what can't be decoded: a topic that does not validate its records may have such batches, and is still backed up.

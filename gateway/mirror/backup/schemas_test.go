@@ -32,7 +32,7 @@ func TestSchemasAreFoundInValuesAndHeadersAndNotInNumbers(t *testing.T) {
 	b, dir := backupOf(t, record.Record{Key: binary.BigEndian.AppendUint64(nil, 4<<24), Value: schemaid.Prefix(1)},
 		record.Record{Value: []byte("x"), Headers: []record.Header{{Key: schemaid.ValueHeader, Value: schemaid.Prefix(2)}}},
 		record.Record{Value: []byte("x"), Headers: []record.Header{{Key: schemaid.ValueHeader, Value: append([]byte{1}, guid[:]...)}}})
-	s, err := b.findSchemas(dir, registry)
+	s, err := b.findSchemas(dir, registry, t.Output())
 	if got, want := fmt.Sprint(s.IDs, s.GUIDs, s.Missing, len(s.Versions), err), fmt.Sprintf("[1 2] [%s] [4] 3 <nil>", guid); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -156,7 +156,7 @@ func compareBrokers(from, to []kadm.Config) (all []BrokerDifference) {
 	source, here := valuesOf(from), valuesOf(to)
 	for _, name := range sortedKeys(source.values) {
 		k := keyOf(name)
-		if k == nil || k.Sensitive || name == configs.MinSchemaID || isAmong(ownConfigs, k.Name) && !source.dynamic[name] {
+		if k == nil || k.Sensitive || isAmong(ownConfigs, k.Name) && !source.dynamic[name] {
 			continue
 		}
 		d := BrokerDifference{Config: name, Source: k.Redact(source.values[name]), Here: k.Redact(here.valueOf(name, k)),
@@ -170,6 +170,10 @@ func compareBrokers(from, to []kadm.Config) (all []BrokerDifference) {
 
 func (d BrokerDifference) matters(k *configs.Key) bool {
 	switch {
+	case k.Name == configs.MinSchemaID: // a lower one would reuse the ids of schemas that the source has lost
+		source, _ := strconv.Atoi(d.Source)
+		here, _ := strconv.Atoi(d.Here)
+		return source > here
 	case d.Unsupported:
 		return isAmong(missedConfigs, k.Name) && (d.Hidden || d.Source != "" && d.Source != defaultOf(k))
 	case d.Hidden: // an operator who has set it here has looked it up, but every secured cluster has super users

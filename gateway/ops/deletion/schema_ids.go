@@ -35,7 +35,7 @@ type schemaIDs struct {
 	first int
 	// last is the last id of the registry, which may be assumed.
 	last int
-	undo  []kadm.AlterConfig
+	undo []kadm.AlterConfig
 }
 
 // raise sets the config to first, unless the registry has no id that a new schema could get.
