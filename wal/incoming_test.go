@@ -171,6 +171,7 @@ func TestOfferKeepsDroppedFiles(t *testing.T) {
 	if err := transfer(o, in, 100, 100); err != nil {
 		t.Fatal(err)
 	}
+	other := newOffer(t, l, 80, "")
 	if _, err := l.DropHead(w.frames[59].NextOffset()); err != nil {
 		t.Fatal(err)
 	}
@@ -178,7 +179,8 @@ func TestOfferKeepsDroppedFiles(t *testing.T) {
 	if err := transfer(o, in, 4096, everything); err != nil {
 		t.Fatalf("files that are offered were taken away: %v", err)
 	}
-	other := newOffer(t, l, 80, "")
+	later := newOffer(t, l, 80, "") // it does not have the dropped files, so it must not keep them
+	defer later.Close()
 	o.Close()
 	waitForBackground(from)
 	if _, err := os.Stat(first); err != nil {

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
+	"slices"
 	"sort"
 	"sync"
 )
@@ -199,17 +200,27 @@ func (o *Offer) Close() {
 	l := o.log
 	l.offers.mu.Lock()
 	delete(l.offers.open, o)
-	var free []span
-	if len(l.offers.open) == 0 {
-		free, l.offers.deferred = l.offers.deferred, nil
-	}
+	free := l.offers.takeUnneeded()
 	l.offers.mu.Unlock()
 	if len(free) > 0 {
 		l.store.runInBackground(func() { l.deleteSegments(free) })
 	}
 }
 
-// deferDeletion keeps dropped files until all offers are closed. It returns false if there is no open offer.
+// takeUnneeded removes the deferred files that end before all open offers. The offers to a member that keeps failing overlap, so there may
+// never be none. The caller must hold q.mu.
+func (q *offers) takeUnneeded() (free []span) {
+	n := len(q.deferred)
+	for o := range q.open {
+		if needed := slices.IndexFunc(q.deferred[:n], func(sp span) bool { return sp.last >= o.First }); needed >= 0 {
+			n = needed
+		}
+	}
+	free, q.deferred = q.deferred[:n], slices.Clone(q.deferred[n:])
+	return free
+}
+
+// deferDeletion keeps dropped files until an offer is closed and none needs them. It returns false if there is no open offer.
 func (q *offers) deferDeletion(dropped []span) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
