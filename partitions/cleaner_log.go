@@ -79,8 +79,10 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 		return
 	}
 	low, minDirtyRatio := log.LowOnSpace(), config.MinDirtyRatio
-	if low {
+	if low && isNearlyFull(log) {
 		minDirtyRatio = 0 // whatever is freed may let producers continue
+	} else if low {
+		minDirtyRatio = min(minDirtyRatio, lowSpaceDirtyRatio)
 	}
 	if low && log.OutOfSpace() {
 		r.core.SkipAbsentMembers(c.Now())
@@ -100,7 +102,7 @@ func (r *replicaActor) planCleaning(c *actors.Context, q *planCleaning) {
 	plan.Resume(r.resumeAt.Load())
 	p := &cleaningPlan{plan: plan, hasIDs: &r.hasIDs, resumeAt: &r.resumeAt}
 	heldBack := plan.To < segments[len(segments)-1].BaseOffset
-	p.waits = heldBack || plan.From < plan.To && config.LimitsCompactionLag()
+	p.waits = heldBack || plan.From < plan.To && (low || config.LimitsCompactionLag())
 	if low && log.HasReplaced() {
 		p.waits = true // for the readers of replaced files
 		r.freeReplaced(log, func() {})

@@ -6,12 +6,16 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// On a disk that is low on space, the cleaner neither waits for its pause nor for min.cleanable.dirty.ratio. Active segments are rolled
+// On a disk that is low on space, the cleaner does not wait for its pause, and lowers min.cleanable.dirty.ratio. Active segments are rolled
 // only once the disk is full, or one that stays nearly full would collect small files. Each partition leaves a note of what it could free,
 // so that no other one is asked, or opened if it is idle.
 
 // worthRolling is the size from which on a full disk ends the last file of a compacted log.
 const worthRolling = 1 << 20
+
+// lowSpaceDirtyRatio limits min.cleanable.dirty.ratio on a disk that is low on space. With 0, one that stays so would have a whole table
+// rewritten for each new segment.
+const lowSpaceDirtyRatio = 0.1
 
 // earlyRounds is how many early rounds check a log after it has changed. A file that was just sealed has to wait for a sync, a saved
 // state and the other replicas.

@@ -85,9 +85,12 @@ func startIdlingCrowdedNode(t *testing.T, idleAfter time.Duration, free int64, k
 	t.Cleanup(n.stop)
 	n.p, n.config.SegmentBytes = n.lead(0), 1<<30
 	n.configure()
+	keepOpen := &n.p.(*hosted).cleaning // a log that is opened again may begin a new segment
+	keepOpen.Store(true)
 	for _, key := range slices.Concat(keys...) {
 		mustAppend(t, n.p, keyed(key, strings.Repeat("x", valueBytes)))
 	}
+	keepOpen.Store(false)
 	n.leave(free)
 	return n
 }
