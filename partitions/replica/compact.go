@@ -59,6 +59,9 @@ func (c *Core) announceSharedAfter(wait time.Duration, now time.Time) {
 func (c *Core) updateShared(now time.Time) { c.updateSharedAfter(c.TopicConfig.AbsentReplicaWait, now) }
 
 func (c *Core) updateSharedAfter(wait time.Duration, now time.Time) {
+	if c.TopicConfig.Compact && c.needsFullFollower(now) { // no record can be written until that one has compacted
+		wait = min(wait, electionTicks*c.TickInterval)
+	}
 	index := c.commit
 	for i := range c.peers {
 		p := &c.peers[i]

@@ -3,6 +3,8 @@ package replica
 import (
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/partitions/leadership"
 )
 
 // newSavedGroup returns a group of three members whose states are saved up to the entries that they have applied.
@@ -83,6 +85,28 @@ func TestLeaderWithAFullDiskWaitsOnlyForMembersThatRespond(t *testing.T) {
 		if got, want := g.compactBefore(id), g.logs[1].LastIndex(); got != want {
 			t.Errorf("member %d may compact up to entry %d, want %d", id, got, want)
 		}
+	}
+}
+
+type sharedHealth struct{ leadership.Health }
+
+func (sharedHealth) Shared() bool { return true }
+
+func TestFullFollowerThatTheLeaderNeedsDoesNotWaitForAnAbsentMember(t *testing.T) {
+	g := newSavedGroup(t)
+	for _, d := range g.members {
+		d.core.Health, d.core.TopicConfig.Compact = sharedHealth{d.core.Health}, true
+	}
+	g.cut[3] = true
+	g.write(5)
+	want := g.logs[2].LastIndex()
+	g.members[2].core.Room = func(int) error { return errNoRoom }
+	g.write(1)
+	g.now = g.now.Add(time.Minute)
+	g.heartbeat()
+	g.heartbeat()
+	if got := g.compactBefore(2); got < want {
+		t.Errorf("the full follower may compact up to entry %d, want at least %d", got, want)
 	}
 }
 

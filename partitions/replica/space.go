@@ -135,10 +135,15 @@ func (c *Core) hasFullFollower() bool {
 	return slices.ContainsFunc(c.peers, func(p peer) bool { return p.Full() })
 }
 
+// needsFullFollower reports whether the members that have room are no majority.
+func (c *Core) needsFullFollower(now time.Time) bool {
+	return c.hasFullFollower() &&
+		!c.leadership.IsMajority(func(p *leadership.Follower) bool { return !p.Full() && c.leadership.InSync(p.ID(), now) })
+}
+
 // checkRoomInGroup returns an error if this leader has no room for n bytes, or would need a follower that has none.
 func (c *Core) checkRoomInGroup(n int, now time.Time) error {
-	if c.hasFullFollower() &&
-		!c.leadership.IsMajority(func(p *leadership.Follower) bool { return !p.Full() && c.leadership.InSync(p.ID(), now) }) {
+	if c.needsFullFollower(now) {
 		c.leadership.ResumeTicks(now) // only heartbeats find out that there is room again
 		return errFollowersFull
 	}
