@@ -92,7 +92,8 @@ func (h *history) compactSkipping(n *node, skips func() bool) {
 	if !p.Due() {
 		return
 	}
-	if skips() || skips() {
+	resumes := skips()
+	if resumes || skips() { // more often than a group is skipped
 		p.Resume(p.From + (p.To-p.From)*int64(h.choices.n(8))/8)
 	}
 	p.groups, n.skips = p.segments, skips
