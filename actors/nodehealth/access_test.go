@@ -63,7 +63,7 @@ func TestNodeLacksTheStoreOnlyWhileAnotherReachesIt(t *testing.T) {
 }
 
 func TestReportCarriesPathsWholeOrNotAtAll(t *testing.T) {
-	want := report{Status: Status{Stalled: true, StoreWorks: true, Defects: OfflineDisk}, wall: time.UnixMilli(1), resuming: true,
+	want := report{Status: Status{Stalled: true, StoreWorks: true, Defects: 1}, wall: time.UnixMilli(1), resuming: true,
 		paths: pathStates(appendPathState(nil, 7, msg.PathFaulty))}
 	frame := want.encode()
 	if got, _ := decodeReport(append(frame, "\x00later fields"...)); got != want {

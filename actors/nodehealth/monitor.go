@@ -69,10 +69,11 @@ type Monitor struct {
 	status      Status
 	recovery    recovery
 	// comparesAccess is set once network and store are judged.
-	comparesAccess  bool
-	network         network
-	store           storeAccess
-	overloadedUntil time.Time
+	comparesAccess bool
+	network        network
+	store          storeAccess
+	// The last overload lasts from overloadedSince to overloadedUntil.
+	overloadedSince, overloadedUntil time.Time
 	// The times of the last report, of the last call of Act, and when the clock was last confirmed; zero after a warning.
 	reported, acted, confirmed time.Time
 }

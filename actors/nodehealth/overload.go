@@ -1,6 +1,10 @@
 package nodehealth
 
-import "github.com/troupe/troupe/actors/msg"
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
 
 // overloadMemory is how long Status.Overloaded outlasts an overload. No verdict here depends on that flag. It is for operators, the pacing
 // of producers, and nodes of 0.5.0, which need it for as long as the history by which they judge disks and paths.
@@ -10,7 +14,21 @@ const overloadMemory = msg.HealthHistory
 func (m *Monitor) NoteOverload() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.overloadedUntil = m.clocks.Clock.Now().Add(overloadMemory)
+	now := m.clocks.Clock.Now()
+	if !m.status.Overloaded {
+		m.overloadedSince = now
+	}
+	m.overloadedUntil = now.Add(overloadMemory)
+}
+
+// OverloadedFor returns how long this node has had Status.Overloaded without a pause, or 0.
+func (m *Monitor) OverloadedFor() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.status.Overloaded {
+		return 0
+	}
+	return m.clocks.Clock.Now().Sub(m.overloadedSince)
 }
 
 // Overloaded returns Status.Overloaded of a node.

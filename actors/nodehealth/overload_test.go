@@ -18,6 +18,21 @@ func TestOverloadIsReportedUntilItIsOver(t *testing.T) {
 	}
 }
 
+func TestAPauseEndsAPeriodOfOverload(t *testing.T) {
+	v, all := start(0)
+	for _, want := range []time.Duration{time.Minute, time.Second} {
+		for range want / time.Second {
+			all[0].NoteOverload()
+			v.Advance(time.Second)
+		}
+		got := all[0].OverloadedFor()
+		v.Advance(overloadMemory)
+		if after := all[0].OverloadedFor(); got != want || after != 0 {
+			t.Errorf("got %v, and %v after a pause, want %v and 0", got, after, want)
+		}
+	}
+}
+
 func TestOverloadHidesNoFault(t *testing.T) {
 	v, all := start(0, 0, 0)
 	all[0].lag = time.Second

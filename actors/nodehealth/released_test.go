@@ -16,7 +16,7 @@ func TestReleasedReportsOfFaultsKeepTheirBytes(t *testing.T) {
 		"2000" + times:                      {Status: Status{StoreFails: true}},
 		"4000" + times:                      {Status: Status{StoreWorks: true}},
 		"8000" + times:                      {resuming: true},
-		"0000" + times + "01":               {Status: Status{Defects: OfflineDisk}},
+		"0000" + times + "01":               {Status: Status{Defects: 1}},
 		"0000" + times + "0000050000000302": {paths: pathStates(appendPathState(nil, 3, msg.PathFaulty))},
 		"0000" + times + "00000001":         {Status: Status{Overloaded: true}},
 	} {
@@ -34,8 +34,8 @@ func TestReleasedReportsOfFaultsKeepTheirBytes(t *testing.T) {
 // Release 9957b8f6 reads only the lowest bit of the last byte.
 func TestLaterDefectsUseBitsThatTheReleaseIgnores(t *testing.T) {
 	for end, want := range map[string]Status{
-		"00000002": {Defects: UnusableProvider},
-		"01000003": {Defects: UnusableProvider | OfflineDisk, Overloaded: true},
+		"00000002": {Defects: 1 << 8},
+		"01000003": {Defects: 1<<8 | 1, Overloaded: true},
 	} {
 		data := report{Status: want}.encode()
 		if got, _ := decodeReport(data); got.Status != want || hex.EncodeToString(data[reportBytes:]) != end {

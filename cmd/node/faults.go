@@ -1,12 +1,7 @@
 package node
 
 import (
-	"fmt"
-	"strings"
-	"time"
-
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
@@ -48,75 +43,4 @@ func (n *Node) faults(sees func(topic string) bool) []clusterhealth.Fault {
 		return nil
 	}
 	return n.observe().Compare().Faults(sees)
-}
-
-// defects returns what the node tells the others about its disks, object store, routes, certificates, log, identity provider and load.
-func (n *Node) defects() (all nodehealth.Defects) {
-	if n.stage() < actorsStarted {
-		return 0
-	}
-	add := func(d nodehealth.Defects, has bool) {
-		if has {
-			all |= d
-		}
-	}
-	bypassed, missing := n.routeFaults()
-	add(nodehealth.OfflineDisk, n.directories != nil && n.directories.HasFailed())
-	add(nodehealth.FailingStore, n.objects.failure.Load() != nil)
-	add(nodehealth.MissingStore, n.lacksStore())
-	add(nodehealth.LostObject, len(n.actors.host.Losses()) > 0)
-	add(nodehealth.MissingRoute, len(missing) > 0)
-	add(nodehealth.BlockedRoute, len(bypassed) > 0)
-	add(nodehealth.UnusableCertificate, len(n.certificateFaults()) > 0)
-	add(nodehealth.FailingLogOutput, n.o.LogQueue.Err() != nil)
-	add(nodehealth.UnusableProvider, n.providerFault.Load() != nil)
-	add(nodehealth.LastingOverload, n.overload.observe(n.monitor.Overloaded(n.o.ID), n.o.Clock.Now()))
-	return all
-}
-
-func (n *Node) lacksStore() bool { return n.o.ObjectStore == nil && n.image.Load().StorageID() != "" }
-
-// faultDetails returns what the other nodes don't know about the faults of this one.
-func (n *Node) faultDetails(sees func(topic string) bool) map[clusterhealth.Cause]string {
-	details := map[clusterhealth.Cause]string{}
-	bypassed, missing := n.routeFaults()
-	if len(bypassed) > 0 {
-		details[clusterhealth.BlockedRoute] = fmt.Sprint("to the nodes ", bypassed)
-	}
-	if len(missing) > 0 {
-		details[clusterhealth.MissingRoute] = fmt.Sprint("to the nodes ", missing)
-	}
-	if reasons := n.certificateFaults(); len(reasons) > 0 {
-		details[clusterhealth.UnusableCertificate] = strings.Join(reasons, "; ")
-	}
-	if n.ownStatus().Sick&msg.WrongClock != 0 {
-		details[clusterhealth.WrongClock] = fmt.Sprintf("the clock is %s off the others", n.monitor.ClockAhead().Abs().Round(time.Second))
-	}
-	if text := n.describeLosses(sees); text != "" {
-		details[clusterhealth.LostObject] = text
-	}
-	if err := n.o.LogQueue.Err(); err != nil {
-		lost := n.o.LogQueue.Lost()
-		details[clusterhealth.FailingLogOutput] = fmt.Sprintf("%v; lines lost so far: %d audit, %d other", err, lost.Audit, lost.Other)
-	}
-	if fault := n.providerFault.Load(); fault != nil {
-		details[clusterhealth.UnusableProvider] = *fault
-	}
-	return details
-}
-
-// describedLosses is how many partitions the details of a fault name.
-const describedLosses = 5
-
-func (n *Node) describeLosses(sees func(topic string) bool) string {
-	var lines []string
-	for _, l := range n.actors.host.Losses() {
-		if sees(l.Topic) {
-			lines = append(lines, fmt.Sprintf("partition %d of %s: %s", l.ID.Partition, l.Topic, l.First))
-		}
-	}
-	if more := len(lines) - describedLosses; more > 0 {
-		lines = append(lines[:describedLosses], fmt.Sprintf("the node's log has %d more", more))
-	}
-	return strings.Join(lines, "; ")
 }

@@ -10,18 +10,6 @@ import (
 	"github.com/troupe/troupe/test/scratch"
 )
 
-func TestOverloadLastsAfterAMinuteWithoutAPause(t *testing.T) {
-	var p overloadPeriod
-	for _, c := range []struct {
-		second           int64
-		overloaded, want bool
-	}{{0, true, false}, {59, true, false}, {60, false, false}, {61, true, false}, {121, true, true}, {122, false, false}} {
-		if got := p.observe(c.overloaded, time.Unix(c.second, 0)); got != c.want {
-			t.Errorf("after %d s: got %t, want %t", c.second, got, c.want)
-		}
-	}
-}
-
 // skippingClock is the real one, plus the time that a test has skipped.
 type skippingClock struct {
 	clock.Clock

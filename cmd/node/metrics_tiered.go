@@ -47,10 +47,10 @@ var tieredMetrics = metrics[tieredStats]{
 }
 
 func (n *Node) tieredStats() tieredStats {
-	s := tieredStats{failing: n.objects.failure.Load() != nil}
+	s := tieredStats{failing: n.storeFails()}
 	if n.image.Load().StorageID() != "" {
 		s.TierStats, s.cache = n.actors.host.TierStats(), n.actors.host.CacheStats()
-		s.failing = s.failing || n.o.ObjectStore == nil && s.LocalBytes+s.RemoteBytes > 0
+		s.failing = s.failing || n.lacksStore() && s.LocalBytes+s.RemoteBytes > 0
 	}
 	return s
 }

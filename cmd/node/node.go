@@ -53,7 +53,6 @@ type Node struct {
 	gateways  gateways
 	startup   startup
 	lifetime  lifetime
-	overload  overloadPeriod
 
 	// providerFault is why the last check of the identity providers has failed, or nil.
 	providerFault atomic.Pointer[string]

@@ -195,10 +195,16 @@ func (n *Node) awaitStore(ctx context.Context) (err error) {
 	pending := func() bool {
 		image := n.image.Load()
 		return n.o.ObjectStore != nil && image.Level() >= metadata.TieredLevel && !n.storeIsReported(image) &&
-			n.objects.failure.Load() == nil
+			!n.storeFails()
 	}
 	for until := n.o.Clock.Now().Add(storeTimeout); err == nil && pending() && n.o.Clock.Now().Before(until); {
 		err = n.sleep(ctx, readyPollInterval)
 	}
 	return err
 }
+
+// storeFails reports whether the last check of the object store has failed.
+func (n *Node) storeFails() bool { return n.objects.failure.Load() != nil }
+
+// lacksStore reports whether the cluster has an object store, and the node was started without one.
+func (n *Node) lacksStore() bool { return n.o.ObjectStore == nil && n.image.Load().StorageID() != "" }

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/http/session"
-	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
 
 func TestUnusableProviderIsAWarningBeforeAnybodyAuthenticates(t *testing.T) {
@@ -41,7 +40,7 @@ func TestUnusableProviderIsAWarningBeforeAnybodyAuthenticates(t *testing.T) {
 	awaitReason(t, "the faults", faults, "warning unusable_provider")
 	awaitReason(t, "the readiness probe", n.Ready, "")
 	awaitReason(t, "the cluster's check", func() error { return n.ClusterInSync(0) }, "")
-	got := n.faultDetails(all)[clusterhealth.UnusableProvider]
+	got := n.faultDetails(all)["unusable_provider"]
 	if strings.Count(got, "404 Not Found") != 2 || strings.Contains(got, "secret") {
 		t.Errorf("got the details %q, want the errors of both URLs, without the query", got)
 	}

@@ -20,7 +20,6 @@ const wireRecord = "testdata/wire.txt"
 var wireNames = map[string][]string{
 	"actors/network/bus":      {"presenceSubject"},
 	"actors/msg":              {"Sickness", "PathState"},
-	"actors/nodehealth":       {"Defects"},
 	"actors/network/peerlink": {"Kind", "Lane", "noteKind"},
 	"actors/remote":           {"frameRequest", "frameAnswer", "callKind", "Service"},
 	"cmd/node":                {"membersSubject", "listenersSubject"},

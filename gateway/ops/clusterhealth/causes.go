@@ -3,37 +3,33 @@ package clusterhealth
 import (
 	"slices"
 	"strconv"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/nodehealth"
 )
 
 // Cause names a kind of fault, in JSON and as the label of a metric. The causes of a sickness have the names of msg.Sickness.Causes.
 type Cause string
 
-// The causes. kinds says what each means.
+// The causes that other code refers to. kinds has them all.
 const (
-	NodeDown            Cause = "node_down"
-	NodeUnheard         Cause = "node_unheard"
-	NoResponse          Cause = "no_response"
-	FaultyLink          Cause = "faulty_link"
-	RelayedLink         Cause = "relayed_link"
-	WrongClock          Cause = "wrong_clock"
-	OfflineDisk         Cause = "offline_disk"
-	CorruptLog          Cause = "corrupt_log"
-	FailingStore        Cause = "failing_store"
-	MissingStore        Cause = "missing_store"
-	LostObject          Cause = "lost_object"
-	UnusableCertificate Cause = "unusable_certificate"
-	MissingRoute        Cause = "missing_route"
-	BlockedRoute        Cause = "blocked_route"
-	FailingLogOutput    Cause = "failing_log_output"
-	UnusableProvider    Cause = "unusable_provider"
-	Overloaded          Cause = "overloaded"
-	NoController        Cause = "no_controller"
-	ClockUnconfirmed    Cause = "clock_unconfirmed"
-	LostPartitions      Cause = "lost_partitions"
-	NoLeader            Cause = "no_leader"
-	UnderMinISR         Cause = "under_min_isr"
-	OutOfSync           Cause = "out_of_sync"
-	MetadataOutOfSync   Cause = "metadata_out_of_sync"
+	NodeDown          Cause = "node_down"
+	NodeUnheard       Cause = "node_unheard"
+	NoResponse        Cause = "no_response"
+	FaultyLink        Cause = "faulty_link"
+	RelayedLink       Cause = "relayed_link"
+	WrongClock        Cause = "wrong_clock"
+	OfflineDisk       Cause = "offline_disk"
+	CorruptLog        Cause = "corrupt_log"
+	FailingStore      Cause = "failing_store"
+	MissingStore      Cause = "missing_store"
+	NoController      Cause = "no_controller"
+	ClockUnconfirmed  Cause = "clock_unconfirmed"
+	LostPartitions    Cause = "lost_partitions"
+	NoLeader          Cause = "no_leader"
+	UnderMinISR       Cause = "under_min_isr"
+	OutOfSync         Cause = "out_of_sync"
+	MetadataOutOfSync Cause = "metadata_out_of_sync"
 )
 
 // The severities. A problem endangers records or availability. With a warning, clients are served.
@@ -47,7 +43,13 @@ type kind struct {
 	cause           Cause
 	severity, check string
 	// blocks is Fault.BlocksRestart. For the causes about partitions and for FaultyLink, it depends on the layout.
-	blocks       bool
+	blocks bool
+	// bit is set for a defect, a fault that only its node can see. The node reports the bit while probe finds the fault. A bit is sent
+	// between releases, so it never gets another meaning. Without a bit, a probe only gives the doctor its detail.
+	bit   nodehealth.Defects
+	probe func(Node) *Finding
+	// onlyIf can dismiss a node's defect by what is known of the cluster.
+	onlyIf       func(*Observer, msg.NodeID) bool
 	text, remedy string
 }
 
@@ -58,65 +60,95 @@ const (
 
 // kinds has causes before their effects. An unusable certificate is first, since the other remedies may restart its node.
 var kinds = []kind{
-	{UnusableCertificate, Problem, "certificates", true, "node {node} would not start again with its certificate files",
-		"correct the certificate, its key and the CA, which needs no restart; the node's log has the error"},
-	{"broken_network", Problem, "nodes", true, sickNode + "its links to the other nodes are slow or keep breaking",
-		"check the latency, packet loss and MTU of its network"},
-	{NodeDown, Problem, "nodes", true, "node {node} is down or cut off",
-		"start it, or check its network; if it is gone for good, see docs/recover/failures.md#a-lost-node"},
-	{NodeUnheard, Warning, "nodes", true, "node {node} does not report its health", "check whether its process hangs"},
-	{FaultyLink, Warning, "nodes", false, "node {node} has a link to another node that is slow or keeps breaking",
-		"check the latency, packet loss and MTU between the nodes that report this"},
-	{RelayedLink, Warning, "nodes", true, "node {node} has no link to {peers}, so another node has to relay their traffic",
-		"check the route and the firewall between their peer ports, and --peer-advertise"},
-	{NoResponse, Problem, "nodes", false, "node {node} does not respond to this client",
-		"if it runs, check the network and --kafka-advertise"},
-	{WrongClock, Problem, "clocks", false, sickNode + "its clock is far from the majority's", "synchronize it"},
-	{"full_disk", Problem, "disks", true, sickNode + "a disk is full",
-		"free some space, or shorten the retention of large topics; a compacted topic shrinks only by compaction, and the doctor " +
+	{cause: "unusable_certificate", severity: Problem, check: "certificates", blocks: true, bit: 1 << 5, probe: Node.UnusableCertificate,
+		text:   "node {node} would not start again with its certificate files",
+		remedy: "correct the certificate, its key and the CA, which needs no restart; the node's log has the error"},
+	{cause: "broken_network", severity: Problem, check: "nodes", blocks: true,
+		text:   sickNode + "its links to the other nodes are slow or keep breaking",
+		remedy: "check the latency, packet loss and MTU of its network"},
+	{cause: NodeDown, severity: Problem, check: "nodes", blocks: true,
+		text:   "node {node} is down or cut off",
+		remedy: "start it, or check its network; if it is gone for good, see docs/recover/failures.md#a-lost-node"},
+	{cause: NodeUnheard, severity: Warning, check: "nodes", blocks: true,
+		text:   "node {node} does not report its health",
+		remedy: "check whether its process hangs"},
+	{cause: FaultyLink, severity: Warning, check: "nodes",
+		text:   "node {node} has a link to another node that is slow or keeps breaking",
+		remedy: "check the latency, packet loss and MTU between the nodes that report this"},
+	{cause: RelayedLink, severity: Warning, check: "nodes", blocks: true,
+		text:   "node {node} has no link to {peers}, so another node has to relay their traffic",
+		remedy: "check the route and the firewall between their peer ports, and --peer-advertise"},
+	{cause: NoResponse, severity: Problem, check: "nodes",
+		text:   "node {node} does not respond to this client",
+		remedy: "if it runs, check the network and --kafka-advertise"},
+	{cause: WrongClock, severity: Problem, check: "clocks", probe: Node.WrongClock,
+		text:   sickNode + "its clock is far from the majority's",
+		remedy: "synchronize it"},
+	{cause: "full_disk", severity: Problem, check: "disks", blocks: true,
+		text: sickNode + "a disk is full",
+		remedy: "free some space, or shorten the retention of large topics; a compacted topic shrinks only by compaction, and the doctor " +
 			"warns if that can't run"},
-	{"slow_disk", Problem, "disks", true, sickNode + "a disk is slow or hangs", "check the device"},
-	{OfflineDisk, Problem, "disks", false, "node {node}: a data directory is offline, with its replicas",
-		"check the disk, then start the node again"},
-	{CorruptLog, Problem, "disks", false, "node {node} has a corrupt log that no replica has repaired yet",
-		"run `troupe log verify` there"},
-	{MissingStore, Problem, "disks", false, "node {node} has replicas of tiered topics, but no object store",
-		"restart it with the --object-store of the other nodes"},
-	{"no_object_store", Problem, "disks", false, sickNode + "it can't reach the object store, while other nodes can",
-		"check its network, and its --object-store and credentials"},
-	{FailingStore, Problem, "disks", false, "node {node} can't use the object store",
-		"check the store, and the node's network and credentials; its log has the error"},
-	{LostObject, Problem, "disks", false, "node {node} leads tiered partitions whose objects are corrupt or missing",
-		"`troupe cluster doctor` names them; see docs/deploy/tiered-storage.md#an-object-is-corrupt-or-missing"},
-	{MissingRoute, Problem, "routes", false, "node {node} lacks a NATS route, so its NATS clients can't reach all partitions",
-		"open the port of --nats-routes between the nodes, and check --nats-routes-advertise"},
-	{BlockedRoute, Warning, "routes", false, "node {node} bypasses a blocked NATS route through the peer listener",
-		"open the port of --nats-routes between the nodes, and check --nats-routes-advertise"},
-	{FailingLogOutput, Warning, "nodes", false, "node {node} can't write its log to standard error, so audit lines are late or lost",
-		"check the program that reads the log, or free space on the log's disk; if that program has exited, restart the node"},
+	{cause: "slow_disk", severity: Problem, check: "disks", blocks: true,
+		text:   sickNode + "a disk is slow or hangs",
+		remedy: "check the device"},
+	{cause: OfflineDisk, severity: Problem, check: "disks", bit: 1 << 0, probe: Node.OfflineDisk,
+		text:   "node {node}: a data directory is offline, with its replicas",
+		remedy: "check the disk, then start the node again"},
+	{cause: CorruptLog, severity: Problem, check: "disks",
+		text:   "node {node} has a corrupt log that no replica has repaired yet",
+		remedy: "run `troupe log verify` there"},
+	{cause: MissingStore, severity: Problem, check: "disks", bit: 1 << 2, probe: Node.MissingStore,
+		onlyIf: (*Observer).hasTieredReplica,
+		text:   "node {node} has replicas of tiered topics, but no object store",
+		remedy: "restart it with the --object-store of the other nodes"},
+	{cause: "no_object_store", severity: Problem, check: "disks",
+		text:   sickNode + "it can't reach the object store, while other nodes can",
+		remedy: "check its network, and its --object-store and credentials"},
+	{cause: FailingStore, severity: Problem, check: "disks", bit: 1 << 1, probe: Node.FailingStore,
+		text:   "node {node} can't use the object store",
+		remedy: "check the store, and the node's network and credentials; its log has the error"},
+	{cause: "lost_object", severity: Problem, check: "disks", bit: 1 << 6, probe: Node.LostObject,
+		text:   "node {node} leads tiered partitions whose objects are corrupt or missing",
+		remedy: "`troupe cluster doctor` names them; see docs/deploy/tiered-storage.md#an-object-is-corrupt-or-missing"},
+	{cause: "missing_route", severity: Problem, check: "routes", bit: 1 << 3, probe: Node.MissingRoute,
+		text:   "node {node} lacks a NATS route, so its NATS clients can't reach all partitions",
+		remedy: "open the port of --nats-routes between the nodes, and check --nats-routes-advertise"},
+	{cause: "blocked_route", severity: Warning, check: "routes", bit: 1 << 4, probe: Node.BlockedRoute,
+		text:   "node {node} bypasses a blocked NATS route through the peer listener",
+		remedy: "open the port of --nats-routes between the nodes, and check --nats-routes-advertise"},
+	{cause: "failing_log_output", severity: Warning, check: "nodes", bit: 1 << 7, probe: Node.FailingLogOutput,
+		text:   "node {node} can't write its log to standard error, so audit lines are late or lost",
+		remedy: "check the program that reads the log, or free space on the log's disk; if that program has exited, restart the node"},
 	// Only a warning: the provider is outside the cluster, and its outage must not fail the scripts that run the doctor.
-	{UnusableProvider, Warning, "security", false,
-		"node {node} can't fetch the keys of the identity provider, so tokens or single sign-on may be rejected",
-		"check the provider, sasl.oauthbearer.jwks.endpoint.url and --openid-issuer; for a private CA, restart the node with that " +
+	{cause: "unusable_provider", severity: Warning, check: "security", bit: 1 << 8, probe: Node.UnusableProvider,
+		text: "node {node} can't fetch the keys of the identity provider, so tokens or single sign-on may be rejected",
+		remedy: "check the provider, sasl.oauthbearer.jwks.endpoint.url and --openid-issuer; for a private CA, restart the node with that " +
 			"CA's PEM file in the variable SSL_CERT_FILE; the node's log has the error"},
-	{Overloaded, Warning, "limits", false, "node {node} has been overloaded for more than a minute, so requests queue for its processors",
-		"limit the busiest clients of `troupe top --once`, or add processors or nodes; see " +
+	{cause: "overloaded", severity: Warning, check: "limits", bit: 1 << 9, probe: Node.Overloaded,
+		text: "node {node} has been overloaded for more than a minute, so requests queue for its processors",
+		remedy: "limit the busiest clients of `troupe top --once`, or add processors or nodes; see " +
 			"docs/operate/troubleshooting.md#a-node-is-overloaded"},
-	{NoController, Problem, "nodes", true, "no leader of the metadata log responds",
-		"start the nodes that are down; if they are lost, see `troupe cluster recover --help`"},
-	{ClockUnconfirmed, Problem, "clocks", false,
-		"node {node} deletes nothing by age and delivers no delayed records, as no majority agrees on the time",
-		"synchronize the clocks, or start the nodes that are down"},
-	{LostPartitions, Problem, "replication", false, "all replicas are lost in {topics}",
-		"if their disks can't return, give up their records with `troupe partition recover --lost --unsafe{include}`"},
-	{NoLeader, Problem, "replication", false, "partitions without a leader in {topics}",
-		"start the nodes with their replicas; see docs/recover/failures.md#a-partition-has-lost-its-quorum"},
-	{UnderMinISR, Problem, "replication", false, "the ISR is below min.insync.replicas, so acks=all is rejected, in {topics}",
-		"bring the missing replicas back; {describe} shows them"},
-	{OutOfSync, Warning, "replication", false, "node {node} has replicas out of sync in {topics}",
-		"they catch up once the node is healthy; {describe} shows the lag and its cause"},
-	{MetadataOutOfSync, Warning, "replication", false, "the replica of the metadata log on node {node} is not in sync",
-		"it catches up once the node is healthy"},
+	{cause: NoController, severity: Problem, check: "nodes", blocks: true,
+		text:   "no leader of the metadata log responds",
+		remedy: "start the nodes that are down; if they are lost, see `troupe cluster recover --help`"},
+	{cause: ClockUnconfirmed, severity: Problem, check: "clocks",
+		text:   "node {node} deletes nothing by age and delivers no delayed records, as no majority agrees on the time",
+		remedy: "synchronize the clocks, or start the nodes that are down"},
+	{cause: LostPartitions, severity: Problem, check: "replication",
+		text:   "all replicas are lost in {topics}",
+		remedy: "if their disks can't return, give up their records with `troupe partition recover --lost --unsafe{include}`"},
+	{cause: NoLeader, severity: Problem, check: "replication",
+		text:   "partitions without a leader in {topics}",
+		remedy: "start the nodes with their replicas; see docs/recover/failures.md#a-partition-has-lost-its-quorum"},
+	{cause: UnderMinISR, severity: Problem, check: "replication",
+		text:   "the ISR is below min.insync.replicas, so acks=all is rejected, in {topics}",
+		remedy: "bring the missing replicas back; {describe} shows them"},
+	{cause: OutOfSync, severity: Warning, check: "replication",
+		text:   "node {node} has replicas out of sync in {topics}",
+		remedy: "they catch up once the node is healthy; {describe} shows the lag and its cause"},
+	{cause: MetadataOutOfSync, severity: Warning, check: "replication",
+		text:   "the replica of the metadata log on node {node} is not in sync",
+		remedy: "it catches up once the node is healthy"},
 }
 
 // Causes returns those that Observer.Compare can find. NoResponse is not one of them, as only a client sees it.
@@ -136,7 +168,7 @@ func (c Cause) kind() kind {
 	if i := c.rank(); i >= 0 {
 		return kinds[i]
 	}
-	return kind{c, Problem, "nodes", false, sickNode + strconv.Quote(string(c)), "see its log"}
+	return kind{cause: c, severity: Problem, check: "nodes", text: sickNode + strconv.Quote(string(c)), remedy: "see its log"}
 }
 
 // Check returns the name of the doctor's check that reports the cause.

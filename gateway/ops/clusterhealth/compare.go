@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
@@ -32,12 +31,6 @@ func (o *Observer) Compare() *Judgement {
 	return j
 }
 
-var defectCauses = map[nodehealth.Defects]Cause{
-	nodehealth.OfflineDisk: OfflineDisk, nodehealth.FailingStore: FailingStore, nodehealth.MissingRoute: MissingRoute,
-	nodehealth.BlockedRoute: BlockedRoute, nodehealth.UnusableCertificate: UnusableCertificate, nodehealth.LostObject: LostObject,
-	nodehealth.FailingLogOutput: FailingLogOutput, nodehealth.UnusableProvider: UnusableProvider, nodehealth.LastingOverload: Overloaded,
-}
-
 func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 	status, heard := o.Status(n.ID)
 	switch {
@@ -53,13 +46,10 @@ func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 		}
 	}
 	o.compareLinks(j, n.ID)
-	for defect, cause := range defectCauses {
-		if status.Defects&defect != 0 {
-			j.AddNode(cause, n.ID)
+	for _, k := range kinds {
+		if status.Defects&k.bit != 0 && (k.onlyIf == nil || k.onlyIf(o, n.ID)) {
+			j.AddNode(k.cause, n.ID)
 		}
-	}
-	if status.Defects&nodehealth.MissingStore != 0 && o.hasTieredReplica(n.ID) {
-		j.AddNode(MissingStore, n.ID)
 	}
 }
 

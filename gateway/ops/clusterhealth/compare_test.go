@@ -88,7 +88,13 @@ func seesAll(string) bool { return true }
 // Faults are written as cause@node, with ! if they block a restart.
 func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 	reports := func(s nodehealth.Status) func(*world) { return func(w *world) { w.status[3] = s } }
-	has := func(d nodehealth.Defects) func(*world) { return reports(nodehealth.Status{Defects: d}) }
+	has := func(causes ...Cause) func(*world) {
+		var s nodehealth.Status
+		for _, c := range causes {
+			s.Defects |= c.kind().bit
+		}
+		return reports(s)
+	}
 	slowLink := map[[2]msg.NodeID]msg.PathState{{2, 3}: msg.PathFaulty, {3, 2}: msg.PathFaulty}
 	for name, c := range map[string]struct {
 		change func(*world)
@@ -109,13 +115,13 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 		"a lost vote":                  {func(w *world) { w.MetadataMembers[0].RaftID = 8 }, "metadata_out_of_sync@1!"},
 		"sickness":                     {reports(nodehealth.Status{Sick: msg.WrongClock | msg.FullDisk}), "wrong_clock@3 full_disk@3!"},
 		"corruption":                   {reports(nodehealth.Status{Corrupt: true}), "corrupt_log@3"},
-		"a lost object":                {has(nodehealth.LostObject), "lost_object@3"},
-		"a disk and the store":         {has(nodehealth.OfflineDisk | nodehealth.FailingStore), "offline_disk@3 failing_store@3"},
-		"log output":                   {has(nodehealth.FailingLogOutput), "failing_log_output@3"},
-		"identity provider":            {has(nodehealth.UnusableProvider), "unusable_provider@3"},
-		"routes":                       {has(nodehealth.MissingRoute | nodehealth.BlockedRoute), "missing_route@3 blocked_route@3"},
-		"a certificate":                {has(nodehealth.UnusableCertificate), "unusable_certificate@3!"},
-		"no store, and no need for it": {has(nodehealth.MissingStore), ""},
+		"a lost object":                {has("lost_object"), "lost_object@3"},
+		"a disk and the store":         {has("offline_disk", "failing_store"), "offline_disk@3 failing_store@3"},
+		"log output":                   {has("failing_log_output"), "failing_log_output@3"},
+		"identity provider":            {has("unusable_provider"), "unusable_provider@3"},
+		"routes":                       {has("missing_route", "blocked_route"), "missing_route@3 blocked_route@3"},
+		"a certificate":                {has("unusable_certificate"), "unusable_certificate@3!"},
+		"no store, and no need for it": {has("missing_store"), ""},
 		"a slow link":                  {func(w *world) { w.paths = slowLink }, "faulty_link@2! faulty_link@3!"},
 		"a relayed link":               {func(w *world) { w.unlinked = [2]msg.NodeID{3, 2} }, "relayed_link@2!"},
 		"no link to a dead node": {func(w *world) {
@@ -129,7 +135,7 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 			w.paths, w.status[3] = slowLink, nodehealth.Status{Sick: msg.BrokenNetwork}
 		}, "broken_network@3!"},
 		"no store for a tiered topic": {func(w *world) {
-			has(nodehealth.MissingStore)(w)
+			has("missing_store")(w)
 			w.apply(metadata.ConfigSet{Resource: "topic", Name: "orders", Key: "remote.storage.enable", Value: "true"})
 		}, "missing_store@3"},
 		"a fork that lacks its third replica": {func(w *world) {

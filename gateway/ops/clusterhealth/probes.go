@@ -1,0 +1,44 @@
+package clusterhealth
+
+import "github.com/troupe/troupe/actors/nodehealth"
+
+// Node is the node on which the probes of kinds run, several times a second. Each method returns nil unless the node has that fault. It may
+// wait for a lock, but not for a disk or the network.
+type Node interface {
+	BlockedRoute() *Finding
+	FailingLogOutput() *Finding
+	FailingStore() *Finding
+	LostObject() *Finding
+	MissingRoute() *Finding
+	MissingStore() *Finding
+	OfflineDisk() *Finding
+	Overloaded() *Finding
+	UnusableCertificate() *Finding
+	UnusableProvider() *Finding
+	WrongClock() *Finding
+}
+
+// Finding is what a probe has found.
+type Finding struct {
+	// Detail is what the other nodes don't learn. The doctor adds it to the fault's text. It may be empty.
+	Detail string
+}
+
+// Probe runs all probes. It returns what the node reports to the others, and the details of its faults.
+func Probe(n Node) (defects nodehealth.Defects, details map[Cause]string) {
+	details = map[Cause]string{}
+	for _, k := range kinds {
+		if k.probe == nil {
+			continue
+		}
+		found := k.probe(n)
+		if found == nil {
+			continue
+		}
+		defects |= k.bit
+		if found.Detail != "" {
+			details[k.cause] = found.Detail
+		}
+	}
+	return defects, details
+}
