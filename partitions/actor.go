@@ -187,7 +187,7 @@ func (r *replicaActor) tick(now time.Time) {
 }
 
 func (r *replicaActor) configure(m *msg.Configure) {
-	r.spec.TopicConfig = m.Config
+	r.setConfig(m.Config)
 	r.core.Configure(m.Config)
 	r.reportLogChange()
 }
@@ -209,6 +209,18 @@ func (r *replicaActor) applyRetention(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.core.Retain(now)
+}
+
+// finishSave passes the outcome of saving a state to the core.
+func (r *replicaActor) finishSave(m saved) {
+	if m.err == nil {
+		r.core.Saved(m.index)
+		return
+	}
+	keepsFiles := r.core.SaveFailed()
+	if l := r.log.Files(); keepsFiles && l != nil && l.ReleaseBallastFor(m.err) {
+		r.core.SaveState()
+	}
 }
 
 func (r *replicaActor) append(a *msg.Append) {
@@ -340,7 +352,7 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 	}
 	if rd.State != nil {
 		index, self := rd.StateIndex, c.Self()
-		r.log.SaveState(index, rd.State, func() { _ = self.Post(saved{index}) }) // a stopped actor does not need it
+		r.log.SaveState(index, rd.State, func(err error) { _ = self.Post(saved{index, err}) }) // a stopped actor does not need it
 	}
 	if rd.Moved != nil && rd.Move != 0 && r.host.o.Moved != nil {
 		r.host.o.Moved(r.spec.ID, rd.Moved, rd.Move)
@@ -358,6 +370,8 @@ func (r *replicaActor) write(c *actors.Context, rd replica.Ready) error {
 		if _, err := r.log.DropHead(rd.DropBelow); err != nil {
 			// Only room on the disk is lost, and the next round tries again.
 			c.Log().Warn().Err(err).Int64("below", rd.DropBelow).Msg("files that retention has freed could not be deleted")
+		} else if r.offers.watching && r.log.Files().OutOfSpace() {
+			r.closeOffers() // they would keep the files until their transfers end
 		}
 		if r.published.LogStart >= rd.DropBelow && r.published.Err == nil && !r.showsIdle() {
 			r.showLog() // the log start was published earlier, and without traffic no other view would have the new size

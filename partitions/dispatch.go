@@ -81,8 +81,10 @@ func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 	case retainIdle:
 		r.applyRetention(c.Now())
 		r.checkTimestamps(c.Now())
+	case expiryDue:
+		r.core.Expire(c.Now())
 	case saved:
-		r.core.Saved(m.index)
+		r.finishSave(m)
 	case commitsDue:
 		r.commitsScheduled = false
 		r.sendCommits()

@@ -130,6 +130,7 @@ type Host struct {
 	fortifies  atomic.Bool
 	handovers  handovers
 	occupancy  occupancy
+	shortened  shortened
 	forkers    atomic.Uint64 // numbers them
 	keys       keyindex.Node
 	keyLoaders keyLoaders
@@ -208,6 +209,9 @@ func (h *Host) Start(s replica.Spec) error {
 	}
 	if p.isIdle() {
 		h.reportIdle(p)
+	}
+	if h.store.Room(1) != nil { // retention may have been shortened while the node was down
+		h.retainEarly(p)
 	}
 	return nil
 }

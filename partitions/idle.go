@@ -50,7 +50,7 @@ func (h *hosted) handleIdle(m msg.Message) (handled bool, after func()) {
 		return true, after
 	case *msg.Configure:
 		switched := h.spec.TopicConfig.Tiering.Enabled != m.Config.Tiering.Enabled
-		h.spec.TopicConfig = m.Config
+		h.setConfig(m.Config)
 		if switched && h.isIdle() {
 			h.setView(h.idleView())
 		}

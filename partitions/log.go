@@ -20,7 +20,7 @@ type Log interface {
 	TruncateBack(index uint64) error
 	Roll() error
 	DropHead(offset int64) (uint64, error)
-	SaveState(index uint64, state []byte, saved func())
+	SaveState(index uint64, state []byte, done func(error))
 	AddAborted(wal.AbortedTransaction)
 	Owner() wal.Owner
 	SetOwner(wal.Owner)
@@ -34,6 +34,7 @@ type Log interface {
 type LogFiles interface {
 	// Writing, and closing while the partition is idle.
 	Room(n int) error
+	ReleaseBallastFor(err error) bool
 	AllowBuffering(bool)
 	Evict()
 	LacksDescriptor() bool

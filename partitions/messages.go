@@ -97,8 +97,11 @@ type tick struct{}
 
 func (tick) Bytes() int { return 0 }
 
-// saved notifies the actor that its state as of an index is on disk.
-type saved struct{ index uint64 }
+// saved notifies the actor that its state as of an index is on disk, or why it is not.
+type saved struct {
+	index uint64
+	err   error
+}
 
 func (saved) Bytes() int { return 0 }
 

@@ -38,8 +38,7 @@ func (r *replicaActor) reopenLog(c *actors.Context) {
 	r.drain(c)
 	if r.host.files != nil { // file transfers begin again with the new copy
 		r.host.files.StopFetching(r.spec.ID)
-		r.host.files.CloseOffers(r.spec.ID)
-		r.offers.newest, r.offers.data = nil, nil
+		r.closeOffers()
 	}
 	aborted := r.log.Reader().Aborted(0, r.log.NextOffset())
 	r.breakPins()

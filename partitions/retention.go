@@ -51,8 +51,7 @@ func (h *Host) retainOpen() {
 // retainIdle opens the idle partitions in which retention may have something to delete, or an upload is due.
 func (h *Host) retainIdle() {
 	var due []*hosted
-	now := h.trustedTime(h.o.System.Clock().Now())
-	canUpload := h.uploader.Waiting() < maxRetainedTogether // else idle partitions stay closed, as their uploads would only wait
+	now, canUpload := h.trustedTime(h.o.System.Clock().Now()), h.canUpload()
 	h.partitions.Range(func(_, found any) bool {
 		if p := found.(*hosted); p.needsRetention(canUpload, now) {
 			due = append(due, p)
@@ -69,6 +68,9 @@ func (h *Host) retainIdle() {
 	}
 	h.afterUnlessClosing(pause, h.retainIdle)
 }
+
+// canUpload reports whether idle partitions are opened for uploads, which would otherwise only wait.
+func (h *Host) canUpload() bool { return h.uploader.Waiting() < maxRetainedTogether }
 
 func (h *hosted) needsRetention(canUpload bool, now time.Time) bool {
 	h.mu.Lock()

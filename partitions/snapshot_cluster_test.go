@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,14 +41,17 @@ type cluster struct {
 	tick   time.Duration
 	// farthest is what HostOptions.Farthest returns.
 	farthest time.Duration
+	// capacity is that of each disk from its node's start on.
+	capacity int64
 	// patches is whether the nodes call EnablePatches.
 	patches bool
 	// quiesces holds the nodes at a feature level before fortification.
 	quiesces bool
-	// idleAfter is HostOptions.IdleAfter.
-	idleAfter time.Duration
-	voters    []replica.Voter
-	log       zerolog.Logger
+	// idleAfter and retentionInterval are those of HostOptions.
+	idleAfter, retentionInterval time.Duration
+
+	voters []replica.Voter
+	log    zerolog.Logger
 	// health, objects and uploadMemory are those of HostOptions.
 	objects      ObjectStore
 	uploadMemory int64
@@ -86,6 +90,8 @@ type fullDisk struct {
 	spare atomic.Int64
 	// capacity, unless it is 0, is the space for the partition's files beside the reserve.
 	capacity atomic.Int64
+	// lacksRoomForState, unless it is nil, reports whether a state can't be saved now.
+	lacksRoomForState func() bool
 }
 
 const diskReserve = 8 << 20
@@ -111,6 +117,9 @@ func (d *fullDisk) WriteAt(f *os.File, p []byte, off int64) (int, error) {
 	defer d.mu.Unlock()
 	if d.full && strings.Contains(f.Name(), "incoming") {
 		return 0, errors.New("no space left")
+	}
+	if d.lacksRoomForState != nil && strings.Contains(f.Name(), ".state") && d.lacksRoomForState() {
+		return 0, syscall.ENOSPC
 	}
 	return d.Disk.WriteAt(f, p, off)
 }
@@ -158,7 +167,7 @@ func buildCluster(t *testing.T, voters msg.NodeID) *cluster {
 	if os.Getenv("PARTITIONS_LOG") != "" {
 		c.log = zerolog.New(zerolog.NewTestWriter(t))
 	}
-	c.config.SegmentBytes = 64 << 10
+	c.config.SegmentBytes, c.retentionInterval = 64<<10, 50*time.Millisecond
 	for v := msg.NodeID(1); v <= voters; v++ {
 		c.voters = append(c.voters, replica.Voter{Node: v, RaftID: uint64(v)})
 	}
@@ -192,6 +201,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 		c.t.Fatal(err)
 	}
 	h.disk.set(id == c.full)
+	h.disk.capacity.Store(c.capacity)
 	sys := actors.NewSystem(actors.Options{Node: id, Log: log, Dispatcher: goroutinePerStep{}})
 	h.node = &node{t: c.t, dir: dir, sys: sys, store: store}
 	h.peers = NewPeers(h, func() *Host { return h.host })
@@ -199,7 +209,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 	h.host = NewHostWithStore(HostOptions{System: sys, Node: id, Log: log, Transport: clusterTransport{h.peers, h}, Files: h,
 		Objects: c.objects, UploadMemory: c.uploadMemory, Health: c.health,
 		Farthest:     func() time.Duration { return c.farthest },
-		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: 50 * time.Millisecond}, h.logs)
+		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: c.retentionInterval}, h.logs)
 	if !c.quiesces {
 		h.host.EnableFortification()
 	}

@@ -121,6 +121,12 @@ func (r *replicaActor) checkOffers(c *actors.Context) {
 	}
 }
 
+// closeOffers interrupts the transfers of the log's files. Their members get a new offer.
+func (r *replicaActor) closeOffers() {
+	r.host.files.CloseOffers(r.spec.ID)
+	r.offers.newest, r.offers.data = nil, nil
+}
+
 // memberGaveUp handles a member's report that it has stopped fetching a snapshot.
 func (r *replicaActor) memberGaveUp(id, index uint64) {
 	if s, ok := r.offers.sent[id]; ok && s.index == index {

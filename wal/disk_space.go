@@ -107,6 +107,12 @@ func (s *Store) LowOnSpace() bool {
 // LowOnSpace is that of the log's store.
 func (l *Log) LowOnSpace() bool { return l.store.LowOnSpace() }
 
+// ReleaseBallastFor deletes the ballast if a write has failed with err for lack of space, and reports whether the write should be
+// retried. It is for a state without which no file can be deleted. Other states must not use up that space.
+func (l *Log) ReleaseBallastFor(err error) bool {
+	return outOfSpace(err) && l.store.space.releaseBallast()
+}
+
 // check checks the free space, unless the last check was recent and has failed.
 func (r *diskSpace) check(n int64) error {
 	r.mu.Lock()

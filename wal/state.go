@@ -40,14 +40,14 @@ type stateFiles struct {
 }
 
 // SaveState stores a snapshot of the partition's state as of index, durably and in the background, with the aborted
-// transactions added so far. The newest two are kept. saved may be nil. It is called on another goroutine once the
-// snapshot is on disk, and not at all if saving fails or a newer snapshot follows first.
-func (l *Log) SaveState(index uint64, state []byte, saved func()) {
+// transactions added so far. The newest two are kept. done may be nil. It is called on another goroutine once the
+// snapshot is on disk or saving has failed, and not at all if a newer snapshot follows first or the log is removed.
+func (l *Log) SaveState(index uint64, state []byte, done func(error)) {
 	s := &l.states
 	s.mu.Lock()
 	s.queued = index
 	s.mu.Unlock()
-	l.store.states.add(&pendingState{of: s, index: index, state: state, aborted: l.unsavedAborted(), saved: saved})
+	l.store.states.add(&pendingState{of: s, index: index, state: state, aborted: l.unsavedAborted(), done: done})
 }
 
 func (s *stateFiles) path(index uint64) string { return segmentPath(s.log.dir, index) + stateSuffix }

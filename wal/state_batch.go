@@ -27,7 +27,7 @@ type pendingState struct {
 	index   uint64
 	state   []byte
 	aborted unsavedAborted
-	saved   func()
+	done    func(error)
 
 	taken bool
 	err   error
@@ -161,13 +161,15 @@ func (p *pendingState) rename() (*os.File, error) {
 
 func (w *stateWriter) report(batch []*pendingState) {
 	for _, p := range batch {
-		switch {
-		case p.err == errSuperseded, errors.Is(p.err, os.ErrNotExist): // or the log was removed in the meantime
-		case p.err != nil:
+		if p.err == errSuperseded || errors.Is(p.err, os.ErrNotExist) { // or the log was removed in the meantime
+			continue
+		}
+		if p.err != nil {
 			w.store.log.Warn().Err(p.err).Str("log", p.of.log.name).
 				Msg("could not save a snapshot of the state; the next start reads more of the log")
-		case p.saved != nil:
-			p.saved()
+		}
+		if p.done != nil {
+			p.done(p.err)
 		}
 	}
 }

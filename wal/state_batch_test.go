@@ -23,7 +23,11 @@ func saveTogether(t *testing.T, s *Store, n int, before func()) (logs []*Log, sa
 	s.runInBackground(func() { <-queued })
 	s.states.plan.syncFileCost = 1 << 40 // so that the choice doesn't depend on this disk's speed
 	for _, l := range logs {
-		l.SaveState(1, []byte(l.name), func() { saved++ })
+		l.SaveState(1, []byte(l.name), func(err error) {
+			if err == nil {
+				saved++
+			}
+		})
 	}
 	s.runInBackground(func() { close(done) })
 	before()

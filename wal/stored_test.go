@@ -47,7 +47,11 @@ func fillStored(t *testing.T, l *Log) *model {
 	}
 	w.drop(t, first, w.frames[25].BaseOffset())
 	saved := make(chan struct{})
-	l.SaveState(50, []byte("state"), func() { close(saved) })
+	l.SaveState(50, []byte("state"), func(err error) {
+		if err == nil {
+			close(saved)
+		}
+	})
 	<-saved
 	last := w.add(rng, 100)
 	syncLog(t, l, &HardState{Term: w.term, Vote: 3, Commit: 60})

@@ -329,7 +329,11 @@ func TestUnreadableStateIsDamageIfLogCannotReplaceIt(t *testing.T) {
 			}
 			for _, index := range c.states {
 				saved := make(chan struct{})
-				l.SaveState(index, []byte("state"), func() { close(saved) })
+				l.SaveState(index, []byte("state"), func(err error) {
+					if err == nil {
+						close(saved)
+					}
+				})
 				<-saved
 			}
 			if first, err := l.DropHead(w.frames[c.first-1].BaseOffset()); err != nil || first != c.first {

@@ -144,7 +144,11 @@ func (n *node) save() {
 		n.t.Fatal(err)
 	}
 	saved := make(chan struct{})
-	n.log.SaveState(n.log.LastIndex(), nil, func() { close(saved) })
+	n.log.SaveState(n.log.LastIndex(), nil, func(err error) {
+		if err == nil {
+			close(saved)
+		}
+	})
 	<-saved
 }
 

@@ -154,7 +154,7 @@ func (c *Core) applyLogStart(f wal.Frame, index uint64) error {
 	}
 	if start > c.logStart {
 		c.logStart = start
-		c.maintenance.saveNow = true
+		c.noteLogStart()
 	}
 	c.forgetExpiredObjects()
 	c.completeLogStarts(index)

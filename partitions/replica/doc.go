@@ -77,7 +77,7 @@
 //			if rd.Roll {
 //				log.Roll()
 //			}
-//			log.SaveState(rd.StateIndex, rd.State, reportSaved) // core.Saved(rd.StateIndex)
+//			log.SaveState(rd.StateIndex, rd.State, reportSaved) // core.Saved(rd.StateIndex), or core.SaveFailed()
 //			log.DropHead(rd.DropBelow)
 //			log.DropBefore(rd.DropBefore)
 //			core.Written()

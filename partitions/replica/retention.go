@@ -55,6 +55,16 @@ func (c *Core) addMaintenance(out *Ready, now time.Time) error {
 	return nil
 }
 
+// noteLogStart has the files below a new log start deleted. If that is all of the last file, it is sealed for that now, unless it is small
+// and the disk has room: a reader that deletes what it has read would have a file created for every few records.
+func (c *Core) noteLogStart() {
+	u := &c.maintenance
+	u.saveNow = true
+	if c.logStart == c.next && (c.Log.Tail().Bytes >= frameTarget || c.LowOnSpace != nil && c.LowOnSpace()) {
+		u.checkTail = true
+	}
+}
+
 // mustSealDeleted reports whether the last file has to be sealed, so that its records below the log start can leave the disk. Only a
 // leader's retention does that beforehand: followers, and all replicas after DeleteRecords, would keep them until segment.ms.
 func (c *Core) mustSealDeleted(now time.Time) bool {
@@ -103,6 +113,32 @@ func (c *Core) Saved(index uint64) {
 	c.dropFiles()
 }
 
+// SaveFailed reports that a state could not be saved, as on a full disk. The files below the log start are deleted all the same, and
+// saving is tried again later. It returns true if files stay until a state is on disk.
+func (c *Core) SaveFailed() (keepsFiles bool) {
+	if c.damage != nil {
+		return false
+	}
+	u := &c.maintenance
+	u.unsavedBytes = max(u.unsavedBytes, saveMinBytes)
+	if !c.dispenseWithState() {
+		return c.logStart > u.deletableBelow
+	}
+	c.dropFiles()
+	return c.tier != nil && len(c.tier.unstored) > 0
+}
+
+// dispenseWithState lets the files below the log start go without a saved state, and reports whether it could. Recovery then takes the log
+// start from the first file, and the producers from the remaining records. But only a saved state says who the members are.
+func (c *Core) dispenseWithState() bool {
+	u := &c.maintenance
+	if u.memberChange > u.storedIndex {
+		return false
+	}
+	u.deletableBelow = c.logStart
+	return true
+}
+
 // dropFiles has whole files deleted that lie below deletableBelow.
 func (c *Core) dropFiles() {
 	if segments := c.Log.FirstSegments(2); len(segments) > 1 && segments[0].NextOffset <= c.maintenance.deletableBelow {
@@ -141,8 +177,7 @@ func (c *Core) HardState() wal.HardState {
 	return wal.HardState{Term: c.term, Vote: c.vote, Commit: c.commit}
 }
 
-// Retain applies retention: it deletes files below the log start, and a leader advances the log start past what has
-// expired.
+// Retain is a regular round of retention: Expire, and what else needs a look now and then.
 func (c *Core) Retain(now time.Time) {
 	if c.damage != nil {
 		return
@@ -152,18 +187,19 @@ func (c *Core) Retain(now time.Time) {
 	if c.TopicConfig.Compact {
 		c.announceShared(now)
 	}
+	c.Expire(now)
+	c.dispenseWithState() // for the next round, since each state may be overtaken by a newer one
+}
+
+// Expire deletes files below the log start, and a leader advances the log start past what has expired.
+func (c *Core) Expire(now time.Time) {
 	segments := c.Log.Segments()
-	if len(segments) == 0 {
+	if c.damage != nil || len(segments) == 0 {
 		return
 	}
 	c.dropFiles()
 	u := &c.maintenance
-	if u.memberChange > u.storedIndex {
-		u.saveNow = true // once the files are deleted, only a saved state says who the members are
-	} else {
-		u.deletableBelow = c.logStart // on a full disk no state can be saved, and files have to be deleted all the same
-	}
-	u.saveNow = u.saveNow || u.unsavedBytes >= saveMinBytes
+	u.saveNow = u.saveNow || u.unsavedBytes >= saveMinBytes || u.memberChange > u.storedIndex
 	tail := segments[len(segments)-1]
 	if c.TopicConfig.SegmentTime > 0 && tail.Bytes > 0 && now.Sub(tail.Created) >= c.TopicConfig.SegmentTime {
 		u.roll = true
@@ -186,6 +222,29 @@ func (c *Core) Retain(now time.Time) {
 	if err := c.proposeLogStart(logStartProposal{start: expired[len(expired)-1].To, expired: expired}); err != nil {
 		c.Logger.Debug().Err(err).Msg("retention waits for a leader")
 	}
+}
+
+// ShortensRetention reports whether the config next lets records or their local files go earlier than old does.
+func ShortensRetention(old, next *msg.TopicConfig) bool {
+	before := retentionLimits(old)
+	for i, limit := range retentionLimits(next) {
+		if limit >= 0 && (before[i] < 0 || limit < before[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// retentionLimits returns the limits by which files are deleted. Those that are not in force are negative.
+func retentionLimits(config *msg.TopicConfig) [4]int64 {
+	limits := [4]int64{-1, -1, -1, -1}
+	if config.Delete {
+		limits[0], limits[1] = int64(config.RetentionTime), config.RetentionBytes
+	}
+	if t := &config.Tiering; t.Enabled {
+		limits[2], limits[3] = int64(t.LocalRetention), t.LocalRetentionBytes
+	}
+	return limits
 }
 
 // Roll has the next Ready end the log's last file.

@@ -264,15 +264,15 @@ func (l *memLog) Heads(lo, hi uint64, maxBytes int) ([]wal.Frame, error) {
 // keptStates is the number of saved states that a log keeps.
 const keptStates = 4
 
-func (l *memLog) SaveState(index uint64, state []byte, saved func()) {
+func (l *memLog) SaveState(index uint64, state []byte, done func(error)) {
 	if len(l.states) == keptStates {
 		l.states = slices.Delete(l.states, 0, 1)
 	}
 	l.states = append(l.states, savedState{index, slices.Clone(state), l.disk.cluster.Now()})
 	crashes, life := l.crashes, l.disk.life
 	l.disk.cluster.clock.AfterFunc(settled+1, func() {
-		if saved != nil && l.crashes == crashes && !l.gone {
-			life.do(saved)
+		if done != nil && l.crashes == crashes && !l.gone {
+			life.do(func() { done(nil) })
 		}
 	})
 }

@@ -243,7 +243,7 @@ func (l *Log) Heads(lo, hi uint64, _ int) ([]wal.Frame, error) {
 	return out, err
 }
 
-func (l *Log) SaveState(index uint64, state []byte, _ func()) {
+func (l *Log) SaveState(index uint64, state []byte, _ func(error)) {
 	l.States = append(l.States, State{index, state})
 }
 
