@@ -76,6 +76,40 @@ func (n *Node) CaughtUp() error {
 	})
 }
 
+// Linked returns the reason if another node runs but has no link to this one, so that stopping the node that relays their traffic could
+// cost partitions their majority. It returns nil from maxWait after the end of the start on, as the link may never come up.
+//
+// The links between other nodes don't count: the node that relays must become ready, or a cluster might start without any ready node.
+func (n *Node) Linked(maxWait time.Duration) error {
+	if n.stage() < leadersAwaited {
+		return errors.New("the node is starting")
+	}
+	left := maxWait - n.o.Clock.Now().Sub(n.startup.ended)
+	if left <= 0 || n.network.relay == nil {
+		return nil
+	}
+	if err := n.checkLinksReported(); err != nil {
+		return err
+	}
+	for _, peer := range n.network.relay.Indirect() {
+		if hasNode(n.image.Load(), peer) {
+			return fmt.Errorf("node %d has no link to node %d, which runs: check the route and the firewall between their peer ports, "+
+				"and --peer-advertise; this probe waits %s longer for the link", n.o.ID, peer, left.Round(time.Second))
+		}
+	}
+	return nil
+}
+
+// checkLinksReported returns an error while a relayed link could go unnoticed, as right after a start. Call it before judging the links.
+func (n *Node) checkLinksReported() error {
+	for _, other := range n.image.Load().Nodes() {
+		if n.network.relay != nil && n.network.relay.Unreported(other.ID) { // a simulation has no relay of its own
+			return fmt.Errorf("node %d has not reported its links yet", other.ID)
+		}
+	}
+	return nil
+}
+
 // isLeaderless reports whether neither this node's replica of a partition nor the announcements name a leader that is alive.
 func (n *Node) isLeaderless(id msg.TopicPartition) bool {
 	if p, here := n.actors.host.Partition(id); here && p.View().State().Leader != msg.NoNode {
@@ -94,15 +128,15 @@ func (n *Node) ClusterInSync(nodeLimit int) error {
 	if nodes := len(n.image.Load().Nodes()); nodeLimit > 0 && nodes > nodeLimit {
 		return fmt.Errorf("the cluster has %d nodes, want at most %d: decommission the others first", nodes, nodeLimit)
 	}
-	fault := n.blockingFault()
+	unreported, fault := n.checkLinksReported(), n.blockingFault()
 	electing := fault != nil && (fault.Cause == clusterhealth.NoLeader || fault.Cause == clusterhealth.NoController)
 	if electing && n.sleep(n.lifetime.running, readyGracePeriod) == nil {
-		fault = n.blockingFault()
+		unreported, fault = n.checkLinksReported(), n.blockingFault()
 	}
 	if fault != nil {
 		return errors.New(fault.Text)
 	}
-	return nil
+	return unreported
 }
 
 // blockingFault returns nil if there is none. It names no topic, since it does not know who asks.

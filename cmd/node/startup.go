@@ -20,8 +20,8 @@ type startup struct {
 	// reachedStage is the last stage of the start that is complete. Other goroutines may only use what a stage has
 	// created after it is reached.
 	reachedStage atomic.Int32
-	// leadersDue is when LeaderTimeout is over. It is set in the stage leadersAwaited.
-	leadersDue time.Time
+	// leadersDue is when LeaderTimeout is over, and ended when the wait for leaders was. They are set in the stage leadersAwaited.
+	leadersDue, ended time.Time
 }
 
 func newStartup() startup { return startup{upToDate: make(chan struct{}), failed: make(chan error, 1)} }
@@ -93,7 +93,7 @@ func (n *Node) awaitLeaders(ctx context.Context) error {
 	if err := n.health().startError(!n.o.Clock.Now().Before(deadline)); err != nil {
 		n.log.Error().Err(err).Msg("serving without some partitions")
 	}
-	n.startup.leadersDue = deadline
+	n.startup.leadersDue, n.startup.ended = deadline, n.o.Clock.Now()
 	n.startup.reachedStage.Store(int32(leadersAwaited))
 	return nil
 }

@@ -1,10 +1,12 @@
 package http
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -74,6 +76,13 @@ func (o *Options) condition(query url.Values) (func() error, error) {
 		if nodeLimit, err = strconv.Atoi(query.Get("max-nodes")); err != nil || nodeLimit < 1 || scope != "cluster" {
 			return nil, fmt.Errorf("max-nodes=%q: want a number from 1, and scope=cluster", query.Get("max-nodes"))
 		}
+	}
+	if query.Has("max-link-wait") {
+		maxWait, err := time.ParseDuration(query.Get("max-link-wait"))
+		if err != nil || maxWait < 0 || scope != "node" || replicas == "" {
+			return nil, fmt.Errorf("max-link-wait=%q: want a duration such as 5m, and scope=node&replicas=in-sync", query.Get("max-link-wait"))
+		}
+		return func() error { return cmp.Or(o.CaughtUp(), o.Linked(maxWait)) }, nil
 	}
 	switch {
 	case scope == "" && replicas == "":

@@ -44,6 +44,8 @@ type Options struct {
 	InSync func() error
 	// Serves and CaughtUp are Ready and InSync about this node alone: partitions without a leader don't count.
 	Serves, CaughtUp func() error
+	// Linked returns the reason if the node lacks a link to another one that runs, for at most maxWait after its start.
+	Linked func(maxWait time.Duration) error
 	// ClusterInSync returns the reason if a node is down, if a replica of any node is not in sync, or if the cluster has more nodes
 	// than a limit other than 0.
 	ClusterInSync func(nodeLimit int) error

@@ -48,6 +48,8 @@ func serve(t *testing.T, o Options) (*Server, string) {
 func TestWhatThereIsToAskFor(t *testing.T) {
 	waiting := func() error { return errors.New("the metadata is not applied yet") }
 	fine := func() error { return nil }
+	unlinked := func(maxWait time.Duration) error { return errors.New("no link for " + maxWait.String()) }
+	const startup = "/readyz?scope=node&replicas=in-sync&max-link-wait="
 	limit := func(nodes int) error { return errors.New("at most " + strconv.Itoa(nodes)) }
 	for _, c := range []struct {
 		name   string
@@ -69,6 +71,11 @@ func TestWhatThereIsToAskFor(t *testing.T) {
 		{"a scope that does not exist", Options{}, "GET", "/readyz?scope=pod", 400, "want node, cluster"},
 		{"a limit without effect", Options{}, "GET", "/readyz?max-nodes=3", 400, "and scope=cluster"},
 		{"an invalid limit", Options{}, "GET", "/readyz?scope=cluster&max-nodes=0", 400, "want a number from 1"},
+		{"its links, too", Options{CaughtUp: fine, Linked: unlinked}, "GET", startup + "90s", 503, "no link for 1m30s"},
+		{"its replicas before its links", Options{CaughtUp: waiting, Linked: unlinked}, "GET", startup + "90s", 503, "the metadata"},
+		{"a wait without a unit", Options{}, "GET", startup + "90", 400, "want a duration"},
+		{"a negative wait", Options{}, "GET", startup + "-1s", 400, "want a duration"},
+		{"a wait in a readiness probe", Options{}, "GET", "/readyz?scope=node&max-link-wait=1m", 400, "and scope=node&replicas=in-sync"},
 		{"metrics come from the node's registry", Options{}, "GET", "/metrics", 200, "troupe_records_total 7"},
 		{"profiles are closed", Options{}, "GET", "/debug/pprof/", 404, ""},
 		{"profiles are open when asked for", Options{Pprof: true}, "GET", "/debug/pprof/", 200, "goroutine"},

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // everything turns all options on.
@@ -179,6 +180,17 @@ func TestExactNumbersAreKept(t *testing.T) {
 	want := []string{"--set=a=9007199254740991", "--set=b=9223372036854775807", "--set=c=9000000000000000000"}
 	if got := args[len(args)-3:]; !slices.Equal(got, want) {
 		t.Errorf("got the arguments %q, want %q", got, want)
+	}
+}
+
+func TestStartupProbeOutlastsItsWaitForLinks(t *testing.T) {
+	probe := render(t, "{}")["StatefulSet troupe"].Spec.Template.Spec.Containers[0].StartupProbe
+	_, value, _ := strings.Cut(probe.HTTPGet.Path, "&max-link-wait=")
+	wait, err := time.ParseDuration(value)
+	killedAfter := time.Duration(probe.PeriodSeconds*probe.FailureThreshold) * time.Second
+	if err != nil || wait <= 0 || killedAfter < wait+24*time.Hour {
+		t.Errorf("got the probe %s, which gives up after %s, want a max-link-wait that ends at least a day earlier", probe.HTTPGet.Path,
+			killedAfter)
 	}
 }
 

@@ -126,8 +126,11 @@ type container struct {
 		Name          string
 		ContainerPort int
 	}
-	StartupProbe, ReadinessProbe struct{ HTTPGet struct{ Path, Port string } }
-	VolumeMounts                 []struct{ Name, MountPath string }
+	StartupProbe, ReadinessProbe struct {
+		HTTPGet                         struct{ Path, Port string }
+		PeriodSeconds, FailureThreshold int
+	}
+	VolumeMounts []struct{ Name, MountPath string }
 }
 
 type volume struct {

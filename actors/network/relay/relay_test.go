@@ -80,6 +80,25 @@ func (w *testCluster) send(from, to msg.NodeID) []string {
 	return w.received
 }
 
+func TestLinksOfANewNeighbourAreUnknownUntilItReports(t *testing.T) {
+	w := newTestCluster(1, 2, 3)
+	expect := func(when, want string) {
+		t.Helper()
+		r := w.relays[3]
+		if got := fmt.Sprint(r.Unreported(1), r.Unreported(2), r.Indirect()); got != want {
+			t.Errorf("%s: got %s, want %s for whether the nodes 1 and 2 have yet to report, and the indirect nodes", when, got, want)
+		}
+	}
+	w.link(1, 2)
+	w.link(1, 3)
+	expect("with a new link", "true false []")
+	w.clock.Advance(time.Millisecond)
+	expect("after its first frame", "false false [2]")
+	w.unlink(1, 2)
+	w.clock.Advance(time.Millisecond)
+	expect("when node 2 is down", "false false []")
+}
+
 func TestFramesAreRelayedWhileLinkIsDown(t *testing.T) {
 	w := newTestCluster(1, 2, 3)
 	w.link(1, 2)

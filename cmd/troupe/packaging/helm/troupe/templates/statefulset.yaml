@@ -162,9 +162,11 @@ spec:
             - {name: routes, containerPort: 6222}
           # The next pod is updated once this one is ready, so that must mean that its replicas are in sync. A node that waits for
           # others, or copies a lost disk for hours, must not be restarted for that.
+          # The probe also waits for a link that another node has to relay, since that node may be the next to stop. Images of release
+          # 0.6.0 and earlier ignore that parameter.
           startupProbe:
             httpGet:
-              path: /readyz?scope=node&replicas=in-sync
+              path: /readyz?scope=node&replicas=in-sync&max-link-wait=5m
               port: http
             periodSeconds: 2
             timeoutSeconds: 5

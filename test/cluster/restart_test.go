@@ -1,0 +1,49 @@
+package cluster
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/troupe/troupe/test/long"
+)
+
+// A node returns without its link to another one. Stopping the third would then take every partition offline.
+func TestRollingRestartWaitsForARelayedLink(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	const check, caughtUp = "/readyz?scope=cluster", "/readyz?scope=node&replicas=in-sync"
+	const startup = caughtUp + "&max-link-wait=1h"
+	c := Start(t, Room(0))
+	if _, err := admin(t, c).CreateTopic(t.Context(), 6, 3, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	n := c.Node(3)
+	await(t, "the check passes", func() bool { return n.passes(check) })
+	must(t, n.Stop())
+	c.Cut(2, 3)
+	n.Start()
+	await(t, "node 3 has caught up", func() bool {
+		for _, asked := range c.All() {
+			if asked.passes(check) {
+				t.Fatalf("the check at node %d: got 200, want 503 while a link is missing", asked.ID)
+			}
+		}
+		return n.passes(caughtUp)
+	})
+	await(t, "the startup probe names the link", func() bool {
+		status, body := n.get(startup)
+		if status == http.StatusOK {
+			t.Fatal("the startup probe: got 200, want 503 while a link is missing")
+		}
+		return strings.Contains(body, "node 3 has no link to node 2")
+	})
+	await(t, "a short wait ends without the link", func() bool { return n.passes(caughtUp + "&max-link-wait=1s") })
+	await(t, "the node that relays passes", func() bool { return c.Node(1).passes(startup) })
+
+	c.Heal()
+	await(t, "both probes pass with the link", func() bool { return n.passes(startup) && n.passes(check) })
+	c.Node(2).Kill()
+	await(t, "node 2 is missed", func() bool { return !n.passes(check) })
+	await(t, "a node that is down delays no start", func() bool { return n.passes(startup) })
+}
