@@ -149,6 +149,14 @@ func (n *Node) blockingFault() *clusterhealth.Fault {
 	return nil
 }
 
+// stopWarnings returns nil while the node does not know what should exist.
+func (n *Node) stopWarnings(node msg.NodeID, sees func(topic string) bool) []string {
+	if n.stage() < actorsStarted || !n.startup.isUpToDate() {
+		return nil
+	}
+	return n.observe().StopWarnings(node, sees)
+}
+
 // Short elections and leadership transfers don't make the node unready: Ready waits for readyGracePeriod and checks
 // every readyPollInterval.
 const (

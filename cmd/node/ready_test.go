@@ -63,3 +63,20 @@ func TestNodeServesWhileAPartitionWaitsForAnother(t *testing.T) {
 		t.Errorf("the remaining node alone: got %v, want it to serve and to have caught up", err)
 	}
 }
+
+func TestProbesDoNotTakeUnreportedLinksForSound(t *testing.T) {
+	t.Parallel()
+	first := start(t, withPeers(options(t, t.TempDir())))
+	joining := withPeers(options(t, t.TempDir()), first.PeerAddr())
+	joining.ID = 2
+	start(t, joining)
+	cluster, linked := func() error { return first.ClusterInSync(0) }, func() error { return first.Linked(time.Hour) }
+	awaitReason(t, "the cluster", cluster, "")
+	awaitReason(t, "the links", linked, "")
+	for what, check := range map[string]func() error{"the cluster": cluster, "the links": linked} {
+		awaitReason(t, what+", with a new link", func() error {
+			first.network.relay.LinkUp(2) // node 2 sees no change, and so reports nothing
+			return check()
+		}, "node 2 has not reported its links yet")
+	}
+}

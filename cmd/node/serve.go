@@ -30,6 +30,7 @@ func (n *Node) serveHTTP(context.Context) error {
 	n.gateways.http = http.New(http.Options{
 		Ready: n.Ready, InSync: n.InSync, Serves: n.Serves, CaughtUp: n.CaughtUp, ClusterInSync: n.ClusterInSync, Linked: n.Linked,
 		Limitations: n.Limitations, Metrics: n.registry, NamedMetrics: n.gatherNamed, Admin: n.gateways.admin.Load,
+		StopWarnings:    n.stopWarnings,
 		ObjectStore:     http.ObjectStore{Describe: n.describeStore, Replace: n.replaceStore, CheckDeletion: n.checkDeletion},
 		RecoverMetadata: n.RecoverMetadata, AnonymousRecovery: n.o.AnonymousRecovery, Restorer: n.topicRestorer,
 		VerifyLogs: n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,

@@ -32,7 +32,8 @@ func (s shell) clusterCheck() *cobra.Command {
 			"credentials are needed. One listener is enough, but nodes of release 0.2.0 report only on themselves: name them all.\n" +
 			"It also fails for a full or slow disk, a faulty or relayed link, and certificate files that would prevent the next start.\n" +
 			"In a rolling restart, run it with --wait at each node that you have started, before you stop the next one.\n" +
-			"Unless ACLs hide them, all faults are listed on standard error, also those that don't prevent a restart.",
+			"Unless ACLs hide them, all faults are listed on standard error, also those that don't prevent a restart. So are warnings\n" +
+			"about topics that a stop interrupts anyway: those with fewer than three replicas, or whose min.insync.replicas needs all.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, addresses []string) error {
@@ -45,16 +46,16 @@ func (s shell) clusterCheck() *cobra.Command {
 		if nodeLimit > 0 {
 			path += fmt.Sprintf("&max-nodes=%d", nodeLimit)
 		}
-		faults, err := awaitProbes(c.Context(), addresses, path, wait)
-		for _, fault := range faults {
-			fmt.Fprintln(c.ErrOrStderr(), printable(fault, ""))
+		remarks, err := awaitProbes(c.Context(), addresses, path+"&warnings=stop", wait)
+		for _, remark := range remarks {
+			fmt.Fprintln(c.ErrOrStderr(), printable(remark, ""))
 		}
 		if err != nil {
 			return fmt.Errorf("restarting a node now could make partitions unavailable:\n%w\n`troupe cluster status` shows the nodes and "+
 				"their replicas; to repair the cluster with Helm, add --no-hooks", err)
 		}
 		fmt.Fprintln(c.OutOrStdout(), "all nodes are up, and all replicas are in sync")
-		if slices.ContainsFunc(faults, isFault) {
+		if slices.ContainsFunc(remarks, isFault) {
 			fmt.Fprintln(c.ErrOrStderr(), "warning: a restart is safe, but the cluster is not healthy: see the faults above")
 		}
 		return nil
@@ -69,18 +70,23 @@ const faultsHidden = "note: any faults are hidden from this check, which has no 
 
 func isFault(line string) bool { return strings.HasPrefix(line, adminapi.FaultPrefix) }
 
-// awaitProbes waits until all nodes pass a probe in the same attempt. It returns the faults and failures of the last one.
+// isRemark reports whether the check passes on a line of a probe's response.
+func isRemark(line string) bool {
+	return isFault(line) || strings.HasPrefix(line, adminapi.WarningPrefix) || line == faultsHidden
+}
+
+// awaitProbes waits until all nodes pass a probe in the same attempt. It returns the remarks and failures of the last one.
 func awaitProbes(ctx context.Context, addresses []string, path string, wait time.Duration) ([]string, error) {
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for {
-		var faults []string
+		var remarks []string
 		var failures error
 		for _, address := range addresses {
 			lines, err := probeNode(ctx, "http://"+address+path)
 			for _, line := range lines {
-				if (isFault(line) || line == faultsHidden) && !slices.Contains(faults, line) {
-					faults = append(faults, line)
+				if isRemark(line) && !slices.Contains(remarks, line) {
+					remarks = append(remarks, line)
 				}
 			}
 			if err != nil {
@@ -88,11 +94,11 @@ func awaitProbes(ctx context.Context, addresses []string, path string, wait time
 			}
 		}
 		if failures == nil {
-			return faults, nil
+			return remarks, nil
 		}
 		select {
 		case <-waiting.Done():
-			return faults, failures
+			return remarks, failures
 		case <-time.After(checkInterval):
 		}
 	}

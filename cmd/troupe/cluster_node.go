@@ -27,7 +27,9 @@ type nodeChange struct {
 
 var nodeChanges = []nodeChange{
 	{"drain", "Move leadership away from a node, and keep it away",
-		"The node keeps its replicas, and can be stopped without an effect on clients. `troupe cluster undrain` reverts this.", drained},
+		"The node keeps its replicas. If `troupe cluster check` passes, it can then be stopped without an effect on clients, except for\n" +
+			"topics with fewer than three replicas, or whose min.insync.replicas needs all. A warning on standard error names them.\n" +
+			"`troupe cluster undrain` reverts this.", drained},
 	{"undrain", "Let a node lead again, or cancel its decommission",
 		"Reverts a drain, and cancels what is not yet done of a decommission.", nil},
 	{"decommission", "Move every replica away from a node, then remove it from the cluster",
@@ -44,7 +46,7 @@ func (s shell) clusterChange(change nodeChange) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return o.change(c.Context(), c.OutOrStdout(), change, id)
+		return o.change(c.Context(), c.OutOrStdout(), c.ErrOrStderr(), change, id)
 	}
 	s.operatorFlags(c, &o)
 	if change.step != nil {
@@ -53,10 +55,13 @@ func (s shell) clusterChange(change nodeChange) *cobra.Command {
 	return c
 }
 
-func (o *operator) change(ctx context.Context, out io.Writer, change nodeChange, id int32) error {
+func (o *operator) change(ctx context.Context, out, warnings io.Writer, change nodeChange, id int32) error {
 	node, err := o.api().ChangeNode(ctx, id, change.verb)
 	if err != nil {
 		return err
+	}
+	for _, text := range node.Warnings {
+		fmt.Fprintln(warnings, "warning:", printable(text, ""))
 	}
 	if change.step != nil && !o.detach {
 		how := func(v, first *clusterView) step { return change.step(v, id, first) }

@@ -70,7 +70,7 @@ var operatorSteps = [][]string{
 	{"cluster balance --pause", ""},
 	{"topic alter --replication-factor", "3 shop.orders"},
 	{"cluster move", "shop.single --to 3"},
-	{"cluster drain", "3", "no other replica", "(hidden topic ", "you need Describe", "-shop", "exit 1"},
+	{"cluster drain", "3", "offline, in 1 topic (", "no other replica", "(hidden topic ", "you need Describe", "-shop", "exit 1"},
 	{"cluster undrain", "3"},
 	{"cluster decommission", "9", "node 9", "exit 1"},
 	{"cluster recover", "--unsafe --yes", "needs no recovery", "exit 1"},
@@ -217,7 +217,7 @@ func startACLCluster(t *testing.T) (aclShell, []*node.Node) {
 	}
 	s := aclShell{t, map[string]string{"TROUPE_BOOTSTRAP": nodes[0].KafkaAddr(), "TROUPE_OPERATOR": nodes[0].HTTPAddr(),
 		newPasswordVariable: "a new password"}}
-	s.want("admin", "cluster check --wait 1m "+nodes[0].HTTPAddr(), "-exit", "faults are hidden", "-not healthy")
+	s.want("admin", "cluster check --wait 1m "+nodes[0].HTTPAddr(), "-exit", "faults are hidden", "-not healthy", "-stopping")
 	return s, nodes
 }
 

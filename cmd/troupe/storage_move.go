@@ -29,7 +29,7 @@ func (s shell) storageMove() *cobra.Command {
 		Use:   "move",
 		Short: "Move a cluster's objects to another object store",
 		Long: "move copies and verifies all objects while the cluster runs. It then closes the old store for uploads, copies the rest,\n" +
-			"and opens the new store. Afterwards, do a rolling restart with the new --object-store. No object of the old store is deleted.\n" +
+			"and opens the new store. Afterwards, do a rolling restart with the new --object-store. The old store keeps its objects.\n" +
 			"If the command is interrupted, run it again. To go back, swap --from and --to.\n\n" +
 			"If the new store needs another key, set TO_AWS_ACCESS_KEY_ID and TO_AWS_SECRET_ACCESS_KEY.",
 		Example: "  troupe storage move --from /mnt/shared/troupe --to 's3://events/prod?region=eu-west-1'",

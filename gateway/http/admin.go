@@ -94,6 +94,7 @@ type administration struct {
 	restorer        func() TopicRestorer
 	recoverMetadata func(context.Context) error
 	faults          func(sees func(topic string) bool) []clusterhealth.Fault
+	stopWarnings    func(node msg.NodeID, sees func(topic string) bool) []string
 	store           ObjectStore
 	elections       elections.Guard
 	redrive         *redrive.Sender
@@ -122,9 +123,9 @@ func (a *administration) routes() []route {
 		{"GET /admin/topics/{topic}/restore", alterCluster, "", a.describeRestore},
 		{"GET /admin/nodes", describeCluster, "", nodes},
 		{"GET /admin/faults", describeCluster, "", a.listFaults},
-		{"POST /admin/nodes/{id}/drain", alterCluster, "", change(msg.DrainNode)},
-		{"POST /admin/nodes/{id}/undrain", alterCluster, "", change(msg.UndrainNode)},
-		{"POST /admin/nodes/{id}/decommission", alterCluster, "", change(msg.DecommissionNode)},
+		{"POST /admin/nodes/{id}/drain", alterCluster, "", a.change(msg.DrainNode)},
+		{"POST /admin/nodes/{id}/undrain", alterCluster, "", a.change(msg.UndrainNode)},
+		{"POST /admin/nodes/{id}/decommission", alterCluster, "", a.change(msg.DecommissionNode)},
 		{"POST /admin/backup", alterCluster, "", backUpCluster},
 		{"POST /admin/balance", alterCluster, "", balance},
 		{"GET /admin/balance/status", describeCluster, "", describeBalance(false)},
@@ -313,7 +314,7 @@ func nodes(c *admin.Client, _ *http.Request) (any, error) {
 	return all, nil
 }
 
-func change(what msg.NodeChange) func(*admin.Client, *http.Request) (any, error) {
+func (a *administration) change(what msg.NodeChange) adminAnswer {
 	return func(c *admin.Client, q *http.Request) (any, error) {
 		id, err := strconv.ParseInt(q.PathValue("id"), 10, 32)
 		if err != nil || id < 0 {
@@ -327,7 +328,11 @@ func change(what msg.NodeChange) func(*admin.Client, *http.Request) (any, error)
 		if !known {
 			return adminapi.Node{ID: msg.NodeID(id), Leaving: true}, nil
 		}
-		return adminapi.Node{ID: node.ID, Rack: node.Rack, Fenced: node.Fenced, Draining: node.Draining, Leaving: node.Leaving}, nil
+		changed := adminapi.Node{ID: node.ID, Rack: node.Rack, Fenced: node.Fenced, Draining: node.Draining, Leaving: node.Leaving}
+		if what == msg.DrainNode && a.stopWarnings != nil {
+			changed.Warnings = a.stopWarnings(node.ID, a.access.scraperOf(q).SeesTopic)
+		}
+		return changed, nil
 	}
 }
 

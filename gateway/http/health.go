@@ -54,6 +54,11 @@ func (a *access) readiness(o Options) http.HandlerFunc {
 				fmt.Fprintln(w, adminapi.FaultPrefix+f.String())
 			}
 		}
+		if o.StopWarnings != nil && details && err == nil && q.URL.Query().Has("warnings") {
+			for _, text := range o.StopWarnings(msg.NoNode, a.scraperOf(q).SeesTopic) {
+				fmt.Fprintln(w, adminapi.WarningPrefix+text)
+			}
+		}
 	}
 }
 
@@ -77,10 +82,14 @@ func (o *Options) condition(query url.Values) (func() error, error) {
 			return nil, fmt.Errorf("max-nodes=%q: want a number from 1, and scope=cluster", query.Get("max-nodes"))
 		}
 	}
+	if query.Has("warnings") && (query.Get("warnings") != "stop" || scope != "cluster") {
+		return nil, fmt.Errorf("warnings=%q: want stop, and scope=cluster", query.Get("warnings"))
+	}
 	if query.Has("max-link-wait") {
-		maxWait, err := time.ParseDuration(query.Get("max-link-wait"))
+		text := query.Get("max-link-wait")
+		maxWait, err := time.ParseDuration(text)
 		if err != nil || maxWait < 0 || scope != "node" || replicas == "" {
-			return nil, fmt.Errorf("max-link-wait=%q: want a duration such as 5m, and scope=node&replicas=in-sync", query.Get("max-link-wait"))
+			return nil, fmt.Errorf("max-link-wait=%q: want a duration such as 5m, and scope=node&replicas=in-sync", text)
 		}
 		return func() error { return cmp.Or(o.CaughtUp(), o.Linked(maxWait)) }, nil
 	}

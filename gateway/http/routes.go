@@ -175,7 +175,8 @@ func routes(o Options, gate *access) []route {
 	}
 	if o.Admin != nil {
 		a := &administration{access: gate, client: o.Admin, broker: o.Broker, recoverMetadata: o.RecoverMetadata, verifyLogs: o.VerifyLogs,
-			store: o.ObjectStore, links: o.linkManager, redrive: o.redrive, faults: o.Faults, restorer: o.Restorer, audit: o.Audit}
+			store: o.ObjectStore, links: o.linkManager, redrive: o.redrive, faults: o.Faults, restorer: o.Restorer, audit: o.Audit,
+			stopWarnings: o.StopWarnings}
 		all = append(all, a.routes()...)
 	}
 	return all

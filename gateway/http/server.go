@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/audit"
@@ -53,6 +54,8 @@ type Options struct {
 	Starting func() bool
 	// Faults returns those of the cluster, or nil while the node is starting. It may be nil.
 	Faults func(sees func(topic string) bool) []clusterhealth.Fault
+	// StopWarnings returns what the stop of a node, or with msg.NoNode of any node, costs although all replicas are in sync. It may be nil.
+	StopWarnings func(node msg.NodeID, sees func(topic string) bool) []string
 	// Limitations lists what operators should know of a ready node, a line each. Nil means nothing.
 	Limitations func() []string
 	// Metrics provides the metrics for /metrics.

@@ -76,6 +76,8 @@ func TestWhatThereIsToAskFor(t *testing.T) {
 		{"a wait without a unit", Options{}, "GET", startup + "90", 400, "want a duration"},
 		{"a negative wait", Options{}, "GET", startup + "-1s", 400, "want a duration"},
 		{"a wait in a readiness probe", Options{}, "GET", "/readyz?scope=node&max-link-wait=1m", 400, "and scope=node&replicas=in-sync"},
+		{"unknown warnings", Options{}, "GET", "/readyz?scope=cluster&warnings=all", 400, "want stop"},
+		{"warnings about one node", Options{}, "GET", "/readyz?warnings=stop", 400, "and scope=cluster"},
 		{"metrics come from the node's registry", Options{}, "GET", "/metrics", 200, "troupe_records_total 7"},
 		{"profiles are closed", Options{}, "GET", "/debug/pprof/", 404, ""},
 		{"profiles are open when asked for", Options{Pprof: true}, "GET", "/debug/pprof/", 200, "goroutine"},

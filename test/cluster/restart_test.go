@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -46,4 +47,34 @@ func TestRollingRestartWaitsForARelayedLink(t *testing.T) {
 	c.Node(2).Kill()
 	await(t, "node 2 is missed", func() bool { return !n.passes(check) })
 	await(t, "a node that is down delays no start", func() bool { return n.passes(startup) })
+}
+
+func TestCheckAndDrainWarnOfTopicsThatAStopInterrupts(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := Start(t, Direct(), Room(0))
+	m := &monitored{Cluster: c, admin: admin(t, c)}
+	m.create("orders", 3, nil)
+	m.create("pairs", 2, nil)
+	m.create("strict", 3, map[string]*string{"min.insync.replicas": new("3")})
+	m.awaitNoFault()
+	check := "cluster check --wait 1m " + c.Node(1).HTTP + " " + c.Node(2).HTTP
+	for _, line := range []string{check, "cluster drain 3", "cluster drain 3 --detach"} {
+		said, err := m.shell("troupe " + line)
+		if err != nil || strings.Count(said, "offline, in pairs (") != 1 || strings.Count(said, "replicas, in strict (") != 1 ||
+			strings.Contains(said, "orders") {
+			t.Errorf("%s: got %q and %v, want success, and one warning each for pairs and strict", line, said, err)
+		}
+		if out, err := m.command(line); err != nil || strings.Contains(string(out), "pairs") {
+			t.Errorf("%s: got the standard output %q and %v, want no warning there", line, out, err)
+		}
+	}
+	var drained adminapi.Node
+	if err := m.decode("cluster drain 3", &drained); err != nil || !strings.Contains(strings.Join(drained.Warnings, ""), "pairs") {
+		t.Errorf("--json: got %+v and %v, want a warning for pairs", drained, err)
+	}
+	await(t, "the plain probe says only that it is ready", func() bool {
+		_, body := c.Node(1).get("/readyz?scope=cluster")
+		return body == "ready\n"
+	})
 }

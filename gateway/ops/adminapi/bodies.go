@@ -10,6 +10,8 @@ type Node struct {
 	Draining bool       `json:"draining"`
 	Leaving  bool       `json:"leaving"`
 	Health
+	// Warnings are only in the response to a drain. They say what the node's stop costs even then.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Balanced is the response to POST /admin/balance: how many replicas are being moved, and for how many partitions a

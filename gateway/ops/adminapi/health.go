@@ -19,6 +19,9 @@ type Health struct {
 // FaultPrefix begins each line of /readyz?scope=cluster that has a fault and its remedy.
 const FaultPrefix = "fault: "
 
+// WarningPrefix begins each line that &warnings=stop adds to that response: what the stop of a node costs even without a fault.
+const WarningPrefix = "warning: "
+
 // DetailsHiddenHeader is "true" in a response of /readyz that omits reasons and faults, since the client may not describe the cluster.
 const DetailsHiddenHeader = "Troupe-Details-Hidden"
 

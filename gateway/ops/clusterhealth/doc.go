@@ -6,6 +6,7 @@
 //	observer.go   what a node knows, and when it counts a partition as led and a replica as in sync
 //	compare.go    the walk over all nodes and replicas
 //	judgement.go  its result, and the faults that people get to see
+//	stop.go       what the stop of a node would cost a healthy cluster, which is no fault
 //
 // The walk follows the metadata, and never the things that run, since a replica that was not created reports nothing. So whatever has
 // not been heard from is behind.

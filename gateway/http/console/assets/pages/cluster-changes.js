@@ -22,7 +22,7 @@ export async function changeNode(page, n) {
         ? choice('undrain', n.leaving ? 'Keep it' : 'Let it lead again',
             n.leaving ? 'What is not yet moved away stays, and it may lead partitions again.' : 'It takes part in leading partitions again.', true)
         : choice('drain', 'Drain',
-            `The other nodes take over the ${plural(n.leads, 'partition')} that it leads. It keeps its replicas, and can be stopped without an effect on clients.`, true)}
+            `The other nodes take over the ${plural(n.leads, 'partition')} that it leads. It keeps its replicas, and can be stopped without an effect on clients. Partitions with fewer than three replicas, or whose min.insync.replicas needs all, are the exception.`, true)}
       ${n.leaving
         ? nothing
         : choice('decommission', 'Decommission',

@@ -121,7 +121,7 @@ export default class Cluster extends Page {
     const bar = (done, all) => html`<progress max=${all || 1} value=${done} aria-label="Progress of node ${n.id}"></progress>`;
     if (this.cluster.partial) return `Node ${n.id} is ${n.leaving ? 'leaving the cluster' : 'being drained'}. Its progress needs Describe on the cluster.`;
     if (n.leaving) return html`Node ${n.id} is leaving the cluster: ${plural(n.replicas, 'replica')} to move. ${bar(before.replicas - n.replicas, before.replicas)}`;
-    if (!n.leads) return `Node ${n.id} is drained: it leads no partitions, and can be stopped without an effect on clients.`;
+    if (!n.leads) return `Node ${n.id} is drained: it leads no partitions, and can be stopped without an effect on clients. Partitions with fewer than three replicas, or whose min.insync.replicas needs all, are the exception.`;
     if (n.alone === n.leads) return `Node ${n.id} is drained, except for ${plural(n.alone, 'partition')} without another replica. Clients can't use them while it is stopped.`;
     return html`Node ${n.id} is being drained: it still leads ${plural(n.leads, 'partition')}. ${bar(before.leads - n.leads, before.leads)}`;
   }
