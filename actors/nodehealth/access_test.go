@@ -64,9 +64,9 @@ func TestNodeLacksTheStoreOnlyWhileAnotherReachesIt(t *testing.T) {
 
 func TestReportCarriesPathsWholeOrNotAtAll(t *testing.T) {
 	want := report{Status: Status{Stalled: true, StoreWorks: true, Defects: 1}, wall: time.UnixMilli(1), resuming: true,
-		paths: pathStates(appendPathState(nil, 7, msg.PathFaulty))}
+		paths: pathStates(appendRow(nil, 7, msg.PathFaulty))}
 	frame := want.encode()
-	if got, _ := decodeReport(append(frame, "\x00later fields"...)); got != want {
+	if got, _ := decodeReport(append(frame, "\x00\x00\x00\x00later fields"...)); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	for n := range frame {

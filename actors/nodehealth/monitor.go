@@ -30,8 +30,8 @@ type Hooks struct {
 	DiskFull func() bool
 	// Corrupt returns Status.Corrupt. It must not block, and may be nil.
 	Corrupt func() bool
-	// Defects returns Status.Defects. It may wait for locks, and may be nil.
-	Defects func() Defects
+	// Defects returns those fields of Status. It may wait for locks, and may be nil.
+	Defects func() (Defects, DefectPeers)
 	// Overloaded reports whether the work of clients queues for the processors. It must not block, and may be nil.
 	Overloaded func() bool
 	// Act is called again and again while this node has to hand over its leaderships or is strained, or another one has a slow disk.
@@ -56,7 +56,6 @@ type Monitor struct {
 	clocks               clocks
 	started              time.Time
 	shared, full, closed atomic.Bool
-	defects              atomic.Uint32
 
 	mu    sync.Mutex
 	hooks Hooks
@@ -68,6 +67,9 @@ type Monitor struct {
 	heard       map[msg.NodeID]heardStatus
 	status      Status
 	recovery    recovery
+	// The last results of Hooks.Defects, which the next check reports.
+	defects     Defects
+	defectPeers DefectPeers
 	// comparesAccess is set once network and store are judged.
 	comparesAccess bool
 	network        network
@@ -106,7 +108,10 @@ func (m *Monitor) Start(h Hooks) {
 	})
 	m.repeat(func() {
 		if h.Defects != nil {
-			m.defects.Store(uint32(h.Defects()))
+			defects, peers := h.Defects()
+			m.mu.Lock()
+			m.defects, m.defectPeers = defects, peers
+			m.mu.Unlock()
 		}
 		defer m.End(m.Begin())
 		m.full.Store(h.DiskFull())
@@ -211,7 +216,7 @@ func (m *Monitor) check() {
 	now, before, paths := m.clocks.Clock.Now(), m.status, m.network.states
 	symptoms := m.examine(now)
 	m.status.Corrupt = m.hooks.Corrupt != nil && m.hooks.Corrupt()
-	m.status.Defects = Defects(m.defects.Load())
+	m.status.Defects, m.status.DefectPeers = m.defects, m.defectPeers
 	if m.status != before || m.network.states != paths || !m.KnowsTime() || now.Sub(m.reported) >= msg.HealthReport {
 		m.report(now)
 	}

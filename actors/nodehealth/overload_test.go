@@ -48,7 +48,7 @@ func TestOverloadHidesNoFault(t *testing.T) {
 }
 
 func TestReportCarriesOverloadWithOrWithoutPaths(t *testing.T) {
-	for _, paths := range []pathStates{"", pathStates(appendPathState(nil, 7, msg.PathSound))} {
+	for _, paths := range []pathStates{"", pathStates(appendRow(nil, 7, msg.PathSound))} {
 		want := report{Status: Status{Overloaded: true}, wall: time.UnixMilli(1), paths: paths}
 		if got, _ := decodeReport(want.encode()); got != want {
 			t.Errorf("got %+v, want %+v", got, want)

@@ -91,7 +91,7 @@ func (m *Monitor) checkPaths(now time.Time) {
 		}
 		state := p.observe(now.Sub(echo) < msg.LeaseTicks*msg.Tick, now.Sub(last.at) < silentAfter)
 		if n.resuming == 0 {
-			states = appendPathState(states, node, state)
+			states = appendRow(states, node, state)
 		}
 		if state == msg.PathFaulty && now.Sub(p.warned) >= time.Minute {
 			p.warned = now

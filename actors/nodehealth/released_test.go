@@ -17,7 +17,7 @@ func TestReleasedReportsOfFaultsKeepTheirBytes(t *testing.T) {
 		"4000" + times:                      {Status: Status{StoreWorks: true}},
 		"8000" + times:                      {resuming: true},
 		"0000" + times + "01":               {Status: Status{Defects: 1}},
-		"0000" + times + "0000050000000302": {paths: pathStates(appendPathState(nil, 3, msg.PathFaulty))},
+		"0000" + times + "0000050000000302": {paths: pathStates(appendRow(nil, 3, msg.PathFaulty))},
 		"0000" + times + "00000001":         {Status: Status{Overloaded: true}},
 	} {
 		want.asked, want.wall = 7, time.UnixMilli(256)
@@ -41,5 +41,15 @@ func TestLaterDefectsUseBitsThatTheReleaseIgnores(t *testing.T) {
 		if got, _ := decodeReport(data); got.Status != want || hex.EncodeToString(data[reportBytes:]) != end {
 			t.Errorf("got %x, decoded as %+v, want the end %s and %+v", data, got.Status, end, want)
 		}
+	}
+}
+
+// Release 64298db6 reads nothing behind the byte of Overloaded.
+func TestPeersOfDefectsFollowWhatTheReleaseReads(t *testing.T) {
+	want := Status{Defects: 1 << 4, DefectPeers: DefectPeers("").With(1<<4, []msg.NodeID{3})}
+	const end = "10" + "0000" + "00" + "00" + "0005" + "0000000304"
+	data := report{Status: want}.encode()
+	if got, _ := decodeReport(data); got.Status != want || hex.EncodeToString(data[reportBytes:]) != end {
+		t.Errorf("got %x, decoded as %+v, want the end %s and %+v", data, got.Status, end, want)
 	}
 }

@@ -24,6 +24,8 @@ type Status struct {
 	// Overloaded means that the work of clients has lately queued for the processors. The node is late then, and nothing is broken.
 	Overloaded bool
 	Defects    Defects
+	// DefectPeers is empty in the reports of releases before 0.7.0.
+	DefectPeers DefectPeers
 	// Stopping means that the node has begun a clean stop, and must not be given leaderships. That is no fault.
 	Stopping bool
 }
@@ -39,6 +41,8 @@ type Status struct {
 //	21     paths
 //	    1  flags: 1 Overloaded, and above it the other bits of Defects
 //	    1  flags: 1 Stopping
+//	    2  the length of DefectPeers
+//	       DefectPeers
 //
 // Fields at the end are left out if they are zero, from Defects on.
 type report struct {
@@ -67,18 +71,24 @@ func (r report) encode() []byte {
 	if r.Overloaded {
 		flags |= 1
 	}
-	hasPaths := r.paths != "" || flags != 0 || r.Stopping
+	hasStopping := r.Stopping || r.DefectPeers != ""
+	hasPaths := r.paths != "" || flags != 0 || hasStopping
 	if r.Defects != 0 || hasPaths {
 		p = append(p, byte(r.Defects))
 	}
 	if hasPaths {
-		p = append(binary.BigEndian.AppendUint16(p, uint16(len(r.paths))), r.paths...)
+		p = r.paths.encode(p)
 	}
-	if flags != 0 || r.Stopping {
+	if flags != 0 || hasStopping {
 		p = append(p, flags)
 	}
 	if r.Stopping {
 		p = append(p, 1)
+	} else if hasStopping {
+		p = append(p, 0)
+	}
+	if r.DefectPeers != "" {
+		p = nodeTable[uint8](r.DefectPeers).encode(p)
 	}
 	return p
 }
@@ -91,11 +101,13 @@ func decodeReport(p []byte) (r report, ok bool) {
 	r.Corrupt = p[0]&8 != 0
 	r.Stalled, r.StoreFails, r.StoreWorks, r.resuming = p[0]&16 != 0, p[0]&32 != 0, p[0]&64 != 0, p[0]&128 != 0
 	var rest []byte
-	r.paths, rest = decodePathStates(p[min(len(p), reportBytes+1):])
+	r.paths, rest = decodeNodeTable[msg.PathState](p[min(len(p), reportBytes+1):])
 	if len(rest) > 0 {
 		r.Overloaded, r.Defects = rest[0]&1 != 0, Defects(rest[0]>>1)<<8
 	}
 	r.Stopping = len(rest) > 1 && rest[1]&1 != 0
+	peers, _ := decodeNodeTable[uint8](rest[min(len(rest), 2):])
+	r.DefectPeers = DefectPeers(peers)
 	r.asked, r.wall = time.Duration(binary.BigEndian.Uint64(p[2:])), time.UnixMilli(int64(binary.BigEndian.Uint64(p[10:])))
 	if len(p) > reportBytes {
 		r.Defects |= Defects(p[reportBytes])
@@ -106,32 +118,39 @@ func decodeReport(p []byte) (r report, ok bool) {
 // largeProbe is a frame of zeros, which is ignored. It needs packets of the full size, also with jumbo frames.
 var largeProbe = make([]byte, 16<<10)
 
-// pathStates are the states of a node's paths, as they are sent: for each, 4 bytes of the other node's id, and the msg.PathState.
-type pathStates string
+// nodeTable has values about nodes, as they are sent: for each, 4 bytes of the node's id, and one of the value.
+type nodeTable[V ~uint8] string
 
-const pathBytes = 5
+// pathStates are the states of a node's paths to the others.
+type pathStates = nodeTable[msg.PathState]
 
-func appendPathState(p []byte, node msg.NodeID, state msg.PathState) []byte {
-	return append(binary.BigEndian.AppendUint32(p, uint32(node)), byte(state))
+const rowBytes = 5
+
+func appendRow[V ~uint8](p []byte, node msg.NodeID, value V) []byte {
+	return append(binary.BigEndian.AppendUint32(p, uint32(node)), byte(value))
 }
 
-func decodePathStates(p []byte) (s pathStates, rest []byte) {
+func (s nodeTable[V]) encode(p []byte) []byte {
+	return append(binary.BigEndian.AppendUint16(p, uint16(len(s))), s...)
+}
+
+func decodeNodeTable[V ~uint8](p []byte) (s nodeTable[V], rest []byte) {
 	if len(p) < 2 || len(p)-2 < int(binary.BigEndian.Uint16(p)) {
 		return "", nil
 	}
 	end := 2 + int(binary.BigEndian.Uint16(p))
-	return pathStates(p[2:end]), p[end:]
+	return nodeTable[V](p[2:end]), p[end:]
 }
 
-func (s pathStates) all(yield func(msg.NodeID, msg.PathState) bool) {
-	for len(s) >= pathBytes && yield(msg.NodeID(binary.BigEndian.Uint32([]byte(s[:4]))), msg.PathState(s[4])) {
-		s = s[pathBytes:]
+func (s nodeTable[V]) all(yield func(msg.NodeID, V) bool) {
+	for len(s) >= rowBytes && yield(msg.NodeID(binary.BigEndian.Uint32([]byte(s[:4]))), V(s[4])) {
+		s = s[rowBytes:]
 	}
 }
 
-func (s pathStates) count(want msg.PathState) (n int) {
-	for _, state := range s.all {
-		if state == want {
+func (s nodeTable[V]) count(want V) (n int) {
+	for _, value := range s.all {
+		if value == want {
 			n++
 		}
 	}

@@ -16,18 +16,28 @@ import (
 // trustInterval is the pause between two rounds of watchTrust, and the deadline of each request.
 const trustInterval = 2 * time.Second
 
+// rejections are the nodes to which new connections fail for their certificates, and the reason for each.
+type rejections struct {
+	peers   []msg.NodeID
+	reasons []string
+}
+
 // certificateFaults returns why the node would not start again, or not rejoin the others, with the certificate files that it has now.
-// It does not block.
-func (n *Node) certificateFaults() (faults []string) {
+// peers are the nodes that reject it or that it rejects, unless its files have a fault by themselves. It does not block.
+func (n *Node) certificateFaults() (faults []string, peers []msg.NodeID) {
 	for _, store := range n.allCertificates() {
 		if fault := store.Fault(); fault != "" && !slices.Contains(faults, fault) { // listeners may share files
 			faults = append(faults, fault)
 		}
 	}
-	if rejections := n.network.rejections.Load(); rejections != nil {
-		faults = append(faults, *rejections...)
+	rejected := n.network.rejections.Load()
+	if rejected == nil {
+		return faults, nil
 	}
-	return faults
+	if len(faults) == 0 {
+		peers = rejected.peers
+	}
+	return append(faults, rejected.reasons...), peers
 }
 
 // watchTrust tries reloaded certificates on each other node, until the two accept each other. Files can be valid by themselves and
@@ -36,7 +46,7 @@ func (n *Node) watchTrust(store *certificates.Store) {
 	accepted := map[msg.NodeID]uint64{} // the store's Reloads at the last success
 	rejected := map[msg.NodeID]string{}
 	for n.sleep(n.lifetime.running, trustInterval) == nil {
-		var rejections []string
+		var found rejections
 		reloads := store.Reloads()
 		for _, p := range n.network.links.Peers() {
 			if accepted[p.Node] == reloads {
@@ -54,10 +64,10 @@ func (n *Node) watchTrust(store *certificates.Store) {
 				rejected[p.Node] = fmt.Sprintf("with the reloaded certificates, new connections to node %d fail: %v", p.Node, err)
 			}
 			if rejected[p.Node] != "" {
-				rejections = append(rejections, rejected[p.Node])
+				found.peers, found.reasons = append(found.peers, p.Node), append(found.reasons, rejected[p.Node])
 			}
 		}
-		n.network.rejections.Store(&rejections)
+		n.network.rejections.Store(&found)
 	}
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -42,7 +43,7 @@ func TestCertificatesThatWouldBreakTheNextStartAreReported(t *testing.T) {
 		t.Cleanup(o.TLS.Close)
 	})[0]
 	faults := func() error {
-		if all := first.certificateFaults(); all != nil {
+		if all, _ := first.certificateFaults(); all != nil {
 			return errors.New(strings.Join(all, "; "))
 		}
 		return nil
@@ -54,6 +55,10 @@ func TestCertificatesThatWouldBreakTheNextStartAreReported(t *testing.T) {
 	must(os.WriteFile(files[0].Authorities, both, 0o600))
 	must(os.WriteFile(files[1].Authorities, both, 0o600))
 	awaitReason(t, "a certificate whose CA one node lacks", faults, "new connections to node 3 fail")
+	issue(files[1], renewed)
+	awaitReason(t, "the one node that lacks the CA of two others", func() error {
+		return fmt.Errorf("%v", first.faults(func(string) bool { return true }))
+	}, "[node 3 would not start again with its certificate files")
 	must(os.WriteFile(files[2].Authorities, both, 0o600))
 	awaitReason(t, "a certificate whose CA all nodes have", faults, "")
 }

@@ -24,16 +24,16 @@ type faultProbes struct {
 }
 
 // defects returns what the node tells the others about its faults.
-func (n *Node) defects() (all nodehealth.Defects) {
+func (n *Node) defects() (all nodehealth.Defects, peers nodehealth.DefectPeers) {
 	if n.stage() >= actorsStarted {
-		all, _ = clusterhealth.Probe(faultProbes{n, func(string) bool { return false }})
+		all, peers, _ = clusterhealth.Probe(faultProbes{n, func(string) bool { return false }})
 	}
-	return all
+	return all, peers
 }
 
 // faultDetails returns what the other nodes don't know about the faults of this one.
 func (n *Node) faultDetails(sees func(topic string) bool) map[clusterhealth.Cause]string {
-	_, details := clusterhealth.Probe(faultProbes{n, sees})
+	_, _, details := clusterhealth.Probe(faultProbes{n, sees})
 	return details
 }
 
@@ -80,12 +80,15 @@ func foundRoutes(to []msg.NodeID) *clusterhealth.Finding {
 	if len(to) == 0 {
 		return nil
 	}
-	return &clusterhealth.Finding{Detail: fmt.Sprint("to the nodes ", to)}
+	return &clusterhealth.Finding{Detail: fmt.Sprint("to the nodes ", to), Peers: to}
 }
 
 func (p faultProbes) UnusableCertificate() *clusterhealth.Finding {
-	reasons := p.n.certificateFaults()
-	return foundIf(len(reasons) > 0, reasons...)
+	reasons, peers := p.n.certificateFaults()
+	if len(reasons) == 0 {
+		return nil
+	}
+	return &clusterhealth.Finding{Detail: strings.Join(reasons, "; "), Peers: peers}
 }
 
 func (p faultProbes) FailingLogOutput() *clusterhealth.Finding {

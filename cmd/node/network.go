@@ -27,7 +27,7 @@ type network struct {
 	relay     *relay.Relay
 	announcer *leaders.Announcer
 	// rejections are the results of watchTrust, nil before the first.
-	rejections atomic.Pointer[[]string]
+	rejections atomic.Pointer[rejections]
 
 	// The relay carries frames for the partitions (transport) and for all other actors (actorLink).
 	transport *partitions.Peers

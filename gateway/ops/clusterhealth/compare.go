@@ -1,7 +1,6 @@
 package clusterhealth
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -12,8 +11,16 @@ import (
 // Compare judges every node and replica of the metadata. A healthy partition costs no allocation.
 func (o *Observer) Compare() *Judgement {
 	j := &Judgement{}
+	var pairs []pair
 	for _, n := range o.Image.Nodes() {
 		o.compareNode(j, n)
+		pairs = slices.Concat(pairs, o.compareDefects(j, n.ID), o.compareLinks(n.ID))
+	}
+	j.addPairs(pairs)
+	for at, e := range j.entries {
+		if at.cause == FaultyLink { // two nodes survive no restart anyway
+			e.blocks = len(o.Image.Nodes()) > 2
+		}
 	}
 	o.compareMetadataLog(j)
 	for _, t := range o.Image.Topics() {
@@ -45,36 +52,42 @@ func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 			j.entry(Cause(cause), n.ID).blocks = false
 		}
 	}
-	o.compareLinks(j, n.ID)
+}
+
+// compareDefects adds the defects of a node, except that it returns those with other nodes.
+func (o *Observer) compareDefects(j *Judgement, node msg.NodeID) (pairs []pair) {
+	status, _ := o.Status(node)
 	for _, k := range kinds {
-		if status.Defects&k.bit != 0 && (k.onlyIf == nil || k.onlyIf(o, n.ID)) {
-			j.AddNode(k.cause, n.ID)
+		if status.Defects&k.bit == 0 || k.onlyIf != nil && !k.onlyIf(o, node) {
+			continue
+		}
+		peers := status.DefectPeers.Of(k.bit)
+		if len(peers) == 0 {
+			j.AddNode(k.cause, node)
+		}
+		for _, peer := range peers {
+			pairs = append(pairs, pair{k.cause, node, peer})
 		}
 	}
+	return pairs
 }
 
-// compareLinks finds the links whose ends are no majority without a third node. Two nodes survive no restart anyway.
-func (o *Observer) compareLinks(j *Judgement, node msg.NodeID) {
-	if o.hasFaultyLink(node) {
-		j.entry(FaultyLink, node).blocks = len(o.Image.Nodes()) > 2
-	}
-	for _, to := range o.Image.Nodes() {
-		if to.ID > node && o.reaches(node) && o.reaches(to.ID) && (o.Unlinked(node, to.ID) || o.Unlinked(to.ID, node)) {
-			e := j.entry(RelayedLink, node)
-			e.peers = append(e.peers, fmt.Sprint("node ", to.ID))
-		}
-	}
-}
-
-// hasFaultyLink leaves out the links of a node whose whole network is broken, so that its peers are not blamed.
-func (o *Observer) hasFaultyLink(node msg.NodeID) bool {
+// compareLinks returns a node's links whose ends are no majority without a third node. The faulty links of a node whose whole network is
+// broken are left out, as its sickness names them.
+func (o *Observer) compareLinks(node msg.NodeID) (pairs []pair) {
 	broken := func(id msg.NodeID) bool {
 		s, _ := o.Status(id)
 		return s.Sick&msg.BrokenNetwork != 0
 	}
-	return !broken(node) && slices.ContainsFunc(o.Image.Nodes(), func(to *metadata.Node) bool {
-		return o.Path(node, to.ID) == msg.PathFaulty && !broken(to.ID)
-	})
+	for _, to := range o.Image.Nodes() {
+		if o.Path(node, to.ID) == msg.PathFaulty && !broken(node) && !broken(to.ID) {
+			pairs = append(pairs, pair{FaultyLink, node, to.ID})
+		}
+		if to.ID > node && o.reaches(node) && o.reaches(to.ID) && (o.Unlinked(node, to.ID) || o.Unlinked(to.ID, node)) {
+			pairs = append(pairs, pair{RelayedLink, node, to.ID})
+		}
+	}
+	return pairs
 }
 
 func (o *Observer) hasTieredReplica(node msg.NodeID) bool {

@@ -95,6 +95,13 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 		}
 		return reports(s)
 	}
+	haveWith := func(c Cause, peers map[msg.NodeID][]msg.NodeID) func(*world) {
+		return func(w *world) {
+			for node, to := range peers {
+				w.status[node] = nodehealth.Status{Defects: c.kind().bit, DefectPeers: nodehealth.DefectPeers("").With(c.kind().bit, to)}
+			}
+		}
+	}
 	slowLink := map[[2]msg.NodeID]msg.PathState{{2, 3}: msg.PathFaulty, {3, 2}: msg.PathFaulty}
 	for name, c := range map[string]struct {
 		change func(*world)
@@ -124,6 +131,20 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 		"no store, and no need for it": {has("missing_store"), ""},
 		"a slow link":                  {func(w *world) { w.paths = slowLink }, "faulty_link@2! faulty_link@3!"},
 		"a relayed link":               {func(w *world) { w.unlinked = [2]msg.NodeID{3, 2} }, "relayed_link@2!"},
+		"a node that two others can't link to": {func(w *world) {
+			w.Unlinked = func(from, to msg.NodeID) bool { return from == 4 && to < 3 }
+		}, "relayed_link@4!"},
+		"a node with two slow links": {func(w *world) {
+			w.Path = func(from, to msg.NodeID) msg.PathState {
+				return map[bool]msg.PathState{true: msg.PathFaulty}[max(from, to) == 4 && min(from, to) < 3]
+			}
+		}, "faulty_link@4!"},
+		"a route port that two others bypass": {haveWith("blocked_route", map[msg.NodeID][]msg.NodeID{1: {3}, 2: {3}}), "blocked_route@3"},
+		"a node without routes":               {haveWith("missing_route", map[msg.NodeID][]msg.NodeID{1: {2}, 2: {1, 3}, 3: {2}}), "missing_route@2"},
+		"a node that lacks the others' new CA": {haveWith("unusable_certificate", map[msg.NodeID][]msg.NodeID{1: {3}, 2: {3}}),
+			"unusable_certificate@3!"},
+		"a certificate that one node rejects": {haveWith("unusable_certificate", map[msg.NodeID][]msg.NodeID{2: {3}}),
+			"unusable_certificate@2!"},
 		"no link to a dead node": {func(w *world) {
 			w.unlinked, w.Reached = [2]msg.NodeID{2, 3}, []msg.NodeID{2, 4}
 		}, "node_down@3! out_of_sync@3!"},
@@ -193,6 +214,16 @@ func TestFaultsNameOnlyTheTopicsThatTheReaderSees(t *testing.T) {
 	const want = "node 1 has replicas out of sync in -public and 1 more (2 partitions): they catch up once the node is healthy; " +
 		"`troupe partition describe -- -public:7` shows the lag and its cause"
 	if got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestRemedyForAFaultBetweenNodesIsForTheOneThatDiffers(t *testing.T) {
+	var j Judgement
+	j.addPairs([]pair{{"blocked_route", 2, 3}, {"blocked_route", 1, 3}})
+	const want = "node 3 bypasses a blocked NATS route through the peer listener: open the port of --nats-routes between it and node 1 " +
+		"and node 2, and check --nats-routes-advertise"
+	if got := j.Faults(seesAll); len(got) != 1 || got[0].String() != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

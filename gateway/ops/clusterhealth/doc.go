@@ -5,6 +5,7 @@
 //	probes.go     what a node finds out about itself
 //	observer.go   what a node knows, and when it counts a partition as led and a replica as in sync
 //	compare.go    the walk over all nodes and replicas
+//	pairs.go      which end is named for a fault between two nodes
 //	judgement.go  its result, and the faults that people get to see
 //	stop.go       what the stop of a node would cost a healthy cluster, which is no fault
 //

@@ -58,8 +58,8 @@ type entry struct {
 	partitions int
 	// examples has the first affected partition of each topic.
 	examples []example
-	// peers names the other ends of the affected links.
-	peers []string
+	// peers are the other ends of a fault between nodes. Those of a defect are unknown if an earlier release reports it.
+	peers []msg.NodeID
 }
 
 type example struct {
@@ -155,8 +155,13 @@ func (e *entry) placeholders(node msg.NodeID, sees func(string) bool) *strings.R
 	case more > 0:
 		topics += fmt.Sprintf(" and %d more", more)
 	}
+	peers, orPeers := "the other nodes", ""
+	if len(e.peers) > 0 {
+		peers = "node " + strings.ReplaceAll(strings.Trim(fmt.Sprint(e.peers), "[]"), " ", " and node ")
+		orPeers = ", or that of " + peers + ","
+	}
 	return strings.NewReplacer("{node}", fmt.Sprint(node), "{topics}", topics+" ("+counted(e.partitions, "partition")+")",
-		"{describe}", describe, "{include}", e.includeFlags(), "{peers}", strings.Join(e.peers, " and "))
+		"{describe}", describe, "{include}", e.includeFlags(), "{peers}", peers, "{or peers}", orPeers)
 }
 
 // includeFlags names the topics that `troupe partition recover --lost` would otherwise leave offline.

@@ -1,6 +1,9 @@
 package clusterhealth
 
-import "github.com/troupe/troupe/actors/nodehealth"
+import (
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/nodehealth"
+)
 
 // Node is the node on which the probes of kinds run, several times a second. Each method returns nil unless the node has that fault. It may
 // wait for a lock, but not for a disk or the network.
@@ -22,10 +25,12 @@ type Node interface {
 type Finding struct {
 	// Detail is what the other nodes don't learn. The doctor adds it to the fault's text. It may be empty.
 	Detail string
+	// Peers are set if the node has the fault only with these nodes, so that one of them may be the cause.
+	Peers []msg.NodeID
 }
 
 // Probe runs all probes. It returns what the node reports to the others, and the details of its faults.
-func Probe(n Node) (defects nodehealth.Defects, details map[Cause]string) {
+func Probe(n Node) (defects nodehealth.Defects, peers nodehealth.DefectPeers, details map[Cause]string) {
 	details = map[Cause]string{}
 	for _, k := range kinds {
 		if k.probe == nil {
@@ -35,10 +40,10 @@ func Probe(n Node) (defects nodehealth.Defects, details map[Cause]string) {
 		if found == nil {
 			continue
 		}
-		defects |= k.bit
+		defects, peers = defects|k.bit, peers.With(k.bit, found.Peers)
 		if found.Detail != "" {
 			details[k.cause] = found.Detail
 		}
 	}
-	return defects, details
+	return defects, peers, details
 }

@@ -109,11 +109,12 @@ func isIndividual(key string) bool {
 func (all *findings) checkDifferences(nodes []*node) {
 	compare := func(name, remedy string, value func(*node) (string, bool)) (differs bool) {
 		var variants []string
-		for text, ids := range nodesBy(nodes, value) {
+		groups := nodesBy(nodes, value)
+		for text, ids := range groups {
 			variants = append(variants, fmt.Sprintf("%q on %v", text, ids))
 		}
 		if len(variants) > 1 {
-			all.add(Warning, "configs", name+" differs: "+listed(variants), remedy)
+			all.add(Warning, "configs", name+" differs: "+listed(variants), remedy, minority(groups)...)
 		}
 		return len(variants) > 1
 	}
@@ -129,6 +130,17 @@ func (all *findings) checkDifferences(nodes []*node) {
 			return value, set || !mixed // another release may not know the config
 		})
 	}
+}
+
+// minority returns the nodes that are not in the group that has most of them, or nil if no group has.
+func minority(groups map[string][]int32) []int32 {
+	all := slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(groups))...)))
+	for _, ids := range groups {
+		if 2*len(ids) > len(all) {
+			return slices.DeleteFunc(all, func(id int32) bool { return slices.Contains(ids, id) })
+		}
+	}
+	return nil
 }
 
 // nodesBy groups the ids of those nodes that have a value.
