@@ -176,6 +176,9 @@ func (m *Monitor) Receive(from msg.NodeID, frame []byte) {
 	}
 	now := m.clocks.Clock.Now()
 	m.heard[from] = heardStatus{r, now}
+	if r.resuming {
+		m.network.path(from).resumed = now
+	}
 	if !r.response {
 		own := m.request(now)
 		own.response, own.asked = true, r.asked

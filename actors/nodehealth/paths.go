@@ -31,6 +31,7 @@ type network struct {
 	checked time.Time
 	// resuming counts down from resumeChecks.
 	resuming int
+	pauses   pauses
 	// stalledUntil is when Status.Stalled ends.
 	stalledUntil time.Time
 }
@@ -43,6 +44,8 @@ type path struct {
 	// answered is when the latest report was sent that got a response. It stands in for pings, which are not relayed.
 	answered time.Time
 	warned   time.Time
+	// resumed is when the other node has last reported that it was resuming.
+	resumed time.Time
 }
 
 func (n *network) path(node msg.NodeID) *path {
@@ -77,6 +80,9 @@ func (m *Monitor) checkPaths(now time.Time) {
 	n.resuming = max(0, n.resuming-1)
 	if now.Sub(n.checked) >= pausedAfter {
 		n.resuming = resumeChecks
+		if !n.checked.IsZero() {
+			n.pauses.add(now)
+		}
 	}
 	n.checked = now
 	var states []byte

@@ -111,6 +111,10 @@ func (p faultProbes) Overloaded() *clusterhealth.Finding {
 	return foundIf(p.n.monitor.OverloadedFor() >= longestBurst)
 }
 
+func (p faultProbes) RepeatedPauses() *clusterhealth.Finding {
+	return foundIf(p.n.monitor.PausesAlone())
+}
+
 func (p faultProbes) WrongClock() *clusterhealth.Finding {
 	if p.n.ownStatus().Sick&msg.WrongClock == 0 {
 		return nil

@@ -16,6 +16,7 @@ type Node interface {
 	MissingStore() *Finding
 	OfflineDisk() *Finding
 	Overloaded() *Finding
+	RepeatedPauses() *Finding
 	UnusableCertificate() *Finding
 	UnusableProvider() *Finding
 	WrongClock() *Finding
