@@ -9,6 +9,7 @@
 //	operations.go  notices disk operations that don't return
 //	paths.go       judges the path to each other node, and compares them with the paths between the others
 //	pauses.go      notices that this process alone keeps standing still
+//	stalls.go      remembers that leaders have committed nothing, or have resigned for that
 //	store.go       compares the probes of the object store with those of the others
 //	overload.go    tells the other nodes that the processors are overloaded
 //	recovery.go    how long a node stays sick after the cause has gone

@@ -67,6 +67,7 @@ type Monitor struct {
 	heard       map[msg.NodeID]heardStatus
 	status      Status
 	recovery    recovery
+	stalls      leaderStalls
 	// The last results of Hooks.Defects, which the next check reports.
 	defects     Defects
 	defectPeers DefectPeers

@@ -32,8 +32,6 @@ type network struct {
 	// resuming counts down from resumeChecks.
 	resuming int
 	pauses   pauses
-	// stalledUntil is when Status.Stalled ends.
-	stalledUntil time.Time
 }
 
 // path is the recent history of the link to a node, or of the route over a third one.
@@ -104,7 +102,7 @@ func (m *Monitor) checkPaths(now time.Time) {
 			m.clocks.AfterFunc(0, func() { m.logFaultyPath(node) }) // the log may be on a disk that hangs
 		}
 	}
-	n.states, m.status.Stalled = pathStates(states), now.Before(n.stalledUntil)
+	n.states, m.status.Stalled = pathStates(states), now.Before(m.stalls.until)
 }
 
 func (m *Monitor) logFaultyPath(node msg.NodeID) {
@@ -172,19 +170,4 @@ func (m *Monitor) pathsOf(node msg.NodeID) pathStates {
 		return m.heard[node].paths
 	}
 	return ""
-}
-
-// NoteStall sets Status.Stalled for at least that long.
-func (m *Monitor) NoteStall(lasts time.Duration) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if until := m.clocks.Clock.Now().Add(lasts); until.After(m.network.stalledUntil) {
-		m.network.stalledUntil = until
-	}
-}
-
-// Stalled returns Status.Stalled of a node.
-func (m *Monitor) Stalled(node msg.NodeID) bool {
-	s, _ := m.Status(node)
-	return s.Stalled
 }

@@ -115,6 +115,13 @@ func (p faultProbes) RepeatedPauses() *clusterhealth.Finding {
 	return foundIf(p.n.monitor.PausesAlone())
 }
 
+func (p faultProbes) ResignedLeaders() *clusterhealth.Finding {
+	if ago, lately := p.n.monitor.Resigned(); lately {
+		return &clusterhealth.Finding{Detail: fmt.Sprintf("the last one %s ago", ago.Round(time.Second))}
+	}
+	return nil
+}
+
 func (p faultProbes) WrongClock() *clusterhealth.Finding {
 	if p.n.ownStatus().Sick&msg.WrongClock == 0 {
 		return nil

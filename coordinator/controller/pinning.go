@@ -22,17 +22,21 @@ type pinning struct {
 	misplaced map[msg.TopicPartition]time.Time
 }
 
-// pinRequest is the last transfer to a better leader of a partition. A node can be in sync and yet not keep a leadership: a
-// standby gives it away. So the delay doubles while requests for the same node follow each other.
+// pinRequest is the last transfer to a better or the preferred leader of a partition. A node can be in sync and yet not keep a
+// leadership: it drops out, its leaders resign, or as a standby it gives it away. So the delay doubles with each relapse.
 type pinRequest struct {
-	// to is another pointer once the node has been restarted or has changed its state, which ends the doubling.
-	to    *metadata.Node
+	// A restart of the node ends the doubling.
+	to          msg.NodeID
+	incarnation string
+	// at is when the partition has last waited for that node.
 	at    time.Time
 	delay time.Duration
 }
 
-// expired leaves time for the next delay, and for that of another controller that the metadata log may pass through.
-func (q pinRequest) expired(now time.Time) bool { return now.Sub(q.at) > 6*q.delay }
+// expired also leaves time for the delays of other controllers that the metadata log may pass through.
+func (q pinRequest) expired(now time.Time) bool {
+	return now.Sub(q.at) > max(6*q.delay, msg.RelapseWithin)
+}
 
 type pinnedTopic struct {
 	*metadata.Topic
@@ -118,8 +122,9 @@ func (c *core) pinLeader(image *metadata.Image, tp msg.TopicPartition, l msg.Lea
 	delay time.Duration) bool {
 	requested := len(c.out.transfers)
 	node, _ := image.Node(to.Node)
-	if last, ok := c.pinRequests[tp]; ok && last.to == node {
-		delay = min(2*last.delay, maxPinDelay)
+	if last, ok := c.pinRequests[tp]; ok && last.to == node.ID && last.incarnation == node.Incarnation {
+		last.at, delay = c.now, min(2*last.delay, maxPinDelay)
+		c.pinRequests[tp] = last
 	}
 	if c.now.Sub(since) >= delay {
 		c.transfer(image, tp, l, []metadata.Replica{to})
@@ -130,7 +135,7 @@ func (c *core) pinLeader(image *metadata.Image, tp msg.TopicPartition, l msg.Lea
 	if c.pinRequests == nil {
 		c.pinRequests = map[msg.TopicPartition]pinRequest{}
 	}
-	c.pinRequests[tp] = pinRequest{node, c.now, delay}
+	c.pinRequests[tp] = pinRequest{node.ID, node.Incarnation, c.now, delay}
 	return true
 }
 

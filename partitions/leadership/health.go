@@ -20,6 +20,7 @@ type Health interface {
 	Overloaded(node msg.NodeID) bool
 	Stopping(node msg.NodeID) bool
 	NoteStall(lasts time.Duration)
+	NoteResignation()
 }
 
 // Unmonitored is the Health of nodes that report nothing, and trust their clocks.
@@ -35,6 +36,7 @@ func (Unmonitored) Stalled(msg.NodeID) bool                  { return false }
 func (Unmonitored) Overloaded(msg.NodeID) bool               { return false }
 func (Unmonitored) Stopping(msg.NodeID) bool                 { return false }
 func (Unmonitored) NoteStall(time.Duration)                  {}
+func (Unmonitored) NoteResignation()                         {}
 
 // isSick reports whether the node of a member is sick in a way that concerns this partition, or cut off from its majority.
 func (c *Core) isSick(id uint64) bool {

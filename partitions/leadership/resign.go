@@ -87,7 +87,7 @@ func (c *Core) tickStall(now time.Time) (resigned bool) {
 	doesBetter := func(p *Follower) bool { return !c.Health.Stalled(p.node) && c.couldLead(p, ready) }
 	if c.stall.ticks >= msg.ResignTicks && slices.ContainsFunc(c.followers, doesBetter) {
 		c.Logger.Warn().Msg("the followers are linked but acknowledge no records, so this leader resigns: check this node's bandwidth")
-		c.Health.NoteStall(msg.StallProbation)
+		c.Health.NoteResignation()
 		c.resign()
 		return true
 	}

@@ -75,6 +75,10 @@ var kinds = []kind{
 	{cause: "repeated_pauses", severity: Warning, check: "nodes", bit: 1 << 10, probe: Node.RepeatedPauses,
 		text:   "the process of node {node} keeps standing still, unlike the others, so the partitions that it leads are slow or unavailable",
 		remedy: "check its machine for swapping, CPU steal and a CPU limit; meanwhile, `troupe cluster drain {node}` moves its leaders"},
+	{cause: "resigned_leaders", severity: Warning, check: "nodes", bit: 1 << 11, probe: Node.ResignedLeaders,
+		text: "leaders on node {node} have resigned, as their records did not reach the followers for seconds",
+		remedy: "check the bandwidth of its network; meanwhile, `troupe cluster drain {node}` keeps leaders away; the fault ends two " +
+			"minutes after the last resignation, or ten after a relapse"},
 	{cause: FaultyLink, severity: Warning, check: "nodes",
 		text:   "node {node} has a link to another node that is slow or keeps breaking",
 		remedy: "check the latency, packet loss and MTU between it and {peers}"},

@@ -17,6 +17,7 @@ type Node interface {
 	OfflineDisk() *Finding
 	Overloaded() *Finding
 	RepeatedPauses() *Finding
+	ResignedLeaders() *Finding
 	UnusableCertificate() *Finding
 	UnusableProvider() *Finding
 	WrongClock() *Finding

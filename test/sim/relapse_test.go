@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/long"
+)
+
+func TestNodeThatKeepsRelapsingGetsItsLeadersBackMoreAndMoreRarely(t *testing.T) {
+	long.Test(t)
+	const lasts = 15 * time.Minute
+	dropsOut := func(length time.Duration) func(*Cluster, int) {
+		return func(c *Cluster, id int) {
+			c.Isolate(id)
+			c.Run(length)
+			c.Heal()
+			c.Run(22 * time.Second)
+		}
+	}
+	losesEntries := func(c *Cluster, id int) {
+		linkDefects["losing entries"].begin(c, id, id%3+1)
+		linkDefects["losing entries"].begin(c, id, (id+1)%3+1)
+		c.Run(brokenFor / 2)
+	}
+	for name, fault := range map[string]struct {
+		once func(c *Cluster, id int)
+		// returns is how often the node may get its leader back. named means that it must have a defect all the time.
+		returns int32
+		named   bool
+	}{
+		"drops out":             {dropsOut(3 * time.Second), 2, false},
+		"drops out, and fenced": {dropsOut(9 * time.Second), 2, false},
+		"resigns":               {losesEntries, 4, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := ward(t, false, nil, nil)
+			c.ProduceEvery("orders", 3, time.Second)
+			id, before := c.Leader("orders", 0), c.epochsOf("orders")[0]
+			for begun := c.Now(); c.Now() < begun+lasts; {
+				fault.once(c, id)
+				s, _ := c.node(id%3 + 1).inside.Monitor().Status(msg.NodeID(id))
+				if fault.named && (s.Defects == 0 || s.Sick != 0) {
+					t.Fatalf("after %v: got the status %+v, want a defect and no sickness", c.Now()-begun, s)
+				}
+			}
+			if got := c.epochsOf("orders")[0] - before; got > 2*fault.returns+1 {
+				t.Errorf("got %d changes of the leader in %v, want at most %d", got, lasts, 2*fault.returns+1)
+			}
+			c.Heal()
+			runUntil(c, msg.LongestProbation+time.Minute, func() bool { return c.Leader("orders", 0) == id })
+			if got := c.Leader("orders", 0); got != id {
+				t.Errorf("after the repair: got the leader %d, want %d", got, id)
+			}
+			c.Check()
+		})
+	}
+}
