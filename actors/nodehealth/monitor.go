@@ -68,9 +68,6 @@ type Monitor struct {
 	status      Status
 	recovery    recovery
 	stalls      leaderStalls
-	// The last results of Hooks.Defects, which the next check reports.
-	defects     Defects
-	defectPeers DefectPeers
 	// comparesAccess is set once network and store are judged.
 	comparesAccess bool
 	network        network
@@ -98,6 +95,7 @@ func New(node msg.NodeID, machine clock.Clock, tolerance time.Duration, log zero
 
 // Start begins the checks. It must be called before SetCluster.
 func (m *Monitor) Start(h Hooks) {
+	m.checkDefects(h) // no report may be without them
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.hooks = h
@@ -108,12 +106,7 @@ func (m *Monitor) Start(h Hooks) {
 		m.check()
 	})
 	m.repeat(func() {
-		if h.Defects != nil {
-			defects, peers := h.Defects()
-			m.mu.Lock()
-			m.defects, m.defectPeers = defects, peers
-			m.mu.Unlock()
-		}
+		m.checkDefects(h)
 		defer m.End(m.Begin())
 		m.full.Store(h.DiskFull())
 	})
@@ -126,6 +119,20 @@ func (m *Monitor) Close() {
 	defer m.mu.Unlock()
 	m.status.Stopping = true
 	if m.hooks.Send != nil {
+		m.report(m.clocks.Clock.Now())
+	}
+}
+
+// checkDefects sets those fields of the status, and reports a change at once.
+func (m *Monitor) checkDefects(h Hooks) {
+	if h.Defects == nil {
+		return
+	}
+	defects, peers := h.Defects()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if defects != m.status.Defects || peers != m.status.DefectPeers {
+		m.status.Defects, m.status.DefectPeers = defects, peers
 		m.report(m.clocks.Clock.Now())
 	}
 }
@@ -220,7 +227,6 @@ func (m *Monitor) check() {
 	now, before, paths := m.clocks.Clock.Now(), m.status, m.network.states
 	symptoms := m.examine(now)
 	m.status.Corrupt = m.hooks.Corrupt != nil && m.hooks.Corrupt()
-	m.status.Defects, m.status.DefectPeers = m.defects, m.defectPeers
 	if m.status != before || m.network.states != paths || !m.KnowsTime() || now.Sub(m.reported) >= msg.HealthReport {
 		m.report(now)
 	}

@@ -24,10 +24,8 @@ type faultProbes struct {
 }
 
 // defects returns what the node tells the others about its faults.
-func (n *Node) defects() (all nodehealth.Defects, peers nodehealth.DefectPeers) {
-	if n.stage() >= actorsStarted {
-		all, peers, _ = clusterhealth.Probe(faultProbes{n, func(string) bool { return false }})
-	}
+func (n *Node) defects() (nodehealth.Defects, nodehealth.DefectPeers) {
+	all, peers, _ := clusterhealth.Probe(faultProbes{n, func(string) bool { return false }})
 	return all, peers
 }
 
@@ -89,6 +87,16 @@ func (p faultProbes) UnusableCertificate() *clusterhealth.Finding {
 		return nil
 	}
 	return &clusterhealth.Finding{Detail: strings.Join(reasons, "; "), Peers: peers}
+}
+
+func (p faultProbes) LostHostName() *clusterhealth.Finding {
+	reasons := p.n.hostMismatches(true)
+	return foundIf(len(reasons) > 0, reasons...)
+}
+
+func (p faultProbes) MissingHostName() *clusterhealth.Finding {
+	reasons := p.n.hostMismatches(false)
+	return foundIf(len(reasons) > 0, reasons...)
 }
 
 func (p faultProbes) FailingLogOutput() *clusterhealth.Finding {

@@ -50,9 +50,9 @@ func (o *Options) checkProtocol(l Listener) error {
 	return fmt.Errorf("listener %s has no protocol: add %s:PLAINTEXT, or another protocol, to the config %s", l.Name, l.Name, protocolMap)
 }
 
-// secureListener returns how clients of a listener are served. Its certificates are those of the listener's ssl configs,
+// secureListener returns how clients of a listener are served, and sets its certificates: those of the listener's ssl configs,
 // or those for all listeners.
-func (n *Node) secureListener(l kafkaListener) (conn.Listener, error) {
+func (n *Node) secureListener(l *kafkaListener) (conn.Listener, error) {
 	secured := conn.Listener{Name: l.name, Login: l.protocol.SASL()}
 	if !l.protocol.TLS() {
 		return secured, nil
@@ -62,7 +62,7 @@ func (n *Node) secureListener(l kafkaListener) (conn.Listener, error) {
 	if err != nil {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
 	}
-	secured.TLS = store.Server(wanted)
+	l.certificates, secured.TLS = store, store.Server(wanted)
 	if err := auth.LimitTLSVersions(secured.TLS, n.o.Static, l.name); err != nil {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
 	}

@@ -26,6 +26,8 @@ type listeners struct {
 	http           net.Listener // for operators, nil if it is closed
 	// certificates are those of single Kafka listeners.
 	certificates atomic.Pointer[[]*certificates.Store]
+	// hosts are set before the actors start.
+	hosts []*tlsHost
 }
 
 // kafkaListener is a bound listener for Kafka clients and its advertised address.
@@ -35,6 +37,8 @@ type kafkaListener struct {
 	served     conn.Listener  // how clients are served
 	sockets    []net.Listener // one, or two for localhost; none in a simulation
 	advertised metadata.Endpoint
+	// certificates is nil without TLS.
+	certificates *certificates.Store
 }
 
 // address returns the bound address.
@@ -78,7 +82,7 @@ func (n *Node) openKafkaListener(l Listener) (kafkaListener, error) {
 	opened := kafkaListener{name: l.Name, protocol: n.o.protocolOf(l)}
 	advertise, localhost := l.Advertise, onLocalhost(l)
 	var err error
-	if opened.served, err = n.secureListener(opened); err != nil {
+	if opened.served, err = n.secureListener(&opened); err != nil {
 		return opened, err
 	}
 	if localhost {

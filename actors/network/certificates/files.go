@@ -139,6 +139,7 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 		return nil, fmt.Errorf("the key in %s is not the one of the certificate in %s: %s", keyPath, f.Certificate,
 			strings.TrimPrefix(err.Error(), "tls: "))
 	}
+	own.Leaf = leaf // GODEBUG can turn that off in package tls
 	p := &pair{own: own, expires: leaf.NotAfter}
 	if f.Authorities == "" {
 		return p, nil

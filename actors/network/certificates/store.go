@@ -111,6 +111,9 @@ func (s *Store) Close() {
 // Expires returns when the certificate, or one of the authorities that it depends on, expires.
 func (s *Store) Expires() time.Time { return s.now.Load().expires }
 
+// Covers reports whether the certificate is valid for a host name or an IP address.
+func (s *Store) Covers(host string) bool { return s.now.Load().own.Leaf.VerifyHostname(host) == nil }
+
 // Source names the file or the config that has the certificate.
 func (s *Store) Source() string { return s.files.Certificate }
 

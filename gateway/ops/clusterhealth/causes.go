@@ -58,11 +58,18 @@ const (
 	sickNode = "node {node}" + isSick
 )
 
-// kinds has causes before their effects. An unusable certificate is first, since the other remedies may restart its node.
+// kinds has causes before their effects. Certificates are first, since the other remedies may restart their node.
 var kinds = []kind{
 	{cause: "unusable_certificate", severity: Problem, check: "certificates", blocks: true, bit: 1 << 5, probe: Node.UnusableCertificate,
 		text:   "node {node} would not start again with its certificate files",
 		remedy: "correct the certificate, its key and the CA, which needs no restart; the node's log{or peers} has the error"},
+	{cause: "lost_host_name", severity: Problem, check: "certificates", blocks: true, bit: 1 << 12, probe: Node.LostHostName,
+		text:   "the new certificate of node {node} lacks a host name that the previous one had, so its clients can't connect again",
+		remedy: "replace it with one that has the name, which needs no restart; the node's log has the name"},
+	// Only a warning: some clients don't verify names, and some proxies terminate TLS.
+	{cause: "missing_host_name", severity: Warning, check: "certificates", bit: 1 << 13, probe: Node.MissingHostName,
+		text:   "a certificate of node {node} lacks the advertised host name, so clients that verify it can't connect",
+		remedy: "replace it with one that has the name, which needs no restart, or advertise another; the node's log has the name"},
 	{cause: "broken_network", severity: Problem, check: "nodes", blocks: true,
 		text:   sickNode + "its links to the other nodes are slow or keep breaking",
 		remedy: "check the latency, packet loss and MTU of its network"},
@@ -129,8 +136,8 @@ var kinds = []kind{
 	// Only a warning: the provider is outside the cluster, and its outage must not fail the scripts that run the doctor.
 	{cause: "unusable_provider", severity: Warning, check: "security", bit: 1 << 8, probe: Node.UnusableProvider,
 		text: "node {node} can't fetch the keys of the identity provider, so tokens or single sign-on may be rejected",
-		remedy: "check the provider, sasl.oauthbearer.jwks.endpoint.url and --openid-issuer; for a private CA, restart the node with that " +
-			"CA's PEM file in the variable SSL_CERT_FILE; the node's log has the error"},
+		remedy: "check the provider, sasl.oauthbearer.jwks.endpoint.url and --openid-issuer; for a private CA, restart the node with " +
+			"that CA's PEM file in the variable SSL_CERT_FILE; the node's log has the error"},
 	{cause: "overloaded", severity: Warning, check: "limits", bit: 1 << 9, probe: Node.Overloaded,
 		text: "node {node} has been overloaded for more than a minute, so requests queue for its processors",
 		remedy: "limit the busiest clients of `troupe top --once`, or add processors or nodes; see " +

@@ -139,8 +139,8 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 				return map[bool]msg.PathState{true: msg.PathFaulty}[max(from, to) == 4 && min(from, to) < 3]
 			}
 		}, "faulty_link@4!"},
-		"a route port that two others bypass": {haveWith("blocked_route", map[msg.NodeID][]msg.NodeID{1: {3}, 2: {3}}), "blocked_route@3"},
-		"a node without routes":               {haveWith("missing_route", map[msg.NodeID][]msg.NodeID{1: {2}, 2: {1, 3}, 3: {2}}), "missing_route@2"},
+		"two bypass a route port": {haveWith("blocked_route", map[msg.NodeID][]msg.NodeID{1: {3}, 2: {3}}), "blocked_route@3"},
+		"one lacks all routes":    {haveWith("missing_route", map[msg.NodeID][]msg.NodeID{1: {2}, 2: {1, 3}, 3: {2}}), "missing_route@2"},
 		"a node that lacks the others' new CA": {haveWith("unusable_certificate", map[msg.NodeID][]msg.NodeID{1: {3}, 2: {3}}),
 			"unusable_certificate@3!"},
 		"a certificate that one node rejects": {haveWith("unusable_certificate", map[msg.NodeID][]msg.NodeID{2: {3}}),

@@ -11,7 +11,9 @@ type Node interface {
 	BlockedRoute() *Finding
 	FailingLogOutput() *Finding
 	FailingStore() *Finding
+	LostHostName() *Finding
 	LostObject() *Finding
+	MissingHostName() *Finding
 	MissingRoute() *Finding
 	MissingStore() *Finding
 	OfflineDisk() *Finding

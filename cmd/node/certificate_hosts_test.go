@@ -1,0 +1,94 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/cmd/node/datadir"
+)
+
+func TestCertificateWithoutTheAdvertisedHostFailsTheCheckIfAnEarlierOneHadIt(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ca, _, err := certificates.NewAuthority("test", time.Now(), time.Hour)
+	must(err)
+	dir, files := t.TempDir(), certificates.InDirectory(t.TempDir())
+	must(os.WriteFile(files.Authorities, ca.PEM, 0o600))
+	issueFor := func(host string) {
+		certificate, key, err := ca.Issue(certificates.Subject{Name: "node", Hosts: []string{host}, Node: true, Valid: time.Hour}, time.Now())
+		must(err)
+		must(certificates.WriteFiles(files.Certificate, certificate, files.Key, key, true))
+	}
+	var n *Node
+	restart := func(advertised string) {
+		if n != nil {
+			must(n.Stop(t.Context()))
+		}
+		o := options(t, dir)
+		o.Kafka[0].Advertise = advertised + ":0"
+		o.TLS, err = certificates.Open(files, clock.System(), o.Log)
+		must(err)
+		t.Cleanup(o.TLS.Close)
+		n = start(t, o)
+	}
+	all := func(string) bool { return true }
+	expect := func(what, cause, check string) {
+		t.Helper()
+		awaitReason(t, what, func() (err error) {
+			for _, f := range n.faults(all) {
+				err = errors.Join(err, fmt.Errorf("%s %s: %s", f.Severity, f.Cause, n.faultDetails(all)[f.Cause]))
+			}
+			return err
+		}, cause)
+		awaitReason(t, "the check after "+what, func() error { return n.ClusterInSync(0) }, check)
+	}
+	detail := ": the certificate in " + files.Certificate + " is not valid for a.example.com, the host of the Kafka listener"
+	const fails = "lacks a host name that the previous one had"
+
+	issueFor("b.example.com")
+	restart("a.example.com")
+	expect("a first certificate without the host", "warning missing_host_name"+detail, "")
+	issueFor("*.example.com")
+	expect("a wildcard", "", "")
+	awaitReason(t, "the saved hosts", func() error {
+		hosts, err := datadir.ReadCertifiedHosts(dir)
+		return fmt.Errorf("%v %w", hosts, err)
+	}, "a.example.com")
+	issueFor("b.example.com")
+	expect("a renewal without the host", "problem lost_host_name"+detail, fails)
+	restart("a.example.com")
+	if err := n.ClusterInSync(0); err == nil || !strings.Contains(err.Error(), fails) {
+		t.Errorf("the first check after a restart: got %v, want %q", err, fails)
+	}
+	must(os.Remove(filepath.Join(dir, datadir.CertifiedHostsFile)))
+	restart("a.example.com")
+	expect("the operator has accepted it", "warning missing_host_name"+detail, "")
+	restart("b.example.com")
+	expect("another advertised host", "", "")
+}
+
+func TestEachListenerForClientsHasItsHostCompared(t *testing.T) {
+	n := &Node{o: Options{TLS: &certificates.Store{}, NATS: ":4222", NATSWebSocket: "127.0.0.1:4223", HTTP: "10.0.0.1:8080"}}
+	n.listeners.kafka = []kafkaListener{{name: "PLAIN"}, {name: "SSL", certificates: n.o.TLS}}
+	n.listeners.kafka[0].advertised.Host, n.listeners.kafka[1].advertised.Host = "inside", "outside"
+	var got []string
+	for _, h := range n.tlsHosts() {
+		got = append(got, fmt.Sprint(h.listener, " ", h.host, " ", h.guessed))
+	}
+	const want = "Kafka listener SSL outside false, NATS listener inside false, HTTP listener 10.0.0.1 true"
+	if strings.Join(got, ", ") != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
