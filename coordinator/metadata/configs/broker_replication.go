@@ -47,7 +47,7 @@ var replicationKeys = []*Key{
 	{
 		Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: is("300"), allowed: atLeast(1), ReadOnly: true,
 		Doc: "How often the controller checks for leaders that are not the preferred replica. Unless it is set, leaders " +
-			"return within 30 s.",
+			"return within 30 s, or later after a relapse.",
 	},
 	{
 		Name: "leader.replication.throttled.rate", Type: Long, allowed: atLeast(0), whenSet: true,

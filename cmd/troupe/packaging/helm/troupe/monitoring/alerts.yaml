@@ -77,11 +77,12 @@ groups:
           runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#the-metadata-has-lost-its-quorum
           summary: "{{ $value }} nodes are the active controller, instead of one"
           description: Without one, topics can't be changed, and no node can start. Most voters of the metadata log are down or cut off.
-      # The other causes have alerts of their own, except for overloaded, which a batch job may cause on purpose.
+      # The excluded causes have alerts of their own, except for overloaded, which a batch job may cause on purpose.
       - alert: TroupeClusterFault
         expr: >-
           max by (job, namespace, cause) (troupe_cluster_faults{
-          cause=~"node_unheard|faulty_link|lost_partitions|missing_store|missing_route|blocked_route|unusable_.+|failing_log_output"
+          cause!~"node_down|relayed_link|no_controller|no_leader|under_min_isr|.*out_of_sync|overloaded",
+          cause!~"wrong_clock|clock_unconfirmed|broken_network|(full|slow|offline)_disk|corrupt_log|(no_object|failing)_store|lost_object"
           }) > 0
         for: 5m
         labels: {severity: warning}
