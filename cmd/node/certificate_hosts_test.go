@@ -27,7 +27,8 @@ func TestCertificateWithoutTheAdvertisedHostFailsTheCheckIfAnEarlierOneHadIt(t *
 	dir, files := t.TempDir(), certificates.InDirectory(t.TempDir())
 	must(os.WriteFile(files.Authorities, ca.PEM, 0o600))
 	issueFor := func(host string) {
-		certificate, key, err := ca.Issue(certificates.Subject{Name: "node", Hosts: []string{host}, Node: true, Valid: time.Hour}, time.Now())
+		subject := certificates.Subject{Name: "node", Hosts: []string{host}, Node: true, Valid: time.Hour}
+		certificate, key, err := ca.Issue(subject, time.Now())
 		must(err)
 		must(certificates.WriteFiles(files.Certificate, certificate, files.Key, key, true))
 	}

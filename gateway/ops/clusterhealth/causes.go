@@ -80,7 +80,7 @@ var kinds = []kind{
 		text:   "node {node} does not report its health",
 		remedy: "check whether its process hangs"},
 	{cause: "repeated_pauses", severity: Warning, check: "nodes", bit: 1 << 10, probe: Node.RepeatedPauses,
-		text:   "the process of node {node} keeps standing still, unlike the others, so the partitions that it leads are slow or unavailable",
+		text:   "the process of node {node} keeps standing still, unlike the others, so its leaders are slow or unavailable",
 		remedy: "check its machine for swapping, CPU steal and a CPU limit; meanwhile, `troupe cluster drain {node}` moves its leaders"},
 	{cause: "resigned_leaders", severity: Warning, check: "nodes", bit: 1 << 11, probe: Node.ResignedLeaders,
 		text: "leaders on node {node} have resigned, as their records did not reach the followers for seconds",
