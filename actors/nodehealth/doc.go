@@ -8,7 +8,7 @@
 //	clocks.go      compares the time of day with the other nodes', and replaces a wrong one
 //	operations.go  notices disk operations that don't return
 //	paths.go       judges the path to each other node, and compares them with the paths between the others
-//	pauses.go      notices that this process alone keeps standing still
+//	pauses.go      notices that this process keeps standing still, unlike others
 //	stalls.go      remembers that leaders have committed nothing, or have resigned for that
 //	store.go       compares the probes of the object store with those of the others
 //	overload.go    tells the other nodes that the processors are overloaded

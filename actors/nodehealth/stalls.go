@@ -6,6 +6,9 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
+// namedFor is how long operators are told after the last symptom. A node without leaders has none, so it outlasts their first return.
+const namedFor = 2 * msg.StallProbation
+
 // leaderStalls is what the node's leaders have said of commits that did not come.
 type leaderStalls struct {
 	// until is when Status.Stalled ends.
@@ -21,25 +24,30 @@ func (m *Monitor) NoteStall(lasts time.Duration) {
 	m.stalls.until = later(m.stalls.until, m.clocks.Clock.Now().Add(lasts))
 }
 
-// NoteResignation sets Status.Stalled for msg.StallProbation, and Resigned for longer.
+// NoteResignation sets Status.Stalled for msg.StallProbation, and LeadersStall for longer.
 func (m *Monitor) NoteResignation() {
 	m.NoteStall(msg.StallProbation)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// A node without leaders shows no symptom. So the fault lasts until they have returned, which takes longer after a relapse.
-	s, now, lasts := &m.stalls, m.clocks.Clock.Now(), 2*msg.StallProbation
+	s, now, lasts := &m.stalls, m.clocks.Clock.Now(), namedFor
 	if since := now.Sub(s.resigned); since >= msg.StallProbation && since < msg.RelapseWithin {
-		lasts = msg.RelapseWithin
+		lasts = msg.RelapseWithin // leaders return later after a relapse
 	}
 	s.resigned, s.namedUntil = now, later(s.namedUntil, now.Add(lasts))
 }
 
-// Resigned returns how long ago a leader of this node has last resigned, and whether that is still a fault.
-func (m *Monitor) Resigned() (ago time.Duration, lately bool) {
+// NoteBacklog sets LeadersStall for a while. Unlike a stall, it has no effect on who leads.
+func (m *Monitor) NoteBacklog() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := m.clocks.Clock.Now()
-	return now.Sub(m.stalls.resigned), now.Before(m.stalls.namedUntil)
+	m.stalls.namedUntil = later(m.stalls.namedUntil, m.clocks.Clock.Now().Add(namedFor))
+}
+
+// LeadersStall reports whether leaders of this node have lately resigned, or waited many seconds for their commits.
+func (m *Monitor) LeadersStall() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.clocks.Clock.Now().Before(m.stalls.namedUntil)
 }
 
 // Stalled returns Status.Stalled of a node.

@@ -14,7 +14,7 @@ func TestRelapseProlongsTheFaultButNotTheStall(t *testing.T) {
 		v.Advance(time.Second)
 		all[0].NoteResignation() // another leader, which is no relapse
 		var named, stalled time.Duration
-		for _, lately := all[0].Resigned(); lately; _, lately = all[0].Resigned() {
+		for all[0].LeadersStall() {
 			if named += time.Second; all[1].Stalled(0) {
 				stalled += time.Second
 			}

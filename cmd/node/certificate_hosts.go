@@ -52,10 +52,11 @@ func (n *Node) tlsHosts() (all []*tlsHost) {
 // mismatch describes a certificate that lacks the host, or returns "". lost means that an earlier one had it.
 func (h *tlsHost) mismatch() (text string, lost bool) {
 	lost = h.certified.Load()
-	if h.store.Covers(h.host) || h.guessed && !lost {
+	err := h.store.CheckServer(h.host)
+	if err == nil || h.guessed && !lost {
 		return "", false
 	}
-	return fmt.Sprintf("the certificate in %s is not valid for %s, the host of the %s", h.store.Source(), h.host, h.listener), lost
+	return fmt.Sprintf("the certificate in %s is not valid for %s, the host of the %s: %v", h.store.Source(), h.host, h.listener, err), lost
 }
 
 // hostMismatches describes the certificates that have lost their listener's host, or those that never had it. It does not block.
@@ -99,7 +100,7 @@ func (n *Node) watchTLSHosts(context.Context) error {
 func (n *Node) compareTLSHosts() map[string]string {
 	certified := map[string]string{}
 	for _, h := range n.listeners.hosts {
-		if h.store.Covers(h.host) {
+		if h.store.CheckServer(h.host) == nil {
 			h.certified.Store(true)
 		}
 		if h.certified.Load() {
@@ -110,8 +111,8 @@ func (n *Node) compareTLSHosts() map[string]string {
 		case text == "" || text == h.logged:
 		case lost:
 			n.log.Error().Str("error", text).Str("file", filepath.Join(n.o.Dir, datadir.CertifiedHostsFile)).
-				Msg("the certificate lacks a host that the previous one had, so new connections of clients fail: replace it; if no " +
-					"client verifies the host, delete this file and restart the node")
+				Msg("unlike the previous certificate, this one is not valid for the host, so new connections of clients fail: replace " +
+					"it; if no client verifies it, delete this file and restart the node")
 		default:
 			n.log.Warn().Str("error", text).
 				Msg("clients that verify the host name can't connect: replace the certificate, or advertise a host that it has")

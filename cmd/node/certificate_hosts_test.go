@@ -56,7 +56,7 @@ func TestCertificateWithoutTheAdvertisedHostFailsTheCheckIfAnEarlierOneHadIt(t *
 		awaitReason(t, "the check after "+what, func() error { return n.ClusterInSync(0) }, check)
 	}
 	detail := ": the certificate in " + files.Certificate + " is not valid for a.example.com, the host of the Kafka listener"
-	const fails = "lacks a host name that the previous one had"
+	const fails = "is not valid for its host, as the previous one was"
 
 	issueFor("b.example.com")
 	restart("a.example.com")

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -66,7 +67,7 @@ func (p faultProbes) LostObject() *clusterhealth.Finding {
 
 func (p faultProbes) MissingRoute() *clusterhealth.Finding {
 	_, missing := p.n.routeFaults()
-	return foundRoutes(missing)
+	return foundRoutes(slices.Concat(missing, p.n.routelessPeers()))
 }
 
 func (p faultProbes) BlockedRoute() *clusterhealth.Finding {
@@ -120,14 +121,11 @@ func (p faultProbes) Overloaded() *clusterhealth.Finding {
 }
 
 func (p faultProbes) RepeatedPauses() *clusterhealth.Finding {
-	return foundIf(p.n.monitor.PausesAlone())
+	return foundIf(p.n.monitor.KeepsPausing())
 }
 
-func (p faultProbes) ResignedLeaders() *clusterhealth.Finding {
-	if ago, lately := p.n.monitor.Resigned(); lately {
-		return &clusterhealth.Finding{Detail: fmt.Sprintf("the last one %s ago", ago.Round(time.Second))}
-	}
-	return nil
+func (p faultProbes) StalledLeaders() *clusterhealth.Finding {
+	return foundIf(p.n.monitor.LeadersStall())
 }
 
 func (p faultProbes) WrongClock() *clusterhealth.Finding {

@@ -100,6 +100,20 @@ func (n *Node) routeFaults() (bypassed, missing []msg.NodeID) {
 	return n.network.detours.Faults()
 }
 
+// routelessPeers returns the live nodes whose partitions this node's NATS clients can't reach, since only one of the two has a route
+// listener. A cluster without any is taken to be meant for other protocols.
+func (n *Node) routelessPeers() (peers []msg.NodeID) {
+	if n.o.NATS == "" {
+		return nil
+	}
+	for _, other := range n.image.Load().Nodes() {
+		if other.ID != n.o.ID && !other.Fenced && (other.Routes.Port == 0) != (n.o.Routes == "") {
+			peers = append(peers, other.ID)
+		}
+	}
+	return peers
+}
+
 // routeAddress returns the address at which to dial a node's route listener, "" if this node does not dial it. tunnel
 // means that it is the address of a detour.
 func (n *Node) routeAddress(node *metadata.Node) (address string, tunnel bool) {

@@ -89,6 +89,7 @@ type Core struct {
 	isTransferring bool
 	followers      []*Follower // nil unless this replica leads
 	stall          stall
+	backlog        backlog
 	leases
 	quiescing
 	fortification
@@ -137,6 +138,7 @@ func (c *Core) BeginTick(now time.Time) bool {
 func (c *Core) EndTick(now time.Time) (resigned bool) {
 	c.renewLease(now)
 	c.tickUnheard()
+	c.checkBacklog(now)
 	return c.tickStall(now)
 }
 
@@ -208,6 +210,9 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 		c.Wake(now)
 	}
 	c.recordAnswer(m, now)
+	if m.GetType() == raftpb.MsgAppResp {
+		c.checkBacklog(now)
+	}
 	if c.needsHeartbeats(m, what) {
 		c.ResumeTicks(now)
 	}

@@ -12,6 +12,7 @@
 //	is on a sick node                     one is fit and caught up                        transfers (health.go)
 //	needs a faulty path for its lease     they have sound paths between them              resigns (resign.go)
 //	gets no entry acknowledged            they are fit, keep up, and don't stall either   resigns
+//	commits late, and is asked to leave   they are fit and calm                           resigns (backlog.go)
 //
 // Three cases need no comparison, since the leader can't make one: its process ends, its links break (loss.go), or its actor is stuck
 // (support.go). The followers' promises then end, and they elect a leader if they can.
@@ -77,7 +78,7 @@
 //	fortify.go    a leader asks for promises; support.go is the lease that they give
 //	promise.go    the follower's part; promise_record.go is what outlasts a Core
 //	tickless.go   when a fortified leader does without ticks; notices.go is what it sends instead of heartbeats
-//	resign.go     the comparison of paths and progress; health.go that of nodes
+//	resign.go     the comparison of paths and progress; health.go that of nodes, and backlog.go times commits
 //	transfer.go   what a leadership transfer does to the lease
 //	loss.go       how long a follower waits after it has lost its leader
 //	quiesce.go    idle groups without promises

@@ -21,6 +21,7 @@ type Health interface {
 	Stopping(node msg.NodeID) bool
 	NoteStall(lasts time.Duration)
 	NoteResignation()
+	NoteBacklog()
 }
 
 // Unmonitored is the Health of nodes that report nothing, and trust their clocks.
@@ -37,6 +38,7 @@ func (Unmonitored) Overloaded(msg.NodeID) bool               { return false }
 func (Unmonitored) Stopping(msg.NodeID) bool                 { return false }
 func (Unmonitored) NoteStall(time.Duration)                  {}
 func (Unmonitored) NoteResignation()                         {}
+func (Unmonitored) NoteBacklog()                             {}
 
 // isSick reports whether the node of a member is sick in a way that concerns this partition, or cut off from its majority.
 func (c *Core) isSick(id uint64) bool {

@@ -67,12 +67,7 @@ func (c *Core) tickStall(now time.Time) (resigned bool) {
 			c.stall.matches += p.match
 		}
 	}
-	// Busy actors, slow disks and file transfers would hold up the next leader as well. A silent follower on a calm node is not busy:
-	// it does not hear this leader.
-	ready := func(p *Follower) bool {
-		keepsUp := now.Sub(p.acked) < msg.LeaseTicks*c.TickInterval || p.fortified() && !c.Health.Overloaded(p.node)
-		return keepsUp && !p.full && c.Health.Fit(p.node) && !c.awaitsSnapshot(p.id)
-	}
+	ready := func(p *Follower) bool { return c.isReady(p, now) }
 	if c.stall.matches != before.matches {
 		return false
 	}
@@ -92,6 +87,13 @@ func (c *Core) tickStall(now time.Time) (resigned bool) {
 		return true
 	}
 	return false
+}
+
+// isReady reports whether nothing is known that keeps a follower from acknowledging. Busy actors, slow disks and file transfers would hold
+// up the next leader as well. A silent follower on a calm node is not busy: it does not hear this leader.
+func (c *Core) isReady(p *Follower, now time.Time) bool {
+	keepsUp := now.Sub(p.acked) < msg.LeaseTicks*c.TickInterval || p.fortified() && !c.Health.Overloaded(p.node)
+	return keepsUp && !p.full && c.Health.Fit(p.node) && !c.awaitsSnapshot(p.id)
 }
 
 func (c *Core) awaitsSnapshot(member uint64) (awaits bool) {

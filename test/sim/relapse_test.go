@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -56,4 +57,39 @@ func TestNodeThatKeepsRelapsingGetsItsLeadersBackMoreAndMoreRarely(t *testing.T)
 			c.Check()
 		})
 	}
+}
+
+func TestNodeThatSendsLessThanItGetsIsNamedAndCanBeDrained(t *testing.T) {
+	long.Test(t)
+	c := ward(t, false, nil, nil)
+	c.knobs.records = 1
+	id := c.Leader(msg.MetadataTopic, 0)%3 + 1
+	partition := slices.Index(c.orderLeaders(), id)
+	c.ProduceEvery("orders", 60, 200*time.Millisecond)
+	c.Run(3 * time.Second)
+	before := c.epochsOf("orders")[partition]
+	c.SetBandwidth(id, id%3+1, 1000)
+	c.SetBandwidth(id, (id+1)%3+1, 1000)
+	c.Run(15 * time.Second)
+	for _, n := range c.nodes {
+		if got, want := n.inside.Monitor().LeadersStall(), int(n.id) == id; got != want {
+			t.Errorf("node %d is named: got %t, want %t", n.id, got, want)
+		}
+	}
+	if got := c.epochsOf("orders")[partition]; got != before {
+		t.Fatalf("before the drain: got the epoch %d, want still %d", got, before)
+	}
+	c.ask(&msg.ChangeNode{Node: msg.NodeID(id), Change: msg.DrainNode}, func(err error) {
+		if err != nil {
+			t.Errorf("draining node %d: %v", id, err)
+		}
+	})
+	c.Run(givesWayWithin)
+	if got := c.Leader("orders", partition); got == id || got < 1 {
+		t.Errorf("after the drain: got the leader %d, want another node than %d", got, id)
+	}
+	c.Kill(id) // its links still have minutes of entries
+	c.SetBandwidth(id, id%3+1, 0)
+	c.SetBandwidth(id, (id+1)%3+1, 0)
+	c.Check()
 }

@@ -3,7 +3,9 @@ package certificates
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -111,8 +113,18 @@ func (s *Store) Close() {
 // Expires returns when the certificate, or one of the authorities that it depends on, expires.
 func (s *Store) Expires() time.Time { return s.now.Load().expires }
 
-// Covers reports whether the certificate is valid for a host name or an IP address.
-func (s *Store) Covers(host string) bool { return s.now.Load().own.Leaf.VerifyHostname(host) == nil }
+// CheckServer returns why clients that connect to a host name or an IP address reject the certificate even if they trust its CA, or nil.
+func (s *Store) CheckServer(host string) error {
+	leaf := s.now.Load().own.Leaf
+	serves := func(u x509.ExtKeyUsage) bool { return u == x509.ExtKeyUsageServerAuth || u == x509.ExtKeyUsageAny }
+	if len(leaf.ExtKeyUsage)+len(leaf.UnknownExtKeyUsage) > 0 && !slices.ContainsFunc(leaf.ExtKeyUsage, serves) {
+		return errors.New("its extended key usage lacks serverAuth")
+	}
+	if leaf.VerifyHostname(host) != nil {
+		return errors.New("its subject alternative names lack that host")
+	}
+	return nil
+}
 
 // Source names the file or the config that has the certificate.
 func (s *Store) Source() string { return s.files.Certificate }
@@ -179,12 +191,25 @@ func (s *Store) reload() error {
 			return fmt.Errorf("%s: %w", s.files.Certificate, err)
 		}
 	}
-	s.now.Store(next)
+	if dropped := droppedHosts(s.now.Swap(next).own.Leaf, next.own.Leaf); len(dropped) > 0 {
+		s.log.Warn().Str("file", s.files.Certificate).Strs("hosts", dropped).
+			Msg("the new certificate lacks hosts that the previous one had: clients that use them, as to bootstrap, can't connect")
+	}
 	s.reloads.Add(1)
 	s.read, s.warned = read, time.Time{}
 	s.log.Info().Str("file", s.files.Certificate).Time("expires", next.expires).
 		Msg("certificates were replaced; open connections continue, new ones use these")
 	return nil
+}
+
+func droppedHosts(previous, next *x509.Certificate) []string {
+	hosts := slices.Clone(previous.DNSNames)
+	for _, ip := range previous.IPAddresses {
+		hosts = append(hosts, ip.String())
+	}
+	return slices.DeleteFunc(hosts, func(host string) bool {
+		return slices.Contains(next.DNSNames, host) || next.VerifyHostname(host) == nil
+	})
 }
 
 // warnOfExpiry logs once a day that the certificate expires soon, or has expired. The caller holds mu.

@@ -19,7 +19,7 @@ type Node interface {
 	OfflineDisk() *Finding
 	Overloaded() *Finding
 	RepeatedPauses() *Finding
-	ResignedLeaders() *Finding
+	StalledLeaders() *Finding
 	UnusableCertificate() *Finding
 	UnusableProvider() *Finding
 	WrongClock() *Finding

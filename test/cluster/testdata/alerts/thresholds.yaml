@@ -10,7 +10,7 @@ tests:
       - {series: 'troupe_actors_assertions_failed_total{job="AssertionFailed"}', values: 0x64 1x0 0x60}
       - {series: 'troupe_controller_leads{job="NoController"}', values: 1x62 0x2 1x60}
       - {series: 'troupe_directory_online{job="DiskFailed"}', values: 1x64 0x0 1x60}
-      - {series: 'troupe_cluster_faults{job="ClusterFault", cause="resigned_leaders"}', values: 0x59 1x5 0x60}
+      - {series: 'troupe_cluster_faults{job="ClusterFault", cause="stalled_leaders"}', values: 0x59 1x5 0x60}
       - {series: 'troupe_cluster_faults{job="HasAnotherAlert", cause="out_of_sync"}', values: 0x59 1x5 0x60}
       - {series: 'troupe_node_sick{job="NodeSick"}', values: 0x63 1x1 0x60}
       - {series: 'troupe_node_clock_unconfirmed{job="ClockUnconfirmed"}', values: 0x62 1x2 0x60}
