@@ -12,7 +12,6 @@
 //	is on a sick node                     one is fit and caught up                        transfers (health.go)
 //	needs a faulty path for its lease     they have sound paths between them              resigns (resign.go)
 //	gets no entry acknowledged            they are fit, keep up, and don't stall either   resigns
-//	commits late, and is asked to leave   they are fit and calm                           resigns (backlog.go)
 //
 // Three cases need no comparison, since the leader can't make one: its process ends, its links break (loss.go), or its actor is stuck
 // (support.go). The followers' promises then end, and they elect a leader if they can.

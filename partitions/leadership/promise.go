@@ -59,10 +59,7 @@ func (c *Core) CheckPromises(now time.Time) Loss {
 // Ignores reports whether a message is outdated, or could make this replica break its promise.
 func (c *Core) Ignores(m *raftpb.Message, now time.Time) bool {
 	switch m.GetType() {
-	case raftpb.MsgApp:
-		// A release overtakes the entries that queue on a slow link. Each would put off the election, as if its sender still led.
-		return !c.Promised() && c.Promises.hasLeft(m.GetFrom(), m.GetTerm())
-	case raftpb.MsgSnap:
+	case raftpb.MsgApp, raftpb.MsgSnap:
 		return false
 	case raftpb.MsgHeartbeat:
 		if what, _, _ := decodeHeartbeat(m); what == heartbeatCommit {

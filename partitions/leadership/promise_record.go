@@ -79,10 +79,3 @@ func (p *Promises) ended(given *promise) (at time.Time, leaseOver bool) {
 	}
 	return given.session.Ended(), false
 }
-
-// hasLeft reports whether the leader of a term has said that it no longer leads.
-func (p *Promises) hasLeft(leader, term uint64) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.ContainsFunc(p.released, func(r released) bool { return r.leader == leader && r.round == round{term, lastNumber} })
-}

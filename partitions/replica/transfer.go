@@ -25,13 +25,6 @@ type transfer struct {
 
 // Transfer handles a request to transfer leadership.
 func (c *Core) Transfer(t *msg.Transfer, now time.Time) {
-	if c.damage == nil && c.transfer.to == 0 && !c.proposals.hasAcksOne() && c.leadership.ResignFor(t.To, now) {
-		c.ballot.abstains = msg.AbstainTicks
-		c.answers = append(c.answers, answer{transfer: t, err: msg.Errorf(kerr.PreferredLeaderNotAvailable,
-			"transferring leadership of partition %s of %s: the followers were too far behind, so the leader has resigned, and they elect "+
-				"one; try again later", c.ID, c.Topic)})
-		return
-	}
 	to, err := c.successor(t.To, now)
 	if err != nil {
 		c.answers = append(c.answers, answer{transfer: t, err: err})

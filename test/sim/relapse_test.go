@@ -59,7 +59,7 @@ func TestNodeThatKeepsRelapsingGetsItsLeadersBackMoreAndMoreRarely(t *testing.T)
 	}
 }
 
-func TestNodeThatSendsLessThanItGetsIsNamedAndCanBeDrained(t *testing.T) {
+func TestNodeThatSendsLessThanItGetsIsNamedAndKeepsItsLeaders(t *testing.T) {
 	long.Test(t)
 	c := ward(t, false, nil, nil)
 	c.knobs.records = 1
@@ -77,16 +77,7 @@ func TestNodeThatSendsLessThanItGetsIsNamedAndCanBeDrained(t *testing.T) {
 		}
 	}
 	if got := c.epochsOf("orders")[partition]; got != before {
-		t.Fatalf("before the drain: got the epoch %d, want still %d", got, before)
-	}
-	c.ask(&msg.ChangeNode{Node: msg.NodeID(id), Change: msg.DrainNode}, func(err error) {
-		if err != nil {
-			t.Errorf("draining node %d: %v", id, err)
-		}
-	})
-	c.Run(givesWayWithin)
-	if got := c.Leader("orders", partition); got == id || got < 1 {
-		t.Errorf("after the drain: got the leader %d, want another node than %d", got, id)
+		t.Errorf("got the epoch %d, want still %d", got, before)
 	}
 	c.Kill(id) // its links still have minutes of entries
 	c.SetBandwidth(id, id%3+1, 0)
