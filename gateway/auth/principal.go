@@ -46,7 +46,12 @@ type Client struct {
 	Groups Groups
 	// Reader tells apart the consumers that take turns at a quota, where the connection does not. It is 0 unless AsReader has set it.
 	Reader uint64
+	// Connection is that of a Kafka client, and nil for other clients.
+	Connection Connection `json:"-"`
 }
+
+// Connection tells whether a client still waits for its responses.
+type Connection interface{ HungUp() bool }
 
 var readerSeed = maphash.MakeSeed()
 

@@ -30,6 +30,9 @@ type socket struct {
 // Socket wraps a connection for tls.Server or tls.Client, so that Buffers needs fewer system calls.
 func Socket(c net.Conn) net.Conn { return &socket{Conn: c} }
 
+// NetConn returns the wrapped connection, as tls.Conn does.
+func (s *socket) NetConn() net.Conn { return s.Conn }
+
 // Write implements net.Conn.
 func (s *socket) Write(p []byte) (int, error) {
 	moreFollows := s.moreFollows.Load()

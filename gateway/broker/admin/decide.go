@@ -87,6 +87,7 @@ type Request = route.Request
 // petition is an admin request that has not been answered.
 type petition[Q Request] struct {
 	client *Client
+	from   auth.Connection
 	build  func() Q
 	answer func(Q, error)
 
@@ -125,7 +126,13 @@ func unknownOutcome(why error) error {
 // node's image shows the change, or with REQUEST_TIMED_OUT when the timeout passes first. build creates a new request
 // for each attempt. If answer gets an error, a controller may still be using the request, so answer must not read it.
 func Decide[Q Request](c *Client, timeout time.Duration, build func() Q, answer func(Q, error)) {
-	p := &petition[Q]{client: c, build: build, answer: answer}
+	decide(c, nil, timeout, build, answer)
+}
+
+// decide is Decide, but makes no further attempt once the client has hung up: it may have repeated its change at another node, and
+// undone it since. from may be nil.
+func decide[Q Request](c *Client, from auth.Connection, timeout time.Duration, build func() Q, answer func(Q, error)) {
+	p := &petition[Q]{client: c, from: from, build: build, answer: answer}
 	p.mu.Lock()
 	p.deadline = c.Clock.AfterFunc(timeout, func() { p.expire(timeout) })
 	p.mu.Unlock()
@@ -134,7 +141,11 @@ func Decide[Q Request](c *Client, timeout time.Duration, build func() Q, answer 
 
 // DecideFor is Decide for the request of a client, whose changes go to the audit log. A nil client is the node itself.
 func DecideFor[Q Request](c *Client, client *auth.Client, timeout time.Duration, build func() Q, answer func(Q, error)) {
-	Decide(c, timeout, build, func(q Q, err error) {
+	var from auth.Connection
+	if client != nil {
+		from = client.Connection
+	}
+	decide(c, from, timeout, build, func(q Q, err error) {
 		described := q
 		if err != nil && client != nil {
 			described = build()
@@ -241,6 +252,8 @@ func (p *petition[Q]) again(turn int, why error) {
 			p.fail(unknownOutcome(cmp.Or(lost, errors.New("this node is stopping, and the controller has not responded"))))
 		case p.client.stopping.Load() && !missing:
 			p.fail(msg.Errorf(kerr.NotController, "this node is stopping; nothing was changed, try another node"))
+		case !missing && p.from != nil && p.from.HungUp():
+			p.fail(msg.Errorf(kerr.NotController, "the client has disconnected meanwhile; nothing was changed"))
 		default:
 			p.try(next)
 		}

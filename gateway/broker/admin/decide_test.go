@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -334,6 +335,25 @@ func TestNoControllerIsSoughtByANodeThatStops(t *testing.T) {
 	s.clock.Advance(controllerAgain)
 	if len(answers) != 1 || !errors.Is(answers[0], kerr.NotController) {
 		t.Errorf("answered %v", answers)
+	}
+}
+
+type hangup bool
+
+func (h *hangup) HungUp() bool { return bool(*h) }
+
+func TestChangeOfAClientThatHasDisconnectedIsNotMadeLater(t *testing.T) {
+	s, gone := newStage(&scriptedController{attempts: []attempt{{}}}), new(hangup)
+	s.Directory = leader(msg.NoNode)
+	var answers []error
+	DecideFor(s.Client, &auth.Client{Connection: gone}, time.Hour, func() *msg.CreateTopics { return &msg.CreateTopics{} },
+		func(_ *msg.CreateTopics, err error) { answers = append(answers, err) })
+	s.clock.Advance(time.Minute)
+	*gone = true
+	s.Directory = leader(2)
+	s.clock.Advance(time.Minute)
+	if len(answers) != 1 || !errors.Is(answers[0], kerr.NotController) {
+		t.Errorf("got the responses %v, want one that says that nothing was changed", answers)
 	}
 }
 

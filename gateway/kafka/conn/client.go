@@ -9,7 +9,7 @@ func (c *Call) Client() *auth.Client { return c.conn.clientWithID(c.ClientID) }
 // SetSession sets who the client is, for all requests that are decoded afterwards.
 func (c *Connection) SetSession(s auth.Session) {
 	c.client.Store(&auth.Client{Principal: s.Principal, Address: remoteIP(c.socket), Mechanism: s.Mechanism, TokenID: s.TokenID,
-		Groups: s.Groups})
+		Groups: s.Groups, Connection: c})
 }
 
 func (c *Connection) clientWithID(id string) *auth.Client {
