@@ -177,7 +177,8 @@ func TestShorterRetentionOpensNoIdlePartitionWithoutExpiredRecords(t *testing.T)
 		c.idleAfter = time.Minute / 4
 		c.upFilled()
 		c.alter(func(config *msg.TopicConfig) { config.RetentionBytes = 1 << 30 })
-		if c.wantFirstFile(true); !c.state(1).Idle {
+		c.wantFirstFile(true)
+		if !c.state(1).Idle {
 			t.Error("got an open partition, want it idle")
 		}
 	})

@@ -41,7 +41,8 @@ func TestOnlyANodeThatKeepsPausingUnlikeTheOthersIsNamed(t *testing.T) {
 				t.Fatalf("%s, after %d s: got the nodes %v, want %v", name, second, got, c.want)
 			}
 		}
-		if v.Advance(pauseMemory); named() != nil || !all[0].Fit(0) {
+		v.Advance(pauseMemory)
+		if named() != nil || !all[0].Fit(0) {
 			t.Errorf("%s, after the pauses: got the nodes %v, and node 0 is fit: %t; want none and true", name, named(), all[0].Fit(0))
 		}
 	}
