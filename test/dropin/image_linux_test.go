@@ -17,11 +17,14 @@ mount -t overlay image -o lowerdir=/,upperdir=upper,workdir=work root; mount --r
 ip link set lo up
 `
 
-// runImage installs the binary $2 as the Dockerfile does, and runs the script $4 as the user $3. The first process stays root's:
-// a change of its user would cancel the signal with which unshare ends the namespace.
-const runImage = mountImage + `cp -r "$OLDPWD/../../cmd/troupe/packaging/dropin" root/dropin; install "$2" root/usr/bin/troupe
+// installImage installs the binary $2 as the Dockerfile does.
+const installImage = mountImage + `cp -r "$OLDPWD/../../cmd/troupe/packaging/dropin" root/dropin; install "$2" root/usr/bin/troupe
 chroot root sh /dropin/install
-chroot --userspec="$3" root env -i -C /home/appuser PATH=/usr/bin:/bin sh -ec "$4" &
+`
+
+// runImage runs the script $4 as the user $3. The first process stays root's: a change of its user would cancel the signal with which
+// unshare ends the namespace.
+const runImage = installImage + `chroot --userspec="$3" root env -i -C /home/appuser PATH=/usr/bin:/bin sh -ec "$4" &
 wait`
 
 func TestImageHasTheEntryPointsOfKafkasImages(t *testing.T) {
@@ -44,6 +47,23 @@ func TestImageHasTheEntryPointsOfKafkasImages(t *testing.T) {
 		script := `start() { KAFKA_LOG_DIRS="/new volume/logs" chroot --userspec=1000:1000 / /etc/kafka/docker/run 2>&1; }
 			PATH=$PATH:/usr/sbin; mkdir "/new volume"; eval "sh $(start | sed -n 's/.*--entrypoint sh SERVICE\(.*\)\x60.*/\1/p')"; start`
 		background(t, inNamespaces(t, runImage, program.Troupe(t), "0:0", script))(started)
+	})
+	// As in Testcontainers, process 1 is a shell that does not exec the node.
+	asFirstProcess := func(t *testing.T, script string) *exec.Cmd {
+		return inNamespaces(t, installImage+`exec chroot root env -i PATH=/usr/bin:/bin bash -c "$3"`, program.Troupe(t), script)
+	}
+	for _, dir := range []string{"/etc/confluent/docker", "/etc/kafka/docker"} {
+		t.Run("SIGTERM with "+dir, func(t *testing.T) {
+			await := background(t, asFirstProcess(t, "cd "+dir+`; . ./bash-config
+				(until grep -qs 'Kafka Server started' /ready; do sleep 0.05; done; kill 1) & ./launch >/ready; :`))
+			await(`"message":"stopped"`)
+		})
+	}
+	t.Run("exit code", func(t *testing.T) {
+		c := asFirstProcess(t, "set -e; . /etc/confluent/docker/bash-config; (exit 7); :")
+		if out, _ := c.CombinedOutput(); c.ProcessState.ExitCode() != 7 {
+			t.Errorf("got %v: %s, want exit code 7", c.ProcessState, out)
+		}
 	})
 	for name, test := range map[string]struct{ user, start, topics string }{
 		"apache":  {"1000:1000", "/etc/kafka/docker/run", "./opt/kafka/bin/kafka-topics.sh"},
