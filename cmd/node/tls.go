@@ -98,6 +98,13 @@ func (n *Node) allCertificates() []*certificates.Store {
 	return append([]*certificates.Store{n.o.TLS}, n.listeners.ownCertificates()...)
 }
 
+// RereadCertificates rereads the files of all certificates now, and not at their next periodic check.
+func (n *Node) RereadCertificates() {
+	for _, store := range n.allCertificates() {
+		store.Reread()
+	}
+}
+
 var expiryDesc = newDesc("tls", "certificate_expiry_timestamp_seconds",
 	"When the first of the certificates of the node, its listeners and their CAs expires, in seconds since 1970.")
 

@@ -23,11 +23,13 @@ const kafkaServerName = "kafka-server-start"
 func (s shell) runKafkaServer(ctx context.Context, args []string) int {
 	flush := s.queueOutput()
 	defer flush()
+	ctx, release := surviveHangups(ctx)
+	defer release()
 	err := s.serveAsKafka(ctx, args)
 	if err == nil {
 		return exitDone
 	}
-	fmt.Fprintf(s.err, "troupe: %s\nsee: docs/start/drop-in.md\n", printable(redact.URLs(err.Error()), "\n\t"))
+	fmt.Fprintf(s.errorOutput(), "troupe: %s\nsee: docs/start/drop-in.md\n", printable(redact.URLs(err.Error()), "\n\t"))
 	if isMisuse(err) {
 		return exitMisused
 	}

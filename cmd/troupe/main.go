@@ -74,7 +74,7 @@ func (s shell) run(ctx context.Context, args []string) int {
 	if errors.As(err, &code) && code.err == nil {
 		return code.code
 	}
-	fmt.Fprintf(s.err, "troupe: %s\n", printable(redact.URLs(inOurWords(err.Error())), "\n\t"))
+	fmt.Fprintf(s.errorOutput(), "troupe: %s\n", printable(redact.URLs(inOurWords(err.Error())), "\n\t"))
 	if code != nil {
 		return code.code
 	}

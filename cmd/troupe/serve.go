@@ -50,7 +50,9 @@ func (s shell) serve() *cobra.Command {
 			return err
 		}
 		set.ofKafka = slices.DeleteFunc(slices.Sorted(slices.Values(s.variables)), func(v string) bool { return !dropin.IsVariable(v) })
-		return serve(c.Context(), &set, strange, s.lookup, c.OutOrStdout(), c.ErrOrStderr())
+		ctx, release := surviveHangups(c.Context())
+		defer release()
+		return serve(ctx, &set, strange, s.lookup, c.OutOrStdout(), c.ErrOrStderr())
 	}
 	return c
 }
@@ -109,6 +111,7 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	case err != nil:
 		return err
 	}
+	rereadOnHangup(ctx, n.RereadCertificates, o.Log)
 	printReady(out, readyLine(n, set), logs, o.Log)
 	if set.container != nil {
 		set.container.CreateTopics(ctx, n.CreateTopic, o.Log)
@@ -118,7 +121,7 @@ func serve(ctx context.Context, set *settings, strange []string, lookup func(str
 	<-ctx.Done()
 	restoreSignals()
 	manager.notify(stateStopping)
-	o.Log.Info().Msg("stopping; a second signal kills the process")
+	o.Log.Info().AnErr("cause", context.Cause(ctx)).Msg("stopping; a second signal kills the process")
 	within := stopWithin + n.ClosingTime()
 	manager.extendTimeout(within)
 	stop, cancel := context.WithTimeout(context.Background(), within)

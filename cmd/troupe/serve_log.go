@@ -89,10 +89,16 @@ func (s *settings) newLog(q *logqueue.Queue, copies ...io.Writer) (zerolog.Logge
 func (s *settings) formatLog(q *logqueue.Queue, w io.Writer) io.Writer {
 	f, isFile := q.Unwrap().(*os.File)
 	terminal := isFile && isatty.IsTerminal(f.Fd())
-	if s.logFormat == "console" || s.logFormat == "auto" && terminal {
-		return zerolog.ConsoleWriter{Out: w, NoColor: !terminal, TimeFormat: "15:04:05.000"}
+	format := func(w io.Writer) io.Writer {
+		if s.logFormat == "console" || s.logFormat == "auto" && terminal {
+			return zerolog.ConsoleWriter{Out: w, NoColor: !terminal, TimeFormat: "15:04:05.000"}
+		}
+		return w
 	}
-	return w
+	if isJournal(q, s.lookup) {
+		return journalLog{w, format}
+	}
+	return format(w)
 }
 
 func lostLineCounters(q *logqueue.Queue) []prometheus.Collector {

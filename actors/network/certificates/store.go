@@ -157,6 +157,14 @@ func (s *Store) checkAndSchedule() {
 	s.schedule()
 }
 
+// Reread rereads the files for a caller who has finished replacing them, so a fault is reported at once.
+func (s *Store) Reread() {
+	s.mu.Lock()
+	s.failing = true
+	s.mu.Unlock()
+	s.check()
+}
+
 // check rereads the files.
 func (s *Store) check() {
 	s.mu.Lock()

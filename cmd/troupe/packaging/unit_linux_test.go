@@ -45,6 +45,29 @@ func TestUnitRestartsACrashedProcess(t *testing.T) {
 	}
 }
 
+func TestUnitReloadsWithASignalAndRestartsWhatDiesOfIt(t *testing.T) {
+	node := exec.CommandContext(t.Context(), "env", "--default-signal=HUP", "sh", "-c", "echo; exec sleep 60")
+	out, err := node.StdoutPipe()
+	if err == nil {
+		err = node.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	out.Read(make([]byte, 1))
+	reload := exec.Command("sh", "-c", strings.Join(unitWords("ExecReload"), " "))
+	reload.Env = append(os.Environ(), "MAINPID="+strconv.Itoa(node.Process.Pid))
+	if out, err := reload.CombinedOutput(); err != nil {
+		t.Fatalf("ExecReload: got %v: %s, want success", err, out)
+	}
+	if node.Wait(); node.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGHUP {
+		t.Errorf("after ExecReload: got %v, want SIGHUP", node.ProcessState)
+	}
+	if got := unitWords("RestartForceExitStatus"); !slices.Equal(got, []string{"SIGHUP"}) {
+		t.Errorf("got RestartForceExitStatus=%v, want SIGHUP", got)
+	}
+}
+
 // A system call that has no function in Go's libraries is likely to be missing in systemd's groups, too.
 func TestUnitAllowsRawSystemCalls(t *testing.T) {
 	allowed, raw := unitWords("SystemCallFilter"), regexp.MustCompile(`\.SYS_(\w+)`)

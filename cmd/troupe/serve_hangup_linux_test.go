@@ -1,0 +1,140 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/troupe/troupe/test/program"
+)
+
+// sessionNode is a node that leads a session, and has a file for its output.
+type sessionNode struct {
+	pipedNode
+	output string
+}
+
+// serveInSession starts a node with SIGHUP ignored or not, and with a controlling terminal unless that is nil.
+func serveInSession(t *testing.T, ignoreHangups bool, terminal *os.File, args ...string) *sessionNode {
+	disposition, troupe, dir := "--default-signal=HUP", program.Troupe(t), t.TempDir()
+	if ignoreHangups {
+		disposition = "--ignore-signal=HUP"
+	}
+	output, err := os.Create(filepath.Join(dir, "output"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer output.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*hangAfter)
+	cmd := exec.CommandContext(ctx, "env", append([]string{disposition, troupe, "serve", "--data", filepath.Join(dir, "data"),
+		"--kafka", "127.0.0.1:0", "--http", "off", "--peer", "off", "--nats-routes", "off", "--nats", "off"}, args...)...)
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = output, output, &syscall.SysProcAttr{Setsid: true, Setctty: terminal != nil}
+	if terminal != nil {
+		cmd.Stdin = terminal
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		cancel()
+		cmd.Wait()
+	})
+	n := &sessionNode{pipedNode{t: t, cmd: cmd}, output.Name()}
+	n.awaitOutput("ready kafka=")
+	return n
+}
+
+func (n *sessionNode) awaitOutput(want string) {
+	n.t.Helper()
+	for deadline := time.Now().Add(hangAfter); ; time.Sleep(10 * time.Millisecond) {
+		got, _ := os.ReadFile(n.output)
+		if strings.Contains(string(got), want) {
+			return
+		}
+		if time.Now().After(deadline) {
+			n.t.Fatalf("got the output %s, want %q in it", got, want)
+		}
+	}
+}
+
+func newTerminal(t *testing.T) (master, terminal *os.File) {
+	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { master.Close() })
+	number, err := unix.IoctlGetUint32(int(master.Fd()), unix.TIOCGPTN)
+	if err == nil {
+		err = unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0)
+	}
+	if err == nil {
+		terminal, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { terminal.Close() })
+	return master, terminal
+}
+
+func TestHangupRereadsCertificatesAndKeepsTheNodeRunning(t *testing.T) {
+	t.Parallel()
+	_, open := newTerminal(t)
+	for name, terminal := range map[string]*os.File{"service": nil, "terminal": open} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			node := filepath.Join(dir, "node")
+			runShell(t, nil, "", "cert", "ca", "--dir", dir)
+			runShell(t, nil, "", "cert", "node", "--dir", dir, "--out", node)
+			n := serveInSession(t, false, terminal, "--tls", node)
+			if err := os.Remove(filepath.Join(node, "node.key")); err != nil {
+				t.Fatal(err)
+			}
+			n.cmd.Process.Signal(syscall.SIGHUP)
+			n.awaitOutput("got SIGHUP")
+			n.awaitOutput("changed certificates can't be used")
+			n.stop()
+			n.awaitOutput(`"cause":"terminated`)
+		})
+	}
+}
+
+func TestNodeStopsCleanlyWhenItsTerminalCloses(t *testing.T) {
+	t.Parallel()
+	for _, signalFirst := range []bool{false, true} {
+		master, terminal := newTerminal(t)
+		n := serveInSession(t, false, terminal)
+		if signalFirst {
+			n.cmd.Process.Signal(syscall.SIGHUP)
+			n.awaitOutput("got SIGHUP")
+		}
+		master.Close()
+		n.awaitOutput(errTerminalGone.Error())
+		n.cmd.Process.Signal(syscall.SIGHUP)
+		n.wantExit(exitDone)
+		n.awaitOutput(`"message":"stopped"`)
+	}
+}
+
+func TestIgnoredHangupStaysIgnored(t *testing.T) {
+	t.Parallel()
+	master, terminal := newTerminal(t)
+	n := serveInSession(t, true, terminal)
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid))
+	_, mask, _ := strings.Cut(string(status), "SigIgn:")
+	var ignored uint64
+	if fmt.Sscanf(mask, "%x", &ignored); ignored&(1<<(syscall.SIGHUP-1)) == 0 {
+		t.Errorf("got the ignored signals %#x (%v), want SIGHUP among them", ignored, err)
+	}
+	master.Close()
+	n.stop()
+	n.awaitOutput(`"cause":"terminated`)
+}
