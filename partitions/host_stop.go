@@ -23,8 +23,12 @@ const idleTransfers = 64
 const busyTransfers = 512
 
 // commitTimeout is how long Close lets leaders wait for the commit of what they have accepted. Followers that have closed never respond,
-// and their nodes stay linked while they wait for this one in turn.
-const commitTimeout = 20 * time.Second
+// and their nodes stay linked while they wait for this one in turn. Slow ones do respond, so the wait is extended by commitSilence for as
+// long as something was committed in the last one.
+const (
+	commitTimeout = 20 * time.Second
+	commitSilence = 5 * time.Second
+)
 
 // BeginStop is the first step of a stop. From now on, records with acks=1 are acknowledged only when a majority has them.
 func (h *Host) BeginStop() { h.stopping.Store(true) }
@@ -145,14 +149,36 @@ func (h *Host) closeAll(done func()) {
 		stops[i] = sync.OnceFunc(func() { h.Stop(id, finishOne) })
 		h.finish(id, stops[i])
 	}
-	timer = h.o.System.Clock().AfterFunc(commitTimeout, func() {
-		h.o.Log.Warn().Int64("partitions", pending.Load()).Dur("after", commitTimeout).
+	giveUp := func() {
+		if pending.Load() == 0 {
+			return
+		}
+		h.o.Log.Warn().Int64("partitions", pending.Load()).
 			Msg("closing partitions without waiting for their followers any longer; records with acks=1 that no follower has may be lost")
 		for _, stop := range stops {
 			stop()
 		}
-	})
+	}
+	timer = h.o.System.Clock().AfterFunc(commitTimeout-commitSilence, func() { h.whenCommitsStall(giveUp) })
 	finishOne()
+}
+
+// whenCommitsStall calls f after the first commitSilence in which no high watermark has advanced, and no partition has closed.
+func (h *Host) whenCommitsStall(f func()) {
+	committed := func() (sum int64) {
+		for _, p := range h.open() {
+			sum += p.View().State().HighWatermark
+		}
+		return sum
+	}
+	before := committed()
+	h.o.System.Clock().AfterFunc(commitSilence, func() {
+		if committed() == before {
+			f()
+			return
+		}
+		h.whenCommitsStall(f)
+	})
 }
 
 // finish lets a partition answer what is in flight, and then calls stop.

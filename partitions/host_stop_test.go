@@ -2,6 +2,7 @@ package partitions
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -259,6 +260,50 @@ func TestCloseGivesUpOnFollowersThatHaveClosed(t *testing.T) {
 		<-closed
 		if got, want := time.Since(began), transferTimeout+commitTimeout; got > want {
 			t.Errorf("closing took %v, want at most %v", got, want)
+		}
+	})
+}
+
+func TestCloseWaitsForAFollowerThatMakesProgress(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
+		c.tick = msg.Tick
+		c.up(1, 2, 3)
+		c.fill(0, 1)
+		c.awaitQuiet()
+		leader := c.leader()
+		c.down(c.follower())
+		const batches, perBatch = 12, 2 * time.Second
+		slowLink := make(chan func(), batches)
+		c.tamperWith(func(from, to msg.NodeID, k peerlink.Kind, p []byte) []byte {
+			if len(p) < batchRecords {
+				return p
+			}
+			select {
+			case slowLink <- func() { c.nodes[to].handlers[k](from, p) }:
+			default:
+			}
+			return nil
+		})
+		p, _ := c.nodes[leader].host.Partition(clusterPartition)
+		for i := range batches {
+			r := reply{make(chan *msg.Append, 1)}
+			a := &msg.Append{Batches: []record.Batch{slices.Clone(nthBatch(1 + i))}, Acks: 1, LeaderEpoch: -1, Sink: r}
+			if err := p.Post(a); err != nil || (<-r.c).Err != nil {
+				t.Fatalf("got %v and %v, want an acknowledgement", err, a.Err)
+			}
+		}
+		closed := make(chan struct{})
+		c.nodes[leader].host.Close(func() { close(closed) })
+		for delivered := 0; ; delivered++ {
+			select {
+			case <-time.After(perBatch):
+				(<-slowLink)()
+			case <-closed:
+				if delivered != batches {
+					t.Errorf("got %d batches at the follower when the leader had closed, want %d", delivered, batches)
+				}
+				return
+			}
 		}
 	})
 }
