@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"time"
@@ -27,6 +28,8 @@ type Bus struct {
 	server  *server.Server
 	clients *server.Account
 	conn    *nats.Conn
+	// endLookups ends those of the routes' names.
+	endLookups context.CancelFunc
 	// subscribers counts the goroutines that run the subscriptions' callbacks.
 	subscribers sync.WaitGroup
 
@@ -68,6 +71,9 @@ func open(o Options) (*Bus, error) {
 	if b.server, err = server.NewServer(options); err != nil {
 		return nil, err
 	}
+	names := resolver{names: o.Resolver}
+	names.running, b.endLookups = context.WithCancel(context.Background())
+	names.install(b.server)
 	auth := options.CustomClientAuthentication.(*authenticator)
 	auth.accounts, auth.clients = b.server.LookupAccount, o.Clients
 	if err := StartServer(b.server, options, o.Clients, o.Log); err != nil {
@@ -127,5 +133,6 @@ func (b *Bus) Close() {
 	b.clearPeers()
 	b.conn.Close()
 	b.subscribers.Wait()
+	b.endLookups()
 	b.server.Shutdown()
 }

@@ -30,6 +30,8 @@ type Options struct {
 	// Tunneled means that other nodes reach the route listener only through this one's peer listener. Servers then don't
 	// dial the addresses that they hear from each other.
 	Tunneled bool
+	// Resolver looks up the names of routes. Nil means the machine's.
+	Resolver *net.Resolver
 	// Clock defaults to the machine's clock.
 	Clock clock.Clock
 	Log   zerolog.Logger

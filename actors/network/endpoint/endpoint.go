@@ -56,7 +56,7 @@ func machineName(ctx context.Context, log zerolog.Logger) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	_, err = net.DefaultResolver.LookupHost(ctx, name)
+	_, err = net.DefaultResolver.LookupIPAddr(ctx, name) // unlike LookupHost, it returns as soon as ctx ends
 	var unknown *net.DNSError
 	if !errors.As(err, &unknown) || !unknown.IsNotFound {
 		return name, nil // the name is known, or the lookup has failed for another reason
