@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -61,11 +62,21 @@ func (n *Node) reportAddress(round int) {
 	n.o.Clock.AfterFunc(addressReportInterval, func() { n.reportAddress(round + 1) })
 }
 
-// reportAddressTo sends one report, and acts on what the response says about this node.
+// reportAddressTo reports to each IP address of a name, since the first may be this node's own.
 func (n *Node) reportAddressTo(address string, isolated bool) {
 	ctx, cancel := context.WithTimeout(n.lifetime.running, joining.SeedTimeout)
 	defer cancel()
-	answer, err := n.network.joining.Ask(ctx, address, bootstrap.AddressReport)
+	resolved, _ := n.resolve(ctx, address) // the next round tries again
+	var reports sync.WaitGroup
+	for _, at := range resolved {
+		reports.Go(func() { n.sendAddressReport(ctx, address, at, isolated) })
+	}
+	reports.Wait()
+}
+
+// sendAddressReport sends one report to at, which address leads to, and acts on what the response says about this node.
+func (n *Node) sendAddressReport(ctx context.Context, address, at string, isolated bool) {
+	answer, err := n.network.joining.Ask(ctx, at, bootstrap.AddressReport)
 	if err != nil {
 		return
 	}
@@ -73,7 +84,7 @@ func (n *Node) reportAddressTo(address string, isolated bool) {
 	case bootstrap.Decommissioned:
 		n.handleRemoval()
 	case bootstrap.Replaced:
-		n.rejoin(address)
+		n.rejoin(at)
 	case bootstrap.LeftBehind:
 		n.adoptRaftID(answer.RaftID)
 	case bootstrap.Foreign:

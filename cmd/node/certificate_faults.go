@@ -79,6 +79,6 @@ func (n *Node) tryHandshake(node msg.NodeID) error {
 	}
 	ctx, cancel := context.WithTimeout(n.lifetime.running, trustInterval)
 	defer cancel()
-	_, err := n.network.joining.Ask(ctx, endpoint.HostPort(at), bootstrap.ClusterRequest)
+	_, err := n.network.joining.Ask(ctx, n.dialAddress(endpoint.HostPort(at)), bootstrap.ClusterRequest)
 	return err
 }

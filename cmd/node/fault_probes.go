@@ -65,6 +65,11 @@ func (p faultProbes) LostObject() *clusterhealth.Finding {
 	return foundIf(len(losses) > 0, lines...)
 }
 
+func (p faultProbes) ForeignSeed() *clusterhealth.Finding {
+	seeds := p.n.foreignSeeds()
+	return foundIf(len(seeds) > 0, seeds...)
+}
+
 func (p faultProbes) MissingRoute() *clusterhealth.Finding {
 	_, missing := p.n.routeFaults()
 	return foundRoutes(slices.Concat(missing, p.n.routelessPeers()))

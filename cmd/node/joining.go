@@ -34,7 +34,7 @@ func (n *Node) joinCluster(ctx context.Context) error {
 	}
 	f := bootstrap.Search{Self: id, Seeds: n.seeds()}
 	for pause := minSeedPause; ; pause = min(2*pause, maxSeedPause) {
-		f.Answers = n.network.joining.AskSeeds(ctx, n.discovered()...)
+		n.network.joining.Survey(ctx, &f, n.discovered()...)
 		v := f.Decide()
 		if v.Identity.IsMember() {
 			return n.becomeFounder(v.Identity)
@@ -85,9 +85,14 @@ func (n *Node) discovered() []string {
 	return n.o.Discovered()
 }
 
-// sendRequest implements joining.Options.Send.
+// resolve implements joining.Options.Resolve.
+func (n *Node) resolve(ctx context.Context, seed string) ([]string, error) {
+	return n.network.dialer.Resolve(ctx, n.dialAddress(seed))
+}
+
+// sendRequest implements joining.Options.Send. The caller has applied dialAddress.
 func (n *Node) sendRequest(ctx context.Context, address string, request []byte) (peerlink.Identity, []byte, error) {
-	return peerlink.Ask(ctx, n.network.dialer.Dial, n.peerSecurity(), n.dialAddress(address), n.self(), request)
+	return peerlink.Ask(ctx, n.network.dialer.Dial, n.peerSecurity(), address, n.self(), request)
 }
 
 // requestJoin asks the controller to add another node to the cluster.
@@ -95,10 +100,15 @@ func (n *Node) requestJoin(from peerlink.Identity, answer *bootstrap.Answer) err
 	if !n.member.identity.Load().IsMember() || n.stage() < actorsStarted {
 		return fmt.Errorf("node %d does not belong to a cluster yet, or is still starting", n.o.ID)
 	}
+	if err := n.missingMajority(); err != nil {
+		return err
+	}
 	answered := make(chan error, 1)
 	request := &msg.JoinCluster{Node: from.Node, Directory: from.Directory, Peer: from.Peer}
 	request.Done = func(err error) { answered <- err }
-	if err := n.clusterController().Post(request); err != nil {
+	if err := n.clusterController().Post(request); errors.Is(err, msg.ErrStopped) {
+		return fmt.Errorf("node %d reaches no controller, as the metadata log is electing its leader", n.o.ID)
+	} else if err != nil {
 		return fmt.Errorf("the cluster's controller does not accept requests: %w", err)
 	}
 	gaveUp := make(chan struct{})
@@ -111,4 +121,33 @@ func (n *Node) requestJoin(from peerlink.Identity, answer *bootstrap.Answer) err
 	case <-gaveUp:
 		return errors.New("the cluster's controller does not respond")
 	}
+}
+
+// missingMajority returns an error if this node reaches no majority of the metadata log's voters. An emptied node can't make up for one.
+func (n *Node) missingMajority() error {
+	voters := n.metadataVoters()
+	missing := slices.DeleteFunc(slices.Clone(voters), func(v msg.NodeID) bool { return v == n.o.ID || n.network.announcer.Reaches(v) })
+	if leader, known := n.actors.host.Leadership(metadataPartition); 2*len(missing) < len(voters) ||
+		known && leader.Leader != msg.NoNode && !slices.Contains(missing, leader.Leader) { // the image may be behind a recovery
+		return nil
+	}
+	return fmt.Errorf("the cluster's metadata has no majority, as node %d lacks the voters %v of %v: start them with their data "+
+		"directories, since an empty one has no vote; only if these are lost for good, see "+
+		"docs/recover/failures.md#the-metadata-has-lost-its-quorum", n.o.ID, missing, voters)
+}
+
+// metadataVoters returns the voters of the metadata log, sorted. They are the founders until this node has an image.
+func (n *Node) metadataVoters() (voters []msg.NodeID) {
+	for _, q := range n.image.Load().Quorum() {
+		if q.Voter {
+			voters = append(voters, q.Node)
+		}
+	}
+	if len(voters) == 0 {
+		for _, founder := range n.member.identity.Load().Founders {
+			voters = append(voters, founder.Node)
+		}
+	}
+	slices.Sort(voters)
+	return voters
 }

@@ -28,6 +28,8 @@ type network struct {
 	announcer *leaders.Announcer
 	// rejections are the results of watchTrust, nil before the first.
 	rejections atomic.Pointer[rejections]
+	// foreignSeeds is the result of checkSeeds.
+	foreignSeeds atomic.Pointer[[]string]
 
 	// The relay carries frames for the partitions (transport) and for all other actors (actorLink).
 	transport *partitions.Peers

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -139,6 +140,7 @@ type Options struct {
 	Dispatcher actors.Dispatcher
 	Listen     func(network, address string) (net.Listener, error)
 	Dial       peerlink.Dial
+	Lookup     func(ctx context.Context, host string) ([]string, error)
 	// DialAddress returns the address at which to dial an address that another node, or the source of a cluster link, advertises.
 	// It is for networks with address translation. Nil means the advertised address.
 	DialAddress func(address string) string

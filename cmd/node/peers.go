@@ -35,7 +35,7 @@ func (n *Node) openLinks(context.Context) error {
 	n.network.peers = datadir.NewPeerAddresses(n.o.ID, n.log, n.connect)
 	n.network.joining = joining.New(joining.Options{
 		Seeds: n.seeds(), Identity: n.member.identity.Load, Image: n.image.Load, Peers: n.network.peers, Log: n.log,
-		Send: n.sendRequest, Admit: n.requestJoin,
+		Resolve: n.resolve, Send: n.sendRequest, Admit: n.requestJoin,
 	})
 	n.network.links = peerlink.New(peerlink.Options{
 		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.network.dialer.Dial, Security: n.peerSecurity(),
@@ -74,7 +74,11 @@ func (n *Node) openLinks(context.Context) error {
 
 // newDialer returns the dialer for all connections to other nodes' peer listeners.
 func (n *Node) newDialer() *lookup.Dialer {
-	o := lookup.Options{Lookup: net.DefaultResolver.LookupHost, Dial: n.o.Dial, Running: n.lifetime.running, Clock: n.o.Clock, Log: n.log}
+	o := lookup.Options{Lookup: n.o.Lookup, Dial: n.o.Dial, Running: n.lifetime.running, Clock: n.o.Clock, Log: n.log,
+		Remembers: func() bool { return n.member.identity.Load().IsMember() }}
+	if o.Lookup == nil {
+		o.Lookup = net.DefaultResolver.LookupHost
+	}
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
 	}

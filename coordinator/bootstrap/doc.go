@@ -7,4 +7,5 @@
 //	Standing    what another node's answer means for a member: current, decommissioned, replaced, left behind
 //
 // A cluster is founded once. Each rule here preserves that for seeds that are wiped, cut off, or started with different lists of seeds.
+// It also holds for names with several addresses (seeds.go), provided that they are complete or include a member.
 package bootstrap

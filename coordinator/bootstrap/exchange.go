@@ -33,6 +33,8 @@ type Answer struct {
 	// Both are only set while it belongs to no cluster.
 	Seeds          []string `json:"seeds,omitempty"`
 	FoundingSecret string   `json:"foundingSecret,omitempty"`
+	// StandsFor holds the seeds for which an empty node stands although some of their addresses may be silent (Search.StandsFor).
+	StandsFor []string `json:"standsFor,omitempty"`
 	// Cluster, Secret and Founders describe the cluster that the answering node belongs to.
 	Cluster  string             `json:"cluster,omitempty"`
 	Secret   string             `json:"secret,omitempty"`

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -20,8 +21,10 @@ const firstRaftID = 1
 type Search struct {
 	Self  Identity
 	Seeds []string // sorted
-	// Answers holds the last answer of each seed. Seeds that did not answer are missing.
-	Answers map[string]Answer
+	// Contacts holds the last outcome at each address of each seed. Further entries may lead to a cluster, but found none.
+	Contacts map[string][]Contact
+	// Interfaces are the addresses of this node's host.
+	Interfaces []netip.Addr
 	// FailedJoins counts the failed attempts to join. Each attempt uses another seed, as a seed that is cut off from
 	// its cluster or decommissioned still claims to belong to it.
 	FailedJoins int
@@ -45,86 +48,102 @@ type Step struct {
 //	anything else                    wait
 //
 // A seed that was wiped or cut off can't found another cluster: the other seeds report theirs, or it waits for their
-// answers.
+// answers. A name that leads to several nodes belongs to a cluster if any of them does. Otherwise one of them stands for it, and the
+// others join later.
 func (s *Search) Decide() Step {
 	if v, found := s.findCluster(); found {
 		return v
 	}
-	if wait := s.checkSeeds(); wait != nil {
+	founders, wait := s.founders()
+	if wait != nil {
 		return Step{Wait: wait}
 	}
-	return s.foundCluster()
+	return Step{Identity: s.Self.asFounder(founders)}
 }
 
 // findCluster looks for a cluster that a seed belongs to. It returns false if there is none.
 func (s *Search) findCluster() (Step, bool) {
-	var seeds []string // seeds that belong to the cluster
-	for _, address := range slices.Sorted(maps.Keys(s.Answers)) {
-		answer := s.Answers[address]
-		if answer.Cluster == "" {
-			continue
+	var members []string
+	var answer *Answer // of the first member, which is at the seed first
+	var first string
+	for _, seed := range slices.Sorted(maps.Keys(s.Contacts)) {
+		for _, c := range s.Contacts[seed] {
+			switch {
+			case c.Answer == nil || c.Answer.Cluster == "":
+				continue
+			case answer == nil:
+				answer, first = c.Answer, c.Describe(seed)
+			case c.Answer.Cluster != answer.Cluster:
+				return Step{Wait: fmt.Errorf("seed %s belongs to cluster %s and seed %s to cluster %s: name seeds of one cluster only",
+					first, answer.Cluster, c.Describe(seed), c.Answer.Cluster)}, true
+			}
+			members = append(members, c.Address)
 		}
-		if len(seeds) > 0 && s.Answers[seeds[0]].Cluster != answer.Cluster {
-			return Step{Wait: fmt.Errorf("seed %s belongs to cluster %s and seed %s to cluster %s: name seeds of one cluster only",
-				seeds[0], s.Answers[seeds[0]].Cluster, address, answer.Cluster)}, true
-		}
-		seeds = append(seeds, address)
 	}
-	if len(seeds) == 0 {
+	if answer == nil {
 		return Step{}, false
 	}
-	answer := s.Answers[seeds[0]]
 	for _, founder := range answer.Founders {
 		if founder.Node == s.Self.Node && founder.Directory == s.Self.Directory {
 			return Step{Identity: s.Self.asMember(answer.Cluster, answer.Secret, founder.RaftID, answer.Founders)}, true
 		}
 	}
-	return Step{Join: seeds[s.FailedJoins%len(seeds)]}, true
+	return Step{Join: members[s.FailedJoins%len(members)]}, true
 }
 
-// checkSeeds returns the reason why the seeds can't found a cluster yet, or nil if they can.
-func (s *Search) checkSeeds() error {
+// founders returns the nodes that stand for the seeds, by directory, or the reason why they can't found a cluster yet.
+func (s *Search) founders() (map[string]*Answer, error) {
+	if err := s.checkNodeIDs(); err != nil {
+		return nil, err
+	}
 	var silent, differ []string
-	isSeed := false
-	nodes := map[msg.NodeID]string{}
-	for _, address := range s.Seeds {
-		answer, ok := s.Answers[address]
+	founders := map[string]*Answer{}
+	for _, seed := range s.Seeds {
+		answer, awaited := s.representative(seed)
 		switch {
-		case !ok:
-			silent = append(silent, address)
+		case answer == nil:
+			silent = append(silent, awaited)
 			continue
 		case !slices.Equal(answer.Seeds, s.Seeds):
-			differ = append(differ, fmt.Sprintf("%s (%s)", address, strings.Join(answer.Seeds, ",")))
+			differ = append(differ, fmt.Sprintf("%s (%s)", seed, strings.Join(answer.Seeds, ",")))
 		}
-		if other, known := nodes[answer.Node]; known && other != answer.Directory {
-			return fmt.Errorf("two seeds have node id %d: give each node an id of its own", answer.Node)
-		}
-		nodes[answer.Node] = answer.Directory
-		isSeed = isSeed || answer.Directory == s.Self.Directory
+		founders[answer.Directory] = answer
 	}
 	switch {
 	case len(differ) > 0:
-		return fmt.Errorf("these seeds were started with other --seeds than this node (%s): %s: start all nodes with the same list",
+		return nil, fmt.Errorf("these seeds were started with other --seeds than this node (%s): %s: start all nodes with the same list",
 			strings.Join(s.Seeds, ","), strings.Join(differ, ", "))
 	case len(silent) > 0:
-		return fmt.Errorf("no response from seeds %s", strings.Join(silent, ", "))
-	case !isSeed:
-		return errors.New("the seeds have not founded their cluster yet, and this node is not one of them")
+		return nil, fmt.Errorf("no response from seeds %s", strings.Join(silent, ", "))
+	case founders[s.Self.Directory] == nil:
+		return nil, errors.New("the seeds have not founded their cluster yet, and this node is not one of them")
+	}
+	return founders, nil
+}
+
+func (s *Search) checkNodeIDs() error {
+	directories := map[msg.NodeID]string{}
+	for _, seed := range s.Seeds {
+		for _, c := range s.Contacts[seed] {
+			if c.Answer == nil {
+				continue
+			}
+			if other, known := directories[c.Answer.Node]; known && other != c.Answer.Directory {
+				return fmt.Errorf("two seeds have node id %d: give each node an id of its own", c.Answer.Node)
+			}
+			directories[c.Answer.Node] = c.Answer.Directory
+		}
 	}
 	return nil
 }
 
-// foundCluster computes the cluster that the seeds found, all of which are empty.
-func (s *Search) foundCluster() Step {
-	founders := map[string]Answer{} // by directory, as two addresses may lead to one node
-	for _, answer := range s.Answers {
-		founders[answer.Directory] = answer
-	}
-	id, secret := sha256.New(), sha256.New()
+// asFounder returns the identity in the cluster that these empty nodes found.
+func (id Identity) asFounder(founders map[string]*Answer) Identity {
+	cluster, secret := sha256.New(), sha256.New()
 	var replicas []metadata.Replica
 	for _, directory := range slices.Sorted(maps.Keys(founders)) {
 		answer := founders[directory]
-		fmt.Fprintln(id, directory)
+		fmt.Fprintln(cluster, directory)
 		fmt.Fprintln(secret, answer.FoundingSecret)
 		replicas = append(replicas, metadata.Replica{Node: answer.Node, Directory: directory})
 	}
@@ -132,9 +151,9 @@ func (s *Search) foundCluster() Step {
 	own := uint64(0)
 	for i := range replicas {
 		replicas[i].RaftID = firstRaftID + uint64(i)
-		if replicas[i].Directory == s.Self.Directory {
+		if replicas[i].Directory == id.Directory {
 			own = replicas[i].RaftID
 		}
 	}
-	return Step{Identity: s.Self.asMember(digest(id.Sum(nil)), digest(secret.Sum(nil)), own, replicas)}
+	return id.asMember(digest(cluster.Sum(nil)), digest(secret.Sum(nil)), own, replicas)
 }

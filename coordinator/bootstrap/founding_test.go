@@ -27,6 +27,15 @@ func memberSeed(node msg.NodeID, cluster string) Answer {
 	}}
 }
 
+// contacts gives each seed one address.
+func contacts(answers map[string]Answer) map[string][]Contact {
+	all := map[string][]Contact{}
+	for seed, answer := range answers {
+		all[seed] = []Contact{{seed, &answer}}
+	}
+	return all
+}
+
 func TestEmptyNodeFoundsJoinsOrWaits(t *testing.T) {
 	cases := []struct {
 		name  string
@@ -63,7 +72,7 @@ func TestEmptyNodeFoundsJoinsOrWaits(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			self := Identity{Version: IdentityVersion, Node: c.self, Directory: fmt.Sprintf("dir%d", c.self)}
-			v := (&Search{Self: self, Seeds: threeSeeds, Answers: c.heard}).Decide()
+			v := (&Search{Self: self, Seeds: threeSeeds, Contacts: contacts(c.heard)}).Decide()
 			if v.Join != c.join {
 				t.Errorf("joins %q, want %q", v.Join, c.join)
 			}
@@ -80,7 +89,7 @@ func TestEmptyNodeFoundsJoinsOrWaits(t *testing.T) {
 // The first seed may be cut off from its cluster, or decommissioned.
 func TestFailedJoinTriesNextSeed(t *testing.T) {
 	f := Search{Self: Identity{Node: 4, Directory: "dir4"}, Seeds: threeSeeds,
-		Answers: map[string]Answer{"a:1": memberSeed(1, "X"), "c:1": memberSeed(3, "X")}}
+		Contacts: contacts(map[string]Answer{"a:1": memberSeed(1, "X"), "c:1": memberSeed(3, "X")})}
 	for i, want := range []string{"a:1", "c:1", "a:1"} {
 		if f.FailedJoins = i; f.Decide().Join != want {
 			t.Errorf("refused %d times it asks %s, want %s", i, f.Decide().Join, want)
@@ -96,16 +105,16 @@ func TestSeedsFoundOneCluster(t *testing.T) {
 		for i, address := range threeSeeds {
 			nodes[address] = &Search{Self: Identity{Version: IdentityVersion, Node: msg.NodeID(3 - i), Directory: fmt.Sprintf("dir%d", i),
 				FoundingSecret: fmt.Sprint("s", i)},
-				Seeds: threeSeeds, Answers: map[string]Answer{}}
+				Seeds: threeSeeds, Contacts: map[string][]Contact{}}
 		}
 		for step := 0; step < 10_000 && !allMembers(nodes); step++ {
 			asker, asked := nodes[threeSeeds[random.IntN(3)]], threeSeeds[random.IntN(3)]
 			if asker.Self.IsMember() {
 				continue
 			}
-			asker.Answers[asked] = nodes[asked].answer()
+			asker.Contacts[asked] = []Contact{{asked, new(nodes[asked].answer())}}
 			if random.IntN(4) == 0 {
-				delete(asker.Answers, threeSeeds[random.IntN(3)])
+				delete(asker.Contacts, threeSeeds[random.IntN(3)])
 			}
 			if v := asker.Decide(); v.Identity.IsMember() {
 				asker.Self = v.Identity

@@ -99,8 +99,7 @@ func NewIdentity(node msg.NodeID, random io.Reader) (Identity, error) {
 
 // AsOnlyFounder returns the identity as the only founder of a new cluster.
 func (id Identity) AsOnlyFounder() Identity {
-	s := Search{Self: id, Answers: map[string]Answer{"": {Node: id.Node, Directory: id.Directory, FoundingSecret: id.FoundingSecret}}}
-	return s.foundCluster().Identity
+	return id.asFounder(map[string]*Answer{id.Directory: {Node: id.Node, FoundingSecret: id.FoundingSecret}})
 }
 
 // asMember returns the identity as a member of a cluster.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,6 +22,8 @@ const (
 	lookupTimeout = 2 * time.Minute
 	// nextAddressDelay is how long an address may be silent before the name's next one is dialed, too (RFC 8305).
 	nextAddressDelay = 250 * time.Millisecond
+	// resultLife is how long a result is current, beside twice the time that its lookup took. Until then the next should have come.
+	resultLife = 3 * time.Second
 	// maxNames bounds the remembered names, which other nodes choose.
 	maxNames = 4096
 )
@@ -30,6 +33,8 @@ type Options struct {
 	// Lookup has the contract of net.Resolver.LookupHost, and Dial that of net.Dialer.DialContext.
 	Lookup func(ctx context.Context, host string) ([]string, error)
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	// Remembers reports whether outdated addresses may be dialed. Otherwise addresses are forgotten when a lookup fails or is overdue.
+	Remembers func() bool
 	// Running ends all lookups when it is cancelled.
 	Running context.Context
 	Clock   clock.Clock
@@ -49,6 +54,8 @@ type name struct {
 	// addresses are from the last lookup that succeeded, and err is from the last that ended.
 	addresses []string
 	err       error
+	// outdated is when the next lookup is overdue.
+	outdated time.Time
 	// usable is closed when dials should wait no longer for the lookup in flight. It is nil without such a lookup.
 	usable chan struct{}
 }
@@ -58,9 +65,28 @@ func NewDialer(o Options) *Dialer { return &Dialer{o: o, names: map[string]*name
 
 // Dial has the contract of net.Dialer.DialContext.
 func (d *Dialer) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	addresses, err := d.resolve(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	if len(addresses) == 1 {
+		return d.o.Dial(ctx, network, addresses[0])
+	}
+	return d.dialAny(ctx, network, addresses)
+}
+
+// Resolve returns each IP:PORT that Dial would try for HOST:PORT, sorted.
+func (d *Dialer) Resolve(ctx context.Context, address string) ([]string, error) {
+	addresses, err := d.resolve(ctx, address)
+	slices.Sort(addresses)
+	return slices.Compact(addresses), err
+}
+
+// resolve keeps the resolver's order.
+func (d *Dialer) resolve(ctx context.Context, address string) (addresses []string, _ error) {
 	host, port, named := splitNamed(address)
 	if !named {
-		return d.o.Dial(ctx, network, address)
+		return []string{address}, nil
 	}
 	n, usable := d.refresh(host)
 	select {
@@ -69,12 +95,22 @@ func (d *Dialer) Dial(ctx context.Context, network, address string) (net.Conn, e
 		return nil, fmt.Errorf("looking up %q: no name server has responded yet: %w", host, ctx.Err())
 	}
 	d.mu.Lock()
-	addresses, err := n.addresses, n.err
-	d.mu.Unlock()
-	if len(addresses) == 0 {
-		return nil, cmp.Or(err, fmt.Errorf("looking up %q: the name has no addresses", host))
+	defer d.mu.Unlock()
+	for _, ip := range d.known(n) {
+		addresses = append(addresses, net.JoinHostPort(ip, port))
 	}
-	return d.dialAny(ctx, network, addresses, port)
+	if len(addresses) == 0 {
+		return nil, cmp.Or(n.err, fmt.Errorf("looking up %q: no name server has responded yet with an address", host))
+	}
+	return addresses, nil
+}
+
+// known returns the addresses of a name that may be dialed. The caller holds mu.
+func (d *Dialer) known(n *name) []string {
+	if !d.o.Remembers() && (n.err != nil || d.o.Clock.Now().After(n.outdated)) {
+		return nil
+	}
+	return n.addresses
 }
 
 // Prefetch looks up the name in HOST:PORT in the background, for a later Dial.
@@ -107,7 +143,7 @@ func (d *Dialer) refresh(host string) (n *name, usable <-chan struct{}) {
 		next := make(chan struct{})
 		release := sync.OnceFunc(func() { close(next) })
 		n.usable = next
-		if len(n.addresses) > 0 {
+		if len(d.known(n)) > 0 {
 			d.o.Clock.AfterFunc(promptLookup, release)
 		}
 		go func() {
@@ -121,22 +157,24 @@ func (d *Dialer) refresh(host string) (n *name, usable <-chan struct{}) {
 func (d *Dialer) lookUp(host string, n *name) {
 	ctx, cancel := context.WithTimeout(d.o.Running, lookupTimeout)
 	defer cancel()
+	began := d.o.Clock.Now()
 	addresses, err := d.o.Lookup(ctx, host)
+	ended := d.o.Clock.Now()
 	d.mu.Lock()
 	remembered, workedBefore := n.addresses, n.err == nil && len(n.addresses) > 0
 	n.err, n.usable = err, nil
 	if err == nil {
-		n.addresses = addresses
+		n.addresses, n.outdated = addresses, ended.Add(resultLife+2*ended.Sub(began))
 	}
 	d.mu.Unlock()
-	if err != nil && workedBefore && d.o.Running.Err() == nil {
+	if err != nil && workedBefore && d.o.Remembers() && d.o.Running.Err() == nil {
 		d.o.Log.Warn().Err(err).Str("name", host).Strs("addresses", remembered).
 			Msg("can't look up the name of a node, so its last addresses are used; if that node runs, check the name servers")
 	}
 }
 
 // dialAny returns the first connection to one of the addresses, or the first error if all fail.
-func (d *Dialer) dialAny(ctx context.Context, network string, addresses []string, port string) (net.Conn, error) {
+func (d *Dialer) dialAny(ctx context.Context, network string, addresses []string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -146,7 +184,7 @@ func (d *Dialer) dialAny(ctx context.Context, network string, addresses []string
 	results, returned := make(chan result), make(chan struct{})
 	defer close(returned)
 	dial := func(address string) {
-		conn, err := d.o.Dial(ctx, network, net.JoinHostPort(address, port))
+		conn, err := d.o.Dial(ctx, network, address)
 		select {
 		case results <- result{conn, err}:
 		case <-returned:

@@ -34,12 +34,14 @@ type world struct {
 	t        *testing.T
 	response atomic.Pointer[response]
 	lookups  atomic.Int64
+	empty    atomic.Bool
 }
 
 func inWorld(t *testing.T, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t}
-		w.Dialer = NewDialer(Options{Lookup: w.resolve, Dial: fakeDial, Running: t.Context(), Clock: clock.System(), Log: zerolog.Nop()})
+		w.Dialer = NewDialer(Options{Lookup: w.resolve, Dial: fakeDial, Running: t.Context(), Clock: clock.System(), Log: zerolog.Nop(),
+			Remembers: func() bool { return !w.empty.Load() }})
 		test(w)
 	})
 }
@@ -119,6 +121,27 @@ func TestAddressesAreRememberedUntilALookupSucceeds(t *testing.T) {
 		time.Sleep(lookupTimeout)
 		w.serve(time.Millisecond, "192.0.2.2")
 		w.expect("a:1", "192.0.2.2:1")
+	})
+}
+
+func TestEmptyNodeUsesOnlyCurrentResults(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.empty.Store(true)
+		w.serve(0, "192.0.2.1")
+		w.expect("a:1", "192.0.2.1:1")
+		w.serve(0)
+		w.expect("a:1", "server failure")
+		w.serve(5*time.Second, "192.0.2.2")
+		w.expect("a:1", "no name server has responded")
+		for range 5 {
+			time.Sleep(5 * time.Second)
+			w.expect("a:1", "192.0.2.2:1")
+		}
+		w.serve(time.Hour)
+		time.Sleep(5 * time.Second)
+		w.expect("a:1", "192.0.2.2:1")
+		time.Sleep(2*5*time.Second + resultLife)
+		w.expect("a:1", "no name server has responded")
 	})
 }
 

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -34,6 +34,8 @@ type Options struct {
 	// Peers gets the addresses that requests and responses reveal.
 	Peers *datadir.PeerAddresses
 	Log   zerolog.Logger
+	// Resolve returns the addresses to dial for a seed, sorted.
+	Resolve func(ctx context.Context, seed string) ([]string, error)
 	// Send sends a request to the node at an address, as peerlink.Ask does.
 	Send func(ctx context.Context, address string, request []byte) (peerlink.Identity, []byte, error)
 	// Admit has the controller add a node to the cluster, and sets its raft id in the answer.
@@ -45,50 +47,14 @@ type Exchange struct {
 	o Options
 	// refusals has the last logged reason, by the address of a seed, why it and this node refuse each other.
 	refusals sync.Map
+	// sharedNames has the seeds that were seen to lead to several nodes.
+	sharedNames sync.Map
+	// standsFor is from the last Survey.
+	standsFor atomic.Pointer[[]string]
 }
 
 // New returns an Exchange.
 func New(o Options) *Exchange { return &Exchange{o: o} }
-
-// AskSeeds asks all seeds at the same time which cluster they belong to. Seeds that do not answer are missing in the
-// result. So are the nodes at further addresses unless they have a cluster, since only seeds may found one.
-func (e *Exchange) AskSeeds(ctx context.Context, further ...string) map[string]bootstrap.Answer {
-	ctx, cancel := context.WithTimeout(ctx, SeedTimeout)
-	defer cancel()
-	var mu sync.Mutex
-	answers := map[string]bootstrap.Answer{}
-	var requests sync.WaitGroup
-	addresses := slices.Concat(e.o.Seeds, further)
-	slices.Sort(addresses)
-	for _, address := range slices.Compact(addresses) {
-		requests.Go(func() {
-			answer, err := e.Ask(ctx, address, bootstrap.ClusterRequest)
-			if err != nil {
-				e.logSeedError(address, err)
-				return
-			}
-			if answer.Cluster == "" && !slices.Contains(e.o.Seeds, address) {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			answers[address] = answer
-		})
-	}
-	requests.Wait()
-	return answers
-}
-
-// logSeedError logs why a seed has not answered. A refusal is a warning, once for each reason.
-func (e *Exchange) logSeedError(seed string, err error) {
-	last, _ := e.refusals.Load(seed)
-	if !peerlink.IsRefusal(err) || last == err.Error() {
-		e.o.Log.Debug().Err(err).Str("seed", seed).Msg("a seed does not respond")
-		return
-	}
-	e.refusals.Store(seed, err.Error())
-	e.o.Log.Warn().Err(err).Str("seed", seed).Msg("this node and a seed reject each other")
-}
 
 // Join asks a seed to add this node to its cluster, and returns the resulting identity.
 func (e *Exchange) Join(ctx context.Context, seed string) (bootstrap.Identity, error) {
@@ -104,26 +70,37 @@ func (e *Exchange) Join(ctx context.Context, seed string) (bootstrap.Identity, e
 // Ask sends a request to the node at address. If that node may belong to this node's cluster, Ask records its address,
 // and suggests those of the other nodes that it returns.
 func (e *Exchange) Ask(ctx context.Context, address string, kind bootstrap.RequestKind) (bootstrap.Answer, error) {
+	peer, answer, err := e.send(ctx, address, kind)
+	if err == nil {
+		e.learn(peer, answer)
+	}
+	return answer, err
+}
+
+func (e *Exchange) send(ctx context.Context, address string, kind bootstrap.RequestKind) (peerlink.Identity, bootstrap.Answer, error) {
 	request, err := json.Marshal(bootstrap.Request{What: kind})
 	if err != nil {
-		return bootstrap.Answer{}, err
+		return peerlink.Identity{}, bootstrap.Answer{}, err
 	}
 	peer, reply, err := e.o.Send(ctx, address, request)
 	if err != nil {
-		return bootstrap.Answer{}, err
+		return peer, bootstrap.Answer{}, err
 	}
 	var answer bootstrap.Answer
 	if err := json.Unmarshal(reply, &answer); err != nil {
-		return bootstrap.Answer{}, fmt.Errorf("parsing the response: %w", err)
+		return peer, bootstrap.Answer{}, fmt.Errorf("parsing the response: %w", err)
 	}
 	if answer.Error != "" {
-		return bootstrap.Answer{}, errors.New(answer.Error)
+		return peer, bootstrap.Answer{}, errors.New(answer.Error)
 	}
+	return peer, answer, nil
+}
+
+func (e *Exchange) learn(peer peerlink.Identity, answer bootstrap.Answer) {
 	if e.mayBeMember(answer.Cluster, peer) {
 		e.o.Peers.Record(peer.Node, peer.Peer)
 		e.o.Peers.Suggest(peer.Node, answer.Peers)
 	}
-	return answer, nil
 }
 
 // Record records the address that a node has stated in a handshake, if it may be a member of this node's cluster.
@@ -145,6 +122,8 @@ func (e *Exchange) Answer(from peerlink.Identity, request []byte) []byte {
 	answer := e.o.Identity().Answer(e.o.Seeds)
 	if answer.Cluster != "" {
 		answer.Peers = e.o.Peers.All()
+	} else if seeds := e.standsFor.Load(); seeds != nil {
+		answer.StandsFor = *seeds
 	}
 	var r bootstrap.Request
 	err := json.Unmarshal(request, &r)

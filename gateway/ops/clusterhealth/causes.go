@@ -92,6 +92,10 @@ var kinds = []kind{
 	{cause: RelayedLink, severity: Warning, check: "nodes", blocks: true,
 		text:   "node {node} has no link to {peers}, so another node has to relay their traffic",
 		remedy: "check the route and the firewall between their peer ports, and --peer-advertise"},
+	{cause: "foreign_seed", severity: Warning, check: "nodes", bit: 1 << 14, probe: Node.ForeignSeed,
+		text: "a seed of node {node} belongs to another cluster, so clients may be writing to two",
+		remedy: "the node's log names the seed; take it out of --seeds, or, if it should be a member, see " +
+			"docs/deploy/clusters.md#two-clusters-instead-of-one"},
 	{cause: NoResponse, severity: Problem, check: "nodes",
 		text:   "node {node} does not respond to this client",
 		remedy: "if it runs, check the network and --kafka-advertise"},

@@ -11,6 +11,7 @@ type Node interface {
 	BlockedRoute() *Finding
 	FailingLogOutput() *Finding
 	FailingStore() *Finding
+	ForeignSeed() *Finding
 	LostHostName() *Finding
 	LostObject() *Finding
 	MissingHostName() *Finding
