@@ -24,6 +24,16 @@ var (
 		`^(security\.protocol|(client\.)?sasl\.mechanisms?|ssl\.\w+\.credentials|certificate\.password|tls\.type|` +
 		`(client|controller|inter\.broker)\.(user|password)s?)(\.file)?$`)
 	securedListener = regexp.MustCompile(`(SSL|SASL_PLAINTEXT)://`)
+
+	// ofClients matches the keys with which an application connects. No config of a broker has them.
+	ofClients = regexp.MustCompile(`^(producer|consumer)\.|^(bootstrap\.servers?|brokers?|url)$`)
+	// ofResource matches the keys for an application's topics, groups and ids. They may be about anything, also users or passwords.
+	ofResource = regexp.MustCompile(`(^|[._-])(topics?|queues?|dlq|consumer\.groups?|(group|client|application)\.id)($|[._-])`)
+	// securityTerm matches the words that make even such a key a security setting.
+	securityTerm = regexp.MustCompile(`(^|[._-])(acls?|m?tls|ssl|sasl|jaas|oauth\w*|authori[sz]er|super|principals?|kerberos|ldap|rbac|` +
+		`fips|(key|trust)store|listeners?|confluent|class|enabled?|allow(ed)?|deny|denied)($|[._-])`)
+	resourceNames = regexp.MustCompile(`^[\w.-]+(\s*,\s*[\w.-]+)*$`)
+	switchValue   = regexp.MustCompile(`(?i)^(true|false|yes|no|on|off|none|required?|requested|enabled?|disabled?)$`)
 )
 
 func lookUp(key string) *configs.Key {
@@ -79,9 +89,16 @@ func checkUnknown(key, value string) error {
 	if near := input.Nearest(key, []string{votersKey, zooKeeperKey, "controller.quorum.bootstrap.servers"}, 3); near != "" && near != key {
 		return fmt.Errorf("there is no such config, and without it the node would form a cluster of its own; did you mean %s?", near)
 	}
-	if (aboutSecurity.MatchString(key) || securedListener.MatchString(value)) && !protectsNothing.MatchString(key) {
+	if (aboutSecurity.MatchString(key) || securedListener.MatchString(value)) && !protectsNothing.MatchString(key) &&
+		!isOfApplication(key, value) {
 		return errors.New("it concerns security, and would have no effect: correct its name, or remove it; `troupe config --all` lists " +
 			"the configs")
 	}
 	return nil
+}
+
+// isOfApplication reports whether a property is meant for an application, whose variables a broker gets from a shared env_file or a CI job.
+func isOfApplication(key, value string) bool {
+	return ofClients.MatchString(key) ||
+		ofResource.MatchString(key) && !securityTerm.MatchString(key) && resourceNames.MatchString(value) && !switchValue.MatchString(value)
 }

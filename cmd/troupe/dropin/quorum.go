@@ -134,7 +134,8 @@ func (t *translation) checkAlone() error {
 	cause, zooKeeper := "there is no controller quorum", t.take(zooKeeperKey) != ""
 	if zooKeeper {
 		cause = "Troupe does not use ZooKeeper"
-		if !t.bitnami && !t.hasTopicsForOneBroker() {
+		// Bitnami's default is 1. Its variable also occurs in files for other images, so it changes no other default.
+		if !t.bitnami && t.Env["ALLOW_PLAINTEXT_LISTENER"] == "" && !t.hasTopicsForOneBroker() {
 			t.setDefault(offsetsKey, "3")
 		}
 	}
