@@ -89,7 +89,9 @@ func runShell(t *testing.T, env map[string]string, in string, args ...string) st
 	}, variables: slices.Collect(maps.Keys(env))}
 	code := s.run(ctx, args)
 	for line := range strings.Lines(err.String()) {
-		out.WriteString("! " + line)
+		if !strings.Contains(line, "still trying: no response for") { // that depends on the machine's load
+			out.WriteString("! " + line)
+		}
 	}
 	if code != 0 {
 		fmt.Fprintf(&out, "exit %d\n", code)

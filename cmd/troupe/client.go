@@ -27,6 +27,7 @@ type remote struct {
 	asJSON    bool
 	// knownCluster is the cluster's id, if the command has it. Another request for it could go to a node that hangs.
 	knownCluster string
+	stalls       client.Option // nil before the first connection
 }
 
 // remoteFlags adds the flags that all client commands share.
@@ -65,7 +66,15 @@ func (r *remote) resolve() ([]client.Option, error) {
 	if variable, _ := r.shell.lookup("TROUPE_BOOTSTRAP"); a.bootstrap != "" && variable == "" && !r.flags.Changed("bootstrap") {
 		r.bootstrap = a.bootstrap
 	}
-	return append(a.options(), client.WithName("troupe"), client.WithTimeout(r.timeout)), nil
+	return append(a.options(), r.commonOptions()...), nil
+}
+
+// commonOptions returns the options for connections to any cluster.
+func (r *remote) commonOptions() []client.Option {
+	if r.stalls == nil {
+		r.stalls = r.shell.reportStalls("warning:")
+	}
+	return []client.Option{client.WithName("troupe"), client.WithTimeout(r.timeout), r.stalls}
 }
 
 // open connects a client over the protocol that --bootstrap names, or over Kafka's protocol if it names none.

@@ -94,7 +94,7 @@ func (p eachLine) Write(line []byte) (int, error) {
 
 func (c *copyTest) remote() remote {
 	unset := func(string) (string, bool) { return "", false }
-	return remote{bootstrap: c.kafka, timeout: time.Minute, credentials: credentials{shell: shell{lookup: unset},
+	return remote{bootstrap: c.kafka, timeout: time.Minute, credentials: credentials{shell: shell{lookup: unset, err: os.Stderr},
 		flags: new(pflag.FlagSet)}}
 }
 

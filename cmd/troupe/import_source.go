@@ -38,7 +38,7 @@ func (m *importing) sourceConnector() (_ func(context.Context, ...kgo.Opt) (*kgo
 	if err != nil {
 		return nil, misusef("%s: %w", m.fromConfig, err)
 	}
-	opts = append(opts, client.WithName("troupe"), client.WithTimeout(m.timeout))
+	opts = append(opts, m.commonOptions()...)
 	shared = append(shared, kgo.DialTimeout(m.timeout), findsLeadersSoon)
 	return func(ctx context.Context, franz ...kgo.Opt) (*kgo.Client, error) {
 		cl, err := client.ConnectKafka(ctx, "kafka://"+bootstrap, opts, slices.Concat(franz, shared)...)

@@ -68,7 +68,8 @@ func (b *kafkaBackend) options(opts []kgo.Opt) ([]kgo.Opt, error) {
 		kgo.RetryTimeout(b.cfg.timeout),
 		kgo.MetadataMaxAge(topicMaxAge),
 		kgo.MetadataMinAge(metadataMinAge),
-		kgo.WithLogger(fetchLog{kafkaLog{b.cfg.log}, &unreadable{cfg: b.cfg}}),
+		kgo.WithLogger(fetchLog{b.cfg.kafkaLog(), &unreadable{cfg: b.cfg}}),
+		kgo.WithHooks(b.cfg.observer.hooks...),
 		// A connection that ends at once means that a node is stopping. If it expects TLS or SASL instead, connect has found
 		// that out, since Ping does not retry.
 		kgo.AlwaysRetryEOF(),
@@ -86,24 +87,41 @@ func (b *kafkaBackend) close() error {
 	return nil
 }
 
-// kafkaLog forwards franz-go's log. franz-go's information messages are logged at Debug.
-type kafkaLog struct{ logger *slog.Logger }
+// WithFranzObserver adds a logger and hooks to each franz-go client that the client uses for Kafka's protocol. They see the failures that
+// franz-go retries without returning an error. The logger may be nil.
+func WithFranzObserver(log kgo.Logger, hooks ...kgo.Hook) Option {
+	return func(c *config) { c.observer = franzObserver{log, hooks} }
+}
 
+type franzObserver struct {
+	log   kgo.Logger
+	hooks []kgo.Hook
+}
+
+// kafkaLog forwards franz-go's log. franz-go's information messages are logged at Debug, and only an observer gets its debug messages.
+type kafkaLog struct {
+	logger   *slog.Logger
+	observer kgo.Logger // may be nil
+}
+
+func (c *config) kafkaLog() kafkaLog { return kafkaLog{c.log, c.observer.log} }
+
+// Level is at least Info, as the types that embed a kafkaLog read such lines.
 func (l kafkaLog) Level() kgo.LogLevel {
-	switch ctx := context.Background(); {
-	case l.logger.Enabled(ctx, slog.LevelDebug):
+	if l.observer == nil {
 		return kgo.LogLevelInfo
-	case l.logger.Enabled(ctx, slog.LevelWarn):
-		return kgo.LogLevelWarn
-	case l.logger.Enabled(ctx, slog.LevelError):
-		return kgo.LogLevelError
 	}
-	return kgo.LogLevelNone
+	return max(kgo.LogLevelInfo, l.observer.Level())
 }
 
 func (l kafkaLog) Log(level kgo.LogLevel, text string, pairs ...any) {
+	if l.observer != nil && level <= l.observer.Level() {
+		l.observer.Log(level, text, pairs...)
+	}
 	slogLevel := slog.LevelDebug
 	switch level {
+	case kgo.LogLevelDebug:
+		return
 	case kgo.LogLevelError:
 		slogLevel = slog.LevelError
 	case kgo.LogLevelWarn:

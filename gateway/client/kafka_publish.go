@@ -80,7 +80,7 @@ func (s *kafkaSender) options(cfg *config) []kgo.Opt {
 		record.None: kgo.NoCompression(), record.Gzip: kgo.GzipCompression(), record.Snappy: kgo.SnappyCompression(),
 		record.Lz4: kgo.Lz4Compression(), record.Zstd: kgo.ZstdCompression(),
 	}
-	s.splitter.logger = cfg.log
+	s.splitter.kafkaLog = cfg.kafkaLog()
 	opts := []kgo.Opt{
 		kgo.ProducerBatchCompression(codecs[s.cfg.compression]),
 		// franz-go rejects larger values.

@@ -112,8 +112,6 @@ func (t *splitTopic) countDown(n *int) {
 	}
 }
 
-func (s *kafkaSplitter) Level() kgo.LogLevel { return kgo.LogLevelInfo }
-
 // Log notices rejections early. This line is all that franz-go reports while it still has the partition's lock.
 func (s *kafkaSplitter) Log(level kgo.LogLevel, text string, pairs ...any) {
 	s.kafkaLog.Log(level, text, pairs...)

@@ -27,6 +27,7 @@ type config struct {
 	strict          bool
 	safe            bool
 	logLimit        *logLimit
+	observer        franzObserver
 }
 
 func configure(opts []Option) config {

@@ -43,8 +43,6 @@ type fetchLog struct {
 	unreadable *unreadable
 }
 
-func (fetchLog) Level() kgo.LogLevel { return kgo.LogLevelInfo }
-
 func (l fetchLog) Log(level kgo.LogLevel, text string, pairs ...any) {
 	for _, v := range pairs {
 		if why, ok := v.(string); ok && strings.HasPrefix(why, "fetch ") && strings.Contains(why, kerr.KafkaStorageError.Message) {
