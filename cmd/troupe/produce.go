@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
@@ -118,8 +119,14 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 func (p *producing) produceAll(c *cobra.Command, publisher client.Publisher, topic string, exists bool, files []string) error {
 	d := newDelivery(c.Context(), publisher, topic)
 	defer d.cancel()
+	in := c.InOrStdin()
+	if len(files) == 0 { // a failure is reported without waiting for the next line
+		typed := input.Interruptible(d.ctx, in)
+		defer typed.Close()
+		in = typed
+	}
 	var notCreated error
-	err := p.lines.each(c.InOrStdin(), files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
+	err := p.lines.each(in, files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
 		m.Topic = topic
 		p.due.apply(m, p.warnings)
 		if !p.json.keepPartition {

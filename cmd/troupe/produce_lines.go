@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -109,7 +110,7 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send sendFunc) er
 	scanner.Buffer(make([]byte, 0, min(64<<10, limit+1)), limit+1)
 	scanner.Split(l.splitLines(name, limit))
 	n, first := 0, true
-	for scanner.Scan() {
+	for scanner.Scan() && !errors.Is(scanner.Err(), context.Canceled) { // an interrupted line is incomplete
 		n++
 		line := bytes.Clone(scanner.Bytes())
 		if l.parseJSON != nil {

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"regexp"
@@ -16,6 +15,8 @@ import (
 
 	"github.com/mattn/go-isatty"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 const producerFlags = "topic= sync compression-codec= request-required-acks= bootstrap-server|broker-list= " +
@@ -41,7 +42,7 @@ func (c *call) produce(ctx context.Context) error {
 	if err := c.connect(ctx, opts...); err != nil {
 		return err
 	}
-	var sent kgo.FirstErrPromise
+	sent := results{log: c.Err}
 	batches, headersSeparator := c.newBatchLimiter(ctx), separatorPattern(f["headers.separator"])
 	err = c.eachLine(ctx, func(n int, line string) error {
 		r, err := f.parseRecord(line, headersSeparator)
@@ -54,10 +55,10 @@ func (c *call) produce(ctx context.Context) error {
 		if err := batches.makeRoom(context.WithoutCancel(ctx), r); err != nil {
 			return err
 		}
-		c.client.Produce(context.WithoutCancel(ctx), r, sent.Promise())
+		c.client.Produce(context.WithoutCancel(ctx), r, sent.expect(n))
 		return nil
 	})
-	return cmp.Or(err, sent.Err())
+	return cmp.Or(err, sent.await())
 }
 
 func (c *call) producerOptions() ([]kgo.Opt, error) {
@@ -99,13 +100,8 @@ func (c *call) producerOptions() ([]kgo.Opt, error) {
 
 // eachLine visits the lines of standard input until that or ctx ends.
 func (c *call) eachLine(ctx context.Context, visit func(n int, line string) error) error {
-	r, w := io.Pipe() // unlike standard input, it can be interrupted
+	r := input.Interruptible(ctx, c.In)
 	defer r.Close()
-	defer context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })()
-	go func() {
-		_, err := io.Copy(w, c.In)
-		w.CloseWithError(err)
-	}()
 	file, ok := c.In.(*os.File)
 	prompt, lines := ok && isatty.IsTerminal(file.Fd()), bufio.NewScanner(r)
 	lines.Buffer(nil, math.MaxInt32)
