@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/troupe/clientconfig"
+	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/kafkascripts"
 	"github.com/troupe/troupe/gateway/client"
 )
@@ -27,8 +29,16 @@ func (s shell) runKafkaScript(ctx context.Context, name string, args []string) i
 	ctx, restoreSignals := signal.NotifyContext(ctx, signals...)
 	defer restoreSignals()
 	context.AfterFunc(ctx, restoreSignals) // a second signal kills the process
+	stalls := s.reportStalls("WARN")
+	connect := func(ctx context.Context, properties map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
+		cl, err := s.connectWithProperties(ctx, properties, stalls, opts)
+		if err != nil {
+			return nil, scriptError{err}
+		}
+		return cl, nil
+	}
 	code := kafkascripts.Run(ctx, name, args, kafkascripts.Process{
-		In: s.in, Out: s.out, Err: s.err, Connect: connectWithProperties, Version: "Troupe " + thisBuild().Version,
+		In: s.in, Out: s.out, Err: s.err, Connect: connect, Version: "Troupe " + thisBuild().Version,
 	})
 	signal.Stop(hangup)
 	if len(hangup) > 0 {
@@ -37,8 +47,26 @@ func (s shell) runKafkaScript(ctx context.Context, name string, args []string) i
 	return code
 }
 
-func connectWithProperties(ctx context.Context, properties map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
-	config, err := clientconfig.FromProperties(properties)
+// scriptAdvice replaces the options of the SDK and the flags of `troupe`, which the scripts lack, by a client's properties.
+var scriptAdvice = strings.NewReplacer(
+	"give a user and a password (WithPassword, --user) or a token (WithToken, --token-file)",
+	"set security.protocol, sasl.mechanism and sasl.jaas.config in the file of --command-config",
+	"WithMechanism, ", "",
+	"RootCAs of WithTLS, --tls-ca", "ssl.truststore.location in the file of --command-config",
+	"Certificates of WithTLS, --tls-cert and --tls-key", "ssl.keystore.location in the file of --command-config",
+	"WithTLS, --tls-ca", "security.protocol=SSL or SASL_SSL in the file of --command-config",
+	", or give --token-file", "",
+	"--client-config", "--command-config",
+)
+
+// scriptError is an error of connecting, with advice that a script's user can follow.
+type scriptError struct{ error }
+
+func (e scriptError) Error() string { return scriptAdvice.Replace(e.error.Error()) }
+func (e scriptError) Unwrap() error { return e.error }
+
+func (s shell) connectWithProperties(ctx context.Context, p map[string]string, stalls client.Option, opts []kgo.Opt) (*kgo.Client, error) {
+	config, err := clientconfig.FromProperties(p, dropin.Container{Env: s.environment(), Root: "/"}.ClientJAAS)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +77,7 @@ func connectWithProperties(ctx context.Context, properties map[string]string, op
 	if err := kgo.ValidateOpts(opts...); err != nil {
 		return nil, err
 	}
-	cl, err := client.ConnectKafka(ctx, "kafka://"+a.bootstrap, a.options(), opts...)
+	cl, err := client.ConnectKafka(ctx, "kafka://"+a.bootstrap, append(a.options(), stalls), opts...)
 	if err != nil && !errors.Is(err, client.ErrOption) && !errors.Is(err, client.ErrLogin) && !errors.Is(err, client.ErrTLS) {
 		err = fmt.Errorf("%w: %w", kafkascripts.ErrUnreachable, err)
 	}

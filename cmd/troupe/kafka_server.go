@@ -37,10 +37,7 @@ func (s shell) runKafkaServer(ctx context.Context, args []string) int {
 }
 
 func (s shell) serveAsKafka(ctx context.Context, args []string) error {
-	env := map[string]string{}
-	for _, name := range s.variables {
-		env[name], _ = s.lookup(name)
-	}
+	env := s.environment()
 	plan, err := dropin.Translate(dropin.Container{Env: env, Args: args, Root: "/", Overrides: overridingConfigs(nil, s.lookup)})
 	if err != nil {
 		return misuse{err}
@@ -84,6 +81,14 @@ func (s shell) serveAsKafka(ctx context.Context, args []string) error {
 	set.yieldTakenPorts(log)
 	go dropin.ReportDedicatedSeeds(ctx, set.nodeID, set.directories()[0], set.seeds, log)
 	return plan.ExplainVolume(serve(ctx, &set, strange, s.lookup, s.out, s.err))
+}
+
+func (s shell) environment() map[string]string {
+	env := map[string]string{}
+	for _, name := range s.variables {
+		env[name], _ = s.lookup(name)
+	}
+	return env
 }
 
 // yieldTakenPorts closes the listeners that Kafka lacks if their default ports are taken, as in a pod or on the host's network.

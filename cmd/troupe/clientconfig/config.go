@@ -158,6 +158,11 @@ func (c *Config) readLogin(get func(names ...string) string) error {
 		c.TokenFile, c.Mechanism = file.Path, ""
 		return nil
 	}
+	return c.readModule(jaas)
+}
+
+// readModule takes the credentials of a JAAS login module, unless the text is empty.
+func (c *Config) readModule(jaas string) error {
 	if jaas != "" {
 		module, err := auth.ParseJAAS(jaas)
 		if err != nil {

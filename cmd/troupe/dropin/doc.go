@@ -7,5 +7,6 @@
 // container that is only a controller runs no node, and introduces the brokers to each other (rendezvous.go). It can't be a voter
 // beside nodes (voters.go).
 //
-// The image's files are in cmd/troupe/packaging/dropin, and Kafka's client scripts in cmd/troupe/kafkascripts.
+// The image's files are in cmd/troupe/packaging/dropin, and Kafka's client scripts in cmd/troupe/kafkascripts. client.go finds
+// their credentials in the JAAS file.
 package dropin

@@ -33,11 +33,16 @@ func (t *translation) readJAASFile() (map[string][]string, error) {
 	if path == "" {
 		return nil, nil
 	}
+	return readJAASSections(path, func(string) bool { return true })
+}
+
+// readJAASSections reads a JAAS file, in whose used sections the JVM must have nothing to expand.
+func readJAASSections(path string, isUsed func(section string) bool) (map[string][]string, error) {
 	text, err := input.ReadAnyTextFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("reading the JAAS file: %w", err)
 	}
-	sections, err := splitJAASFile(text)
+	sections, err := splitJAASFile(text, isUsed)
 	if err != nil {
 		return nil, fmt.Errorf("invalid JAAS file %s: %w", path, err)
 	}
@@ -45,7 +50,7 @@ func (t *translation) readJAASFile() (map[string][]string, error) {
 }
 
 // splitJAASFile returns the login modules of each section, in the format of sasl.jaas.config.
-func splitJAASFile(text string) (map[string][]string, error) {
+func splitJAASFile(text string, isUsed func(section string) bool) (map[string][]string, error) {
 	sections, section := map[string][]string{}, ""
 	var pending strings.Builder
 	invalid := errors.New(`want KafkaServer { CLASS required NAME="VALUE" …; };`)
@@ -54,7 +59,7 @@ func splitJAASFile(text string) (map[string][]string, error) {
 		case strings.HasPrefix(piece, "//") || strings.HasPrefix(piece, "/*"):
 			pending.WriteByte(' ')
 			continue
-		case strings.Contains(piece, "${"):
+		case strings.Contains(piece, "${") && isUsed(section):
 			return nil, errors.New("${…} is not expanded here: write the value itself")
 		case !strings.Contains("{;}", piece):
 			pending.WriteString(piece)

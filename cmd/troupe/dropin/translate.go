@@ -111,9 +111,9 @@ func (t *translation) warn(format string, args ...any) {
 }
 
 // find returns the first of the image's paths that exists, or "". One that can't be accessed counts, so that reading it fails.
-func (t *translation) find(paths ...string) string {
+func (c Container) find(paths ...string) string {
 	for _, path := range paths {
-		path = filepath.Join(t.Root, path)
+		path = filepath.Join(c.Root, path)
 		if _, err := os.Stat(path); !os.IsNotExist(err) {
 			return path
 		}
@@ -122,14 +122,14 @@ func (t *translation) find(paths ...string) string {
 }
 
 // findBitnamiConfig is find for a file in one of Bitnami's directories for configs.
-func (t *translation) findBitnamiConfig(name string) string {
-	return t.find("/bitnami/kafka/config/"+name, "/opt/bitnami/kafka/config/"+name)
+func (c Container) findBitnamiConfig(name string) string {
+	return c.find("/bitnami/kafka/config/"+name, "/opt/bitnami/kafka/config/"+name)
 }
 
 // findBitnamiOriginal returns the mounted file that Bitnami's image would have copied to a path, or else that path.
-func (t *translation) findBitnamiOriginal(path string) string {
+func (c Container) findBitnamiOriginal(path string) string {
 	if name, ok := strings.CutPrefix(path, "/opt/bitnami/kafka/config/"); ok {
-		return cmp.Or(t.findBitnamiConfig(name), path)
+		return cmp.Or(c.findBitnamiConfig(name), path)
 	}
 	return path
 }
