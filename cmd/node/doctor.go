@@ -55,7 +55,9 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 			r.ListenerCertificates[store.Source()] = store.Expires()
 		}
 	}
-	if n.directories != nil { // a simulation has none
+	if n.directories != nil { // a simulation has none, and no sockets
+		r.ReceiveBuffers = doctor.MeasureReceiveBuffers(
+			append(slices.Collect(maps.Values(n.KafkaAddrs())), n.HTTPAddr(), n.NATSAddr(), n.WebSocketAddr()))
 		for _, d := range n.directories.Status() {
 			r.Directories = append(r.Directories,
 				doctor.Directory{Path: d.Path, FileSystem: doctor.FileSystem(d.Path), Free: d.Free, Total: d.Total})

@@ -45,3 +45,19 @@ func TestReplicasBeyondTheTestedNumberAreAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestReceiveBuffersBeyondAQuarterOfTheMemoryAreAWarning(t *testing.T) {
+	e := soundCluster()
+	e.nodes[0].report.ReceiveBuffers = ReceiveBuffers{Connections: 128, Bytes: 256 << 20}
+	e.nodes[1].report.ReceiveBuffers = ReceiveBuffers{Connections: 129, Bytes: 258 << 20}
+	e.nodes[2].report.ReceiveBuffers, e.nodes[2].report.Memory = e.nodes[1].report.ReceiveBuffers, 0
+	got := ""
+	for _, f := range e.Findings() {
+		got += fmt.Sprint(f.Severity, " ", f.Nodes, " ", f.Text)
+	}
+	want := "warning [1] while producers are held back, the kernel's receive buffers of 129 connections can take 258 MiB of the node's " +
+		"1024 MiB"
+	if got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

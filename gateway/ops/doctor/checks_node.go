@@ -156,4 +156,10 @@ func (all *findings) checkLimits(n *node) {
 	if r.Memory > 0 && r.Memory < leastMemory {
 		all.add(Warning, "limits", fmt.Sprintf("the process has %d MiB of memory", r.Memory>>20), "give it at least 1 GiB", n.id)
 	}
+	if b := r.ReceiveBuffers; r.Memory > 0 && b.Bytes > r.Memory/4 {
+		all.add(Warning, "limits", fmt.Sprintf("while producers are held back, the kernel's receive buffers of %d connections can take "+
+			"%d MiB of the node's %d MiB", b.Connections, b.Bytes>>20, r.Memory>>20),
+			"give it more memory, or lower the maximum of net.ipv4.tcp_rmem and restart it; see docs/deploy/production.md#socket-buffers",
+			n.id)
+	}
 }

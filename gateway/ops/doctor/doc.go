@@ -1,6 +1,6 @@
 // Package doctor checks a cluster against the production checklist, and writes the archive for a bug report.
 //
-// A node describes itself (report.go, machine_linux.go, recent_log.go). A client requests that from each node (examine.go), and then
+// A node describes itself (report.go, *_linux.go, recent_log.go). A client requests that from each node (examine.go), and then
 // judges it (findings.go, checks_*.go) or archives it (bundle.go). Reports travel in a tagged field of Kafka's DescribeConfigs, since
 // only the Kafka listeners are advertised, and since that needs neither a controller nor links between the nodes.
 //

@@ -7,3 +7,6 @@ func ThisMachine() Machine { return Machine{} }
 
 // FileSystem knows only the file systems of Linux.
 func FileSystem(string) string { return "" }
+
+// MeasureReceiveBuffers measures only on Linux.
+func MeasureReceiveBuffers([]string) ReceiveBuffers { return ReceiveBuffers{} }

@@ -49,6 +49,8 @@ type Report struct {
 	// ExpiringJobs counts the unfinished records that retention deletes soon, in the share groups that the node coordinates.
 	ExpiringJobs int64   `json:"expiring_jobs,omitempty"`
 	Holdups      Holdups `json:"holdups,omitzero"`
+	// ReceiveBuffers is zero in the reports of earlier releases.
+	ReceiveBuffers ReceiveBuffers `json:"receive_buffers,omitzero"`
 	// Files are for a bundle, by name. They are sent only on request.
 	Files map[string]string `json:"files,omitempty"`
 }
@@ -59,6 +61,13 @@ type Holdups struct {
 	CompactionHeldBack  []string `json:"compaction_held_back,omitempty"`
 	FutureTimestamp     []string `json:"future_timestamp,omitempty"`
 	CopyLacksRoom       []string `json:"copy_lacks_room,omitempty"`
+}
+
+// ReceiveBuffers counts the client connections whose receive buffers the kernel has enlarged, as it does for those that send much. Bytes is
+// what these take when they are full, as while the node holds its producers back. No budget of the node covers that.
+type ReceiveBuffers struct {
+	Connections int   `json:"connections"`
+	Bytes       int64 `json:"bytes"`
 }
 
 // Machine describes where a node runs. What is unknown is zero.
