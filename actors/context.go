@@ -26,6 +26,9 @@ func (c *Context) Self() Ref { return Ref{c.cell.mailbox} }
 // Now returns the time of the system's clock.
 func (c *Context) Now() time.Time { return c.cell.system.clock.Now() }
 
+// Clock returns the system's clock, for timers that send the actor no message.
+func (c *Context) Clock() clock.Clock { return c.cell.system.clock }
+
 // Log returns a logger that adds the actor's name.
 func (c *Context) Log() *zerolog.Logger { return c.cell.logger() }
 

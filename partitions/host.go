@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/keyindex"
 	"github.com/troupe/troupe/partitions/replica"
@@ -107,7 +108,8 @@ const nodeProducers = 1_000_000
 
 // Host holds the partitions of a node. It implements msg.Directory. Safe for concurrent use.
 type Host struct {
-	cache *remote.Cache
+	cache   *remote.Cache
+	limited *loglimit.Limiter
 
 	o        HostOptions
 	store    Store
@@ -188,7 +190,7 @@ func NewHostWithStore(o HostOptions, store Store) *Host {
 	if links, ok := o.Transport.(SessionTransport); ok {
 		h.sweeper = sweeper{host: h, links: links, base: o.System.Clock().Now()}
 	}
-	h.cache = h.newCache()
+	h.cache, h.limited = h.newCache(), loglimit.New(o.Log, o.System.Clock())
 	h.census.Max, h.keys.MaxKeys = nodeProducers, o.MaxKeys
 	h.uploader = newUploader(&h.o)
 	if o.Files != nil {

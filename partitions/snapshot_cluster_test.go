@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/partitions/replica"
@@ -165,7 +166,7 @@ func buildCluster(t *testing.T, voters msg.NodeID) *cluster {
 		log:    zerolog.Nop(),
 	}
 	if os.Getenv("PARTITIONS_LOG") != "" {
-		c.log = zerolog.New(zerolog.NewTestWriter(t))
+		c.log = zerolog.New(logtest.Writer(t))
 	}
 	c.config.SegmentBytes, c.retentionInterval = 64<<10, 50*time.Millisecond
 	for v := msg.NodeID(1); v <= voters; v++ {

@@ -69,7 +69,7 @@ func (r *replicaActor) finishUpload(c *actors.Context, u *upload.Job) {
 
 func (r *replicaActor) logStoreFailure(c *actors.Context, err error, text string) {
 	level := zerolog.DebugLevel
-	if r.host.uploader.MayWarn(c.Now()) {
+	if r.host.limited.Allow(zerolog.WarnLevel, text, "", "") {
 		level = zerolog.WarnLevel
 	}
 	c.Log().WithLevel(level).Err(err).Str("topic", r.spec.Topic).Msg(text)

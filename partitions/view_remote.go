@@ -25,7 +25,8 @@ func (h *Host) getObjects(ctx context.Context) remote.Get {
 }
 
 func (h *Host) newCache() *remote.Cache {
-	log := h.o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Minute}) // consumers retry as often as they like
+	// Consumers retry as often as they like. Lines about lost data have a bound of their own, so that nothing crowds them out.
+	log := h.o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Minute})
 	return remote.NewCache(remote.CacheOptions{
 		Get: h.getObjects(context.Background()), Bytes: cmp.Or(h.o.CacheMemory, defaultCacheMemory), Go: h.o.Go,
 		Now:   func() time.Time { return h.o.System.Clock().Now() },
@@ -34,7 +35,7 @@ func (h *Host) newCache() *remote.Cache {
 			if remote.IsLost(err) {
 				log.Error().Err(err).Msg("an object is corrupt or missing, and its consumers can't advance until it is restored")
 			} else {
-				log.Warn().Err(err).Msg("reading from object storage failed: consumers of old records wait")
+				h.limited.Warn("reading from object storage failed: consumers of old records wait", "", "").Err(err).Send()
 			}
 		},
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -48,11 +49,12 @@ type Options struct {
 
 // Messenger implements actors.Messenger. It is safe for concurrent use.
 type Messenger struct {
-	system *actors.System
-	node   msg.NodeID
-	bus    Bus
-	links  Links
-	log    zerolog.Logger
+	system  *actors.System
+	node    msg.NodeID
+	bus     Bus
+	links   Links
+	log     zerolog.Logger
+	limited *loglimit.Limiter
 
 	codecs registry
 	// epoch distinguishes this messenger's requests from those that the node sent before it was restarted.
@@ -76,7 +78,7 @@ func New(o Options) (*Messenger, error) {
 		o.Clock = clock.System()
 	}
 	mr := &Messenger{
-		system: o.System, node: o.Node, bus: o.Bus, links: o.Links, log: o.Log,
+		system: o.System, node: o.Node, bus: o.Bus, links: o.Links, log: o.Log, limited: loglimit.New(o.Log, o.Clock),
 		codecs: known(), epoch: uint64(o.Clock.Now().UnixNano()), pending: newPendingTable(o.Clock),
 		down: map[msg.NodeID]bool{},
 	}

@@ -58,7 +58,8 @@ func (mr *Messenger) sendAnswer(to msg.NodeID, in frame, r replyBody) {
 	if mr.sendReply(to, in, body) {
 		return
 	}
-	mr.log.Warn().Int32("to", to).Str("request", in.name).Int("bytes", len(body)).Msg("there is no way to send a response")
+	mr.limited.Warn("there is no way to send a response", fmt.Sprint("node ", to), in.name).
+		Int32("to", to).Str("request", in.name).Int("bytes", len(body)).Send()
 	refusal := undeliverable(mr.node, in.name, len(body))
 	if body, err = json.Marshal(replyBody{Fault: toWireError(refusal)}); err == nil {
 		mr.sendReply(to, in, body)

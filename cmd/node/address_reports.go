@@ -88,8 +88,7 @@ func (n *Node) sendAddressReport(ctx context.Context, address, at string, isolat
 	case bootstrap.LeftBehind:
 		n.adoptRaftID(answer.RaftID)
 	case bootstrap.Foreign:
-		n.log.Error().Str("address", address).Str("theirs", answer.Cluster).Str("ours", n.member.identity.Load().Cluster).
-			Msg("the node at this address belongs to another cluster; take it out of --seeds")
+		n.logStranger(address, answer.Cluster)
 	}
 }
 

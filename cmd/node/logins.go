@@ -7,9 +7,6 @@ import (
 	"net/netip"
 	"net/url"
 	"slices"
-	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/auth"
@@ -93,12 +90,11 @@ func (n *Node) serveLogins(context.Context) error {
 
 // acceptsNATSClients returns a function that reports whether an address may open another connection for a NATS client.
 func (n *Node) acceptsNATSClients() func(netip.Addr) bool {
-	sampled := n.log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second})
 	return func(address netip.Addr) bool {
 		allowed := n.quotas.AllowConnection(address)
 		if !allowed {
-			sampled.Warn().Stringer("client", address).
-				Msg("rejecting a NATS client: its address opens more connections than its quota allows (connection_creation_rate)")
+			n.limited.Warn("rejecting a NATS client: its address opens more connections than its quota allows (connection_creation_rate)",
+				address.String(), "").Stringer("client", address).Send()
 		}
 		return allowed && n.authority.Stale() == nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
@@ -28,6 +29,7 @@ import (
 type Node struct {
 	o        Options
 	log      zerolog.Logger
+	limited  *loglimit.Limiter
 	registry *prometheus.Registry
 	started  prometheus.Gauge
 	traffic  topicTraffic
@@ -92,6 +94,7 @@ func newNode(o Options) (*Node, error) {
 		started: newStartGauge(), startup: newStartup(), lifetime: newLifetime(), quotas: quota.New(o.Clock, o.Static),
 		expansion: budget.NewMemory(expansionFor(o.Memory)),
 	}
+	n.limited = loglimit.New(n.log, o.Clock)
 	n.audit = audit.New(n.log, o.Clock)
 	if o.LogQueue != nil {
 		n.audit.UseQueue(o.LogQueue, o.AuditOutput)

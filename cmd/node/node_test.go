@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -29,7 +30,7 @@ const hangAfter = 2 * time.Minute
 func options(t testing.TB, dir string) Options {
 	return Options{
 		ID: 1, Dir: dir, Kafka: []Listener{{Name: "PLAINTEXT", Bind: "127.0.0.1:0"}}, HTTP: "127.0.0.1:0",
-		Log: zerolog.New(zerolog.NewTestWriter(t)).Level(zerolog.WarnLevel),
+		Log: zerolog.New(logtest.Writer(t)).Level(zerolog.WarnLevel),
 		// A sync that fails in a test is the test's failure, not the end of all the others.
 		Fatal: func(err error) { t.Errorf("fatal: %v", err) },
 	}

@@ -168,7 +168,8 @@ func (n *Node) notifyReachable(peer msg.NodeID) {
 }
 
 func (n *Node) linkDown(peer msg.NodeID, why error) {
-	n.log.Info().Int32("peer", peer).Err(why).Msg("the link to a node is down")
+	n.limited.Line(zerolog.InfoLevel, "the link to a node is down", fmt.Sprint("node ", peer), fmt.Sprint(why)).
+		Int32("peer", peer).Err(why).Send()
 	n.notifyPeerDown(peer)
 	if errors.Is(why, peerlink.ErrSilent) {
 		n.notifyPeerGone(peer) // it was silent for longer than a lease lasts

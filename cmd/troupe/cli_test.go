@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/cmd/node"
 )
 
@@ -60,7 +61,7 @@ func serveNodeWith(t *testing.T, change func(*node.Options)) (kafka, http, nats 
 		ID: 1, Dir: t.TempDir(), Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: "127.0.0.1:0"}}, HTTP: "127.0.0.1:0", NATS: "127.0.0.1:0",
 		Static: map[string]string{"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2",
 			"transaction.state.log.num.partitions": "2"},
-		Log: zerolog.New(zerolog.NewTestWriter(t)).Level(zerolog.WarnLevel), Fatal: func(err error) { t.Errorf("fatal: %v", err) },
+		Log: zerolog.New(logtest.Writer(t)).Level(zerolog.WarnLevel), Fatal: func(err error) { t.Errorf("fatal: %v", err) },
 	}
 	change(&o)
 	n, err := node.Start(ctx, o)

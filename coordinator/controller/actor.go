@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/wal/invariants"
@@ -47,6 +48,7 @@ type actor struct {
 	core      *core
 	published **metadata.Image
 	self      msg.Target
+	limited   *loglimit.Limiter
 
 	proposed       *msg.Append // in flight, or nil
 	waiter         *msg.Alarm  // the waiter at the log, or nil
@@ -92,7 +94,7 @@ func (a *actor) Started(c *actors.Context) error {
 	if a.Founding.ClusterID == "" {
 		return errors.New("starting the controller: no cluster id to found a cluster with")
 	}
-	a.self = c.Self()
+	a.self, a.limited = c.Self(), loglimit.New(*c.Log(), c.Clock())
 	a.handOver()
 	c.After(a.core.settings.HeartbeatInterval, heartbeatDue{})
 	return a.self.Post(logChanged)
@@ -267,7 +269,7 @@ func (a *actor) applyEffects(c *actors.Context) {
 		c.Log().Warn().Str("cause", out.overcommitted).Msg("accepted replicas that don't fit into memory")
 	}
 	if out.violation != nil {
-		c.Log().Warn().Err(out.violation).Msg("rejected a change of a topic")
+		a.limited.Warn("rejected a change of a topic", "", out.violation.Error()).Err(out.violation).Send()
 	}
 	if out.propose == nil {
 		return

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -13,9 +12,6 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
-
-// violationLogInterval limits the log lines about rejected changes, which clients can cause at will.
-const violationLogInterval = 10 * time.Second
 
 // stagingConfigs are set by a restore so that its staging topic loses no record. The restored topic is held to their bounds.
 var stagingConfigs = []string{"cleanup.policy", "retention.ms", "retention.bytes", "message.timestamp.type"}
@@ -158,8 +154,6 @@ func askOperator(prefix, bound string) string {
 // violation returns a POLICY_VIOLATION. It is logged too, as a Metadata response that fails to create a topic has no message.
 func (r *round) violation(format string, args ...any) error {
 	err := msg.Errorf(kerr.PolicyViolation, format, args...)
-	if c := r.core; c.now.Sub(c.violationLoggedAt).Abs() >= violationLogInterval {
-		c.violationLoggedAt, c.out.violation = c.now, err
-	}
+	r.core.out.violation = err
 	return err
 }

@@ -75,8 +75,6 @@ type core struct {
 	leaders  leaders
 	snapshot snapshot
 	tally    tally
-	// violationLoggedAt is when a change that a bound has prevented was last logged.
-	violationLoggedAt time.Time
 	// firstProducerID is the lowest one that this leader allocates, or 0 before its first block.
 	firstProducerID int64
 	// tokensCheckedAt is when expired delegation tokens were last removed.

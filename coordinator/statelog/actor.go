@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -64,7 +65,7 @@ type actor struct {
 	timer        clock.Timer
 	timerAt      time.Time // when timer expires, or zero
 
-	nextLimitLog time.Time // when a request beyond a limit is logged again
+	limited *loglimit.Limiter
 }
 
 // round is a set of effects whose records are appended together.
@@ -118,7 +119,7 @@ func (a *actor) Appended(p *msg.Append) {
 
 // Started implements actors.Actor.
 func (a *actor) Started(c *actors.Context) error {
-	a.self, a.cores = c.Self(), a.Cores(c.Now())
+	a.self, a.cores, a.limited = c.Self(), a.Cores(c.Now()), loglimit.New(*c.Log(), c.Clock())
 	return a.self.Post(logChanged)
 }
 

@@ -20,7 +20,7 @@ func SizeOf(r record.Record) int { return len(r.Key) + len(r.Value) + 12 }
 // out at once.
 func (a *actor) appendCollected(c *actors.Context) {
 	effects := a.core.TakeEffects()
-	a.logLimits(c, effects.Answers)
+	a.logLimits(effects.Answers)
 	a.waiting.add(effects)
 	if a.inFlight != nil {
 		return
@@ -36,18 +36,14 @@ func (a *actor) appendCollected(c *actors.Context) {
 	a.postAppend(c)
 }
 
-// limitLogInterval is how often a coordinator logs a request that it rejects because of a limit.
-const limitLogInterval = time.Minute
-
-// limitErrors are the codes with which cores reject such requests.
+// limitErrors are the codes with which cores reject requests because of a limit.
 var limitErrors = []int16{kerr.PolicyViolation.Code, kerr.GroupMaxSizeReached.Code, kerr.InvalidCommitOffsetSize.Code}
 
-// logLimits logs a sample of them, since most responses of coordinators have no field for a message that names the limit.
-func (a *actor) logLimits(c *actors.Context, answers []Answer) {
+// logLimits logs such requests, since most responses of coordinators have no field for a message that names the limit.
+func (a *actor) logLimits(answers []Answer) {
 	for _, answer := range answers {
-		if slices.Contains(limitErrors, msg.Code(answer.Err)) && !c.Now().Before(a.nextLimitLog) {
-			a.nextLimitLog = c.Now().Add(limitLogInterval)
-			c.Log().Warn().Err(answer.Err).Msg("rejected a request that exceeds a limit")
+		if code := msg.Code(answer.Err); slices.Contains(limitErrors, code) {
+			a.limited.Warn("rejected a request that exceeds a limit", "", kerr.TypedErrorForCode(code).Message).Err(answer.Err).Send()
 		}
 	}
 }
@@ -108,7 +104,7 @@ func (a *actor) finishAppend(c *actors.Context, p *msg.Append) {
 		return // from before the log was last loaded
 	}
 	if err := p.Err; err != nil {
-		c.Log().Warn().Err(err).Msgf("%s could not be appended; %s are loaded again", a.Change, a.States)
+		a.limited.Warn(a.Change+" could not be appended; "+a.States+" are loaded again", "", err.Error()).Err(err).Send()
 		a.stopCoordinating(a.coordinatorError(err))
 		c.After(recheckDelay, recheckLog)
 		return

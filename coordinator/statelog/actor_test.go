@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/statelog/fakelog"
@@ -129,7 +130,7 @@ func TestRequestsBeyondLimitsAreLoggedOncePerInterval(t *testing.T) {
 		if got := strings.Count(test.logged.String(), "max.words is reached"); got != want {
 			t.Fatalf("got %d log lines that name the limit, want %d", got, want)
 		}
-		test.run(limitLogInterval)
+		test.run(loglimit.Interval)
 	}
 }
 

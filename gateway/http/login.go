@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/rights"
@@ -27,13 +27,13 @@ import (
 type access struct {
 	authority *auth.Authority
 	// refusedLogins is a log that clients can't flood.
-	refusedLogins zerolog.Logger
+	refusedLogins *loglimit.Limiter
 	clock         clock.Clock
 	sessions      *session.Sessions
 }
 
 func newAccess(o Options) *access {
-	a := &access{authority: o.Authority, refusedLogins: o.Log.Sample(&zerolog.BurstSampler{Burst: 10, Period: time.Second}), clock: o.Clock}
+	a := &access{authority: o.Authority, refusedLogins: loglimit.New(o.Log, o.Clock), clock: o.Clock}
 	if a.clock == nil {
 		a.clock = clock.System()
 	}
@@ -89,7 +89,8 @@ func (a *access) login(answer http.Handler) http.Handler {
 			}
 		}
 		if err != nil {
-			a.refusedLogins.Warn().Err(err).Str("client", q.RemoteAddr).Str("listener", "http").Msg("authentication failed")
+			a.refusedLogins.Warn("authentication failed", loglimit.Host(q.RemoteAddr), err.Error()).
+				Err(err).Str("client", q.RemoteAddr).Str("listener", "http").Send()
 			elapsed := make(chan struct{})
 			a.clock.AfterFunc(failedLoginDelay, func() { close(elapsed) })
 			<-elapsed

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
@@ -185,8 +186,10 @@ func (l *login) lifetime(now time.Time) time.Duration {
 
 // refuseLogin logs why a login failed, and answers a little later, so that clients don't retry in a tight loop.
 func (s *Server) refuseLogin(c *conn.Call, err error, answer func()) {
-	s.refusedLogins.Warn().Err(err).Stringer("client", c.Connection().RemoteAddr()).Str("listener", c.Listener).
-		Str("mechanism", stateOf(c.Connection()).login.exchange.Mechanism).Msg("authentication failed")
+	from := c.Connection().RemoteAddr()
+	s.refusedLogins.Warn("authentication failed", loglimit.Host(from.String()), err.Error()).
+		Err(err).Stringer("client", from).Str("listener", c.Listener).
+		Str("mechanism", stateOf(c.Connection()).login.exchange.Mechanism).Send()
 	c.Failed(saslFailed)
 	delay := s.listenerNumber(c.Listener, "", "connection.failed.authentication.delay.ms")
 	s.Clock.AfterFunc(time.Duration(delay)*time.Millisecond, answer)

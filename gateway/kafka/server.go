@@ -5,10 +5,8 @@ import (
 	"math"
 	"net"
 	"sync/atomic"
-	"time"
 
-	"github.com/rs/zerolog"
-
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -33,7 +31,7 @@ type Server struct {
 	// rawLogin handles login messages without headers. refusedLogins is the log of logins that failed, which is
 	// rate-limited. rechecking is set while a check of all sessions is due.
 	rawLogin      *conn.API
-	refusedLogins zerolog.Logger
+	refusedLogins *loglimit.Limiter
 	rechecking    atomic.Bool
 }
 
@@ -43,7 +41,7 @@ func New(o Options) *Server {
 		o.Expansion = budget.New(256 << 20)
 	}
 	o.Limits = o.Limits.withDefaults()
-	s := &Server{Options: o, refusedLogins: o.Log.Sample(&zerolog.BurstSampler{Burst: 20, Period: time.Second})}
+	s := &Server{Options: o, refusedLogins: loglimit.New(o.Log, o.Clock)}
 	s.rawLogin = s.newRawLogin()
 	s.requestBudget = budget.New(2 * s.Limits.BytesInFlight)
 	s.fetchBudget = budget.New(2 * s.Limits.FetchBytes)

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/wal"
@@ -74,6 +76,7 @@ type Node struct {
 	o     Options
 	limit *rate.Limiter // for what is requested and what is served, together
 	serve actors.Ref
+	log   *loglimit.Limiter
 
 	bytesIn, bytesOut atomic.Uint64
 
@@ -89,6 +92,7 @@ type Node struct {
 func New(o Options) *Node {
 	f := &Node{o: o, offers: map[msg.TopicPartition]map[uint64]*heldOffer{}, fetching: map[msg.TopicPartition]*Status{}}
 	f.limit = rate.NewLimiter(rate.Inf, pieceBytes)
+	f.log = loglimit.New(o.Log, o.System.Clock())
 	f.SetRate(o.Rate)
 	ref, err := o.System.Spawn(actors.Spec{Name: "files", New: func() actors.Actor { return &server{f} }})
 	if err != nil {
@@ -103,7 +107,7 @@ func New(o Options) *Node {
 func (f *Node) HandleFrame(from msg.NodeID, payload []byte) {
 	m, err := Decode(from, payload)
 	if err != nil {
-		f.o.Log.Warn().Err(err).Int32("from", from).Msg("a frame about files was rejected")
+		f.log.Warn("a frame about files was rejected", fmt.Sprint("node ", from), err.Error()).Err(err).Int32("from", from).Send()
 		return
 	}
 	switch m.Message.(type) {

@@ -18,8 +18,6 @@ const (
 	// A node pauses its uploads after uploadFailureRun failures in a row, and then tries one step at a time.
 	uploadFailureRun = 4
 	uploadPause      = time.Second
-	// uploadWarningInterval is the time between two warnings of a node.
-	uploadWarningInterval = time.Minute
 )
 
 // Options configure an Uploader.
@@ -47,7 +45,6 @@ type Uploader struct {
 	reserved int64 // bytes
 	failures int   // since the last success
 	paused   bool
-	warnedAt time.Time
 }
 
 // New returns an uploader without jobs.
@@ -130,15 +127,4 @@ func (q *Uploader) Waiting() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.waiting)
-}
-
-// MayWarn reports whether a failure is to be logged as a warning, which one in each uploadWarningInterval is.
-func (q *Uploader) MayWarn(now time.Time) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if now.Sub(q.warnedAt) < uploadWarningInterval {
-		return false
-	}
-	q.warnedAt = now
-	return true
 }

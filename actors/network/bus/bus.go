@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/bus/presence"
 )
 
@@ -23,6 +24,7 @@ const connectTimeout = 30 * time.Second
 type Bus struct {
 	options         Options
 	clock           clock.Clock
+	limited         *loglimit.Limiter
 	presenceSubject string
 
 	server  *server.Server
@@ -64,6 +66,7 @@ func open(o Options) (*Bus, error) {
 	if b.clock == nil {
 		b.clock = clock.System()
 	}
+	b.limited = loglimit.New(o.Log, b.clock)
 	options, err := serverOptions(o)
 	if err != nil {
 		return nil, err

@@ -2,21 +2,23 @@ package bus
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/loglimit"
 )
 
 // serverLog is the logger of the embedded server. The server's notices are logged at debug level, its errors as
 // warnings. A fatal error, on which a standalone server would exit, is stored for failed.
 type serverLog struct {
 	log zerolog.Logger
-	// clients logs what clients can cause at will, such as publishing without permission. It is rate-limited.
-	clients zerolog.Logger
+	// limited limits the warnings, which clients, strangers and failing routes can cause for ever.
+	limited *loglimit.Limiter
 	// closed means that there is no client listener, so the server's error about opening one is expected.
 	closed bool
 	// unlogged are texts of warnings that are dropped.
@@ -28,12 +30,15 @@ type serverLog struct {
 
 var _ server.Logger = (*serverLog)(nil)
 
-// maxClientLines is the number of lines per second that all clients together can cause.
-const maxClientLines = 20
+// addressInLine matches an IP address with a port.
+var addressInLine = regexp.MustCompile(`(\d+(\.\d+){3}|\[[^]\s]*:[^]\s]*]):\d+`)
 
-// ClientLog returns a rate-limited log, for what clients can cause at will.
-func ClientLog(log zerolog.Logger) zerolog.Logger {
-	return log.Sample(&zerolog.BurstSampler{Burst: maxClientLines, Period: time.Second})
+// LogWarning logs a line of a NATS server, unless it repeats one. kind is the text of the line that counts the repeats.
+func LogWarning(log zerolog.Logger, limited *loglimit.Limiter, kind, line string) {
+	line = strings.TrimSpace(line)
+	if limited.Allow(zerolog.WarnLevel, kind, loglimit.Host(addressInLine.FindString(line)), line) {
+		log.Warn().Msg("nats: " + line)
+	}
 }
 
 func (l *serverLog) Noticef(format string, v ...any) { l.line(l.log.Debug(), format, v) }
@@ -63,7 +68,6 @@ func (l *serverLog) startError() error {
 // warn logs a warning. The server's messages about a connection contain its id: cid or wid for a client, rid for a
 // route.
 func (l *serverLog) warn(format string, v []any) {
-	log := &l.log
 	if strings.HasPrefix(format, "Error trying to connect to route") && strings.Contains(fmt.Sprint(v...), `lookup for host ""`) {
 		return // noHost
 	}
@@ -73,10 +77,11 @@ func (l *serverLog) warn(format string, v []any) {
 	if slices.ContainsFunc(l.unlogged, func(text string) bool { return strings.Contains(format, text) }) {
 		return
 	}
-	if strings.Contains(format, " - cid:") || strings.Contains(format, " - wid:") {
-		log = &l.clients
+	kind, line := "nats: warnings about the server or its routes", fmt.Sprintf(format, v...)
+	if strings.Contains(line, " - cid:") || strings.Contains(line, " - wid:") {
+		kind = "nats: warnings about clients" // which can't crowd out the others
 	}
-	l.line(log.Warn(), format, v)
+	LogWarning(l.log, l.limited, kind, line)
 }
 
 func (l *serverLog) line(event *zerolog.Event, format string, v []any) {

@@ -9,6 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -55,7 +56,7 @@ type Listeners interface {
 // StartServer starts an embedded server that was made with these options, and waits until its listeners are open. clients is nil if
 // it has none for clients. Warnings of the server that contain one of the texts in unlogged are dropped.
 func StartServer(s *server.Server, options *server.Options, clients Listeners, log zerolog.Logger, unlogged ...string) error {
-	serverLog := &serverLog{log: log, clients: ClientLog(log), closed: options.Port == noPort, unlogged: unlogged}
+	serverLog := &serverLog{log: log, limited: loglimit.New(log, nil), closed: options.Port == noPort, unlogged: unlogged}
 	routed := options.Cluster.Port != 0
 	s.SetLoggerV2(serverLog, false, false, false)
 	if clients != nil {

@@ -56,9 +56,9 @@ func (b *Bus) Publish(subject string, data []byte) error {
 
 // logAsyncError logs asynchronous errors of the node's own connection, mostly that a subscriber was too slow.
 func (b *Bus) logAsyncError(_ *nats.Conn, s *nats.Subscription, err error) {
-	event := b.options.Log.Warn().Err(err)
+	event := b.limited.Warn("bus: messages are lost", "", err.Error()).Err(err)
 	if s != nil {
 		event.Str("subject", s.Subject)
 	}
-	event.Msg("bus: messages are lost")
+	event.Send()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -44,6 +45,7 @@ type Announcer struct {
 	node    msg.NodeID
 	clock   clock.Clock
 	log     zerolog.Logger
+	limited *loglimit.Limiter
 	publish func(subject string, data []byte) error
 
 	// process is part of each version, and 0 until EnableVersions.
@@ -74,7 +76,7 @@ type Announcer struct {
 // NewAnnouncer returns the announcer of a node, which knows no leaders yet.
 func NewAnnouncer(node msg.NodeID, c clock.Clock, log zerolog.Logger) *Announcer {
 	return &Announcer{
-		node: node, Table: NewTable(), Watch: NewWatch(c), clock: c, log: log,
+		node: node, Table: NewTable(), Watch: NewWatch(c), clock: c, log: log, limited: loglimit.New(log, c),
 		pending: map[msg.TopicPartition]msg.Leadership{}, connected: map[msg.NodeID]bool{},
 		sequences: map[msg.NodeID]uint64{}, streams: map[msg.NodeID]*stream{},
 		lost: map[msg.NodeID]time.Time{}, ended: map[msg.NodeID]bool{},

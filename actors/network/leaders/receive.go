@@ -2,6 +2,7 @@ package leaders
 
 import (
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -113,7 +114,8 @@ func (a *Announcer) ReceiveFromBus(_ string, data []byte) {
 func (a *Announcer) decode(from msg.NodeID, frame []byte) ([]Announcement, bool) {
 	all, err := Decode(frame)
 	if err != nil {
-		a.log.Warn().Err(err).Int32("from", from).Msg("ignoring an invalid announcement of leaders")
+		a.limited.Warn("ignoring an invalid announcement of leaders", fmt.Sprint("node ", from), err.Error()).
+			Err(err).Int32("from", from).Send()
 		return nil, false
 	}
 	return slices.DeleteFunc(all, func(l Announcement) bool { return l.Leader != from && l.Leader != msg.NoNode }), true

@@ -8,6 +8,9 @@ import (
 	"net"
 	"time"
 
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/unverified"
 )
@@ -35,7 +38,7 @@ func (l *Links) Serve(on net.Listener) error {
 			return fmt.Errorf("taking links at %s: %w", on.Addr(), err)
 		case err != nil:
 			// The process is probably out of file descriptors, which will be freed.
-			l.o.Log.Error().Err(err).Msg("a connection of a peer could not be taken")
+			l.limited.Line(zerolog.ErrorLevel, "a connection of a peer could not be taken", "", err.Error()).Err(err).Send()
 			l.pause(100 * time.Millisecond)
 			continue
 		}
@@ -166,10 +169,7 @@ func (l *Links) refuse(c connection, g greeting, why error) {
 	defer func() { _ = c.raw.Close() }()
 	var refused *refusedError
 	if errors.As(why, &refused) {
-		if l.isNewRefusal(c, g, why) {
-			l.o.Log.Warn().Int32("peer", g.Node).Stringer("from", c.raw.RemoteAddr()).AnErr("why", why).
-				Msg("a peer rejects the certificate of this node")
-		}
+		l.logRefusal("a peer rejects the certificate of this node", c, g, why)
 		return
 	}
 	defer context.AfterFunc(l.ctx, func() { _ = c.raw.Close() })()
@@ -180,18 +180,18 @@ func (l *Links) refuse(c connection, g greeting, why error) {
 		l.linger(c)
 	}
 	// A connection that is closed without a byte is a health check or a port scan, and is not logged.
-	if !no.Soon && !errors.Is(why, io.EOF) && l.isNewRefusal(c, g, why) {
-		l.o.Log.Warn().Int32("peer", g.Node).Stringer("from", c.raw.RemoteAddr()).AnErr("why", why).Msg("a peer is rejected")
+	if !no.Soon && !errors.Is(why, io.EOF) && !errors.Is(why, errProbe) {
+		l.logRefusal("a peer is rejected", c, g, why)
 	}
 }
 
-// isNewRefusal reports whether a refusal has not been logged yet. The host identifies a peer that has not said who it is.
-func (l *Links) isNewRefusal(c connection, g greeting, why error) bool {
+// logRefusal logs a refusal. Nodes that share a host are told apart by their ids.
+func (l *Links) logRefusal(text string, c connection, g greeting, why error) {
+	remote := loglimit.Host(c.raw.RemoteAddr().String())
 	if g.Node != msg.NoNode {
-		return l.logged.isNew(g.Node, why.Error())
+		remote = fmt.Sprintf("node %d at %s", g.Node, remote)
 	}
-	host, _, _ := net.SplitHostPort(c.raw.RemoteAddr().String())
-	return l.strangers.isNew(host+" "+why.Error(), "")
+	l.limited.Warn(text, remote, why.Error()).Int32("peer", g.Node).Stringer("from", c.raw.RemoteAddr()).AnErr("why", why).Send()
 }
 
 // maxLingerBytes is the maximum number of bytes read from a refused node.

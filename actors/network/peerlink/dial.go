@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -130,26 +129,15 @@ func (p *peer) greet(ctx context.Context, c connection, lane Lane, session uint6
 	return g, p.links.admit(g.Identity)
 }
 
-// reason returns the text of err without the local port, which differs with each attempt.
-func reason(err error) string {
-	var op *net.OpError
-	if errors.As(err, &op) {
-		return op.Op + " " + op.Err.Error()
-	}
-	return err.Error()
-}
-
-// logDialError logs why a link could not be established, once for each reason.
+// logDialError logs why a link could not be established.
 func (p *peer) logDialError(at msg.Endpoint, err error) {
-	log := &p.links.o.Log
 	var refused *refusedError
 	if errors.As(err, &refused) && refused.Soon || p.links.ctx.Err() != nil {
-		log.Debug().Int32("peer", p.node).AnErr("why", err).Msg("a link has to wait")
+		p.links.o.Log.Debug().Int32("peer", p.node).AnErr("why", err).Msg("a link has to wait")
 		return
 	}
-	if p.links.logged.isNew(p.node, reason(err)) {
-		log.Warn().Int32("peer", p.node).Str("at", address(at)).AnErr("why", err).Msg("no link to a peer; it is tried again")
-	}
+	p.links.limited.Warn("no link to a peer; it is tried again", address(at), err.Error()).
+		Int32("peer", p.node).Str("at", address(at)).AnErr("why", err).Send()
 }
 
 // connect dials another node.

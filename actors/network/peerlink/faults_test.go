@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -606,28 +605,5 @@ func TestCancelledAttemptIsIgnored(t *testing.T) {
 		if p.phase = dialing; p.attempt != 3 && p.startGreeting(3) {
 			t.Errorf("%s: attempt 3 still says hello", name)
 		}
-	}
-}
-
-func TestReasonIsLoggedOnce(t *testing.T) {
-	reset := func(port int) error {
-		return fmt.Errorf("dialling: %w", &net.OpError{Op: "read", Net: "tcp", Source: &net.TCPAddr{Port: port}, Err: syscall.ECONNRESET})
-	}
-	if reason(reset(1)) != reason(reset(2)) || reason(reset(1)) == reason(io.EOF) {
-		t.Errorf("reasons are %q, %q and %q", reason(reset(1)), reason(reset(2)), reason(io.EOF))
-	}
-	var s loggedReasons[msg.NodeID]
-	if !s.isNew(1, "a") || s.isNew(1, "a") || !s.isNew(2, "a") || !s.isNew(1, "b") || !s.isNew(1, "a") {
-		t.Error("a reason is said when it is not the last one that was said of a node")
-	}
-	s.forget(1)
-	if !s.isNew(1, "a") {
-		t.Error("it is said again after a link has stood")
-	}
-	for i := range msg.NodeID(3 * maxLoggedNodes) {
-		s.isNew(i, "a")
-	}
-	if len(s.last) > maxLoggedNodes {
-		t.Errorf("%d nodes are remembered", len(s.last))
 	}
 }

@@ -98,6 +98,9 @@ func readNote(r io.Reader, limit int) (k noteKind, version uint16, body []byte, 
 	if _, err := io.ReadFull(r, head); err != nil {
 		return 0, 0, nil, err
 	}
+	if isProbe(head) {
+		return 0, 0, nil, errProbe
+	}
 	if string(head[:4]) != noteMagic {
 		return 0, 0, nil, fmt.Errorf("what is at the other end does not speak this protocol: it begins with %q", head[:4])
 	}

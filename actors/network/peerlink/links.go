@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/unverified"
 )
@@ -31,9 +32,7 @@ type Links struct {
 	// sessions is the number of the last session that this node dialed.
 	sessions atomic.Uint64
 	cluster  atomic.Pointer[string]
-	logged   loggedReasons[msg.NodeID]
-	// strangers are the hosts of refused peers that have not said who they are, with the reasons.
-	strangers loggedReasons[string]
+	limited  *loglimit.Limiter
 
 	mu    sync.RWMutex
 	peers map[msg.NodeID]*peer
@@ -55,7 +54,7 @@ func New(o Options) *Links {
 	}
 	l := &Links{
 		o: o, unverified: unverified.New(maxHandshakes, maxHandshakes/2), handshakes: make(chan struct{}, maxHandshakes),
-		peers: map[msg.NodeID]*peer{},
+		peers: map[msg.NodeID]*peer{}, limited: loglimit.New(o.Log, o.Clock),
 	}
 	l.ctx, l.close = context.WithCancel(context.Background())
 	l.cluster.Store(&o.Self.Cluster)
@@ -241,32 +240,4 @@ func (l *Links) pause(d time.Duration) {
 	case <-due:
 	case <-l.ctx.Done():
 	}
-}
-
-// loggedReasons remembers the last reason logged for each peer, so that a repeated reason is logged only once.
-type loggedReasons[K comparable] struct {
-	mu   sync.Mutex
-	last map[K]string
-}
-
-// maxLoggedNodes bounds the number of peers remembered, as a remote node can claim any id.
-const maxLoggedNodes = 1000
-
-func (s *loggedReasons[K]) isNew(node K, what string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if last, known := s.last[node]; known && last == what {
-		return false
-	}
-	if s.last == nil || len(s.last) >= maxLoggedNodes {
-		s.last = map[K]string{}
-	}
-	s.last[node] = what
-	return true
-}
-
-func (s *loggedReasons[K]) forget(node K) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.last, node)
 }

@@ -244,7 +244,6 @@ func (p *peer) sessionUp(s *session) {
 	s.state = s.newState()
 	p.live.Store(s)
 	o.Log.Debug().Int32("peer", p.node).Str("incarnation", s.peer.Incarnation).Msg("link up")
-	p.links.logged.forget(p.node)
 	p.callbackMu.Lock()
 	p.latest = s
 	if o.Up != nil {

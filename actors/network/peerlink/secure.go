@@ -55,6 +55,9 @@ func (s *Security) accept(ctx context.Context, raw net.Conn) (c connection, firs
 	begun := io.MultiReader(bytes.NewReader(begin), raw)
 	switch {
 	case begin[0] != tlsHandshake && s.Required:
+		if _, _, _, err := readNote(begun, 0); errors.Is(err, errProbe) {
+			return c, nil, err
+		}
 		return c, nil, errors.New("this node accepts only other nodes that use TLS: start yours with --tls")
 	case begin[0] != tlsHandshake:
 		return c, begun, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/coordinator/bootstrap"
@@ -44,9 +45,8 @@ type Options struct {
 
 // Exchange sends a node's requests, and responds to those of others. It is safe for concurrent use.
 type Exchange struct {
-	o Options
-	// refusals has the last logged reason, by the address of a seed, why it and this node refuse each other.
-	refusals sync.Map
+	o       Options
+	limited *loglimit.Limiter
 	// sharedNames has the seeds that were seen to lead to several nodes.
 	sharedNames sync.Map
 	// standsFor is from the last Survey.
@@ -54,7 +54,7 @@ type Exchange struct {
 }
 
 // New returns an Exchange.
-func New(o Options) *Exchange { return &Exchange{o: o} }
+func New(o Options) *Exchange { return &Exchange{o: o, limited: loglimit.New(o.Log, nil)} }
 
 // Join asks a seed to add this node to its cluster, and returns the resulting identity.
 func (e *Exchange) Join(ctx context.Context, seed string) (bootstrap.Identity, error) {

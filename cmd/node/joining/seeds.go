@@ -97,15 +97,13 @@ func (e *Exchange) warnOfSharedName(seed string, contacts []bootstrap.Contact) {
 	}
 }
 
-// logSeedError logs why a seed has not answered. A refusal is a warning, once for each reason.
+// logSeedError logs why a seed has not answered. A refusal is a warning.
 func (e *Exchange) logSeedError(seed string, err error) {
-	last, _ := e.refusals.Load(seed)
-	if !peerlink.IsRefusal(err) || last == err.Error() {
+	if !peerlink.IsRefusal(err) {
 		e.o.Log.Debug().Err(err).Str("seed", seed).Msg("a seed does not respond")
 		return
 	}
-	e.refusals.Store(seed, err.Error())
-	e.o.Log.Warn().Err(err).Str("seed", seed).Msg("this node and a seed reject each other")
+	e.limited.Warn("this node and a seed reject each other", seed, err.Error()).Err(err).Str("seed", seed).Send()
 }
 
 // interfaceAddresses returns none if they can't be read, so that the search waits for more addresses, not for fewer.

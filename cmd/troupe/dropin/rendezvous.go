@@ -19,7 +19,9 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/endpoint"
+	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 )
@@ -150,7 +152,7 @@ func (b *Broker) FindSeeds(ctx context.Context, controllers []string, log zerolo
 	}
 	b.peer = endpoint.HostPort(at)
 	found := make(chan []string, 1)
-	go b.keepAnnouncing(ctx, controllers, found, log.Sample(&zerolog.BasicSampler{N: 60}))
+	go b.keepAnnouncing(ctx, controllers, found, loglimit.New(log, nil))
 	if isMember(b.dir, b.id) {
 		return nil, nil
 	}
@@ -162,7 +164,7 @@ func (b *Broker) FindSeeds(ctx context.Context, controllers []string, log zerolo
 	}
 }
 
-func (b *Broker) keepAnnouncing(ctx context.Context, controllers []string, found chan<- []string, log zerolog.Logger) {
+func (b *Broker) keepAnnouncing(ctx context.Context, controllers []string, found chan<- []string, log *loglimit.Limiter) {
 	var once sync.Once
 	defer once.Do(func() { found <- controllers })
 	for rejected := 0; rejected < 3; { // a controller that stops can break one request
@@ -170,7 +172,7 @@ func (b *Broker) keepAnnouncing(ctx context.Context, controllers []string, found
 		case errors.Is(err, errNoRendezvous):
 			rejected++
 		case err != nil:
-			log.Info().Err(err).Msg("waiting for the controller")
+			log.Line(zerolog.InfoLevel, "waiting for the controller", b.controller, err.Error()).Err(err).Send()
 		case seeds != nil:
 			rejected = 0
 			b.brokers.Store(seeds)
@@ -203,7 +205,7 @@ func (b *Broker) announce(ctx context.Context) (seeds []string, _ error) {
 
 // callController returns the body of a dedicated controller's response.
 func callController(ctx context.Context, method, address string, body []byte) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+address, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+peerlink.ProbePath, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// probeInterval is long enough for most clusters to form first, since a node logs a probe as an invalid connection.
+// probeInterval is long enough for most clusters to form first.
 const probeInterval = 5 * time.Second
 
 // ReportDedicatedSeeds logs an error for each seed that is a dedicated controller, while the node with this id and data directory has

@@ -16,6 +16,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/redact"
 	"github.com/troupe/troupe/gateway/auth"
 )
@@ -94,8 +95,8 @@ func (s *Sessions) beginOpenID(w http.ResponseWriter, q *http.Request) {
 	a := attempt{Random: rand.Text(), Origin: originOf(q), To: pageOf(given.To), Began: s.o.Clock.Now().Unix()}
 	at, err := s.beginAttempt(w, isSecure(q), a)
 	if err != nil {
-		s.refused.Warn().Str("error", redact.URLs(err.Error())).Str("issuer", redact.URLs(s.provider.Issuer)).
-			Msg("people can't log in with the identity provider")
+		s.refused.Warn("people can't log in with the identity provider", "", redact.URLs(err.Error())).
+			Str("error", redact.URLs(err.Error())).Str("issuer", redact.URLs(s.provider.Issuer)).Send()
 		reply(w, http.StatusBadGateway, failure{Message: "the identity provider can't be reached now; the node's log has the cause"})
 		return
 	}
@@ -164,8 +165,8 @@ func (p *problem) Error() string { return p.err.Error() }
 func (s *Sessions) endOpenID(w http.ResponseWriter, q *http.Request) {
 	to, err := s.returned(w, q)
 	if failed := new(problem); errors.As(err, &failed) {
-		s.refused.Warn().Err(err).Str("client", q.RemoteAddr).Str("listener", "http").
-			Msg("a login with the identity provider has failed")
+		s.refused.Warn("a login with the identity provider has failed", loglimit.Host(q.RemoteAddr), err.Error()).
+			Err(err).Str("client", q.RemoteAddr).Str("listener", "http").Send()
 		to = loginPage + "?" + url.Values{"problem": {failed.code}, "to": {strings.TrimPrefix(to, console)}}.Encode()
 	}
 	w.Header().Set("Cache-Control", "no-store")

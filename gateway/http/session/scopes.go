@@ -75,9 +75,9 @@ func (s *Sessions) checkGroupsKnown(a attempt, who *identity, user auth.Principa
 		return fmt.Errorf("without the scope %s, the provider sends no claim %s, so the groups of %s are unknown: %s",
 			scope, claim, user, scopesRemedy)
 	}
-	s.refused.Warn().Stringer("principal", user).Str("claim", claim).AnErr("access_token_error", who.accessErr).
-		Msg("the ID token, UserInfo and the access token lack the claim for groups, so no group's ACLs apply: if the user has groups, " +
-			"check " + auth.GroupsClaimConfig + " and --openid-scopes")
+	s.refused.Warn("the ID token, UserInfo and the access token lack the claim for groups, so no group's ACLs apply: "+
+		"if the user has groups, check "+auth.GroupsClaimConfig+" and --openid-scopes", user.String(), "").
+		Stringer("principal", user).Str("claim", claim).AnErr("access_token_error", who.accessErr).Send()
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/http/input"
@@ -144,7 +145,8 @@ func (s *Sessions) login(w http.ResponseWriter, q *http.Request) {
 		err = auth.Refuse("a delegation token is for programs: log in with the password of a user")
 	}
 	if err != nil {
-		s.refused.Warn().Err(err).Str("client", q.RemoteAddr).Str("listener", "http").Msg("authentication failed")
+		s.refused.Warn("authentication failed", loglimit.Host(q.RemoteAddr), err.Error()).
+			Err(err).Str("client", q.RemoteAddr).Str("listener", "http").Send()
 		s.pause(failedLoginDelay)
 		refuse(w, err)
 		return

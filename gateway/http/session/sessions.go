@@ -9,9 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rs/zerolog"
-
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -38,7 +37,7 @@ type Sessions struct {
 	o        Options
 	provider *provider // nil if there is none
 	// refused is a log that clients can't flood.
-	refused    zerolog.Logger
+	refused    *loglimit.Limiter
 	rechecking atomic.Bool
 
 	mu sync.Mutex
@@ -58,7 +57,7 @@ type running struct {
 func New(o Options) *Sessions {
 	s := &Sessions{
 		o: o, provider: newProvider(o.OpenID),
-		refused:  o.Log.Sample(&zerolog.BurstSampler{Burst: 10, Period: time.Second}),
+		refused:  loglimit.New(o.Log, o.Clock),
 		renewing: map[string]bool{}, running: map[*running]struct{}{},
 	}
 	o.Authority.OnChange(s.endInvalidSoon)
@@ -196,7 +195,7 @@ func (s *Sessions) use(r *running) {
 	}
 	alterSoon(client, expiry(r.session, IdleTime+renewInterval), func(_ *msg.AlterTokens, err error) {
 		if err != nil {
-			s.refused.Warn().Err(err).Msg("the use of a browser's session can't be recorded; it may end early")
+			s.refused.Warn("the use of a browser's session can't be recorded; it may end early", "", err.Error()).Err(err).Send()
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

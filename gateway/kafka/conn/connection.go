@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
@@ -449,11 +451,12 @@ func (c *Connection) logClose(err error) {
 	if err == io.EOF || errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
 		return
 	}
-	event := c.server.sampledLog.Debug()
+	const text = "a connection is closed"
+	event := c.server.Log.Debug().Str(zerolog.MessageFieldName, text)
 	if _, isFrameError := err.(*frameError); isFrameError {
-		event = c.server.sampledLog.Warn()
+		event = c.server.limited.Warn(text, remoteIP(c.socket).String(), err.Error())
 	}
-	event.Err(err).Stringer("client", c.socket.RemoteAddr()).Str("listener", c.listener.Name).Msg("a connection is closed")
+	event.Err(err).Stringer("client", c.socket.RemoteAddr()).Str("listener", c.listener.Name).Send()
 }
 
 func (c *Connection) recordActivity() { c.lastActivity.Store(c.server.Clock.Now().UnixNano()) }

@@ -55,8 +55,8 @@ func (c *Connection) beginLogin() {
 	}
 	c.waiting = c.server.Logins.Connections.Add(remoteIP(socket), func() {
 		c.server.metrics.refused.Inc()
-		c.server.sampledLog.Warn().Stringer("client", socket.RemoteAddr()).Str("listener", c.listener.Name).
-			Msg("closing the connection that has waited longest without authenticating: there are too many")
+		c.server.limited.Warn("closing the connection that has waited longest without authenticating: there are too many",
+			remoteIP(socket).String(), "").Stringer("client", socket.RemoteAddr()).Str("listener", c.listener.Name).Send()
 		_ = socket.Close()
 		go c.close() // ends a login that waits for its turn; the server's lock is held here
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
@@ -61,8 +62,8 @@ type Options struct {
 // Server serves connections. Create it with New, add listeners with Serve, and stop it with Shutdown.
 type Server struct {
 	Options
-	sampledLog zerolog.Logger // rate-limited, for messages that clients can trigger at will
-	metrics    *metrics
+	limited *loglimit.Limiter // for messages that clients can trigger at will
+	metrics *metrics
 
 	mu          sync.Mutex
 	listeners   map[net.Listener]struct{}
@@ -85,7 +86,7 @@ func New(o Options) *Server {
 	}
 	return &Server{
 		Options:      o,
-		sampledLog:   o.Log.Sample(&zerolog.BurstSampler{Burst: 20, Period: time.Second}),
+		limited:      loglimit.New(o.Log, o.Clock),
 		metrics:      newMetrics(o.APIs, o.Registerer),
 		listeners:    map[net.Listener]struct{}{},
 		connections:  map[*Connection]netip.Addr{},
@@ -115,7 +116,8 @@ func (s *Server) Serve(l net.Listener, of Listener) error {
 			}
 			return err
 		default: // probably out of file descriptors, of which some will be free soon
-			s.sampledLog.Error().Err(err).Str("listener", of.Name).Dur("again_in", backoff).Msg("can't accept a connection")
+			s.limited.Line(zerolog.ErrorLevel, "can't accept a connection", "", err.Error()).
+				Err(err).Str("listener", of.Name).Dur("again_in", backoff).Send()
 			s.sleep(backoff)
 			backoff = min(2*backoff, time.Second)
 		}
@@ -161,12 +163,12 @@ func (s *Server) admit(socket net.Conn, listener Listener) {
 		switch {
 		case fast:
 			s.metrics.refused.Inc()
-			s.sampledLog.Warn().Stringer("client", socket.RemoteAddr()).
-				Msg("rejecting a connection: its address opens more than its quota allows (connection_creation_rate)")
+			s.limited.Warn("rejecting a connection: its address opens more than its quota allows (connection_creation_rate)",
+				remoteIP(socket).String(), "").Stringer("client", socket.RemoteAddr()).Send()
 		case full:
 			s.metrics.refused.Inc()
-			s.sampledLog.Warn().Stringer("client", socket.RemoteAddr()).
-				Msg("rejecting a connection: too many are open (max.connections, max.connections.per.ip)")
+			s.limited.Warn("rejecting a connection: too many are open (max.connections, max.connections.per.ip)",
+				remoteIP(socket).String(), "").Stringer("client", socket.RemoteAddr()).Send()
 		}
 		_ = socket.Close()
 		return
@@ -240,13 +242,14 @@ func (s *Server) closeIdle() {
 		stalled := c.readStall.exceeds(now, s.StallTimeout) || c.writeStall.exceeds(now, s.StallTimeout) ||
 			budgetScarce && (c.bufferFill.exceeds(now, s.StallTimeout) || c.largeWrite.exceeds(now, s.StallTimeout))
 		if stalled {
-			s.sampledLog.Warn().Stringer("client", c.socket.RemoteAddr()).Dur("after", s.StallTimeout).
-				Msg("closing the connection of a client that stopped in the middle of a frame, or was slow while others waited for memory")
+			s.limited.Warn("closing the connection of a client that stopped in the middle of a frame, "+
+				"or was slow while others waited for memory",
+				remoteIP(c.socket).String(), "").Stringer("client", c.socket.RemoteAddr()).Dur("after", s.StallTimeout).Send()
 		}
 		slow := c.loginExpired(now)
 		if slow {
-			s.sampledLog.Warn().Stringer("client", c.socket.RemoteAddr()).Str("listener", c.listener.Name).
-				Dur("after", s.Logins.Timeout).Msg("closing the connection of a client that has not authenticated")
+			s.limited.Warn("closing the connection of a client that has not authenticated", remoteIP(c.socket).String(), "").
+				Stringer("client", c.socket.RemoteAddr()).Str("listener", c.listener.Name).Dur("after", s.Logins.Timeout).Send()
 		}
 		if idle || stalled || slow {
 			c.close()

@@ -14,6 +14,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/audit"
@@ -84,7 +85,7 @@ const (
 type API struct {
 	o       Options
 	server  *server.LoginServer
-	sampled zerolog.Logger
+	limited *loglimit.Limiter
 	// relay is a connection to the node's own NATS server. Answers arrive there on subjects that begin with inbox.
 	relay *wire.Conn
 	inbox string
@@ -122,7 +123,7 @@ func Open(o Options) (*API, error) {
 	}
 	a := &API{
 		o: o, inbox: fmt.Sprintf("%s%d-%s.", protocol.RelayInbox, o.Node, hex.EncodeToString(random[:])),
-		sampled:  o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second}),
+		limited:  loglimit.New(o.Log, o.Clock),
 		accounts: map[accountKey]*account{}, byName: map[string]*account{}, logins: map[*login]struct{}{},
 		tails: newTails(),
 	}

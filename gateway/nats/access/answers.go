@@ -63,8 +63,8 @@ func (acc *account) deliver(subject []byte, m *wire.Message) {
 	}
 	if int64(conn.Pending()) > acc.api.maxQueued.Load() {
 		acc.api.stats.dropped.Add(1)
-		acc.api.sampled.Warn().Stringer("principal", acc.client.Principal).
-			Msg("messages to a NATS client are dropped, because it reads too slowly")
+		acc.api.limited.Warn("messages to a NATS client are dropped, because it reads too slowly", acc.client.Principal.String(), "").
+			Stringer("principal", acc.client.Principal).Send()
 		return
 	}
 	conn.PublishReply(subject, m.Reply, m.Header, m.Payload)

@@ -82,8 +82,8 @@ func (acc *account) charge(m *wire.Message) {
 func (acc *account) affords(m *wire.Message) bool {
 	if acc.api.o.Quotas.Pause(acc.client, quota.Consumed) > 0 {
 		acc.api.stats.dropped.Add(1)
-		acc.api.sampled.Warn().Stringer("principal", acc.client.Principal).
-			Msg("records of a tail are dropped, because its client has used up its quota (consumer_byte_rate)")
+		acc.api.limited.Warn("records of a tail are dropped, because its client has used up its quota (consumer_byte_rate)",
+			acc.client.Principal.String(), "").Stringer("principal", acc.client.Principal).Send()
 		return false
 	}
 	acc.charge(m)

@@ -199,7 +199,8 @@ func (acc *account) refuse(m *wire.Message, g *grant, err error) {
 		acc.api.o.Activity.Rejected(protocol.Parse(string(m.Subject)).Topic, 1, err)
 	}
 	if !receivable(m.Reply) {
-		acc.api.sampled.Warn().Err(err).Msg("a message without a reply subject was rejected; publish with a request to receive errors")
+		acc.api.limited.Warn("a message without a reply subject was rejected; publish with a request to receive errors",
+			acc.client.Principal.String(), err.Error()).Err(err).Send()
 		return
 	}
 	kind := ""

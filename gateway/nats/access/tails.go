@@ -57,7 +57,7 @@ func (a *API) checkTails() (accounts int) {
 	}
 	wanted, accounts, err := a.tailSubscribers(image, a.server.Subscriptions)
 	if err != nil {
-		a.sampled.Warn().Err(err).Msg("new tails of NATS clients are not served at the moment")
+		a.limited.Warn("new tails of NATS clients are not served at the moment", "", err.Error()).Err(err).Send()
 		return accounts
 	}
 	t.changes, t.image, t.generation = changes, image, generation

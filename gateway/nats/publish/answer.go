@@ -128,8 +128,8 @@ func (api *API) refuseTo(reply []byte, err error) {
 // countLost counts messages without a reply subject that were not appended. The log entries are rate-limited.
 func (api *API) countLost(n int, err error) {
 	api.stats.lost.Add(int64(n))
-	api.sampled.Warn().Err(err).Int("messages", n).Int16("code", kerrCode(err)).
-		Msg("messages without a reply subject were not appended; publish with a request to receive errors")
+	api.limited.Warn("messages without a reply subject were not appended; publish with a request to receive errors", "", err.Error()).
+		Err(err).Int("messages", n).Int16("code", kerrCode(err)).Send()
 }
 
 // Discards reports whether no node subscribes to the subject of a message without a reply subject, and then counts it as lost. The NATS
@@ -149,8 +149,8 @@ func (a *appender) logWarning(warning string) {
 		return
 	}
 	a.api.stats.warned.Add(1)
-	a.api.warnings.Warn().Str("topic", a.topic).Str("warning", warning).
-		Msg("a message without a reply subject was accepted, though a part of it is ignored")
+	a.api.limited.Warn("a message without a reply subject was accepted, though a part of it is ignored", "", a.topic+": "+warning).
+		Str("topic", a.topic).Str("warning", warning).Send()
 }
 
 func kerrCode(err error) int16 {

@@ -88,7 +88,7 @@ func (api *API) openReplies() bool {
 	c, err := wire.Open(wire.Options{Dial: api.o.Dial, Token: api.o.Token, Name: fmt.Sprintf("node-%d-forwarding", api.o.Node),
 		Clock: api.o.Clock, Log: api.o.Log})
 	if err != nil {
-		api.o.Log.Warn().Err(err).Msg("connecting for acknowledgements of forwarded messages failed")
+		api.limited.Warn("connecting for acknowledgements of forwarded messages failed", "", err.Error()).Err(err).Send()
 		return false
 	}
 	c.Subscribe(api.inbox+"*.*", "", api.ackReceived)

@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker"
@@ -59,9 +60,7 @@ type API struct {
 	conn    *wire.Conn
 	configs *validate.Configs
 	stats   counters
-	sampled zerolog.Logger
-	// warnings has a rate limit of its own, so that a working publisher can't crowd out the entries about lost messages.
-	warnings zerolog.Logger
+	limited *loglimit.Limiter
 
 	// The fields up to inbox belong to the reading goroutine, on which the connection delivers messages.
 	fresh     bool // image and now are up to date for the current round of messages
@@ -102,12 +101,11 @@ func Open(o Options) (*API, error) {
 		o.PartitionBytes = defaultPartitionBytes
 	}
 	api := &API{
-		o: o, configs: validate.NewConfigs(o.Node, o.Static), sampled: o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second}),
+		o: o, configs: validate.NewConfigs(o.Node, o.Static), limited: loglimit.New(o.Log, o.Clock),
 		image: o.Image(), now: o.Clock.Now(), inbox: fmt.Sprintf("_INBOX.way-%d-%d.", o.Node, o.Clock.Now().UnixMilli()),
 		appenders: map[msg.TopicPartition]*appender{}, routes: map[string]*route{}, creating: newTopicCreation(),
 		released: make(chan struct{}, 1), closing: make(chan struct{}),
 		backlogs: map[string]*backlog{}, validating: budget.New(2 * maxBacklogBytes),
-		warnings: o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Minute}),
 	}
 	api.inFlight.limit = o.HeldBytes
 	var err error

@@ -9,9 +9,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/unverified"
@@ -39,8 +36,6 @@ type admission struct {
 	mu          sync.Mutex
 	admitted    int                      // clients that are logged in
 	byPrincipal map[string][]*clientConn // the same, oldest first
-	logged      time.Time
-	suppressed  int
 }
 
 func newAdmission(c clock.Clock, limit int) *admission {
@@ -194,24 +189,4 @@ func (c *clientConn) Close() error {
 		}
 	}
 	return c.pacedConn.Close()
-}
-
-// refusalInterval is the interval at which refused logins are logged, as strangers can cause them at will.
-const refusalInterval = 100 * time.Millisecond
-
-// log returns the log for a refused login, or one that discards it if there was one a moment ago.
-func (a *admission) log(l zerolog.Logger) *zerolog.Logger {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if now := a.clock.Now(); now.Sub(a.logged) >= refusalInterval {
-		a.logged = now
-		if a.suppressed > 0 {
-			l = l.With().Int("not_logged", a.suppressed).Logger()
-		}
-		a.suppressed = 0
-		return &l
-	}
-	a.suppressed++
-	none := zerolog.Nop()
-	return &none
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/broker/activity"
@@ -27,6 +28,7 @@ type LoginServer struct {
 	o         LoginOptions
 	server    *server.Server
 	clock     clock.Clock
+	limited   *loglimit.Limiter
 	pace      *pace
 	admission *admission
 	slow      slowReaders
@@ -97,6 +99,7 @@ type Admission struct {
 // StartLoginServer opens the listeners. The error names the one that could not be opened; then everything is closed again.
 func StartLoginServer(o LoginOptions) (*LoginServer, error) {
 	s := &LoginServer{o: o, clock: o.Clock, pace: newPace(o.Clock), admission: newAdmission(o.Clock, cmp.Or(o.Connections, maxClients))}
+	s.limited = loglimit.New(o.Log, o.Clock)
 	s.pace.usages.reportTo(o.Activity)
 	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: o.Accepts, wrap: s.admit}
 	if err := s.start(); err != nil {
@@ -186,8 +189,8 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	}
 	admitted, err := s.login(c, from)
 	if err != nil {
-		s.admission.log(s.o.Log).Warn().Err(err).Stringer("address", from).Str("client", fmt.Sprintf("%.200s", c.GetOpts().Name)).
-			Msg("a NATS client failed to authenticate")
+		s.limited.Warn("a NATS client failed to authenticate", loglimit.Host(from.String()), err.Error()).
+			Err(err).Stringer("address", from).Str("client", fmt.Sprintf("%.200s", c.GetOpts().Name)).Send()
 		s.delayRejection()
 		return false
 	}

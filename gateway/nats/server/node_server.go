@@ -8,12 +8,11 @@ import (
 	"math"
 	"net/netip"
 	"sync"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"
@@ -51,7 +50,7 @@ type NodeServer struct {
 	pace      *pace
 	slow      slowReaders
 	webSocket webSocket
-	sampled   zerolog.Logger
+	limited   *loglimit.Limiter
 }
 
 // Start starts the bus and opens the listeners. The error names the one that could not be opened; then everything is closed again.
@@ -60,7 +59,7 @@ func Start(o Options) (*NodeServer, error) {
 		o.Bus.Clock = clock.System()
 	}
 	s := &NodeServer{o: o, pace: newPace(o.Bus.Clock)}
-	s.sampled = o.Bus.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second})
+	s.limited = loglimit.New(o.Bus.Log, o.Bus.Clock)
 	s.pace.usages.reportTo(o.Activity)
 	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: s.accepts, wrap: paceClient(s.pace)}
 	o.Bus.Clients = nodeClients{s}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/bus"
 )
 
@@ -43,9 +44,9 @@ func (s *NodeServer) watchSubjects(client server.ClientAuthentication, mu *sync.
 	}
 	u.(*usage).subjects.Store(&usedSubjects{cache: cache, size: size, check: func(subject string) {
 		if !strings.HasPrefix(subject, leaderSubjects) && !s.HasClientSubscribers(subject) {
-			s.sampled.Warn().Stringer("address", address).Str("subject", subject[:min(len(subject), 300)]).
-				Msg("a NATS client publishes to a subject that no node serves, so its messages are discarded: " +
-					"use troupe.TOPIC, with ~ for each dot in the topic's name")
+			s.limited.Warn("a NATS client publishes to a subject that no node serves, so its messages are discarded: "+
+				"use troupe.TOPIC, with ~ for each dot in the topic's name", loglimit.Host(address.String()), subject).
+				Stringer("address", address).Str("subject", subject[:min(len(subject), 300)]).Send()
 		}
 	}})
 }

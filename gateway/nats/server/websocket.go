@@ -8,12 +8,12 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"strings"
 	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/bus"
 )
 
@@ -63,7 +63,7 @@ func (w *webSocket) open(s *server.Server, log zerolog.Logger) error {
 		l = tls.NewListener(l, w.tls)
 	}
 	w.http = &http.Server{Handler: handler, ReadTimeout: loginTimeout, MaxHeaderBytes: maxUpgradeHeader,
-		ErrorLog: stdlog.New(handshakeLog{bus.ClientLog(log)}, "", 0)}
+		ErrorLog: stdlog.New(handshakeLog{log, loglimit.New(log, nil)}, "", 0)}
 	w.http.SetKeepAlivesEnabled(false)
 	w.served.Go(func() {
 		if err := w.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
@@ -74,11 +74,14 @@ func (w *webSocket) open(s *server.Server, log zerolog.Logger) error {
 }
 
 // handshakeLog logs failed TLS handshakes, which the HTTP server reports with the client's address. It is rate-limited.
-type handshakeLog struct{ log zerolog.Logger }
+type handshakeLog struct {
+	log     zerolog.Logger
+	limited *loglimit.Limiter
+}
 
 // Write implements io.Writer.
 func (l handshakeLog) Write(line []byte) (int, error) {
-	l.log.Warn().Msg("nats: WebSocket: " + strings.TrimSpace(string(line)))
+	bus.LogWarning(l.log, l.limited, "nats: warnings about WebSocket clients", "WebSocket: "+string(line))
 	return len(line), nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 )
 
 const (
@@ -44,7 +45,7 @@ type Options struct {
 // Conn is a connection that is replaced when it breaks. It is safe for concurrent use.
 type Conn struct {
 	o       Options
-	sampled zerolog.Logger
+	limited *loglimit.Limiter
 	pending atomic.Int64
 	done    sync.WaitGroup
 	subs    sync.Map // sid → *Subscription
@@ -64,7 +65,7 @@ type Conn struct {
 // Open connects to the server.
 func Open(o Options) (*Conn, error) {
 	c := &Conn{o: o, wake: make(chan struct{}, 1), out: queue{small: o.Small}}
-	c.sampled = o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Second})
+	c.limited = loglimit.New(o.Log, o.Clock)
 	conn, err := c.dial()
 	if err != nil {
 		return nil, fmt.Errorf("connecting to the node's NATS server: %w", err)
@@ -152,8 +153,8 @@ func (c *Conn) reconnect(broken error) net.Conn {
 	if closed {
 		return nil
 	}
-	c.o.Log.Warn().Err(broken).Str("connection", c.o.Name).
-		Msg("a connection to the node's NATS server broke; messages in flight on it are lost, and requests are retried by their senders")
+	c.limited.Warn("a connection to the node's NATS server broke; messages in flight on it are lost, "+
+		"and requests are retried by their senders", "", c.o.Name).Err(broken).Str("connection", c.o.Name).Send()
 	if c.o.Lost != nil {
 		c.o.Lost()
 	}

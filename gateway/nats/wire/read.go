@@ -101,7 +101,8 @@ func (c *Conn) dispatch(p []byte) (used int, err error) {
 		case opPong:
 			c.pong()
 		case opErr:
-			c.o.Log.Warn().Str("connection", c.o.Name).Bytes("error", text).Msg("the node's NATS server reported an error")
+			c.limited.Warn("the node's NATS server reported an error", "", string(text)).
+				Str("connection", c.o.Name).Bytes("error", text).Send()
 		}
 	}
 	if used > 0 && c.o.Idle != nil {

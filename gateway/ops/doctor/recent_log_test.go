@@ -4,6 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/loglimit"
 )
 
 func TestLogLosesWhatClientsCouldHaveSent(t *testing.T) {
@@ -20,6 +26,20 @@ func TestLogLosesWhatClientsCouldHaveSent(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", c[0], got, c[1])
 		}
 	}
+}
+
+func TestCountOfRepeatedLinesLosesWhatClientsCouldHaveSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l RecentLog
+		limited := loglimit.New(zerolog.New(&l), nil)
+		for range 2 {
+			limited.Warn("rejected", "10.0.0.1", "CONNECT secret").Send()
+		}
+		time.Sleep(2 * loglimit.Interval)
+		if got := l.Redacted(); !strings.Contains(got, `"not_logged":1`) || strings.Contains(got, "secret") {
+			t.Errorf("got %s, want the count without its cause", got)
+		}
+	})
 }
 
 func TestLogKeepsItsLastLines(t *testing.T) {
