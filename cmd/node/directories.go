@@ -49,7 +49,7 @@ func (n *Node) openOtherDirectories() error {
 		if id, created := isNew[path]; created && err == nil {
 			err = datadir.IdentifyOther(store, path, id)
 		}
-		return store, err
+		return store, datadir.ExplainUnwritable(err, path)
 	}
 	for _, path := range append([]string{n.o.Dir}, n.o.OtherDirs...) {
 		d := directories.Directory{ID: own.Directory, Path: absolute(path)}
@@ -58,7 +58,7 @@ func (n *Node) openOtherDirectories() error {
 			if err != nil && !errors.As(err, new(*fs.PathError)) && !errors.Is(err, bootstrap.ErrDamaged) {
 				return err
 			}
-			if d.ID, d.Err = id.Directory, err; err != nil {
+			if d.ID, d.Err = id.Directory, datadir.ExplainUnwritable(err, d.Path); err != nil {
 				d.ID = ""
 			} else if !known {
 				d.New = true

@@ -59,8 +59,8 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		r.ReceiveBuffers = doctor.MeasureReceiveBuffers(
 			append(slices.Collect(maps.Values(n.KafkaAddrs())), n.HTTPAddr(), n.NATSAddr(), n.WebSocketAddr()))
 		for _, d := range n.directories.Status() {
-			r.Directories = append(r.Directories,
-				doctor.Directory{Path: d.Path, FileSystem: doctor.FileSystem(d.Path), Free: d.Free, Total: d.Total})
+			r.Directories = append(r.Directories, doctor.Directory{Path: d.Path, FileSystem: doctor.FileSystem(d.Path),
+				Free: d.Free, Total: d.Total, Anonymous: doctor.OnAnonymousVolume(d.Path)})
 		}
 	}
 	if withFiles {

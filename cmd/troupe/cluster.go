@@ -25,8 +25,8 @@ func (s shell) cluster() *cobra.Command {
 		Args:  holdsCommands,
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(s.clusterStatus(), s.clusterCheck(), s.clusterMove(), s.clusterBalance(), s.clusterRecover(), s.clusterDoctor(),
-		s.clusterBackup(), s.clusterLogLevel(), s.clusterConfig())
+	c.AddCommand(s.clusterStatus(), s.clusterCheck(), s.clusterCheckNode(), s.clusterMove(), s.clusterBalance(), s.clusterRecover(),
+		s.clusterDoctor(), s.clusterBackup(), s.clusterLogLevel(), s.clusterConfig())
 	for _, change := range nodeChanges {
 		c.AddCommand(s.clusterChange(change))
 	}

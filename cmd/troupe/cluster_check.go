@@ -37,10 +37,8 @@ func (s shell) clusterCheck() *cobra.Command {
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, addresses []string) error {
-		for _, address := range addresses {
-			if _, _, err := net.SplitHostPort(address); err != nil || strings.Contains(address, "/") {
-				return misusef("invalid address: got %q, want HOST:PORT of an HTTP listener", address)
-			}
+		if err := checkProbeAddresses(addresses); err != nil {
+			return err
 		}
 		path := "/readyz?scope=cluster&replicas=in-sync"
 		if nodeLimit > 0 {
@@ -63,6 +61,39 @@ func (s shell) clusterCheck() *cobra.Command {
 	c.Flags().DurationVar(&wait, "wait", 0, "repeat a failed check for this `DURATION`")
 	c.Flags().UintVar(&nodeLimit, "max-nodes", 0, "also fail if the cluster has more than `N` nodes, as before the others are removed")
 	return c
+}
+
+func (s shell) clusterCheckNode() *cobra.Command {
+	var wait time.Duration
+	c := &cobra.Command{
+		Use:   "check-node HOST:PORT",
+		Short: "Check that one node serves clients, as a container's health check",
+		Long: "Exits with 1 unless the node at this HTTP listener serves clients, even if partitions or other nodes are down.\n" +
+			"It asks /readyz?scope=node, which needs neither credentials nor TLS, also with --http-tls require. Before you stop\n" +
+			"another node, run `troupe cluster check` instead.",
+		Args: arguments(cobra.ExactArgs(1)),
+	}
+	c.RunE = func(c *cobra.Command, address []string) error {
+		if err := checkProbeAddresses(address); err != nil {
+			return err
+		}
+		if _, err := awaitProbes(c.Context(), address, "/readyz?scope=node", wait); err != nil {
+			return fmt.Errorf("checking the node at %w", err)
+		}
+		fmt.Fprintln(c.OutOrStdout(), "the node serves clients")
+		return nil
+	}
+	c.Flags().DurationVar(&wait, "wait", 0, "repeat a failed check for this `DURATION`")
+	return c
+}
+
+func checkProbeAddresses(addresses []string) error {
+	for _, address := range addresses {
+		if _, _, err := net.SplitHostPort(address); err != nil || strings.Contains(address, "/") {
+			return misusef("invalid address: got %q, want HOST:PORT of an HTTP listener", address)
+		}
+	}
+	return nil
 }
 
 // faultsHidden stands in for the faults that a node does not list.

@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestClusterCheckPassesOnlyIfAllNodesDo(t *testing.T) {
@@ -42,4 +46,28 @@ func TestClusterCheckPassesOnlyIfAllNodesDo(t *testing.T) {
 			t.Errorf("%s: got %q, want %q and the end %q", args, got, want[0], want[1])
 		}
 	}
+}
+
+func TestCheckOfOneNodeAsksOnlyAboutThatNode(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		http.Error(w, q.RequestURI, http.StatusServiceUnavailable)
+	}))
+	defer s.Close()
+	expectParts(t, runShell(t, nil, "", "cluster", "check-node", s.Listener.Addr().String()), ": /readyz?scope=node\n", "exit 1")
+	expectParts(t, runShell(t, nil, "", "cluster", "check-node", s.URL), "want HOST:PORT", "exit 2")
+}
+
+func TestCheckOfOneNodeNeedsNeitherCredentialsNorTLS(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	dir := t.TempDir()
+	certs, users := filepath.Join(dir, "tls"), filepath.Join(dir, "users")
+	if err := os.WriteFile(users, []byte("admin:secret\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expectParts(t, runShell(t, nil, "", "cert", "ca", "--dir", certs), "not exit")
+	expectParts(t, runShell(t, nil, "", "cert", "node", "--dir", certs, "--host", "127.0.0.1"), "not exit")
+	n := spawn(t, filepath.Join(dir, "data"), "--kafka", "SASL_SSL=127.0.0.1:0", "--http", "127.0.0.1:0", "--tls", certs,
+		"--http-tls", "require", "--users", users, "--super-users", "admin")
+	expectParts(t, runShell(t, nil, "", "cluster", "check-node", n.address("http"), "--wait", "1m"), "the node serves clients", "not exit")
 }

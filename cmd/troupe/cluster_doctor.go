@@ -24,12 +24,19 @@ func (s shell) clusterDoctor() *cobra.Command {
 		Short: "Check the cluster against the production checklist, or write a bundle for a bug report",
 		Long: "Checks nodes, racks, replication, clocks, file systems, limits, listeners, certificates and configs, and prints a remedy\n" +
 			"for each finding. It changes nothing. It exits with 1 if there is a problem; warnings don't count. With --bundle, it exits\n" +
-			"with 0 once the archive is written, which also works while nodes are down. The archive has no records and no secrets.",
+			"with 0 once the archive is written, which also works while nodes are down. The archive has no records and no secrets.\n" +
+			"--bundle - writes it to standard output, and the findings to standard error.",
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if c.Flags().Changed("bundle") && (bundle == "" || strings.HasPrefix(bundle, "-")) {
-			return misusef("invalid --bundle: got %q, want the name of a new file, such as bundle.tar.gz", bundle)
+		report := c.OutOrStdout()
+		switch {
+		case bundle == toStandardOutput && isTerminal(c.OutOrStdout()):
+			return misusef("--bundle - would write an archive to a terminal: add > bundle.tar.gz, and give kubectl or docker exec no -t")
+		case bundle == toStandardOutput:
+			report = c.ErrOrStderr()
+		case c.Flags().Changed("bundle") && (bundle == "" || strings.HasPrefix(bundle, "-")):
+			return misusef("invalid --bundle: got %q, want the name of a new file, such as bundle.tar.gz, or - for standard output", bundle)
 		}
 		e, err := o.examine(c.Context(), bundle != "")
 		if err != nil {
@@ -37,24 +44,27 @@ func (s shell) clusterDoctor() *cobra.Command {
 		}
 		findings := e.Findings()
 		if o.asJSON {
-			err = printJSON(c.OutOrStdout(), findings)
+			err = printJSON(report, findings)
 		} else {
-			printFindings(c.OutOrStdout(), findings)
+			printFindings(report, findings)
 		}
 		switch {
 		case err != nil:
 			return err
 		case bundle != "":
-			return o.writeBundle(c.Context(), e, bundle, c.ErrOrStderr())
+			return o.writeBundle(c.Context(), e, bundle, c.OutOrStdout(), c.ErrOrStderr())
 		case countFindings(findings, doctor.Problem) > 0:
 			return errors.New("the cluster is not ready for production")
 		}
 		return nil
 	}
 	s.operatorFlags(c, &o)
-	c.Flags().StringVar(&bundle, "bundle", "", "also write a .tar.gz with the state, configs, metrics and recent logs to this new `FILE`")
+	c.Flags().StringVar(&bundle, "bundle", "",
+		"also write a .tar.gz with the state, configs, metrics and recent logs to this new `FILE`, or with - to standard output")
 	return c
 }
+
+const toStandardOutput = "-"
 
 // examine fails only if the flags or credentials are wrong.
 func (o *operator) examine(ctx context.Context, withFiles bool) (*doctor.Examination, error) {
@@ -95,7 +105,7 @@ func printFindings(w io.Writer, all []doctor.Finding) {
 		counted(countFindings(all, doctor.Warning), "warning"))
 }
 
-func (o *operator) writeBundle(ctx context.Context, e *doctor.Examination, path string, notes io.Writer) error {
+func (o *operator) writeBundle(ctx context.Context, e *doctor.Examination, path string, out, notes io.Writer) error {
 	own := map[string]string{"version.txt": thisBuild().Version + "\n"}
 	// A node that is fenced, or waits for a majority, responds only by HTTP. TROUPE_OPERATOR may be for another cluster.
 	if o.flags.Changed("operator") {
@@ -107,14 +117,22 @@ func (o *operator) writeBundle(ctx context.Context, e *doctor.Examination, path 
 			own["operator/"+page+".txt"] = text
 		}
 	}
+	const wrote = "wrote %s; it names hosts, topics and groups, so look through it before you publish it\n"
+	if path == toStandardOutput {
+		if err := e.WriteBundle(out, own); err != nil {
+			return fmt.Errorf("writing the bundle to standard output: %w", err)
+		}
+		fmt.Fprintf(notes, wrote, "the bundle")
+		return nil
+	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return fmt.Errorf("creating the bundle: %w; name another file", err)
+		return fmt.Errorf("creating the bundle: %w; name another file, or - for standard output", err)
 	}
 	if err := errors.Join(e.WriteBundle(f, own), f.Close()); err != nil {
 		return errors.Join(fmt.Errorf("writing the bundle: %w", err), os.Remove(path))
 	}
-	fmt.Fprintf(notes, "wrote %s; it names hosts, topics and groups, so look through it before you publish it\n", path)
+	fmt.Fprintf(notes, wrote, path)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"compress/gzip"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -134,4 +136,19 @@ func TestLogLevelChangesWhileTheNodeRuns(t *testing.T) {
 	}
 	n.wait()
 	expectParts(t, n.stderr.String(), `not "message":"serving"`, "the log level is changed", "stopping;", `not "level":"debug"`)
+}
+
+func TestBundleIsAloneOnStandardOutput(t *testing.T) {
+	kafka, _, _ := serveNodeWith(t, func(*node.Options) {})
+	for _, format := range []string{"--json=false", "--json"} {
+		var out, notes bytes.Buffer
+		s := shell{out: &out, err: &notes, lookup: func(string) (string, bool) { return "", false }}
+		code := s.run(t.Context(), []string{"cluster", "doctor", "--bundle", "-", "--bootstrap", kafka, format})
+		path := filepath.Join(t.TempDir(), "bundle")
+		if err := os.WriteFile(path, out.Bytes(), 0o600); err != nil || code != 0 {
+			t.Fatalf("got exit code %d, %v and %s, want a bundle", code, err, &notes)
+		}
+		expectParts(t, unpacked(t, path), "findings.json", "node-1/report.json")
+		expectParts(t, notes.String(), "fewer than three nodes", "wrote the bundle")
+	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/node/restore"
 	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/input"
@@ -52,7 +53,8 @@ func (s shell) serve() *cobra.Command {
 		set.ofKafka = slices.DeleteFunc(slices.Sorted(slices.Values(s.variables)), func(v string) bool { return !dropin.IsVariable(v) })
 		ctx, release := surviveHangups(c.Context())
 		defer release()
-		return serve(ctx, &set, strange, s.lookup, c.OutOrStdout(), c.ErrOrStderr())
+		err = serve(ctx, &set, strange, s.lookup, c.OutOrStdout(), c.ErrOrStderr())
+		return datadir.ExplainUnwritable(err, set.directories()...)
 	}
 	return c
 }

@@ -2,7 +2,7 @@ package main
 
 import "github.com/troupe/troupe/gateway/ops/doctor"
 
-// volumeWarning returns a warning if the file system of a directory does not keep its files, or else "".
+// volumeWarning returns a warning if a directory may lose its files, or else "".
 func volumeWarning(dir string) string {
 	switch doctor.FileSystem(dir) {
 	case "overlayfs": // what a container writes to if it has no volume
@@ -10,6 +10,10 @@ func volumeWarning(dir string) string {
 	case "tmpfs", "ramfs":
 		return "the data directory is in memory (tmpfs or ramfs): all records are lost when the machine restarts; give a " +
 			"directory on a disk with --data"
+	}
+	if doctor.OnAnonymousVolume(dir) {
+		return "the data directory is on an anonymous volume: a new container starts empty, as after `docker compose down`; mount a " +
+			"named volume there"
 	}
 	return ""
 }

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"syscall"
 
+	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/shellword"
 )
@@ -58,26 +57,18 @@ func (t *translation) takeDirectories() error {
 
 // ExplainVolume adds the remedy to an error that says that a data directory is not writable. It returns other errors unchanged.
 func (p *Plan) ExplainVolume(err error) error {
-	failed, ok := errors.AsType[*fs.PathError](err)
-	if !ok {
+	dir := datadir.Unwritable(err, p.Settings["data"]...)
+	if dir == "" {
 		return err
 	}
-	contains := func(dir, path string) bool {
-		return strings.HasPrefix(filepath.Clean(path)+"/", filepath.Clean(dir)+"/")
+	if errors.Is(err, syscall.EROFS) {
+		return fmt.Errorf("%w. Mount a volume at %s, without :ro", err, dir)
 	}
-	for _, dir := range p.Settings["data"] {
-		switch word := shellword.Quote(dir); {
-		case !contains(dir, failed.Path) && !contains(failed.Path, dir):
-		case errors.Is(failed, syscall.EROFS):
-			return fmt.Errorf("%w. Mount a volume at %s, without :ro", err, dir)
-		case errors.Is(failed, fs.ErrPermission):
-			script := fmt.Sprintf("mkdir -p %s && chown -R %d %s", word, os.Getuid(), word)
-			return fmt.Errorf("%w. %s must be on a volume that user %d can write: mount one if there is none, and run `docker compose "+
-				"run --rm --no-deps --user root --entrypoint sh SERVICE -c %s`. In Kubernetes, set the pod's securityContext.fsGroup",
-				err, dir, os.Getuid(), shellword.Quote(script))
-		}
-	}
-	return err
+	word := shellword.Quote(dir)
+	script := fmt.Sprintf("mkdir -p %s && chown -R %d %s", word, os.Getuid(), word)
+	return fmt.Errorf("%w. %s must be on a volume that user %d can write: mount one if there is none, and run `docker compose "+
+		"run --rm --no-deps --user root --entrypoint sh SERVICE -c %s`. In Kubernetes, set the pod's securityContext.fsGroup",
+		err, dir, os.Getuid(), shellword.Quote(script))
 }
 
 // hasMount reports whether the table of mounts matches a pattern.

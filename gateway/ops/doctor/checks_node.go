@@ -116,6 +116,10 @@ func (all *findings) checkDisks(n *node) {
 		default:
 			all.add(Warning, "disks", d.Path+" is on "+d.FileSystem+", where durability is not tested", move, n.id)
 		}
+		if d.Anonymous {
+			all.add(Warning, "disks", d.Path+" is on an anonymous volume, which a new container may not get",
+				"mount a named volume there", n.id)
+		}
 		if d.Free >= 0 && d.Free < d.Total/10 {
 			all.add(Problem, "disks", fmt.Sprintf("%d%% of the disk of %s is free", 100*d.Free/d.Total, d.Path), free, n.id)
 		}

@@ -45,7 +45,7 @@ func soundCluster() *Examination {
 		e.cluster.Nodes = append(e.cluster.Nodes, overview.Node{ID: id, Address: name + ":9092", Rack: name, State: overview.Alive})
 		e.nodes = append(e.nodes, &node{id, described(nil), &Report{
 			Machine: Machine{name, "5.10.0-3", 65536}, Version: "v1", Memory: 1 << 30, CertificateExpires: e.at.AddDate(0, 1, 0),
-			Seeds: []string{"n0:9093"}, Directories: []Directory{{"/data", "ext4", 10, 100}},
+			Seeds: []string{"n0:9093"}, Directories: []Directory{{"/data", "ext4", 10, 100, false}},
 		}})
 	}
 	return e
@@ -103,6 +103,7 @@ func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 		"warning clocks [1] the clock is 3s":      func() { r.ClockAhead = -3 * time.Second },
 		"problem clocks [1] node 1 is sick":       func() { r.ClockAhead, r.Sick = time.Hour, []string{"wrong_clock"} },
 		"problem clocks [1] node 1 deletes":       func() { r.ClockUnconfirmed = true },
+		"warning disks [1] /data is on an":        func() { r.Directories[0].Anonymous = true },
 		"problem disks [1] /data is on tmpfs":     func() { r.Directories[0].FileSystem = "tmpfs" },
 		"warning disks [1] /data is on NFS":       func() { r.Directories[0].FileSystem = "NFS" },
 		"problem disks [1] 9%":                    func() { r.Directories[0].Free = 9 },

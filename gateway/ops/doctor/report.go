@@ -83,4 +83,6 @@ type Directory struct {
 	FileSystem string `json:"file_system"`
 	Free       int64  `json:"free"`
 	Total      int64  `json:"total"`
+	// Anonymous is the result of OnAnonymousVolume.
+	Anonymous bool `json:"anonymous_volume,omitempty"`
 }
