@@ -28,10 +28,8 @@ func (n *Node) watchSeeds(context.Context) error {
 // checkSeeds updates network.foreignSeeds, and logs each change.
 func (n *Node) checkSeeds(ctx context.Context) {
 	seeds := n.seeds()
-	for _, member := range n.image.Load().Nodes() {
-		if member.ID == n.o.ID || n.network.announcer.Reaches(member.ID) {
-			seeds = slices.DeleteFunc(seeds, func(seed string) bool { return seed == endpoint.HostPort(member.Peer) })
-		}
+	for _, member := range n.image.Load().Nodes() { // also one that is down: a stranger at its address is no fault of the seeds
+		seeds = slices.DeleteFunc(seeds, func(seed string) bool { return seed == endpoint.HostPort(member.Peer) })
 	}
 	foreign, previous := n.network.joining.ForeignSeeds(ctx, seeds), n.foreignSeeds()
 	if ctx.Err() != nil || slices.Equal(foreign, previous) {

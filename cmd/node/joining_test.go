@@ -114,7 +114,7 @@ func TestSeedWithAClusterOfItsOwnIsAWarningWhileItRuns(t *testing.T) {
 	awaitWarning(false)
 }
 
-func TestEmptiedNodeIsToldOfTheMissingMajority(t *testing.T) {
+func TestEmptiedNodeReportsTheMissingMajority(t *testing.T) {
 	t.Parallel()
 	nodes := startTogether(t, func(o *Options, peers []string, _ int) { o.Seeds = peers })
 	stop(t, nodes[1])
