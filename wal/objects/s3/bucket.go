@@ -26,7 +26,9 @@ type Keys func(context.Context) (Key, error)
 
 // Bucket is an objects.Store.
 type Bucket struct {
-	at        Location
+	at Location
+	// called is the endpoint that gets the requests.
+	called    string
 	client    *minio.Core
 	transport transport
 	// checksCRC is nil until the server has shown whether it verifies CRC-32C.
@@ -35,20 +37,34 @@ type Bucket struct {
 
 // New returns a bucket without contacting it.
 func New(at Location, keys Keys) (*Bucket, error) {
-	secure := at.Endpoint.Scheme == "https"
-	transport, err := newTransport(secure)
+	transport, err := newTransport(at.Endpoint.Scheme == "https")
 	if err != nil {
 		return nil, err
 	}
+	return newOver(transport, at, keys)
+}
+
+func newOver(transport transport, at Location, keys Keys) (*Bucket, error) {
+	called, err := calledEndpoint(at, transport)
+	if err != nil {
+		return nil, err
+	}
+	client, err := newClient(at, keys, transport)
+	if err != nil {
+		return nil, err
+	}
+	return &Bucket{at: at, called: called, client: client, transport: transport}, nil
+}
+
+func newClient(at Location, keys Keys, t transport) (*minio.Core, error) {
 	client, err := minio.NewCore(at.Endpoint.Host, &minio.Options{
-		Creds: credentials.New(provider(keys)), Secure: secure, Region: at.Region, Transport: transport, MaxRetries: 1,
+		Creds: credentials.New(provider(keys)), Secure: at.Endpoint.Scheme == "https", Region: at.Region, Transport: t, MaxRetries: 1,
 		BucketLookup: at.addressing,
 	})
-	if err != nil {
-		return nil, err
+	if err == nil {
+		client.SetS3EnableDualstack(strings.Contains(at.Endpoint.Host, "dualstack."))
 	}
-	client.SetS3EnableDualstack(false) // it would replace the endpoint that firewalls were told
-	return &Bucket{at: at, client: client, transport: transport}, nil
+	return client, err
 }
 
 // provider is a credentials.Provider that leaves caching to Keys.

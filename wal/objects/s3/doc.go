@@ -5,5 +5,7 @@
 // permission that an error points to. The caller supplies the access key: the client's own providers, which fall back to a cloud's
 // metadata service, are not used.
 //
+// The client replaces the hosts of AWS with those that its own table has for the region. aws.go finds out which one it calls.
+//
 // retry.go repeats every read, of an object or of a listing's page, that fails transiently or stays silent.
 package s3

@@ -34,7 +34,7 @@ func (b *Bucket) explain(op objects.Operation, key string, err error) error {
 	case r.StatusCode != 0:
 		err = rejection{r.StatusCode, r.Code, b.advice(op, r)}
 	case errors.As(err, &unreachable):
-		err = fmt.Errorf("%w: check the endpoint %s", unreachable.Err, b.at.Endpoint)
+		err = fmt.Errorf("%w: check the endpoint %s", unreachable.Err, b.called)
 	}
 	if retried && !errors.Is(err, objects.ErrUnavailable) {
 		err = fmt.Errorf("%w (%w)", err, objects.ErrUnavailable)
@@ -101,5 +101,5 @@ func (b *Bucket) advice(op objects.Operation, r minio.ErrorResponse) string {
 	case "SlowDown":
 		return "the server limits the rate of requests"
 	}
-	return fmt.Sprintf("check the server at %s", b.at.Endpoint)
+	return fmt.Sprintf("check the server at %s", b.called)
 }

@@ -59,9 +59,9 @@ func ParseLocation(text string, getenv func(string) string) (Location, error) {
 	if region == "" && endpoint == "" {
 		return Location{}, errors.New("add ?region=REGION for AWS, or ?endpoint=URL for another server")
 	}
-	l.Region = cmp.Or(region, "us-east-1")
 	l.Endpoint, err = parseEndpoint(cmp.Or(endpoint, "https://s3."+region+".amazonaws.com"))
 	if err == nil {
+		l.Region = cmp.Or(region, regionOf(l.Endpoint), "us-east-1")
 		l.addressing, err = parseAddressing(query.Get("addressing"), l.Endpoint)
 	}
 	if err == nil {
