@@ -40,6 +40,8 @@ type objectStore struct {
 	failure atomic.Pointer[error]
 	// candidate is the storage id that this node proposes while the cluster has none. Only the one running check uses it.
 	candidate string
+	// warnedOfClaim is set once a restore that expected a read-only store has found its claim. Only the one running check uses it.
+	warnedOfClaim bool
 }
 
 // applyStoreConfigs must see an image before the partitions do, or they could upload to a store that the image has replaced.

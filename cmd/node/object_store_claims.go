@@ -20,10 +20,17 @@ func (n *Node) checkClaim(ctx context.Context) error {
 		return nil
 	}
 	claims, err := garbage.ListClaims(ctx, n.objects.bound)
-	if err == nil && !claims.HasOwn(n.Image().Collector()) {
+	switch {
+	case err != nil:
+		return err
+	case !claims.HasOwn(n.Image().Collector()):
 		return errUnclaimed
+	case n.o.RestoreReadOnly && !n.objects.warnedOfClaim:
+		n.objects.warnedOfClaim = true
+		n.log.Warn().Msg("the store accepts this cluster's writes, which --restore-read-only does not prevent: its claim suspends " +
+			"deletion in a running original; after a rehearsal, stop this cluster, and run `troupe storage adopt` on the original")
 	}
-	return err
+	return nil
 }
 
 func (s *objectStore) isUnclaimed() bool {

@@ -360,5 +360,5 @@ func (s *settings) declareStore(f *pflag.FlagSet) {
 	f.BoolVar(&s.restoreAllowGaps, "restore-allow-gaps", false,
 		"if objects of the restore point are missing or corrupt, restore the other records, and log the gaps")
 	f.BoolVar(&s.restoreReadOnly, "restore-read-only", false,
-		"restore without a claim in the store, so that nothing keeps a running original from deleting the objects")
+		"restore with read-only credentials: don't wait for the cluster's claim in the store; this prevents no writes")
 }

@@ -3,13 +3,16 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/cmd/node/restore"
+	"github.com/troupe/troupe/gateway/mirror/backup"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/ops/shellword"
 )
 
 func (s shell) storageRestore() *cobra.Command {
@@ -20,10 +23,10 @@ func (s shell) storageRestore() *cobra.Command {
 		Use:   "restore TOPIC",
 		Short: "Bring a deleted or spoiled topic back from a restore point",
 		Long: "The topic gets the records, offsets and configs that it had in the newest point that has it. It appears when it is\n" +
-			"complete, and never replaces another one. The offsets of groups and the states of queues are not restored. If the command\n" +
-			"is interrupted, the node gives up after a minute. If the points are not one history, as when the topic was created again,\n" +
-			"it lists them, and needs --at. For the whole cluster, see serve --restore-from.",
-		Example: "  troupe storage restore orders\n  troupe storage restore orders --at 3h --as orders-before",
+			"complete, and never replaces another one. The offsets of groups, and of queues, are restored only with --groups. If the\n" +
+			"command is interrupted, the node gives up after a minute. If the points are not one history, as when the topic was created\n" +
+			"again, it lists them, and needs --at. For the whole cluster, see serve --restore-from.",
+		Example: "  troupe storage restore orders --groups\n  troupe storage restore orders --at 3h --as orders-before",
 		Args:    arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -37,6 +40,14 @@ func (s shell) storageRestore() *cobra.Command {
 			return misusef("invalid --at: %v, or a duration ago such as 3h", err)
 		}
 		q.Source = args[0]
+		groups := backup.Options{Says: c.ErrOrStderr()}
+		if q.Groups { // first, so that a wrong address leaves no topic without its groups
+			var err error
+			if groups.Client, err = o.connect(c.Context(), findsLeadersSoon); err != nil {
+				return err
+			}
+			defer groups.Client.Close()
+		}
 		done, err := o.restoreTopic(c, cmp.Or(name, q.Source), q)
 		if err != nil {
 			return err
@@ -44,12 +55,16 @@ func (s shell) storageRestore() *cobra.Command {
 		for _, warning := range done.Warnings {
 			fmt.Fprintln(c.ErrOrStderr(), "warning:", warning)
 		}
+		said, failed := restoreGroups(c.Context(), groups, done)
 		if o.asJSON {
-			return printJSON(c.OutOrStdout(), done)
+			return errors.Join(failed, printJSON(c.OutOrStdout(), done))
 		}
-		_, err = fmt.Fprintf(c.OutOrStdout(), "restored %s from point %s: %s\nthe offsets of groups and the states of queues are not "+
-			"restored: see `troupe group reset`\n", done.Topic, done.Point, counted(int64(done.Partitions), "partition"))
-		return err
+		if !q.Groups {
+			said = "the offsets of groups and queues are not restored: for them, delete the topic, and restore it again with --groups\n"
+		}
+		_, err = fmt.Fprintf(c.OutOrStdout(), "restored %s from point %s: %s\n%s", done.Topic, done.Point,
+			counted(int64(done.Partitions), "partition"), said)
+		return errors.Join(failed, err)
 	}
 	s.operatorFlags(c, &o)
 	c.Flags().StringVar(&name, "as", "", "the `NAME` of the new topic; by default that of the topic in the point")
@@ -57,7 +72,42 @@ func (s shell) storageRestore() *cobra.Command {
 		"the id of a `POINT`, or the latest time for one: 2006-01-02T15:04:05Z, or a duration ago such as 3h")
 	c.Flags().Var(assignments{&q.Configs}, "set", "a topic config that replaces that of the point, `KEY=VALUE`"+unitsHelp)
 	c.Flags().BoolVar(&q.AllowGaps, "allow-gaps", false, "if objects are missing or corrupt, restore the other records, and name the gaps")
+	c.Flags().BoolVar(&q.Groups, "groups", false, "also set the offsets and configs that groups had; they must have no members")
 	return c
+}
+
+// restoreGroups returns a line for each group that has got its offsets, and an error with the commands for the others.
+func restoreGroups(ctx context.Context, o backup.Options, done adminapi.Restoring) (said string, failed error) {
+	if len(done.Groups) == 0 {
+		return "no group had offsets in the topic at that point\n", nil
+	}
+	for _, g := range done.Groups {
+		one, commands := backup.Group{Group: g.Group, Configs: g.Configs}, ""
+		for _, at := range g.Offsets {
+			one.Offsets = append(one.Offsets, backup.Offset{Partition: at.Partition, At: at.Offset, Metadata: at.Metadata})
+			flags := []string{"--topic", fmt.Sprintf("%s:%d", done.Topic, at.Partition), "--to", fmt.Sprint(at.Offset), "--execute"}
+			if g.Share {
+				flags = append(flags, "--share")
+			}
+			commands += "\n  " + shellword.Command("troupe group reset", g.Group, flags...)
+		}
+		set := one.Restore
+		if g.Share {
+			set = backup.ShareGroup(one).Restore
+		}
+		switch err := set(ctx, o, done.Topic); {
+		case err == nil:
+			said += fmt.Sprintf("restored group %q in %s\n", g.Group, counted(int64(len(g.Offsets)), "partition"))
+		case errors.Is(err, backup.ErrGroupConfigs):
+			failed = errors.Join(failed, err)
+		default:
+			failed = errors.Join(failed, fmt.Errorf("%w; to try again, run:%s", err, commands))
+		}
+	}
+	if failed != nil {
+		failed = fmt.Errorf("topic %s is restored, but not all groups: %w", done.Topic, failed)
+	}
+	return said, failed
 }
 
 func (o *operator) restoreTopic(c *cobra.Command, name string, q adminapi.Restore) (now adminapi.Restoring, err error) {

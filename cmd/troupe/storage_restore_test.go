@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
@@ -255,19 +254,14 @@ func TestFailedRestoreNamesItsCauseAndCanBeCorrected(t *testing.T) {
 func TestRestoreIsAuditedWithTheOutcomeOfItsEnd(t *testing.T) {
 	t.Parallel()
 	c := newPointCluster(t, scratch.Dir(t))
-	log, err := os.Create(filepath.Join(scratch.Dir(t), "log"))
-	c.must(err)
-	t.Cleanup(func() { log.Close() })
-	c.options.Log = zerolog.New(log)
+	logged := c.recordLog()
 	c.must(c.start())
 	c.expect("topic create orders -p 1")
 	c.expect("cluster backup")
 	c.expect("storage restore never", "exit 1")
 	c.expect("storage restore orders --as copy")
-	text, err := os.ReadFile(log.Name())
-	c.must(err)
 	got := ""
-	for _, line := range regexp.MustCompile(`"restore-topic".*"name":"(\w+)".*"outcome":"(\w+)"`).FindAllSubmatch(text, -1) {
+	for _, line := range regexp.MustCompile(`"restore-topic".*"name":"(\w+)".*"outcome":"(\w+)"`).FindAllStringSubmatch(logged(), -1) {
 		got += fmt.Sprintf("%s", line[1:])
 	}
 	if want := "[never failed][copy ok]"; got != want {

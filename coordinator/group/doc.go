@@ -45,4 +45,5 @@
 //   - Limits: limits.go, memory.go, classic_memory.go, consumer_memory.go.
 //   - The log: record.go and record_*.go show the format of the records, and replay.go and replay_*.go read them.
 //     coordinators.go connects the core to package statelog. restored.go removes the members that a restore has brought.
+//     positions.go reads offsets from a copy of the log.
 package group

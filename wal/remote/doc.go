@@ -11,7 +11,7 @@
 // Consumers read blocks (read.go) and search by time (search.go) through the node's one cache (cache.go). They never block: they get a
 // Miss, while a job loads what they need (cache_load.go). Jobs block only in the store, so the simulator can run them.
 //
-// verify.go finds what the store has lost, and rebuild.go the objects of a lost manifest.
+// verify.go finds what the store has lost, salvage.go what remains of an object, and rebuild.go the objects of a lost manifest.
 //
 // The package must not decide what is uploaded, committed or deleted.
 package remote

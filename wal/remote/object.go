@@ -2,6 +2,7 @@ package remote
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"sort"
 
 	"github.com/troupe/troupe/wal"
+	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -229,11 +231,43 @@ func (o Object) Frames(get Get, from, to int64) iter.Seq2[wal.Frame, error] {
 				yield(nil, err)
 				return
 			}
-			for f := range framesOf(data) {
-				if f.NextOffset() > from && f.BaseOffset() < to && !yield(f, nil) {
-					return
-				}
+			if !yieldBetween(data, from, to, yield) {
+				return
 			}
 		}
+	}
+}
+
+// yieldBetween yields the frames of a verified block that overlap the offsets from from up to to, and reports whether more are wanted.
+func yieldBetween(data []byte, from, to int64, yield func(wal.Frame, error) bool) bool {
+	for f := range framesOf(data) {
+		if f.NextOffset() > from && f.BaseOffset() < to && !yield(f, nil) {
+			return false
+		}
+	}
+	return true
+}
+
+// readAheadBytes is the size of a request. A block at a time would leave a download waiting for the store's latency.
+const readAheadBytes = 4 << 20
+
+// ReadAhead returns a Get for reading the object in order. Its results share memory.
+func (o Object) ReadAhead(get Get) Get {
+	var window []byte
+	var from int64
+	ahead := int64(readAheadBytes)
+	return func(key string, at, size int64) ([]byte, error) {
+		for at < from || at+size > from+int64(len(window)) {
+			asked := max(size, min(ahead, o.Size-at))
+			switch read, err := get(key, at, asked); {
+			case errors.Is(err, objects.ErrShort) && asked > size: // the object is cut off, perhaps after the wanted range
+				ahead = asked / 2
+			case err != nil:
+				return nil, err
+			default:
+				window, from = read, at
+			}
+		}
+		return window[at-from:][:size], nil
 	}
 }

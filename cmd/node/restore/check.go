@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/maphash"
+	"slices"
 	"sync"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -12,12 +13,12 @@ import (
 	"github.com/troupe/troupe/wal/remote"
 )
 
-// Damage is the first missing or corrupt part of a partition in a point.
+// Damage is a missing or corrupt part of a partition in a point.
 type Damage struct {
 	Topic     string
 	Partition int32
 	Reason    string
-	// Restorable is set if only objects of a tiered topic are lost. Its other records can be read after a restore.
+	// Restorable is set for objects of a tiered topic, which can be restored with them. Its consumers then stop there.
 	Restorable bool
 }
 
@@ -50,7 +51,7 @@ func ByReading(ctx context.Context, store objects.Store) ObjectCheck {
 		if _, known := intact.Load(o); known {
 			return nil
 		}
-		for _, err := range o.Frames(readAhead(remote.From(ctx, store), o), o.Start, o.End) {
+		for _, err := range o.Frames(o.ReadAhead(remote.From(ctx, store)), o.Start, o.End) {
 			if err != nil {
 				return err
 			}
@@ -61,36 +62,43 @@ func ByReading(ctx context.Context, store objects.Store) ObjectCheck {
 }
 
 // Check reads the manifests of some topics, and checks their objects. An error means that the store is unavailable.
-func (p *Point) Check(ctx context.Context, store objects.Store, topics []*metadata.Topic, check ObjectCheck) (all []Damage, _ error) {
+func (p *Point) Check(ctx context.Context, store objects.Store, topics []*metadata.Topic, check ObjectCheck) ([]Damage, error) {
 	var parts []msg.PointPartition
 	for _, t := range topics {
 		parts = append(parts, p.partitions[t.ID]...)
 	}
-	found := make([]*Damage, len(parts))
-	err := inParallel(ctx, len(parts), func(ctx context.Context, i int) error {
-		t, _ := p.image.TopicByID(parts[i].ID.Topic)
-		for o, err := range objectsOf(remote.From(ctx, store), &parts[i]) {
-			listed := err == nil
-			if listed && found[i] == nil {
-				err = check(o)
-			}
-			if listed && err != nil {
-				err = fmt.Errorf("offsets %d to %d: %w", o.Start, o.End-1, err)
-			}
-			if remote.IsLost(err) {
-				found[i] = &Damage{t.Name, parts[i].ID.Partition, err.Error(), listed && p.isTiered(t)}
-			} else if err != nil {
-				return err
-			}
-		}
-		return nil
+	found := make([][]Damage, len(parts))
+	err := inParallel(ctx, len(parts), func(ctx context.Context, i int) (err error) {
+		found[i], err = p.checkPartition(remote.From(ctx, store), &parts[i], check)
+		return err
 	})
-	for _, d := range found {
-		if d != nil {
-			all = append(all, *d)
+	return slices.Concat(found...), err
+}
+
+// checkPartition returns one Damage for consecutive lost objects, with the error of the first.
+func (p *Point) checkPartition(get remote.Get, part *msg.PointPartition, check ObjectCheck) (found []Damage, _ error) {
+	t, _ := p.image.TopicByID(part.ID.Topic)
+	var cause error
+	var from int64
+	for o, err := range objectsOf(get, part) {
+		listed := err == nil
+		if listed {
+			err = check(o)
 		}
+		switch {
+		case err == nil:
+			cause = nil
+			continue
+		case !remote.IsLost(err):
+			return nil, err
+		case !listed:
+			return append(found, Damage{t.Name, part.ID.Partition, err.Error(), false}), nil
+		case cause == nil:
+			cause, from, found = err, o.Start, append(found, Damage{t.Name, part.ID.Partition, "", p.isTiered(t)})
+		}
+		found[len(found)-1].Reason = fmt.Sprintf("offsets %d to %d: %v", from, o.End-1, cause)
 	}
-	return all, err
+	return found, nil
 }
 
 // checkListed is Check with a new listing.

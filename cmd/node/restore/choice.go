@@ -49,6 +49,15 @@ type origin struct {
 // maxListedHistories keeps the error readable if two clusters have taken turns for days.
 const maxListedHistories = 10
 
+// list returns the points to choose from.
+func (c *choice) list(ctx context.Context, store objects.Store, at At) ([]points.Declaration, error) {
+	declared, err := at.List(ctx, store)
+	if at != "" {
+		err = withRemedy(err, "choose one that `troupe storage points` lists, with "+c.flag+"POINT", kerr.ResourceNotFound)
+	}
+	return declared, err
+}
+
 // choose reads all declared points. It returns nil if none has the topic.
 func (c *choice) choose(ctx context.Context, store objects.Store, declared []points.Declaration) (*Point, error) {
 	get := remote.From(ctx, store)
@@ -62,7 +71,7 @@ func (c *choice) choose(ctx context.Context, store objects.Store, declared []poi
 		case err == nil:
 			c.add(p)
 		case !remote.IsLost(err):
-			return nil, err
+			return nil, withRemedy(err, "choose an earlier one with "+c.flag+"POINT", kerr.UnsupportedVersion)
 		case c.newest == nil: // an older one is the operator's choice, as it has fewer records
 			return nil, msg.Errorf(kerr.InvalidRecord, "restore point %s is corrupt, so try another with %sPOINT: %v", d.ID, c.flag, err)
 		case described.Cluster != "" && described.Cluster != c.histories[len(c.histories)-1].cluster:

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -42,6 +41,7 @@ type Cluster struct {
 	store  *objects.Bound
 	point  *Point
 	topics []*metadata.Topic
+	damage map[string][]Damage // by topic
 }
 
 // Cluster returns the restore of a cluster with msg.CollectorState.Restoring.
@@ -113,7 +113,8 @@ func (c *Cluster) read(ctx context.Context, from Source) (_ *Point, err error) {
 	if err := c.r.o.Store.Verify(ctx, from.Storage); err != nil {
 		return nil, err
 	}
-	declared, err := from.At.List(ctx, c.store)
+	among := choice{flag: "--restore-from " + from.Storage + "@"}
+	declared, err := among.list(ctx, c.store, from.At)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +122,6 @@ func (c *Cluster) read(ctx context.Context, from Source) (_ *Point, err error) {
 	if !c.o.From.At.selects(newest.ID, newest.Time) {
 		return nil, msg.Errorf(kerr.InvalidConfig, "--restore-from asks for %s, but the restore has begun already", c.o.From.At)
 	}
-	among := choice{flag: "--restore-from " + from.Storage + "@"}
 	return among.choose(ctx, c.store, declared)
 }
 
@@ -140,16 +140,21 @@ func (c *Cluster) check(ctx context.Context, p *Point) error {
 		return err
 	}
 	var lost []string
+	c.damage = map[string][]Damage{}
 	for _, d := range damage {
-		c.r.o.Log.Error().Stringer("cause", d).Msg("the restore point has lost records, which can't be read after a restore")
-		if !d.Restorable && !c.o.AllowGaps {
+		c.damage[d.Topic] = append(c.damage[d.Topic], d)
+		text := "the restore point has lost records, which can't be read after a restore"
+		if d.Restorable && !c.o.AllowGaps {
+			text += ", and consumers will stop there; " + clusterLossRemedy + " and empty data directories"
+		} else if !c.o.AllowGaps {
 			lost = append(lost, d.Topic)
 		}
+		c.r.o.Log.Error().Stringer("cause", d).Msg(text)
 	}
 	if lost != nil {
 		return msg.Errorf(kerr.InvalidRecord, "point %s has missing or corrupt objects: choose one that passes `troupe storage points "+
-			"--verify`, or start all nodes with --restore-allow-gaps to get the remaining records, or with --restore-skip=%s",
-			p.ID, strings.Join(slices.Compact(lost), ","))
+			"--verify`, or start all nodes with --restore-allow-gaps to get the remaining records, or with %s",
+			p.ID, c.skipFlag(slices.Compact(lost)...))
 	}
 	return nil
 }
@@ -210,7 +215,8 @@ func (c *Cluster) restoreTopics(ctx context.Context) error {
 	var all, first, last []*topicRestore
 	for _, source := range c.topics {
 		t := &topicRestore{Restorer: c.r, point: c.point, source: source, id: source.ID, name: source.Name, ofCluster: true,
-			configs: c.point.configsOf(source, kinds.Restore), allowGaps: c.o.AllowGaps, shown: &c.shown}
+			configs: c.point.configsOf(source, kinds.Restore), allowGaps: c.o.AllowGaps, skipFlag: c.skipFlag(source.Name), shown: &c.shown}
+		t.planSalvage(c.damage[source.Name])
 		if c.point.excludes(source) {
 			t.id[len(t.id)-1]++ // its offsets begin at 0, so what groups have stored for the old id must not apply
 			c.r.o.Log.Warn().Str("topic", t.name).Msg("the topic was excluded from restore points, and begins empty")
@@ -229,7 +235,7 @@ func (c *Cluster) restoreTopics(ctx context.Context) error {
 	c.total.Store(int64(len(c.topics)))
 	for _, some := range [][]*topicRestore{first, last} {
 		if err := inParallel(ctx, len(some), func(ctx context.Context, i int) error { return some[i].run(ctx) }); err != nil {
-			return fmt.Errorf("%w; --restore-skip leaves a topic out, and --restore-allow-gaps only its lost records", err)
+			return err
 		}
 	}
 	return nil

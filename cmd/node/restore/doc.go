@@ -4,8 +4,8 @@
 //
 // A restored topic begins like a fork (topic.go). It is placed by its size (placement.go, layout.go), each replica makes its log from the
 // store (founder.go), and the controller creates the topic with these logs. Tiered partitions only refer to the point's manifest. The
-// others are downloaded (download.go), on request without what the store has lost (gaps.go). Until the topic is created nothing is
-// visible, and every step can be repeated.
+// others are downloaded (download.go), on request without what the store has lost (gaps.go). A manifest can't have such gaps, so then a
+// tiered partition with losses is downloaded, too. Until the topic is created nothing is visible, and every step can be repeated.
 //
 // The offsets after the point are used again. So the logs begin at msg.EpochAfterLoss, by which clients notice the truncation, and group
 // coordinators remove the members that came with their logs (coordinator/group/restored.go).
@@ -23,5 +23,6 @@
 //  4. Restore the topics that are missing, with their ids. The groups' topic comes last, since coordinators drop the offsets of topics
 //     that they don't know.
 //
-// point.go finds and reads points, also for commands without a cluster, and choice.go picks one. jobs.go restores topics for operators.
+// point.go finds and reads points, also for commands without a cluster, and choice.go picks one. jobs.go restores topics for operators,
+// and groups.go finds their groups. remedies.go adds the topic to errors, and the flags that get past them.
 package restore

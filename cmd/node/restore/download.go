@@ -40,25 +40,6 @@ func objectsOf(get remote.Get, p *msg.PointPartition) iter.Seq2[remote.Object, e
 	}
 }
 
-// readAheadBytes is the size of a request. A block at a time would leave a download waiting for the store's latency.
-const readAheadBytes = 4 << 20
-
-// readAhead returns a Get for reading one object in order.
-func readAhead(get remote.Get, o remote.Object) remote.Get {
-	var window []byte
-	var from int64
-	return func(key string, at, size int64) ([]byte, error) {
-		if at < from || at+size > from+int64(len(window)) {
-			read, err := get(key, at, max(size, min(readAheadBytes, o.Size-at)))
-			if err != nil {
-				return nil, err
-			}
-			window, from = read, at
-		}
-		return window[at-from:][:size], nil
-	}
-}
-
 // download reads the records of one partition, once.
 type download struct {
 	get remote.Get
@@ -75,7 +56,7 @@ func (d *download) allFrames(yield func(wal.Frame, error) bool) {
 			yield(nil, err)
 			return
 		}
-		for frame, err := range o.Frames(readAhead(d.get, o), d.LogStart, d.End) {
+		for frame, err := range o.Frames(o.ReadAhead(d.get), d.LogStart, d.End) {
 			if !yield(frame, err) || err != nil {
 				return
 			}

@@ -89,7 +89,9 @@ func (r *Restorer) foundLogs(q *msg.FoundLogs, now time.Time) (failure error) {
 		if log == nil {
 			log = &foundedLog{FoundedLog: msg.FoundedLog{Epoch: f.order.Epoch}}
 			f.logs[number] = log
-			f.workers.Go(func() { r.foundLog(f, number, log) })
+			order := f.order
+			order.Tiered = q.Tiered
+			f.workers.Go(func() { r.foundLog(f, &order, number, log) })
 		}
 		q.Logs = append(q.Logs, log.FoundedLog)
 		if isFinal(log.failure) {
@@ -175,7 +177,7 @@ func (r *Restorer) persist(f *founding, log *foundedLog, step func() error) erro
 	return f.ctx.Err()
 }
 
-func (r *Restorer) foundLog(f *founding, number int32, log *foundedLog) {
+func (r *Restorer) foundLog(f *founding, order *msg.FoundLogs, number int32, log *foundedLog) {
 	// An outage of the store must not discard what was downloaded.
 	get := func(key string, at, size int64) ([]byte, error) {
 		data := make([]byte, size)
@@ -186,7 +188,7 @@ func (r *Restorer) foundLog(f *founding, number int32, log *foundedLog) {
 	err := r.persist(f, log, func() error {
 		return r.inSlot(f.ctx, func() error {
 			r.locked(func() { log.Downloaded = 0 })
-			last, gaps, err := r.writeLog(f, number, get)
+			last, gaps, err := r.writeLog(f, order, number, get)
 			r.locked(func() { log.Last, log.Gaps = last, gaps })
 			return err
 		})
@@ -194,14 +196,14 @@ func (r *Restorer) foundLog(f *founding, number int32, log *foundedLog) {
 	r.locked(func() { log.failure = err })
 }
 
-func (r *Restorer) writeLog(f *founding, number int32, get remote.Get) (last uint64, gaps []msg.OffsetRange, _ error) {
+func (r *Restorer) writeLog(f *founding, order *msg.FoundLogs, number int32, get remote.Get) (uint64, []msg.OffsetRange, error) {
 	point, err := f.point.read(remote.From(f.ctx, r.o.Store), f.order.Point)
 	if err != nil {
 		return 0, nil, err
 	}
 	id := msg.TopicPartition{Topic: f.order.Topic, Partition: number}
 	d := &download{get: get, PointPartition: new(point.partition(f.order.Source, number)), taken: time.UnixMilli(point.Time)}
-	plan, err := d.planLog(&f.order)
+	plan, err := d.planLog(order)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -214,7 +216,7 @@ func (r *Restorer) writeLog(f *founding, number int32, get remote.Get) (last uin
 		}
 		return state(last, term)
 	}
-	last, err = r.o.Logs.Found(id.String(), plan)
+	last, err := r.o.Logs.Found(id.String(), plan)
 	if err != nil {
 		return 0, nil, err
 	}

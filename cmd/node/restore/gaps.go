@@ -47,10 +47,7 @@ func (g *gapFiller) addAll() error {
 	covered := g.LogStart
 	for _, o := range remaining {
 		g.inGap, covered = g.inGap || o.Start > covered, o.End
-		err := remote.Confirm(g.get, func(get remote.Get) error { return g.addObject(get, o) })
-		if remote.IsLost(err) {
-			g.inGap = true
-		} else if err != nil {
+		if err := g.addObject(o); err != nil {
 			return err
 		}
 	}
@@ -60,9 +57,26 @@ func (g *gapFiller) addAll() error {
 	return nil
 }
 
-func (g *gapFiller) addObject(get remote.Get, o remote.Object) error {
-	for frame, err := range o.Frames(readAhead(get, o), g.next, g.End) {
-		if err == nil {
+// addObject reads ahead until it meets a loss, and salvages the rest block by block.
+func (g *gapFiller) addObject(o remote.Object) error {
+	for frame, err := range o.Frames(o.ReadAhead(g.get), g.next, g.End) {
+		if remote.IsLost(err) {
+			return g.salvage(o)
+		} else if err == nil {
+			err = g.add(frame)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g *gapFiller) salvage(o remote.Object) error {
+	for frame, err := range o.Salvage(g.get, g.next, g.End) {
+		if remote.IsLost(err) {
+			g.inGap, err = true, nil
+		} else if err == nil {
 			err = g.add(frame)
 		}
 		if err != nil {

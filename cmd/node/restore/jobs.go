@@ -24,7 +24,6 @@ const (
 	// jobPatience is how long a job lasts without a request for its status.
 	jobPatience = time.Minute
 	maxJobs     = 8
-	lossRemedy  = "try another point with --at, or restore the remaining records with --allow-gaps"
 )
 
 // job restores one topic into a running cluster. Restorer.mu guards the fields from status on.
@@ -52,9 +51,11 @@ func (r *Restorer) Begin(name string, q adminapi.Restore, ended func(error)) err
 	case old != nil && old.runs() && reflect.DeepEqual(old.request, q):
 		return nil
 	case old != nil && old.runs():
-		return msg.Errorf(kerr.TopicAlreadyExists, "another restore is creating topic %s; it ends %s after its command", name, jobPatience)
+		return msg.Errorf(kerr.TopicAlreadyExists, "another restore is creating topic %s; it ends %s after its command, or "+
+			"choose another name with --as", name, jobPatience)
 	case len(running) >= maxJobs:
-		return msg.Errorf(kerr.ThrottlingQuotaExceeded, "this node is restoring %d topics already; try again later", maxJobs)
+		return msg.Errorf(kerr.ThrottlingQuotaExceeded, "restoring topic %s: this node is restoring %d topics already; try again later",
+			name, maxJobs)
 	}
 	ctx, cancel := context.WithCancel(r.o.Context)
 	j := &job{request: q, cancel: cancel, status: adminapi.Restoring{Source: q.Source, Topic: name}}
@@ -72,17 +73,18 @@ func (r *Restorer) Begin(name string, q adminapi.Restore, ended func(error)) err
 func (r *Restorer) checkRequest(name string, q *adminapi.Restore) error {
 	image := r.o.Admin.Image()
 	if err := errors.Join(msg.CheckTopicName(name), msg.CheckTopicName(q.Source), At(q.At).Check()); err != nil {
-		return msg.Errorf(kerr.InvalidRequest, "restoring a topic: %v", err)
+		return msg.Errorf(kerr.InvalidRequest, "restoring topic %.255q as %.255q: %v", q.Source, name, err)
 	}
 	switch _, exists := image.Topic(name); {
 	case msg.InternalTopic(name) || msg.InternalTopic(q.Source):
-		return msg.Errorf(kerr.InvalidTopicException, "internal topics are restored only with the whole cluster")
+		return msg.Errorf(kerr.InvalidTopicException, "restoring topic %s as %s: internal topics are restored only with the whole "+
+			"cluster, by `troupe serve --restore-from`", q.Source, name)
 	case exists:
 		return msg.Errorf(kerr.TopicAlreadyExists, "topic %s exists, and a restore overwrites nothing: choose another name with --as", name)
 	case image.StorageID() == "":
-		return msg.Errorf(kerr.InvalidRequest, "the cluster has no object store, and so no restore points")
+		return msg.Errorf(kerr.InvalidRequest, "restoring topic %s: the cluster has no --object-store, and so no restore points", name)
 	}
-	return image.CheckLevel(metadata.RestoreLevel, "restoring a topic")
+	return image.CheckLevel(metadata.RestoreLevel, "restoring topic "+name)
 }
 
 // extend is called with mu held.
@@ -121,12 +123,18 @@ func (r *Restorer) runJob(ctx context.Context, name string, j *job) (err error) 
 		return err
 	}
 	var warnings []string
+	var groups []adminapi.RestoredGroup
+	readAll := ByReading(ctx, r.o.Store) // which keeps its progress over the attempts
 	err = r.retry(ctx, t.shown, func() (err error) {
-		if err := t.findSource(ctx, &j.request); err != nil {
-			return err
+		if err = t.findSource(ctx, &j.request); err == nil {
+			warnings, err = t.review(ctx, &j.request, readAll)
 		}
-		warnings, err = t.review(ctx, &j.request)
-		return err
+		if err == nil && j.request.Groups {
+			var gaps []string
+			groups, gaps, err = t.readGroups(ctx)
+			warnings = append(warnings, gaps...)
+		}
+		return t.explain(err)
 	})
 	if err != nil {
 		return err
@@ -139,37 +147,40 @@ func (r *Restorer) runJob(ctx context.Context, name string, j *job) (err error) 
 		s.Point, s.Partitions, s.Bytes, s.Warnings = t.point.ID, len(t.source.Partitions), t.bytes(), warnings
 	})
 	placeTogether(t)
-	err = t.run(ctx)
-	if errors.Is(err, kerr.InvalidRecord) && !t.allowGaps {
-		return msg.Errorf(kerr.InvalidRecord, "%v; %s", err, lossRemedy)
+	if err := t.run(ctx); err != nil {
+		return err
 	}
 	for number, log := range t.logs {
 		for _, gap := range log.Gaps {
 			warnings = append(warnings, describeGap(name, int32(number), gap))
 		}
+		if d, salvaged := t.salvaged[int32(number)]; salvaged && log.Last == 1 { // no frames: release 0.6 leaves it in the store
+			warnings = append(warnings, "some records may be lost, and consumers would stop there: "+d.String())
+		}
 	}
-	r.locked(func() { j.status.Warnings = warnings })
-	return err
+	r.locked(func() { j.status.Warnings, j.status.Groups = warnings, groups })
+	return nil
 }
 
 // findSource chooses the newest of the requested points that has the topic.
 func (t *topicRestore) findSource(ctx context.Context, q *adminapi.Restore) error {
-	declared, err := At(q.At).List(ctx, t.o.Store)
+	among := choice{topic: q.Source, anyID: q.At != "", cluster: t.o.Admin.Image().ClusterID(), flag: "--at "}
+	declared, err := among.list(ctx, t.o.Store, At(q.At))
 	if err != nil {
 		return err
 	}
-	among := choice{topic: q.Source, anyID: q.At != "", cluster: t.o.Admin.Image().ClusterID(), flag: "--at "}
 	t.point, err = among.choose(ctx, t.o.Store, declared)
 	if err != nil {
 		return err
 	}
 	if t.point == nil {
-		return msg.Errorf(kerr.ResourceNotFound, "no restore point from %s to %s has a topic %s", declared[0].ID,
-			declared[len(declared)-1].ID, q.Source)
+		return msg.Errorf(kerr.ResourceNotFound, "no restore point from %s to %s has a topic %s: check the name, and any --at",
+			declared[0].ID, declared[len(declared)-1].ID, q.Source)
 	}
 	t.source, _ = t.point.image.Topic(q.Source)
 	if t.point.excludes(t.source) {
-		return msg.Errorf(kerr.ResourceNotFound, "topic %s was excluded from restore point %s", q.Source, t.point.ID)
+		return msg.Errorf(kerr.ResourceNotFound, "topic %s was excluded from restore point %s: try an earlier one with --at", q.Source,
+			t.point.ID)
 	}
 	t.configs = t.point.configsOf(t.source, kinds.Backup)
 	maps.Copy(t.configs, q.Configs)
@@ -177,7 +188,7 @@ func (t *topicRestore) findSource(ctx context.Context, q *adminapi.Restore) erro
 }
 
 // review returns how the topic will differ from its source, or an error if it can't be restored.
-func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore) ([]string, error) {
+func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore, readAll ObjectCheck) ([]string, error) {
 	warnings, err := t.adjustRetention(q.Configs)
 	if err != nil {
 		return nil, err
@@ -185,16 +196,11 @@ func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore) ([]strin
 	if _, err := t.request(ctx, nil); err != nil {
 		return nil, err
 	}
-	damage, err := t.point.checkListed(ctx, t.o.Store, t.source)
+	losses, err := t.reviewLosses(ctx, readAll)
 	if err != nil {
 		return nil, err
 	}
-	for _, d := range damage {
-		if !t.allowGaps && (!d.Restorable || !t.staysInStore()) {
-			return nil, msg.Errorf(kerr.InvalidRecord, "restore point %s has lost records: %s; %s", t.point.ID, d, lossRemedy)
-		}
-		warnings = append(warnings, "some records are lost, and can't be read: "+d.String())
-	}
+	warnings = append(warnings, losses...)
 	for _, key := range slices.Sorted(maps.Keys(t.point.image.Overrides(msg.TopicResource, q.Source))) {
 		if _, kept := t.configs[key]; !kept {
 			warnings = append(warnings, fmt.Sprintf("the config %s is left out", key))
@@ -205,4 +211,28 @@ func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore) ([]strin
 			auth.OperationName(acl.Operation), q.Source, t.name))
 	}
 	return warnings, nil
+}
+
+// reviewLosses returns warnings for the losses that stay in a tiered topic, or an error for those that need gaps.
+func (t *topicRestore) reviewLosses(ctx context.Context, readAll ObjectCheck) (warnings []string, _ error) {
+	if t.allowGaps && !t.staysInStore() { // the download finds them
+		return nil, nil
+	}
+	if t.allowGaps { // a listing reveals no corrupt block
+		damage, err := t.point.Check(ctx, t.o.Store, []*metadata.Topic{t.source}, readAll)
+		t.planSalvage(damage)
+		return nil, err
+	}
+	damage, err := t.point.checkListed(ctx, t.o.Store, t.source)
+	if err != nil || len(damage) == 0 {
+		return nil, err
+	}
+	for _, d := range damage {
+		if !d.Restorable || !t.staysInStore() {
+			return nil, msg.Errorf(kerr.InvalidRecord, "restore point %s has lost records: %s; %s", t.point.ID, d, lossRemedy)
+		}
+		warnings = append(warnings, "some records are lost, and can't be read: "+d.String())
+	}
+	return append(warnings, fmt.Sprintf("consumers will stop at lost records: to get those after them, delete topic %s, and restore it "+
+		"again with --at %s --allow-gaps", t.name, t.point.ID)), nil
 }

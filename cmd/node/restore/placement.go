@@ -57,8 +57,8 @@ func (p *placement) place(ctx context.Context, t *topicRestore, proposed [][]msg
 	}
 	if had, peak := len(t.point.image.Nodes()), p.layout.peak(); t.ofCluster && len(nodes) < had && peak > 1 {
 		p.nodes = nil // a disk may grow
-		return nil, fmt.Errorf("the topics would fill a node's disks to %.0f%%, with %d of the original's %d nodes: start more nodes, or "+
-			"enlarge the disks", 100*peak, len(nodes), had)
+		return nil, fmt.Errorf("the topics would fill a node's disks to %.0f%%, with %d of the original's %d nodes: start more nodes, "+
+			"enlarge the disks, or leave topics out with --restore-skip", 100*peak, len(nodes), had)
 	}
 	if placed := p.layout.placed[t.id]; placed != nil && len(proposed[0]) < len(nodes) {
 		return placed, nil

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -112,8 +113,13 @@ func (c *Cluster) firstSchemaID(get remote.Get) (_ int, err error) {
 	}
 	if c.o.AllowGaps && remote.IsLost(err) {
 		last, err = max(last, assumedSchemaID), nil
+	} else if remote.IsLost(err) {
+		err = fmt.Errorf("%w; %s; to leave the topic out, with %s", err, clusterLossRemedy, c.skipFlag(msg.SchemasTopic))
 	}
-	return min(max(last, c.point.minSchemaID())+skippedSchemaIDs, maxFirstSchemaID), err
+	if err != nil {
+		return 0, fmt.Errorf("reading topic %s: %w", msg.SchemasTopic, err)
+	}
+	return min(max(last, c.point.minSchemaID())+skippedSchemaIDs, maxFirstSchemaID), nil
 }
 
 // lastSchemaID returns the highest id in a registry's topic. With an error, it is that of the records before the failure.

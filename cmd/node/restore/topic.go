@@ -24,7 +24,11 @@ type topicRestore struct {
 	name      string
 	configs   map[string]string
 	ofCluster bool
+	// skipFlag leaves the topic out of a cluster.
+	skipFlag  string
 	allowGaps bool
+	// salvaged has the losses of tiered partitions that are downloaded, since only a log's own files can have gaps.
+	salvaged  map[int32]Damage
 	shown     *progress
 	placement *placement
 
@@ -37,14 +41,29 @@ type topicRestore struct {
 	downloaded int64
 }
 
-// staysInStore reports whether the records are not downloaded.
+// staysInStore reports whether the records are not downloaded, except for those of salvaged partitions.
 func (t *topicRestore) staysInStore() bool {
 	return t.point.isTiered(t.source) && configs.Tiered(t.configs)
 }
 
+func (t *topicRestore) downloads(number int32) bool {
+	_, salvaged := t.salvaged[number]
+	return salvaged || !t.staysInStore()
+}
+
+// planSalvage takes the damage of the topic.
+func (t *topicRestore) planSalvage(damage []Damage) {
+	t.salvaged = map[int32]Damage{}
+	for _, d := range damage {
+		if t.allowGaps && d.Restorable && t.staysInStore() {
+			t.salvaged[d.Partition] = d
+		}
+	}
+}
+
 // bytesOf returns what each replica of a partition downloads.
 func (t *topicRestore) bytesOf(number int) int64 {
-	if p := t.point.partition(t.source.ID, int32(number)); hasRecords(&p) && !t.staysInStore() {
+	if p := t.point.partition(t.source.ID, int32(number)); hasRecords(&p) && t.downloads(int32(number)) {
 		return p.Remote.Bytes
 	}
 	return 0
@@ -82,7 +101,7 @@ func (t *topicRestore) run(ctx context.Context) error {
 		case err == nil || t.mayBeCreated(err):
 			return errPending
 		}
-		return fmt.Errorf("restoring topic %s: %w", t.name, err)
+		return t.explain(err)
 	})
 	if err == nil {
 		t.show(t.bytes())
@@ -125,7 +144,7 @@ func (t *topicRestore) attempt(ctx context.Context) error {
 	if t.staysInStore() && !t.ofCluster {
 		// All marks up to prepared.Marks have kept the objects of a point that is still declared. The controller rejects later ones.
 		if _, err := At(t.point.ID).List(ctx, t.o.Store); err != nil {
-			return err
+			return withRemedy(err, "choose another point with --at", kerr.ResourceNotFound)
 		}
 	}
 	_, err = t.request(ctx, prepared)
@@ -146,7 +165,12 @@ func (t *topicRestore) request(ctx context.Context, prepared *msg.PreparedTopic)
 	for key, value := range t.configs {
 		topic.Configs[key] = &value
 	}
-	return decide(ctx, t.o.Admin, func() *msg.RestoreTopic { return &msg.RestoreTopic{Topic: topic, OfCluster: t.ofCluster} })
+	q, err := decide(ctx, t.o.Admin, func() *msg.RestoreTopic { return &msg.RestoreTopic{Topic: topic, OfCluster: t.ofCluster} })
+	if !t.ofCluster {
+		err = withRemedy(err, "replace a config of the point with --set KEY=VALUE", kerr.InvalidConfig, kerr.PolicyViolation)
+		err = withRemedy(err, "choose another name with --as", kerr.TopicAlreadyExists, kerr.InvalidTopicException, kerr.PolicyViolation)
+	}
+	return q, err
 }
 
 // prepare asks the living nodes for their logs, and returns errPending until all have them. The others copy them later.
@@ -173,21 +197,21 @@ func (t *topicRestore) prepare(ctx context.Context) (*msg.PreparedTopic, error) 
 		prepared.Incarnations[node] = registered.Incarnation
 		logs, err := t.askFounder(ctx, node, byNode[node])
 		if err != nil {
-			return nil, fmt.Errorf("node %d: %w", node, err)
+			return nil, t.explainFounder(fmt.Errorf("node %d: %w", node, err))
 		}
-		for i, number := range byNode[node] {
+		for _, number := range byNode[node] {
 			p := &prepared.Partitions[number]
-			p.Beginning = msg.Beginning{Last: logs[i].Last, End: t.point.partition(t.source.ID, number).End}
-			downloaded += min(logs[i].Downloaded, t.bytesOf(int(number))) / int64(len(p.Founders))
+			p.Beginning = msg.Beginning{Last: logs[number].Last, End: t.point.partition(t.source.ID, number).End}
+			downloaded += min(logs[number].Downloaded, t.bytesOf(int(number))) / int64(len(p.Founders))
 			if p.Last == 0 {
 				pending = errPending
 				continue
 			}
-			if other := complete[number]; other.Last != 0 && (other.Last != p.Last || !slices.Equal(other.Gaps, logs[i].Gaps)) {
+			if other := complete[number]; other.Last != 0 && (other.Last != p.Last || !slices.Equal(other.Gaps, logs[number].Gaps)) {
 				return nil, msg.Errorf(kerr.InvalidRecord, "the replicas of partition %d have got different records, since the store has "+
-					"lost or regained objects meanwhile: begin again", number)
+					"lost or regained objects meanwhile, or the nodes run different releases: begin again", number)
 			}
-			complete[number] = logs[i]
+			complete[number] = logs[number]
 		}
 	}
 	t.logs = complete
@@ -195,12 +219,23 @@ func (t *topicRestore) prepare(ctx context.Context) (*msg.PreparedTopic, error) 
 	return prepared, pending
 }
 
-func (t *topicRestore) askFounder(ctx context.Context, node msg.NodeID, partitions []int32) ([]msg.FoundedLog, error) {
-	q := &msg.FoundLogs{Point: t.point.RestorePoint, Source: t.source.ID, Topic: t.id, Partitions: partitions, Tiered: t.staysInStore(),
-		SegmentBytes: t.config().SegmentBytes, Epoch: t.epoch, AllowGaps: t.allowGaps}
-	if err := call(ctx, t.o.Admin.At(node, msg.FounderName), q); err != nil {
-		return nil, err
+// askFounder makes one request for the partitions that stay in the store, and one for those that are downloaded.
+func (t *topicRestore) askFounder(ctx context.Context, node msg.NodeID, partitions []int32) (map[int32]msg.FoundedLog, error) {
+	logs := map[int32]msg.FoundedLog{}
+	for _, tiered := range []bool{true, false} {
+		some := slices.DeleteFunc(slices.Clone(partitions), func(number int32) bool { return t.downloads(number) == tiered })
+		if len(some) == 0 {
+			continue
+		}
+		q := &msg.FoundLogs{Point: t.point.RestorePoint, Source: t.source.ID, Topic: t.id, Partitions: some, Tiered: tiered,
+			SegmentBytes: t.config().SegmentBytes, Epoch: t.epoch, AllowGaps: t.allowGaps}
+		if err := call(ctx, t.o.Admin.At(node, msg.FounderName), q); err != nil {
+			return nil, err
+		}
+		t.epoch = cmp.Or(q.Logs[0].Epoch, t.epoch)
+		for i, number := range some {
+			logs[number] = q.Logs[i]
+		}
 	}
-	t.epoch = cmp.Or(q.Logs[0].Epoch, t.epoch)
-	return q.Logs, nil
+	return logs, nil
 }

@@ -22,13 +22,13 @@ func (b *backingUp) readGroupConfigs(ctx context.Context, kind, group string) (m
 }
 
 // restoreConfigs changes no config that the group has, as it may read other topics here.
-func (r *restoring) restoreConfigs(ctx context.Context, group string, configs map[string]string) error {
+func (o *Options) restoreConfigs(ctx context.Context, group string, configs map[string]string) error {
 	if len(configs) == 0 {
 		return nil
 	}
-	here, err := kafkaclient.OwnConfigsOfGroup(ctx, r.Client, group)
+	here, err := kafkaclient.OwnConfigsOfGroup(ctx, o.Client, group)
 	if err != nil {
 		return err
 	}
-	return kafkaclient.CopyGroupConfigs(ctx, r.Client, group, configs, here, true)
+	return kafkaclient.CopyGroupConfigs(ctx, o.Client, group, configs, here, true)
 }

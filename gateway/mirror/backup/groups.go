@@ -99,24 +99,34 @@ func (r *restoring) restoreGroups(ctx context.Context) error {
 		}
 		return nil
 	}
-	failed := r.restoreShareGroups(ctx)
+	var failed error
+	for _, g := range r.backup.ShareGroups {
+		failed = errors.Join(failed, g.Restore(ctx, r.Options, r.Name))
+	}
 	for _, g := range r.backup.Groups {
-		offsets := kadm.Offsets{}
-		for _, o := range g.Offsets {
-			offsets.Add(kadm.Offset{Topic: r.Name, Partition: o.Partition, At: o.At, LeaderEpoch: -1, Metadata: o.Metadata})
-		}
-		committed, err := r.cluster.CommitOffsets(ctx, g.Group, offsets)
-		if err == nil {
-			err = committed.Error()
-		}
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("committing the offsets of group %s, which must have no members: %w", g.Group, err))
-		} else if err := r.restoreConfigs(ctx, g.Group, g.Configs); err != nil { // its offsets need no permission for that
-			fmt.Fprintf(r.Says, "warning: group %q has its offsets, but not all configs, which `troupe group alter` sets: %v\n", g.Group, err)
-		}
+		failed = errors.Join(failed, g.Restore(ctx, r.Options, r.Name))
 	}
 	if failed != nil {
 		return fmt.Errorf("topic %s is restored, but not all groups: %w", r.Name, failed)
+	}
+	return nil
+}
+
+// Restore commits the group's offsets in a topic, and sets the configs that it lacks. The group must have no members.
+func (g Group) Restore(ctx context.Context, o Options, topic string) error {
+	offsets := kadm.Offsets{}
+	for _, at := range g.Offsets {
+		offsets.Add(kadm.Offset{Topic: topic, Partition: at.Partition, At: at.At, LeaderEpoch: -1, Metadata: at.Metadata})
+	}
+	committed, err := kadm.NewClient(o.Client).CommitOffsets(ctx, g.Group, offsets)
+	if err == nil {
+		err = committed.Error()
+	}
+	if err != nil {
+		return fmt.Errorf("committing the offsets of group %s, which must have no members: %w", g.Group, err)
+	}
+	if err := o.restoreConfigs(ctx, g.Group, g.Configs); err != nil { // its offsets need no permission for that
+		fmt.Fprintf(o.Says, "warning: group %q has its offsets, but not all configs, which `troupe group alter` sets: %v\n", g.Group, err)
 	}
 	return nil
 }

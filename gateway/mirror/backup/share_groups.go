@@ -53,23 +53,21 @@ func (b *backingUp) readShareGroups(ctx context.Context, listed kadm.ListedGroup
 	return nil
 }
 
-// restoreShareGroups sets the start offsets of the backup in the new topic. The groups must have no members.
-func (r *restoring) restoreShareGroups(ctx context.Context) (failed error) {
-	for _, g := range r.backup.ShareGroups {
-		starts := kadm.Offsets{}
-		for _, o := range g.Offsets {
-			starts.Add(kadm.Offset{Topic: r.Name, Partition: o.Partition, At: o.At})
-		}
-		if err := overview.SetShareStarts(ctx, r.cluster, g.Group, starts); err != nil {
-			failed = errors.Join(failed,
-				fmt.Errorf("setting the start offsets of share group %s, which must have no members: %w", g.Group, err))
-			continue
-		}
-		fmt.Fprintf(r.Says, "share group %q continues at its start offsets; records that it had finished after them come again\n", g.Group)
-		if err := r.restoreConfigs(ctx, g.Group, g.Configs); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("share group %s has its offsets, but not all configs, which `troupe group alter` sets: %w",
-				g.Group, err))
-		}
+// ErrGroupConfigs means that a share group has got its offsets.
+var ErrGroupConfigs = errors.New("not all configs, which `troupe group alter` sets")
+
+// Restore sets the group's start offsets in a topic, and the configs that it lacks. The group must have no members.
+func (g ShareGroup) Restore(ctx context.Context, o Options, topic string) error {
+	starts := kadm.Offsets{}
+	for _, at := range g.Offsets {
+		starts.Add(kadm.Offset{Topic: topic, Partition: at.Partition, At: at.At})
 	}
-	return failed
+	if err := overview.SetShareStarts(ctx, kadm.NewClient(o.Client), g.Group, starts); err != nil {
+		return fmt.Errorf("setting the start offsets of share group %s, which must have no members: %w", g.Group, err)
+	}
+	fmt.Fprintf(o.Says, "share group %q continues at its start offsets; records that it had finished after them come again\n", g.Group)
+	if err := o.restoreConfigs(ctx, g.Group, g.Configs); err != nil {
+		return fmt.Errorf("share group %s has its offsets, but %w: %w", g.Group, ErrGroupConfigs, err)
+	}
+	return nil
 }

@@ -16,6 +16,8 @@ type Restore struct {
 	Configs map[string]string `json:"configs,omitempty"`
 	// AllowGaps restores the remaining records if objects are missing or corrupt. The warnings name the gaps.
 	AllowGaps bool `json:"allow_gaps,omitempty"`
+	// Groups has the response list the groups that had read the source. The caller commits their offsets.
+	Groups bool `json:"groups,omitempty"`
 }
 
 // Restoring is the progress of a Restore.
@@ -32,6 +34,23 @@ type Restoring struct {
 	Retrying string   `json:"retrying,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
 	Done     bool     `json:"done"`
+	// Groups is set once a restore with Restore.Groups is done.
+	Groups []RestoredGroup `json:"groups,omitempty"`
+}
+
+// RestoredGroup is a group that had read a restored topic at its point. The Offsets of a share group are its start offsets.
+type RestoredGroup struct {
+	Group   string            `json:"group"`
+	Share   bool              `json:"share,omitempty"`
+	Offsets []RestoredOffset  `json:"offsets"`
+	Configs map[string]string `json:"configs,omitempty"`
+}
+
+// RestoredOffset is the offset that a group had in a partition.
+type RestoredOffset struct {
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	Metadata  string `json:"metadata,omitempty"`
 }
 
 // Restore begins to create a topic. The node gives up unless Restoring is called at least once a minute.

@@ -1,0 +1,57 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// withRemedy adds the way past an error, if that has one of the causes.
+func withRemedy(err error, remedy string, causes ...error) error {
+	if slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) }) {
+		return fmt.Errorf("%w; %s", err, remedy)
+	}
+	return err
+}
+
+// skipFlag returns the flag that leaves out these topics, too.
+func (c *Cluster) skipFlag(topics ...string) string {
+	return "--restore-skip=" + strings.Join(slices.Concat(c.o.Skip, topics), ",")
+}
+
+// explain adds the topic to an error.
+func (t *topicRestore) explain(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case t.ofCluster && (isFinal(err) || errors.Is(err, kerr.KafkaStorageError)):
+		err = fmt.Errorf("%w; to leave the topic out, start all nodes with %s", err, t.skipFlag)
+	}
+	return fmt.Errorf("restoring topic %s: %w", t.name, err)
+}
+
+// explainFounder adds the flags that get past the failure of a log.
+func (t *topicRestore) explainFounder(err error) error {
+	flag, remedy := "--allow-gaps", lossRemedy
+	if t.ofCluster {
+		flag, remedy = "--restore-allow-gaps", clusterLossRemedy
+	}
+	if !t.allowGaps {
+		return withRemedy(err, remedy, kerr.InvalidRecord)
+	}
+	if !t.ofCluster {
+		err = withRemedy(err, "try another point with --at", kerr.InvalidRecord)
+	}
+	if len(t.salvaged) > 0 {
+		err = withRemedy(err, "without "+flag+", tiered partitions with lost objects are not downloaded", kerr.KafkaStorageError)
+	}
+	return err
+}
+
+const (
+	lossRemedy        = "try another point with --at, or restore the remaining records with --allow-gaps"
+	clusterLossRemedy = "to get the remaining records, start all nodes with --restore-allow-gaps"
+)
