@@ -55,9 +55,9 @@ func simApp() *cobra.Command {
 			"After each record, the application prints `processed TOPIC PARTITION OFFSET`, or posts that line to TROUPE_SIM_URL.\n" +
 			"With --output, its results in that topic count instead, and with --stored, the rows of its database.\n" +
 			"The exit code is 1 if a guarantee is violated, 2 if the application can't be tested, and 130 after an interrupt.",
-		Example: "  troupe sim app --strict --topic orders -- python consumer.py\n" +
-			"  troupe sim app --strict --topic orders --stored 'psql -Atc \"select id from invoices\"' --reset ./empty.sh -- ./billing\n" +
-			"  troupe sim app --strict --topic orders --output invoices --exactly-once -- java -jar billing.jar",
+		Example: "  troupe sim app --outages --topic orders -- python consumer.py\n" +
+			"  troupe sim app --outages --topic orders --stored 'psql -Atc \"select id from invoices\"' --reset ./empty.sh -- ./billing\n" +
+			"  troupe sim app --outages --topic orders --output invoices --exactly-once -- java -jar billing.jar",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	a.flags(c)
@@ -70,6 +70,10 @@ func simApp() *cobra.Command {
 		if c.Flags().Changed("replays") && (a.Faults == "" || a.Faults == "none") {
 			return misusef("--replays needs --faults with the numbers of faults")
 		}
+		if c.Flags().Changed("outage-duration") && !a.Outages {
+			return misusef("--outage-duration has no effect without --outages")
+		}
+		a.Strict = a.Strict || a.Outages
 		if err := a.check(first == last); err != nil {
 			return misuse{err}
 		}
@@ -115,6 +119,10 @@ func (a *appSearch) flags(c *cobra.Command) {
 		"application's database has it, and with 1 if not; it checks unreported records, and a sample of the others")
 	f.BoolVar(&a.Strict, "strict", false, "add a large backlog, and fail instead of warning if offsets move back, a commit follows a "+
 		"handover, or an instance stays out of its group")
+	f.BoolVar(&a.Outages, "outages", false, "--strict, with outages of the store and the coordinator, lost responses, and every check "+
+		"between any two faults; it may find more with each release")
+	f.DurationVar(&a.OutageDuration, "outage-duration", sim.DefaultCommandOutage, "how long each outage lasts; it should exceed the "+
+		"application's retries and timeouts")
 	f.BoolVar(&a.ExactlyOnce, "exactly-once", false, "also fail if a record is processed twice")
 	f.BoolVar(&a.Ordered, "ordered", false, "also fail if the records of a key are processed out of order")
 	f.BoolVar(&a.ReadCommitted, "read-committed", false, "also fail if a record of an aborted transaction is processed")
@@ -148,6 +156,8 @@ func (a *appSearch) check(oneSeed bool) error {
 		return fmt.Errorf("invalid --partitions: got %d, want 1 to %d", a.Partitions, maxSearchPartitions)
 	case a.ProgressTimeout <= 0:
 		return fmt.Errorf("invalid --progress-timeout: got %v, want a positive duration", a.ProgressTimeout)
+	case a.OutageDuration <= 0:
+		return fmt.Errorf("invalid --outage-duration: got %v, want a positive duration", a.OutageDuration)
 	case a.Shrink < 0:
 		return fmt.Errorf("invalid --shrink: got %v, want 0 or more", a.Shrink)
 	case a.ReadCommitted && a.NoGaps:

@@ -91,6 +91,33 @@ func TestSimAppJudgesEachWayToRunAndReport(t *testing.T) {
 	}
 }
 
+func TestSimAppFindsBugsInOutages(t *testing.T) {
+	long.NeedPython(t, "confluent_kafka")
+	for _, tt := range []struct {
+		bug, flags string
+		cheap      bool
+		code       int
+		want       string
+	}{
+		{"full-batches", "--faults none --progress-timeout 10s", true, 1, `progress is violated`},
+		{"gives-up", "--faults 11", true, 1, `(?s)is lost.*the store fails.*status 503`},
+		{"stops-committing", "--faults 13 --progress-timeout 15s", false, 1, `(?s)no lag is violated.*rejects commits`},
+		{"skips-to-end", "--faults 14", false, 1, `(?s)is lost.*rejects requests for offsets`},
+		{"none", "--faults 11,12,13,14,15", false, 0, `(?s)fails.*hangs.*rejects commits.*for offsets.*are lost.*` + noBug},
+	} {
+		t.Run(tt.bug, func(t *testing.T) {
+			if !tt.cheap && !*allConsumers {
+				t.Skip("needs -consumers.all")
+			}
+			flags := "--outages --outage-duration 6s --seeds 3 --shrink 0 " + tt.flags
+			if tt.code == 0 {
+				flags += " --replays 1"
+			}
+			checkSimApp(t, flags, []string{"python3", "-B", consumersDir + "python/outages.py", "--" + tt.bug}, tt.code, tt.want)
+		})
+	}
+}
+
 func TestSimAppTellsLostRecordsFromMissingReports(t *testing.T) {
 	long.NeedPython(t, "confluent_kafka")
 	t.Parallel()

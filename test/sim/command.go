@@ -40,8 +40,9 @@ type Command struct {
 	// NewEncoder, if not nil, is called in each run after Reset, with the URL of the schema registry. encode then changes each record.
 	NewEncoder func(ctx context.Context, registry string) (encode func(*client.Message) error, err error)
 
-	// Strict is as in App.
-	Strict bool
+	// Strict, Outages and OutageDuration are as in App, but the last is DefaultCommandOutage by default.
+	Strict, Outages bool
+	OutageDuration  time.Duration
 	// These add checks, or remove a check or a kind of fault.
 	ExactlyOnce, Ordered, ReadCommitted bool
 	AllowLag, NoGaps, NoFailedWrites    bool
@@ -140,7 +141,7 @@ func SearchCommand(ctx context.Context, c Command, seed uint64) (CommandResult, 
 	if !r.failed() {
 		return result, nil
 	}
-	hint := last.suggestCause(r)
+	hint := last.suggestCause(r.found)
 	needsTimeout := slices.Contains([]string{makesProgress, noLag, membership}, r.found.guarantee)
 	if c.Faults == "" && len(r.faults) > 1 && c.Shrink > 0 && (!needsTimeout || c.Shrink > last.trial.app.ProgressTimeout) {
 		last.announce(fmt.Sprintf("%s is violated; trying fewer faults for up to %v", r.found.guarantee, c.Shrink))
@@ -164,6 +165,8 @@ func (c *Command) validate() error {
 		return errors.New("invalid sim.Command: set Args and Topic")
 	case !slices.Contains([]string{"", "always", "never"}, c.AllowExits):
 		return fmt.Errorf("invalid --allow-exits: got %q, want always or never", c.AllowExits)
+	case c.OutageDuration < 0:
+		return fmt.Errorf("invalid --outage-duration: got %v, want a positive duration", c.OutageDuration)
 	case c.Stored != "" && c.Lookup != "":
 		return errors.New("--lookup has no effect with --stored; give only one of them")
 	case slices.Contains(c.topics(), c.Output):
@@ -182,6 +185,7 @@ func (c *Command) app() App {
 		Topic: c.Topic, Partitions: c.Partitions, Output: c.Output, DeadLetters: c.DeadLetters, WriteFaults: true, Gaps: !c.NoGaps,
 		ReadCommitted: c.ReadCommitted, CheckLag: !c.AllowLag, ExactlyOnce: c.ExactlyOnce, AnyOrder: !c.Ordered,
 		ProgressTimeout: cmp.Or(c.ProgressTimeout, time.Minute), Strict: c.Strict,
+		Outages: c.Outages, OutageDuration: cmp.Or(c.OutageDuration, DefaultCommandOutage),
 	}
 	app.setDefaults()
 	return app

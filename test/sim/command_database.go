@@ -122,6 +122,13 @@ func (s *commandStage) checkDatabase() {
 	if s.command.Stored != "" {
 		s.trial.check()
 	}
+	if s.command.Lookup != "" {
+		s.lookUpDoubts()
+		s.lookUpSample()
+	}
+}
+
+func (s *commandStage) lookUpDoubts() {
 	if s.command.Lookup == "" {
 		return
 	}
@@ -130,7 +137,6 @@ func (s *commandStage) checkDatabase() {
 			s.reportNotFound(r, "is lost")
 		}
 	}
-	s.lookUpSample()
 }
 
 // lookupSample is how many of the reported records are looked up.

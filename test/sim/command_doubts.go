@@ -22,9 +22,8 @@ func (i *commandInstance) unreported() (records []*inputRecord) {
 	return records
 }
 
-// addDelayed notes the records that an instance has when it is paused or disconnected.
-func (s *commandStage) addDelayed(i *commandInstance) {
-	records := i.unreported()
+// addDelayed notes the records that an instance has when it is paused or disconnected, or hangs.
+func (s *commandStage) addDelayed(i *commandInstance, records []*inputRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range records {
@@ -88,5 +87,8 @@ func (s *commandStage) inKnownOrder(history []processing) []processing {
 // skippedInDoubt returns the records that nobody has reported, and that only the application's database can tell from lost ones.
 func (s *commandStage) skippedInDoubt() []*inputRecord {
 	_, waiting, history := s.trial.records.snapshot()
-	return slices.DeleteFunc(waiting, func(r *inputRecord) bool { return !s.isInDoubt(r) || !s.trial.isPassedOver(r, history) })
+	if !s.maySkip() {
+		return nil
+	}
+	return slices.DeleteFunc(waiting, func(r *inputRecord) bool { return !s.wasLeftUnreported(r) || !s.trial.isPassedOver(r, history) })
 }

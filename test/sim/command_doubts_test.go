@@ -15,7 +15,7 @@ func TestNextOwnerMaySkipWhatAPausedInstanceHasWritten(t *testing.T) {
 		x.records.setPosition(strconv.Itoa(n), client.Ack{Offset: int64(n)})
 	}
 	paused := &commandInstance{stage: s, trial: x, positions: map[client.TopicPartition]readPosition{{Topic: "t"}: {received: 2}}}
-	s.addDelayed(paused)
+	s.addDelayed(paused, paused.unreported())
 	first := x.records.byID["0"]
 	if !s.mayBeReportedByOther(first, &commandInstance{}) || s.mayBeReportedByOther(first, paused) || s.isInDoubt(first) {
 		t.Error("got another verdict on the paused instance's record, want that only others may commit it, and that its report is owed")

@@ -11,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A hint names a cause only if the run has evidence of it. Otherwise it states what the search expects, or is left out.
+// A hint names a cause only if the run has evidence of it. For an application that can't be tested, it may state what the search
+// expects. A finding has its story, so it needs no guess.
 
 func formatHint(hint string) string {
 	if hint == "" {
@@ -121,35 +122,36 @@ func (s *commandStage) explainSilence() string {
 const storedHint = "--stored must print a line with the id of each stored record, such as rec-00017"
 
 // suggestCause returns the hint for a finding, or "".
-func (s *commandStage) suggestCause(r trialResult) string {
-	switch f := r.found; f.guarantee {
+func (s *commandStage) suggestCause(f finding) string {
+	switch f.guarantee {
 	case noCrash, membership:
 		return s.instance(f.instance).findCause()
 	case makesProgress:
 		if topic := f.record.partition.Topic; !slices.ContainsFunc(s.started(), func(i *commandInstance) bool { return i.reads(topic) }) {
 			return "no instance has fetched from " + topic + ", which --topic names"
 		}
-		return "--verbose shows what the instances print"
-	case exactlyOnce:
-		if s.command.Output == "" && s.command.Stored == "" {
-			return "each report counts as a write. To count the rows of a database instead, as for an upsert, pass --stored"
-		}
-		return "store a result and its record's offset in one transaction, which an instance that has lost the partition can't commit"
 	case noLag:
-		if !s.command.NoGaps && s.trial.records.followsGap(f.record) && r.timeline.committedOffset(f.record.partition) < f.record.offset {
-			return "the commits stop at a gap in the offsets, which transactions leave (--no-gaps): don't wait for each offset"
+		if s.stopsAtGap(f.record) {
+			return "the commits stop at the first gap in the offsets, which transactions leave (--no-gaps): don't wait for each offset"
 		}
-	case noRewind, noLateCommit:
-		return "--allow-lag exempts an application that keeps its own offsets"
 	case atLeastOnce:
-		return s.explainLoss(f.record, len(r.faults) > 0)
+		return s.explainLoss(f.record)
 	}
 	return ""
 }
 
-func (s *commandStage) explainLoss(r *inputRecord, afterFault bool) string {
+// stopsAtGap reports whether an uncommitted record follows a gap, and no commit has ever passed one. Most backlogs begin after a gap, so
+// commits that end for any other reason stop at one too.
+func (s *commandStage) stopsAtGap(uncommitted *inputRecord) bool {
 	x := s.trial
-	_, waiting, history := x.records.snapshot()
+	all, _, _ := x.records.snapshot()
+	return !s.command.NoGaps && x.records.followsGap(uncommitted) &&
+		!slices.ContainsFunc(all, func(r *inputRecord) bool { return x.timeline.isCommitted(r) && x.records.followsGap(r) })
+}
+
+func (s *commandStage) explainLoss(r *inputRecord) string {
+	x := s.trial
+	_, _, history := x.records.snapshot()
 	delivered := slices.ContainsFunc(s.started(), func(i *commandInstance) bool { return x.timeline.involves(i.name, r) })
 	topic, strayed := s.strayWrites.Load(r.id)
 	_, rejected := s.rejectedWrites.Load(r.id)
@@ -162,26 +164,13 @@ func (s *commandStage) explainLoss(r *inputRecord, afterFault bool) string {
 	case strayed:
 		return fmt.Sprintf("the application has written the record to %s. To count that as processed, pass --dead-letters %[1]s", topic)
 	case rejected:
-		return "the write of the record has failed, and the application has continued without it (--no-failed-writes)"
+		return "the last write of the record has failed, and the application has continued without it"
 	case !s.writesUnseen() && slices.ContainsFunc(history, func(p processing) bool { return p.record == r }):
 		return "the application has reported the record or its result, but the database did not have it"
 	case len(withoutDeadLetters(history)) == 0:
 		return "no record at all was found. " + storedHint
 	case !hasTopic(history, r.partition.Topic):
 		return "no record of " + r.partition.Topic + " was processed. Mark samples that need no result with {{no-result}}"
-	case !afterFault && slices.Contains(waiting, r):
-		return "each record needs a result or a report before its commit, also in a rebalance. If the application filters on purpose, " +
-			"mark those samples with {{no-result}}"
-	case s.wasLeftUnreported(r) && s.command.Lookup == "" && s.command.Stored == "":
-		return "an instance exited while it had the record, and the next owner skipped it. --stored tells whether the database has it"
-	case s.wasLeftUnreported(r):
-		return "an instance exited while it had the record, and the next owner skipped it, although it is not stored"
-	case !x.timeline.isCommitted(r):
-		return ""
-	case s.command.Output != "":
-		return "the record was committed without its result: commit only after the broker has acknowledged that"
-	case s.readsLines() && s.command.Stored == "":
-		return "the record was committed before its report was printed: commit an offset only after all records before it are processed"
 	}
-	return "the record was committed before it was written: commit an offset only after all records before it are processed"
+	return ""
 }

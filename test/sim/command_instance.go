@@ -39,6 +39,8 @@ type commandInstance struct {
 	joining atomic.Bool
 	// excused is true once it has had a fault or an error, after which exiting is a valid reaction.
 	excused atomic.Bool
+	// hadOutage is true if it has run in one.
+	hadOutage atomic.Bool
 	// transactionTimeout is that of its last transactional producer.
 	transactionTimeout atomic.Int64
 	// missingTopic is the last topic that it has requested and not found.
@@ -221,7 +223,7 @@ func (i *commandInstance) setAway(away bool, event string) {
 	}
 	i.note(event)
 	if away {
-		i.stage.addDelayed(i)
+		i.stage.addDelayed(i, i.unreported())
 	}
 	i.excused.Store(true)
 	i.mu.Lock()
@@ -265,6 +267,24 @@ func (i *commandInstance) holdWrites() (release func()) {
 func (i *commandInstance) slowDown(d time.Duration) {
 	i.note(slowWritesNote)
 	time.AfterFunc(d, i.holdWrites())
+}
+
+func (i *commandInstance) enterOutage(*outage) {
+	i.excused.Store(true)
+	i.hadOutage.Store(true)
+}
+
+// holdReports lets an instance hang in its next printed report. That waits for a delivery of records, since an instance which can't print
+// may never start. Others that hang with these records may have stored them.
+func (i *commandInstance) holdReports(o *outage, delivered []*inputRecord) {
+	release := i.holdWrites()
+	go func() { <-o.over; release() }()
+	isElsewhere := func(r *inputRecord) bool { return !slices.Contains(delivered, r) }
+	for _, other := range i.stage.running() {
+		if other != i {
+			i.stage.addDelayed(other, slices.DeleteFunc(other.unreported(), isElsewhere))
+		}
+	}
 }
 
 // expireSession leaves an instance alone that is stopping, as that still sends heartbeats. Its members are removed when it exits.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -12,7 +13,7 @@ const (
 	// busyPatience is how many times longer a wait lasts while the application is busy.
 	busyPatience = 5
 	// nudgeAfter is the step in which silence is counted. From the second on, each publishes more records, in case the application waits
-	// for a full batch.
+	// for a full batch. With App.Outages, that is a stall.
 	nudgeAfter = 3 * time.Second
 	// lateReportTimeout is the silence after which committed records are no longer expected from the instances that have received them.
 	lateReportTimeout = 15 * time.Second
@@ -72,8 +73,9 @@ func (s *commandStage) waitingBefore(t time.Duration) (waiting []*inputRecord, p
 	x.publishing <- struct{}{} // all records have their offsets
 	_, waiting, history := x.records.snapshot()
 	<-x.publishing
+	maySkip := sync.OnceValue(s.maySkip)
 	waiting = slices.DeleteFunc(waiting, func(r *inputRecord) bool {
-		return slices.Contains(unstored, r) || s.isInDoubt(r) && x.isPassedOver(r, history)
+		return slices.Contains(unstored, r) || s.wasLeftUnreported(r) && maySkip() && x.isPassedOver(r, history)
 	})
 	return slices.DeleteFunc(append(unstored, waiting...), func(r *inputRecord) bool { return r.publishedAt > t }), len(history)
 }
@@ -114,11 +116,16 @@ func (s *commandStage) awaitRecords(began time.Duration) []*inputRecord {
 			return s.flush(waiting, began)
 		case silence >= s.progressTimeout():
 			return waiting
-		case !committed && silence >= 2*nudgeAfter:
+		case !committed && silence >= 2*nudgeAfter && (!x.app.Outages || s.mayBeSkipped(waiting)):
 			x.publishBacklog()
 		}
 	}
 	return nil
+}
+
+// mayBeSkipped reports whether all these records may be stored although they were never reported. Only later records can show that.
+func (s *commandStage) mayBeSkipped(waiting []*inputRecord) bool {
+	return s.maySkip() && !slices.ContainsFunc(waiting, func(r *inputRecord) bool { return !s.wasLeftUnreported(r) })
 }
 
 // isRepeating reports whether the last record to be processed was a redelivery. The waiting records come after those.

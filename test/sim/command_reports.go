@@ -105,15 +105,24 @@ func (i *commandInstance) serveReport(w http.ResponseWriter, r *http.Request) {
 
 // awaitWrite lets faults strike before a write, and reports false if it has to fail. It returns early if ctx ends.
 func (i *commandInstance) awaitWrite(ctx context.Context, ids []string) bool {
+	for _, id := range ids {
+		i.stage.rejectedWrites.Delete(id)
+	}
+	reject := func() bool {
+		i.excused.Store(true)
+		for _, id := range ids {
+			i.stage.rejectedWrites.Store(id, true)
+		}
+		return false
+	}
+	if !i.trial.passStore(ctx, i.gone) {
+		return reject()
+	}
 	if t := i.trial.reach(beforeProcessing, i.name, len(ids)); t != nil {
 		when := fmt.Sprintf("%s record %q", beforeProcessing, ids[0])
 		if t.fault.action == failWrite {
-			i.excused.Store(true)
-			for _, id := range ids {
-				i.stage.rejectedWrites.Store(id, true)
-			}
-			t.spring(when)
-			return false
+			defer t.spring(when)
+			return reject()
 		}
 		i.excused.Store(true) // it may time out
 		i.noteRecords(ids, "the write of "+i.name+" is slow")

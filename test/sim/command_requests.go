@@ -27,6 +27,17 @@ const deliveryTime = 300 * time.Millisecond
 // handle implements proxy.Handler.
 func (i *commandInstance) handle(ctx context.Context, request kmsg.Request, forward func() kmsg.Response) kmsg.Response {
 	i.connected.Store(true)
+	rejection, lose := i.trial.disturbKafka(i.name, request)
+	if rejection != nil {
+		return rejection
+	}
+	if response := i.serve(ctx, request, forward); !lose {
+		return response
+	}
+	return nil
+}
+
+func (i *commandInstance) serve(ctx context.Context, request kmsg.Request, forward func() kmsg.Response) kmsg.Response {
 	i.trial.timeline.sawRequest(i.name, request)
 	switch q := request.(type) {
 	case *kmsg.FetchRequest:
@@ -170,6 +181,9 @@ func (i *commandInstance) fetch(ctx context.Context, q *kmsg.FetchRequest, forwa
 	if len(fresh) > 0 && i.stage.writesUnseen() {
 		i.strikeAtDelivery(len(fresh))
 	} else if len(fresh) > 0 && i.stage.readsLines() {
+		if o := i.trial.outageOf(storeHangs); o != nil {
+			i.holdReports(o, fresh)
+		}
 		if t := i.trial.reach(beforeProcessing, i.name, len(fresh)); t != nil {
 			i.slowDown(t.springAround(string(beforeProcessing)+" a record", deliveryTime))
 		}

@@ -37,7 +37,7 @@ type commandStage struct {
 	unusable atomic.Pointer[string]
 	// printsReports is true once a printed report has counted.
 	printsReports atomic.Bool
-	// strayWrites has the topic that no flag names to which a record was written, and rejectedWrites a key if its write has failed, by id.
+	// strayWrites has the topic that no flag names to which a record was written, and rejectedWrites a key if its last write failed, by id.
 	strayWrites, rejectedWrites sync.Map
 	deadLetterWrites            atomic.Int32
 	stored                      storedRows
@@ -67,7 +67,7 @@ func newCommandStage(ctx context.Context, c Command, x *trial) *commandStage {
 	x.ctx, s.end = context.WithCancelCause(ctx)
 	x.stage, x.app, x.over, x.timeline = s, c.app(), x.ctx.Done(), newTimeline(time.Now(), s.broker.topicName)
 	x.records, x.timeline.onRevoking, x.app.OutputIDs = newRecordBook(x.timeline.now), x.sawRevocation, s.findResultIDs
-	x.countsRows = c.Stored != ""
+	x.countsRows, x.timeline.judgesKept = c.Stored != "", c.Outages
 	x.hints = hints{order: "--ordered", progress: "--progress-timeout", lag: "--allow-lag allows that", selection: "--faults"}
 	return s
 }
@@ -242,8 +242,14 @@ func (s *commandStage) readsLines() bool { return s.command.Output == "" && !s.u
 // readsTopics reports whether records count as processed when they appear in a topic, which takes some time.
 func (s *commandStage) readsTopics() bool { return len(s.trial.app.resultTopics()) > 0 }
 
-func (s *commandStage) canFailWrites() bool {
-	return !s.command.NoFailedWrites && !s.readsLines()
+func (s *commandStage) canInject(a instanceAction) bool {
+	switch a {
+	case failWrite, storeFails:
+		return !s.command.NoFailedWrites && !s.readsLines()
+	case storeHangs:
+		return !s.writesUnseen()
+	}
+	return true
 }
 
 func (s *commandStage) prepareJoin() { s.awaitsJoin.Store(true) }

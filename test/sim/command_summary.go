@@ -39,7 +39,7 @@ func (s *commandStage) summarize(r *CommandResult, passed bool) {
 	}
 	var crashed []string
 	for _, i := range s.started() {
-		if i.crashed.Load() {
+		if i.crashed.Load() && !i.hadOutage.Load() {
 			crashed = append(crashed, fmt.Sprintf("%s (%s)", i.name, i.exitStatus()))
 		}
 	}

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/client"
 )
@@ -74,7 +76,7 @@ func TestHintForACrashNeedsEvidence(t *testing.T) {
 	s := &commandStage{instances: []*commandInstance{i}}
 	check := func(want string) {
 		t.Helper()
-		got := s.suggestCause(trialResult{found: finding{guarantee: noCrash, instance: "a"}})
+		got := s.suggestCause(finding{guarantee: noCrash, instance: "a"})
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("got the hint %q, want %q", got, want)
 		}
@@ -86,4 +88,76 @@ func TestHintForACrashNeedsEvidence(t *testing.T) {
 	check("")
 	i.printed.add("OSError: [Errno 98] Address already in use")
 	check("its own ports")
+}
+
+func TestOutagesKeepTheFaultsOfASeed(t *testing.T) {
+	before := drawTrialFaults(1, &App{WriteFaults: true, Strict: true})
+	app := (&Command{Outages: true}).app()
+	got := drawTrialFaults(1, &app)
+	if len(got) != len(before)+len(outageActions) || !slices.Equal(got[:len(before)], before) {
+		t.Errorf("got %v, want %v and each outage", got, before)
+	}
+}
+
+func TestOutageOfOffsetsBeginsAfterAnAssignment(t *testing.T) {
+	x := &trial{timeline: newTimeline(time.Now(), nil)}
+	o := &outage{action: offsetsRejected, loaded: make(chan struct{})}
+	close(o.loaded)
+	x.outage.Store(o)
+	var got []bool
+	for _, q := range []kmsg.Request{
+		&kmsg.OffsetFetchRequest{}, &kmsg.SyncGroupRequest{}, &kmsg.OffsetCommitRequest{}, &kmsg.OffsetFetchRequest{},
+	} {
+		rejection, _ := x.disturbKafka("a", q)
+		got = append(got, rejection != nil || o.begun.Load())
+	}
+	if want := []bool{false, false, false, true}; !slices.Equal(got, want) {
+		t.Errorf("got the rejections %v, want %v", got, want)
+	}
+}
+
+func TestEachVersionOfARejectedOffsetFetchHasTheError(t *testing.T) {
+	for version := range kmsg.NewPtrOffsetFetchRequest().MaxVersion() + 1 {
+		q := &kmsg.OffsetFetchRequest{
+			Version: version, Topics: []kmsg.OffsetFetchRequestTopic{{Partitions: []int32{0}}}, Groups: []kmsg.OffsetFetchRequestGroup{{}},
+		}
+		r := kmsg.OffsetFetchResponse{Version: version}
+		err := r.ReadFrom(rejectAsLoading(q).AppendTo(nil))
+		got := r.ErrorCode
+		if version < 2 {
+			got = r.Topics[0].Partitions[0].ErrorCode
+		} else if version >= 8 {
+			got = r.Groups[0].ErrorCode
+		}
+		if want := kerr.CoordinatorLoadInProgress.Code; got != want || err != nil {
+			t.Errorf("version %d: got %d, %v, want %d", version, got, err, want)
+		}
+	}
+}
+
+func TestHintsForAFindingNeedEvidence(t *testing.T) {
+	x := &trial{}
+	s := newCommandStage(t.Context(), Command{Topic: "t", AllowLatest: true}, x)
+	s.instances = []*commandInstance{{name: "a", positions: map[client.TopicPartition]readPosition{{Topic: "t"}: {}}}}
+	for _, offset := range []int64{0, 2, 4, 5, 6} {
+		x.records.add(fmt.Sprint(offset), client.Message{Topic: "t"}, required)
+		x.records.setPosition(fmt.Sprint(offset), client.Ack{Offset: offset})
+	}
+	x.countProcessed("a", "0", "2", "4", "5")
+	x.sawDelivery("a", client.TopicPartition{Topic: "t"}, 0, 7)
+	for committed, want := range map[int]string{1: "first gap", 3: "", 4: "", 5: "the offset after"} {
+		playHandovers(x, fmt.Sprint("a owns, a commits ", committed))
+		_, _, history := x.records.snapshot()
+		f := x.findLag(history)
+		_, advice, _ := strings.Cut(f.ending, ", and ")
+		if got := advice + s.suggestCause(*f); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("lag at offset %d: got the hint %q, want %q", committed, got, want)
+		}
+	}
+	playHandovers(x, "a owns, a commits 7")
+	for _, guarantee := range []string{atLeastOnce, exactlyOnce, makesProgress, noRewind, noLateCommit} {
+		if got := s.suggestCause(finding{guarantee: guarantee, record: x.records.byID["6"]}); got != "" {
+			t.Errorf("%s: got the hint %q, want none", guarantee, got)
+		}
+	}
 }

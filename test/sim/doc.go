@@ -30,6 +30,7 @@
 //	                 search_trial.go is one run, search_faults.go and search_moments.go its faults and when they strike,
 //	                 search_records.go what was processed, search_check.go the guarantees, search_publish.go the input;
 //	                 search_results.go reads results and dead letters; search_strict.go judges what timeline_handovers.go has seen;
+//	                 search_outages.go has the faults that last, and search_outage_requests.go what they do to requests;
 //	                 search_stage.go is what a run needs of its environment, and search_simulated.go that in virtual time
 //	command.go       SearchCommand; command_stage.go is the environment of real processes, with a real node (command_broker.go);
 //	                 command_instance.go is a process (internal/subprocess) behind a proxy (internal/proxy), command_requests.go and

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/sim/internal/proxy"
 )
 
 // Instance is a running copy of an application, which stands for a process on a machine of its own. Its methods are safe for
@@ -96,6 +97,9 @@ func (s *Scenario) start(name string, x *trial, app instanceMain) *Instance {
 		}
 		i.machine = s.cluster.Machine()
 		i.machine.address = address(instanceHost + i.name)
+		if x != nil && x.app.Outages {
+			i.machine.disturbNATS = i.disturbNATS
+		}
 		s.instances = append(s.instances, i)
 		s.timeline.add("%s starts", i.name)
 		go i.run(ctx, app)
@@ -145,6 +149,9 @@ func (i *Instance) dial(ctx context.Context, network, host string) (net.Conn, er
 	conn, err := i.machine.Dial(ctx, network, host)
 	if err == nil && i.trial != nil && slices.Contains(i.machine.guests.kafkaAddresses, host) {
 		conn = watchedConn{conn, i}
+		if i.trial.app.Outages {
+			conn = proxy.Intercept(conn, i.disturbKafka)
+		}
 	}
 	return conn, err
 }
@@ -216,14 +223,7 @@ func (i *Instance) Partitions(group string) []client.TopicPartition {
 	return i.scenario.timeline.partitionsOf(group, i.name)
 }
 
-func (i *Instance) hasReturned() bool {
-	select {
-	case <-i.returned:
-		return true
-	default:
-		return false
-	}
-}
+func (i *Instance) hasReturned() bool { return hasExited(i) }
 
 // awaitReturn reports whether the application returns within shutdownTimeout.
 func (i *Instance) awaitReturn() bool {
@@ -253,7 +253,8 @@ func (i *Instance) awaitRunning() error {
 func Work(ctx context.Context, d time.Duration) error {
 	i, ok := ctx.Value(instanceKey{}).(*Instance)
 	if !ok {
-		return errors.New("sim.Work: the context belongs to no instance: pass the one that the application or its handler was given")
+		return noteStrayCall(errors.New("sim.Work: the context belongs to no instance: pass the one that the application or its handler " +
+			"was given"))
 	}
 	err := ctx.Err()
 	if err == nil {

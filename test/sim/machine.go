@@ -20,6 +20,8 @@ type Machine struct {
 	address address
 	// session, if it is set, is that of its Kafka connections.
 	session *auth.Session
+	// disturbNATS, if it is set, sees each message that its guests publish. It may change it, or return the response in its place.
+	disturbNATS func(*message) *message
 	// held is the traffic of a paused machine, in order. Only the simulation's goroutine uses it.
 	held []heldTraffic
 	// delayed are the publishes that wait for slowUntil, likewise.

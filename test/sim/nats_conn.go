@@ -113,6 +113,12 @@ func (n *natsConn) hearMessage(fields []string, hasHeader bool, p []byte) (rest 
 		m.reply = fields[1]
 	}
 	m.payload = slices.Clone(p[header:size])
+	if n.machine != nil && n.machine.disturbNATS != nil {
+		if rejection := n.machine.disturbNATS(m); rejection != nil {
+			n.respond(rejection)
+			return p[size+2:], true
+		}
+	}
 	publish := func() {
 		if !n.server.life.dead {
 			n.server.publish(n, m)
@@ -147,12 +153,16 @@ func (n *natsConn) tell(sid string, m *message) {
 
 // nobodyFor sends the status 503 to a requester if its request had no subscriber.
 func (n *natsConn) nobodyFor(m *message) {
-	if m.reply == "" || !n.said.NoResponders {
-		return
+	if n.said.NoResponders {
+		n.respond(&message{subject: m.reply, header: []byte("NATS/1.0 503\r\n\r\n")})
 	}
+}
+
+// respond sends the server's own response to a request of the other end, unless that has no reply subject.
+func (n *natsConn) respond(m *message) {
 	for _, i := range n.server.interests {
-		if i.conn == n && matches(i.subject, m.reply) {
-			n.tell(i.sid, &message{subject: m.reply, header: []byte("NATS/1.0 503\r\n\r\n")})
+		if m.subject != "" && i.conn == n && matches(i.subject, m.subject) {
+			n.tell(i.sid, m)
 			return
 		}
 	}

@@ -61,7 +61,7 @@ func describeHang(stacks []string, seconds int) string {
 		return ""
 	case count("IO wait", "syscall") > 0:
 		cause = "waits for a real socket, file or process: connect with the instance's client or Endpoint.Dial, and replace other " +
-			"services with fakes in memory" + realProcessHint
+			"services with fakes in memory, or use a database only in the function of sim.ProcessIf" + realProcessHint
 	case busy:
 		cause = "never waits: a loop must sleep between two attempts, and return when its context has ended"
 	case count("sync.Mutex", "sync.RWMutex") > 0:

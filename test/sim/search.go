@@ -25,8 +25,8 @@ import (
 //
 // setup is called for each run, of which a failing seed has several. It creates all state that instances share, such as a fake database,
 // and may use the scenario, for example to create more topics. The rules of Test apply, but the cluster has one node by default.
-// The faults that a seed draws may change between releases. New tests should set App.WriteFaults, App.Gaps, App.CheckLag and App.Strict.
-// Without the last, its findings are warnings in the test's log.
+// The faults that a seed draws may change between releases. New tests should set App.WriteFaults, App.Gaps, App.CheckLag and App.Outages.
+// The last implies App.Strict, without which some findings are warnings in the test's log.
 func Search(t *testing.T, seeds int, setup func(s *Scenario) App, opts ...Option) {
 	t.Helper()
 	if setup == nil {
@@ -34,13 +34,21 @@ func Search(t *testing.T, seeds int, setup func(s *Scenario) App, opts ...Option
 	}
 	forEachSeed(t, "sim.Search", seeds, configure(append([]Option{Nodes(1)}, opts...)), func(sub *testing.T, o options) {
 		sub.Helper()
+		var strayCall string
 		s := seedSearch{seed: o.seed, shrinkAttempts: 2, replayAttempts: 20, run: func(x *trial) scenarioResult {
-			return runScenario(t, sub, o, func(_ *testing.T, s *Scenario) { runSimulated(x, s, setup(s)) })
+			r := runSimulatedTrial(t, sub, o, x, setup)
+			if call := x.strayCall.Load(); call != nil && !r.failed() {
+				strayCall = *call
+			}
+			return r
 		}}
 		selection := os.Getenv(replayVariable)
 		r := s.search(selection)
 		for _, f := range s.warnings {
 			sub.Logf("warning: %s. App.Strict makes that a failure", f)
+		}
+		if strayCall != "" {
+			sub.Logf("warning: %s. App.Outages makes that a failure", strayCall)
 		}
 		if selection != "" {
 			sub.Logf("the faults struck at their moments in %d of %d runs", s.struck, s.runs)

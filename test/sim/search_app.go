@@ -55,6 +55,12 @@ type App struct {
 	// Strict adds a large backlog to each seed, and turns warnings into failures: that a running instance stays out of its group, and with
 	// CheckLag, that a commit moves back or follows the handover of its partition, or that a new owner reads committed records.
 	Strict bool
+	// Outages implies Strict. It adds faults that last: the store fails or hangs, the coordinator rejects requests, and responses are lost.
+	// It also gives every verdict between any two faults, and fails the test if Process or Work gets a context of no instance. Unlike the
+	// other options, it may find more with each release.
+	Outages bool
+	// OutageDuration is how long each outage lasts, 100 seconds by default. It should exceed the application's retries and timeouts.
+	OutageDuration time.Duration
 	// ExactlyOnce makes it a failure if a record is processed twice. By default each must be processed at least once.
 	ExactlyOnce bool
 	// AnyOrder allows records with the same key to be processed in any order.
@@ -62,8 +68,8 @@ type App struct {
 	// ProgressTimeout is how long the application may leave all waiting records unprocessed while there is no fault. It must exceed its
 	// session and transaction timeouts, and is 2 minutes by default.
 	ProgressTimeout time.Duration
-	// CheckRecord, if not nil, verifies the application's result for a record. It is called for each one at the end of a run, and never at
-	// the same time as a function of ProcessIf. It must not wait.
+	// CheckRecord, if not nil, verifies the application's result for a record. It is called for each one at the end of a run, with Outages
+	// also between faults, and never at the same time as a function of ProcessIf. It must not wait.
 	CheckRecord func(id string) error
 }
 
@@ -85,6 +91,10 @@ func (a *App) validate() error {
 		return errors.New("set Gaps, without which ReadCommitted has no effect")
 	case a.Partitions < 0:
 		return fmt.Errorf("got %d Partitions, want at least 1", a.Partitions)
+	case a.OutageDuration < 0:
+		return fmt.Errorf("got an OutageDuration of %v, want a positive one", a.OutageDuration)
+	case a.OutageDuration > 0 && !a.Outages:
+		return errors.New("set Outages, without which OutageDuration has no effect")
 	case a.ProgressTimeout < 0:
 		return fmt.Errorf("got a ProgressTimeout of %v, want a positive one", a.ProgressTimeout)
 	}
@@ -93,6 +103,7 @@ func (a *App) validate() error {
 
 func (a *App) setDefaults() {
 	a.Partitions, a.ProgressTimeout = cmp.Or(a.Partitions, 4), cmp.Or(a.ProgressTimeout, 2*time.Minute)
+	a.Strict, a.OutageDuration = a.Strict || a.Outages, cmp.Or(a.OutageDuration, simulatedOutage)
 	if a.Record == nil {
 		a.Record = func(n int) (string, client.Message) {
 			id := strconv.Itoa(n)

@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"sync"
@@ -18,6 +19,7 @@ import (
 var (
 	correctedSeeds = flag.Int("sim.corrected", 1, "how many seeds each corrected consumer must pass")
 	strictSeeds    = flag.Bool("sim.strict", false, "set App.Strict for the corrected consumers")
+	outageSeeds    = flag.Bool("sim.outages", false, "set App.Outages for the corrected consumers")
 )
 
 // consumerBugs are applications with a bug that can be turned off, and patterns for what Search must print about it.
@@ -60,7 +62,7 @@ func TestSearchPassesCorrectedConsumers(t *testing.T) {
 			skipWithoutTag(t, bug.app(false))
 			sim.Search(t, *correctedSeeds, func(*sim.Scenario) sim.App {
 				app := bug.app(false)
-				app.Strict = *strictSeeds
+				app.Strict, app.Outages = *strictSeeds, *outageSeeds
 				return app
 			}, sim.Seed(*fromSeed))
 		})
@@ -75,6 +77,14 @@ func skipWithoutTag(t *testing.T, app sim.App) {
 
 func billingGroup(c client.Client, opts ...client.GroupOption) client.Group {
 	return c.Group("billing", []string{"orders"}, append(opts, client.SessionTimeout(6*time.Second))...)
+}
+
+func processWithRetries(ctx context.Context, id []byte) error {
+	for {
+		if err := sim.Process(ctx, string(id)); !errors.Is(err, sim.ErrWriteFailed) {
+			return err
+		}
+	}
 }
 
 // handlerApp is an application that consists of a handler.
@@ -147,7 +157,7 @@ func worksAfterRevocation(bug bool) sim.App {
 			for ctx.Err() == nil {
 				select {
 				case m := <-queue:
-					if sim.Process(ctx, string(m.Value)) == nil && len(queue) == 0 {
+					if processWithRetries(ctx, m.Value) == nil && len(queue) == 0 {
 						_ = group.Commit(ctx, m) // if it fails, the records are delivered again
 					}
 				case <-ctx.Done():
@@ -204,7 +214,7 @@ func commitsPastRunningWork(bug bool) sim.App {
 		var workers sync.WaitGroup
 		for _, r := range records {
 			workers.Go(func() {
-				if sim.Process(ctx, string(r.Value)) == nil && bug {
+				if processWithRetries(ctx, r.Value) == nil && bug {
 					cl.MarkCommitRecords(r)
 				}
 			})
@@ -224,7 +234,7 @@ func commitsPastRunningWork(bug bool) sim.App {
 func commitsPolledRecords(bug bool) sim.App {
 	return franzApp(func(ctx context.Context, cl *kgo.Client, records []*kgo.Record) error {
 		done := 0
-		for done < len(records) && sim.Process(ctx, string(records[done].Value)) == nil {
+		for done < len(records) && processWithRetries(ctx, records[done].Value) == nil {
 			done++
 		}
 		if bug {

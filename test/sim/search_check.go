@@ -45,8 +45,12 @@ func (x *trial) check() {
 		x.abort("%s", x.stage.explainSilence())
 	}
 	if len(waiting) > 0 {
+		if x.app.Outages {
+			x.checkOffsets() // a rewind over the large backlogs looks like a stall
+		}
 		x.report(x.explainWaiting(waiting, history))
 	}
+	x.lastCrash.Store(nil) // it explains no later stall
 	if x.app.ReadCommitted {
 		x.report(x.records.findAborted())
 	}
@@ -67,7 +71,11 @@ const commitTimeout = 10 * time.Second
 // checkLag ends the trial if the group leaves processed records uncommitted. The last commit may have failed in a rebalance, so the
 // application gets more records first. It may also commit rarely, so its instances are stopped in good order before the verdict.
 func (x *trial) checkLag() {
-	isCommitted := func() bool { return x.findLag() == nil }
+	findLag := func() *finding {
+		_, _, history := x.records.snapshot()
+		return x.findLag(history)
+	}
+	isCommitted := func() bool { return findLag() == nil }
 	if x.await(commitTimeout, isCommitted) {
 		return
 	}
@@ -79,26 +87,52 @@ func (x *trial) checkLag() {
 	}
 	stopped := x.stopInstances()
 	x.await(commitTimeout/2, isCommitted)
-	x.report(x.findLag())
+	x.report(findLag())
+	x.commitsRarely = true
 	for _, i := range stopped {
 		x.restart(i)
 	}
 }
 
-func (x *trial) findLag() *finding {
-	_, _, history := x.records.snapshot()
-	at := slices.IndexFunc(history, func(p processing) bool { return !x.timeline.isCommitted(p.record) })
+// checkCommitsContinue ends the trial if an application that has committed before the faults no longer does. Unlike checkLag it stops no
+// instance, which would cure that. A commit may fail or wait for a number of records, so only those processed until now are owed, and only
+// in partitions that get more.
+func (x *trial) checkCommitsContinue() {
+	if !x.app.CheckLag || x.commitsRarely {
+		return
+	}
+	before, _, owed := x.records.snapshot()
+	for waited := time.Duration(0); waited < x.app.ProgressTimeout+commitTimeout; waited += commitTimeout {
+		if waited > 0 {
+			x.publishBacklog()
+			x.check()
+		}
+		if x.await(commitTimeout, func() bool { return x.findLag(owed) == nil }) {
+			return
+		}
+	}
+	all, _, _ := x.records.snapshot()
+	continued := map[client.TopicPartition]bool{}
+	for _, r := range all[len(before):] {
+		continued[r.partition] = true
+	}
+	x.report(x.findLag(slices.DeleteFunc(owed, func(p processing) bool { return !continued[p.record.partition] })))
+}
+
+func (x *trial) findLag(owed []processing) *finding {
+	at := slices.IndexFunc(owed, func(p processing) bool { return !x.timeline.isCommitted(p.record) })
 	if at < 0 {
 		return nil
 	}
-	r := history[at].record
+	_, _, history := x.records.snapshot()
+	r := owed[at].record
 	offset := x.timeline.committedOffset(r.partition)
 	text := fmt.Sprintf("was processed and never committed, so each rebalance repeats it (%s)", x.hints.lag)
 	ending := fmt.Sprint("never committed: the group's offset is ", offset)
-	switch offset {
-	case 0:
+	switch {
+	case offset == 0:
 		ending = "never committed, like all records of its partition"
-	case r.offset:
+	case offset == r.offset && !hasLaterRecord(history, r): // commits that are stuck stop at a record's offset too
 		ending += ", and a commit must name the offset after the record's"
 	}
 	return &finding{guarantee: noLag, record: r, text: text, at: x.timeline.now(), ending: ending}
@@ -156,12 +190,8 @@ func hasLaterRecord(history []processing, r *inputRecord) bool {
 }
 
 func findDuplicate(history []processing) *finding {
-	seen := map[*inputRecord]bool{}
-	for _, p := range history {
-		if seen[p.record] {
-			return &finding{guarantee: exactlyOnce, record: p.record, text: "was processed twice", at: p.at}
-		}
-		seen[p.record] = true
+	if repeats := findRepeats(history); len(repeats) > 0 {
+		return &finding{guarantee: exactlyOnce, record: repeats[0].record, text: "was processed twice", at: repeats[0].at}
 	}
 	return nil
 }
@@ -210,7 +240,13 @@ func findLateWrite(history []processing) *finding {
 	return nil
 }
 
-// findWrongResult applies App.CheckRecord.
+// checkResults applies App.CheckRecord.
+func (x *trial) checkResults() {
+	if x.app.CheckRecord != nil {
+		x.report(x.findWrongResult())
+	}
+}
+
 func (x *trial) findWrongResult() *finding {
 	x.writing.Lock()
 	defer x.writing.Unlock()

@@ -17,7 +17,7 @@ const (
 	disconnectInstance instanceAction = "is disconnected"
 	joinInstance       instanceAction = "is joined by another instance"
 	failWrite          instanceAction = "has a write that fails"
-	// largeBacklog has no victim and no moment.
+	// largeBacklog has no victim and no moment, like an outage. Such a fault overlaps no other.
 	largeBacklog instanceAction = "has a large backlog"
 )
 
@@ -37,6 +37,8 @@ type instanceFault struct {
 	expires bool
 	// overlaps lets the next fault begin while this one lasts.
 	overlaps bool
+	// leaves makes the rebalance in an outage that of an instance which stops, instead of one which joins.
+	leaves bool
 }
 
 const (
@@ -53,6 +55,9 @@ func drawTrialFaults(seed uint64, app *App) []instanceFault {
 	}
 	if app.Strict {
 		faults = append(faults, instanceFault{number: len(faults) + 1, action: largeBacklog})
+	}
+	if app.Outages {
+		faults = append(faults, drawOutages(seed, len(faults)+1)...)
 	}
 	return faults
 }
@@ -100,7 +105,10 @@ func drawDuration(r *rand.Rand, shortest, longest time.Duration) time.Duration {
 
 // inject waits for a fault's moment, strikes, and starts the recovery.
 func (x *trial) inject(f instanceFault) {
-	if f.action == failWrite && !x.stage.canFailWrites() {
+	if !x.stage.canInject(f.action) {
+		if f.action.hitsStore() {
+			x.stage.announce(fmt.Sprintf("skipping the outage in which %s: the search can't do that to these writes", f.action))
+		}
 		x.missed.Store(true)
 		return
 	}
@@ -109,6 +117,10 @@ func (x *trial) inject(f instanceFault) {
 	x.mu.Unlock()
 	if f.action == largeBacklog {
 		x.injectLargeBacklog()
+		return
+	}
+	if slices.Contains(outageActions, f.action) {
+		x.injectOutage(f)
 		return
 	}
 	i, when := x.awaitMoment(f)

@@ -19,10 +19,10 @@ func TestManualsSearchesRunInTheirOwnModule(t *testing.T) {
 	planted := replaceOnce(t, correct, process, page.Section(t, "the-story-of-a-record", "go")[0].Text+"\n"+process)
 	head, _, _ := strings.Cut(correct, "func Test")
 	out := testInOwnModule(t, map[string]string{
-		"billing_test.go": replaceOnce(t, correct, ", Strict: true", ""), // which doubles the time of a pass
+		"billing_test.go": replaceOnce(t, correct, ", Outages: true", ""), // which multiplies the time of a pass
 		"planted_test.go": replaceOnce(t, planted, "TestBillingSurvivesFaults", "TestEarlyCommit"),
 		"franz_test.go": replaceOnce(t, head, "troupe/troupe/gateway/client", "twmb/franz-go/pkg/kgo") +
-			replaceOnce(t, page.Section(t, "search-with-franz-go", "go")[0].Text, ", Strict: true", ""),
+			replaceOnce(t, page.Section(t, "search-with-franz-go", "go")[0].Text, ", Outages: true", ""),
 	}, "-tags="+buildTags())
 	franz := `--- PASS: TestBillingWithFranz/seed=20 `
 	if !sim.FranzLocksAreVirtual {

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"runtime"
+	"strings"
+	"sync/atomic"
 	"time"
 )
 
-// ErrWriteFailed is the error of Process for a write that App.WriteFaults lets fail.
+// ErrWriteFailed is the error of Process for a write that App.WriteFaults or App.Outages lets fail.
 var ErrWriteFailed = errors.New("the write has failed (simulated)")
 
 // Process stands for the write that makes records processed, such as an insert into a database. Call it in a handler, or in the fake
@@ -28,7 +31,8 @@ func Process(ctx context.Context, ids ...string) error {
 func ProcessIf(ctx context.Context, write func() bool, ids ...string) error {
 	i, _ := ctx.Value(instanceKey{}).(*Instance)
 	if i == nil || i.trial == nil {
-		return errors.New("sim.Process: the context belongs to no instance of sim.Search: pass the one that Run or its handler was given")
+		return noteStrayCall(errors.New("sim.Process: the context belongs to no instance of sim.Search: pass the one that Run or its " +
+			"handler was given"))
 	}
 	x := i.trial
 	err := x.records.checkIDs(ids)
@@ -48,6 +52,31 @@ func ProcessIf(ctx context.Context, write func() bool, ids ...string) error {
 		x.sawWrite(i.name, ids)
 	}
 	return nil
+}
+
+// searching is the trial that runs in virtual time, if there is one. A process runs one simulation at a time.
+var searching atomic.Pointer[trial]
+
+// noteStrayCall tells the test of an error that otherwise only the application sees, and returns it.
+func noteStrayCall(err error) error {
+	if x := searching.Load(); x != nil && x.strayCall.Load() == nil {
+		text := fmt.Sprintf("%v. The first such call was at %s", err, findCaller())
+		if x.app.RunRaw != nil {
+			text += "\nfranz-go passes its client's context to callbacks, which is not that of RunRaw"
+		}
+		x.strayCall.Store(&text)
+	}
+	return err
+}
+
+// findCaller returns the file and line from which the application has called Process, ProcessIf or Work.
+func findCaller() string {
+	for skip := 3; ; skip++ { // this function, noteStrayCall, and its caller
+		pc, file, line, ok := runtime.Caller(skip)
+		if !ok || !strings.HasSuffix(runtime.FuncForPC(pc).Name(), "/test/sim.Process") {
+			return fmt.Sprint(file, ":", line)
+		}
+	}
 }
 
 func (x *trial) sawWrite(instance string, ids []string) {
@@ -75,6 +104,9 @@ func (x *trial) awaitWrite(ctx context.Context, i *Instance, ids []string) error
 		return Work(ctx, 0)
 	}
 	takes := x.drawWriteTime(i.name, ids[0])
+	if !x.passStore(ctx, i.alive.Done()) {
+		return cmp.Or(Work(ctx, takes), ErrWriteFailed)
+	}
 	if t := x.reach(beforeProcessing, i.name, len(ids)); t != nil {
 		when := fmt.Sprintf("%s record %q", beforeProcessing, ids[0])
 		if t.fault.action == failWrite {
@@ -107,6 +139,7 @@ func (x *trial) awaitWrite(ctx context.Context, i *Instance, ids []string) error
 func (x *trial) write(i *Instance, write func() bool, ids []string) bool {
 	x.writing.Lock()
 	defer x.writing.Unlock()
+	x.writes.Add(1)
 	if !write() {
 		i.noteRecords(ids, "skipped by "+i.name+": the function of ProcessIf returned false")
 		return false

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -64,7 +65,7 @@ type recordBook struct {
 	revokedAt map[instancePartition]time.Duration
 	// outlived is the time of each instance's last revocation that a write has outlived.
 	outlived map[string]time.Duration
-	// zombies are the instances that were paused or disconnected. No application can keep them from writing late.
+	// zombies are the instances that were paused, disconnected or in an outage. No application can keep them from writing late.
 	zombies map[string]bool
 }
 
@@ -186,6 +187,12 @@ func (b *recordBook) addZombie(instance string) {
 	b.zombies[instance] = true
 }
 
+func (b *recordBook) listZombies() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Collect(maps.Keys(b.zombies))
+}
+
 // checkIDs needs at least one record.
 func (b *recordBook) checkIDs(ids []string) error {
 	b.mu.Lock()
@@ -241,6 +248,24 @@ func (b *recordBook) snapshot() (all, waiting []*inputRecord, history []processi
 		}
 	}
 	return all, waiting, slices.DeleteFunc(slices.Clone(b.history), func(p processing) bool { return p.record.fate != required })
+}
+
+// countWaiting is cheaper than a snapshot.
+func (b *recordBook) countWaiting() (n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, r := range b.all {
+		if r.fate == required && !r.processed {
+			n++
+		}
+	}
+	return n
+}
+
+func (b *recordBook) countHistory() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.history)
 }
 
 // findAborted finds a record of an aborted transaction that was processed.

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"testing"
 	"time"
 )
 
@@ -10,6 +11,16 @@ import (
 type simulatedStage struct {
 	*Scenario
 	trial *trial
+}
+
+// runSimulatedTrial runs a trial in the subtest t of parent. A call with a wrong context may explain any failure, even a hang.
+func runSimulatedTrial(parent, t *testing.T, o options, x *trial, setup func(*Scenario) App) scenarioResult {
+	defer searching.CompareAndSwap(x, nil)
+	r := runScenario(parent, t, o, func(_ *testing.T, s *Scenario) { runSimulated(x, s, setup(s)) })
+	if call := x.strayCall.Load(); call != nil && (r.failed() || x.app.Outages) {
+		r.problems = append(r.problems, *call)
+	}
+	return r
 }
 
 func runSimulated(x *trial, s *Scenario, app App) {
@@ -20,9 +31,10 @@ func runSimulated(x *trial, s *Scenario, app App) {
 		x.abort("invalid sim.App: %v", err)
 	}
 	x.app.setDefaults()
+	searching.Store(x)
 	s.inTurn(func() {
 		x.nodesMayFail = len(s.cluster.nodes) > 1
-		s.timeline.onRevoking = x.sawRevocation
+		s.timeline.onRevoking, s.timeline.judgesKept = x.sawRevocation, x.app.Outages
 		if s.limit == defaultTimeLimit {
 			s.limit = trialTimeLimit
 		}
@@ -39,6 +51,15 @@ func (s simulatedStage) ensureTopic(name string) {
 	if !exists {
 		s.CreateTopic(name, s.trial.app.Partitions)
 	}
+	if name == s.trial.app.Output && s.trial.app.Outages {
+		s.Cluster(func(c *Cluster) {
+			for _, n := range c.nodes {
+				if t, ok := n.inside.Image().Topic(name); ok {
+					s.trial.outputID = t.ID
+				}
+			}
+		})
+	}
 }
 
 func (s simulatedStage) start(name string) appInstance {
@@ -50,7 +71,11 @@ func (simulatedStage) awaitRebalance()        {}
 func (simulatedStage) prepareJoin()           {}
 func (simulatedStage) announce(string)        {}
 func (simulatedStage) holdDeliveries() func() { return func() {} }
-func (s simulatedStage) canFailWrites() bool  { return s.trial.app.Output == "" }
+func (simulatedStage) lookUpDoubts()          {}
+
+func (s simulatedStage) canInject(a instanceAction) bool {
+	return a != failWrite || s.trial.app.Output == ""
+}
 
 func (simulatedStage) inKnownOrder(history []processing) []processing { return history }
 
@@ -60,17 +85,26 @@ func (s simulatedStage) awaitPatiently(timeout time.Duration, holds func() bool)
 	return s.trial.await(timeout, holds)
 }
 
-// awaitProgress waits for as long as the number of waiting records falls.
+// maxRedeliveries lets the largest backlog be processed several times.
+const maxRedeliveries = 8 * largeBacklogRecords
+
+// awaitProgress waits for as long as the number of waiting records falls. After an outage, a large backlog may be redelivered ahead of
+// them, so repeats count as progress too, until there are more than an application needs.
 func (s simulatedStage) awaitProgress() []*inputRecord {
 	x := s.trial
-	waiting := func() []*inputRecord {
-		_, waiting, _ := x.records.snapshot()
-		return waiting
+	countWork := func() int64 { return max(x.writes.Load(), int64(x.records.countHistory())) }
+	first := countWork()
+	for n := x.records.countWaiting(); n > 0; n = x.records.countWaiting() {
+		before := countWork()
+		if x.await(x.app.ProgressTimeout, func() bool { return x.records.countWaiting() < n }) {
+			continue
+		}
+		if work := countWork(); !x.app.Outages || work == before || work-first > maxRedeliveries {
+			break
+		}
 	}
-	for n := len(waiting()); n > 0 && x.await(x.app.ProgressTimeout, func() bool { return len(waiting()) < n }); {
-		n = len(waiting())
-	}
-	return waiting()
+	_, waiting, _ := x.records.snapshot()
+	return waiting
 }
 
 func (s simulatedStage) explainSilence() string {
@@ -104,6 +138,13 @@ func (i *Instance) thaw()                   { i.scenario.inTurn(i.machine.resume
 func (i *Instance) expireSession()          {}
 func (i *Instance) exited() <-chan struct{} { return i.returned }
 func (i *Instance) reap()                   { i.scenario.inTurn(i.kill) }
+
+// enterOutage holds back results for a second longer than the store hangs, so that a kill at its end precedes them.
+func (i *Instance) enterOutage(o *outage) {
+	if app := &i.trial.app; o.action == storeHangs && app.Output != "" {
+		i.machine.delayPublishes(time.Until(o.armedAt.Add(app.OutageDuration + time.Second)))
+	}
+}
 
 func (i *Instance) explainExit() string {
 	if i.err == nil {

@@ -14,7 +14,9 @@ type stage interface {
 	prepareJoin()
 	// holdDeliveries is called around publishing, for a stage that must know a record's offset before the application does.
 	holdDeliveries() (release func())
-	canFailWrites() bool
+	canInject(action instanceAction) bool
+	// lookUpDoubts ends the trial if a record that nobody has reported is not in the application's database.
+	lookUpDoubts()
 	// awaitPatiently reports whether a condition holds within a timeout, which may last longer on a busy machine.
 	awaitPatiently(timeout time.Duration, holds func() bool) bool
 	// awaitProgress waits while the application makes progress, and returns the records that it should have processed and has not.
@@ -50,6 +52,8 @@ type appInstance interface {
 	thaw()
 	// expireSession may spare the wait for the session timeout of an instance that has a fault.
 	expireSession()
+	// enterOutage is called when an outage is armed, or when the instance starts in one.
+	enterOutage(o *outage)
 	// After exited is closed, reap ends what is left of the instance. explainExit is for an exit that no fault has caused, and ends the
 	// trial if a restart makes no sense.
 	exited() <-chan struct{}

@@ -19,6 +19,10 @@ const largeBacklogRecords = 1200
 // checkGroup judges what the broker has seen of the group. No fault may be in effect.
 func (x *trial) checkGroup() {
 	x.checkOffsets()
+	x.checkMembers()
+}
+
+func (x *trial) checkMembers() {
 	if x.hasWarning(membership) {
 		return
 	}
@@ -37,11 +41,43 @@ func (x *trial) checkOffsets() {
 	if !x.app.CheckLag {
 		return
 	}
+	_, _, history := x.records.snapshot()
+	repeats := findRepeats(history)
 	for _, f := range x.timeline.takeOffsetFaults() {
-		if r := x.records.firstIn(f.partition, f.first, f.end); r != nil {
-			x.reportIfStrict(&finding{guarantee: f.guarantee, record: r, text: f.text, at: f.at})
+		if f.reader == "" {
+			if r := x.records.firstIn(f.partition, f.first, f.end); r != nil {
+				x.reportIfStrict(&finding{guarantee: f.guarantee, record: r, text: f.text, at: f.at})
+			}
+		} else if at := slices.IndexFunc(repeats, func(p processing) bool { return x.followsFromRead(p, f) }); at >= 0 {
+			x.reportIfStrict(&finding{guarantee: f.guarantee, record: repeats[at].record, text: f.text, at: repeats[at].at})
 		}
 	}
+}
+
+// followsFromRead reports whether a read of committed records has led to a repeat. Reading alone does no harm, as when it fills a cache.
+// A result names no instance, so it does not count if a zombie may have written it.
+func (x *trial) followsFromRead(repeat processing, read offsetFault) bool {
+	r := repeat.record
+	if r.partition != read.partition || r.offset < read.first || r.offset >= read.end || repeat.at < read.at {
+		return false
+	}
+	if repeat.instance != "" {
+		return repeat.instance == read.reader
+	}
+	hasReceived := func(name string) bool { return name != read.reader && x.timeline.involves(name, r) }
+	return !slices.ContainsFunc(x.records.listZombies(), hasReceived)
+}
+
+// findRepeats leaves out the first processing of each record.
+func findRepeats(history []processing) (repeats []processing) {
+	seen := map[*inputRecord]bool{}
+	for _, p := range history {
+		if seen[p.record] {
+			repeats = append(repeats, p)
+		}
+		seen[p.record] = true
+	}
+	return repeats
 }
 
 func (x *trial) findAbsentMember() *finding {
@@ -55,10 +91,14 @@ func (x *trial) findAbsentMember() *finding {
 	return nil
 }
 
-func (x *trial) healthyNames() (names []string) {
+func (x *trial) healthyInstances() []appInstance {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	for _, i := range x.healthy {
+	return slices.Clone(x.healthy)
+}
+
+func (x *trial) healthyNames() (names []string) {
+	for _, i := range x.healthyInstances() {
 		names = append(names, i.label())
 	}
 	return names
@@ -92,7 +132,7 @@ func (x *trial) injectLargeBacklog() {
 	}
 	x.publishRecords(largeBacklogRecords, false)
 	x.check()
-	if x.app.CheckLag {
+	if x.app.CheckLag && !x.app.Outages { // with these, the quiet point follows
 		x.checkLag()
 	}
 }

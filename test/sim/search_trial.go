@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
 )
 
@@ -46,6 +47,14 @@ type trial struct {
 	lastCrash atomic.Pointer[string]
 	// missed is true if a fault has not struck at its moment.
 	missed atomic.Bool
+	outage atomic.Pointer[outage]
+	// outputID is the id of App.Output in the simulation.
+	outputID msg.TopicID
+	// commitsRarely is true if the application had to be stopped for a commit. Only the trial's goroutine uses it.
+	commitsRarely bool
+	// writes counts the calls of Process that have reached the store, and strayCall describes the first one with a wrong context.
+	writes    atomic.Int64
+	strayCall atomic.Pointer[string]
 
 	// mu may be locked under the timeline's lock.
 	mu sync.Mutex
@@ -84,28 +93,42 @@ func (x *trial) run() {
 		x.publishBacklog()
 		x.check()
 	}
-	if x.app.CheckLag && x.selection == "" { // most causes of lag need no fault, and make all faults slow
+	if x.app.CheckLag && (x.selection == "" || x.app.Outages) { // most causes of lag need no fault, and make all faults slow
 		x.checkLag()
 	}
 	for n, f := range faults {
 		x.inject(f)
-		if !f.overlaps || n == len(faults)-1 || faults[n+1].action == largeBacklog {
-			x.recoveries.Wait()
-			x.stage.awaitStarts()
-			x.stage.awaitRebalance()
-			// Redeliveries precede these records, and an instance that is stuck leaves them waiting.
-			x.publishBacklog()
-			x.check()
-			x.checkGroup() // before the next fault replaces an instance that has left
+		if !f.overlaps || n == len(faults)-1 || faults[n+1].moment == "" {
+			x.judgeQuietPoint()
 		}
 	}
-	if x.app.CheckLag {
+	if x.app.CheckLag && (!x.app.Outages || x.commitsRarely && len(faults) > 0) {
 		x.checkLag()
 	}
-	if x.app.CheckRecord != nil {
-		x.report(x.findWrongResult())
-	}
+	x.checkResults()
 	x.checkGroup()
+}
+
+// judgeQuietPoint waits for the faults to end, and gives verdicts before the next fault replaces an instance. With App.Outages it gives all
+// of them, and begins with those that more records could change.
+func (x *trial) judgeQuietPoint() {
+	x.recoveries.Wait()
+	x.stage.awaitStarts()
+	x.stage.awaitRebalance()
+	if x.app.Outages {
+		x.check()
+		x.checkMembers()
+	}
+	// Redeliveries precede these records, and an instance that is stuck leaves them waiting.
+	x.publishBacklog()
+	x.check()
+	x.checkGroup()
+	if x.app.Outages {
+		x.checkResults()
+		x.stage.lookUpDoubts()
+		x.checkCommitsContinue()
+	}
+	x.timeline.sawQuietPoint()
 }
 
 // begin creates the topics, a backlog, and one to three instances.
@@ -169,6 +192,9 @@ func (x *trial) restart(i appInstance) { x.start(slotOf(i.label())) }
 func (x *trial) start(name string) appInstance {
 	i := x.stage.start(name)
 	x.release(i)
+	if o := x.outage.Load(); o != nil {
+		x.expose(i, o)
+	}
 	return i
 }
 

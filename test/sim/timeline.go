@@ -30,6 +30,13 @@ type timeline struct {
 	offsetFaults []offsetFault
 	// unaware has the instances whose client does not tell them of rebalances.
 	unaware map[string]bool
+	// rejected has the instances whose commits an outage has rejected, and syncing those that have neither committed nor fetched offsets
+	// since their last SyncGroup.
+	rejected, syncing map[string]bool
+	// quietPoints counts those that a search has passed.
+	quietPoints int
+	// judgesKept holds an owner that keeps a partition in a rebalance to what was committed by then, like a new one.
+	judgesKept bool
 	// onRevoking, if not nil, is called under mu when a coordinator tells an instance to give up partitions.
 	onRevoking func(instance string)
 }
@@ -45,6 +52,8 @@ type timelineEvent struct {
 	first, end   int64
 	// detail keeps an event of partitions out of the timeline.
 	detail bool
+	// outage marks the beginning or the end of one.
+	outage bool
 }
 
 // concernsRecords reports whether only stories show the event.
@@ -55,7 +64,7 @@ func (e timelineEvent) String() string { return fmt.Sprintf("%9.3fs  %s", e.at.S
 func newTimeline(began time.Time, topicName func(msg.TopicID) string) *timeline {
 	return &timeline{
 		began: began, topicName: topicName, groups: map[string]*ownedGroup{}, pending: map[int64][]offsetCommit{},
-		senders: map[sentCommit][]commitSender{}, unaware: map[string]bool{},
+		senders: map[sentCommit][]commitSender{}, unaware: map[string]bool{}, rejected: map[string]bool{}, syncing: map[string]bool{},
 	}
 }
 

@@ -26,6 +26,9 @@ type handovers struct {
 	// zombies has what instances owned under the consumer protocol (KIP-848) when they were paused or disconnected. Java's client then
 	// joins again in the background, and commits the batch in hand with its new epoch. The application is told only in its next poll.
 	zombies []instancePartition
+	// evicted has what instances owned when they lost their place in the group, and the number of quiet points before that. Any client may
+	// join again in the background and commit the batch in hand, so they are zombies for the current fault and the next.
+	evicted map[instancePartition]int
 }
 
 // tenure is the time for which one instance owns a partition.
@@ -44,6 +47,8 @@ type offsetFault struct {
 	partition  client.TopicPartition
 	first, end int64
 	at         time.Duration
+	// reader is the instance that has sent a fetch, which is wrong only if it leads to a repeat. It is "" for a commit.
+	reader string
 	// text continues a sentence that begins with that record.
 	text string
 }
@@ -59,6 +64,15 @@ type sentCommit struct {
 type commitSender struct {
 	instance, topic string
 	topicID         msg.TopicID
+	generation      int32
+	at              time.Duration
+	// inSync is true for a commit that directly follows a SyncGroup. A client that joins in the background, as aiokafka does, has the new
+	// generation before it has the new assignment, and may commit the batch in hand between the two.
+	inSync bool
+}
+
+func (l *timeline) namesTopic(s commitSender, topic string) bool {
+	return s.topic == topic || s.topic == "" && l.topicName(s.topicID) == topic
 }
 
 // slotOf returns the name that an instance shares with its restarts, which may take its place as a static member.
@@ -68,8 +82,9 @@ func slotOf(instance string) string {
 }
 
 // followHandovers is called after the members of the group have changed.
-func (g *ownedGroup) followHandovers() {
-	next := handovers{map[client.TopicPartition]*tenure{}, map[string]string{}, map[string]int{}, g.zombies}
+func (l *timeline) followHandovers(g *ownedGroup) {
+	next := handovers{map[client.TopicPartition]*tenure{}, map[string]string{}, map[string]int{}, g.zombies, map[instancePartition]int{}}
+	maps.Copy(next.evicted, g.evicted)
 	maps.Copy(next.departures, g.departures)
 	for _, members := range []map[string]*owner{g.classic, g.consumer} {
 		for id, m := range members {
@@ -78,6 +93,8 @@ func (g *ownedGroup) followHandovers() {
 				t := g.tenures[p]
 				if t == nil || t.owner != m.name {
 					t = &tenure{owner: m.name, floor: g.committed[p]}
+				} else if l.judgesKept && !t.unordered {
+					t.floor = g.committed[p]
 				}
 				next.tenures[p] = t
 			}
@@ -86,9 +103,23 @@ func (g *ownedGroup) followHandovers() {
 	for id, name := range g.members {
 		if _, stays := next.members[id]; !stays {
 			next.departures[name]++
+			for p, t := range g.tenures {
+				if t.owner == name {
+					next.evicted[instancePartition{name, p}] = l.quietPoints
+				}
+			}
 		}
 	}
 	g.handovers = next
+}
+
+func (l *timeline) sawQuietPoint() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.quietPoints++
+	for _, g := range l.groups {
+		maps.DeleteFunc(g.evicted, func(_ instancePartition, before int) bool { return before+2 <= l.quietPoints })
+	}
 }
 
 // sawClient recognizes kafka-go by its default client id. Its Reader has no rebalance callbacks, and commits the record in hand in
@@ -105,21 +136,61 @@ func (l *timeline) sawClient(instance, clientID string) {
 func (l *timeline) sawRequest(instance string, request kmsg.Request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	add := func(c sentCommit, s commitSender) { l.senders[c] = append(l.senders[c], s) }
+	add := func(c sentCommit, topic string, id msg.TopicID, generation int32) {
+		l.senders[c] = append(l.senders[c], commitSender{instance, topic, id, generation, l.now(), l.syncing[instance]})
+	}
 	switch q := request.(type) {
+	case *kmsg.SyncGroupRequest:
+		l.syncing[instance] = true
+	case *kmsg.OffsetFetchRequest:
+		delete(l.syncing, instance)
 	case *kmsg.OffsetCommitRequest:
+		defer delete(l.syncing, instance)
 		for _, t := range q.Topics {
 			for _, p := range t.Partitions {
-				add(sentCommit{q.Group, p.Partition, p.Offset}, commitSender{instance, t.Topic, t.TopicID})
+				add(sentCommit{q.Group, p.Partition, p.Offset}, t.Topic, t.TopicID, q.Generation)
 			}
 		}
 	case *kmsg.TxnOffsetCommitRequest:
 		for _, t := range q.Topics {
 			for _, p := range t.Partitions {
-				add(sentCommit{q.Group, p.Partition, p.Offset}, commitSender{instance, t.Topic, t.TopicID})
+				add(sentCommit{q.Group, p.Partition, p.Offset}, t.Topic, t.TopicID, q.Generation)
 			}
 		}
 	}
+}
+
+// sawRejection is sawRequest for a request that the broker does not get.
+func (l *timeline) sawRejection(instance string, request kmsg.Request) {
+	l.sawRequest(instance, request)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rejected[instance] = l.rejected[instance] || request.Key() != kmsg.OffsetFetch.Int16()
+}
+
+// clientRetries is longer than librdkafka retries a rejected asynchronous commit, which it does in any order.
+const clientRetries = 5 * time.Second
+
+// mayBeRetry reports whether a commit that moves back may be a client's own retry. One that was superseded long before is the
+// application's.
+func (l *timeline) mayBeRetry(c offsetCommit, offset int64) bool {
+	for _, last := range slices.Backward(l.senders[sentCommit{c.group, c.partition.Partition, offset}]) {
+		if !l.rejected[last.instance] || !l.namesTopic(last, c.partition.Topic) {
+			continue
+		}
+		isOld := func(s commitSender) bool {
+			return s.instance == last.instance && s.generation == last.generation && last.at-s.at > clientRetries &&
+				l.namesTopic(s, c.partition.Topic)
+		}
+		for other, senders := range l.senders {
+			if other.group == c.group && other.partition == c.partition.Partition && other.offset > offset &&
+				slices.ContainsFunc(senders, isOld) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
 }
 
 // attributeCommit finds out who has sent a commit. It is late if the partition has an owner, and only other instances have sent it. While
@@ -130,16 +201,20 @@ func (l *timeline) attributeCommit(c *offsetCommit) {
 		return
 	}
 	var senders []string
+	inSync := false
 	for _, s := range l.senders[sentCommit{c.group, c.partition.Partition, v.Offset}] {
-		if s.topic == c.partition.Topic || s.topic == "" && l.topicName(s.topicID) == c.partition.Topic {
-			senders = append(senders, s.instance)
-			c.byZombie = c.byZombie || l.unaware[s.instance] || slices.Contains(g.zombies, instancePartition{s.instance, c.partition})
+		if l.namesTopic(s, c.partition.Topic) {
+			held := instancePartition{s.instance, c.partition}
+			_, evicted := g.evicted[held]
+			senders, inSync = append(senders, s.instance), s.inSync
+			c.byZombie = c.byZombie || evicted || l.unaware[s.instance] || slices.Contains(g.zombies, held)
 		}
 	}
 	t := g.tenures[c.partition]
 	if t == nil || len(senders) == 0 || slices.ContainsFunc(senders, func(name string) bool { return slotOf(name) == slotOf(t.owner) }) {
 		return
 	}
+	c.byZombie = c.byZombie || inSync
 	c.late = fmt.Sprintf("%s has committed offset %d after the partition was handed over to %s", senders[len(senders)-1], v.Offset, t.owner)
 }
 
@@ -157,7 +232,7 @@ func (l *timeline) judgeCommit(c offsetCommit, from, to int64) {
 		f.guarantee, f.text = noLateCommit, "was committed by an instance that does not own it: "+c.late
 	case c.late != "":
 		f.guarantee, f.text = noLateCommit, "is no longer committed: "+c.late
-	case to < from && (t == nil || !t.unordered):
+	case to < from && (t == nil || !t.unordered) && !l.mayBeRetry(c, to):
 		f.guarantee = noRewind
 		f.text = fmt.Sprintf("is no longer committed: the offset of group %s has moved back from %d to %d", c.group, from, to)
 	default:
@@ -175,8 +250,8 @@ func (l *timeline) sawRead(instance string, p client.TopicPartition, offset int6
 		return
 	}
 	if t := readers[0].tenures[p]; t != nil && t.owner == instance && offset < t.floor {
-		text := fmt.Sprintf("is read again: the new owner %s reads from offset %d, although %d was committed", instance, offset, t.floor)
-		l.offsetFaults = append(l.offsetFaults, offsetFault{noRewind, p, offset, t.floor, l.now(), text})
+		text := fmt.Sprintf("is processed again: its owner %s reads from offset %d, although %d was committed", instance, offset, t.floor)
+		l.offsetFaults = append(l.offsetFaults, offsetFault{noRewind, p, offset, t.floor, l.now(), instance, text})
 	}
 }
 

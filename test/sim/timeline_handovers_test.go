@@ -14,27 +14,43 @@ import (
 func TestOnlyWrongCommitsAndReadsAreFindings(t *testing.T) {
 	// Each script begins when a owns the partition and has committed 5. The records end at offset 9, where a marker is.
 	for script, want := range map[string]string{
-		"b owns, b reads 5, b commits 7":       "",
-		"a commits 7, a reads 6":               "",
-		"a revokes, a commits 7, b owns":       "",
-		"b owns, a reads 2":                    "",
-		"b owns, a sends 7, b commits 7":       "",
-		"a#2 commits 7":                        "",
-		"a commits 10, a commits 9":            "",
-		"a disconnects, a commits 4":           "",
-		"a prepares 7, b owns, a completes":    "",
-		"b owns, a prepares 7, a completes":    noLateCommit,
-		"b owns, a commits 7":                  noLateCommit,
-		"b owns, a commits 3, b reads 3":       noLateCommit,
-		"a commits 4":                          noRewind,
-		"a disconnects, b owns, b commits 4":   noRewind,
-		"b owns, b reads 4":                    noRewind,
-		"b owns, b reads 5, b owns, b reads 0": noRewind,
-		"a pauses, b owns, a commits 7":        noLateCommit,
-		"a upgrades, b owns, a commits 7":      noLateCommit,
+		"b owns, b reads 5, b commits 7":     "",
+		"a commits 7, a reads 6":             "",
+		"a revokes, a commits 7, b owns":     "",
+		"b owns, a reads 2":                  "",
+		"b owns, a sends 7, b commits 7":     "",
+		"a#2 commits 7":                      "",
+		"a commits 10, a commits 9":          "",
+		"a disconnects, a commits 4":         "",
+		"a prepares 7, b owns, a completes":  "",
+		"b owns, a prepares 7, a completes":  noLateCommit,
+		"b owns, a commits 7":                noLateCommit,
+		"b owns, a commits 3, b reads 3":     noLateCommit,
+		"a commits 4":                        noRewind,
+		"a disconnects, b owns, b commits 4": noRewind,
+		"a pauses, b owns, a commits 7":      noLateCommit,
+		"a upgrades, b owns, a commits 7":    noLateCommit,
 
 		"a upgrades, a pauses, b owns, a commits 7, b commits 6": "",
 		"a uses-kafka-go, b owns, a commits 3":                   "",
+
+		"b owns, b reads 2":                                            "",
+		"b owns, b reads 2, a processes 2":                             "",
+		"b owns, b reads 2, b processes 2":                             noRewind,
+		"b owns, b reads 5, b owns, b reads 0, b processes 3":          noRewind,
+		"a commits 7, a owns, a reads 5, a processes 5":                "",
+		"a has-outages, a commits 7, a owns, a reads 5, a processes 5": noRewind,
+
+		"a is-evicted, b owns, a commits 7, b commits 6":      "",
+		"a is-evicted, b owns, b idles, a commits 7":          "",
+		"a is-evicted, b owns, b idles, b idles, a commits 7": noLateCommit,
+
+		"a syncs, b owns, a commits 7":              "",
+		"a syncs, b owns, a commits 7, a commits 8": noLateCommit,
+		"a syncs, a commits 4":                      noRewind,
+
+		"a is-rejected 6, a commits 7, a commits 6":          "",
+		"a is-rejected 6, a commits 7, a waits, a commits 6": noRewind,
 	} {
 		for _, allowLag := range []bool{false, true} {
 			x := &trial{}
@@ -42,8 +58,9 @@ func TestOnlyWrongCommitsAndReadsAreFindings(t *testing.T) {
 			for n := range int64(9) {
 				x.records.add(fmt.Sprint(n), client.Message{Topic: "t"}, required)
 				x.records.setPosition(fmt.Sprint(n), client.Ack{Offset: n})
+				x.countProcessed("z", fmt.Sprint(n))
 			}
-			playHandovers(x.timeline, "a owns, a commits 5, "+script)
+			playHandovers(x, "a owns, a commits 5, "+script)
 			x.checkOffsets()
 			got := ""
 			for _, f := range x.warnings {
@@ -59,9 +76,9 @@ func TestOnlyWrongCommitsAndReadsAreFindings(t *testing.T) {
 	}
 }
 
-func playHandovers(l *timeline, script string) {
-	p := client.TopicPartition{Topic: "t"}
-	g := &ownedGroup{committed: map[client.TopicPartition]int64{}, shown: map[string]string{}}
+func playHandovers(x *trial, script string) {
+	l, p := x.timeline, client.TopicPartition{Topic: "t"}
+	g := &ownedGroup{classic: map[string]*owner{}, committed: map[client.TopicPartition]int64{}, shown: map[string]string{}}
 	l.groups["g"] = g
 	var c offsetCommit
 	for step := range strings.SplitSeq(script, ", ") {
@@ -69,7 +86,22 @@ func playHandovers(l *timeline, script string) {
 		_, _ = fmt.Sscan(step, &name, &verb, &offset) // some steps have no offset
 		switch verb {
 		case "owns":
-			g.classic = map[string]*owner{name: {name, []client.TopicPartition{p}}}
+			for _, m := range g.classic {
+				m.partitions = nil
+			}
+			g.classic[name] = &owner{name, []client.TopicPartition{p}}
+		case "is-evicted":
+			delete(g.classic, name)
+		case "syncs":
+			l.sawRequest(name, &kmsg.SyncGroupRequest{})
+		case "idles":
+			l.sawQuietPoint()
+		case "waits":
+			l.began = l.began.Add(-2 * clientRetries)
+		case "has-outages":
+			l.judgesKept = true
+		case "processes":
+			x.countProcessed(name, fmt.Sprint(offset))
 		case "revokes":
 			g.classic[name].partitions = nil
 		case "reads":
@@ -82,9 +114,13 @@ func playHandovers(l *timeline, script string) {
 			l.sawClient(name, "billing@host (github.com/segmentio/kafka-go)")
 		case "upgrades":
 			g.consumer = map[string]*owner{"upgraded": {name: name}}
-		case "sends", "prepares", "commits":
+		case "sends", "prepares", "commits", "is-rejected":
 			topic := kmsg.OffsetCommitRequestTopic{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}
 			q := &kmsg.OffsetCommitRequest{Version: 9, Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{topic}}
+			if verb == "is-rejected" {
+				l.sawRejection(name, q)
+				continue
+			}
 			l.sawRequest(name, proxy.DecodeRequest(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)))
 			c = offsetCommit{group: "g", partition: p, value: (&kmsg.OffsetCommitValue{Offset: offset}).AppendTo(nil)}
 			l.attributeCommit(&c)
@@ -92,7 +128,9 @@ func playHandovers(l *timeline, script string) {
 		if verb == "commits" || verb == "completes" {
 			l.readOffset(c)
 		}
-		g.followHandovers()
+		if verb != "commits" && verb != "reads" {
+			l.followHandovers(g)
+		}
 		l.addChanges("g")
 	}
 }

@@ -75,7 +75,7 @@ func (l *timeline) wrote(b record.Batch) {
 		changed[group] = true
 	}
 	for group := range changed {
-		l.groups[group].followHandovers()
+		l.followHandovers(l.groups[group])
 		l.addChanges(group)
 	}
 }

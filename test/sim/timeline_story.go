@@ -14,9 +14,9 @@ import (
 // storyLines is how many of the last lines a story shows. Only a record that is retried all the time has more.
 const storyLines = 40
 
-// story returns what has happened to a record from its publication until a time: its own events, the callbacks for its partition, and
-// the faults of the instances that have received it, including slow writes that had just begun. It also has the processing of the record
-// with the id other, unless that is "".
+// story returns what has happened to a record from its publication until a time: its own events, the callbacks for its partition,
+// outages, and the faults of the instances that have received it, including slow writes that had just begun. It also has the processing of
+// the record with the id other, unless that is "".
 func (l *timeline) story(r *inputRecord, other string, until time.Duration) []timelineEvent {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -26,6 +26,12 @@ func (l *timeline) story(r *inputRecord, other string, until time.Duration) []ti
 	for _, e := range l.events {
 		if e.text == e.instance+" "+slowWritesNote {
 			slowWrites[e.instance] = e
+		}
+		if e.outage && e.at <= r.publishedAt { // the story begins with one that is in effect then
+			if story = slices.DeleteFunc(story, func(e timelineEvent) bool { return e.outage }); e.text != outageEndNote {
+				story = append(story, e)
+			}
+			continue
 		}
 		if e.at < r.publishedAt || e.at > until {
 			continue
@@ -42,7 +48,7 @@ func (l *timeline) story(r *inputRecord, other string, until time.Duration) []ti
 			e.text = fmt.Sprintf("(record %q: %s)", other, e.text)
 		case e.concernsRecords():
 			continue
-		case inPartition, e.partitions == nil && involved[e.instance]:
+		case inPartition, e.outage, e.partitions == nil && involved[e.instance]:
 		default:
 			continue
 		}

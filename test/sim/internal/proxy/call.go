@@ -73,14 +73,18 @@ func readCall(client io.Reader, clientID string) (*call, error) {
 
 // DecodeRequest returns the request in data, or nil unless that is exactly one, with its size.
 func DecodeRequest(data []byte) kmsg.Request {
+	if c := decodeCall(data); c != nil {
+		return c.request
+	}
+	return nil
+}
+
+func decodeCall(data []byte) *call {
 	if len(data) < 4 || int(binary.BigEndian.Uint32(data)) != len(data)-4 {
 		return nil
 	}
-	c, err := readCall(bytes.NewReader(data), "")
-	if err != nil {
-		return nil
-	}
-	return c.request
+	c, _ := readCall(bytes.NewReader(data), "") // it is nil after an error
+	return c
 }
 
 func (c *call) isHandshake() bool { return c.request.Key() == kmsg.ApiVersions.Int16() }
