@@ -34,6 +34,9 @@ type Remains struct {
 // epochMargin is for the elections that nobody remembers.
 const epochMargin = 100_000
 
+// FollowsLoss reports whether a leader epoch shows that its log, or the one that it was forked from, was restored or recovered.
+func FollowsLoss(epoch int32) bool { return epoch >= epochMargin }
+
 // EpochAfterLoss returns a leader epoch above all that a lost log had, since clients ignore a leader with a lower one. known is the
 // highest that is remembered, and may be far too low: only the logs store epochs. So the result also grows with the minutes since 1970,
 // which keeps it above the results for earlier losses, also those of a fork's source.

@@ -155,7 +155,7 @@ func (s shell) migrateBack() *cobra.Command {
 		"the `NAME` of a group that the first application has got since its move; repeat for more")
 	c.Flags().BoolVar(&m.yes, "yes", false, "do not prompt for confirmation")
 	c.Flags().BoolVar(&m.force, "force", false,
-		"continue although others have written to the source's topics, it lacks schemas or topics, or a busy group loses offsets")
+		"continue although records or offsets are lost or repeated, or the source lacks schemas or topics; the preview names each case")
 	c.Flags().BoolVar(&m.cancel, "cancel", false, "open the topics here again, after a run that has failed before it wrote anything")
 	return c
 }

@@ -175,6 +175,7 @@ var adminParameters = map[string][]string{
 	"POST /admin/storage/adopt": {"reason"},
 	"POST /admin/partitions/{topic}/{number}/recover-unsafe": {"node"},
 	"POST /admin/topics/{topic}/replication-factor":          {"to"},
+	"POST /admin/links/{link}/{action}":                      {"application"},
 }
 
 // checkQuery rejects a request whose known parameters are ambiguous, and warns of others.

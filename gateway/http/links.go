@@ -52,8 +52,9 @@ func (a *administration) changeLink(w http.ResponseWriter, q *http.Request) {
 			return nil, msg.Errorf(kerr.InvalidRequest,
 				"changing a link: the request's body is not the expected JSON of at most %d bytes: %v", maxLinkBody, err)
 		}
+		change.Application = q.URL.Query().Get("application")
 		outcome, err := links.Change(q.Context(), q.PathValue("link"), linkapi.Action(q.PathValue("action")), &change)
-		if !change.DryRun {
+		if !change.DryRun && (outcome == nil || !outcome.OnlyWaited) {
 			a.audit.Record(clientOf(q), describeLinkChange(q, &change, outcome, err))
 		}
 		return outcome, err
@@ -67,9 +68,18 @@ func describeLinkChange(q *http.Request, change *linkapi.Change, outcome *linkap
 	if outcome != nil && outcome.Pending != "" {
 		c = c.With("pending")
 	}
+	if change.Application != "" {
+		c = c.With("application=%s", change.Application)
+	}
 	topics := change.Topics
 	if change.Settings != nil {
 		c, topics = c.With("source=%s", redact.URLs(change.Settings.Bootstrap)), change.Settings.Topics
+	}
+	if change.Handover != nil {
+		topics = nil
+		for _, p := range change.Handover.Topics {
+			topics = append(topics, p.Topic)
+		}
 	}
 	for _, topic := range topics {
 		c = c.With("topic=%s", topic)

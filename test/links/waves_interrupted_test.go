@@ -52,7 +52,7 @@ func (m migration) open(dies func(moment string) bool) *waves.Migration {
 		return franz.NewClient(m.old.options(append(opts, kgo.Dialer(dial))...)...)
 	}
 	admin := func(_ context.Context, method, path string, request, response any) error {
-		step := path[strings.LastIndex(path, "/")+1:]
+		step, _, _ := strings.Cut(path[strings.LastIndex(path, "/")+1:], "?")
 		if dies("before " + step) {
 			return net.ErrClosed
 		}

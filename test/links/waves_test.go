@@ -220,6 +220,9 @@ func TestMigrationNamesMissingPermissionsAndOutdatedCredentialsFirst(t *testing.
 	old.grant(denial)
 	old.produce("payments", "unreadable")
 	m.waitsFor("move pay --topic payments --from-config "+login, "Read on topic payments", func() { old.revoke(denial) })
+	log := p.West.Node(1).Log()
+	contains(t, log, `"step=abort","application=pay"`, `"step=promote","application=pay","topic=payments"`)
+	check(t, equal("the audited promotions of two moves, of which one has waited", strings.Count(log, "step=promote"), 2))
 	contains(t, here.link("create", "old", "--from", old.kafka, "--from-config", login, "--replace", "--dry-run"), "copies ALL TOPICS")
 }
 
@@ -238,6 +241,11 @@ func TestWayBack(t *testing.T) {
 		"takes services that read each other together":   testCyclicWayBack,
 		"restores the other groups if one is busy":       testBusyGroup,
 		"leaves room for the source's compression":       testRecompressedWayBack,
+		"needs force to lose a backlog":                  testDeletedBacklog,
+		"needs force to strand delayed records":          testPendingDelays,
+		"ignores the progress of a lost cluster":         testForeignProgress,
+		"opens a topic that the source has deleted":      testDeletedOriginal,
+		"works with a link that was created again":       testLinkAfterMove,
 	})
 }
 

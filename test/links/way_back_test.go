@@ -8,9 +8,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/mirror/importer"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/mirror/waves"
 )
 
@@ -84,6 +88,110 @@ func testBusyGroup(t *testing.T, old, here *site) {
 	member.Close()
 	m.run("back parcels")
 	check(t, errors.Join(here.hasCommitted(busy, name, 1), here.hasCommitted(stopped, name, 2)))
+}
+
+func testDeletedBacklog(t *testing.T, old, here *site) {
+	const name, diligent, staying, stale = "backlog", "backlog-diligent", "backlog-staying", "backlog-stale"
+	old.create(name, 1)
+	old.produce(name, "a", "b", "c")
+	for _, group := range []string{name, diligent, staying, stale} {
+		old.commit(group, name, 1)
+	}
+	m := follow(t, old, here, name, name)
+	m.run("move backlog-readers --group " + staying)
+	m.run("move backlog --topic backlog --group backlog --group " + diligent)
+	check(t, here.alter(name, "retention.ms", "-1"))
+	aged := &kgo.Record{Topic: name, Value: []byte("d"), Timestamp: time.Now().AddDate(0, -1, 0)}
+	check(t, here.client.ProduceSync(here.ctx(), aged).FirstErr())
+	old.deleteBefore(name, 3)
+	loses := func(group string) string { return fmt.Sprintf("group %q loses unread records", group) }
+	m.refuses("back backlog --yes", loses(name), loses(diligent), loses(staying), "backlog:0 from offset 1 to 2",
+		"raise retention.ms there")
+
+	here.commit(diligent, name, 3)
+	check(t, old.alter(name, "retention.ms", "-1"))
+	said := m.try("back backlog --yes --force")
+	contains(t, said, loses(name), "with the address of the source")
+	for _, unwanted := range []string{loses(diligent), loses(stale), "raise retention.ms"} {
+		check(t, equal(unwanted+" is in "+said, strings.Contains(said, unwanted), false))
+	}
+	check(t, errors.Join(old.hasCommitted(name, name, 3), here.hasCommitted(staying, name, 3)))
+}
+
+func testPendingDelays(t *testing.T, old, here *site) {
+	const name, staging = "mails", "later.mails"
+	old.create(name, 1)
+	m := follow(t, old, here, name, name)
+	m.run("move mails --topic mails")
+	here.create(staging, 1, "troupe.delay.target="+name)
+	check(t, here.alter(name, "troupe.delay.source", staging))
+	await(t, func() error { return here.post("/events/mails?delay_ms=1", "soon") })
+	here.awaitValues(name, `"soon"`)
+	m.run("back mails --dry-run")
+	check(t, here.post("/events/mails?delay_ms=86400000", "tomorrow"))
+	m.refuses("back mails --yes",
+		"pending in later.mails, and are never delivered unless you wait for them: 1; `troupe topic delayed later.mails`")
+	m.run("back mails --yes --force", "pending in later.mails")
+	contains(t, here.troupe("topic", "delayed", staging, "--operator", here.http), "1 record pending")
+}
+
+func testForeignProgress(t *testing.T, old, here *site) {
+	const name, group = "relived", importer.ProgressPrefix + "relived"
+	old.create(name, 1)
+	m := follow(t, old, here, name, name)
+	m.run("move relived --topic relived")
+	here.produce(name, "a")
+	m.dieAt(name, "before rewind")
+	fetched, err := old.admin.FetchOffsets(kadm.RequireStable(old.ctx()), group)
+	check(t, err)
+	cluster := here.status(name).Cluster
+	contains(t, fetched[name][0].Metadata, cluster)
+	m.run("back relived")
+
+	m.run("move relived")
+	here.produce(name, "b")
+	tag := fmt.Sprintf("back/2 %s lost 9", here.status(name).Topics[0].ID)
+	old.produce(name, "of the lost cluster")
+	check(t, old.admin.CommitAllOffsets(old.ctx(), group, offsetIn(name, 3, tag)))
+	m.refuses("back relived --yes", "from a way back before a restore", "others have written to relived:0")
+	m.run("back relived --yes --force")
+	old.awaitValues(name, "a", "of the lost cluster", "b")
+}
+
+func testDeletedOriginal(t *testing.T, old, here *site) {
+	for name, moment := range map[string]string{"lost-early": "after close", "lost-late": "before rewind"} {
+		old.create(name, 1)
+		m := follow(t, old, here, name, name)
+		m.run("move " + name + " --topic " + name)
+		here.produce(name, "a")
+		m.dieAt(name, moment)
+		old.deleteTopic(name)
+		holder := linkapi.WayBackPrefix + name
+		contains(t, here.linkFails("delete", holder), "`troupe migrate back "+name+"`", "`troupe link failover "+holder+"`")
+		m.refuses("back "+name+" --yes", "--force continues anyway")
+		m.run("back "+name+" --yes --force", "open to producers here again")
+		check(t, equal("the link that has held the topic", here.status(holder).Name, ""))
+		here.produce(name, "b")
+		here.awaitValues(name, "a", "b")
+	}
+}
+
+func testLinkAfterMove(t *testing.T, old, here *site) {
+	const name, opened, again = "relinked", "relinked-opened", "relinked-again"
+	old.create(name, 1)
+	old.create(opened, 1)
+	m := follow(t, old, here, name, name, opened)
+	m.run("move relinked --topic relinked")
+	here.produce(name, "a")
+	here.link("failover", name, "--topic", opened, "--yes")
+	here.link("delete", name)
+	create := []string{"create", again, "--from", old.kafka, "--topic", name + "*"}
+	contains(t, here.linkFails(create...), "relinked-opened was opened to producers here", "exclude it")
+	contains(t, here.link(append(create, "--exclude", opened)...), "leave out relinked, which has moved here with application relinked")
+	here.produce(name, "b")
+	m.run("back relinked --yes")
+	old.awaitValues(name, "a", "b")
+	here.awaitFollowing(again, name)
 }
 
 func TestOnlyTheRewindWaitsForANodeThatIsDown(t *testing.T) {

@@ -67,7 +67,10 @@ func (i *Importer) planLink(p *plan, from, to *clusterView) {
 	case p.state == Unrelated && strings.HasPrefix(to.own(i.here(p.name), sourceConfig), i.sourceCluster+"/"):
 		p.conflict = fmt.Errorf("topic %s was deleted and created again in the source; fork the copy if you need its records, and "+
 			"delete it: the new topic is copied then", p.name)
-	case p.state == Unrelated || p.state == Finished:
+	case p.state == Finished:
+		p.conflict = fmt.Errorf("topic %s was opened to producers here, and may have records that the source lacks; exclude it, or give "+
+			"the link a prefix; only if its producers are back in the source, fork it and then delete it", i.here(p.name))
+	case p.state == Unrelated:
 		p.conflict = fmt.Errorf("topic %s exists here, and is no read-only copy of that of the source; exclude it, give the link a "+
 			"prefix, or fork it if you need its records and delete it here", i.here(p.name))
 	}
@@ -151,10 +154,11 @@ type Planned struct {
 
 // Plan returns what a link would copy, and notes on what it may miss. It changes nothing.
 func (i *Importer) Plan(ctx context.Context) (all []Planned, notes []string, err error) {
-	plans, err := i.plans(ctx)
+	plans, err := i.planAll(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
+	plans, notes = i.withoutMoved(ctx, plans)
 	for _, p := range plans {
 		all = append(all, Planned{Topic: p.name, Partitions: len(p.from.Partitions), Returning: p.state == returning, Owner: p.owner,
 			Closed: p.closed, Origin: p.origin, Path: p.path, Unreadable: p.err, Obstacle: p.obstacle()})

@@ -267,7 +267,7 @@ func (i *Importer) listACLsOf(ctx context.Context, m *Move) (r rules[acl], own m
 
 // MovedACLs describes the ACLs of an application.
 type MovedACLs struct {
-	// OnlyHere and OnlyInSource concern nothing but what has moved.
+	// OnlyHere and OnlyInSource concern nothing but what has moved. OnlyHere also has the other ones of the application's principals.
 	OnlyHere, OnlyInSource []string
 	// Spanning still follow the source, though they concern what moves, or are for a principal that writes it or uses its groups.
 	Spanning []string
@@ -289,8 +289,11 @@ func (i *Importer) CompareACLs(ctx context.Context, m *Move) (found MovedACLs, _
 			found.Spanning = append(found.Spanning, name)
 		}
 	}
-	r = r.only(func(name string) bool { return own[name] })
-	found.OnlyHere, found.OnlyInSource = r.extra(), r.missing()
+	for _, a := range identifying(r.here) {
+		principals[a.principal] = principals[a.principal] || its.concerns(a)
+	}
+	found.OnlyHere = slices.DeleteFunc(r.extra(), func(name string) bool { return !own[name] && !principals[r.here[name].principal] })
+	found.OnlyInSource = slices.DeleteFunc(r.missing(), func(name string) bool { return !own[name] })
 	return found, nil
 }
 

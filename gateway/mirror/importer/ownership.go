@@ -118,12 +118,14 @@ func (i *Importer) copiesIn(ctx context.Context, state State, withLinked bool) (
 	}), nil
 }
 
-// withoutMoved leaves out the moved topics that were deleted here. Their originals are stale.
-func (i *Importer) withoutMoved(ctx context.Context, plans []plan) (kept []plan) {
+// withoutMoved leaves out the moved topics that were deleted here, or that a link has not opened itself. Their originals are stale. moved
+// describes them.
+func (i *Importer) withoutMoved(ctx context.Context, plans []plan) (kept []plan, moved []string) {
 	load := sync.OnceValues(func() (Ownership, error) { return i.ownership(ctx, nil) })
 	var lines []string
 	for _, p := range plans {
-		if p.state != Missing && p.state != Unrelated || i.here("") != "" {
+		mayHaveMoved := p.state == Missing || p.state == Unrelated || p.state == Finished && i.Link != nil
+		if !mayHaveMoved || i.here("") != "" {
 			kept = append(kept, p)
 			continue
 		}
@@ -132,14 +134,18 @@ func (i *Importer) withoutMoved(ctx context.Context, plans []plan) (kept []plan)
 			kept = append(kept, plan{name: p.name, err: fmt.Errorf("looking up whether topic %s has moved here: %w", p.name, err)})
 		case o.Topic(p.name).forbidsCopy():
 			i.forget(p.name)
-			lines = append(lines, fmt.Sprintf("topic %s is not copied again, as it has moved here with application %s", p.name,
-				o.Topic(p.name).Move.Name))
+			application := o.Topic(p.name).Move.Name
+			moved = append(moved, fmt.Sprintf("%s, which has moved here with application %s", p.name, application))
+			if p.state != Finished {
+				lines = append(lines, fmt.Sprintf("topic %s is not copied again, as it has moved here with application %s", p.name,
+					application))
+			}
 		default:
 			kept = append(kept, p)
 		}
 	}
 	i.warn("moved topics", lines...)
-	return kept
+	return kept, moved
 }
 
 // loadMovedGroups updates what copiesGroup knows. A move restarts a link's importers, so these can go on without the ledger once they

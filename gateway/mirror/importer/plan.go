@@ -58,7 +58,8 @@ func (i *Importer) plans(ctx context.Context) ([]plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return i.withoutMoved(ctx, all), nil
+	kept, _ := i.withoutMoved(ctx, all)
+	return kept, nil
 }
 
 // planAll compares all selected topics, sorted by name.

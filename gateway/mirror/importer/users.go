@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -12,25 +13,33 @@ import (
 // MissingUsers returns the users that have a password in the source only. Kafka shows nobody the passwords, nor what it keeps of
 // them.
 func (i *Importer) MissingUsers(ctx context.Context) ([]string, error) {
+	source, here, err := i.describeUsers(ctx)
+	return usersOnlyIn(source, here), err
+}
+
+func (i *Importer) describeUsers(ctx context.Context) (source, here kadm.DescribedUserSCRAMs, err error) {
 	if err := i.unsupported[kmsg.DescribeUserSCRAMCredentials]; err != nil {
-		return nil, fmt.Errorf("users: %w", err)
+		return nil, nil, fmt.Errorf("users: %w", err)
 	}
-	from, err := i.source.DescribeUserSCRAMs(ctx)
+	source, err = i.source.DescribeUserSCRAMs(ctx)
 	if errors.Is(err, kerr.UnsupportedVersion) {
-		return nil, nil
+		return nil, nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("requesting the users of the source: %w", i.from.explain(err, "Describe on the cluster"))
+		return nil, nil, fmt.Errorf("requesting the users of the source: %w", i.from.explain(err, "Describe on the cluster"))
 	}
-	to, err := i.target.DescribeUserSCRAMs(ctx)
+	here, err = i.target.DescribeUserSCRAMs(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("requesting the users of this cluster: %w", i.to.explain(err, "Describe on the cluster"))
+		return nil, nil, fmt.Errorf("requesting the users of this cluster: %w", i.to.explain(err, "Describe on the cluster"))
 	}
-	var missing []string
-	for _, u := range from.Sorted() {
-		if len(to[u.User].CredInfos) == 0 {
-			missing = append(missing, u.User)
+	return source, here, nil
+}
+
+func usersOnlyIn(one, other kadm.DescribedUserSCRAMs) (names []string) {
+	for _, u := range one.Sorted() {
+		if len(other[u.User].CredInfos) == 0 {
+			names = append(names, u.User)
 		}
 	}
-	return missing, nil
+	return names
 }

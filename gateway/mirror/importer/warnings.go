@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
@@ -71,23 +74,71 @@ func (i *Importer) Uncarried(ctx context.Context) (notes []string) {
 		users, _ := i.MissingUsers(ctx)
 		note(kinds.Users, users)
 	}
-	var owners, keys []string
-	tokens, _ := i.source.DescribeDelegationTokens(ctx)
-	for _, t := range tokens {
-		owners = append(owners, "of "+t.Owner.Name)
-	}
-	note(kinds.Tokens, owners)
+	note(kinds.Tokens, tokenOwners(ctx, i.source))
 	transactions, _ := i.source.ListTransactions(ctx, nil, nil)
 	isScheduler := func(id string) bool { return strings.HasPrefix(id, msg.DelayGroupPrefix) }
 	note(kinds.Producers, slices.DeleteFunc(transactions.TransactionalIDs(), isScheduler))
-	differences, _ := i.CompareBrokers(ctx)
+	keys, _ := i.differingBrokerConfigs(ctx)
+	note(kinds.BrokerConfigs, keys)
+	return notes
+}
+
+// tokenOwners returns nothing for a cluster that has no delegation tokens, or does not reveal them.
+func tokenOwners(ctx context.Context, admin *kadm.Client) (owners []string) {
+	tokens, _ := admin.DescribeDelegationTokens(ctx)
+	for _, t := range tokens {
+		owners = append(owners, "of "+t.Owner.Name)
+	}
+	return owners
+}
+
+func (i *Importer) differingBrokerConfigs(ctx context.Context) (keys []string, _ error) {
+	differences, err := i.CompareBrokers(ctx)
 	for _, d := range differences {
 		if !d.Hidden && !d.Unsupported { // these would be named for good
 			keys = append(keys, d.Config)
 		}
 	}
-	note(kinds.BrokerConfigs, keys)
+	return keys, err
+}
+
+// LeftHere names the rules of this cluster that the source lacks or has with other values, and that a way back does not carry. Of the
+// groups, only some are compared. CompareACLs has the ACLs.
+func (i *Importer) LeftHere(ctx context.Context, groups []string) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, i.Timeout)
+	defer cancel()
+	note := func(k *kinds.Kind, names []string, err error) {
+		if err != nil {
+			notes = append(notes, fmt.Sprintf("%s, which can't be compared (%v)", k.Name, err))
+		} else if len(names) > 0 {
+			notes = append(notes, fmt.Sprintf("%s %s (%s)", k.Name, SomeOf(names), k.In(kinds.WayBack).Note))
+		}
+	}
+	configs, err := i.differingGroupConfigs(ctx, groups)
+	note(kinds.GroupConfigs, configs, err)
+	quotas, err := i.listQuotas(ctx)
+	note(kinds.Quotas, rules[quota]{source: quotas.here, here: quotas.source}.missing(), err)
+	source, here, err := i.describeUsers(ctx)
+	note(kinds.Users, usersOnlyIn(here, source), err)
+	note(kinds.Tokens, tokenOwners(ctx, i.target), nil)
+	keys, err := i.differingBrokerConfigs(ctx)
+	note(kinds.BrokerConfigs, keys, err)
 	return notes
+}
+
+// differingGroupConfigs counts all configs of a group here if the source does not describe it.
+func (i *Importer) differingGroupConfigs(ctx context.Context, groups []string) (names []string, _ error) {
+	here, err := describeGroupConfigs(ctx, i.Target, groups)
+	var source map[string]map[string]string
+	if err == nil && i.unsupported[kmsg.ConsumerGroupHeartbeat] == nil { // groups have had no configs before that
+		source, err = describeGroupConfigs(ctx, i.sourceClient, groups)
+	}
+	r := rules[groupConfig]{source: map[string]groupConfig{}, here: map[string]groupConfig{}}
+	for _, group := range groups {
+		addGroupConfigs(r.source, group, source[group])
+		addGroupConfigs(r.here, group, here[group])
+	}
+	return append(r.extra(), r.missing()...), err
 }
 
 // SomeOf lists the first few names, and the number of the others.

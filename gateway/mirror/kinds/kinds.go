@@ -5,13 +5,15 @@ import "github.com/troupe/troupe/coordinator/metadata/configs"
 // Operation is a way in which records get into another topic, or in which a copy takes over.
 type Operation int
 
-// The operations. Backup includes the restore of its topic. Restore is that of a whole cluster, from a restore point.
+// The operations. Backup includes the restore of its topic. Restore is that of a whole cluster, from a restore point. WayBack is
+// that of a migrated application. Its preview names what it does not carry, which test/links shows for each kind.
 const (
 	Link Operation = iota
 	Switchover
 	Failover
 	Failback
 	Import
+	WayBack
 	Backup
 	Fork
 	Restore

@@ -83,6 +83,7 @@ func (m *Manager) Change(ctx context.Context, name string, what linkapi.Action, 
 		}
 		err := a.do(c, ctx)
 		if err == nil {
+			c.out.OnlyWaited = c.out.Pending != "" && c.partial == nil
 			return &c.out, nil
 		}
 		conflict := errors.Is(err, kerr.InvalidUpdateVersion) || errors.Is(err, kerr.UnknownTopicID)
@@ -233,6 +234,10 @@ func (c *change) resume(ctx context.Context) error {
 }
 
 func (c *change) unfinished() error {
+	if application, holds := strings.CutPrefix(c.link.Name, linkapi.WayBackPrefix); holds {
+		return rejected("link %s holds the topics of an application on its way back: run `troupe migrate back %s` again, or, if the "+
+			"source is lost, open them with `troupe link failover %[1]s`", c.link.Name, application)
+	}
 	return rejected("link %s is part of a switchover, a failback or a resume that is not finished: run that command again", c.link.Name)
 }
 

@@ -47,10 +47,11 @@ func (c *change) undoFailover(ctx context.Context) error {
 	for _, p := range planned {
 		u.originals[c.link.Settings.Prefix+p.Topic] = p
 	}
-	if err := u.choose(); err != nil {
-		return err
+	moves, err := i.Moves(ctx)
+	if err != nil {
+		return rejected("the moved applications can't be looked up; run the command again: %v", err)
 	}
-	if err := u.spareMoved(ctx); err != nil {
+	if err := u.choose(importer.DecideOwnership(moves, nil)); err != nil {
 		return err
 	}
 	if len(u.names) == 0 && !c.link.FailedOver && !c.link.Paused {
@@ -59,8 +60,10 @@ func (c *change) undoFailover(ctx context.Context) error {
 	return u.run(ctx)
 }
 
-// choose finds the requested topics that have an original to follow.
-func (u *undo) choose() error {
+// choose finds the requested topics that have an original to follow. It leaves out those of applications that have migrated here: their
+// records belong in the source, and not in a fork.
+func (u *undo) choose(owners importer.Ownership) error {
+	const stays = "application %q has moved here, so its topics stay open: `troupe migrate back` returns it to the source"
 	if u.Topics != nil && len(u.Topics) == 0 {
 		return invalid("the list of topics is empty: leave it out for all")
 	}
@@ -74,8 +77,12 @@ func (u *undo) choose() error {
 		entry, original := u.link.Topics[name], u.originals[name]
 		origin := u.image.Overrides(msg.TopicResource, name)[msg.ImportSourceConfig]
 		requested := slices.Contains(u.Topics, name) || u.Topics == nil && (u.link.FailedOver || isUndoing(entry))
-		switch {
+		switch application := owners.Application(name, entry.ID); {
 		case !requested || entry.State == msg.TopicRewinding:
+		case application != "" && u.Topics != nil:
+			return rejected(stays, application)
+		case application != "":
+			u.warn(stays, application)
 		case original.Unreadable != nil:
 			return rejected("the failover of link %s is not undone: %v", u.link.Name, original.Unreadable)
 		case original.Returning || original.Closed:
@@ -96,29 +103,6 @@ func (u *undo) choose() error {
 	case orphans != nil:
 		u.warn(noOriginal, someOf(orphans))
 	}
-	return nil
-}
-
-// spareMoved leaves out the topics of applications that have migrated here. Their records belong in the source, and not in a fork.
-func (u *undo) spareMoved(ctx context.Context) error {
-	moves, err := u.importer.Moves(ctx)
-	if err != nil {
-		return rejected("the moved applications can't be looked up; run the command again: %v", err)
-	}
-	const stays = "application %q has moved here, so its topics stay open: `troupe migrate back` returns it to the source"
-	owners := importer.DecideOwnership(moves, nil)
-	var others []string
-	for _, name := range u.names {
-		switch application := owners.Application(name, u.link.Topics[name].ID); {
-		case application == "":
-			others = append(others, name)
-		case u.Topics != nil:
-			return rejected(stays, application)
-		default:
-			u.warn(stays, application)
-		}
-	}
-	u.names = others
 	return nil
 }
 

@@ -77,6 +77,8 @@ type Change struct {
 	Confirmed bool `json:"confirmed,omitempty"`
 	// Handover is for the steps of a switchover or a failback.
 	Handover *Handover `json:"handover,omitempty"`
+	// Application names the one that moves, for the audit log. It is a parameter of the query, which earlier releases ignore.
+	Application string `json:"-"`
 }
 
 // Handover describes topics whose producers move between the source of a link and its target.
@@ -110,6 +112,8 @@ type Outcome struct {
 	Changes []string `json:"changes"`
 	// Pending, if it is not empty, says what the action waits for. The request has to be repeated then.
 	Pending string `json:"pending,omitempty"`
+	// OnlyWaited is set if it is pending, and the request has changed nothing.
+	OnlyWaited bool `json:"-"`
 	// Topics are those that Create selects, or those of a Failover as they were before.
 	Topics []TopicStatus `json:"topics,omitempty"`
 	// Warnings name the state that is not carried, and what went wrong with the link before a Failover.

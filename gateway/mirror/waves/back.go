@@ -17,7 +17,7 @@ import (
 
 // BackOptions say how to move back.
 type BackOptions struct {
-	// Force continues although others have written to the source's topics, or the source lacks schemas.
+	// Force turns the obstacles into warnings that only lose or repeat records.
 	Force bool
 	// Groups go back with the first application, though they have not moved with it.
 	Groups []string
@@ -42,7 +42,12 @@ type departure struct {
 	// suppliers are the other applications whose records reach the source before this one starts there. They translate the offsets that
 	// its groups have in their topics.
 	suppliers []*importer.Move
-	limits    map[string]topicLimits
+	// limits has the configs of the topics in the source, and configs those here.
+	limits, configs map[string]topicLimits
+	// inSource has the groups of the source.
+	inSource map[string]group
+	// leftOut are the obstacles for deleted topics. They are shown with all others, since --force passes those, too.
+	leftOut []string
 	// announced counts the records of the preview.
 	announced int64
 	writer    *writer
@@ -96,12 +101,18 @@ func (p party) run(ctx context.Context) error {
 		case d.isVoid():
 			void = append(void, d)
 		case d.move.State == importer.Rewinding:
+			if err := refusal(d.move.Name, d.checkOriginals()); err != nil {
+				return err
+			}
 			rewinding = append(rewinding, d)
 		default:
 			leaving, rewinding = append(leaving, d), append(rewinding, d)
 		}
 	}
 	if err := leaving.leave(ctx); err != nil {
+		return err
+	}
+	if err := p.each(ctx, (*departure).releaseDeleted); err != nil {
 		return err
 	}
 	for _, d := range rewinding {
@@ -177,20 +188,14 @@ func (d *departure) report(format string, done, total int64) {
 	}
 }
 
-// send sends a step to the link that holds the topics, until it is done. Unless ends is nil, the step concerns only its topics.
-func (d *departure) send(ctx context.Context, action linkapi.Action, ends offsets) (outcome linkapi.Outcome, _ error) {
-	if len(d.usage.Topics) == 0 {
-		return outcome, nil
-	}
+// send sends a step for some topics to the link that holds them, until it is done. ends may be nil.
+func (d *departure) send(ctx context.Context, action linkapi.Action, topics []string, ends offsets) (outcome linkapi.Outcome, _ error) {
 	name := linkapi.WayBackPrefix + d.move.Name
 	h := &linkapi.Handover{Source: d.importer.TargetCluster(), Target: d.importer.SourceCluster(),
 		Whole: d.move.State == importer.Rewinding}
-	for topic, t := range d.move.Topics {
-		if _, listed := ends[topic]; !listed && ends != nil {
-			continue
-		}
-		h.Topics = append(h.Topics, linkapi.Point{Topic: topic, ID: msg.TopicID(d.topics[topic].Source.ID), Origin: t.ID,
-			Ends: ends[topic]})
+	for _, topic := range topics {
+		h.Topics = append(h.Topics, linkapi.Point{Topic: topic, ID: msg.TopicID(d.topics[topic].Source.ID),
+			Origin: d.move.Topics[topic].ID, Ends: ends[topic]})
 	}
 	err := d.await(ctx, func() (string, error) {
 		l, err := d.link(ctx, name)
@@ -200,7 +205,7 @@ func (d *departure) send(ctx context.Context, action linkapi.Action, ends offset
 		if l != nil {
 			h.Version = l.Version
 		}
-		outcome, err = d.Admin.ChangeLink(ctx, name, action, linkapi.Change{Handover: h})
+		outcome, err = d.Admin.ChangeLink(ctx, name, action, linkapi.Change{Handover: h, Application: d.move.Name})
 		return outcome.Pending, err
 	})
 	return outcome, err
@@ -218,11 +223,38 @@ func (d *departure) closeTopics(ctx context.Context) error {
 		return fmt.Errorf("another command has changed the state of the application to %q", now.State)
 	}
 	d.move.Offsets, d.move.Aborted = now.Offsets, now.Aborted
-	if err := d.enter(ctx, &d.move, importer.MovingBack); err != nil {
+	if err := d.enter(ctx, &d.move, importer.MovingBack); err != nil || len(d.usage.Topics) == 0 {
 		return err
 	}
-	_, err = d.send(ctx, linkapi.Close, nil)
+	_, err = d.send(ctx, linkapi.Close, d.usage.Topics, nil)
 	return err
+}
+
+// releaseDeleted opens the topics that an earlier run has closed, and that can't go back any more.
+func (d *departure) releaseDeleted(ctx context.Context) error {
+	if len(d.move.Deleted) == 0 {
+		return nil
+	}
+	held, err := d.link(ctx, linkapi.WayBackPrefix+d.move.Name)
+	if held == nil {
+		return err
+	}
+	closed := common(closedIn(held), d.move.Deleted)
+	d.did("open to producers here again, since the source has deleted the original", closed)
+	if d.DryRun || len(closed) == 0 && len(held.Topics) > 0 {
+		return nil
+	}
+	_, err = d.send(ctx, linkapi.Reopen, closed, nil) // it also deletes a link that holds nothing more
+	return err
+}
+
+func closedIn(l *linkapi.Status) (topics []string) {
+	for _, t := range l.Topics {
+		if t.State == linkapi.Closed {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
 }
 
 // checkUnchanged fails if this cluster was used since the preview.
@@ -239,7 +271,7 @@ func (d *departure) recheck(ctx context.Context) error {
 	if err := inTurn(ctx, d.checkUnchanged, d.awaitStable, d.locate); err != nil {
 		return err
 	}
-	obstacles, err := d.foreignRecords(ctx)
+	obstacles, err := obstaclesOf(ctx, d.foreignRecords, d.checkBacklogs, d.checkDelays)
 	return errors.Join(err, refusal(d.move.Name, obstacles))
 }
 
@@ -310,8 +342,10 @@ func (d *departure) cancel(ctx context.Context) error {
 	if d.DryRun {
 		return nil
 	}
-	if _, err := d.send(ctx, linkapi.Reopen, nil); err != nil {
-		return err
+	if topics := slices.Concat(d.usage.Topics, d.move.Deleted); len(topics) > 0 {
+		if _, err := d.send(ctx, linkapi.Reopen, topics, nil); err != nil {
+			return err
+		}
 	}
 	d.move.Offsets = nil
 	return d.enter(ctx, &d.move, importer.Moved)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 )
 
@@ -29,8 +30,8 @@ func (d *departure) adoptGroups(context.Context) error {
 	return nil
 }
 
-// checkOtherGroups looks at the groups that have not moved with the application. there has those of the source.
-func (d *departure) checkOtherGroups(here, there map[string]group) (obstacles []string) {
+// checkOtherGroups looks at the groups that have not moved with the application.
+func (d *departure) checkOtherGroups(here map[string]group) (obstacles []string) {
 	for _, name := range d.Groups {
 		if _, exists := here[name]; !exists {
 			obstacles = append(obstacles, fmt.Sprintf("--group %q: this cluster has no such group", name))
@@ -45,10 +46,10 @@ func (d *departure) checkOtherGroups(here, there map[string]group) (obstacles []
 				name, aside(g.clients), importer.SomeOf(read))...)
 		}
 		isAhead := func(o kadm.Offset) bool {
-			at, has := there[name].offsetIn(o.Topic, o.Partition)
-			return d.topics[o.Topic].State != "" && (!has || at < o.At)
+			return d.topics[o.Topic].State != "" && d.isAhead(name, o.Topic, o.Partition, o.At)
 		}
-		if d.remains(resource{name, true}) && !slices.Contains(d.Groups, name) && slices.ContainsFunc(g.offsets, isAhead) {
+		isScheduler := strings.HasPrefix(name, msg.DelayGroupPrefix)
+		if d.remains(resource{name, true}) && !isScheduler && !slices.Contains(d.Groups, name) && slices.ContainsFunc(g.offsets, isAhead) {
 			added = append(added, name)
 		}
 	}
@@ -57,6 +58,12 @@ func (d *departure) checkOtherGroups(here, there map[string]group) (obstacles []
 			strings.Join(added, ", "))
 	}
 	return obstacles
+}
+
+// isAhead reports whether a group has come further here than in the source.
+func (d *departure) isAhead(name, topic string, partition int32, here int64) bool {
+	at, has := d.inSource[name].offsetIn(topic, partition)
+	return !has || at < here
 }
 
 // positions returns the offsets that the move has to carry, before they are translated.

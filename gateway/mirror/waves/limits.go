@@ -59,7 +59,7 @@ func (e *extremes) add(r *record.Record) {
 	}
 }
 
-// topicLimits are the configs of a topic in the source.
+// topicLimits are the configs of a topic in one cluster.
 type topicLimits map[string]kadm.Config
 
 func (l topicLimits) text(name string) string {
@@ -107,10 +107,22 @@ func (l topicLimits) unwritable(t kadm.TopicDetail) (obstacles []string) {
 	return obstacles
 }
 
+// retention returns for how many milliseconds the topic keeps a record.
+func (l topicLimits) retention() int64 {
+	if limit := limitOf(l, "retention.ms"); limit >= 0 && strings.Contains(l.text("cleanup.policy"), "delete") {
+		return limit
+	}
+	return math.MaxInt64
+}
+
 // obstacles says why the topic would reject some of the records.
 func (l topicLimits) obstacles(topic string, e extremes, now time.Time) (all []string) {
 	add := func(format string, args ...any) {
 		all = append(all, "a record of "+topic+" "+fmt.Sprintf(format, args...))
+	}
+	if e.largest > 0 && msg.ParseConditionMode(l.text(msg.ConditionsConfig)) == msg.KeyConditions {
+		add("needs a transaction, which a key index rejects: set %s=partition in the source until the way back is finished",
+			msg.ConditionsConfig)
 	}
 	e.largest += l.growth(e.largest)
 	if int64(e.largest) > limitOf(l, "segment.bytes") {

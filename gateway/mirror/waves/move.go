@@ -231,7 +231,7 @@ func (a *arrival) take(ctx context.Context) error {
 	}
 	return inTurn(ctx,
 		func(ctx context.Context) error { return a.enter(ctx, &a.move, importer.Moving) },
-		func(ctx context.Context) error { return a.restartLink(ctx, a.move.Link) },
+		func(ctx context.Context) error { return a.restartLink(ctx, a.move.Link, a.move.Name) },
 		a.pause,
 		a.awaitInput,
 		func(ctx context.Context) error { return a.checkQuiet(ctx) },
@@ -320,7 +320,7 @@ func (a *arrival) promote(ctx context.Context, dryRun bool) (waitsFor string, _ 
 	for name, ends := range a.closed() {
 		h.Topics = append(h.Topics, linkapi.Point{Topic: name, ID: a.move.Topics[name].ID, Ends: ends})
 	}
-	outcome, err := a.Admin.ChangeLink(ctx, l.Name, linkapi.Promote, linkapi.Change{DryRun: dryRun, Handover: h})
+	outcome, err := a.Admin.ChangeLink(ctx, l.Name, linkapi.Promote, linkapi.Change{DryRun: dryRun, Handover: h, Application: a.move.Name})
 	if err != nil && !dryRun {
 		if now, _ := a.link(ctx, l.Name); now != nil && now.Version != l.Version { // as by the move of another application
 			return "the link was changed meanwhile", nil
@@ -363,7 +363,7 @@ func (a *arrival) giveUp(ctx context.Context, cause error) error {
 
 // abandon replaces the record of a move that has opened no topic.
 func (m *Migration) abandon(ctx context.Context, move, replacement *importer.Move) error {
-	if err := errors.Join(m.restartLink(ctx, move.Link), m.lookAtTopics(ctx)); err != nil {
+	if err := errors.Join(m.restartLink(ctx, move.Link, move.Name), m.lookAtTopics(ctx)); err != nil {
 		return err
 	}
 	for name := range move.Topics {

@@ -73,20 +73,24 @@ func (d *departure) check(ctx context.Context) error {
 	if err := inTurn(ctx, d.readProgress, d.readSourceEnds); err != nil {
 		return err
 	}
-	var obstacles []string
-	for _, check := range []func(context.Context) ([]string, error){d.checkGroups, d.checkSourceGroups, d.checkSourceInput,
-		d.checkTransactions, d.checkSourceBroker, d.checkSourceTopics, d.checkLink, d.checkSize, d.foreignTransactions, d.foreignRecords,
-		d.countRecords} {
+	obstacles, err := obstaclesOf(ctx, d.checkGroups, d.checkSourceGroups, d.checkSourceInput, d.checkTransactions, d.checkSourceBroker,
+		d.checkSourceTopics, d.checkLink, d.checkSize, d.foreignTransactions, d.foreignRecords, d.countRecords, d.checkBacklogs,
+		d.checkDelays)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.warnOfUncarried(ctx), refusal(d.move.Name, append(obstacles, d.leftOut...)))
+}
+
+func obstaclesOf(ctx context.Context, checks ...func(context.Context) ([]string, error)) (obstacles []string, _ error) {
+	for _, check := range checks {
 		found, err := check(ctx)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		obstacles = append(obstacles, found...)
 	}
-	acls := d.compareACLs(ctx, &d.move)
-	d.warnOfACLs("the source lacks these ACLs, which the application may need there", acls.OnlyHere)
-	d.warnOfACLs("only the source has these ACLs, which apply to the application there, and then here", acls.OnlyInSource)
-	return errors.Join(d.warnOfDeleted(ctx), refusal(d.move.Name, obstacles))
+	return obstacles, nil
 }
 
 // checkTopics leaves out the topics that can't go back, since one of the clusters no longer has what has moved.
@@ -96,19 +100,24 @@ func (d *departure) checkTopics() (obstacles []string) {
 		case t.Err != nil:
 			obstacles = append(obstacles, t.Err.Error())
 		case t.State != importer.Finished || msg.TopicID(t.Here.ID) != moved.ID:
-			obstacles = append(obstacles, d.unlessForced("topic %s was deleted in one of the clusters since the move, so "+
-				"what it has got here does not reach the source", name)...)
-			delete(d.move.Topics, name)
-			d.usage, d.move.Deleted = usageOf(&d.move), append(d.move.Deleted, name)
-			if t.State == importer.Unrelated {
-				d.warn("delete %s here after the way back: until then the source's topic can't be copied", name)
-			}
+			d.leftOut = append(d.leftOut, d.leaveOut(name)...)
 		case len(t.Source.Partitions) != len(t.Here.Partitions):
 			obstacles = append(obstacles, fmt.Sprintf("topic %s has %d partitions here, and %d in the source: add the missing ones", name,
 				len(t.Here.Partitions), len(t.Source.Partitions)))
 		}
 	}
 	return obstacles
+}
+
+func (d *departure) leaveOut(topic string) (obstacles []string) {
+	delete(d.move.Topics, topic)
+	d.usage, d.move.Deleted = usageOf(&d.move), append(d.move.Deleted, topic)
+	if d.topics[topic].State == importer.Unrelated {
+		d.warn("the source's %s can't be copied while this cluster has its own: after the way back, fork that if you need its records, "+
+			"and delete it", topic)
+	}
+	return d.unlessForced("topic %s was deleted in one of the clusters since the move, so what it has got here does not reach the source",
+		topic)
 }
 
 func (d *departure) activity(ctx context.Context, now observation) []string {
@@ -128,8 +137,9 @@ func (d *departure) checkGroups(ctx context.Context) ([]string, error) {
 	if err := errors.Join(errHere, errTopics, errThere); err != nil {
 		return nil, err
 	}
+	d.inSource = there
 	obstacles := slices.Concat(d.activity(ctx, now), membersIn(d.source.name, there, d.usage.Groups),
-		d.checkOtherGroups(now.groups, there))
+		d.checkOtherGroups(now.groups))
 	internal := those(topics.Names(), func(topic string) bool { return slices.Contains(d.usage.Groups, processorOf(topic, now.groups)) })
 	for _, name := range append(inputOf(d.usage, now.groups), internal...) {
 		_, isFork := msg.StemOfFork(name)
@@ -147,7 +157,6 @@ func (d *departure) checkGroups(ctx context.Context) ([]string, error) {
 		d.warn("delete the application's local state (state.dir) before it starts: its checkpoints name the offsets of this cluster")
 	}
 	for _, name := range d.usage.Groups {
-		d.warnOfRepeats(name, now.groups[name])
 		if g, exists := there[name]; exists && len(now.groups[name].offsets) > 0 && g.share != now.groups[name].share {
 			obstacles = append(obstacles, fmt.Sprintf("group %q has another type in the source: delete it there", name))
 		}
@@ -178,7 +187,11 @@ func (d *departure) checkLink(ctx context.Context) ([]string, error) {
 	if len(d.usage.Topics) == 0 {
 		return nil, nil
 	}
-	if err := d.checkRestart(ctx, d.move.Link); err != nil {
+	l, err := d.follower(ctx)
+	if l == nil {
+		return nil, err
+	}
+	if err := d.checkRestart(ctx, l.Name); err != nil {
 		return d.unlessForced("the copies would not follow the source again: %v", err), ctx.Err()
 	}
 	return nil, nil
@@ -281,6 +294,7 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 		if found.newest > latestTimestamp {
 			d.warn("records of %s have timestamps after the year 2262, and get one in that year in the source", topic)
 		}
+		obstacles = append(obstacles, d.checkExpiry(topic, found.oldest)...)
 		obstacles = append(obstacles, d.limits[topic].obstacles(topic, found, d.Clusters.Clock.Now())...)
 		if len(local) > 0 {
 			obstacles = append(obstacles, d.unlessForced("records of %s use schemas that were registered only here: import them into the "+
@@ -327,14 +341,4 @@ func (d *departure) localSchemas(ctx context.Context) (func(schemaid.ID) bool, e
 		}
 		return verdicts[id]
 	}, nil
-}
-
-func (d *departure) warnOfDeleted(ctx context.Context) error {
-	starts, err := d.here.starts(ctx, d.usage.Topics)
-	for _, p := range d.partitions {
-		if starts.at(p.topic, p.number) > p.next && !strings.HasSuffix(p.topic, repartitionSuffix) {
-			d.warn("some records that %s has got here are deleted already, and never reach the source", p.topic)
-		}
-	}
-	return err
 }

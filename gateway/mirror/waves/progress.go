@@ -21,8 +21,12 @@ type partition struct {
 	topic        string
 	number       int32
 	source, here importer.Log
-	// id is that of the topic here. A rewind changes it, so the progress of an earlier way back never counts.
-	id msg.TopicID
+	// id is that of the topic here. A rewind changes it, so the progress of an earlier way back never counts. A restore keeps it, and
+	// uses the offsets again, but changes the id of the cluster.
+	id      msg.TopicID
+	cluster string
+	// restored is set if the log has been restored or recovered.
+	restored bool
 	// shared is where both logs ended at the move. next and written are the offsets after the last record that was written back, here
 	// and in the source.
 	shared, next, written int64
@@ -37,18 +41,23 @@ type partition struct {
 func (p *partition) String() string { return fmt.Sprintf("%s:%d", p.topic, p.number) }
 
 // progressTag begins the metadata of the offset in which the source keeps the progress, with the version of its format.
-func (p *partition) progressTag() string { return "back/1 " + p.id.String() + " " }
+func (p *partition) progressTag() string { return "back/2 " + p.id.String() + " " + p.cluster + " " }
 
 func (p *partition) progress() (offset int64, metadata string) {
 	return p.written, p.progressTag() + strconv.FormatInt(p.next, 10)
 }
 
-func (p *partition) resume(offset int64, metadata string) {
+// resume continues after the source's progress, if that is its own. It reports whether it is that of the topic before a restore.
+func (p *partition) resume(offset int64, metadata string) (outdated bool) {
 	p.next, p.written = p.shared, p.shared
 	text, ours := strings.CutPrefix(metadata, p.progressTag())
+	if !ours && !p.restored { // release 0.6.0 does not name the cluster
+		text, ours = strings.CutPrefix(metadata, "back/1 "+p.id.String()+" ")
+	}
 	if next, err := strconv.ParseInt(text, 10, 64); ours && err == nil {
 		p.next, p.written, p.resumed = next, offset, true
 	}
+	return !ours && strings.Contains(metadata, p.id.String())
 }
 
 // translate gives the groups that have not read the record at an offset here the offset that it has in the source. It reports whether
@@ -76,9 +85,13 @@ func (d *departure) readProgress(ctx context.Context) error {
 	for _, name := range d.usage.Topics {
 		t, moved := d.topics[name], d.move.Topics[name]
 		for n := range int32(len(t.Here.Partitions)) {
-			p := &partition{topic: name, number: n, id: moved.ID, shared: moved.SharedIn(n)}
+			p := &partition{topic: name, number: n, id: moved.ID, cluster: d.importer.TargetCluster(), shared: moved.SharedIn(n),
+				restored: msg.FollowsLoss(t.Here.Partitions[n].LeaderEpoch)}
 			p.source, p.here = d.importer.Logs(&t, n)
-			p.resume(fetched[name][n].At, fetched[name][n].Metadata)
+			if p.resume(fetched[name][n].At, fetched[name][n].Metadata) {
+				d.warn("the source has records of %s from a way back before a restore, whose progress does not count: all records since "+
+					"the move are written, so it may get some twice", name)
+			}
 			d.partitions = append(d.partitions, p)
 		}
 	}
@@ -135,6 +148,9 @@ func (d *departure) locate(ctx context.Context) error {
 		for _, name := range p.prepare(d.move.Offsets, earlier) {
 			d.warn("group %q has committed in %s since the way back was interrupted, and reads some records again", name, p.topic)
 		}
+	}
+	if err := d.skipDeleted(ctx); err != nil {
+		return err
 	}
 	return d.importer.StoreMove(ctx, &d.move) // one that is too large fails before anything is written
 }

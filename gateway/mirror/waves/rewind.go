@@ -11,6 +11,16 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
+// checkOriginals leaves out the topics that the source has deleted after it had got their records. There is nothing left to follow.
+func (d *departure) checkOriginals() (obstacles []string) {
+	for _, name := range d.usage.Topics {
+		if t, exists := d.topics[name]; !exists || t.State == importer.Unrelated {
+			obstacles = append(obstacles, d.leaveOut(name)...)
+		}
+	}
+	return obstacles
+}
+
 func (d *departure) rewind(ctx context.Context) error {
 	held, err := d.holder(ctx)
 	if held == nil || err != nil {
@@ -18,8 +28,8 @@ func (d *departure) rewind(ctx context.Context) error {
 	}
 	d.Waiting("the application can start in the source now, while the copies here catch up")
 	points := offsets{}
-	for _, t := range those(held.Topics, func(t linkapi.TopicStatus) bool { return t.State == linkapi.Closed }) {
-		points[t.Topic], err = d.rewindPoint(ctx, t.Topic)
+	for _, topic := range closedIn(held) {
+		points[topic], err = d.rewindPoint(ctx, topic)
 		if err != nil {
 			return err
 		}
@@ -27,7 +37,7 @@ func (d *departure) rewind(ctx context.Context) error {
 	if err := d.awaitAllNodes(ctx, points); err != nil {
 		return err
 	}
-	outcome, err := d.send(ctx, linkapi.Rewind, points)
+	outcome, err := d.send(ctx, linkapi.Rewind, sortedKeys(points), points)
 	d.result.Changes = append(d.result.Changes, outcome.Changes...)
 	return err
 }
@@ -37,7 +47,7 @@ func (d *departure) awaitAllNodes(ctx context.Context, closed offsets) error {
 	if len(closed) == 0 {
 		return nil
 	}
-	outcome, err := d.send(ctx, linkapi.Close, closed)
+	outcome, err := d.send(ctx, linkapi.Close, sortedKeys(closed), closed)
 	for _, p := range outcome.Points {
 		if returned := d.move.Topics[p.Topic].Returned; err == nil && returned != nil && !slices.Equal(p.Ends, returned) {
 			d.warn("%s has got records after it was closed, which are MISSING in the source: its fork has them from the offsets %v",
@@ -105,6 +115,19 @@ func (d *departure) rewindPoint(ctx context.Context, topic string) ([]int64, err
 	return shared, nil
 }
 
+// follower returns the link that takes the copies over again, or nil. It may have got another name since the move.
+func (d *departure) follower(ctx context.Context) (*linkapi.Status, error) {
+	links, err := d.Admin.Links(ctx)
+	for n := range links {
+		l := &links[n]
+		if runs(l) && l.SourceCluster == d.importer.SourceCluster() && l.Settings.Prefix == "" &&
+			!slices.ContainsFunc(d.usage.Topics, func(topic string) bool { return !selects(l, topic) }) {
+			return l, nil
+		}
+	}
+	return nil, err
+}
+
 // catchUp waits until the copies have what was written back. It copies that itself unless a link does.
 func (d *departure) catchUp(ctx context.Context) error {
 	if len(d.usage.Topics) == 0 {
@@ -114,18 +137,18 @@ func (d *departure) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l, err := d.link(ctx, d.move.Link)
+	l, err := d.follower(ctx)
 	if err != nil {
 		return err
 	}
-	if !runs(l) || slices.ContainsFunc(d.usage.Topics, func(topic string) bool { return !selects(l, topic) }) {
+	if l == nil {
 		d.warn("the copies follow the source only while an import or a link copies them")
 		return d.importUntil(ctx, d.usage.Topics, nil, func() (string, error) { return d.lagging(ctx, needed), nil })
 	}
 	if err := d.checkRestart(ctx, l.Name); err != nil {
 		return err
 	}
-	if err := d.restartLink(ctx, l.Name); err != nil {
+	if err := d.restartLink(ctx, l.Name, d.move.Name); err != nil {
 		return err
 	}
 	return d.await(ctx, func() (string, error) {

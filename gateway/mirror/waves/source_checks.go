@@ -127,9 +127,9 @@ func (d *departure) checkSourceBroker(ctx context.Context) (obstacles []string, 
 	return obstacles, ctx.Err()
 }
 
-// checkSourceTopics checks that the source takes the records, and sets the limits.
+// checkSourceTopics checks that the source takes the records, and sets the limits and the configs.
 func (d *departure) checkSourceTopics(ctx context.Context) (obstacles []string, _ error) {
-	d.limits = map[string]topicLimits{}
+	d.limits, d.configs = map[string]topicLimits{}, map[string]topicLimits{}
 	for _, name := range d.usage.Topics {
 		described, err := d.source.admin.ListTopics(kadm.WithAuthorizedOps(ctx), name)
 		configs, errConfigs := kafkaclient.ConfigsOfTopic(ctx, d.source.admin, name)
@@ -145,8 +145,9 @@ func (d *departure) checkSourceTopics(ctx context.Context) (obstacles []string, 
 		if d.limits[name].stampsRecords() {
 			d.warn("the records of %s get new timestamps in the source, where it has message.timestamp.type=LogAppendTime", name)
 		}
-		for _, c := range d.topics[name].Configs {
-			d.warn("%s has %s=%s here, and keeps %q in the source", name, c.Config, c.Here, c.Source)
+		d.configs[name], err = kafkaclient.ConfigsOfTopic(ctx, d.here.admin, name)
+		if err != nil {
+			return nil, fmt.Errorf("describing topic %s in this cluster: %w", name, err)
 		}
 	}
 	return obstacles, nil

@@ -179,9 +179,9 @@ func (m *Migration) link(ctx context.Context, name string) (*linkapi.Status, err
 	return nil, err
 }
 
-// restartLink has a link look at both clusters anew, and ends what it has in flight.
-func (m *Migration) restartLink(ctx context.Context, name string) error {
-	return m.abort(ctx, name, false)
+// restartLink has a link look at both clusters anew for the sake of an application, and ends what it has in flight.
+func (m *Migration) restartLink(ctx context.Context, name, application string) error {
+	return m.abort(ctx, name, linkapi.Change{Application: application})
 }
 
 // checkRestart fails if a link would not survive a restart, which would stop the input of all moved applications.
@@ -189,7 +189,7 @@ func (m *Migration) checkRestart(ctx context.Context, name string) error {
 	if l, err := m.link(ctx, name); !runs(l) {
 		return err
 	}
-	return m.abort(ctx, name, true)
+	return m.abort(ctx, name, linkapi.Change{DryRun: true})
 }
 
 func runs(l *linkapi.Status) bool {
@@ -200,12 +200,12 @@ func selects(l *linkapi.Status, topic string) bool {
 	return importer.Filter{Topics: l.Settings.Topics, Excluded: l.Settings.Excluded}.Selects(topic)
 }
 
-func (m *Migration) abort(ctx context.Context, name string, dryRun bool) error {
+func (m *Migration) abort(ctx context.Context, name string, c linkapi.Change) error {
 	if name == "" {
 		return nil
 	}
-	h := &linkapi.Handover{Source: m.importer.SourceCluster(), Target: m.importer.TargetCluster()}
-	_, err := m.Admin.ChangeLink(ctx, name, linkapi.Abort, linkapi.Change{DryRun: dryRun, Handover: h})
+	c.Handover = &linkapi.Handover{Source: m.importer.SourceCluster(), Target: m.importer.TargetCluster()}
+	_, err := m.Admin.ChangeLink(ctx, name, linkapi.Abort, c)
 	return err
 }
 

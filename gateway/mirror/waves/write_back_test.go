@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -68,6 +69,7 @@ func TestWhatTheSourceWouldRejectIsAnObstacle(t *testing.T) {
 		"message.timestamp.after.max.ms=59999":                                  "after.max.ms",
 		"message.timestamp.difference.max.ms=60000":                             "difference.max.ms",
 		"min.insync.replicas=2":                                                 "in-sync replicas",
+		"conditional.writes=key":                                                "conditional.writes=partition",
 		"accept.stored.batches=true":                                            "read-only",
 	} {
 		l := topicLimits{}
@@ -77,6 +79,33 @@ func TestWhatTheSourceWouldRejectIsAnObstacle(t *testing.T) {
 		}
 		if got := fmt.Sprint(append(l.unwritable(topic), l.obstacles("t", found, now)...)); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", configs, got, want)
+		}
+	}
+}
+
+func TestOnlyProgressOfThisHistoryCounts(t *testing.T) {
+	id, other := msg.TopicID{1}, msg.TopicID{2}
+	progress := func(id msg.TopicID, cluster string) string {
+		_, metadata := (&partition{id: id, cluster: cluster, next: 7}).progress()
+		return metadata
+	}
+	released := "back/1 " + id.String() + " 7"
+	for name, c := range map[string]struct {
+		metadata string
+		epoch    int32
+		want     string
+	}{
+		"its own":                      {progress(id, "here"), 3, "7 9 false"},
+		"its own, since a restore":     {progress(id, "here"), msg.EpochAfterLoss(3, time.Unix(1.8e9, 0)), "7 9 false"},
+		"of the lost cluster":          {progress(id, "lost"), 3, "5 5 true"},
+		"of an earlier way back":       {progress(other, "here"), 3, "5 5 false"},
+		"of 0.6.0":                     {released, 3, "7 9 false"},
+		"of 0.6.0, and then a restore": {released, msg.EpochAfterLoss(3, time.Unix(1.8e9, 0)), "5 5 true"},
+	} {
+		p := partition{id: id, cluster: "here", shared: 5, restored: msg.FollowsLoss(c.epoch)}
+		outdated := p.resume(9, c.metadata)
+		if got := fmt.Sprint(p.next, p.written, outdated); got != c.want {
+			t.Errorf("%s: got the offsets and the warning %s, want %s", name, got, c.want)
 		}
 	}
 }

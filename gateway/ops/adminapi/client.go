@@ -109,5 +109,18 @@ func (c Client) Link(ctx context.Context, name string) (linkapi.Status, error) {
 
 // ChangeLink sends one request, whose outcome may be pending.
 func (c Client) ChangeLink(ctx context.Context, name string, action linkapi.Action, change linkapi.Change) (linkapi.Outcome, error) {
-	return post[linkapi.Outcome](ctx, c, "links/"+url.PathEscape(name)+"/"+string(action), change)
+	path := "links/" + url.PathEscape(name) + "/" + string(action)
+	if change.Application != "" {
+		path += "?application=" + url.QueryEscape(change.Application)
+	}
+	return post[linkapi.Outcome](ctx, c, path, change)
+}
+
+// CountDelayed returns how many records of a staging topic wait for their delivery.
+func (c Client) CountDelayed(ctx context.Context, staging string) (int64, error) {
+	var delayed struct {
+		Pending int64 `json:"pending"`
+	}
+	err := c(ctx, http.MethodGet, "/topics/"+url.PathEscape(staging)+"/delayed?limit=0", nil, &delayed)
+	return delayed.Pending, err
 }

@@ -1,0 +1,130 @@
+package waves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/mirror/importer"
+)
+
+// These checks find work that the way back would leave undone. It needs Force.
+
+// logStarts returns the log start offsets of the application's topics and copied input, in both clusters.
+func (d *departure) logStarts(ctx context.Context) (here, source offsets, _ error) {
+	topics := distinct(slices.Concat(d.usage.Topics, d.following(inputOf(d.usage, d.seen.groups))))
+	here, errHere := d.here.starts(ctx, topics) // first, since a copy follows the source
+	source, errSource := d.source.starts(ctx, topics)
+	return here, source, errors.Join(errHere, errSource)
+}
+
+// checkBacklogs names the groups with unread records that the source has deleted. Groups that stay lose them, too, as the copy follows.
+func (d *departure) checkBacklogs(ctx context.Context) (obstacles []string, _ error) {
+	here, source, err := d.logStarts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := d.here.stableEnds(ctx, sortedKeys(here))
+	if err != nil {
+		return nil, err
+	}
+	losing := map[string][]string{}
+	for _, t := range those(d.positions(), d.isReadHere) {
+		topic := d.topics[t.Topic]
+		_, log := d.importer.Logs(&topic, t.Partition)
+		end := min(d.deletedBefore(t, source.at(t.Topic, t.Partition)), ends.at(t.Topic, t.Partition))
+		first, err := firstRecord(ctx, log, max(t.Here, here.at(t.Topic, t.Partition)), end)
+		if err != nil {
+			return nil, fmt.Errorf("reading %s:%d: %w", t.Topic, t.Partition, err)
+		}
+		if first >= 0 {
+			losing[t.Group] = append(losing[t.Group], fmt.Sprintf("%s:%d from offset %d to %d", t.Topic, t.Partition, first, end-1))
+		}
+	}
+	for _, name := range sortedKeys(losing) {
+		obstacles = append(obstacles, d.unlessForced("group %q loses unread records that the source has deleted, unless it reads them "+
+			"here first: %s", name, importer.SomeOf(losing[name]))...)
+	}
+	return obstacles, nil
+}
+
+// isReadHere is false for an offset that is only the copy of one in the source.
+func (d *departure) isReadHere(t importer.Translation) bool {
+	return !d.remains(resource{t.Group, true}) || slices.Contains(d.usage.Groups, t.Group) ||
+		d.isAhead(t.Group, t.Topic, t.Partition, t.Here)
+}
+
+// deletedBefore returns the offset here for the source's log start. Within what earlier runs have written, it returns the end of that.
+func (d *departure) deletedBefore(t importer.Translation, start int64) int64 {
+	for _, p := range d.partitions {
+		if p.topic == t.Topic && p.number == t.Partition && start > p.shared {
+			return p.next
+		}
+	}
+	return start
+}
+
+// skipDeleted advances the offsets that only the source has deleted. A consumer would reset them, and might skip the new records, too.
+func (d *departure) skipDeleted(ctx context.Context) error {
+	here, source, err := d.logStarts(ctx)
+	for n, t := range d.move.Offsets {
+		if t.Here >= here.at(t.Topic, t.Partition) {
+			d.move.Offsets[n].Source = max(t.Source, source.at(t.Topic, t.Partition))
+		}
+	}
+	return err
+}
+
+// checkExpiry looks at the timestamp of the oldest record that is to be written, which it keeps in the source.
+func (d *departure) checkExpiry(topic string, oldest int64) []string {
+	there, age := d.limits[topic], d.Clusters.Clock.Now().UnixMilli()-oldest
+	if there.stampsRecords() || age <= there.retention() || d.configs[topic].retention() <= there.retention() {
+		return nil
+	}
+	return d.unlessForced("records of %s are so old that the source would delete them, read or not: raise retention.ms there well above %d",
+		topic, age)
+}
+
+// checkDelays looks at the staging topics that are the application's, or deliver to its topics. None delivers here afterwards.
+func (d *departure) checkDelays(ctx context.Context) (obstacles []string, _ error) {
+	var staging []string
+	for _, topic := range d.usage.Topics {
+		staging = append(staging, configs.TopicNamedBy(d.configs[topic].text(msg.DelaySourceConfig)))
+		if configs.TopicNamedBy(d.configs[topic].text(msg.DelayTargetConfig)) != "" {
+			staging = append(staging, topic)
+		}
+	}
+	listed, err := d.here.admin.ListTopics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("listing the topics of this cluster: %w", err)
+	}
+	for _, topic := range distinct(staging) {
+		// The source has all records of a copy, and a supplier checks its own topics.
+		if !listed.Has(topic) || d.topics[topic].State == importer.Importing || d.supplierOf(topic) != nil {
+			continue
+		}
+		if d.delaysGoBack(topic) {
+			d.warn("the source delivers all records that it gets for %s, also those that were delivered here, and delays begin anew", topic)
+			continue
+		}
+		switch pending, err := d.Admin.CountDelayed(ctx, topic); {
+		case err != nil:
+			obstacles = append(obstacles, d.unlessForced("the delayed records in %s, which would never be delivered, can't be counted: %v",
+				topic, err)...)
+		case pending > 0:
+			obstacles = append(obstacles, d.unlessForced("delayed records are pending in %s, and are never delivered unless you wait for "+
+				"them: %d; `troupe topic delayed %[1]s` lists them", topic, pending)...)
+		}
+	}
+	return obstacles, ctx.Err()
+}
+
+// delaysGoBack reports whether the source gets the records of a staging topic, and delivers them to the same live target.
+func (d *departure) delaysGoBack(staging string) bool {
+	target := configs.TopicNamedBy(d.configs[staging].text(msg.DelayTargetConfig))
+	return target != "" && target == configs.TopicNamedBy(d.limits[staging].text(msg.DelayTargetConfig)) &&
+		(slices.Contains(d.usage.Topics, target) || d.supplierOf(target) != nil || d.remains(resource{name: target}))
+}
