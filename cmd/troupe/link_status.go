@@ -79,7 +79,7 @@ func printLink(out io.Writer, l *linkapi.Status) error {
 		return err
 	}
 	if len(l.Topics) == 0 && l.State == linkapi.Following && len(l.Problems) == 0 {
-		fmt.Fprintln(out, "the link copies no topic: none of the source matches its selection")
+		fmt.Fprintln(out, "the link copies no topic: none of the source matches its selection, or all that match have moved here")
 	}
 	if application, holds := strings.CutPrefix(l.Name, linkapi.WayBackPrefix); holds {
 		fmt.Fprintf(out, "this link only holds the topics of `troupe migrate back %s`: run that again if it was interrupted\n", application)

@@ -242,6 +242,8 @@ func TestWayBack(t *testing.T) {
 		"restores the other groups if one is busy":       testBusyGroup,
 		"leaves room for the source's compression":       testRecompressedWayBack,
 		"needs force to lose a backlog":                  testDeletedBacklog,
+		"needs force to lose an uncommitted partition":   testUncommittedPartition,
+		"needs force to lose to the source's cleanup":    testSourceCleanup,
 		"needs force to strand delayed records":          testPendingDelays,
 		"ignores the progress of a lost cluster":         testForeignProgress,
 		"opens a topic that the source has deleted":      testDeletedOriginal,

@@ -118,6 +118,69 @@ func testDeletedBacklog(t *testing.T, old, here *site) {
 	check(t, errors.Join(old.hasCommitted(name, name, 3), here.hasCommitted(staying, name, 3)))
 }
 
+func testUncommittedPartition(t *testing.T, old, here *site) {
+	const name = "untouched"
+	old.create(name, 2)
+	producer := old.connect(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	check(t, producer.ProduceSync(old.ctx(), &kgo.Record{Topic: name, Partition: 1, Value: []byte("a")}).FirstErr())
+	old.commit(name, name, 0)
+	m := follow(t, old, here, name, name)
+	m.run("move untouched --topic untouched --group untouched")
+	deleted, err := old.admin.DeleteRecords(old.ctx(), kadm.OffsetsList{{Topic: name, Partition: 1, At: 1}}.Offsets())
+	check(t, errors.Join(err, deleted.Error()))
+	m.refuses("back untouched --yes", `group "untouched" loses unread records`, "untouched:1 from offset 0 to 0")
+}
+
+func testSourceCleanup(t *testing.T, old, here *site) {
+	const name, pushed, compacted = "roomy", "roomy-pushed", "roomy-compacted"
+	old.create(name, 1, "retention.bytes=10000")
+	old.create(pushed, 1, "retention.bytes=10000")
+	old.create(compacted, 1, "cleanup.policy=compact")
+	write := func(s *site, topic string, size int, codec kgo.CompressionCodec) {
+		r := &kgo.Record{Topic: topic, Key: []byte("k"), Value: make([]byte, size)}
+		check(t, s.connect(kgo.ProducerBatchCompression(codec)).ProduceSync(s.ctx(), r).FirstErr())
+	}
+	write(old, pushed, 6000, kgo.NoCompression())
+	old.commit(name, name, 0)
+	old.commit(name, pushed, 0)
+	m := follow(t, old, here, name, name, pushed, compacted)
+	m.run("move roomy --topic roomy* --group roomy")
+	check(t, here.alter(compacted, "cleanup.policy", "delete"))
+	write(here, name, 20000, kgo.ZstdCompression())
+	write(here, pushed, 6000, kgo.ZstdCompression())
+	write(here, compacted, 1, kgo.NoCompression())
+	m.refuses("back roomy --yes", "records of roomy:0 may take so much room", "records of roomy-pushed:0 may take so much room",
+		"only the source compacts roomy-compacted")
+
+	here.commit(name, name, 1)
+	here.commit(name, pushed, 1)
+	check(t, old.alter(compacted, "cleanup.policy", "delete"))
+	m.run("back roomy --dry-run", "may delete records of roomy that all groups have read")
+}
+
+func TestPendingDelayedRecordsMoveWithTheirTarget(t *testing.T) {
+	p := startPair(t, 1) // a plan looks at all topics
+	old, here := visit(t, p.East), visit(t, p.West)
+	const name, staging = "notices", "notices.later"
+	old.create(name, 1, "troupe.delay.source="+staging)
+	old.create(staging, 1, "troupe.delay.target="+name)
+	await(t, func() error { return old.post("/events/notices?delay_ms=1", "soon") })
+	old.awaitValues(name, `"soon"`)
+	m := follow(t, old, here, name, name, staging)
+	m.run("move notices --topic notices --dry-run", "these stay in the source", staging)
+	plan := m.try("plan")
+	contains(t, plan, "notices, notices.later")
+	check(t, equal("the scheduler is in "+plan, strings.Contains(plan, "__troupe_delay."+staging), false))
+
+	check(t, old.post("/events/notices?delay_ms=86400000", "tomorrow"))
+	for _, topic := range []string{name, staging} {
+		m.refuses("move notices --topic "+topic, "pending in the source's notices.later", "--topic notices --topic notices.later")
+	}
+	m.run("move notices --topic notices --topic "+staging, "the source delivers them to its own notices, too")
+	contains(t, here.troupe("topic", "delayed", staging, "--operator", here.http), "1 record pending")
+	check(t, old.alter(staging, "troupe.delay.target", "")) // the remedy of the warning
+}
+
 func testPendingDelays(t *testing.T, old, here *site) {
 	const name, staging = "mails", "later.mails"
 	old.create(name, 1)
@@ -165,6 +228,8 @@ func testDeletedOriginal(t *testing.T, old, here *site) {
 		m.run("move " + name + " --topic " + name)
 		here.produce(name, "a")
 		m.dieAt(name, moment)
+		resumed := here.link("resume", name)
+		check(t, equal("the closed topic is called open in "+resumed, strings.Contains(resumed, "takes producers"), false))
 		old.deleteTopic(name)
 		holder := linkapi.WayBackPrefix + name
 		contains(t, here.linkFails("delete", holder), "`troupe migrate back "+name+"`", "`troupe link failover "+holder+"`")
@@ -188,6 +253,10 @@ func testLinkAfterMove(t *testing.T, old, here *site) {
 	create := []string{"create", again, "--from", old.kafka, "--topic", name + "*"}
 	contains(t, here.linkFails(create...), "relinked-opened was opened to producers here", "exclude it")
 	contains(t, here.link(append(create, "--exclude", opened)...), "leave out relinked, which has moved here with application relinked")
+	await(t, func() error {
+		status := here.link("status", again)
+		return equal("the move is named in "+status, strings.Contains(status, "all that match have moved here"), true)
+	})
 	here.produce(name, "b")
 	m.run("back relinked --yes")
 	old.awaitValues(name, "a", "b")

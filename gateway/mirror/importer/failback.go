@@ -27,7 +27,7 @@ func (i *Importer) PrepareFailback(ctx context.Context, topics func(string) bool
 	for _, p := range slices.DeleteFunc(plans, func(p plan) bool { return !topics(p.name) }) {
 		if p.state == Missing {
 			notes = append(notes, fmt.Sprintf("topic %s was deleted in the former source, and is copied there again", p.name))
-		} else if !p.staging {
+		} else if p.delayTarget == "" {
 			common = append(common, p.name)
 		}
 		for _, d := range p.differ {

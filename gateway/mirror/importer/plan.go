@@ -33,17 +33,17 @@ const (
 
 // plan is what a topic needs.
 type plan struct {
-	name     string
-	state    State
-	from, to kadm.TopicDetail
-	origin   string             // import.source
-	configs  map[string]*string // with which to create it
-	lost     []string           // configs that can't be copied, with the reason
-	differ   []ConfigDifference
-	changes  []kadm.AlterConfig // with which the copy follows
-	policy   policy
-	staging  bool  // the original stages delayed records
-	err      error // why a cluster does not describe it; only name is set then
+	name        string
+	state       State
+	from, to    kadm.TopicDetail
+	origin      string             // import.source
+	configs     map[string]*string // with which to create it
+	lost        []string           // configs that can't be copied, with the reason
+	differ      []ConfigDifference
+	changes     []kadm.AlterConfig // with which the copy follows
+	policy      policy
+	delayTarget string // where the original delivers delayed records, or ""
+	err         error  // why a cluster does not describe it; only name is set then
 	// The others concern links: link.path, the link that has copied the topic, and why what is here keeps it from being copied.
 	path     []string
 	owner    string
@@ -156,7 +156,7 @@ func policyOf(clusters ...map[string]kadm.Config) (p policy) {
 	return p
 }
 
-func (p *plan) places() *places { return &places{p.from, p.to, p.policy, p.staging} }
+func (p *plan) places() *places { return &places{p.from, p.to, p.policy, p.delayTarget != ""} }
 
 // obstacle returns why the topic can't be copied, or nil.
 func (p *plan) obstacle() error {

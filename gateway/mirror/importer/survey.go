@@ -21,6 +21,8 @@ type Topic struct {
 	// Compacted is set if either cluster compacts it.
 	Compacted bool
 	Configs   []ConfigDifference
+	// DelayTarget is the topic to which the original delivers delayed records, or "".
+	DelayTarget string
 	// Err is why a cluster does not describe it. Nothing else is set then.
 	Err error
 }
@@ -31,7 +33,7 @@ func (i *Importer) Topics(ctx context.Context) (map[string]Topic, error) {
 	all := map[string]Topic{}
 	for _, p := range plans {
 		all[p.name] = Topic{State: p.state, Source: p.from, Here: p.to, Link: p.owner, Compacted: p.policy.compacts, Configs: p.differ,
-			Err: p.err}
+			DelayTarget: p.delayTarget, Err: p.err}
 	}
 	return all, err
 }
@@ -93,6 +95,19 @@ func (l Log) Each(ctx context.Context, from, end int64, visit func(*record.Recor
 		}
 	}
 	return c.hole < end, nil
+}
+
+// StoredBytes returns the size of the batches that have the committed records from an offset up to end, which must be stable.
+func (l Log) StoredBytes(ctx context.Context, from, end int64) (size int64, _ error) {
+	for c := newCursor(l.log, from, nil); c.next < end; {
+		if err := c.fetch(ctx, end); err != nil {
+			return 0, err
+		}
+		for _, b := range c.batches {
+			size += int64(len(b))
+		}
+	}
+	return size, nil
 }
 
 // Start returns the log start offset.

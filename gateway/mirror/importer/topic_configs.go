@@ -72,7 +72,7 @@ func (i *Importer) whyNoDelays(topic string, from *clusterView) string {
 // all topics. If the topic exists, they are compared with its own.
 func (p *plan) compareConfigs(t topicConfigs) {
 	p.configs = map[string]*string{}
-	p.staging = configs.TopicNamedBy(valueOf(t.from[msg.DelayTargetConfig])) != ""
+	p.delayTarget = configs.TopicNamedBy(valueOf(t.from[msg.DelayTargetConfig]))
 	wanted := p.wantedConfigs(&t)
 	for _, key := range sortedKeys(wanted) {
 		c, have := wanted[key], t.to[key]
@@ -132,7 +132,7 @@ func (p *plan) wantedConfigs(t *topicConfigs) map[string]kadm.Config {
 		}
 	}
 	p.keepTiering(t, wanted)
-	if p.staging {
+	if p.delayTarget != "" {
 		p.keepPending(t, wanted)
 	}
 	lower, _ := strconv.Atoi(valueOf(t.from[minInsync]))

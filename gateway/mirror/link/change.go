@@ -222,7 +222,8 @@ func (c *change) resume(ctx context.Context) error {
 	case c.link.FailedOver || c.Topics != nil || len(closed) > 0:
 		return c.undoFailover(ctx)
 	}
-	if open := c.topicsIn(msg.TopicFailedOver); len(open) > 0 {
+	isOnWayBack := func(name string) bool { return strings.HasPrefix(linkOf(c.image, name), linkapi.WayBackPrefix) }
+	if open := slices.DeleteFunc(c.topicsIn(msg.TopicFailedOver), isOnWayBack); len(open) > 0 {
 		c.out.Warnings = []string{someOf(open) + " still takes producers here: --topic undoes the failover of single topics"}
 	}
 	if !c.link.Paused {

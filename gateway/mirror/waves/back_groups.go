@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 )
 
@@ -48,8 +47,8 @@ func (d *departure) checkOtherGroups(here map[string]group) (obstacles []string)
 		isAhead := func(o kadm.Offset) bool {
 			return d.topics[o.Topic].State != "" && d.isAhead(name, o.Topic, o.Partition, o.At)
 		}
-		isScheduler := strings.HasPrefix(name, msg.DelayGroupPrefix)
-		if d.remains(resource{name, true}) && !isScheduler && !slices.Contains(d.Groups, name) && slices.ContainsFunc(g.offsets, isAhead) {
+		if d.remains(resource{name, true}) && !isScheduler(name) && !slices.Contains(d.Groups, name) &&
+			slices.ContainsFunc(g.offsets, isAhead) {
 			added = append(added, name)
 		}
 	}

@@ -32,6 +32,8 @@ type evidence struct {
 	groups     map[string]group
 	producers  []producer
 	principals map[string]importer.Usage
+	// delays has each staging topic with its target.
+	delays []importer.Usage
 }
 
 // groupOf returns the longest name of a group that a topic or a transactional id begins with, as Kafka Streams forms them, or "".
@@ -86,7 +88,7 @@ func (e *evidence) transactionalIDs(u importer.Usage) (all []string) {
 
 // ties returns sets of resources that one client seems to use.
 func (e *evidence) ties() []importer.Usage {
-	all := slices.Collect(maps.Values(e.principals))
+	all := append(slices.Collect(maps.Values(e.principals)), e.delays...)
 	for _, topic := range e.topics {
 		all = append(all, importer.Usage{Topics: []string{topic}, Groups: []string{processorOf(topic, e.groups)}})
 	}
@@ -116,7 +118,8 @@ func (s sets) join(all []resource) {
 
 // applications divides the resources that are still in the source. They have no names yet.
 func (e *evidence) applications(remains func(resource) bool, ties []importer.Usage) []Application {
-	all, s := those(resourcesOf(importer.Usage{Topics: e.topics, Groups: sortedKeys(e.groups)}), remains), sets{}
+	groups := slices.DeleteFunc(sortedKeys(e.groups), isScheduler)
+	all, s := those(resourcesOf(importer.Usage{Topics: e.topics, Groups: groups}), remains), sets{}
 	for _, r := range all {
 		s[r] = r
 	}

@@ -107,9 +107,13 @@ func (l topicLimits) unwritable(t kadm.TopicDetail) (obstacles []string) {
 	return obstacles
 }
 
-// retention returns for how many milliseconds the topic keeps a record.
-func (l topicLimits) retention() int64 {
-	if limit := limitOf(l, "retention.ms"); limit >= 0 && strings.Contains(l.text("cleanup.policy"), "delete") {
+func (l topicLimits) compacts() bool { return strings.Contains(l.text("cleanup.policy"), "compact") }
+
+const retentionTime, retentionBytes = "retention.ms", "retention.bytes"
+
+// retention returns the limit that one of these configs sets, or the highest one if it has no effect.
+func (l topicLimits) retention(config string) int64 {
+	if limit := limitOf(l, config); limit >= 0 && strings.Contains(l.text("cleanup.policy"), "delete") {
 		return limit
 	}
 	return math.MaxInt64
@@ -130,7 +134,7 @@ func (l topicLimits) obstacles(topic string, e extremes, now time.Time) (all []s
 	} else if e.largest > int(l.batchBytes()) {
 		add("is too large for the source: raise max.message.bytes there to %d", e.largest)
 	}
-	if e.keyless && strings.Contains(l.text("cleanup.policy"), "compact") {
+	if e.keyless && l.compacts() {
 		add("has no key, which the source rejects: set cleanup.policy=delete there")
 	}
 	age, lead := now.Add(agingMargin).UnixMilli()-e.oldest, e.newest-now.UnixMilli()

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/mirror/importer"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // These checks find work that the way back would leave undone. It needs Force.
@@ -32,7 +34,7 @@ func (d *departure) checkBacklogs(ctx context.Context) (obstacles []string, _ er
 		return nil, err
 	}
 	losing := map[string][]string{}
-	for _, t := range those(d.positions(), d.isReadHere) {
+	for _, t := range d.readers() {
 		topic := d.topics[t.Topic]
 		_, log := d.importer.Logs(&topic, t.Partition)
 		end := min(d.deletedBefore(t, source.at(t.Topic, t.Partition)), ends.at(t.Topic, t.Partition))
@@ -49,6 +51,22 @@ func (d *departure) checkBacklogs(ctx context.Context) (obstacles []string, _ er
 			"here first: %s", name, importer.SomeOf(losing[name]))...)
 	}
 	return obstacles, nil
+}
+
+// readers returns where the groups continue that read here. In a partition without a commit, that is the beginning.
+func (d *departure) readers() []importer.Translation {
+	all, seen := those(d.positions(), d.isReadHere), map[[2]string]bool{}
+	for _, t := range all {
+		if reading := [2]string{t.Group, t.Topic}; !seen[reading] {
+			seen[reading] = true
+			for n := range int32(len(d.topics[t.Topic].Here.Partitions)) {
+				if _, has := d.seen.groups[t.Group].offsetIn(t.Topic, n); !has {
+					all = append(all, importer.Translation{Group: t.Group, Topic: t.Topic, Partition: n})
+				}
+			}
+		}
+	}
+	return all
 }
 
 // isReadHere is false for an offset that is only the copy of one in the source.
@@ -81,11 +99,73 @@ func (d *departure) skipDeleted(ctx context.Context) error {
 // checkExpiry looks at the timestamp of the oldest record that is to be written, which it keeps in the source.
 func (d *departure) checkExpiry(topic string, oldest int64) []string {
 	there, age := d.limits[topic], d.Clusters.Clock.Now().UnixMilli()-oldest
-	if there.stampsRecords() || age <= there.retention() || d.configs[topic].retention() <= there.retention() {
+	limit := there.retention(retentionTime)
+	if there.stampsRecords() || age <= limit || d.configs[topic].retention(retentionTime) <= limit {
 		return nil
 	}
 	return d.unlessForced("records of %s are so old that the source would delete them, read or not: raise retention.ms there well above %d",
 		topic, age)
+}
+
+// checkCompaction names a topic whose new records only the source would compact.
+func (d *departure) checkCompaction(b Backlog) []string {
+	if b.Records == 0 || !d.limits[b.Topic].compacts() || d.configs[b.Topic].compacts() {
+		return nil
+	}
+	return d.unlessForced("only the source compacts %s, and would keep just the last record of each key, read or not: set "+
+		"cleanup.policy=delete there", b.Topic)
+}
+
+// growth is at most what a partition gains in the source, where the records lack their codec.
+type growth struct {
+	// firstUnread is the offset of the slowest reader. Without readers, it is that of the first record to be written.
+	firstUnread        int64
+	bytes, unreadBytes int64
+}
+
+func growthOf(p *partition, readers []importer.Translation) *growth {
+	g, found := &growth{firstUnread: p.next}, false
+	for _, t := range readers {
+		if t.Topic == p.topic && t.Partition == p.number && (!found || t.Here < g.firstUnread) {
+			g.firstUnread, found = t.Here, true
+		}
+	}
+	return g
+}
+
+func (g *growth) add(r *record.Record) {
+	size := int64(encodedSizeOf(r))
+	g.bytes += size
+	if r.Offset >= g.firstUnread {
+		g.unreadBytes += size
+	}
+}
+
+// checkGrowth names a partition whose new records would push unread ones out of the source, or ones that this cluster is to keep. A
+// partition that is merely full passes.
+func (d *departure) checkGrowth(ctx context.Context, p *partition, g *growth) ([]string, error) {
+	limit, needed := d.limits[p.topic].retention(retentionBytes), g.unreadBytes
+	if limit == math.MaxInt64 || g.bytes == 0 {
+		return nil, nil
+	}
+	if g.firstUnread < p.next {
+		stored, err := p.source.StoredBytes(ctx, min(g.firstUnread, p.shared), p.sourceEnd)
+		if err != nil {
+			return nil, fmt.Errorf("reading %s: %w", p, err)
+		}
+		needed += stored
+	}
+	if d.configs[p.topic].retention(retentionBytes) > limit {
+		needed = max(needed, g.bytes)
+	}
+	if needed > limit {
+		return d.unlessForced("records of %s may take so much room without their codec that the source would delete some, read or not: "+
+			"raise retention.bytes there well above %d", p, needed), nil
+	}
+	if g.bytes > limit {
+		d.warn("the source's retention.bytes may delete records of %s that all groups have read", p.topic)
+	}
+	return nil, nil
 }
 
 // checkDelays looks at the staging topics that are the application's, or deliver to its topics. None delivers here afterwards.

@@ -165,7 +165,9 @@ func (a *arrival) check(ctx context.Context) (obstacles []string, _ error) {
 		}
 	}
 	here, err := a.here.groups(ctx, nil)
-	return slices.Concat(obstacles, membersIn(a.here.name, here, a.usage.Groups), a.aheadHere(here)), cmp.Or(err, a.checkLink(ctx))
+	delays, errDelays := a.checkDelays(ctx)
+	return slices.Concat(obstacles, delays, membersIn(a.here.name, here, a.usage.Groups), a.aheadHere(here)),
+		cmp.Or(err, errDelays, a.checkLink(ctx))
 }
 
 // aheadHere names the groups whose offsets the move would set back. Only their owner knows whether that was a test or real work.
@@ -234,7 +236,10 @@ func (a *arrival) take(ctx context.Context) error {
 		func(ctx context.Context) error { return a.restartLink(ctx, a.move.Link, a.move.Name) },
 		a.pause,
 		a.awaitInput,
-		func(ctx context.Context) error { return a.checkQuiet(ctx) },
+		func(ctx context.Context) error {
+			delays, err := a.checkDelays(ctx) // a staging topic that stays may have got records meanwhile
+			return cmp.Or(err, a.checkQuiet(ctx, delays...))
+		},
 		a.openTopics,
 		a.commitOffsets, // last, since offsets must never be ahead of the output
 		func(ctx context.Context) error { return a.enter(ctx, &a.move, importer.Moved) })
@@ -431,7 +436,7 @@ func (a *arrival) warnOfRest(ctx context.Context) {
 		g, reads := a.seen.groups[name], common(a.seen.groups[name].topics(), a.usage.Topics)
 		if slices.Contains(a.usage.Groups, name) {
 			a.warnOfRepeats(name, g)
-		} else if len(reads) > 0 && a.remains(resource{name, true}) {
+		} else if len(reads) > 0 && a.remains(resource{name, true}) && !isScheduler(name) {
 			a.warn("group %q has read %s in the source, and gets no more records there: move it before it runs again", name,
 				importer.SomeOf(reads))
 		}

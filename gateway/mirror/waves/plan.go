@@ -52,6 +52,11 @@ func (m *Migration) gather(ctx context.Context, groups map[string]group) *eviden
 		t := m.topics[name]
 		return t.Err == nil && (t.State != importer.Missing || importer.Filter{}.Selects(name))
 	})}
+	for _, name := range e.topics {
+		if target := m.topics[name].DelayTarget; target != "" {
+			e.delays = append(e.delays, importer.Usage{Topics: []string{name, target}})
+		}
+	}
 	var errs [2]error
 	e.producers, errs[0] = m.source.producers(ctx, e.topics)
 	e.principals, errs[1] = m.importer.Principals(ctx, importer.Usage{Topics: e.topics, Groups: sortedKeys(groups)})

@@ -260,6 +260,8 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 		return nil, err
 	}
 	var read, atMost int64
+	var gained *growth
+	readers := d.readers()
 	for _, p := range d.partitions {
 		atMost += d.seen.stable.at(p.topic, p.number) - p.next
 	}
@@ -271,6 +273,7 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 			d.report("%d of at most %d new records are checked", read, atMost)
 			b.Records, b.Bytes = b.Records+1, b.Bytes+int64(sizeOf(r))
 			found.add(r)
+			gained.add(r)
 			for _, part := range [...]schemaid.Part{schemaid.Key(r), schemaid.Value(r)} {
 				if id, _, named := part.Schema(); named && isLocal(id) {
 					local[id.String()] = true
@@ -280,6 +283,7 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 		}
 		expired := 0
 		for _, p := range those(d.partitions, func(p *partition) bool { return p.topic == topic }) {
+			gained = growthOf(p, readers)
 			holes, err := p.here.Each(ctx, p.next, d.seen.stable.at(topic, p.number), count)
 			if copied := b.Records; err == nil && d.mayLackTombstones(p, holes) {
 				var keys int
@@ -289,13 +293,18 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 			if err != nil {
 				return nil, fmt.Errorf("reading %s: %w", p, err)
 			}
+			excess, err := d.checkGrowth(ctx, p, gained)
+			if err != nil {
+				return nil, err
+			}
+			obstacles = append(obstacles, excess...)
 		}
 		d.announce(b, expired)
 		if found.newest > latestTimestamp {
 			d.warn("records of %s have timestamps after the year 2262, and get one in that year in the source", topic)
 		}
-		obstacles = append(obstacles, d.checkExpiry(topic, found.oldest)...)
-		obstacles = append(obstacles, d.limits[topic].obstacles(topic, found, d.Clusters.Clock.Now())...)
+		obstacles = slices.Concat(obstacles, d.checkExpiry(topic, found.oldest), d.checkCompaction(b),
+			d.limits[topic].obstacles(topic, found, d.Clusters.Clock.Now()))
 		if len(local) > 0 {
 			obstacles = append(obstacles, d.unlessForced("records of %s use schemas that were registered only here: import them into the "+
 				"source's registry with %s", topic, schemas.ListIDs(slices.Sorted(maps.Keys(local))))...)

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
@@ -26,7 +25,7 @@ func (d *departure) warnOfUncarried(ctx context.Context) error {
 		d.warn("not carried back: %s", note)
 	}
 	producers, _ := d.here.producers(ctx, d.usage.Topics) // they are only a hint
-	producers = those(producers, func(p producer) bool { return !strings.HasPrefix(p.transactionalID, msg.DelayGroupPrefix) })
+	producers = those(producers, func(p producer) bool { return !isScheduler(p.transactionalID) })
 	if ids := (&evidence{producers: producers, groups: d.seen.groups}).transactionalIDs(d.usage); len(ids) > 0 {
 		d.warn("not carried back: %s %s (%s)", kinds.Producers.Name, importer.SomeOf(ids), kinds.Producers.In(kinds.WayBack).Note)
 	}
