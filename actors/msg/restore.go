@@ -59,4 +59,6 @@ type FoundedLog struct {
 	// Epoch is the FoundLogs.Epoch that applies. Gaps are the offsets that were left out, once Last is set.
 	Epoch int32         `json:"epoch,omitempty"`
 	Gaps  []OffsetRange `json:"gaps,omitempty"`
+	// Hidden are the offsets of intact records whose transactions were aborted because of a gap.
+	Hidden []OffsetRange `json:"hidden,omitempty"`
 }

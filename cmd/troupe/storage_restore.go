@@ -5,11 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/cmd/node/restore"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/mirror/backup"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/shellword"
@@ -47,9 +52,15 @@ func (s shell) storageRestore() *cobra.Command {
 				return err
 			}
 			defer groups.Client.Close()
+			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM) // to say what is left undone
+			defer stop()
+			c.SetContext(ctx)
 		}
-		done, err := o.restoreTopic(c, cmp.Or(name, q.Source), q)
-		if err != nil {
+		name = cmp.Or(name, q.Source)
+		done, err := o.restoreTopic(c, name, q)
+		if err != nil && q.Groups {
+			return explainMissingGroups(c.Context(), err, name)
+		} else if err != nil {
 			return err
 		}
 		for _, warning := range done.Warnings {
@@ -60,7 +71,8 @@ func (s shell) storageRestore() *cobra.Command {
 			return errors.Join(failed, printJSON(c.OutOrStdout(), done))
 		}
 		if !q.Groups {
-			said = "the offsets of groups and queues are not restored: for them, delete the topic, and restore it again with --groups\n"
+			said = fmt.Sprintf("the offsets of groups and queues are not restored: for them, delete the new topic %s, and repeat this "+
+				"command with --at %s --groups\n", done.Topic, done.Point)
 		}
 		_, err = fmt.Fprintf(c.OutOrStdout(), "restored %s from point %s: %s\n%s", done.Topic, done.Point,
 			counted(int64(done.Partitions), "partition"), said)
@@ -74,6 +86,18 @@ func (s shell) storageRestore() *cobra.Command {
 	c.Flags().BoolVar(&q.AllowGaps, "allow-gaps", false, "if objects are missing or corrupt, restore the other records, and name the gaps")
 	c.Flags().BoolVar(&q.Groups, "groups", false, "also set the offsets and configs that groups had; they must have no members")
 	return c
+}
+
+// explainMissingGroups replaces the errors of a restore with --groups that have no remedy.
+func explainMissingGroups(ctx context.Context, err error, topic string) error {
+	switch {
+	case ctx.Err() != nil:
+		return fmt.Errorf("interrupted: the node may still create topic %s, but without its groups; to get them, repeat this command, "+
+			"after deleting that topic if the restore has created it", topic)
+	case strings.Contains(err.Error(), "unknown member groups"):
+		return fmt.Errorf("restoring topic %s: the node's release can't restore groups: upgrade it, or leave out --groups", topic)
+	}
+	return err
 }
 
 // restoreGroups returns a line for each group that has got its offsets, and an error with the commands for the others.
@@ -99,7 +123,7 @@ func restoreGroups(ctx context.Context, o backup.Options, done adminapi.Restorin
 		case err == nil:
 			said += fmt.Sprintf("restored group %q in %s\n", g.Group, counted(int64(len(g.Offsets)), "partition"))
 		case errors.Is(err, backup.ErrGroupConfigs):
-			failed = errors.Join(failed, err)
+			failed = errors.Join(failed, explainDeadLetters(err, g, done.Point))
 		default:
 			failed = errors.Join(failed, fmt.Errorf("%w; to try again, run:%s", err, commands))
 		}
@@ -108,6 +132,17 @@ func restoreGroups(ctx context.Context, o backup.Options, done adminapi.Restorin
 		failed = fmt.Errorf("topic %s is restored, but not all groups: %w", done.Topic, failed)
 	}
 	return said, failed
+}
+
+// explainDeadLetters adds how to restore a queue's dead-letter topic, since the node advises creating it, which would block its restore.
+func explainDeadLetters(err error, g adminapi.RestoredGroup, point string) error {
+	topic := g.Configs[configs.DeadLetterTopic]
+	if topic == "" || !strings.Contains(err.Error(), configs.DeadLetterTopic) {
+		return err
+	}
+	return fmt.Errorf("%w; if topic %s was deleted, don't create it, but restore it with its dead letters:\n  %s\n  %s", err, topic,
+		shellword.Command("troupe storage restore", topic, "--at", point, "--groups"),
+		shellword.Command("troupe group alter", g.Group, "--set", configs.DeadLetterTopic+"="+topic))
 }
 
 func (o *operator) restoreTopic(c *cobra.Command, name string, q adminapi.Restore) (now adminapi.Restoring, err error) {

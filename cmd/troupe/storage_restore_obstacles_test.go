@@ -50,13 +50,18 @@ func TestRestoreWithGapsNamesThemAndRevealsNothingAborted(t *testing.T) {
 	c.expect("storage restore orders --as rest", "--allow-gaps", "exit 1")
 	c.spoil("missing-", "")
 	c.expect("storage restore orders --as rest", "--allow-gaps", "exit 1")
-	c.expect("storage restore orders --as rest --allow-gaps", "the offsets 0 to 0", "the offsets 2 to 3", "the offsets 6 to 6")
+	c.expect("storage restore orders --as rest --allow-gaps", "the offsets 0 to 0", "the offsets 2 to 3", "the offsets 6 to 6",
+		"hides intact records among the offsets 1 to 1")
 	c.expect("consume rest --read-committed --until-end", "^committed\n$")
 
 	restored := restoredFrom(t, c.store)
 	restored.expectFailedStart("--restore-allow-gaps")
 	restored.options.RestoreAllowGaps = true
+	logged := restored.recordLog()
 	c.must(restored.start())
+	if got, want := logged(), "hides intact records among the offsets 1 to 1"; !strings.Contains(got, want) {
+		t.Errorf("got the log %s, want %q", got, want)
+	}
 	restored.expect("produce orders < new")
 	restored.expect("consume orders --read-committed --until-end", "^committed\nnew\n$")
 	restored.expect("log verify")

@@ -1,6 +1,11 @@
 package main
 
 import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -99,6 +104,110 @@ func TestCorruptBlockIsTheOnlyGapInItsObject(t *testing.T) {
 	c.expect("consume rest --until-end --format %o,", "^0,2,4,$")
 }
 
+func TestGapWithinATransactionKeepsItsOutcome(t *testing.T) {
+	long.Test(t)
+	c := newOrders(t)
+	shop := c.connect(kgo.TransactionalID("shop"), kgo.TransactionTimeout(10*time.Minute))
+	filler := strings.Repeat("x", 600<<10) // so that each record is a block
+	for _, outcome := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
+		c.must(shop.BeginTransaction())
+		for _, value := range []string{"first", "flipped", "flipped", "last"} {
+			c.must(c.send(shop, value+filler))
+		}
+		c.must(shop.EndTransaction(t.Context(), outcome))
+	}
+	// This gap has the abort, between records of the same producer.
+	c.must(errors.Join(shop.BeginTransaction(), c.send(shop, "aborted"+filler), c.send(shop, "flipped"+filler),
+		shop.EndTransaction(t.Context(), kgo.TryAbort), shop.BeginTransaction(), c.send(shop, "flipped"+filler),
+		c.send(shop, "committed"+filler), shop.EndTransaction(t.Context(), kgo.TryCommit)))
+	c.expect("cluster backup")
+	for range 6 {
+		c.spoil("flipped", "flopped")
+	}
+	hidden := c.remedies("storage restore orders --as rest --allow-gaps", `hides intact records among the offsets (\d+ to \d+)`)
+	if got, want := strings.Join(hidden, ", "), "10 to 10"; got != want {
+		t.Errorf("got the hidden offsets %s, want %s", got, want)
+	}
+	c.expect("consume rest --read-committed --until-end --format %o,", "^0,3,14,$")
+	c.expect("consume rest --until-end --format %o,", "^0,3,5,8,10,14,$")
+	c.expect("log verify")
+}
+
+func TestRemediesOfAFailedRestoreSalvageTheTieredTopicThatItCreated(t *testing.T) {
+	long.Test(t)
+	c := newOrders(t)
+	c.expect("topic create events -p 1 --set remote.storage.enable=true")
+	c.expect("group reset billing --topic orders --to 0 --execute")
+	for _, value := range []string{"a", "missing", "b"} {
+		c.expect("produce events < " + value)
+		c.expect("cluster backup")
+	}
+	c.spoil("missing", "")
+	c.spoil("billing", "bulling") // the groups' topic comes last
+	same := restoredFrom(t, c.store)
+	same.expectFailedStart("--restore-allow-gaps and empty data directories")
+
+	logged := same.recordLog()
+	same.options.RestoreAllowGaps = true
+	c.must(same.start())
+	command := regexp.MustCompile("consumers will stop there.*`troupe (storage restore events .*) NAME`").FindStringSubmatch(logged())
+	if command == nil {
+		t.Fatalf("got the log %s, want it to say that consumers will stop, with a command", logged())
+	}
+	same.expect(command[1] + " rest")
+	same.expect("consume rest --until-end", "^a\nb\n$")
+
+	empty := restoredFrom(t, c.store)
+	logged = empty.recordLog()
+	empty.options.RestoreAllowGaps = true
+	c.must(empty.start())
+	empty.expect("consume events --until-end", "^a\nb\n$")
+	if got := logged(); strings.Contains(got, "consumers will stop") {
+		t.Errorf("got the log %s, want no consumers that stop", got)
+	}
+}
+
+func TestHintsOfARestoreBringBackGroupsAndDeadLetters(t *testing.T) {
+	c := newOrders(t)
+	for _, line := range []string{"topic create dlq.mailer -p 1 --set errors.deadletterqueue.group.enable=true",
+		"produce dlq.mailer < letter",
+		"produce orders < a\nb", "group reset mailer --share --topic orders --to 1 --execute",
+		"group alter mailer --set errors.deadletterqueue.topic.name=dlq.mailer", "cluster backup",
+		"group alter mailer --unset errors.deadletterqueue.topic.name", "topic delete dlq.mailer"} {
+		c.expect(line)
+	}
+	const line = "storage restore orders --as before "
+	flags := c.remedies(line, `delete the new topic before, and repeat this command with (.*)`)
+	c.expect("topic delete before")
+	for _, command := range c.remedies(line+flags[0], "\n.*  `troupe (.*)`") {
+		c.expect(command)
+	}
+	c.expect("consume dlq.mailer --until-end", "^letter\n$")
+	c.expect("group configs mailer", "errors.deadletterqueue.topic.name")
+}
+
+func TestRestoreSaysWhyItLeavesOutTheGroups(t *testing.T) {
+	c := newOrders(t)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if strings.Contains(q.URL.Path, "interrupted") {
+			interrupt()
+		}
+		w.WriteHeader(http.StatusBadRequest)
+		io.WriteString(w, `{"error":"the request's body is not the expected JSON of at most 65536 bytes: unknown member groups"}`)
+	}))
+	defer old.Close()
+	for _, one := range [][2]string{{"old", "upgrade it, or leave out --groups"}, {"interrupted", "without its groups"}} {
+		var got strings.Builder
+		s := shell{out: &got, err: &got, lookup: func(string) (string, bool) { return "", false }}
+		code := s.run(ctx, []string{"storage", "restore", one[0], "--groups", "--bootstrap", c.node.KafkaAddr(), "--operator", old.URL})
+		if code != 1 || !strings.Contains(got.String(), one[1]) {
+			t.Errorf("got exit code %d and %s, want 1 and %q", code, &got, one[1])
+		}
+	}
+}
+
 func TestRestoredTopicGetsItsGroupsOnRequest(t *testing.T) {
 	c := newOrders(t)
 	for _, line := range []string{"produce orders < a\nb\nc", "group reset billing --topic orders --to 2 --execute",
@@ -107,7 +216,8 @@ func TestRestoredTopicGetsItsGroupsOnRequest(t *testing.T) {
 		"topic delete orders", "group alter mailer --unset share.auto.offset.reset", "topic create other -p 1", "produce other < x"} {
 		c.expect(line)
 	}
-	c.expect("storage restore orders", "delete the topic, and restore it again with --groups")
+	c.expect("storage restore orders", "delete the new topic orders, and repeat this command with --at ")
+	c.expect("storage restore orders --groups", "no groups were restored", "exit 1")
 	c.expect("topic delete orders")
 
 	member := c.connect(kgo.ConsumerGroup("busy"), kgo.ConsumeTopics("other"), kgo.FetchMaxWait(50*time.Millisecond))

@@ -145,7 +145,7 @@ func (c *Cluster) check(ctx context.Context, p *Point) error {
 		c.damage[d.Topic] = append(c.damage[d.Topic], d)
 		text := "the restore point has lost records, which can't be read after a restore"
 		if d.Restorable && !c.o.AllowGaps {
-			text += ", and consumers will stop there; " + clusterLossRemedy + " and empty data directories"
+			text += ", and consumers will stop there; " + tieredLossRemedy
 		} else if !c.o.AllowGaps {
 			lost = append(lost, d.Topic)
 		}
@@ -153,8 +153,7 @@ func (c *Cluster) check(ctx context.Context, p *Point) error {
 	}
 	if lost != nil {
 		return msg.Errorf(kerr.InvalidRecord, "point %s has missing or corrupt objects: choose one that passes `troupe storage points "+
-			"--verify`, or start all nodes with --restore-allow-gaps to get the remaining records, or with %s",
-			p.ID, c.skipFlag(slices.Compact(lost)...))
+			"--verify`; %s; to leave topics out, with %s", p.ID, c.gapsRemedy(), c.skipFlag(slices.Compact(lost)...))
 	}
 	return nil
 }
@@ -213,9 +212,11 @@ func (c *Cluster) writeRecords(ctx context.Context) error {
 
 func (c *Cluster) restoreTopics(ctx context.Context) error {
 	var all, first, last []*topicRestore
+	remedy := c.gapsRemedy()
 	for _, source := range c.topics {
 		t := &topicRestore{Restorer: c.r, point: c.point, source: source, id: source.ID, name: source.Name, ofCluster: true,
-			configs: c.point.configsOf(source, kinds.Restore), allowGaps: c.o.AllowGaps, skipFlag: c.skipFlag(source.Name), shown: &c.shown}
+			configs: c.point.configsOf(source, kinds.Restore), allowGaps: c.o.AllowGaps, shown: &c.shown,
+			skipFlag: c.skipFlag(source.Name), gapsRemedy: remedy}
 		t.planSalvage(c.damage[source.Name])
 		if c.point.excludes(source) {
 			t.id[len(t.id)-1]++ // its offsets begin at 0, so what groups have stored for the old id must not apply
@@ -234,7 +235,11 @@ func (c *Cluster) restoreTopics(ctx context.Context) error {
 	}
 	c.total.Store(int64(len(c.topics)))
 	for _, some := range [][]*topicRestore{first, last} {
-		if err := inParallel(ctx, len(some), func(ctx context.Context, i int) error { return some[i].run(ctx) }); err != nil {
+		err := inParallel(ctx, len(some), func(ctx context.Context, i int) error {
+			defer some[i].reportUnsalvaged()
+			return some[i].run(ctx)
+		})
+		if err != nil {
 			return err
 		}
 	}

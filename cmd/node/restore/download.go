@@ -45,8 +45,8 @@ type download struct {
 	get remote.Get
 	*msg.PointPartition
 	taken time.Time
-	// gaps are the offsets that remainingFrames has left out.
-	gaps []msg.OffsetRange
+	// gaps are the offsets that remainingFrames has left out, and hidden those of the transactions that it has aborted.
+	gaps, hidden []msg.OffsetRange
 }
 
 // allFrames iterates over the partition's frames. It ends after an error.

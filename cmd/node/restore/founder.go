@@ -188,24 +188,24 @@ func (r *Restorer) foundLog(f *founding, order *msg.FoundLogs, number int32, log
 	err := r.persist(f, log, func() error {
 		return r.inSlot(f.ctx, func() error {
 			r.locked(func() { log.Downloaded = 0 })
-			last, gaps, err := r.writeLog(f, order, number, get)
-			r.locked(func() { log.Last, log.Gaps = last, gaps })
+			made, err := r.writeLog(f, order, number, get)
+			r.locked(func() { log.Last, log.Gaps, log.Hidden = made.Last, made.Gaps, made.Hidden })
 			return err
 		})
 	})
 	r.locked(func() { log.failure = err })
 }
 
-func (r *Restorer) writeLog(f *founding, order *msg.FoundLogs, number int32, get remote.Get) (uint64, []msg.OffsetRange, error) {
+func (r *Restorer) writeLog(f *founding, order *msg.FoundLogs, number int32, get remote.Get) (none msg.FoundedLog, _ error) {
 	point, err := f.point.read(remote.From(f.ctx, r.o.Store), f.order.Point)
 	if err != nil {
-		return 0, nil, err
+		return none, err
 	}
 	id := msg.TopicPartition{Topic: f.order.Topic, Partition: number}
 	d := &download{get: get, PointPartition: new(point.partition(f.order.Source, number)), taken: time.UnixMilli(point.Time)}
 	plan, err := d.planLog(order)
 	if err != nil {
-		return 0, nil, err
+		return none, err
 	}
 	state := plan.State
 	// If the topic was created without this node, its replica here may have a log by now. No log is opened between this check and the
@@ -218,11 +218,14 @@ func (r *Restorer) writeLog(f *founding, order *msg.FoundLogs, number int32, get
 	}
 	last, err := r.o.Logs.Found(id.String(), plan)
 	if err != nil {
-		return 0, nil, err
+		return none, err
 	}
+	source, _ := point.image.TopicByID(f.order.Source)
 	for _, gap := range d.gaps {
-		source, _ := point.image.TopicByID(f.order.Source)
 		r.o.Log.Error().Str("gap", describeGap(source.Name, number, gap)).Msg("a partition is restored with a gap")
 	}
-	return last, d.gaps, nil
+	for _, hidden := range d.hidden {
+		r.o.Log.Error().Str("hidden", describeHidden(source.Name, number, hidden)).Msg("a gap has aborted a transaction")
+	}
+	return msg.FoundedLog{Last: last, Gaps: d.gaps, Hidden: d.hidden}, nil
 }

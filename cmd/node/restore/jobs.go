@@ -79,6 +79,9 @@ func (r *Restorer) checkRequest(name string, q *adminapi.Restore) error {
 	case msg.InternalTopic(name) || msg.InternalTopic(q.Source):
 		return msg.Errorf(kerr.InvalidTopicException, "restoring topic %s as %s: internal topics are restored only with the whole "+
 			"cluster, by `troupe serve --restore-from`", q.Source, name)
+	case exists && q.Groups:
+		return msg.Errorf(kerr.TopicAlreadyExists, "topic %s exists, and a restore overwrites nothing, so no groups were restored: choose "+
+			"another name with --as, or delete the topic first if it is only what an interrupted restore has left", name)
 	case exists:
 		return msg.Errorf(kerr.TopicAlreadyExists, "topic %s exists, and a restore overwrites nothing: choose another name with --as", name)
 	case image.StorageID() == "":
@@ -154,9 +157,12 @@ func (r *Restorer) runJob(ctx context.Context, name string, j *job) (err error) 
 		for _, gap := range log.Gaps {
 			warnings = append(warnings, describeGap(name, int32(number), gap))
 		}
-		if d, salvaged := t.salvaged[int32(number)]; salvaged && log.Last == 1 { // no frames: release 0.6 leaves it in the store
-			warnings = append(warnings, "some records may be lost, and consumers would stop there: "+d.String())
+		for _, hidden := range log.Hidden {
+			warnings = append(warnings, describeHidden(name, int32(number), hidden))
 		}
+	}
+	for _, d := range t.unsalvaged() {
+		warnings = append(warnings, "some records may be lost, and consumers would stop there: "+d.String())
 	}
 	r.locked(func() { j.status.Warnings, j.status.Groups = warnings, groups })
 	return nil

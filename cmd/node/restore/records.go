@@ -114,7 +114,7 @@ func (c *Cluster) firstSchemaID(get remote.Get) (_ int, err error) {
 	if c.o.AllowGaps && remote.IsLost(err) {
 		last, err = max(last, assumedSchemaID), nil
 	} else if remote.IsLost(err) {
-		err = fmt.Errorf("%w; %s; to leave the topic out, with %s", err, clusterLossRemedy, c.skipFlag(msg.SchemasTopic))
+		err = fmt.Errorf("%w; %s; to leave the topic out, with %s", err, c.gapsRemedy(), c.skipFlag(msg.SchemasTopic))
 	}
 	if err != nil {
 		return 0, fmt.Errorf("reading topic %s: %w", msg.SchemasTopic, err)

@@ -22,6 +22,24 @@ func (c *Cluster) skipFlag(topics ...string) string {
 	return "--restore-skip=" + strings.Join(slices.Concat(c.o.Skip, topics), ",")
 }
 
+// gapsRemedy returns the way past a loss. A topic that exists is not restored again, so a tiered one with losses needs a new beginning.
+func (c *Cluster) gapsRemedy() string {
+	for _, damage := range c.damage {
+		if c.state().RestoredFrom != "" && slices.ContainsFunc(damage, func(d Damage) bool { return d.Restorable }) {
+			return tieredLossRemedy
+		}
+	}
+	return clusterLossRemedy
+}
+
+// reportUnsalvaged logs where the consumers of a restored topic will stop, though gaps are allowed.
+func (t *topicRestore) reportUnsalvaged() {
+	for _, d := range t.unsalvaged() {
+		t.o.Log.Error().Stringer("cause", d).Msgf("a tiered topic was created with its losses, and consumers will stop there; %s, or run "+
+			"`troupe storage restore %s --at %s --allow-gaps --as NAME`", tieredLossRemedy, t.name, t.point.ID)
+	}
+}
+
 // explain adds the topic to an error.
 func (t *topicRestore) explain(err error) error {
 	switch {
@@ -37,7 +55,7 @@ func (t *topicRestore) explain(err error) error {
 func (t *topicRestore) explainFounder(err error) error {
 	flag, remedy := "--allow-gaps", lossRemedy
 	if t.ofCluster {
-		flag, remedy = "--restore-allow-gaps", clusterLossRemedy
+		flag, remedy = "--restore-allow-gaps", t.gapsRemedy
 	}
 	if !t.allowGaps {
 		return withRemedy(err, remedy, kerr.InvalidRecord)
@@ -54,4 +72,5 @@ func (t *topicRestore) explainFounder(err error) error {
 const (
 	lossRemedy        = "try another point with --at, or restore the remaining records with --allow-gaps"
 	clusterLossRemedy = "to get the remaining records, start all nodes with --restore-allow-gaps"
+	tieredLossRemedy  = clusterLossRemedy + " and empty data directories"
 )

@@ -24,9 +24,9 @@ type topicRestore struct {
 	name      string
 	configs   map[string]string
 	ofCluster bool
-	// skipFlag leaves the topic out of a cluster.
-	skipFlag  string
-	allowGaps bool
+	// skipFlag leaves the topic out of a cluster, and gapsRemedy gets the cluster past a loss.
+	skipFlag, gapsRemedy string
+	allowGaps            bool
 	// salvaged has the losses of tiered partitions that are downloaded, since only a log's own files can have gaps.
 	salvaged  map[int32]Damage
 	shown     *progress
@@ -59,6 +59,18 @@ func (t *topicRestore) planSalvage(damage []Damage) {
 			t.salvaged[d.Partition] = d
 		}
 	}
+}
+
+// unsalvaged returns the losses that the created topic has in the store despite planSalvage. That happens if an earlier start without gaps
+// has created it, or a node of release 0.6.
+func (t *topicRestore) unsalvaged() (left []Damage) {
+	created, exists := t.o.Admin.Image().TopicByID(t.id)
+	for _, number := range slices.Sorted(maps.Keys(t.salvaged)) {
+		if exists && created.Partitions[number].Beginning.Last == 1 { // no frames
+			left = append(left, t.salvaged[number])
+		}
+	}
+	return left
 }
 
 // bytesOf returns what each replica of a partition downloads.
