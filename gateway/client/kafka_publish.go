@@ -56,7 +56,8 @@ func (b *kafkaBackend) newSender(c publisherConfig) (sender, error) {
 	case AcksLeader:
 		opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 	case AcksNone:
-		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+		// No response names a new leader, and all messages are lost until the client has looked it up.
+		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite(), kgo.MetadataMaxAge(2*metadataMinAge))
 	}
 	var err error
 	if s.cl, err = b.newKafkaClient(opts...); err != nil {

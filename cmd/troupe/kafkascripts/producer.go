@@ -88,7 +88,8 @@ func (c *call) producerOptions() ([]kgo.Opt, error) {
 	case "1":
 		opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 	case "0":
-		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
+		// No response names a new leader, and all records are lost until the client has looked it up.
+		opts = append(opts, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite(), kgo.MetadataMaxAge(time.Second))
 	default:
 		return nil, fmt.Errorf("invalid acks: got %q, want all, -1, 0 or 1", acks)
 	}

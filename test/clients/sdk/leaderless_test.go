@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
@@ -76,4 +79,57 @@ func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 	if err := <-found; err != nil {
 		t.Errorf("with the leader back: got %v, want the offsets", err)
 	}
+}
+
+func TestPublisherWithoutAcksFindsANewLeader(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := cluster.Start(t, cluster.Nodes(2), cluster.Direct(), cluster.Room(0), cluster.LogLevel("warn"))
+	ctx := t.Context()
+	cl, err := client.Connect(ctx, "kafka://"+strings.Join(c.Bootstrap(), ","), client.WithTimeout(patience))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	raw, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer raw.Close()
+	admin := kadm.NewClient(raw)
+	if err := cl.Admin().CreateTopic(ctx, "orders", client.TopicConfig{Partitions: 1, Replicas: 1}); err != nil {
+		t.Fatal(err)
+	}
+	// Other clients refresh their metadata once a minute.
+	within := func(what string, holds func() bool) {
+		t.Helper()
+		for end := time.Now().Add(40 * time.Second); !holds(); time.Sleep(100 * time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatalf("got no %s within 40 s, want one", what)
+			}
+		}
+	}
+	publisher := cl.Publisher(client.WithAcks(client.AcksNone))
+	isStored := func(value string) func() bool {
+		return func() bool {
+			_, _ = publisher.Publish(ctx, message("orders", value)) // only what is stored counts
+			for m, err := range cl.Consumer("orders", client.UntilEnd()).Messages(ctx) {
+				if err != nil || string(m.Value) == value {
+					return err == nil
+				}
+			}
+			return false
+		}
+	}
+	leader := func() int32 {
+		topics, _ := admin.ListTopics(ctx, "orders") // 0 is no node's id
+		return topics["orders"].Partitions[0].Leader
+	}
+	within("record at the first leader", isStored("before"))
+	next := 3 - leader()
+	if _, err := admin.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"orders": {0: {next}}}); err != nil {
+		t.Fatal(err)
+	}
+	within("new leader", func() bool { return leader() == next })
+	within("record at the new leader", isStored("after"))
 }
