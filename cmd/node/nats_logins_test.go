@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -131,11 +132,14 @@ func webToken(user string, expires time.Time) string {
 // forEachListener runs a test with the listeners for TCP and WebSocket, with and without TLS.
 func forEachListener(t *testing.T, f func(i *identities, connect func(nats.Option) (*nats.Conn, error))) {
 	for _, secure := range []bool{false, true} {
-		t.Run(fmt.Sprintf("TLS %v", secure), func(t *testing.T) {
-			t.Parallel()
-			i := newIdentities(t, secure)
-			scheme := map[bool]string{false: "ws://", true: "wss://"}[secure]
-			for _, address := range []string{i.node.NATSAddr(), scheme + i.node.WebSocketAddr()} {
+		for _, webSocket := range []bool{false, true} {
+			t.Run(fmt.Sprintf("TLS %v, WebSocket %v", secure, webSocket), func(t *testing.T) {
+				t.Parallel()
+				i := newIdentities(t, secure)
+				address := i.node.NATSAddr()
+				if webSocket {
+					address = map[bool]string{false: "ws://", true: "wss://"}[secure] + i.node.WebSocketAddr()
+				}
 				f(i, func(login nats.Option) (*nats.Conn, error) {
 					all := []nats.Option{nats.NoReconnect(), nats.Timeout(patience)}
 					if secure {
@@ -143,8 +147,8 @@ func forEachListener(t *testing.T, f func(i *identities, connect func(nats.Optio
 					}
 					return nats.Connect(address, append(all, login)...)
 				})
-			}
-		})
+			})
+		}
 	}
 }
 
@@ -200,8 +204,8 @@ func TestWrongNATSLoginsAreRefusedAndLogged(t *testing.T) {
 		for name, w := range logins {
 			i.log.take()
 			logged := ""
-			i.await(name+" is logged", func() bool { // not every refusal is logged if there are many
-				conn, err := connect(w.login)
+			i.await(name+" is logged", func() bool {
+				conn, err := connect(func(o *nats.Options) error { return errors.Join(w.login(o), nats.Name(name)(o)) })
 				if err == nil {
 					conn.Close()
 					i.Fatalf("%s: logged in", name)

@@ -28,6 +28,7 @@ import (
 // as the manual has it, further arguments, and parts of the output as for aclShell.want. It must succeed, unless a part is "exit 1".
 var operatorSteps = [][]string{
 	{"cluster check", "HTTP --wait 1m"},
+	{"cluster check-node", "HTTP --wait 1m"},
 	{"cluster status", "", "4 partitions, 0 without", "-shop"},
 	{"cluster doctor", "--json", "-incomplete", "exit 1"},
 	{"top", "--once"},

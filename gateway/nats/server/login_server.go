@@ -189,8 +189,9 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	}
 	admitted, err := s.login(c, from)
 	if err != nil {
-		s.limited.Warn("a NATS client failed to authenticate", loglimit.Host(from.String()), err.Error()).
-			Err(err).Stringer("address", from).Str("client", fmt.Sprintf("%.200s", c.GetOpts().Name)).Send()
+		name := fmt.Sprintf("%.200s", c.GetOpts().Name) // the services of one host get a line each
+		s.limited.Warn("a NATS client failed to authenticate", loglimit.Host(from.String()), name+": "+err.Error()).
+			Err(err).Stringer("address", from).Str("client", name).Send()
 		s.delayRejection()
 		return false
 	}
