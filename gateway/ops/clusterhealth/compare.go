@@ -106,6 +106,9 @@ func (o *Observer) compareMetadataLog(j *Judgement) {
 		j.AddNode(NoController, msg.NoNode)
 	}
 	for _, m := range o.MetadataMembers {
+		if _, registered := o.Image.Node(m.Node); !registered && !m.Learner { // a founder that has never finished its start
+			j.AddNode(NodeDown, m.Node)
+		}
 		lost := o.LostVote(m.Node)
 		behind := leader != msg.NoNode && m.Node != leader && !(o.reaches(m.Node) && slices.Contains(s.announced.InSync, m.Node))
 		if !m.Learner && (lost || behind) {
