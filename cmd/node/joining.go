@@ -40,7 +40,7 @@ func (n *Node) joinCluster(ctx context.Context) error {
 			return n.becomeFounder(v.Identity)
 		}
 		if v.Join != "" {
-			v.Identity, v.Wait = n.network.joining.Join(ctx, v.Join)
+			v.Identity, v.Wait = n.network.joining.JoinAt(ctx, v)
 			f.FailedJoins++
 		}
 		if v.Identity.IsMember() {
@@ -88,6 +88,11 @@ func (n *Node) discovered() []string {
 // resolve implements joining.Options.Resolve.
 func (n *Node) resolve(ctx context.Context, seed string) ([]string, error) {
 	return n.network.dialer.Resolve(ctx, n.dialAddress(seed))
+}
+
+// confirm implements joining.Options.Confirm.
+func (n *Node) confirm(ctx context.Context, seed, address string) error {
+	return n.network.dialer.Confirm(ctx, n.dialAddress(seed), address)
 }
 
 // sendRequest implements joining.Options.Send. The caller has applied dialAddress.

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -114,6 +115,28 @@ func TestSeedWithAClusterOfItsOwnIsAWarningWhileItRuns(t *testing.T) {
 	awaitWarning(false)
 }
 
+// The first lookup leads to a stranger, and the name servers are silent from then on, until they give up.
+func TestEmptyNodeDoesNotJoinAtAnAddressThatNoLookupConfirms(t *testing.T) {
+	t.Parallel()
+	stranger := start(t, withPeers(options(t, scratch.Dir(t))))
+	o := withPeers(options(t, scratch.Dir(t)))
+	o.ID = 2
+	underOneName(&o, []string{stranger.PeerAddr()}, 0)
+	var lookups atomic.Int64
+	first := o.Lookup
+	o.Lookup = func(ctx context.Context, host string) ([]string, error) {
+		if lookups.Add(1) == 1 {
+			return first(ctx, host)
+		}
+		time.Sleep(300 * time.Millisecond)
+		return nil, errors.New("timeout")
+	}
+	awaitWaitReason(t, o, "no response from seeds brokers:1")
+	if got := stranger.Image().Quorum(); len(got) != 1 {
+		t.Errorf("got the members %v in the stranger's cluster, want one", got)
+	}
+}
+
 func TestEmptiedNodeReportsTheMissingMajority(t *testing.T) {
 	t.Parallel()
 	nodes := startTogether(t, func(o *Options, peers []string, _ int) { o.Seeds = peers })
@@ -121,6 +144,12 @@ func TestEmptiedNodeReportsTheMissingMajority(t *testing.T) {
 	stop(t, nodes[2])
 	o := withPeers(options(t, scratch.Dir(t)), nodes[0].PeerAddr())
 	o.ID = 2
+	awaitWaitReason(t, o, "node 1 lacks the voters [2 3] of [1 2 3]: start them with their data directories")
+}
+
+// awaitWaitReason starts a node, and stops it when it waits for that reason.
+func awaitWaitReason(t *testing.T, o Options, want string) {
+	t.Helper()
 	n, err := newNode(o.withDefaults())
 	if err != nil {
 		t.Fatal(err)
@@ -128,7 +157,6 @@ func TestEmptiedNodeReportsTheMissingMajority(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	started := make(chan error)
 	go func() { started <- n.start(ctx) }()
-	const want = "node 1 lacks the voters [2 3] of [1 2 3]: start them with their data directories"
 	for end := time.Now().Add(hangAfter); !strings.Contains(fmt.Sprint(n.Serves()), want); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Errorf("got %v, want %q", n.Serves(), want)

@@ -35,7 +35,7 @@ func (n *Node) openLinks(context.Context) error {
 	n.network.peers = datadir.NewPeerAddresses(n.o.ID, n.log, n.connect)
 	n.network.joining = joining.New(joining.Options{
 		Seeds: n.seeds(), Identity: n.member.identity.Load, Image: n.image.Load, Peers: n.network.peers, Log: n.log,
-		Resolve: n.resolve, Send: n.sendRequest, Admit: n.requestJoin,
+		Resolve: n.resolve, Confirm: n.confirm, Send: n.sendRequest, Admit: n.requestJoin,
 	})
 	n.network.links = peerlink.New(peerlink.Options{
 		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.network.dialer.Dial, Security: n.peerSecurity(),

@@ -82,7 +82,9 @@ func (n *Node) restoreCluster(ctx context.Context) error {
 		result <- c.Run(ctx)
 	}()
 	for ok := true; ok; ok = clock.Sleep(running, n.o.Clock, restoreLogInterval) {
-		n.setWaitReason(errors.New(c.Progress()))
+		if progress := errors.New(c.Progress()); n.swapWaitReason(progress) {
+			n.log.Info().Err(progress).Msg("waiting")
+		}
 	}
 	n.setWaitReason(nil)
 	return <-result

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -59,13 +61,18 @@ func (s *startup) fail(err error) {
 	}
 }
 
-// setWaitReason sets the reason why the node does not serve yet, which /readyz returns. A new reason is logged. Nil
-// clears it.
+// setWaitReason sets the reason why the node does not serve yet, which /readyz returns. Nil clears it. A new reason is logged, within
+// limits, since reasons can alternate for ever.
 func (n *Node) setWaitReason(reason error) {
-	old := n.startup.waitReason.Swap(&reason)
-	if reason != nil && (old == nil || *old == nil || (*old).Error() != reason.Error()) {
-		n.log.Info().Err(reason).Msg("waiting")
+	if n.swapWaitReason(reason) {
+		n.limited.Line(zerolog.InfoLevel, "waiting", "", reason.Error()).Err(reason).Send()
 	}
+}
+
+// swapWaitReason is setWaitReason without the log. It reports whether there is a new reason.
+func (n *Node) swapWaitReason(reason error) bool {
+	old := n.startup.waitReason.Swap(&reason)
+	return reason != nil && (old == nil || *old == nil || (*old).Error() != reason.Error())
 }
 
 // awaitImage waits until the registration of this start has been applied from the metadata log.

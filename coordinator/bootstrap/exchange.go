@@ -35,6 +35,8 @@ type Answer struct {
 	FoundingSecret string   `json:"foundingSecret,omitempty"`
 	// StandsFor holds the seeds for which an empty node stands although some of their addresses may be silent (Search.StandsFor).
 	StandsFor []string `json:"standsFor,omitempty"`
+	// Advertised is the answering node's peer address. The receiver takes it from the handshake.
+	Advertised string `json:"-"`
 	// Cluster, Secret and Founders describe the cluster that the answering node belongs to.
 	Cluster  string             `json:"cluster,omitempty"`
 	Secret   string             `json:"secret,omitempty"`

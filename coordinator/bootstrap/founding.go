@@ -34,8 +34,8 @@ type Search struct {
 type Step struct {
 	// Identity is the node's new identity if it now belongs to a cluster.
 	Identity Identity
-	// Join is the address of a seed whose cluster the node should join.
-	Join string
+	// Join is the address of a node whose cluster this one should join, and Seed the name that has led there.
+	Join, Seed string
 	// Wait is the reason for waiting, if there is nothing else to do.
 	Wait error
 }
@@ -63,7 +63,7 @@ func (s *Search) Decide() Step {
 
 // findCluster looks for a cluster that a seed belongs to. It returns false if there is none.
 func (s *Search) findCluster() (Step, bool) {
-	var members []string
+	var members []Step
 	var answer *Answer // of the first member, which is at the seed first
 	var first string
 	for _, seed := range slices.Sorted(maps.Keys(s.Contacts)) {
@@ -77,7 +77,7 @@ func (s *Search) findCluster() (Step, bool) {
 				return Step{Wait: fmt.Errorf("seed %s belongs to cluster %s and seed %s to cluster %s: name seeds of one cluster only",
 					first, answer.Cluster, c.Describe(seed), c.Answer.Cluster)}, true
 			}
-			members = append(members, c.Address)
+			members = append(members, Step{Join: c.Address, Seed: seed})
 		}
 	}
 	if answer == nil {
@@ -88,7 +88,7 @@ func (s *Search) findCluster() (Step, bool) {
 			return Step{Identity: s.Self.asMember(answer.Cluster, answer.Secret, founder.RaftID, answer.Founders)}, true
 		}
 	}
-	return Step{Join: members[s.FailedJoins%len(members)]}, true
+	return members[s.FailedJoins%len(members)], true
 }
 
 // founders returns the nodes that stand for the seeds, by directory, or the reason why they can't found a cluster yet.

@@ -56,6 +56,8 @@ func (s *Search) representative(seed string) (lowest *Answer, awaited string) {
 	switch {
 	case lowest == nil:
 		return nil, seed
+	case lowest.Advertised == seed: // the name is that node's own
+		silent = nil
 	case len(own) > 0:
 		silent = slices.DeleteFunc(silent, func(address string) bool { return !s.mayBeOtherNode(ipOf(address), own) })
 	case slices.Contains(lowest.StandsFor, seed):

@@ -34,6 +34,9 @@ func TestNameWithSeveralAddresses(t *testing.T) {
 		"but not this host's, or another family's": {
 			[]Contact{self, {Address: "192.168.0.2:1"}, {Address: "127.0.1.1:1"}, {Address: "[2001:db8::4]:1"}}, []Contact{third},
 			"founds with [2 3]"},
+		"nor that of the name which this node advertises": {
+			[]Contact{{"10.0.0.2:1", &Answer{Node: 2, Directory: "dir2", Seeds: seeds, Advertised: own}}, {Address: "203.0.113.2:1"}},
+			[]Contact{third}, "founds with [2 3]"},
 		"nodes on loopback wait for each other": {[]Contact{{"127.0.0.2:1", empty(2)}, {Address: "127.0.0.4:1"}}, []Contact{third},
 			"own:1 (at 127.0.0.4:1)"},
 		"another name's silent address is awaited": {[]Contact{self}, []Contact{third, {Address: "10.0.0.4:1"}}, "other:1 (at 10.0.0.4:1)"},

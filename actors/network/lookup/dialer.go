@@ -13,6 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 )
 
 const (
@@ -22,8 +23,6 @@ const (
 	lookupTimeout = 2 * time.Minute
 	// nextAddressDelay is how long an address may be silent before the name's next one is dialed, too (RFC 8305).
 	nextAddressDelay = 250 * time.Millisecond
-	// resultLife is how long a result is current, beside twice the time that its lookup took. Until then the next should have come.
-	resultLife = 3 * time.Second
 	// maxNames bounds the remembered names, which other nodes choose.
 	maxNames = 4096
 )
@@ -33,7 +32,7 @@ type Options struct {
 	// Lookup has the contract of net.Resolver.LookupHost, and Dial that of net.Dialer.DialContext.
 	Lookup func(ctx context.Context, host string) ([]string, error)
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
-	// Remembers reports whether outdated addresses may be dialed. Otherwise addresses are forgotten when a lookup fails or is overdue.
+	// Remembers reports whether a name keeps its addresses when a lookup fails.
 	Remembers func() bool
 	// Running ends all lookups when it is cancelled.
 	Running context.Context
@@ -43,7 +42,8 @@ type Options struct {
 
 // Dialer opens connections, and remembers the addresses of names. It is safe for concurrent use.
 type Dialer struct {
-	o Options
+	o       Options
+	limited *loglimit.Limiter
 
 	mu    sync.Mutex
 	names map[string]*name
@@ -54,14 +54,14 @@ type name struct {
 	// addresses are from the last lookup that succeeded, and err is from the last that ended.
 	addresses []string
 	err       error
-	// outdated is when the next lookup is overdue.
-	outdated time.Time
 	// usable is closed when dials should wait no longer for the lookup in flight. It is nil without such a lookup.
 	usable chan struct{}
 }
 
 // NewDialer returns a Dialer that knows no names.
-func NewDialer(o Options) *Dialer { return &Dialer{o: o, names: map[string]*name{}} }
+func NewDialer(o Options) *Dialer {
+	return &Dialer{o: o, limited: loglimit.New(o.Log, o.Clock), names: map[string]*name{}}
+}
 
 // Dial has the contract of net.Dialer.DialContext.
 func (d *Dialer) Dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -96,21 +96,38 @@ func (d *Dialer) resolve(ctx context.Context, address string) (addresses []strin
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, ip := range d.known(n) {
+	for _, ip := range n.addresses {
 		addresses = append(addresses, net.JoinHostPort(ip, port))
 	}
 	if len(addresses) == 0 {
-		return nil, cmp.Or(n.err, fmt.Errorf("looking up %q: no name server has responded yet with an address", host))
+		return nil, cmp.Or(n.err, fmt.Errorf("looking up %q: the name has no addresses", host))
 	}
 	return addresses, nil
 }
 
-// known returns the addresses of a name that may be dialed. The caller holds mu.
-func (d *Dialer) known(n *name) []string {
-	if !d.o.Remembers() && (n.err != nil || d.o.Clock.Now().After(n.outdated)) {
+// Confirm returns an error unless a new lookup shows that HOST:PORT leads to a result of Resolve, which may be older. It waits as long as
+// the name servers take.
+func (d *Dialer) Confirm(ctx context.Context, address, resolved string) error {
+	host, port, named := splitNamed(address)
+	if !named {
 		return nil
 	}
-	return n.addresses
+	result := make(chan error, 1)
+	go func() { // a lookup can outlast its context
+		ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+		defer cancel()
+		current, err := d.o.Lookup(ctx, host)
+		if err == nil && !slices.ContainsFunc(current, func(ip string) bool { return net.JoinHostPort(ip, port) == resolved }) {
+			err = fmt.Errorf("looking up %q: the name no longer leads to %s", host, resolved)
+		}
+		result <- err
+	}()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("looking up %q: %w", host, context.Cause(ctx))
+	}
 }
 
 // Prefetch looks up the name in HOST:PORT in the background, for a later Dial.
@@ -143,7 +160,7 @@ func (d *Dialer) refresh(host string) (n *name, usable <-chan struct{}) {
 		next := make(chan struct{})
 		release := sync.OnceFunc(func() { close(next) })
 		n.usable = next
-		if len(d.known(n)) > 0 {
+		if len(n.addresses) > 0 {
 			d.o.Clock.AfterFunc(promptLookup, release)
 		}
 		go func() {
@@ -157,19 +174,18 @@ func (d *Dialer) refresh(host string) (n *name, usable <-chan struct{}) {
 func (d *Dialer) lookUp(host string, n *name) {
 	ctx, cancel := context.WithTimeout(d.o.Running, lookupTimeout)
 	defer cancel()
-	began := d.o.Clock.Now()
 	addresses, err := d.o.Lookup(ctx, host)
-	ended := d.o.Clock.Now()
+	remembers := d.o.Remembers()
 	d.mu.Lock()
 	remembered, workedBefore := n.addresses, n.err == nil && len(n.addresses) > 0
 	n.err, n.usable = err, nil
-	if err == nil {
-		n.addresses, n.outdated = addresses, ended.Add(resultLife+2*ended.Sub(began))
+	if err == nil || !remembers {
+		n.addresses = addresses
 	}
 	d.mu.Unlock()
-	if err != nil && workedBefore && d.o.Remembers() && d.o.Running.Err() == nil {
-		d.o.Log.Warn().Err(err).Str("name", host).Strs("addresses", remembered).
-			Msg("can't look up the name of a node, so its last addresses are used; if that node runs, check the name servers")
+	if err != nil && workedBefore && remembers && d.o.Running.Err() == nil {
+		d.limited.Warn("can't look up the name of a node, so its last addresses are used; if that node runs, check the name servers",
+			host, "").Err(err).Str("name", host).Strs("addresses", remembered).Send()
 	}
 }
 

@@ -3,6 +3,7 @@ package lookup
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -124,7 +125,7 @@ func TestAddressesAreRememberedUntilALookupSucceeds(t *testing.T) {
 	})
 }
 
-func TestEmptyNodeUsesOnlyCurrentResults(t *testing.T) {
+func TestEmptyNodeForgetsAddressesWhenALookupFailsAndUsesASlowOne(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.empty.Store(true)
 		w.serve(0, "192.0.2.1")
@@ -137,11 +138,23 @@ func TestEmptyNodeUsesOnlyCurrentResults(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			w.expect("a:1", "192.0.2.2:1")
 		}
-		w.serve(time.Hour)
-		time.Sleep(5 * time.Second)
-		w.expect("a:1", "192.0.2.2:1")
-		time.Sleep(2*5*time.Second + resultLife)
-		w.expect("a:1", "no name server has responded")
+	})
+}
+
+func TestOnlyANewLookupConfirmsAnAddress(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.serve(0, "192.0.2.1")
+		w.expect("a:1", "192.0.2.1:1")
+		for want, r := range map[string]response{
+			"<nil>":           {time.Minute, []string{"192.0.2.2", "192.0.2.1"}},
+			"no longer leads": {0, []string{"192.0.2.2"}},
+			"server failure":  {10 * time.Second, nil},
+		} {
+			w.serve(r.after, r.addresses...)
+			if got := fmt.Sprint(w.Confirm(w.t.Context(), "a:1", "192.0.2.1:1")); !strings.Contains(got, want) {
+				w.t.Errorf("%+v: got %q, want %q", r, got, want)
+			}
+		}
 	})
 }
 

@@ -6,5 +6,5 @@
 //
 // A member of a cluster keeps addresses even if a server denies that the name exists, as one does that has not loaded its records yet. An
 // outdated address does no harm, since the handshake checks which node responds there. An empty node has nothing to check, and would join
-// a stranger that has got the address. So it uses only current results (Options.Remembers).
+// a stranger that has got the address. So it forgets addresses when a lookup fails, and confirms one before it joins there.
 package lookup

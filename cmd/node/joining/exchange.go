@@ -35,8 +35,9 @@ type Options struct {
 	// Peers gets the addresses that requests and responses reveal.
 	Peers *datadir.PeerAddresses
 	Log   zerolog.Logger
-	// Resolve returns the addresses to dial for a seed, sorted.
+	// Resolve returns the addresses to dial for a seed, sorted. Confirm checks that the seed still leads to one of them.
 	Resolve func(ctx context.Context, seed string) ([]string, error)
+	Confirm func(ctx context.Context, seed, address string) error
 	// Send sends a request to the node at an address, as peerlink.Ask does.
 	Send func(ctx context.Context, address string, request []byte) (peerlink.Identity, []byte, error)
 	// Admit has the controller add a node to the cluster, and sets its raft id in the answer.

@@ -2,6 +2,7 @@ package joining
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net"
 	"net/netip"
@@ -20,12 +21,20 @@ func (e *Exchange) Survey(ctx context.Context, s *bootstrap.Search, further ...s
 	e.standsFor.Store(new(s.StandsFor()))
 }
 
+// JoinAt is Join for a step of the search. The address may be from an earlier lookup, and belong to a stranger by now.
+func (e *Exchange) JoinAt(ctx context.Context, step bootstrap.Step) (bootstrap.Identity, error) {
+	if err := e.o.Confirm(ctx, step.Seed, step.Join); err != nil {
+		return bootstrap.Identity{}, fmt.Errorf("confirming the address of seed %s: %w", step.Seed, err)
+	}
+	return e.Join(ctx, step.Join)
+}
+
 // ForeignSeeds describes those of the seeds that lead to a node of another cluster.
 func (e *Exchange) ForeignSeeds(ctx context.Context, seeds []string) (foreign []string) {
 	// Nothing is learned: an empty node at a seed's address may have the id of a member.
 	for seed, contacts := range e.contact(ctx, seeds, func(peerlink.Identity, bootstrap.Answer) {}) {
 		for _, c := range contacts {
-			if c.Answer != nil && !e.o.Identity().MayShareCluster(c.Answer.Cluster) {
+			if c.Answer != nil && !e.o.Identity().MayShareCluster(c.Answer.Cluster) && e.o.Confirm(ctx, seed, c.Address) == nil {
 				foreign = append(foreign, c.Describe(seed)+" belongs to cluster "+c.Answer.Cluster)
 			}
 		}
@@ -71,7 +80,7 @@ func (e *Exchange) contactSeed(ctx context.Context, seed string, responded func(
 				return
 			}
 			responded(peer, answer)
-			answer.StandsFor = append(answer.StandsFor, endpoint.HostPort(peer.Peer)) // the name that a node advertises is its own
+			answer.Advertised = endpoint.HostPort(peer.Peer)
 			contacts[i].Answer = &answer
 		})
 	}
