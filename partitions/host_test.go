@@ -384,7 +384,8 @@ func TestLeadershipHasLatestEpoch(t *testing.T) {
 }
 
 func TestTicksMatchTheTimeoutOfLinks(t *testing.T) {
-	h := NewHostWithStore(HostOptions{}, nil)
+	n, _ := startFaultyNode(t)
+	h := NewHostWithStore(HostOptions{System: n.sys}, nil)
 	if got := h.ticks(msg.ElectionTicks); got != msg.LinkTimeout {
 		t.Errorf("got an election timeout of %v, want the links' timeout of %v", got, msg.LinkTimeout)
 	}

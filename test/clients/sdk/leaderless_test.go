@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -91,7 +92,7 @@ func TestPublisherWithoutAcksFindsANewLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	raw, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond))
+	raw, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}

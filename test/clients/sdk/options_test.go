@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
@@ -88,6 +92,19 @@ func aFullBufferBlocksAndAnUnacknowledgedMessageExpires(t *testing.T, w *world) 
 	_, err = expiring.Publish(w.ctx(), m)
 	w.failsWith("a message without a response", err, client.ErrTimedOut)
 	_, _ = full.Close(ctx), expiring.Close(ctx) // they give their messages up
+}
+
+type connectionCounter struct{ atomic.Int64 }
+
+func (c *connectionCounter) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {
+	c.Add(1)
+}
+
+func anObserverSeesTheConnectionsOfFranzGo(t *testing.T, w *world) {
+	var connections connectionCounter
+	c := w.connect(client.WithFranzObserver(nil, &connections))
+	w.publish(c, w.topic(c, 1), "a")
+	same(t, "whether the observer has seen a connection", connections.Load() > 0, w.isKafka())
 }
 
 func hooksSeeWhatTheClientDoes(t *testing.T, w *world) {

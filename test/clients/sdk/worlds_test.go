@@ -37,6 +37,7 @@ var behaviour = []struct {
 	{"a message id takes effect or fails", aMessageIDTakesEffectOrFails},
 	{"an id in a header is stored with one warning", anIDInAHeaderIsStoredWithOneWarning},
 	{"a group continues at offsets that were set", aGroupContinuesAtOffsetsThatWereSet},
+	{"an observer sees the connections of franz-go", anObserverSeesTheConnectionsOfFranzGo},
 	{"nothing works after close", nothingWorksAfterClose},
 	{"where reading begins", whereReadingBegins},
 	{"a reader waits for more", aReaderWaitsForMore},
