@@ -15,7 +15,8 @@ func (n *Node) logStranger(address, cluster string) {
 	text := "the node at this address belongs to another cluster; take it out of --seeds, unless a stopped member had that address"
 	if n.hadMemberAt(address) || !slices.Contains(n.o.Seeds, address) {
 		text = "a node of another cluster has the last known address of a member, and is ignored: start that member, which reports " +
-			"its new address, and give each cluster a network of its own"
+			"its new address, and give each cluster a network of its own; if it is that member, wiped, see " +
+			"docs/deploy/clusters.md#two-clusters-instead-of-one"
 	}
 	n.limited.Line(zerolog.ErrorLevel, text, address, "").
 		Str("address", address).Str("theirs", cluster).Str("ours", n.member.identity.Load().Cluster).Send()

@@ -124,7 +124,7 @@ func (r *round) changeNode(q *msg.ChangeNode) {
 	n, ok := r.image().Node(q.Node)
 	if !ok {
 		if q.Change != msg.DecommissionNode || !r.core.dropMember(r, q.Node) {
-			r.refuse(q, msg.Errorf(kerr.BrokerIDNotRegistered, "changing node %d: no such node is registered", q.Node))
+			r.refuse(q, unregisteredError(r.image(), q.Node))
 		}
 		return
 	}
@@ -155,6 +155,14 @@ func (r *round) changeNode(q *msg.ChangeNode) {
 		return
 	}
 	r.grant(q, changes...)
+}
+
+func unregisteredError(image *metadata.Image, node msg.NodeID) error {
+	remedy := ""
+	if q, member := image.QuorumOf(node); member && q.Voter {
+		remedy = "; it is a voter that has never finished its start, so first start a node with this id, if need be with an empty directory"
+	}
+	return msg.Errorf(kerr.BrokerIDNotRegistered, "changing node %d: no such node is registered%s", node, remedy)
 }
 
 // checkLeaving refuses a decommission that could never finish because fewer nodes would remain than a partition has
