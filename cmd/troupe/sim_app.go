@@ -73,6 +73,9 @@ func simApp() *cobra.Command {
 		if c.Flags().Changed("outage-duration") && !a.Outages {
 			return misusef("--outage-duration has no effect without --outages")
 		}
+		if c.Flags().Changed("strict") && !a.Strict && a.Outages {
+			return misusef("--outages implies --strict: leave out either --outages or --strict=false")
+		}
 		a.Strict = a.Strict || a.Outages
 		if err := a.check(first == last); err != nil {
 			return misuse{err}

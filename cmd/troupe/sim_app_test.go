@@ -35,6 +35,7 @@ func TestSimAppNamesWhyItCannotTest(t *testing.T) {
 		"--topic t --dead-letters t true":             `invalid --dead-letters`,
 		"--topic t --stored a --lookup b true":        `only one of them`,
 		"--topic t --outage-duration 1s true":         `no effect without --outages`,
+		"--topic t --outages --strict=false true":     `implies --strict`,
 		"--topic t --replays 2 true":                  `needs --faults`,
 		"--topic t --schema missing.avsc true":        `is no file`,
 		"--topic t --stored echo${IFS}rec-00001 true": `empty the database in --reset`,
