@@ -130,12 +130,28 @@ func (s *commandStage) suggestCause(f finding) string {
 		if topic := f.record.partition.Topic; !slices.ContainsFunc(s.started(), func(i *commandInstance) bool { return i.reads(topic) }) {
 			return "no instance has fetched from " + topic + ", which --topic names"
 		}
+		return s.explainHang(f.record)
 	case noLag:
 		if s.stopsAtGap(f.record) {
 			return "the commits stop at the first gap in the offsets, which transactions leave (--no-gaps): don't wait for each offset"
 		}
 	case atLeastOnce:
 		return s.explainLoss(f.record)
+	}
+	return ""
+}
+
+// librdkafkaNames matches the software names of librdkafka and of the clients that are built on it.
+var librdkafkaNames = regexp.MustCompile(`rdkafka|^confluent-kafka`)
+
+// explainHang returns the hint for a known bug of librdkafka if the owner of a waiting record shows its signs, or "".
+func (s *commandStage) explainHang(waiting *inputRecord) string {
+	for _, i := range s.started() {
+		if i.usesLibrdkafka.Load() && i.transactionTimeout.Load() > 0 && i.reconnected.Load() &&
+			slices.Contains(s.trial.timeline.ownedBy(i.name), waiting.partition) {
+			return i.name + " uses librdkafka, and has added no offsets to a transaction since it was disconnected. Version 2.16.2 can " +
+				"hang there.\nGive the producer metadata.recovery.strategy=none; see \"Common mistakes\" in docs/build/clients.md"
+		}
 	}
 	return ""
 }

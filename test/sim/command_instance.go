@@ -41,6 +41,8 @@ type commandInstance struct {
 	excused atomic.Bool
 	// hadOutage is true if it has run in one.
 	hadOutage atomic.Bool
+	// usesLibrdkafka is true if a client has said so, and reconnected from a reconnection until it next adds offsets to a transaction.
+	usesLibrdkafka, reconnected atomic.Bool
 	// transactionTimeout is that of its last transactional producer.
 	transactionTimeout atomic.Int64
 	// missingTopic is the last topic that it has requested and not found.
@@ -214,6 +216,7 @@ func (i *commandInstance) Disconnect() {
 // Reconnect implements appInstance.
 func (i *commandInstance) Reconnect() {
 	i.setAway(false, "is reconnected")
+	i.reconnected.Store(true)
 	i.proxy.Reconnect()
 }
 

@@ -50,6 +50,12 @@ func (i *commandInstance) serve(ctx context.Context, request kmsg.Request, forwa
 			i.excused.Store(true)
 		}
 		return response
+	case *kmsg.TxnOffsetCommitRequest:
+		i.reconnected.Store(false)
+	case *kmsg.ApiVersionsRequest:
+		if librdkafkaNames.MatchString(q.ClientSoftwareName) {
+			i.usesLibrdkafka.Store(true)
+		}
 	case *kmsg.JoinGroupRequest:
 		i.joining.Store(true)
 		i.sawJoin(q.Group, q.InstanceID)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/sim/internal/proxy"
 )
 
 func TestStrictKeepsTheFaultsOfASeed(t *testing.T) {
@@ -119,18 +120,65 @@ func TestOutageOfOffsetsBeginsAfterAnAssignment(t *testing.T) {
 func TestEachVersionOfARejectedOffsetFetchHasTheError(t *testing.T) {
 	for version := range kmsg.NewPtrOffsetFetchRequest().MaxVersion() + 1 {
 		q := &kmsg.OffsetFetchRequest{
-			Version: version, Topics: []kmsg.OffsetFetchRequestTopic{{Partitions: []int32{0}}}, Groups: []kmsg.OffsetFetchRequestGroup{{}},
+			Version: version, Topics: []kmsg.OffsetFetchRequestTopic{{Partitions: []int32{0}}},
+			Groups: []kmsg.OffsetFetchRequestGroup{{Topics: []kmsg.OffsetFetchRequestGroupTopic{{Partitions: []int32{0}}}}},
 		}
 		r := kmsg.OffsetFetchResponse{Version: version}
 		err := r.ReadFrom(rejectAsLoading(q).AppendTo(nil))
-		got := r.ErrorCode
+		code := kerr.CoordinatorLoadInProgress.Code
+		got, want := []int16{r.ErrorCode}, []int16{code, code}
 		if version < 2 {
-			got = r.Topics[0].Partitions[0].ErrorCode
-		} else if version >= 8 {
-			got = r.Groups[0].ErrorCode
+			want[0] = 0
 		}
-		if want := kerr.CoordinatorLoadInProgress.Code; got != want || err != nil {
-			t.Errorf("version %d: got %d, %v, want %d", version, got, err, want)
+		for _, topic := range r.Topics {
+			got = append(got, topic.Partitions[0].ErrorCode)
+		}
+		for _, g := range r.Groups {
+			got[0] = g.ErrorCode
+			for _, topic := range g.Topics {
+				got = append(got, topic.Partitions[0].ErrorCode)
+			}
+		}
+		if !slices.Equal(got, want) || err != nil {
+			t.Errorf("version %d: got %d, %v, want %d for the group and the partition", version, got, err, want)
+		}
+	}
+}
+
+func TestHintForAHangOfLibrdkafkaNeedsEvidence(t *testing.T) {
+	for script, want := range map[string]bool{
+		"librdkafka transactional owner reconnected":             true,
+		"confluent-kafka-go transactional owner reconnected":     true,
+		"apache-kafka-java transactional owner reconnected":      false,
+		"librdkafka owner reconnected":                           false,
+		"librdkafka transactional owner":                         false,
+		"librdkafka transactional reconnected":                   false,
+		"librdkafka transactional owner reconnected has-offsets": false,
+	} {
+		x, steps := &trial{}, strings.Fields(script)
+		s := newCommandStage(t.Context(), Command{Topic: "t"}, x)
+		i := &commandInstance{name: "a", stage: s, trial: x, positions: map[client.TopicPartition]readPosition{{Topic: "t"}: {}}}
+		s.instances = []*commandInstance{i}
+		send := func(q kmsg.Request) {
+			q.SetVersion(3)
+			i.handle(t.Context(), proxy.DecodeRequest(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)), q.ResponseKind)
+		}
+		send(&kmsg.ApiVersionsRequest{ClientSoftwareName: steps[0]})
+		for _, step := range steps[1:] {
+			switch step {
+			case "transactional":
+				i.transactionTimeout.Store(1)
+			case "owner":
+				playHandovers(x, "a owns")
+			case "reconnected":
+				i.reconnected.Store(true)
+			case "has-offsets":
+				send(&kmsg.TxnOffsetCommitRequest{})
+			}
+		}
+		got := s.suggestCause(finding{guarantee: makesProgress, record: &inputRecord{partition: client.TopicPartition{Topic: "t"}}})
+		if strings.Contains(got, "metadata.recovery.strategy=none") != want {
+			t.Errorf("%s: got the hint %q, want one: %t", script, got, want)
 		}
 	}
 }

@@ -51,6 +51,9 @@ func (x *trial) meetOutage(instance string, step protocolStep) *outage {
 // rejection waits for the backlog, so that an application which then seeks to the end has something to skip.
 func (x *trial) disturbKafka(instance string, request kmsg.Request) (rejection kmsg.Response, lose bool) {
 	o := x.meetOutage(instance, findKafkaStep(request))
+	if q, ok := request.(*kmsg.OffsetCommitRequest); ok {
+		x.timeline.sawAttempt(instance, q, o != nil)
+	}
 	if o == nil || o.action == responsesLost {
 		return nil, o != nil
 	}
@@ -82,7 +85,7 @@ func findKafkaStep(request kmsg.Request) protocolStep {
 	return otherStep
 }
 
-// rejectAsLoading answers a commit or a request for offsets as Apache Kafka's coordinator does after a failover.
+// rejectAsLoading answers a commit or a request for offsets as a coordinator does after a failover.
 func rejectAsLoading(request kmsg.Request) kmsg.Response {
 	code, response := kerr.CoordinatorLoadInProgress.Code, request.ResponseKind()
 	switch r := response.(type) {
@@ -110,20 +113,27 @@ func rejectAsLoading(request kmsg.Request) kmsg.Response {
 	return response
 }
 
-// rejectOffsetFetch puts the error where the version has it: in each partition, then in the response, and from version 8 in each group.
+// rejectOffsetFetch puts the error in the response or its groups, and also in each partition, as Troupe does: aiokafka reads only those.
 func rejectOffsetFetch(q *kmsg.OffsetFetchRequest, r *kmsg.OffsetFetchResponse, code int16) {
 	r.ErrorCode = code
 	for _, g := range q.Groups {
-		r.Groups = append(r.Groups, kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: code})
-	}
-	if q.Version >= 2 {
-		return
+		group := kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: code}
+		for _, t := range g.Topics {
+			topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
+			for _, p := range t.Partitions {
+				topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition{
+					Partition: p, Offset: -1, LeaderEpoch: -1, Metadata: new(""), ErrorCode: code,
+				})
+			}
+			group.Topics = append(group.Topics, topic)
+		}
+		r.Groups = append(r.Groups, group)
 	}
 	for _, t := range q.Topics {
 		topic := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			topic.Partitions = append(topic.Partitions,
-				kmsg.OffsetFetchResponseTopicPartition{Partition: p, Offset: -1, Metadata: new(""), ErrorCode: code})
+				kmsg.OffsetFetchResponseTopicPartition{Partition: p, Offset: -1, LeaderEpoch: -1, Metadata: new(""), ErrorCode: code})
 		}
 		r.Topics = append(r.Topics, topic)
 	}

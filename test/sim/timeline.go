@@ -33,6 +33,8 @@ type timeline struct {
 	// rejected has the instances whose commits an outage has rejected, and syncing those that have neither committed nor fetched offsets
 	// since their last SyncGroup.
 	rejected, syncing map[string]bool
+	// attempts has the commits that have failed in an outage, by identifyCommit.
+	attempts map[string]commitAttempt
 	// quietPoints counts those that a search has passed.
 	quietPoints int
 	// judgesKept holds an owner that keeps a partition in a rebalance to what was committed by then, like a new one.
@@ -65,6 +67,7 @@ func newTimeline(began time.Time, topicName func(msg.TopicID) string) *timeline 
 	return &timeline{
 		began: began, topicName: topicName, groups: map[string]*ownedGroup{}, pending: map[int64][]offsetCommit{},
 		senders: map[sentCommit][]commitSender{}, unaware: map[string]bool{}, rejected: map[string]bool{}, syncing: map[string]bool{},
+		attempts: map[string]commitAttempt{},
 	}
 }
 

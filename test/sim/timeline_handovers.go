@@ -69,6 +69,32 @@ type commitSender struct {
 	// inSync is true for a commit that directly follows a SyncGroup. A client that joins in the background, as aiokafka does, has the new
 	// generation before it has the new assignment, and may commit the batch in hand between the two.
 	inSync bool
+	// isRetry is true for a commit that repeats one which has failed in an outage. aiokafka retries in whichever generation is current.
+	isRetry bool
+}
+
+// commitAttempt is the last time that an instance has sent a commit with certain offsets.
+type commitAttempt struct{ fails, isRetry bool }
+
+// identifyCommit returns what a commit shares with its retries.
+func identifyCommit(instance string, q *kmsg.OffsetCommitRequest) string {
+	parts := []string{instance, q.Group}
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			parts = append(parts, fmt.Sprintln(t.Topic, t.TopicID, p.Partition, p.Offset))
+		}
+	}
+	return strings.Join(parts, "\n")
+}
+
+// sawAttempt precedes sawRequest. A commit fails if an outage rejects it or loses its response.
+func (l *timeline) sawAttempt(instance string, q *kmsg.OffsetCommitRequest, fails bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	id := identifyCommit(instance, q)
+	if last, known := l.attempts[id]; known || fails {
+		l.attempts[id] = commitAttempt{fails: fails, isRetry: last.fails}
+	}
 }
 
 func (l *timeline) namesTopic(s commitSender, topic string) bool {
@@ -136,8 +162,9 @@ func (l *timeline) sawClient(instance, clientID string) {
 func (l *timeline) sawRequest(instance string, request kmsg.Request) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	isRetry := false
 	add := func(c sentCommit, topic string, id msg.TopicID, generation int32) {
-		l.senders[c] = append(l.senders[c], commitSender{instance, topic, id, generation, l.now(), l.syncing[instance]})
+		l.senders[c] = append(l.senders[c], commitSender{instance, topic, id, generation, l.now(), l.syncing[instance], isRetry})
 	}
 	switch q := request.(type) {
 	case *kmsg.SyncGroupRequest:
@@ -146,6 +173,7 @@ func (l *timeline) sawRequest(instance string, request kmsg.Request) {
 		delete(l.syncing, instance)
 	case *kmsg.OffsetCommitRequest:
 		defer delete(l.syncing, instance)
+		isRetry = l.attempts[identifyCommit(instance, q)].isRetry
 		for _, t := range q.Topics {
 			for _, p := range t.Partitions {
 				add(sentCommit{q.Group, p.Partition, p.Offset}, t.Topic, t.TopicID, q.Generation)
@@ -201,12 +229,12 @@ func (l *timeline) attributeCommit(c *offsetCommit) {
 		return
 	}
 	var senders []string
-	inSync := false
+	byClient := false
 	for _, s := range l.senders[sentCommit{c.group, c.partition.Partition, v.Offset}] {
 		if l.namesTopic(s, c.partition.Topic) {
 			held := instancePartition{s.instance, c.partition}
 			_, evicted := g.evicted[held]
-			senders, inSync = append(senders, s.instance), s.inSync
+			senders, byClient = append(senders, s.instance), s.inSync || s.isRetry
 			c.byZombie = c.byZombie || evicted || l.unaware[s.instance] || slices.Contains(g.zombies, held)
 		}
 	}
@@ -214,7 +242,7 @@ func (l *timeline) attributeCommit(c *offsetCommit) {
 	if t == nil || len(senders) == 0 || slices.ContainsFunc(senders, func(name string) bool { return slotOf(name) == slotOf(t.owner) }) {
 		return
 	}
-	c.byZombie = c.byZombie || inSync
+	c.byZombie = c.byZombie || byClient
 	c.late = fmt.Sprintf("%s has committed offset %d after the partition was handed over to %s", senders[len(senders)-1], v.Offset, t.owner)
 }
 

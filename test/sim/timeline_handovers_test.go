@@ -51,6 +51,12 @@ func TestOnlyWrongCommitsAndReadsAreFindings(t *testing.T) {
 
 		"a is-rejected 6, a commits 7, a commits 6":          "",
 		"a is-rejected 6, a commits 7, a waits, a commits 6": noRewind,
+
+		"a is-rejected 6, b owns, a commits 6":                                   "",
+		"a is-unanswered 6, b owns, b commits 7, a is-unanswered 6, a commits 6": "",
+		"a is-unanswered 6, b owns, a commits 7":                                 noLateCommit,
+		"a is-unanswered 6, a commits 6, b owns, b commits 7, a commits 6":       noLateCommit,
+		"b owns, a is-unanswered 6":                                              noLateCommit,
 	} {
 		for _, allowLag := range []bool{false, true} {
 			x := &trial{}
@@ -114,18 +120,25 @@ func playHandovers(x *trial, script string) {
 			l.sawClient(name, "billing@host (github.com/segmentio/kafka-go)")
 		case "upgrades":
 			g.consumer = map[string]*owner{"upgraded": {name: name}}
-		case "sends", "prepares", "commits", "is-rejected":
+		case "sends", "prepares", "commits", "is-rejected", "is-unanswered":
 			topic := kmsg.OffsetCommitRequestTopic{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}
 			q := &kmsg.OffsetCommitRequest{Version: 9, Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{topic}}
-			if verb == "is-rejected" {
-				l.sawRejection(name, q)
+			if action, ok := map[string]instanceAction{"is-rejected": commitsRejected, "is-unanswered": responsesLost}[verb]; ok {
+				o := &outage{action: action, loaded: make(chan struct{})}
+				close(o.loaded)
+				x.outage.Store(o)
+			}
+			request := proxy.DecodeRequest(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1))
+			rejection, _ := x.disturbKafka(name, request)
+			x.outage.Store(nil)
+			if rejection != nil {
 				continue
 			}
-			l.sawRequest(name, proxy.DecodeRequest(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)))
+			l.sawRequest(name, request)
 			c = offsetCommit{group: "g", partition: p, value: (&kmsg.OffsetCommitValue{Offset: offset}).AppendTo(nil)}
 			l.attributeCommit(&c)
 		}
-		if verb == "commits" || verb == "completes" {
+		if verb == "commits" || verb == "completes" || verb == "is-unanswered" {
 			l.readOffset(c)
 		}
 		if verb != "commits" && verb != "reads" {

@@ -65,9 +65,7 @@ func readCall(client io.Reader, clientID string) (*call, error) {
 	if request.IsFlexible() {
 		kmsg.SkipTags(&r)
 	}
-	if !c.isHandshake() {
-		_ = request.ReadFrom(r.Src)
-	}
+	_ = request.ReadFrom(r.Src)
 	return c, nil
 }
 
