@@ -4,6 +4,7 @@ package links
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -133,29 +134,42 @@ func testUncommittedPartition(t *testing.T, old, here *site) {
 
 func testSourceCleanup(t *testing.T, old, here *site) {
 	const name, pushed, compacted = "roomy", "roomy-pushed", "roomy-compacted"
+	const small, full = "roomy-compressible", "roomy-full"
+	old.create(small, 1, "retention.bytes=10000")
+	old.create(full, 1, "retention.bytes=10000")
 	old.create(name, 1, "retention.bytes=10000")
 	old.create(pushed, 1, "retention.bytes=10000")
 	old.create(compacted, 1, "cleanup.policy=compact")
 	write := func(s *site, topic string, size int, codec kgo.CompressionCodec) {
 		r := &kgo.Record{Topic: topic, Key: []byte("k"), Value: make([]byte, size)}
+		if topic != small {
+			_, _ = rand.Read(r.Value) // it never fails
+		}
 		check(t, s.connect(kgo.ProducerBatchCompression(codec)).ProduceSync(s.ctx(), r).FirstErr())
 	}
 	write(old, pushed, 6000, kgo.NoCompression())
 	old.commit(name, name, 0)
 	old.commit(name, pushed, 0)
-	m := follow(t, old, here, name, name, pushed, compacted)
+	write(old, full, 12000, kgo.NoCompression())
+	old.commit(name, full, 0)
+	m := follow(t, old, here, name, name, pushed, compacted, small, full)
 	m.run("move roomy --topic roomy* --group roomy")
 	check(t, here.alter(compacted, "cleanup.policy", "delete"))
 	write(here, name, 20000, kgo.ZstdCompression())
 	write(here, pushed, 6000, kgo.ZstdCompression())
 	write(here, compacted, 1, kgo.NoCompression())
+	write(here, small, 20000, kgo.ZstdCompression())
+	write(here, full, 1, kgo.NoCompression())
 	m.refuses("back roomy --yes", "records of roomy:0 may take so much room", "records of roomy-pushed:0 may take so much room",
 		"only the source compacts roomy-compacted")
 
 	here.commit(name, name, 1)
 	here.commit(name, pushed, 1)
 	check(t, old.alter(compacted, "cleanup.policy", "delete"))
-	m.run("back roomy --dry-run", "may delete records of roomy that all groups have read")
+	m.run("back roomy --dry-run", "may delete records of roomy that all groups have read", `roomy-full:0 that group "roomy" has not read`)
+
+	old.commit("stays-behind", name, 0)
+	m.refuses("back roomy --yes", `would delete some that group "stays-behind" has not read`)
 }
 
 func TestPendingDelayedRecordsMoveWithTheirTarget(t *testing.T) {

@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/mirror/importer"
-	"github.com/troupe/troupe/wal/record"
 )
 
 // These checks find work that the way back would leave undone. It needs Force.
@@ -48,7 +46,7 @@ func (d *departure) checkBacklogs(ctx context.Context) (obstacles []string, _ er
 	}
 	for _, name := range sortedKeys(losing) {
 		obstacles = append(obstacles, d.unlessForced("group %q loses unread records that the source has deleted, unless it reads them "+
-			"here first: %s", name, importer.SomeOf(losing[name]))...)
+			"here first, or `troupe group reset` moves it past them: %s", name, importer.SomeOf(losing[name]))...)
 	}
 	return obstacles, nil
 }
@@ -114,58 +112,6 @@ func (d *departure) checkCompaction(b Backlog) []string {
 	}
 	return d.unlessForced("only the source compacts %s, and would keep just the last record of each key, read or not: set "+
 		"cleanup.policy=delete there", b.Topic)
-}
-
-// growth is at most what a partition gains in the source, where the records lack their codec.
-type growth struct {
-	// firstUnread is the offset of the slowest reader. Without readers, it is that of the first record to be written.
-	firstUnread        int64
-	bytes, unreadBytes int64
-}
-
-func growthOf(p *partition, readers []importer.Translation) *growth {
-	g, found := &growth{firstUnread: p.next}, false
-	for _, t := range readers {
-		if t.Topic == p.topic && t.Partition == p.number && (!found || t.Here < g.firstUnread) {
-			g.firstUnread, found = t.Here, true
-		}
-	}
-	return g
-}
-
-func (g *growth) add(r *record.Record) {
-	size := int64(encodedSizeOf(r))
-	g.bytes += size
-	if r.Offset >= g.firstUnread {
-		g.unreadBytes += size
-	}
-}
-
-// checkGrowth names a partition whose new records would push unread ones out of the source, or ones that this cluster is to keep. A
-// partition that is merely full passes.
-func (d *departure) checkGrowth(ctx context.Context, p *partition, g *growth) ([]string, error) {
-	limit, needed := d.limits[p.topic].retention(retentionBytes), g.unreadBytes
-	if limit == math.MaxInt64 || g.bytes == 0 {
-		return nil, nil
-	}
-	if g.firstUnread < p.next {
-		stored, err := p.source.StoredBytes(ctx, min(g.firstUnread, p.shared), p.sourceEnd)
-		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w", p, err)
-		}
-		needed += stored
-	}
-	if d.configs[p.topic].retention(retentionBytes) > limit {
-		needed = max(needed, g.bytes)
-	}
-	if needed > limit {
-		return d.unlessForced("records of %s may take so much room without their codec that the source would delete some, read or not: "+
-			"raise retention.bytes there well above %d", p, needed), nil
-	}
-	if g.bytes > limit {
-		d.warn("the source's retention.bytes may delete records of %s that all groups have read", p.topic)
-	}
-	return nil, nil
 }
 
 // checkDelays looks at the staging topics that are the application's, or deliver to its topics. None delivers here afterwards.

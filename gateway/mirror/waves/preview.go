@@ -283,7 +283,7 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 		}
 		expired := 0
 		for _, p := range those(d.partitions, func(p *partition) bool { return p.topic == topic }) {
-			gained = growthOf(p, readers)
+			gained = d.growthOf(p, readers)
 			holes, err := p.here.Each(ctx, p.next, d.seen.stable.at(topic, p.number), count)
 			if copied := b.Records; err == nil && d.mayLackTombstones(p, holes) {
 				var keys int
