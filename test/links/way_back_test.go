@@ -168,6 +168,10 @@ func testSourceCleanup(t *testing.T, old, here *site) {
 	check(t, old.alter(compacted, "cleanup.policy", "delete"))
 	m.run("back roomy --dry-run", "may delete records of roomy that all groups have read", `roomy-full:0 that group "roomy" has not read`)
 
+	write(here, full, 11000, kgo.NoCompression())
+	old.commit("behind-the-abandoned", full, 1)
+	m.refuses("back roomy --yes", `would delete some that group "behind-the-abandoned" has not read`)
+
 	old.commit("stays-behind", name, 0)
 	m.refuses("back roomy --yes", `would delete some that group "stays-behind" has not read`)
 }

@@ -1,6 +1,7 @@
 package waves
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -44,19 +45,42 @@ func (s *storedSize) total() int64 {
 // growth is what a partition gains in the source. It counts nothing if retention.bytes is no limit there.
 type growth struct {
 	limit int64
-	// firstUnread is the offset of the slowest group. Without groups, it is that of the first record to be written.
-	firstUnread int64
-	slowest     string
-	all, unread storedSize
+	// keptHere is set if this cluster's limit is higher.
+	keptHere bool
+	// overrun are the groups whose backlog exceeds the limit already, in both clusters, as that of an abandoned group does.
+	overrun []string
+	// slowest is the slowest of the other groups, firstUnread its offset, and backlog what the source has stored after that. Without such
+	// a group, all new records count as unread.
+	slowest              string
+	firstUnread, backlog int64
+	all, unread          storedSize
 }
 
-// growthOf takes the groups that read here. It adds those that read in the source, which get the new records too.
-func (d *departure) growthOf(p *partition, readers []importer.Translation) *growth {
+func (d *departure) growthOf(ctx context.Context, p *partition, readers []importer.Translation) (_ *growth, err error) {
 	size := storedSize{uncompressed: d.limits[p.topic].text("compression.type") == "uncompressed"}
 	g := &growth{limit: d.limits[p.topic].retention(retentionBytes), firstUnread: p.next, all: size, unread: size}
-	if g.limit == math.MaxInt64 {
-		return g
+	if g.limit == math.MaxInt64 || d.seen.stable.at(p.topic, p.number) <= p.next {
+		return g, nil
 	}
+	g.keptHere = d.configs[p.topic].retention(retentionBytes) > g.limit
+	for _, t := range d.readersOf(p, readers) {
+		var backlog int64
+		if t.Here < p.next {
+			if backlog, err = p.source.StoredBytes(ctx, min(t.Here, p.shared), p.sourceEnd); err != nil {
+				return nil, fmt.Errorf("reading %s: %w", p, err)
+			}
+		}
+		if backlog <= g.limit || g.keptHere {
+			g.slowest, g.firstUnread, g.backlog = t.Group, t.Here, backlog
+			break
+		}
+		g.overrun = append(g.overrun, t.Group)
+	}
+	return g, nil
+}
+
+// readersOf takes the groups that read here, and adds those that read in the source, which get the new records too. The slowest is first.
+func (d *departure) readersOf(p *partition, readers []importer.Translation) []importer.Translation {
 	readers = those(readers, func(t importer.Translation) bool { return t.Topic == p.topic && t.Partition == p.number })
 	for _, name := range sortedKeys(d.inSource) {
 		at, has := d.inSource[name].offsetIn(p.topic, p.number)
@@ -64,12 +88,8 @@ func (d *departure) growthOf(p *partition, readers []importer.Translation) *grow
 			readers = append(readers, importer.Translation{Group: name, Here: min(at, p.next)})
 		}
 	}
-	for _, t := range readers {
-		if g.slowest == "" || t.Here < g.firstUnread {
-			g.firstUnread, g.slowest = t.Here, t.Group
-		}
-	}
-	return g
+	slices.SortStableFunc(readers, func(a, b importer.Translation) int { return cmp.Compare(a.Here, b.Here) })
+	return readers
 }
 
 func (g *growth) add(r *record.Record) {
@@ -84,35 +104,26 @@ func (g *growth) add(r *record.Record) {
 
 // checkGrowth names a partition whose new records would push unread ones out of the source, or ones that this cluster is to keep. A
 // partition that is merely full passes.
-func (d *departure) checkGrowth(ctx context.Context, p *partition, g *growth) ([]string, error) {
-	gained, needed, whose := g.all.total(), g.unread.total(), ""
+func (d *departure) checkGrowth(p *partition, g *growth) []string {
+	gained, needed, whose := g.all.total(), g.backlog+g.unread.total(), ""
 	if gained == 0 {
-		return nil, nil
+		return nil
 	}
-	if g.slowest != "" {
+	for _, name := range g.overrun {
+		d.warn("the source's retention.bytes deletes records of %s that group %q has not read, as its backlog exceeds that limit already",
+			p, name)
+	}
+	if g.keptHere && gained > needed {
+		needed = gained
+	} else if g.slowest != "" {
 		whose = fmt.Sprintf(" that group %q has not read", g.slowest)
-	}
-	keptHere := d.configs[p.topic].retention(retentionBytes) > g.limit
-	if g.firstUnread < p.next {
-		stored, err := p.source.StoredBytes(ctx, min(g.firstUnread, p.shared), p.sourceEnd)
-		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w", p, err)
-		}
-		if stored > g.limit && !keptHere { // that group loses records in either cluster, as an abandoned one does
-			d.warn("the source's retention.bytes deletes records of %s%s, as its backlog exceeds that limit already", p, whose)
-			stored = 0
-		}
-		needed += stored
-	}
-	if keptHere && gained > needed {
-		needed, whose = gained, ""
 	}
 	if needed > g.limit {
 		return d.unlessForced("records of %s may take so much room that the source would delete some%s: raise retention.bytes there well "+
-			"above %d", p, whose, needed), nil
+			"above %d", p, whose, needed)
 	}
-	if gained > g.limit {
+	if gained > g.limit && len(g.overrun) == 0 {
 		d.warn("the source's retention.bytes may delete records of %s that all groups have read", p.topic)
 	}
-	return nil, nil
+	return nil
 }

@@ -2,6 +2,7 @@ package waves
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/mirror/importer"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // These checks find work that the way back would leave undone. It needs Force.
@@ -73,8 +75,14 @@ func (d *departure) isReadHere(t importer.Translation) bool {
 		d.isAhead(t.Group, t.Topic, t.Partition, t.Here)
 }
 
-// deletedBefore returns the offset here for the source's log start. Within what earlier runs have written, it returns the end of that.
+// deletedBefore returns the offset here for the source's log start. Within what earlier runs have written, it returns the end of that,
+// or the group's own offset if they have translated it to one that the source still has.
 func (d *departure) deletedBefore(t importer.Translation, start int64) int64 {
+	if slices.ContainsFunc(d.move.Offsets, func(o importer.Translation) bool {
+		return o.Group == t.Group && o.Topic == t.Topic && o.Partition == t.Partition && o.Here == t.Here && o.Source >= start
+	}) {
+		return t.Here
+	}
 	for _, p := range d.partitions {
 		if p.topic == t.Topic && p.number == t.Partition && start > p.shared {
 			return p.next
@@ -92,6 +100,32 @@ func (d *departure) skipDeleted(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// checkRecovery names a partition that a forced recovery has cut back to before the move. It has used those offsets again, and the way
+// back begins after them.
+func (d *departure) checkRecovery(ctx context.Context, p *partition) ([]string, error) {
+	if !p.restored {
+		return nil, nil
+	}
+	const compared = 100 // offsets, of which some may be markers or compacted
+	end := min(d.seen.stable.at(p.topic, p.number), p.shared)
+	inSource, differs := map[int64][sha256.Size]byte{}, end < p.shared
+	digest := func(r *record.Record) [sha256.Size]byte { return sha256.Sum256(slices.Concat(r.Key, r.Value)) }
+	_, errSource := p.source.Each(ctx, max(end-compared, 0), end, func(r *record.Record) error {
+		inSource[r.Offset] = digest(r)
+		return nil
+	})
+	_, errHere := p.here.Each(ctx, max(end-compared, 0), end, func(r *record.Record) error {
+		there, has := inSource[r.Offset]
+		differs = differs || has && there != digest(r)
+		return nil
+	})
+	if err := errors.Join(errSource, errHere); err != nil || !differs {
+		return nil, err
+	}
+	return d.unlessForced("a recovery has cut %s back to before the move, and its new records below offset %d would not be written back: "+
+		"produce them in the source yourself", p, p.shared), nil
 }
 
 // checkExpiry looks at the timestamp of the oldest record that is to be written, which it keeps in the source.

@@ -283,7 +283,9 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 		}
 		expired := 0
 		for _, p := range those(d.partitions, func(p *partition) bool { return p.topic == topic }) {
-			gained = d.growthOf(p, readers)
+			if gained, err = d.growthOf(ctx, p, readers); err != nil {
+				return nil, err
+			}
 			holes, err := p.here.Each(ctx, p.next, d.seen.stable.at(topic, p.number), count)
 			if copied := b.Records; err == nil && d.mayLackTombstones(p, holes) {
 				var keys int
@@ -293,11 +295,11 @@ func (d *departure) countRecords(ctx context.Context) (obstacles []string, _ err
 			if err != nil {
 				return nil, fmt.Errorf("reading %s: %w", p, err)
 			}
-			excess, err := d.checkGrowth(ctx, p, gained)
+			replaced, err := d.checkRecovery(ctx, p)
 			if err != nil {
-				return nil, err
+				return nil, fmt.Errorf("reading %s: %w", p, err)
 			}
-			obstacles = append(obstacles, excess...)
+			obstacles = slices.Concat(obstacles, replaced, d.checkGrowth(p, gained))
 		}
 		d.announce(b, expired)
 		if found.newest > latestTimestamp {
@@ -319,8 +321,8 @@ func (d *departure) announce(b Backlog, expired int) {
 		d.warn("the records of %s include tombstones for keys that were deleted and compacted here: %d", b.Topic, b.Tombstones)
 	}
 	if expired > 0 {
-		d.warn("keys of %s that are gone here, but may only have expired, get no tombstone and keep their old value in the source: %d",
-			b.Topic, expired)
+		d.warn("keys of %s that are gone here, but may only have expired or been lost in a restore, get no tombstone and keep their "+
+			"old value in the source: %d", b.Topic, expired)
 	}
 }
 

@@ -41,6 +41,9 @@ func (d *departure) eachLostTombstone(ctx context.Context, p *partition, visit f
 	if err != nil {
 		return 0, err
 	}
+	if p.restored { // a gap looks like compaction, and the source may have the only copy
+		return len(gone), nil
+	}
 	start, err := p.here.Start(ctx)
 	if err != nil {
 		return 0, err

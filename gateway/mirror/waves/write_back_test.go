@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -106,6 +107,17 @@ func TestOnlyProgressOfThisHistoryCounts(t *testing.T) {
 		outdated := p.resume(9, c.metadata)
 		if got := fmt.Sprint(p.next, p.written, outdated); got != c.want {
 			t.Errorf("%s: got the offsets and the warning %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestResumedWayBackJudgesABacklogByItsTranslatedOffset(t *testing.T) {
+	group := importer.Translation{Group: "g", Topic: "t", Here: 40, Source: 42}
+	d := &departure{partitions: []*partition{{topic: "t", shared: 10, next: 50}}}
+	d.move.Offsets = []importer.Translation{group}
+	for sourceStart, want := range map[int64]int64{42: 40, 43: 50} {
+		if got := d.deletedBefore(group, sourceStart); got != want {
+			t.Errorf("the source starts at %d: got the records before %d deleted, want %d", sourceStart, got, want)
 		}
 	}
 }
