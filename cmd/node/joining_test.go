@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/scratch"
@@ -168,4 +170,15 @@ func awaitWaitReason(t *testing.T, o Options, want string) {
 		t.Errorf("got %v from the start, want it to wait", err)
 	}
 	stop(t, n)
+}
+
+func TestEachReasonForWaitingIsLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	n := &Node{log: zerolog.New(&log)}
+	for i := range 10 {
+		n.setWaitReason(fmt.Errorf("no response from seed n%d", i%2))
+	}
+	if got := log.String(); strings.Count(got, "seed n0") != 1 || strings.Count(got, "seed n1") != 1 {
+		t.Errorf("got %q, want one line for each seed", got)
+	}
 }

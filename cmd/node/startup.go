@@ -3,10 +3,9 @@ package node
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -19,6 +18,9 @@ type startup struct {
 	failed chan error
 	// waitReason is the reason why the node does not serve yet, nil if there is no particular one.
 	waitReason atomic.Pointer[error]
+	// loggedReasons has the texts of those that were logged, and reasonCount their number.
+	loggedReasons sync.Map
+	reasonCount   atomic.Int32
 	// reachedStage is the last stage of the start that is complete. Other goroutines may only use what a stage has
 	// created after it is reached.
 	reachedStage atomic.Int32
@@ -61,11 +63,18 @@ func (s *startup) fail(err error) {
 	}
 }
 
-// setWaitReason sets the reason why the node does not serve yet, which /readyz returns. Nil clears it. A new reason is logged, within
-// limits, since reasons can alternate for ever.
+// maxWaitReasons is how many different reasons for waiting a start logs.
+const maxWaitReasons = 100
+
+// setWaitReason sets the reason why the node does not serve yet, which /readyz returns. Nil clears it. Each reason is logged once, since
+// reasons can alternate for ever. The limiter would take those about two seeds for one, and log its count after the wait has ended.
 func (n *Node) setWaitReason(reason error) {
-	if n.swapWaitReason(reason) {
-		n.limited.Line(zerolog.InfoLevel, "waiting", "", reason.Error()).Err(reason).Send()
+	if !n.swapWaitReason(reason) || n.startup.reasonCount.Load() >= maxWaitReasons {
+		return
+	}
+	if _, logged := n.startup.loggedReasons.LoadOrStore(reason.Error(), true); !logged {
+		n.startup.reasonCount.Add(1)
+		n.log.Info().Err(reason).Msg("waiting")
 	}
 }
 

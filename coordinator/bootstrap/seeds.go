@@ -65,7 +65,8 @@ func (s *Search) representative(seed string) (lowest *Answer, awaited string) {
 	}
 	if len(silent) > 0 {
 		slices.Sort(silent) // name servers shuffle them, and each new reason is logged
-		return nil, Contact{Address: strings.Join(silent, " and ")}.Describe(seed)
+		return nil, fmt.Sprintf("%s (at %s; if that is no other node, give the node with this name --peer-advertise %[1]s)", seed,
+			strings.Join(silent, " and "))
 	}
 	return lowest, ""
 }
@@ -73,7 +74,8 @@ func (s *Search) representative(seed string) (lowest *Answer, awaited string) {
 // mayBeOtherNode judges a silent address of a name at whose addresses own this node has responded. It does not wait for its host's other
 // addresses, or for another IP family. Nodes that listen on loopback may share a host, though.
 func (s *Search) mayBeOtherNode(silent netip.Addr, own []netip.Addr) bool {
-	return !slices.Contains(s.Interfaces, silent) && slices.ContainsFunc(own, func(at netip.Addr) bool {
+	debianHost := netip.AddrFrom4([4]byte{127, 0, 1, 1}) // the host's own name in /etc/hosts
+	return silent != debianHost && !slices.Contains(s.Interfaces, silent) && slices.ContainsFunc(own, func(at netip.Addr) bool {
 		return at.Is4() == silent.Is4() && (at.IsLoopback() || !silent.IsLoopback())
 	})
 }

@@ -30,16 +30,16 @@ func TestNameWithSeveralAddresses(t *testing.T) {
 		"any member is joined":        {[]Contact{self, {"10.0.0.4:1", &Answer{Node: 4, Cluster: "X"}}}, nil, "joins 10.0.0.4:1"},
 		"one id twice": {[]Contact{self, {"10.0.0.4:1", &Answer{Node: 2, Directory: "twin", Seeds: seeds}}}, []Contact{third},
 			"two seeds have node id 2"},
-		"a silent address is awaited": {[]Contact{self, {Address: "10.0.0.4:1"}}, []Contact{third}, "own:1 (at 10.0.0.4:1)"},
+		"a silent address is awaited": {[]Contact{self, {Address: "10.0.0.4:1"}}, []Contact{third}, "own:1 (at 10.0.0.4:1;"},
 		"but not this host's, or another family's": {
-			[]Contact{self, {Address: "192.168.0.2:1"}, {Address: "127.0.1.1:1"}, {Address: "[2001:db8::4]:1"}}, []Contact{third},
+			[]Contact{self, {Address: "192.168.0.2:1"}, {Address: "127.0.0.9:1"}, {Address: "[2001:db8::4]:1"}}, []Contact{third},
 			"founds with [2 3]"},
 		"nor that of the name which this node advertises": {
 			[]Contact{{"10.0.0.2:1", &Answer{Node: 2, Directory: "dir2", Seeds: seeds, Advertised: own}}, {Address: "203.0.113.2:1"}},
 			[]Contact{third}, "founds with [2 3]"},
-		"nodes on loopback wait for each other": {[]Contact{{"127.0.0.2:1", empty(2)}, {Address: "127.0.0.4:1"}}, []Contact{third},
-			"own:1 (at 127.0.0.4:1)"},
-		"another name's silent address is awaited": {[]Contact{self}, []Contact{third, {Address: "10.0.0.4:1"}}, "other:1 (at 10.0.0.4:1)"},
+		"nodes on loopback wait for each other": {[]Contact{{"127.0.0.2:1", empty(2)}, {Address: "127.0.0.4:1"}, {Address: "127.0.1.1:1"}},
+			[]Contact{third}, "own:1 (at 127.0.0.4:1;"},
+		"another name's silent address is awaited": {[]Contact{self}, []Contact{third, {Address: "10.0.0.4:1"}}, "other:1 (at 10.0.0.4:1;"},
 		"unless its node stands for the name": {[]Contact{self}, []Contact{{"10.0.0.3:1", empty(3, other)}, {Address: "10.0.0.4:1"}},
 			"founds with [2 3]"},
 	} {
