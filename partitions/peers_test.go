@@ -249,7 +249,8 @@ func (s steps) Receive(_ *actors.Context, m msg.Message) {
 
 func TestMessagesReachTheirPartition(t *testing.T) {
 	l := newRecordedLinks()
-	h := NewHostWithStore(HostOptions{}, nil)
+	n, _ := startFaultyNode(t)
+	h := NewHostWithStore(HostOptions{System: n.sys}, nil)
 	var host *Host
 	p := NewPeers(l, func() *Host { return host })
 	urgent := appendMessage(nil, partitionNumber(8), heartbeat(1))

@@ -5,9 +5,9 @@
 //	plan.go    surveys the source; grouping.go derives the applications and their order
 //	move.go    freezes the groups, watches that nothing uses the source (obstacles.go), opens the topics, and commits exact offsets
 //	           (open_input.go); move_delays.go looks after pending delayed records
-//	back.go    checks (preview.go, source_checks.go, losses.go, growth.go, uncarried.go), closes the topics, writes their new records to the
-//	           source (write_back.go), gives it the groups (back_groups.go), and rewinds the copies (rewind.go), for which alone it
-//	           needs all nodes
+//	back.go    checks (preview.go, source_checks.go, losses.go, growth.go, uncarried.go), closes the topics, writes their new records
+//	           to the source (write_back.go), gives it the groups (back_groups.go), and rewinds the copies (rewind.go), for which
+//	           alone it needs all nodes
 //
 // Each kind of state is carried back or named in the preview (kinds.WayBack). What loses records needs Force.
 //
