@@ -127,7 +127,8 @@ func (l *Limiter) count(repeat *line, now time.Time) {
 	if len(l.repeated) == 0 {
 		l.clock.AfterFunc(Interval-now.Sub(l.began).Abs(), l.endInterval)
 	}
-	if repeat.count++; repeat.count == 1 {
+	repeat.count++
+	if repeat.count == 1 {
 		l.repeated = append(l.repeated, repeat)
 	}
 }

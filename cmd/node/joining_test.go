@@ -57,7 +57,8 @@ func startTogether(t *testing.T, change func(o *Options, peers []string, i int))
 			t.Cleanup(func() { stop(t, nodes[i]) })
 		})
 	}
-	if starts.Wait(); t.Failed() {
+	starts.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 	return nodes

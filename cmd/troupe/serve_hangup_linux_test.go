@@ -131,7 +131,8 @@ func TestIgnoredHangupStaysIgnored(t *testing.T) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid))
 	_, mask, _ := strings.Cut(string(status), "SigIgn:")
 	var ignored uint64
-	if fmt.Sscanf(mask, "%x", &ignored); ignored&(1<<(syscall.SIGHUP-1)) == 0 {
+	fmt.Sscanf(mask, "%x", &ignored)
+	if ignored&(1<<(syscall.SIGHUP-1)) == 0 {
 		t.Errorf("got the ignored signals %#x (%v), want SIGHUP among them", ignored, err)
 	}
 	master.Close()

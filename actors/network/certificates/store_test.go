@@ -148,13 +148,15 @@ func TestRereadLoadsOrRejectsFilesAtOnce(t *testing.T) {
 	a, dir, subject := newAuthority(t, now), t.TempDir(), Subject{Name: "node", Valid: year}
 	s := open(t, issue(t, dir, a, subject, now), clock.NewVirtual(now), &logs{})
 	f := issue(t, dir, a, subject, now)
-	if s.Reread(); s.Reloads() != 1 || s.Fault() != "" {
+	s.Reread()
+	if s.Reloads() != 1 || s.Fault() != "" {
 		t.Errorf("got %d reloads and the fault %q, want 1 and none", s.Reloads(), s.Fault())
 	}
 	if err := os.Remove(f.Key); err != nil {
 		t.Fatal(err)
 	}
-	if s.Reread(); !strings.Contains(s.Fault(), f.Key) {
+	s.Reread()
+	if !strings.Contains(s.Fault(), f.Key) {
 		t.Errorf("got the fault %q, want one that names %s", s.Fault(), f.Key)
 	}
 }

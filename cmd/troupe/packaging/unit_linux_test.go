@@ -60,7 +60,8 @@ func TestUnitReloadsWithASignalAndRestartsWhatDiesOfIt(t *testing.T) {
 	if out, err := reload.CombinedOutput(); err != nil {
 		t.Fatalf("ExecReload: got %v: %s, want success", err, out)
 	}
-	if node.Wait(); node.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGHUP {
+	node.Wait()
+	if node.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGHUP {
 		t.Errorf("after ExecReload: got %v, want SIGHUP", node.ProcessState)
 	}
 	if got := unitWords("RestartForceExitStatus"); !slices.Equal(got, []string{"SIGHUP"}) {
