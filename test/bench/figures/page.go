@@ -57,7 +57,7 @@ func commandLine(name string) string {
 	flag.Visit(func(f *flag.Flag) {
 		switch value := f.Value.String(); {
 		case slices.Contains([]string{"write", "troupe", "port", "limit", "dir"}, f.Name):
-		case f.Name == "release" || f.Name == "beside":
+		case f.Name == "release":
 			line += " -" + f.Name + "=FILE"
 		case value == "true":
 			line += " -" + f.Name

@@ -70,15 +70,15 @@ func ResidentMiB(cmds ...*exec.Cmd) (total float64) {
 }
 
 // AnonymousMiB is ResidentMiB without the pages of binaries, whose number depends on how these got into the page cache.
-func AnonymousMiB(cmds ...*exec.Cmd) float64 { return SumOf(files("status", cmds), "RssAnon:") / 1024 }
+func AnonymousMiB(cmds ...*exec.Cmd) float64 { return sumOf(files("status", cmds), "RssAnon:") / 1024 }
 
 // PeakMiB returns the sum of the processes' greatest resident set sizes since they were started.
-func PeakMiB(cmds ...*exec.Cmd) float64 { return SumOf(files("status", cmds), "VmHWM:") / 1024 }
+func PeakMiB(cmds ...*exec.Cmd) float64 { return sumOf(files("status", cmds), "VmHWM:") / 1024 }
 
 // DiskMiB returns how much processes have read from the disk so far, and how much they have written to files.
 func DiskMiB(cmds ...*exec.Cmd) (read, written float64) {
 	all := files("io", cmds)
-	return SumOf(all, "read_bytes:") / (1 << 20), SumOf(all, "write_bytes:") / (1 << 20)
+	return sumOf(all, "read_bytes:") / (1 << 20), sumOf(all, "write_bytes:") / (1 << 20)
 }
 
 // files returns the paths of a file that /proc has for each process.
@@ -89,8 +89,8 @@ func files(name string, cmds []*exec.Cmd) (all []string) {
 	return all
 }
 
-// SumOf returns the sum of the values that follow a name in files of /proc.
-func SumOf(files []string, name string) (sum float64) {
+// sumOf returns the sum of the values that follow a name in files of /proc.
+func sumOf(files []string, name string) (sum float64) {
 	for _, file := range files {
 		text, _ := os.ReadFile(file) // a thread may have ended
 		for line := range strings.Lines(string(text)) {
