@@ -19,6 +19,7 @@ var arrows = []struct {
 	{programs, []string{longTests}},
 	{fuzzChecks, nil},
 	{freePorts, nil},
+	{polling, nil},
 	{manualPages, nil},
 	{parallelTests, nil},
 	{scratchDirs, nil},
@@ -103,7 +104,7 @@ var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "g
 const (
 	invariants                                              = "wal/invariants"
 	longTests, programs, fuzzChecks, freePorts, manualPages = "test/long", "test/program", "test/fuzzing", "test/ports", "test/manual"
-	parallelTests, scratchDirs, smallVolumes                = "test/parallel", "test/scratch", "test/volume"
+	parallelTests, scratchDirs, smallVolumes, polling       = "test/parallel", "test/scratch", "test/volume", "test/poll"
 )
 
 // owners name the only folders that may import a dependency, so that it can be understood and replaced in one place. The
@@ -160,7 +161,7 @@ func checkArrow(t *testing.T, s source, ours string) {
 			continue
 		}
 		forTests := slices.Contains([]string{longTests, programs, fuzzChecks, freePorts, manualPages, parallelTests, scratchDirs,
-			smallVolumes}, ours)
+			smallVolumes, polling}, ours)
 		if ours == s.pkg || ours == invariants || s.isTest && forTests {
 			return
 		}

@@ -1,0 +1,31 @@
+package poll
+
+import (
+	"fmt"
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+type failing struct {
+	testing.TB
+	message string
+}
+
+func (f *failing) Fatalf(format string, args ...any) {
+	f.message = fmt.Sprintf(format, args...)
+	runtime.Goexit()
+}
+
+func TestWaitFailsWithTheStateAfterItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, begun := &failing{TB: t}, time.Now()
+		go Within(f, time.Second, func() error { return Want(false, "got %v", time.Since(begun).Truncate(time.Second)) })
+		Until(t, "two seconds have passed", func() bool { return time.Since(begun) > 2*time.Second })
+		synctest.Wait()
+		if want := "after 1s: got 1s"; f.message != want {
+			t.Errorf("got %q, want %q", f.message, want)
+		}
+	})
+}
