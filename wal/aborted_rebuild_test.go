@@ -1,3 +1,5 @@
+//troupe:slow
+
 package wal
 
 import (

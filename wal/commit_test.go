@@ -178,6 +178,7 @@ func TestFileWithManyCommittedBytesIsSyncedInTheBackground(t *testing.T) {
 	}
 }
 
+//troupe:norace
 func TestFilesWithManyCommittedBytesAreSyncedOneAtATime(t *testing.T) {
 	r := startedRig(t, 64<<20, 6)
 	r.growCommitLog(8 << 20)

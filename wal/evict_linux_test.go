@@ -59,6 +59,9 @@ func (f *followerLog) cachedMiB() (n int) {
 // maxCachedMiB allows for a large folio, which is only evicted as a whole.
 const maxCachedMiB = (keptCached+evictionStep)/mib + 2
 
+// It moves much data through the same goroutines as a smaller test in this file.
+//
+//troupe:norace
 func TestLogThatNobodyReadsKeepsOnlyItsEndCached(t *testing.T) {
 	for name, segmentBytes := range map[string]int64{"one file": 64 * mib, "large files": 14 * mib, "small files": 2 * mib} {
 		t.Run(name, func(t *testing.T) {

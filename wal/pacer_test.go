@@ -219,6 +219,9 @@ func TestLightClientHardlyWaitsForACrowdWhichKeepsTheDiskBusy(t *testing.T) {
 	}
 }
 
+// It moves much data through the same goroutines as a smaller test in this file.
+//
+//troupe:norace
 func TestRareLightWritesCostACrowdLittleAndFindAShortQueue(t *testing.T) {
 	for _, c := range []struct {
 		latency        time.Duration

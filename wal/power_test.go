@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
+//troupe:norace
 func TestAcknowledgedWritesSurvivePowerFailures(t *testing.T) {
 	t.Parallel()
 	seeds := long.Size(1, 5)

@@ -213,6 +213,8 @@ func (w *model) checkReadable(t testing.TB, l *Log) (n int) {
 }
 
 // Valid entries after a damaged one can be read. They are found with the damaged entry's header or an index point.
+//
+//troupe:norace
 func TestEntriesAroundDamageAreReadable(t *testing.T) {
 	t.Parallel()
 	c := newCrashedLog(t, rand.New(rand.NewPCG(7, 7)), 400, 0, 3000)

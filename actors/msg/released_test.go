@@ -6,6 +6,8 @@ import (
 )
 
 // In a rolling upgrade, a node with other times would vote while the lease of a node of the previous release lasts, or the other way round.
+//
+//troupe:norace
 func TestReleasedTimesOfLeasesStay(t *testing.T) {
 	got := [...]time.Duration{Tick, ElectionTicks * Tick, LeaseTicks * Tick, WithholdTicks * Tick, LinkTimeout}
 	want := [...]time.Duration{100 * time.Millisecond, time.Second, 800 * time.Millisecond, 900 * time.Millisecond, time.Second}

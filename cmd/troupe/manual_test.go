@@ -45,6 +45,7 @@ func parseCommandLine(args []string) error {
 
 var indentedCommand = regexp.MustCompile(`(?m)^    (?:.*\| )?troupe .*$`)
 
+//troupe:norace
 func TestCommandLinesOfTheManualParse(t *testing.T) {
 	count := 0
 	for _, page := range manualPages(t) {

@@ -11,6 +11,8 @@ import (
 )
 
 // TestReferenceIsCurrent generates the pages of docs/reference, and compares them with the files. With -rewrite it writes them.
+//
+//troupe:norace
 func TestReferenceIsCurrent(t *testing.T) {
 	t.Parallel()
 	const command = "go test ./cmd/troupe -run TestReferenceIsCurrent -rewrite"

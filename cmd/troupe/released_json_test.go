@@ -42,6 +42,8 @@ func TestCommandsWithoutJSONWarnOfTheFlag(t *testing.T) {
 
 // TestReleasedJSONFieldsStay takes the output of each command with --json from the types that its code encodes. So it covers the
 // fields that only a failure or a large cluster would show, and needs no list of commands.
+//
+//troupe:norace
 func TestReleasedJSONFieldsStay(t *testing.T) {
 	long.Test(t)
 	t.Parallel()

@@ -30,6 +30,7 @@ func commandTree(c *cobra.Command) []*cobra.Command {
 	return all
 }
 
+//troupe:norace
 func TestReleasedCommandsFlagsAndVariablesStay(t *testing.T) {
 	var now []string
 	add := func(format string, args ...any) { now = append(now, fmt.Sprintf(format, args...)) }
@@ -71,6 +72,7 @@ func TestReleasedCommandsFlagsAndVariablesStay(t *testing.T) {
 	releasetest.Check(t, "testdata/released-commands.txt", "Scripts rely on it: keep it, if need be hidden and deprecated.", now)
 }
 
+//troupe:norace
 func TestReleasedMetricsStay(t *testing.T) {
 	t.Parallel()
 	now := describeMetrics(scrapeAllMetrics(t))

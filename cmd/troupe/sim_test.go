@@ -9,6 +9,8 @@ import (
 )
 
 // TestSim follows a seed through the sim commands: drawn, written to a file, run, and replayed from both.
+//
+//troupe:norace
 func TestSim(t *testing.T) {
 	sum := regexp.MustCompile(`trace [0-9a-f]{16}`)
 	plan := runShell(t, nil, "", "sim", "plan", "3", "--for", "3s", "--nodes", "3")

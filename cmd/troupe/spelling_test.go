@@ -91,6 +91,7 @@ func TestVersionFlagPrintsWhatTheCommandPrints(t *testing.T) {
 	}
 }
 
+//troupe:norace
 func TestHelpSetsConnectionFlagsApartAndHidesSpellings(t *testing.T) {
 	for _, c := range commandTree(manualRoot()) {
 		own, connection, _ := strings.Cut(c.UsageString(), "\nConnection flags:\n")
@@ -112,6 +113,8 @@ func TestHelpSetsConnectionFlagsApartAndHidesSpellings(t *testing.T) {
 }
 
 // What a spelling translates to can depend on its value, and a command may lack that flag.
+//
+//troupe:norace
 func TestEverySpellingIsAcceptedOrRejectedByEveryCommand(t *testing.T) {
 	values := strings.Fields(`1 -1 a json text end beginning stored 1:2 :end @1 s@1 e@1 %s %k%v read_committed print.key=true parse.key=true
 		key.separator=: brokers=a admin.hosts=a registry.hosts=a user=a tls.ca=a tls.cert=a tls.key=a true`)

@@ -152,6 +152,7 @@ func TestRefusalsAreLoggedOnceAsData(t *testing.T) {
 	}
 }
 
+//troupe:norace
 func TestLoggedRefusalsAreBounded(t *testing.T) {
 	test := newPolicyTest(t, nil)
 	test.setMode(On)

@@ -1,3 +1,5 @@
+//troupe:norace
+
 package transfer
 
 import (

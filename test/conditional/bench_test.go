@@ -1,5 +1,7 @@
 //go:build e2e
 
+//troupe:simulated
+
 package conditional
 
 import (

@@ -1,5 +1,8 @@
 //go:build e2e
 
+//troupe:simulated
+//troupe:race
+
 package delays
 
 import (

@@ -1,5 +1,7 @@
 //go:build e2e
 
+//troupe:slow
+
 package interop
 
 import (

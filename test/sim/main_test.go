@@ -1,3 +1,7 @@
+// The simulator runs on one goroutine, except beside a real client.
+//troupe:norace /gateway/client /kgo /nats.go
+//troupe:simulated
+
 package sim_test
 
 import (

@@ -20,6 +20,7 @@ func TestParseKeyAcceptsOnlyKeysOfUploads(t *testing.T) {
 	}
 }
 
+//troupe:norace
 func TestManifestAgreesWithAListThroughAppendsAndCuts(t *testing.T) {
 	b, random := newBucket(t), rand.New(rand.NewPCG(1, 2))
 	var want []Object

@@ -100,6 +100,9 @@ func TestFirstRecordTakesFourRoundTripsThatReadersShare(t *testing.T) {
 
 var historyObjects = flag.Int("objects", 2, "how many objects of 64 MiB TestOneConsumerSaturatesTheLink reads")
 
+// It moves much data through the same goroutines as a smaller test in this file.
+//
+//troupe:norace
 func TestOneConsumerSaturatesTheLink(t *testing.T) {
 	withBucket(t, func(t *testing.T, b *bucket) {
 		b.fill(*historyObjects, 64, fullBlock)

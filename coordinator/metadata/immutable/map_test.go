@@ -1,3 +1,5 @@
+//troupe:norace
+
 package immutable
 
 import (

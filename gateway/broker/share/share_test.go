@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
+//troupe:norace
 func TestCompressedBatchIsDecodedOnceForManySingleRecords(t *testing.T) {
 	var records []record.Record
 	for i := range 5000 {

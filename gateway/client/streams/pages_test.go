@@ -10,6 +10,7 @@ import (
 	"testing"
 )
 
+//troupe:norace
 func TestPagedMapEqualsAPlainMap(t *testing.T) {
 	same := func(a, b Entry) bool {
 		return a.Key == b.Key && bytes.Equal(a.Value, b.Value) && (a.Value == nil) == (b.Value == nil)
@@ -60,6 +61,7 @@ func TestPagedMapEqualsAPlainMap(t *testing.T) {
 	}
 }
 
+//troupe:norace
 func TestPagedMapDoesNotChangeWhatItHasReturned(t *testing.T) {
 	var m pagedMap
 	m.set("a", []byte("old"))
@@ -69,6 +71,7 @@ func TestPagedMapDoesNotChangeWhatItHasReturned(t *testing.T) {
 	}
 }
 
+//troupe:norace
 func TestPagedMapHoldsLittleMoreThanItsEntries(t *testing.T) {
 	const entries, entryBytes = 20_000, 48
 	var m pagedMap

@@ -64,6 +64,7 @@ func TestEscapesForHTMLAgreeWithMarshal(t *testing.T) {
 	}
 }
 
+//troupe:norace
 func TestLargeValuesAreNotCopied(t *testing.T) {
 	value := bytes.Repeat([]byte("\x00å"), 2*bufferBytes)
 	w := New(io.Discard)

@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//troupe:norace
 func TestExpensiveConfigsAreNamedWithTheirCostAndCure(t *testing.T) {
 	const tiered = "remote.storage.enable=true "
 	for overrides, want := range map[string]string{

@@ -65,6 +65,7 @@ func TestURLsThatMayHoldCredentialsAreRedacted(t *testing.T) {
 	}
 }
 
+//troupe:norace
 func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 	var e *Examination
 	var r *Report

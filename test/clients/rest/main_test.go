@@ -1,5 +1,7 @@
 //go:build e2e
 
+//troupe:race
+
 package rest
 
 import (
