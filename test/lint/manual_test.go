@@ -85,16 +85,9 @@ func TestPagesThatGoFilesNameExist(t *testing.T) {
 		for _, name := range pageInSource.FindAllString(string(text), -1) {
 			if _, err := fs.Stat(root, name); err != nil {
 				t.Errorf("%s names %s: %v", s.path, name, err)
-			} else if forwards(manual.Read(t, name)) {
-				t.Errorf("%s names %s, want the page to which that has moved", s.path, name)
 			}
 		}
 	}
-}
-
-// forwards reports whether a page only exists for the links of earlier releases.
-func forwards(page manual.Page) bool {
-	return strings.Contains(page.Prose, "\nThis page has moved to ")
 }
 
 func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
@@ -122,7 +115,7 @@ func TestIndexListsEveryPageOfTheManual(t *testing.T) {
 		listed = append(listed, target.Path)
 	}
 	for _, page := range manual.Pages(t) {
-		if !slices.Contains(listed, page.Path) && !forwards(page) {
+		if !slices.Contains(listed, page.Path) {
 			t.Errorf("%s does not list %s", index.Path, page.Path)
 		}
 	}
