@@ -99,7 +99,7 @@ func TestEveryBenchmarkHasATinyRun(t *testing.T) {
 func TestHeadlinesRepeatRowsOfTheMatrix(t *testing.T) {
 	tables, rows, _ := matrixRows()
 	of := func(value float64) (res result) {
-		for _, name := range []string{"MiB/s", "p99 ms", "transactions/s", "light client p99 ms"} {
+		for _, name := range []string{"MiB/s", "p99 ms", "transactions/s", "commit p50 ms", "light client p99 ms"} {
 			res.figures = append(res.figures, figure{name, value})
 		}
 		return res

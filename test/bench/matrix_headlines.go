@@ -12,6 +12,7 @@ var headlines = []struct{ label, section, row, kafka string }{
 	{"The same, when Kafka syncs too: MiB/s", durability, "6 x 16 KiB x 1: MiB/s", kafkaSyncing},
 	{"Two producers, records of 900 kB: MiB/s", "shapes", "records of 900 kB: MiB/s", kafkaCaching},
 	{"Four transactional producers: transactions/s", "transactions", "4 producers: transactions/s", kafkaCaching},
+	{"The same: median time of a commit in ms", "transactions", "4 producers: commit p50 ms", kafkaCaching},
 	{"1,000 records per second: p99 latency in ms", "latency", "1000/s over 4: p99 ms", kafkaCaching},
 	{"A light client beside eight bulk producers: p99 latency in ms", "crowd", "8 producers: light client p99 ms", kafkaCaching},
 }
