@@ -10,9 +10,9 @@
 // On the way in, the package must never look into records beyond their batch headers. A step of the actor must never
 // block on anything but its one write.
 //
-// Records arrive as msg.Append, go through raft to the log, and reach readers by the published view.
+// ARCHITECTURE.md follows a record through this package.
 //
-// # From an Append to its answer
+// # The actor of a replica
 //
 //	dispatch.go        lists all messages of the actor
 //	actor.go           passes waiting requests to the core, and does what the core returns: it sends, writes and syncs
@@ -57,7 +57,8 @@
 //
 // With three replicas, an idle partition costs no raft message and no tick. A batch costs four messages: an append and an acknowledgement
 // for each follower (go test ./test/sim -run LoneRecord). Followers learn of the commit with the next entries, or within 100 ms from one
-// frame for all partitions of a node. Telling followers with waiting consumers within 5 ms takes two more messages.
+// frame for all partitions of a node. Telling followers with waiting consumers within 5 ms takes two more messages. A follower that needs
+// entries which the log no longer has receives the log's files (snapshot.go), and an interrupted transfer resumes.
 //
 // A fortified leader sends heartbeats only during a leadership transfer or a reassignment, or while a follower is silent, catches up, has
 // no room, or is reached through a third node. Once 256 replicas of a node tick, only 80 more leaders per second begin to tick for a silent
@@ -97,35 +98,7 @@
 //	repair.go          passes events to that core, and carries out its effects
 //	repair_helper.go   is what a replica does for the corrupt replicas of other nodes
 //
-// # The path of a record
-//
-//  1. gateway/kafka/conn/connection.go reads a frame, and reserves what it expands to (gateway/kafka/request_scan.go).
-//     gateway/kafka/00_produce.go gets it decoded, validates each batch (wal/record) and posts one msg.Append per partition. While a
-//     mailbox is full, the connection is not read, so TCP slows the client. Records from NATS clients arrive through gateway/nats/wire, and
-//     gateway/nats/publish/appender.go gathers them into one append. Batches that are slow to validate wait in their principal's backlog
-//     (gateway/nats/publish/backlog.go), and other principals pass them. An append passes through the partition's queue
-//     (gateway/broker/produce/queue.go), which leaves out known message ids (gateway/broker/produce/window.go).
-//  2. actor.go gathers waiting appends. partitions/replica/append.go checks leader epochs and producer sequences, assigns offsets, seals
-//     one frame, and proposes it to raft, which holds it without a copy (partitions/replica/lend.go).
-//  3. Raft returns the frame for sending and for writing (partitions/replica/ready.go), so the disks of leader and followers work at the
-//     same time. peers.go passes it to the links (actors/network/peerlink/writer.go). wal/append.go writes it to the page cache. A small
-//     frame becomes durable with those of all other logs, in one direct write to the commit log (wal/commit.go), and a checkpoint syncs its
-//     file later (wal/checkpoint.go). For a large one, or one of a log with a backlog, the file is synced at once (wal/sync_files.go). A
-//     leader without other members commits it then, without raft (partitions/replica/alone.go).
-//  4. A follower receives the frame through actors/network/peerlink/session.go and wire.go, writes and syncs it, and only then acknowledges
-//     it. Unless consumers read there, it keeps only the end of its log in the page cache (wal/evict.go).
-//  5. Once a majority has it, the commit index advances (partitions/replica/apply.go). The actor publishes a new view, wakes waiting
-//     fetches and completes the requests. The connection sends the answers in the order of the requests. Followers learn the commit index
-//     with the next entries, or else after 5 ms if consumers wait there, and with the next sweep if none do (commits.go).
-//  6. gateway/kafka/01_fetch.go reads from the view (view.go, wal/read.go) with pread or sendfile, on the leader or on a follower in the
-//     consumer's rack (gateway/kafka/01_fetch_follower.go). If there is nothing to read, it waits for the next view.
-//  7. For NATS clients, gateway/nats/consume/reader.go serves fetches and tails on the leader. gateway/broker/groups/session.go serves
-//     group members of NATS and HTTP on any node, and gateway/broker/member decides what to deliver and what to repeat. Batches that expand
-//     to more than 24 MiB are decoded in the background (gateway/broker/expand).
-//
-// A leader answers as long as its lease lasts (partitions/leadership). Pongs from a majority renew it. A leader that was paused or
-// cut off answers NOT_LEADER_OR_FOLLOWER before another one can lead. A follower that needs entries which the log no longer has receives
-// the log's files (snapshot.go). An interrupted transfer resumes.
+// # Compaction
 //
 // Compaction removes records that newer ones with the same key have replaced. cleaner.go picks the log that has waited longest, and
 // cleaner_pass.go writes what remains into new files, as partitions/compaction decides. The partition's actor puts each file in place of

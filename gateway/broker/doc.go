@@ -13,18 +13,11 @@
 // in administer.go. leaders.go, coordinators.go and producer_ids.go have what these and the protocols build on. Their methods take no
 // client, nor does Append: the caller has authorized the request, as it has for DeleteRecordsHere.
 //
-// # The path of an HTTP record
+// # Partitions of other nodes
 //
-//  1. gateway/http/login.go authenticates the request. gateway/http/rest/produce.go decodes its body, within the memory that
-//     gateway/http/guard reserves.
-//  2. publish.go authorizes it, creates a missing topic and charges the quota. gateway/broker/producer picks partitions and builds batches.
-//     These have sequence numbers or message ids, so it can repeat an append whose outcome is unknown.
-//  3. append.go takes each batch to the partition's leader: on this node, or by a call over the bulk link (actors/remote/calls.go).
-//  4. There gateway/broker/produce validates it, leaves out known message ids, and posts a msg.Append. From here on it is a record like any
-//     other, and the response takes the same way back.
-//  5. To read, gateway/broker/fetch/read.go reads the leader's view or waits for the next one, here or by a call. If so configured, it
-//     first tries a follower in the node's rack (gateway/broker/fetch/rack.go). It leaves out control batches and aborted transactions.
-//     gateway/broker/fetch/records.go decodes one batch at a time, and gateway/http/jsonstream writes its records.
+// append.go and gateway/broker/fetch/read.go reach a partition's leader on this node, or by a call over the bulk link
+// (actors/remote/calls.go). A batch has sequence numbers or message ids, so an append whose outcome is unknown can be repeated. If so
+// configured, a read first tries a follower in the node's rack (gateway/broker/fetch/rack.go).
 //
 // While a node of release 0.2.0 may be in the cluster, gateway/nats/previous takes the place of the calls. The records of HTTP clients then
 // travel on NATS' routes, too.
