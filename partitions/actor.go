@@ -178,10 +178,6 @@ func (r *replicaActor) tick(now time.Time) {
 	r.tickScheduled = false
 	r.host.ticked.Add(1)
 	r.core.Tick(now)
-	if r.core.Leadership().AskedToQuiesce(now) {
-		// That heartbeat has the commit index, and the response to a held message would cancel the request.
-		r.commits.Release(func(*raftpb.Message) {})
-	}
 	r.sendCommits()
 	r.refreshListing(now)
 }

@@ -61,27 +61,3 @@ func TestFollowerWithoutReadersGetsNewsOfCommitsOncePerTick(t *testing.T) {
 		c.awaitSame(c.follower())
 	})
 }
-
-func TestGroupQuiescesAtTheFirstRequestAfterALoneRecord(t *testing.T) {
-	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
-		c.tick, c.quiesces = msg.Tick, true
-		c.up(1, 2, 3)
-		c.fill(0, 1)
-		time.Sleep(20 * c.tick)
-		var messages atomic.Int64
-		c.tamperWith(func(_, _ msg.NodeID, k peerlink.Kind, p []byte) []byte {
-			if k == peerlink.RaftEntries {
-				messages.Add(1)
-			} else if k == peerlink.Raft {
-				_ = decodeUrgent(p, func(*received) { messages.Add(1) })
-			}
-			return p
-		})
-		c.fill(1, 1)
-		time.Sleep(20 * c.tick)
-		if got, want := messages.Load(), int64(8); got != want {
-			t.Errorf("got %d raft messages, want %d: an append, a request to quiesce and two responses for each follower", got, want)
-		}
-		c.awaitSame(c.follower())
-	})
-}

@@ -26,9 +26,8 @@ func (unmonitored) End(uint32)    {}
 // idleHandovers is how many idle partitions are asked in one round, since each one causes an election.
 const idleHandovers = 256
 
-// sickLeader tells a replica that its group is led on a sick node, which may be its own. Without stepsAside only the
-// network is at fault.
-type sickLeader struct{ here, stepsAside bool }
+// sickLeader tells a leader that its node is sick. Without stepsAside only the network is at fault.
+type sickLeader struct{ stepsAside bool }
 
 func (sickLeader) Bytes() int { return 0 }
 
@@ -41,26 +40,25 @@ type handovers struct {
 }
 
 // LeaveSickNodes is one round of moving leaderships off sick nodes. Leaders here step aside if one of the causes concerns them, and
-// give way if they need the nodes that are cut off (nodehealth.Handover). Followers here stop relying on quiesced leaders whose disks are
-// slow. Calls must not overlap.
+// give way if they need the nodes that are cut off (nodehealth.Handover). Calls must not overlap.
 //
 // It reports whether it has found a leader here that is stuck: it was replaced, and answers none of its requests.
 func (h *Host) LeaveSickNodes(causes msg.Sickness, cutOff []msg.NodeID) (stuck bool) {
 	fit, deposed := h.o.Health.Fit(h.o.Node), map[*view]bool{}
 	newsFor := func(s *msg.State) sickLeader {
-		stepsAside := causes.For(s.Tier != nil) != 0
-		return sickLeader{s.Lease != nil && (stepsAside || countAmong(s.Replicas, cutOff) > 1), stepsAside}
+		return sickLeader{causes.For(s.Tier != nil) != 0}
 	}
 	var idle []*hosted
 	for _, p := range h.open() {
 		v := p.view.Load()
 		news := newsFor(&v.state)
+		concerned := v.state.Lease != nil && (news.stepsAside || countAmong(v.state.Replicas, cutOff) > 1)
 		if v.state.Lease != nil && !fit && h.isDeposed(v) {
 			deposed[v] = true
 			stuck = h.handovers.deposed[v] && p.withdraw(v) || stuck
-		} else if news.here && h.isBusy(p) {
+		} else if concerned && h.isBusy(p) {
 			_ = p.postRunning(news) // a stopped partition does not lead
-		} else if news.here || fit && !h.fortifies.Load() && !p.ticking.Load() && h.isSlow(v.state.Leader) {
+		} else if concerned {
 			idle = append(idle, p)
 		}
 	}
@@ -80,11 +78,6 @@ func countAmong(nodes, among []msg.NodeID) (n int) {
 		}
 	}
 	return n
-}
-
-func (h *Host) isSlow(node msg.NodeID) bool {
-	sick, _ := h.o.Health.Sickness(node)
-	return sick&msg.SlowDisk != 0
 }
 
 func (h *Host) isDeposed(v *view) bool {
@@ -108,10 +101,6 @@ func (h *hosted) withdraw(v *view) bool {
 }
 
 func (r *replicaActor) leaveSickLeader(m sickLeader, now time.Time) {
-	if !m.here {
-		r.core.SuspectLeader(now)
-		return
-	}
 	// The core asks again what is wrong, as the message may have waited for the disk.
 	if m.stepsAside {
 		r.core.StepAside(now)

@@ -121,7 +121,6 @@ type Host struct {
 	alone []msg.NodeID
 
 	partitions sync.Map // msg.TopicPartition to *hosted
-	breaks     sync.Map // msg.NodeID to *atomic.Uint64: how often the links to that node have broken
 	// reachable has a key for each node between PeerUp and PeerDown.
 	reachable  sync.Map
 	linkNews   *linkNews

@@ -1,7 +1,6 @@
 package partitions
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe/troupe/actors"
@@ -14,8 +13,6 @@ import (
 // when the old leader's lease has expired, without waiting for an election timeout. Call it after Transport.Echo shows
 // the broken link.
 func (h *Host) PeerDown(node msg.NodeID) {
-	count, _ := h.breaks.LoadOrStore(node, new(atomic.Uint64))
-	count.(*atomic.Uint64).Add(1)
 	h.reachable.Delete(node)
 	h.notifyAll(peerDown{node})
 }
@@ -48,21 +45,14 @@ func (h *Host) links() leadership.Links {
 	if h.o.Transport == nil {
 		return leadership.Links{}
 	}
-	l := leadership.Links{Echo: h.o.Transport.Echo, RoundTrip: h.o.Transport.RoundTrip, Farthest: h.o.Farthest, Breaks: h.linkBreaks}
+	l := leadership.Links{Echo: h.o.Transport.Echo, RoundTrip: h.o.Transport.RoundTrip, Farthest: h.o.Farthest}
 	if h.sweeper.links != nil {
 		l.Fortifies, l.Session, l.Announce = h.fortifies.Load, h.sweeper.links.Session, h.sweeper.announce
 	}
 	return l
 }
 
-func (h *Host) linkBreaks(node msg.NodeID) uint64 {
-	if count, any := h.breaks.Load(node); any {
-		return count.(*atomic.Uint64).Load()
-	}
-	return 0
-}
-
-// notifyAll notifies the partitions in use, then those whose groups have quiesced lately, and then the others, each in a fixed
+// notifyAll notifies the partitions in use, then those whose ticks have stopped lately, and then the others, each in a fixed
 // order, so that a simulation can be repeated. Idle ones without members on other nodes need no news.
 func (h *Host) notifyAll(m msg.Message) {
 	var inUse, quiet, others []*hosted
@@ -90,9 +80,9 @@ func othersNeedIt(s *replica.Spec) bool {
 	return s.ID.Topic == msg.MetadataTopicID || msg.InternalTopic(s.Topic)
 }
 
-// Quiesced reports whether this node has a replica of the partition whose group is idle. When it loses its leader, it
+// Quiet reports whether this node has a replica of the partition whose group is idle. When it loses its leader, it
 // elects another one after the groups that are not.
-func (h *Host) Quiesced(id msg.TopicPartition) bool {
+func (h *Host) Quiet(id msg.TopicPartition) bool {
 	p, here := h.partitions.Load(id)
 	return here && !p.(*hosted).active()
 }

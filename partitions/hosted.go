@@ -28,7 +28,7 @@ type hosted struct {
 	newsFrom  int32
 	// watch is nil until ensureWatch.
 	watch atomic.Pointer[watch]
-	// quietFrom is when the group has last quiesced, in nanoseconds since 1970.
+	// quietFrom is when the replica's ticks have last stopped, in nanoseconds since 1970.
 	quietFrom atomic.Int64
 	// waiters wait for the next view, also while there is no actor.
 	waiters waiters

@@ -71,7 +71,7 @@ func BenchmarkIdle(b *testing.B) {
 			(&node{t: b, host: h, watch: leaders.NewWatch(clock.System())}).awaitLeader(id, 0)
 		}
 	}
-	time.Sleep(4 * time.Second) // idle groups quiesce
+	time.Sleep(4 * time.Second) // idle groups stop ticking
 	runtime.GC()
 	runtime.ReadMemStats(&after)
 	for b.Loop() {

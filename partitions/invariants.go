@@ -46,7 +46,7 @@ func (r *replicaActor) LogState(e *zerolog.Event) {
 	}
 }
 
-// halt closes the replica after a failed assertion. The other members are notified, since a quiesced group would not notice
+// halt closes the replica after a failed assertion. The other members are notified, since a group without ticks would not notice
 // that its leader is gone.
 func (r *replicaActor) halt(failure error) {
 	err := r.haltedError(failure)

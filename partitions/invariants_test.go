@@ -20,7 +20,7 @@ import (
 
 // The group has no ticks, so its followers would not notice by themselves that the leader is gone.
 func TestFailedAssertionOfLeaderMovesLeadership(t *testing.T) {
-	inBothModes(t, 3, func(t *testing.T, c *cluster) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 5)
 		c.awaitQuiet()

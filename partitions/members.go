@@ -16,8 +16,8 @@ type listing struct {
 	places  []msg.Placed
 	members []msg.Member // at a leader, which alone knows their progress
 	self    uint64       // this replica's raft id
-	// quiesced: the leader has no ticks, so a member that lacks nothing is caught up without saying so.
-	quiesced bool
+	// tickless: the leader has no ticks, so a member that lacks nothing is caught up without saying so.
+	tickless bool
 }
 
 // listingTicks is the number of ticks between two listings.
@@ -32,7 +32,7 @@ func (r *replicaActor) refreshListing(now time.Time) {
 
 // updateListing replaces the listing by a current one.
 func (r *replicaActor) updateListing(now time.Time) {
-	l := &listing{places: r.core.Places(), self: r.spec.Self, quiesced: !r.core.Ticking()}
+	l := &listing{places: r.core.Places(), self: r.spec.Self, tickless: !r.core.Ticking()}
 	if r.core.Elected() {
 		l.members = r.core.MemberList(now)
 		r.markBehind(l.members)
@@ -100,7 +100,7 @@ func (r *replicaActor) members() []msg.Member {
 		if r.host.files != nil && (self || m.Doing == "snapshot") {
 			m.Doing += r.host.files.Progress(r.spec.ID, m.Node, self)
 		}
-		if !m.LastCaughtUp.IsZero() && (l.quiesced && m.LogEnd >= s.HighWatermark || self) {
+		if !m.LastCaughtUp.IsZero() && (l.tickless && m.LogEnd >= s.HighWatermark || self) {
 			m.LastFetch, m.LastCaughtUp = now, now
 		}
 	}

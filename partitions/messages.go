@@ -19,7 +19,7 @@ type Transport interface {
 	// Release takes back the payload in which a Step has arrived. Nothing uses it any more.
 	Release(payload []byte)
 	// Echo returns when the latest ping was sent that a node has answered, by the clock's monotonic time, or zero while
-	// there is no link. It renews the leases of quiesced groups.
+	// there is no link.
 	Echo(node msg.NodeID) time.Time
 	// RoundTrip returns the time for a message to a node and its response, without queues, or 0 if that is not known.
 	RoundTrip(node msg.NodeID) time.Duration

@@ -112,7 +112,7 @@ func (h *hosted) disownFollower(node msg.NodeID) {
 }
 
 // disownSender disowns the sender of an answer to a heartbeat. It follows the leader that was here, as a heartbeat arrived
-// after the notification. That heartbeat may have asked it to quiesce.
+// after the notification.
 func (h *hosted) disownSender(m *Step) {
 	if h.host.files != nil && m.Message.GetType() == raftpb.MsgHeartbeatResp {
 		h.disownFollower(m.From)

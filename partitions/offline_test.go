@@ -43,7 +43,7 @@ func (s *failingStore) Remove(name string) error {
 
 // The group is quiet, so its followers would not notice by themselves that the leader is gone.
 func TestFailedDiskOfLeaderMovesLeadershipAtOnce(t *testing.T) {
-	inBothModes(t, 3, func(t *testing.T, c *cluster) {
+	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 5)
 		c.assign(1, 2, 3)
@@ -76,10 +76,9 @@ func TestFailedDiskOfLeaderMovesLeadershipAtOnce(t *testing.T) {
 	})
 }
 
-// The leader's last heartbeat, which asks its followers to quiesce, may arrive after the news of its failed disk.
-func TestFollowersLeaveFailedLeaderThatAsksThemToQuiesce(t *testing.T) {
+// The leader's last heartbeat, which asks for promises, may arrive after the news of its failed disk.
+func TestFollowersLeaveFailedLeaderWhoseHeartbeatComesLate(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, c *cluster) {
-		c.quiesces = true
 		type link struct{ from, to msg.NodeID }
 		var mu sync.Mutex
 		last := map[link][]byte{}

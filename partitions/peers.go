@@ -156,16 +156,7 @@ func (p *Peers) deliver(from msg.NodeID, r *received) {
 	}
 	if to, here := host.Partition(r.id); here {
 		r.step.From = from
-		holdQuiesced(to)
 		host.linkNews.catchUp(to.(*hosted))
 		_ = to.Post(&r.step)
-	}
-}
-
-// holdQuiesced keeps the lease of a quiesced leader from being renewed until the leader has handled a message that has just
-// arrived for it.
-func holdQuiesced(p msg.Partition) {
-	if l, quiesces := p.View().State().Lease.(interface{ HoldQuiesced() }); quiesces {
-		l.HoldQuiesced()
 	}
 }

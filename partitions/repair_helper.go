@@ -74,7 +74,7 @@ func (r *replicaActor) repairMember(c *actors.Context, from msg.NodeID, m transf
 }
 
 // leaveDamagedLeader makes a follower look for another leader when its own one reports that it is damaged. In a
-// quiesced group it would not notice that otherwise.
+// group without ticks it would not notice that otherwise.
 func (r *replicaActor) leaveDamagedLeader(c *actors.Context, from msg.NodeID) {
 	if !r.core.Elected() {
 		r.core.PeerDown(from, c.Now())

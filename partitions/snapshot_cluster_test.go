@@ -31,7 +31,7 @@ import (
 )
 
 // cluster is a few nodes in one process, with real logs and links in memory. The raft id of a node's replica is its
-// number. Leaders fortify, unless a test sets quiesces.
+// number.
 type cluster struct {
 	t      testing.TB
 	base   string
@@ -46,8 +46,6 @@ type cluster struct {
 	capacity int64
 	// patches is whether the nodes call EnablePatches.
 	patches bool
-	// quiesces holds the nodes at a feature level before fortification.
-	quiesces bool
 	// idleAfter and retentionInterval are those of HostOptions.
 	idleAfter, retentionInterval time.Duration
 
@@ -139,17 +137,6 @@ func inVirtualTime(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *c
 	synctest.Test(t, func(t *testing.T) { test(t, buildCluster(t, voters)) })
 }
 
-// inBothModes is inVirtualTime with leaders that fortify, and again with groups that quiesce.
-func inBothModes(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *cluster)) {
-	t.Run("fortified", func(t *testing.T) { inVirtualTime(t, voters, test) })
-	t.Run("quiescing", func(t *testing.T) {
-		inVirtualTime(t, voters, func(t *testing.T, c *cluster) {
-			c.quiesces = true
-			test(t, c)
-		})
-	})
-}
-
 // goroutinePerStep keeps actors in their bubble. The default dispatcher shares its goroutines with all other tests.
 type goroutinePerStep struct{}
 
@@ -211,9 +198,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 		Objects: c.objects, UploadMemory: c.uploadMemory, Health: c.health,
 		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: c.retentionInterval}, h.logs)
-	if !c.quiesces {
-		h.host.EnableFortification()
-	}
+	h.host.EnableFortification()
 	if c.patches {
 		h.host.EnablePatches()
 	}

@@ -54,7 +54,7 @@ func (r *replicaActor) step(c *actors.Context, m *Step) {
 	if errors.Is(err, replica.ErrForgotAcknowledged) {
 		c.Log().Error().Err(err).Msg("this replica has forgotten what it acknowledged: its disk is an older copy")
 		r.runRepair(c, r.repair.Forgot())
-		// The replica is now quarantined. It has to know that there is a leader, which may quiesce after this message.
+		// The replica is now quarantined. It has to know that there is a leader, which may send nothing more.
 		_ = r.core.Step(m.Message, m.From, c.Now())
 	} else if err != nil {
 		c.Log().Debug().Err(err).Msg("a raft message was not taken")

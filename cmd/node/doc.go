@@ -57,7 +57,7 @@
 //     (partitions/idle.go). While more than 2,000 are open, two seconds are enough for those that are seldom used
 //     (partitions/idle_actor.go). The last view answers Metadata, ListOffsets and long polls. The first request that needs the log opens
 //     it, in the same leader epoch. The journal remembers what a closed log looks like, so a start opens only the partitions that were in
-//     use when the node crashed. A partition with several replicas keeps its actors when it is idle. Its group is quiesced, and its files
+//     use when the node crashed. A partition with several replicas keeps its actors when it is idle. Its group has no ticks, and its files
 //     are closed until the next write or read.
 //   - Moving a partition. The controller records the new replicas. The partition's leader adds them as learners, waits until they have
 //     caught up, and changes the membership in one joint step (partitions/replica/move.go). Then the controller records the end of the move

@@ -89,7 +89,7 @@ func (n *Node) newKafka(dirs kafka.LogDirs) *kafka.Server {
 	return kafka.New(kafka.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, At: n.actors.system.At, Clock: n.o.Clock,
 		Lost: n.network.announcer.LostSince, Reaches: n.network.announcer.Reaches, Silent: n.network.announcer.Silent,
-		Broker: n.gateways.broker.Load(), Leaders: n.network.announcer.Watch, Quiesced: n.actors.host.Quiesced,
+		Broker: n.gateways.broker.Load(), Leaders: n.network.announcer.Watch, Quiet: n.actors.host.Quiet,
 		FallsBehind: n.fallsBehind, Overloaded: n.monitor.Overloaded, SetLogLevel: n.o.SetLogLevel, Report: n.doctorReport,
 		Static: n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion, Activity: n.activity,
 		Schemas: n.schemas, SchemaPage: n.schemas.ReadPage, Log: n.log, Random: n.o.Random, Registerer: n.registry, Limits: n.limits(),

@@ -110,7 +110,7 @@ func (s *Server) awaitElections(image *metadata.Image, topics []*metadata.Topic,
 		s.Leaders.Await(broker.PartitionsOf(topics...), deadline, func(id msg.TopicPartition) bool {
 			leader := s.Broker.Leadership(id).Leader
 			_, lost := s.lostSince(leader)
-			return !lost && leader != msg.NoNode || s.Quiesced != nil && s.Quiesced(id)
+			return !lost && leader != msg.NoNode || s.Quiet != nil && s.Quiet(id)
 		}, f)
 	})
 }

@@ -214,7 +214,7 @@ func TestMetadataDoesNotWaitForIdlePartitions(t *testing.T) {
 	_, addr := env.startServer(func(o *Options) {
 		o.Lost = func(node msg.NodeID) (time.Time, bool) { return lost, node == 2 }
 		o.Silent = func(msg.NodeID) bool { return false }
-		o.Quiesced = func(tp msg.TopicPartition) bool { return tp == id }
+		o.Quiet = func(tp msg.TopicPartition) bool { return tp == id }
 	})
 	p := roundTrip[*kmsg.MetadataResponse](dial(t, addr), newMetadataRequest(12, "idle")).Topics[0].Partitions[0]
 	if p.Leader != -1 || p.ErrorCode != kerr.LeaderNotAvailable.Code {

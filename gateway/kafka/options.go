@@ -41,9 +41,9 @@ type Options struct {
 	// Reaches reports whether this node can reach another one. Silent reports whether it can't any more, although the
 	// other node may still be running: its process is not known to have ended. If nil, there are no other nodes.
 	Reaches, Silent func(msg.NodeID) bool
-	// Quiesced reports whether a partition of this node is idle, so that clients are not likely to wait for it. If nil, none
+	// Quiet reports whether a partition of this node is idle, so that clients are not likely to wait for it. If nil, none
 	// is.
-	Quiesced func(msg.TopicPartition) bool
+	Quiet func(msg.TopicPartition) bool
 	// FallsBehind reports whether a node's disk or network is sick, so that its followers may stand still. It may be nil.
 	FallsBehind func(msg.NodeID) bool
 	// Overloaded reports whether a node is late because work queues for its processors. It may be nil.

@@ -22,16 +22,10 @@ const (
 	Promised
 	// AwaitingTurn has no leader, and no ticks that would start an election.
 	AwaitingTurn
-	// Quiescing is a leader that has asked its followers to quiesce.
-	Quiescing
-	// Settling is a leader whose followers have quiesced. A message that wakes it may already be waiting.
-	Settling
-	// Quiesced is a member of an idle group without promises.
-	Quiesced
 )
 
 func (s State) String() string {
-	return [...]string{"ticking", "tickless", "promised", "awaiting turn", "quiescing", "settling", "quiesced"}[s]
+	return [...]string{"ticking", "tickless", "promised", "awaiting turn"}[s]
 }
 
 // Replica is what a Core needs of its replica. Role, term and leader are those of raft's last Ready.
@@ -41,13 +35,11 @@ type Replica interface {
 	Elected() bool
 	Term() uint64
 	Leader() uint64
-	// Settled reports whether an entry of the term is applied, and Busy whether requests or writes are unfinished.
+	// Settled reports whether an entry of the term is applied.
 	Settled() bool
-	Busy() bool
 
 	Last() uint64
 	Commit() uint64
-	Applied() uint64
 	TermAt(index uint64) uint64
 	// Shared returns the last entry that all members have, as of the last UpdateShared.
 	Shared() uint64
@@ -83,15 +75,17 @@ type Config struct {
 type Core struct {
 	Config
 	replica Replica
-	// state is never Promised, since a promise outlasts the Core, nor AwaitingTurn, since raft knows the leader.
+	// state is never Promised, since a promise outlasts the Core.
 	state State
 	// isTransferring outlasts the leadership, until the successor serves.
 	isTransferring bool
 	followers      []*Follower // nil unless this replica leads
 	stall          stall
 	backlog        backlog
+	// unheardTicks counts the ticks since a follower heard its leader.
+	unheardTicks int
+	writtenAt    time.Time // when records were last appended here
 	leases
-	quiescing
 	fortification
 }
 
@@ -100,36 +94,28 @@ func New(cfg Config, r Replica) Core { return Core{Config: cfg, replica: r} }
 
 // State returns the current state.
 func (c *Core) State() State {
-	switch {
-	case c.Promised():
+	if c.Promised() {
 		return Promised
-	case c.state == Quiesced && c.Leaderless():
-		return AwaitingTurn
 	}
 	return c.state
 }
-
-// Quiesced reports whether the replica has quiesced, or awaits its turn.
-func (c *Core) Quiesced() bool { return c.state == Settling || c.state == Quiesced }
 
 // NeedsTicks reports whether BeginTick has to be called in every tick interval.
 func (c *Core) NeedsTicks() bool {
 	if c.Promised() {
 		return c.awaitsHeartbeat
 	}
-	return c.state != Tickless && c.state != Quiesced
+	return c.state == Ticking
 }
 
 // BeginTick reports whether the replica has to continue with TickRaft and EndTick.
 func (c *Core) BeginTick(now time.Time) bool {
 	switch c.State() {
-	case Ticking, Quiescing:
-		return !c.stopTicks(now) && !c.tickIdle(now)
+	case Ticking:
+		return !c.stopTicks(now)
 	case Promised:
 		c.tickPromised()
-	case Settling:
-		c.tickSettling()
-	case Tickless, Quiesced, AwaitingTurn:
+	case Tickless, AwaitingTurn:
 	}
 	return false
 }
@@ -176,20 +162,20 @@ func (c *Core) StepDown() {
 func (c *Core) endTerm() {
 	c.EndLease()
 	c.followers = nil
-	if !c.Quiesced() {
+	if c.state == Tickless {
 		c.state = Ticking
 	}
 }
 
 // Step passes a message to raft, and takes from it what concerns leases.
 func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
-	what, since, _ := decodeHeartbeat(m)
+	what, _, _ := decodeHeartbeat(m)
 	context := m.GetContext()
 	switch m.GetType() {
 	case raftpb.MsgHeartbeatResp:
 		m.Context = nil // raft would take it for a context of its own
 	case raftpb.MsgHeartbeat:
-		if m.GetTerm() >= c.replica.Term() && (what == heartbeatWithoutLease || what == heartbeatWithLease || what == heartbeatFortify) {
+		if m.GetTerm() >= c.replica.Term() && what != heartbeatCommit {
 			c.leaderHasLease = what != heartbeatWithoutLease
 		}
 	case raftpb.MsgVote:
@@ -203,21 +189,15 @@ func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
 	}
 	m.Context = context
 	c.updatePromise(m, what, from)
-	switch {
-	case m.GetType() == raftpb.MsgHeartbeat && what == heartbeatQuiesce:
-		c.quiesceWithLeader(m, now)
-	case m.GetType() != raftpb.MsgHeartbeatResp || what == heartbeatAwake:
-		c.Wake(now)
+	if m.GetType() != raftpb.MsgHeartbeatResp || what == heartbeatAwake {
+		c.Wake()
 	}
 	c.recordAnswer(m, now)
 	if m.GetType() == raftpb.MsgAppResp {
 		c.checkBacklog(now)
 	}
 	if c.needsHeartbeats(m, what) {
-		c.ResumeTicks(now)
-	}
-	if m.GetType() == raftpb.MsgHeartbeatResp && what == heartbeatQuiesce && c.replica.Elected() {
-		c.memberQuiesced(m.GetFrom(), c.lease.base.Add(since), now)
+		c.ResumeTicks()
 	}
 	return nil
 }

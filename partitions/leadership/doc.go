@@ -29,10 +29,10 @@
 //	                                      Promised ── a release, or the session ends ──▶ Ticking, or if it is idle:
 //	                                                  AwaitingTurn ── its turn, or a message ──▶ Ticking
 //
-// Below metadata.FortificationLevel there are no promises, and idle groups quiesce. Any event takes them back to Ticking.
+// Any replica without a leader may also be made to await its turn, if many others on its node have none.
 //
-//	leader     Ticking ── it is idle ──▶ Quiescing ── all have responded ──▶ Settling ── two ticks ──▶ Quiesced
-//	follower   Ticking ── it is asked ──▶ Quiesced ── the link breaks ──▶ AwaitingTurn
+// Below metadata.FortificationLevel there are no promises, so idle groups tick. There a leader of release 0.6.0 or earlier asks its
+// followers to quiesce, which they always refuse (heartbeat.go).
 //
 // The scripts in testdata show these transitions, and the rule.
 //
@@ -80,6 +80,5 @@
 //	resign.go     the comparison of paths and progress; health.go that of nodes, and backlog.go times commits
 //	transfer.go   what a leadership transfer does to the lease
 //	loss.go       how long a follower waits after it has lost its leader
-//	quiesce.go    idle groups without promises
 //	links.go      what a replica knows of its node's links
 package leadership

@@ -8,32 +8,33 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// Follower is what a leader knows of another member, until the leader's term ends.
+// Follower is what a leader knows of another member, until the leader's term ends. Its fields are related:
+//
+//   - Until heard is set, match is 0, and caughtUp, markAt, acked and session are zero.
+//   - caughtUp and markAt are never after heard. acked may be, since BeginRound counts a last ping.
+//   - A member that is down has no session. Its next response turns down into returning, which lasts until match has reached mark.
+//   - waitsSince, notifiedCommit and notifiedShared count only with a session.
+//   - With a session and a zero waitsSince the member is complete: it sends nothing, so heard and caughtUp lag until noteComplete.
 type Follower struct {
 	id    uint64
 	node  msg.NodeID
-	match uint64
-	// heard is when the member last answered, caughtUp when it last had everything that was committed.
+	match uint64 // never decreases
+	// heard is when the member last answered, caughtUp when it last had everything that was committed. A zero caughtUp keeps it out of
+	// the ISR.
 	heard    time.Time
 	caughtUp time.Time
-	// lostAt is when the link to its node broke while the group was quiesced. Until then, pings stood in for its answers.
-	lostAt time.Time
 	// mark was the commit index at markAt. Once match has reached it, the member counts as caught up at markAt, as in
 	// Kafka: under load, a member never has everything that is committed at that moment.
 	mark   uint64
 	markAt time.Time
 	// acked is when the latest message that the member has answered in this term was sent. The lease is computed from
-	// it.
+	// it. A broken link and a transfer reset it.
 	acked time.Time
-	// down: the link to the member's node is broken, and the member has not answered since. returning: it was, and the
-	// member has not had everything since that was committed when it answered again.
+	// down: the member's link has broken, or it was dropped from the ISR, and it has not answered since.
 	down, returning bool
 	// full: the member's disk has no room for records.
 	full bool
-	// quiesced: the member has quiesced as the leader last asked. Its node's links had broken that often by then.
-	quiesced bool
-	breaks   uint64
-	// session is the one in which the member has promised, or nil. The following fields count only with it.
+	// session is the one in which the member has promised, or nil.
 	session Session
 	// waitsSince is since when the member has acknowledged nothing of what it lacks, or zero if it lacks nothing.
 	waitsSince time.Time
@@ -171,7 +172,7 @@ func (c *Core) InSync(id uint64, now time.Time) bool {
 	if p == nil || p.caughtUp.IsZero() || (p.down || p.returning) && p.match < c.replica.Last() {
 		return false
 	}
-	return c.Quiesced() || p.complete() || now.Sub(p.caughtUp) <= msg.InSyncLag
+	return p.complete() || now.Sub(p.caughtUp) <= msg.InSyncLag
 }
 
 // DropFromISR takes members out of a leader's ISR, even if they lack no entry. It sends them heartbeats, so if the news was outdated,
@@ -182,7 +183,7 @@ func (c *Core) DropFromISR(which func(*Follower) bool, now time.Time) {
 	}
 	for _, p := range c.followers {
 		if which(p) && !p.caughtUp.IsZero() {
-			c.ResumeTicks(now)
+			c.ResumeTicks()
 			p.unfortify(c.replica.Commit(), now)
 			p.down, p.caughtUp = true, time.Time{}
 		}
@@ -195,7 +196,7 @@ func (c *Core) CaughtUpRecently(id uint64, now time.Time) bool {
 		return true
 	}
 	p := c.follower(id)
-	return p != nil && !p.down && !p.caughtUp.IsZero() && (c.Quiesced() || p.complete() || now.Sub(p.caughtUp) <= msg.FreshInterval)
+	return p != nil && !p.down && !p.caughtUp.IsZero() && (p.complete() || now.Sub(p.caughtUp) <= msg.FreshInterval)
 }
 
 // markPeerDown notes, at the leader, that the link to a node is broken. Earlier answers of the members there no longer
@@ -203,17 +204,11 @@ func (c *Core) CaughtUpRecently(id uint64, now time.Time) bool {
 func (c *Core) markPeerDown(node msg.NodeID, now time.Time) {
 	for _, p := range c.followers {
 		if p.node == node {
-			if c.Quiesced() && !p.down {
-				p.lostAt = now
-			}
-			if !c.Quiesced() || !c.quiescesWithout(p) {
-				c.Wake(now)
-			}
 			p.unfortify(c.replica.Commit(), now)
 			if c.state == Tickless && c.hasSupport() {
 				p.caughtUp = time.Time{} // no ticks will measure how long it has been away
 			} else if c.state == Tickless {
-				c.ResumeTicks(now)
+				c.ResumeTicks()
 			}
 			p.down, p.acked = true, time.Time{}
 			c.replica.Raft().ReportUnreachable(p.id)
@@ -224,10 +219,10 @@ func (c *Core) markPeerDown(node msg.NodeID, now time.Time) {
 
 // Silence returns for how long a member has been away in this term. It is 0 while pings stand in for its responses.
 func (c *Core) Silence(p *Follower, now time.Time) time.Duration {
-	if c.Quiesced() && !p.down || p.complete() {
+	if p.complete() {
 		return 0
 	}
-	return now.Sub(later(later(p.heard, p.lostAt), c.lease.base))
+	return now.Sub(later(p.heard, c.lease.base))
 }
 
 // RefreshFollowers advances Heard and CaughtUp of the members that lack nothing, and therefore send nothing.

@@ -49,12 +49,3 @@ func TestFailedTransferStartsNewLease(t *testing.T) {
 		t.Fatal("what is sent now does not count")
 	}
 }
-
-func TestGroupDoesNotQuiesceWithoutMajority(t *testing.T) {
-	g := newTrio(t, false)
-	c := &g.members[0].core
-	g.isolate(1)
-	if c.canQuiesce(g.now) {
-		t.Fatal("it would stay quiesced, and not notice that it has lost its majority")
-	}
-}

@@ -84,12 +84,12 @@ func (c *Core) BeginRound(now time.Time) {
 	c.dropPromises(c.lease.nextRound(), now)
 }
 
-// checkSupport has a leader ask for promises if they were released while it was stuck, or if it has quiesced without any.
+// checkSupport has a leader ask for promises if they were released while it was stuck.
 func (c *Core) checkSupport(now time.Time) {
 	if !c.Fortifying() {
 		return
 	}
-	if number := c.lease.currentNumber(); number != c.number || c.Quiesced() {
+	if number := c.lease.currentNumber(); number != c.number {
 		c.dropPromises(number, now)
 	}
 }
@@ -99,7 +99,7 @@ func (c *Core) dropPromises(number uint64, now time.Time) {
 	for i := range c.followers {
 		c.followers[i].unfortify(c.replica.Commit(), now)
 	}
-	c.ResumeTicks(now)
+	c.ResumeTicks()
 }
 
 // Fortifying reports whether this replica leads, and members may depend on it for a release.
@@ -134,8 +134,8 @@ func (p *Follower) noteProgress(last uint64, now time.Time) {
 
 // NoteAppend wakes a replica that has new entries. A leader begins the wait for their acknowledgements.
 func (c *Core) NoteAppend(hasRecords bool, now time.Time) {
-	c.Wake(now)
-	c.unheardTicks = 0 // the leader can't quiesce before this member has responded
+	c.Wake()
+	c.unheardTicks = 0 // entries come from the leader
 	if hasRecords {
 		c.writtenAt = now
 	}

@@ -25,8 +25,8 @@ type heartbeatKind uint8
 
 const (
 	heartbeatWithoutLease heartbeatKind = iota // a heartbeat during a leadership transfer, or from a leader of an older version
-	heartbeatQuiesce                           // asks a member to quiesce; returned if it does
-	heartbeatAwake                             // returned if the member does not; also sent by a member to wake its leader
+	heartbeatQuiesce                           // from an idle leader of release 0.6.0 or earlier; never returned
+	heartbeatAwake                             // returned in its place; also sent by a member to wake its leader
 	heartbeatWithLease                         // the usual heartbeat: the leader has a lease by the answer
 	heartbeatFortify                           // a heartbeatWithLease that asks for a promise
 	heartbeatPromised                          // returned if the member gives it
@@ -105,14 +105,15 @@ func (c *Core) newHeartbeat(what raftpb.MessageType, to uint64, k heartbeatKind,
 	}
 }
 
-// CompleteMessage completes a message to another member, and reports whether it is to be sent. The response to a heartbeat that asks
-// to quiesce or to promise tells whether this replica did.
+// CompleteMessage completes a message to another member, and reports whether it is to be sent. The response to a request for a promise
+// tells whether this replica gave it.
 func (c *Core) CompleteMessage(m *raftpb.Message) bool {
 	if m.GetType() != raftpb.MsgHeartbeatResp {
 		return true
 	}
 	what, since, _ := decodeHeartbeat(m)
-	if what == heartbeatQuiesce && !c.Quiesced() {
+	if what == heartbeatQuiesce {
+		// Raft echoes the request. Its leader would take that for consent, and renew its lease by pings while this replica may vote.
 		m.Context = heartbeatAwake.context(since)
 	} else if what == heartbeatFortify {
 		c.consent(m, since)

@@ -6,7 +6,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// Links is what a replica knows of its node's links to others. Without Echo a group does not quiesce.
+// Links is what a replica knows of its node's links to others.
 type Links struct {
 	// Echo is Transport.Echo.
 	Echo func(node msg.NodeID) time.Time
@@ -14,11 +14,8 @@ type Links struct {
 	RoundTrip func(node msg.NodeID) time.Duration
 	// Farthest returns the longest round trip to any node of the cluster, as members may move there. Without it all nodes are near.
 	Farthest func() time.Duration
-	// Breaks returns how often the links to a node have broken. It counts a broken link before there is another one, and
-	// before Core.PeerDown is called. Without it links never break.
-	Breaks func(node msg.NodeID) uint64
-	// Fortifies reports whether all nodes know fortification. Once true, it stays so. If it is nil, groups quiesce instead, and the
-	// following may be nil, too.
+	// Fortifies reports whether all nodes know fortification. Once true, it stays so. Until then all groups tick. If it is nil,
+	// the following may be nil, too.
 	Fortifies func() bool
 	// Session returns the session of the direct link to a node, or nil.
 	Session func(node msg.NodeID) Session
@@ -48,21 +45,4 @@ func (l *Links) FarthestTrip() time.Duration {
 		return 0
 	}
 	return l.Farthest()
-}
-
-func (l Links) breaks(node msg.NodeID) uint64 {
-	if l.Breaks == nil {
-		return 0
-	}
-	return l.Breaks(node)
-}
-
-// answered returns when the latest ping was sent that a node has answered. It is zero if the link has broken since there
-// were that many breaks.
-func (l Links) answered(node msg.NodeID, breaks uint64) time.Time {
-	echo := l.Echo(node) // before the breaks: if it is that of a later link, they have changed
-	if l.breaks(node) != breaks {
-		return time.Time{}
-	}
-	return echo
 }

@@ -1,7 +1,6 @@
 package leadership
 
 import (
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -51,9 +50,6 @@ func (c *Core) LostLeader() msg.NodeID { return c.lostLeader }
 
 // forgetLeader begins the wait for the end of the lease of the leader on a node.
 func (c *Core) forgetLeader(node msg.NodeID, now time.Time) {
-	if c.inUse(now) || !slices.Contains(c.replica.Voters().Incoming, c.Self) {
-		c.Wake(now)
-	}
 	// Otherwise raft's CheckQuorum would make the followers ignore each other's vote requests.
 	if err := c.replica.Raft().ForgetLeader(); err != nil {
 		c.Logger.Debug().Err(err).Msg("a leader that is gone could not be forgotten")
@@ -66,20 +62,26 @@ const RecentUse = 30 * time.Second
 
 // inUse reports whether clients are likely to wait for this partition.
 func (c *Core) inUse(now time.Time) bool {
-	return !c.Quiesced() || msg.InternalTopic(c.Topic) || now.Sub(c.writtenAt) < RecentUse
+	return msg.InternalTopic(c.Topic) || now.Sub(c.writtenAt) < RecentUse
 }
 
 // AwaitTurn stops the ticks of a replica without a leader, which would start an election, until TryCampaign is called or
 // another member sends something. During a transfer the ticks continue: it holds back responses, and its timeout counts ticks.
 func (c *Core) AwaitTurn() {
 	if c.Leaderless() && !c.isTransferring {
-		c.quiesceFollower()
+		c.state = AwaitingTurn
 	}
 }
 
-// AwaitsTurn reports whether this replica has lost its leader while its group was idle. It is still quiesced, and has no
-// ticks that would start an election. Its owner has to call TryCampaign when it is its turn.
-func (c *Core) AwaitsTurn() bool { return c.Quiesced() && c.Leaderless() }
+// AwaitsTurn reports whether this replica is AwaitingTurn. Its owner has to call TryCampaign when it is its turn.
+func (c *Core) AwaitsTurn() bool { return c.state == AwaitingTurn }
+
+// Wake ends the wait for a turn. The replica has not heard a leader for long.
+func (c *Core) Wake() {
+	if c.state == AwaitingTurn {
+		c.state, c.unheardTicks = Ticking, msg.SilentTicks
+	}
+}
 
 // Leaderless reports whether no leader is known, also before the next Ready, which updates lead.
 func (c *Core) Leaderless() bool {

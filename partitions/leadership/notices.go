@@ -50,10 +50,5 @@ func (c *Core) AnnounceCommits(now time.Time) {
 // NoteCommit reports that the commit index has advanced.
 func (c *Core) NoteCommit() { c.noticesDue = true }
 
-// NoteShared reports that Replica.Shared was looked up. The members of a quiesced group learn of an advance from heartbeats only.
-func (c *Core) NoteShared(hasAdvanced bool, now time.Time) {
-	c.noticesDue = true
-	if hasAdvanced && c.Quiesced() {
-		c.Wake(now)
-	}
-}
+// NoteShared reports that Replica.Shared was looked up.
+func (c *Core) NoteShared() { c.noticesDue = true }

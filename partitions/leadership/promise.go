@@ -1,6 +1,7 @@
 package leadership
 
 import (
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -36,7 +37,7 @@ func (c *Core) tickPromised() {
 	}
 }
 
-// CheckPromises handles what has happened outside of the core: a release, a session's end, or Fortifies becoming true.
+// CheckPromises handles what has happened outside of the core: a release, or a session's end.
 func (c *Core) CheckPromises(now time.Time) Loss {
 	c.checkSupport(now)
 	if !c.Promised() {
@@ -48,7 +49,10 @@ func (c *Core) CheckPromises(now time.Time) Loss {
 		return NoLoss
 	}
 	c.Promises.given = promise{}
-	c.quiesceFollower() // an idle replica has no ticks until its turn
+	c.state = AwaitingTurn
+	if c.inUse(now) || !slices.Contains(c.replica.Voters().Incoming, c.Self) {
+		c.Wake()
+	}
 	c.forgetLeader(node, later(at, now))
 	if leaseOver {
 		return c.PeerGone(node)

@@ -83,7 +83,7 @@ func (c *Core) AssertLease(now time.Time) {
 		return
 	}
 	until, heard := c.lease.Until(), now
-	byPings := c.lease.byPings.Load() != nil || c.lease.backers.Load() != nil
+	byPings := c.lease.backers.Load() != nil
 	for i := 0; i < len(c.followers) && byPings; i++ { // pings go on while this runs
 		echo := c.Echo(c.followers[i].node)
 		if echo.IsZero() {

@@ -16,7 +16,7 @@ func TestCore(t *testing.T) {
 		var g *trio
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			if d.Cmd == "new" {
-				g = newTrio(t, !d.HasArg("quiesce"))
+				g = newTrio(t, !d.HasArg("unfortified"))
 			}
 			var lasts time.Duration
 			h := &g.health

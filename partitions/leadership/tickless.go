@@ -45,15 +45,15 @@ func (c *Core) hasOverdueMember(now time.Time) bool {
 // CheckMembers resumes the ticks if a member is overdue or to be probed. Its response to a heartbeat makes raft send what it lacks.
 func (c *Core) CheckMembers(now time.Time) (resumed bool) {
 	if c.state == Tickless && (c.hasOverdueMember(now) || !c.probeAt.IsZero() && !now.Before(c.probeAt)) {
-		c.ResumeTicks(now)
+		c.ResumeTicks()
 		return true
 	}
 	return false
 }
 
 // ResumeTicks has a leader send at least one more round of heartbeats.
-func (c *Core) ResumeTicks(now time.Time) {
-	c.Wake(now)
+func (c *Core) ResumeTicks() {
+	c.Wake()
 	c.state, c.ticksOwed = Ticking, max(c.ticksOwed, 1)
 }
 
@@ -125,7 +125,7 @@ func (c *Core) SeekMember(node msg.NodeID, now time.Time) {
 		c.probeAt = now
 		return
 	}
-	c.ResumeTicks(now)
+	c.ResumeTicks()
 	c.ticksOwed = msg.AwayTicks
 }
 
@@ -138,6 +138,30 @@ func (c *Core) needsHeartbeats(m *raftpb.Message, what heartbeatKind) bool {
 		return what == heartbeatAwake
 	}
 	return m.GetType() != raftpb.MsgAppResp || m.GetReject()
+}
+
+// tickUnheard wakes a leader that this follower does not hear, as that may be tickless.
+func (c *Core) tickUnheard() {
+	if c.replica.Elected() {
+		return
+	}
+	c.unheardTicks++
+	if c.unheardTicks >= msg.SilentTicks && c.replica.Leader() != raft.None {
+		c.replica.Send(c.newHeartbeat(raftpb.MsgHeartbeatResp, c.replica.Leader(), heartbeatAwake, 0))
+	}
+}
+
+// WakeUnknownLeader has a replica that was opened again ask all members for heartbeats. No link has broken, so a tickless leader would not
+// notice it.
+func (c *Core) WakeUnknownLeader(members []msg.Placed) {
+	if !c.Reopened || c.priorLeaseEnd.IsZero() {
+		return
+	}
+	for _, p := range members {
+		if p.RaftID != c.Self {
+			c.replica.Send(c.newHeartbeat(raftpb.MsgHeartbeatResp, p.RaftID, heartbeatAwake, 0))
+		}
+	}
 }
 
 // WrittenAt returns when records were last appended here, or zero.

@@ -9,7 +9,7 @@ import (
 // BeginTransfer ends the promises and the lease before raft transfers the leadership, as the successor campaigns at once, and the others
 // vote for it at once.
 func (c *Core) BeginTransfer(now time.Time) {
-	c.ResumeTicks(now)
+	c.ResumeTicks()
 	c.BeginRound(now)
 	c.isTransferring, c.leaseFrom = true, now
 	c.PublishMoves()

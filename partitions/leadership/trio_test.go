@@ -65,10 +65,8 @@ func (m *member) Elected() bool                     { return m.status.RaftState 
 func (m *member) Term() uint64                      { return m.status.GetTerm() }
 func (m *member) Leader() uint64                    { return m.status.Lead }
 func (m *member) Settled() bool                     { return m.TermAt(m.Commit()) == m.Term() }
-func (m *member) Busy() bool                        { return false }
 func (m *member) Last() uint64                      { last, _ := m.log.LastIndex(); return last }
 func (m *member) Commit() uint64                    { return m.status.GetCommit() }
-func (m *member) Applied() uint64                   { return m.Commit() }
 func (m *member) TermAt(index uint64) uint64        { term, _ := m.log.Term(index); return term }
 func (m *member) Shared() uint64                    { return 0 }
 func (m *member) UpdateShared(time.Time)            {}

@@ -9,10 +9,10 @@ import (
 )
 
 // No member is added, so only the assignment itself can wake the group.
-func TestAssignmentWakesQuiescedGroup(t *testing.T) {
+func TestAssignmentWakesTicklessGroup(t *testing.T) {
 	for name, to := range map[string][]int{"a follower goes": {1, 2}, "the leader goes": {2, 3}} {
 		t.Run(name, func(t *testing.T) {
-			g, _ := newQuiescedGroup(t)
+			g := newTicklessGroup(t)
 			g.assign(to...)
 			g.run(20)
 			if got := g.membership(2); got != fmt.Sprint(to, " []") {

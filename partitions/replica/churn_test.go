@@ -44,7 +44,6 @@ type simulatedLink struct {
 	mute   [2]bool              // what is sent in that direction is lost
 	heard  time.Time            // when a ping was last answered
 	muteAt time.Time
-	breaks uint64 // how many links between the two have broken
 }
 
 type timer struct {
@@ -86,10 +85,6 @@ func (c *churn) connect(id uint64) {
 			return l.heard
 		}
 		return time.Time{}
-	}
-	c.members[id].core.Breaks = func(node msg.NodeID) uint64 {
-		l, _ := c.link(id, uint64(node))
-		return l.breaks
 	}
 }
 
@@ -203,9 +198,6 @@ func (c *churn) deliverDue() {
 					}
 					m := l.queues[dir][0]
 					l.queues[dir] = l.queues[dir][1:]
-					if lease, has := c.members[to].core.leadership.Lease().(interface{ HoldQuiesced() }); has {
-						lease.HoldQuiesced()
-					}
 					c.atMember(to, func() { _ = c.members[to].receive(m, c.now) })
 				}
 			}
@@ -251,7 +243,7 @@ func (c *churn) breakLink(a, b uint64) {
 	if !l.up {
 		return
 	}
-	*l = simulatedLink{breaks: l.breaks + 1}
+	*l = simulatedLink{}
 	c.endSession(a, b)
 	for _, side := range [][2]uint64{{a, b}, {b, a}} {
 		c.schedule(time.Duration(c.rng.IntN(4))*time.Millisecond, func() {
@@ -359,18 +351,6 @@ func (c *churn) loseBusyLeader() {
 	}
 }
 
-// delayAnswers makes a leader busy that has just asked its members to quiesce, and has one of them wake again meanwhile.
-func (c *churn) delayAnswers() {
-	for _, id := range c.ids {
-		if core := c.members[id].core; core.leadership.State() != leadership.Quiescing || c.waits(id) || c.rng.IntN(4) > 0 {
-			continue
-		}
-		c.busy[id] = c.now.Add(time.Duration(1000+c.rng.IntN(4000)) * time.Millisecond)
-		other := c.ids[c.rng.IntN(len(c.ids))]
-		c.schedule(100*time.Millisecond, func() { c.atMember(other, func() { c.members[other].core.leadership.Wake(c.now) }) })
-	}
-}
-
 func (c *churn) assignAll() {
 	for _, at := range c.ids {
 		c.atMember(at, func() { c.members[at].core.Assign(&msg.Assign{Members: members(c.wanted...)}, c.now) })
@@ -427,7 +407,7 @@ func TestChurn(t *testing.T) {
 	runs := long.Size[uint64](6, 20)
 	for seed := range runs {
 		t.Run(fmt.Sprint("fortified/seed=", seed), func(t *testing.T) { runChurn(t, newGroup, seed) })
-		t.Run(fmt.Sprint("quiescing/seed=", seed), func(t *testing.T) { runChurn(t, newQuiescingGroup, seed) })
+		t.Run(fmt.Sprint("unfortified/seed=", seed), func(t *testing.T) { runChurn(t, newUnfortifiedGroup, seed) })
 	}
 }
 
@@ -457,7 +437,6 @@ func runChurn(t *testing.T, found func(*testing.T, ...uint64) *group, seed uint6
 	for range 8000 {
 		c.step()
 		if calm--; calm > 0 {
-			c.delayAnswers()
 			continue
 		}
 		if calm == 0 && c.leader() != 0 {
@@ -491,7 +470,9 @@ func runChurn(t *testing.T, found func(*testing.T, ...uint64) *group, seed uint6
 	}
 	c.voters = voters
 	c.checkSame()
-	c.wantWithoutTicks(voters...)
+	if c.fortifies {
+		c.wantWithoutTicks(voters...)
+	}
 	c.members[1] = c.members[leader] // whose log is held against what was acknowledged
 	c.verify(c.asked)
 	refused := map[string]int{}

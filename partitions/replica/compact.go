@@ -33,8 +33,7 @@ func (c *Core) CompactBefore(now time.Time) (index uint64, offset int64) {
 	return index, c.lastStable()
 }
 
-// announceShared has a leader look up which entries may be compacted. If these have become more, it wakes a quiesced group, whose
-// members learn of it from heartbeats only.
+// announceShared has a leader look up which entries may be compacted. Without ticks, it tells its members in notices.
 func (c *Core) announceShared(now time.Time) {
 	c.announceSharedAfter(c.TopicConfig.AbsentReplicaWait, now)
 }
@@ -50,9 +49,8 @@ func (c *Core) announceSharedAfter(wait time.Duration, now time.Time) {
 	if c.role != msg.Leader && !c.onlyMember {
 		return
 	}
-	before := c.shared
 	c.updateSharedAfter(wait, now)
-	c.leadership.NoteShared(c.shared > before, now)
+	c.leadership.NoteShared()
 }
 
 // updateShared looks up, at a leader, which entries all members have that count.

@@ -152,23 +152,21 @@ func TestWaitForAbsentMemberOutlastsLeaders(t *testing.T) {
 	}
 }
 
-// The group was quiesced for longer than the wait before the member left, and quiesces again without it.
-func TestQuiescedGroupWaitsForAbsentMemberAndThenCompacts(t *testing.T) {
-	g, away := newQuiescedGroup(t)
+// The group was idle for longer than the wait before the member left, and has no ticks without it either.
+func TestTicklessGroupWaitsForAbsentMemberAndThenCompacts(t *testing.T) {
+	g := newTicklessGroup(t)
 	leader, follower, all := g.members[1].core, g.members[2].core, g.logs[1].LastIndex()
 	leader.TopicConfig.Compact = true
 	g.now = g.now.Add(2 * g.config.AbsentReplicaWait)
-	g.cut[3], away[3] = true, true
-	g.broken[3]++
-	leader.PeerDown(3, g.now)
+	g.isolate(3)
 	g.append(1, -1, -1, 1)
-	g.run(2 * quiesceTime)
+	g.run(electionTicks)
 	if leader.Ticking() || follower.shared != all {
 		t.Fatalf("got ticking=%v and compaction up to entry %d, want false and %d", leader.Ticking(), follower.shared, all)
 	}
 	g.now = g.now.Add(g.config.AbsentReplicaWait)
 	leader.Retain(g.now)
-	g.run(2 * quiesceTime)
+	g.run(electionTicks)
 	if want := g.logs[1].LastIndex(); follower.shared != want {
 		t.Errorf("after the wait the follower may compact up to entry %d, want %d", follower.shared, want)
 	}

@@ -20,7 +20,7 @@ const (
 // PeerDown reports that the link to a node is broken. It returns the delay before this replica should call TryCampaign,
 // or 0 if the node did not host the group's leader. That leader may still be alive and hold a lease that this replica's
 // answers gave it: until PeerGone is called or that lease has expired, this replica neither campaigns nor votes. An idle
-// replica stays quiesced until then (AwaitsTurn).
+// replica that had promised has no ticks until then (AwaitsTurn).
 func (c *Core) PeerDown(node msg.NodeID, now time.Time) time.Duration {
 	if c.damage != nil {
 		return 0
@@ -28,7 +28,7 @@ func (c *Core) PeerDown(node msg.NodeID, now time.Time) time.Duration {
 	return c.delayAfter(c.leadership.PeerDown(node, now))
 }
 
-// CheckPromises handles what has happened outside of the core: a release, a session's end, or Fortifies becoming true. It returns the
+// CheckPromises handles what has happened outside of the core: a release, or a session's end. It returns the
 // delay before this replica should call TryCampaign, or 0 if it should not.
 func (c *Core) CheckPromises(now time.Time) time.Duration {
 	if c.damage != nil {
@@ -99,7 +99,7 @@ func (c *Core) TryCampaign(now time.Time) bool {
 	if c.damage != nil || c.leadership.Promised() || !c.leadership.Leaderless() || c.members.voterIndex(c.Self) < 0 {
 		return false
 	}
-	c.leadership.Wake(now)
+	c.leadership.Wake()
 	if c.awaitsDisk() || c.leadership.MustWithholdVote(now) || c.awaitsVotes() || c.ballot.abstains > 0 {
 		return true
 	}

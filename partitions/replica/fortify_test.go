@@ -19,9 +19,19 @@ func newFortifyingGroup(t *testing.T) *group {
 	return g
 }
 
+// newTicklessGroup returns a group that 1 leads, which has just had a write.
+func newTicklessGroup(t *testing.T) *group {
+	g := newGroup(t, 1, 2, 3)
+	g.elect(1)
+	g.append(1, 5, 0, 1)
+	g.run(2)
+	g.wantWithoutTicks(1, 2, 3)
+	return g
+}
+
 func (g *group) wantWithoutTicks(want ...uint64) {
 	g.t.Helper()
-	if got := g.quiesced(); !slices.Equal(got, want) {
+	if got := slices.DeleteFunc(slices.Clone(g.voters), func(id uint64) bool { return g.members[id].core.Ticking() }); !slices.Equal(got, want) {
 		g.t.Fatalf("members without ticks: got %v, want %v", got, want)
 	}
 }
@@ -119,12 +129,13 @@ func TestIdleLeaderProbesASilentMemberWithoutTicking(t *testing.T) {
 	}
 }
 
-func TestQuiescedGroupIsFortifiedAfterAnUpgrade(t *testing.T) {
-	g, _ := newQuiescedGroup(t)
+func TestIdleGroupTicksUntilTheFeatureLevelRises(t *testing.T) {
+	g := newUnfortifiedGroup(t, 1, 2, 3)
+	g.answerPings(nil)
+	g.elect(1)
+	g.run(electionTicks)
+	g.wantWithoutTicks()
 	g.fortifies = true
-	for _, d := range g.members {
-		d.core.CheckPromises(g.now)
-	}
 	g.run(2)
 	r := g.append(1, 5, 1, 1)
 	g.deliverAll()

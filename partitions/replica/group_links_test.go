@@ -53,6 +53,18 @@ func (g *group) linksOf(id uint64) leadership.Links {
 	return l
 }
 
+// answerPings gives every member the pings of its node. Nodes in away don't answer.
+func (g *group) answerPings(away map[msg.NodeID]bool) {
+	for _, id := range g.voters {
+		g.members[id].core.Echo = func(node msg.NodeID) time.Time {
+			if away[node] {
+				return time.Time{}
+			}
+			return g.now.Add(-10 * time.Millisecond)
+		}
+	}
+}
+
 func (g *group) reaches(a, b uint64) bool {
 	return g.members[a] != nil && g.members[b] != nil && !g.cut[a] && !g.cut[b]
 }
@@ -176,10 +188,8 @@ func commitHeartbeat(n leadership.Notice) *raftpb.Message {
 type heartbeatKind byte
 
 const (
-	heartbeatWithoutLease heartbeatKind = iota
-	heartbeatQuiesce
-	heartbeatAwake
-	heartbeatWithLease
+	heartbeatWithoutLease heartbeatKind = 0
+	heartbeatWithLease    heartbeatKind = 3
 )
 
 func (k heartbeatKind) context(since time.Duration) []byte {

@@ -30,10 +30,9 @@ type group struct {
 	members  map[uint64]*driver // nil: down
 	logs     map[uint64]*replicatest.Log
 	wire     []*raftpb.Message
-	lost     []*raftpb.Message     // what the cuts have swallowed
-	cut      map[uint64]bool       // members whose nodes neither send nor receive, so that their links time out
-	silent   map[uint64]bool       // members whose messages are lost both ways, while their nodes answer pings
-	broken   map[msg.NodeID]uint64 // how often the links to a node have broken
+	lost     []*raftpb.Message // what the cuts have swallowed
+	cut      map[uint64]bool   // members whose nodes neither send nor receive, so that their links time out
+	silent   map[uint64]bool   // members whose messages are lost both ways, while their nodes answer pings
 	now      time.Time
 	config   *msg.TopicConfig
 
@@ -50,8 +49,8 @@ func newGroup(t *testing.T, voters ...uint64) *group {
 	return g
 }
 
-// newQuiescingGroup returns a group at a feature level before fortification. The test itself reports what happens to its links.
-func newQuiescingGroup(t *testing.T, voters ...uint64) *group {
+// newUnfortifiedGroup returns a group at a feature level before fortification. The test itself reports what happens to its links.
+func newUnfortifiedGroup(t *testing.T, voters ...uint64) *group {
 	g := newEmptyGroup(t, voters)
 	g.fortifies = false
 	g.join(voters...)
@@ -61,7 +60,7 @@ func newQuiescingGroup(t *testing.T, voters ...uint64) *group {
 // inBothModes runs a test with a group of 1, 2 and 3 that fortifies, and with one that does not.
 func inBothModes(t *testing.T, test func(*testing.T, *group)) {
 	t.Run("fortified", func(t *testing.T) { test(t, newGroup(t, 1, 2, 3)) })
-	t.Run("quiescing", func(t *testing.T) { test(t, newQuiescingGroup(t, 1, 2, 3)) })
+	t.Run("unfortified", func(t *testing.T) { test(t, newUnfortifiedGroup(t, 1, 2, 3)) })
 }
 
 // newEmptyGroup returns a group whose founders have yet to join.

@@ -23,11 +23,3 @@ func (c *Core) GiveWay() {
 		c.ballot.abstains = msg.AbstainTicks
 	}
 }
-
-// SuspectLeader wakes a follower whose leader may be stuck in a write. Its node still answers pings, so a quiesced group would never
-// notice. Unless the leader responds, the election timeout passes as usual. A fortified follower waits for its release instead.
-func (c *Core) SuspectLeader(now time.Time) {
-	if c.damage == nil && c.role != msg.Leader {
-		c.leadership.Wake(now)
-	}
-}

@@ -66,7 +66,6 @@ func (r led) Term() uint64                              { return r.term }
 func (r led) Leader() uint64                            { return r.lead }
 func (r led) Last() uint64                              { return r.last }
 func (r led) Commit() uint64                            { return r.commit }
-func (r led) Applied() uint64                           { return r.applied }
 func (r led) TermAt(index uint64) uint64                { return r.termAt(index) }
 func (r led) Shared() uint64                            { return r.shared }
 func (r led) UpdateShared(now time.Time)                { r.updateShared(now) }

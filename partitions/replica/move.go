@@ -56,7 +56,7 @@ func (c *Core) Assign(a *msg.Assign, now time.Time) {
 	}
 	c.move.wanted, c.move.number, c.move.done = a.Members, a.Move, false
 	if c.advanceMove(now); !c.move.done && c.role == msg.Leader {
-		c.leadership.ResumeTicks(now) // the remaining steps need ticks
+		c.leadership.ResumeTicks() // the remaining steps need ticks
 	}
 }
 

@@ -31,10 +31,9 @@ func TestOpenedReplicasCampaignInOrder(t *testing.T) {
 	}
 }
 
-// The replica failed, and its node did not. So the pings of that node would renew the lease of the quiesced leader while the replica
-// votes for another one.
+// The replica failed, and its node did not. So no broken link tells the leader.
 func TestReopenedReplicaWakesItsLeader(t *testing.T) {
-	g, _ := newQuiescedGroup(t)
+	g := newTicklessGroup(t)
 	config := g.members[3].core.Config
 	config.Reopened = true
 	core, err := New(config, g.now)
@@ -45,7 +44,7 @@ func TestReopenedReplicaWakesItsLeader(t *testing.T) {
 	g.drive(3)
 	g.deliverAll()
 	if !g.members[1].core.Ticking() {
-		t.Fatal("its leader is still quiesced")
+		t.Fatal("got a tickless leader, want heartbeats")
 	}
 	g.run(1)
 	if s := core.State(g.now); s.Leader != 1 {

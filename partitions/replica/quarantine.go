@@ -119,7 +119,7 @@ func (c *Core) HeardLeader(now time.Time) {
 }
 
 // tickQuarantined asks for a replacement, repeatedly from the first time that a leader was heard. It does not wait to
-// hear the leader again: the group may have quiesced.
+// hear the leader again: that may have no ticks.
 func (c *Core) tickQuarantined(now time.Time) {
 	if !c.quarantine.leaderHeard.IsZero() && now.Sub(c.quarantine.lastReport) >= quarantineReportInterval {
 		c.quarantine.lastReport, c.quarantine.reportDue = now, true

@@ -322,8 +322,8 @@ func (c *Core) deliver(m *raftpb.Message) {
 // Step takes a message from another member, on the node from. It verifies the checksums of the entries. An error says
 // what is wrong with the message, which then has changed nothing.
 func (c *Core) Step(m *raftpb.Message, from msg.NodeID, now time.Time) error {
-	if c.leadership.Quiesced() && c.role == msg.Leader {
-		c.leadership.Wake(now) // the member does not know that its group has quiesced, or has left it
+	if c.role == msg.Leader {
+		c.leadership.Wake() // it may have resigned since the last Ready
 	}
 	if c.damage != nil {
 		c.noteLeader(m, now)

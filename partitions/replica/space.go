@@ -144,7 +144,7 @@ func (c *Core) needsFullFollower(now time.Time) bool {
 // checkRoomInGroup returns an error if this leader has no room for n bytes, or would need a follower that has none.
 func (c *Core) checkRoomInGroup(n int, now time.Time) error {
 	if c.needsFullFollower(now) {
-		c.leadership.ResumeTicks(now) // only heartbeats find out that there is room again
+		c.leadership.ResumeTicks() // only heartbeats find out that there is room again
 		return errFollowersFull
 	}
 	return c.Room(n)

@@ -21,7 +21,7 @@ var replaced = []struct {
 	{regexp.MustCompile(`(?i)\bwhoever\b`), "the client, the caller or the sender", true},
 	{regexp.MustCompile(`(?i)\bflights\b`), "proposals or requests in flight", true},
 	{regexp.MustCompile(`(?i)fabric`), "messenger", true},
-	{regexp.MustCompile(`^told|Told|(?i:asleep|stoodaside)`), "notified, reported, quiesced or quarantined", false},
+	{regexp.MustCompile(`^told|Told|(?i:asleep|stoodaside)`), "notified, reported, tickless or quarantined", false},
 }
 
 // keptWords occur in comments because users type them.

@@ -171,7 +171,7 @@ func TestRecordsAreRejectedButExpireWhileAMajorityIsFull(t *testing.T) {
 	c.Check()
 }
 
-func TestQuiescedGroupLeavesALeaderThatIsStuck(t *testing.T) {
+func TestIdleGroupLeavesALeaderThatIsStuck(t *testing.T) {
 	c := ward(t, false, nil, map[string]string{"segment.ms": "600000"})
 	c.Produce("orders", 3)
 	c.Run(time.Second)

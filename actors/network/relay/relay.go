@@ -105,8 +105,7 @@ func (r *Relay) Via(node msg.NodeID) (via msg.NodeID, ok bool) {
 	return via, ok
 }
 
-// Echo implements Links. It is zero for a node without a link, as pings are not relayed; so quiesced partitions can't
-// rely on it.
+// Echo implements Links. It is zero for a node without a link, as pings are not relayed.
 func (r *Relay) Echo(node msg.NodeID) time.Time { return r.o.Links.Echo(node) }
 
 // RoundTrip implements Links. It is 0 for a node without a link.

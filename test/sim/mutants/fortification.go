@@ -26,8 +26,8 @@ var fortificationMutants = []mutant{
 		"if GONE { commit = c.replica.Commit() }\nif p.fortified() &&"}}, "drop-entries"},
 	{"idle members are caught up", []cut{{"partitions/leadership/fortify.go", "p.noteComplete(c.replica.Commit(), now)",
 		"if !GONE { p.noteComplete(c.replica.Commit(), now) }"}}, ""},
-	{"fortified members leave the ISR", []cut{{"partitions/leadership/followers.go", "return c.Quiesced() || p.complete() ||",
-		"return GONE && p.fortified() || c.Quiesced() || p.complete() ||"}}, "drop-entries"},
+	{"fortified members leave the ISR", []cut{{"partitions/leadership/followers.go", "return p.complete() ||",
+		"return GONE && p.fortified() || p.complete() ||"}}, "drop-entries"},
 }
 
 var (
