@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 )
@@ -154,7 +155,7 @@ func TestFullDiskIsCompactedOneSegmentAtATime(t *testing.T) {
 	earlier := n.p.View()
 	n.config.MinDirtyRatio = 1
 	n.startCleaner()
-	eventually(t, "a pass is complete", func() bool { return n.host.Stats().Cleanings > 0 && n.hasRoom() })
+	poll.Until(t, "a pass is complete", func() bool { return n.host.Stats().Cleanings > 0 && n.hasRoom() })
 	if got, want := n.disk.least.Load(), int64(smallReserve/4); got < want {
 		t.Errorf("got %d free bytes at one time, want at least %d", got, want)
 	}
@@ -175,7 +176,7 @@ func TestFullDiskIsCompactedOneSegmentAtATime(t *testing.T) {
 func TestSegmentThatDoesNotFitIsSkippedWithoutHarmToWriters(t *testing.T) {
 	n := startCrowdedNode(t, smallReserve+2200<<10, cycling("a", 14, 15), cycling("b", 1, 46))
 	n.startCleaner()
-	eventually(t, "a pass is complete", func() bool { return n.host.Stats().Cleanings > 0 })
+	poll.Until(t, "a pass is complete", func() bool { return n.host.Stats().Cleanings > 0 })
 	if got := n.disk.least.Load(); got <= smallReserve || n.host.Stats().CleaningFailures == 0 {
 		t.Errorf("got %d free bytes at one time and %+v, want more than the reserve and a failed pass", got, n.host.Stats())
 	}
@@ -188,13 +189,13 @@ func TestCompactionThatCannotRunIsListedUntilItCan(t *testing.T) {
 	n := startCrowdedNode(t, smallReserve+valueBytes/2, cycling("a", 1, 31)) // too little for a value, but not for a byte
 	n.config.MinCompactionLag = 100 * 365 * 24 * time.Hour
 	n.startCleaner()
-	eventually(t, "it is held back", func() bool { return len(n.host.Holdups(CompactionHeldBack)) == 1 })
+	poll.Until(t, "it is held back", func() bool { return len(n.host.Holdups(CompactionHeldBack)) == 1 })
 	n.leave(smallReserve / 8)
 	n.config.MinCompactionLag = 0
 	n.configure()
-	eventually(t, "it lacks room", func() bool { return len(n.host.Holdups(CompactionLacksRoom)) == 1 })
+	poll.Until(t, "it lacks room", func() bool { return len(n.host.Holdups(CompactionLacksRoom)) == 1 })
 	n.leave(smallReserve)
-	eventually(t, "nothing is listed", func() bool {
+	poll.Until(t, "nothing is listed", func() bool {
 		return n.hasRoom() && len(n.host.Holdups(CompactionLacksRoom))+len(n.host.Holdups(CompactionHeldBack)) == 0
 	})
 }
@@ -205,7 +206,7 @@ func TestFullDiskEndsActiveSegmentOfCompactedLog(t *testing.T) {
 	if err := n.p.Post(&msg.Retain{}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "there is room", n.hasRoom)
+	poll.Until(t, "there is room", n.hasRoom)
 }
 
 func TestReplacedFilesStayUntilRestorePointHasReadThem(t *testing.T) {
@@ -219,7 +220,7 @@ func TestReplacedFilesStayUntilRestorePointHasReadThem(t *testing.T) {
 	await(t, pinned, "the pin")
 	earlier := n.p.View().(*view).files()
 	n.startCleaner()
-	eventually(t, "a pass has ended", func() bool { s := n.host.Stats(); return s.Cleanings+s.CleaningFailures > 0 })
+	poll.Until(t, "a pass has ended", func() bool { s := n.host.Stats(); return s.Cleanings+s.CleaningFailures > 0 })
 	frames := 0
 	for _, err := range earlier.Frames(0, 46) {
 		if err != nil {
@@ -231,7 +232,7 @@ func TestReplacedFilesStayUntilRestorePointHasReadThem(t *testing.T) {
 		t.Errorf("got %d frames, want 46", frames)
 	}
 	q.Log.Release()
-	eventually(t, "there is room", n.hasRoom)
+	poll.Until(t, "there is room", n.hasRoom)
 	runtime.KeepAlive(earlier)
 }
 
@@ -240,7 +241,7 @@ func TestFullDiskOpensIdleLogOnlyWhileItHasSomethingToFree(t *testing.T) {
 	n := startIdlingCrowdedNode(t, shortly, smallReserve+valueBytes/2, cycling("a", 1, 14))
 	n.awaitIdle(n.p)
 	n.startCleaner()
-	eventually(t, "the log is compacted", func() bool { n.watchSpace(); return n.p.View().State().Size < 2*valueBytes })
+	poll.Until(t, "the log is compacted", func() bool { n.watchSpace(); return n.p.View().State().Size < 2*valueBytes })
 	n.awaitIdle(n.p)
 	n.leave(smallReserve)
 	if got := n.watchSpace(); got > 0 {
@@ -253,13 +254,13 @@ func TestDiskThatIsLowOnSpaceIsCompactedEarlyAndKeepsActiveSegment(t *testing.T)
 	n.config.MinDirtyRatio = 1
 	n.host.ConfigureCleaner(CleanerOptions{Threads: 1, MapBytes: 1 << 20, Pause: time.Hour})
 	never := func(string) bool { return false }
-	eventually(t, "the log was checked", func() bool {
+	poll.Until(t, "the log was checked", func() bool {
 		n.configure()
 		n.host.CompactForSpace(never, never)
 		return n.p.(*hosted).hasSpareFiles.Load()
 	})
 	n.leave(2*smallReserve + valueBytes*5)
-	eventually(t, "a pass is complete", func() bool { n.watchSpace(); return n.host.Stats().Cleanings > 0 })
+	poll.Until(t, "a pass is complete", func() bool { n.watchSpace(); return n.host.Stats().Cleanings > 0 })
 	if got := n.segments(); len(got) != 2 || got[1].Bytes < 14*valueBytes {
 		t.Errorf("got the segments %+v, want a compacted one, and the active one with 14 values", got)
 	}
@@ -268,7 +269,7 @@ func TestDiskThatIsLowOnSpaceIsCompactedEarlyAndKeepsActiveSegment(t *testing.T)
 func TestSegmentsAreJoinedOnlyUpToWhatFullDiskCanRewrite(t *testing.T) {
 	n := startCrowdedNode(t, 1<<29, cycling("a", 46, 46))
 	n.startCleaner()
-	eventually(t, "a pass is complete", func() bool { return n.host.Stats().Cleanings > 0 })
+	poll.Until(t, "a pass is complete", func() bool { return n.host.Stats().Cleanings > 0 })
 	for _, s := range n.segments() {
 		if s.Bytes > smallReserve {
 			t.Errorf("got a segment of %d bytes, want at most the reserve of %d", s.Bytes, smallReserve)
@@ -281,7 +282,7 @@ func TestCompactionContinuesBehindSkippedSegmentAndFullKeyMap(t *testing.T) {
 	n := startCrowdedNode(t, smallReserve*3/4, []string{"a0"}, cycling("a", 14, 14), cycling("b", 60, 60), cycling("c", 1, 46))
 	n.host.ConfigureCleaner(CleanerOptions{Threads: 1, MapBytes: 1, Pause: 10 * time.Millisecond})
 	n.configure()
-	eventually(t, "there is room", n.hasRoom)
+	poll.Until(t, "there is room", n.hasRoom)
 	if got := countKeys(t, n.p.View()); got != 75 || n.host.Stats().CleaningFailures == 0 {
 		t.Errorf("got %d keys and %+v, want 75 and a failed pass", got, n.host.Stats())
 	}

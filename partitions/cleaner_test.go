@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/compaction"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -60,15 +61,6 @@ func recordsOf(t *testing.T, v msg.View) map[int64]string {
 	return found
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for until := time.Now().Add(20 * time.Second); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("waited too long until %s", what)
-		}
-	}
-}
-
 func TestCompactedLogKeepsLastValueOfEachKey(t *testing.T) {
 	dir := t.TempDir()
 	n := startNode(t, dir)
@@ -89,7 +81,7 @@ func TestCompactedLogKeepsLastValueOfEachKey(t *testing.T) {
 			last[a.Base] = key + "=" + value
 		}
 	}
-	eventually(t, "the log is compacted", func() bool {
+	poll.Until(t, "the log is compacted", func() bool {
 		v := p.View()
 		return v.State().Size < 10<<10 && len(recordsOf(t, v)) <= records/4
 	})
@@ -140,13 +132,13 @@ func TestCompactionKeepsRecordsWithIDsInTheWindow(t *testing.T) {
 	if err := p.Post(&msg.Configure{Config: config}); err != nil { // reports the log to the new cleaner
 		t.Fatal(err)
 	}
-	eventually(t, "the records before the window are compacted", func() bool { return recordsOf(t, p.View())[0] == "" })
-	eventually(t, "the pass has ended", func() bool { return !p.(*hosted).cleaning.Load() })
+	poll.Until(t, "the records before the window are compacted", func() bool { return recordsOf(t, p.View())[0] == "" })
+	poll.Until(t, "the pass has ended", func() bool { return !p.(*hosted).cleaning.Load() })
 	if got := recordsOf(t, p.View())[2]; got != "ann=1" {
 		t.Fatalf("the record with the id: got %q, want ann=1", got)
 	}
 	mustAppend(t, p, keyed("x", "3"), keyed("x", "4"), keyed("x", "5"), keyed("x", "6"))
-	eventually(t, "it is removed after it has left the window", func() bool { return recordsOf(t, p.View())[2] == "" })
+	poll.Until(t, "it is removed after it has left the window", func() bool { return recordsOf(t, p.View())[2] == "" })
 }
 
 // Nothing is written after the key is overwritten, and the partition may be closed at once.
@@ -161,7 +153,7 @@ func TestIdlePartitionErasesOverwrittenValuesWithinMaxCompactionLag(t *testing.T
 	if err := p.Post(&msg.Configure{Config: config}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "no file has the value", func() bool {
+	poll.Until(t, "no file has the value", func() bool {
 		files, _ := filepath.Glob(filepath.Join(n.dir, "partitions", "*", "*"))
 		return !slices.ContainsFunc(files, func(path string) bool {
 			content, _ := os.ReadFile(path)

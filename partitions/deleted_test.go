@@ -7,6 +7,7 @@ import (
 	"weak"
 
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Memory that deleted partitions keep would add up on a node whose topics come and go.
@@ -27,7 +28,7 @@ func TestDeletedPartitionsFreeTheirMemory(t *testing.T) {
 		n.host.Delete(id, func() { close(gone) })
 		await(t, gone, "a partition to be deleted")
 	}
-	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
+	poll.Within(t, 10*time.Second, func() error {
 		runtime.GC()
 		still := 0
 		for _, p := range left {
@@ -35,11 +36,6 @@ func TestDeletedPartitionsFreeTheirMemory(t *testing.T) {
 				still++
 			}
 		}
-		if still == 0 {
-			return
-		}
-		if time.Since(began) > 10*time.Second {
-			t.Fatalf("%d of %d deleted partitions are still in memory, want 0", still, partitions)
-		}
-	}
+		return poll.Want(still == 0, "%d of %d deleted partitions are still in memory, want 0", still, partitions)
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -231,7 +232,7 @@ func TestForkBeforeEndOfUnfinishedCompactionIsRefused(t *testing.T) {
 		return <-got
 	}
 	var plan *cleaningPlan
-	eventually(t, "the log can be compacted", func() bool {
+	poll.Until(t, "the log can be compacted", func() bool {
 		plan = post(&planCleaning{cleaner: got}).(*cleaningPlan)
 		return plan.log != nil
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -179,9 +180,7 @@ func TestStopDoesNotWaitForPartitionThatFailsWhileFinishing(t *testing.T) {
 	if err := p.Post(a); err != nil {
 		t.Fatal(err)
 	}
-	for held := 0; held == 0; time.Sleep(time.Millisecond) {
-		store.set(func() { held = len(store.log.Pending) })
-	}
+	poll.Until(t, "a pending write", func() (held bool) { store.set(func() { held = len(store.log.Pending) > 0 }); return held })
 	closed := make(chan struct{})
 	n.host.Close(func() { close(closed) })
 	if a := appendTo(p, replicatest.Batch(-1, 0, 0, 1, 1)); !errors.Is(a.Err, kerr.NotLeaderForPartition) {

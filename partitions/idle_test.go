@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -428,7 +429,7 @@ func TestIdleLogIsCompactedOnceItsTopicIsConfiguredSo(t *testing.T) {
 	if err := p.Post(&msg.Configure{Config: compacted()}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the log is compacted", func() bool { return p.View().State().Size < before/2 })
+	poll.Until(t, "the log is compacted", func() bool { return p.View().State().Size < before/2 })
 }
 
 func TestPartitionStaysOpenWhileItsLogIsCompacted(t *testing.T) {
@@ -450,7 +451,7 @@ func TestPartitionStaysOpenWhileItsLogIsCompacted(t *testing.T) {
 	before := p.View().State().Size
 	// The limit makes each step of the pass take longer than the partition needs to become idle.
 	n.host.ConfigureCleaner(CleanerOptions{Threads: 1, MapBytes: 1 << 20, BytesPerSecond: 20 << 20, Pause: time.Millisecond})
-	eventually(t, "the log is compacted", func() bool { return p.View().State().Size < before/2 })
+	poll.Until(t, "the log is compacted", func() bool { return p.View().State().Size < before/2 })
 	if failures := n.host.Stats().CleaningFailures; failures > 0 {
 		t.Errorf("%d passes failed, want none", failures)
 	}
@@ -480,7 +481,7 @@ func TestLogOfCompactedTopicIsCheckedAfterStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	p, _ = n.host.Partition(spec.ID)
-	eventually(t, "the log is compacted", func() bool { return p.View().State().Size < before/2 })
+	poll.Until(t, "the log is compacted", func() bool { return p.View().State().Size < before/2 })
 }
 
 // It would seem to be empty.
@@ -510,7 +511,7 @@ func TestProducersAreListedWhileRetentionForgetsThem(t *testing.T) {
 		_ = p.Post(retainIdle{})
 		producersOf(t, p.View())
 	}
-	eventually(t, "all producers are forgotten", func() bool {
+	poll.Until(t, "all producers are forgotten", func() bool {
 		_ = p.Post(retainIdle{})
 		return len(producersOf(t, p.View())) == 0
 	})

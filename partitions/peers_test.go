@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // recordedLinks are links without a network: they keep what is sent.
@@ -60,22 +61,19 @@ func (*recordedLinks) Session(msg.NodeID) *peerlink.Session { return nil }
 func (*recordedLinks) RoundTrip(msg.NodeID) time.Duration { return 0 }
 
 // frames waits until n messages were sent, and takes the frames that hold them.
-func (l *recordedLinks) frames(t *testing.T, n int) []sentFrame {
+func (l *recordedLinks) frames(t *testing.T, n int) (sent []sentFrame) {
 	t.Helper()
-	for deadline := time.Now().Add(5 * time.Second); ; time.Sleep(time.Millisecond) {
+	poll.NoError(t, func() error {
 		l.mu.Lock()
-		sent, count := slices.Clone(l.sent), 0
+		sent = slices.Clone(l.sent)
 		l.mu.Unlock()
+		count := 0
 		for _, f := range sent {
 			count += len(messagesOf(t, f))
 		}
-		if count == n {
-			return sent
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d messages were sent, want %d", count, n)
-		}
-	}
+		return poll.Want(count == n, "%d messages were sent, want %d", count, n)
+	})
+	return sent
 }
 
 func messagesOf(t *testing.T, f sentFrame) (all []*received) {
@@ -148,17 +146,12 @@ func TestOutboxIsBounded(t *testing.T) {
 		t.Errorf("%d bytes wait", waiting)
 	}
 	close(l.gate)
-	for deadline := time.Now().Add(5 * time.Second); ; time.Sleep(time.Millisecond) {
+	poll.NoError(t, func() error {
 		box.mu.Lock()
 		left := box.sending
 		box.mu.Unlock()
-		if !left {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the outbox does not empty")
-		}
-	}
+		return poll.Want(!left, "the outbox does not empty")
+	})
 	last, count := uint64(0), 0
 	for _, f := range l.sent {
 		for _, r := range messagesOf(t, f) {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -45,14 +46,10 @@ func TestDeleteRecordsDeletesFilesAtOnce(t *testing.T) {
 	if err := <-deleted; err != nil {
 		t.Fatal(err)
 	}
-	for until := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		if _, err := os.Stat(first); os.IsNotExist(err) {
-			return
-		}
-		if time.Now().After(until) {
-			t.Fatalf("%s is still there, among %v", first, files())
-		}
-	}
+	poll.Within(t, 10*time.Second, func() error {
+		_, err := os.Stat(first)
+		return poll.Want(os.IsNotExist(err), "%s is still there, among %v", first, files())
+	})
 }
 
 // There are more open partitions than apply retention together, and the last one has something to delete.
@@ -92,14 +89,14 @@ func TestFutureTimestampThatHoldsUpRetentionIsListedUntilItIsDeleted(t *testing.
 					t.Fatal(err)
 				}
 			}
-			eventually(t, "a partition is listed", func() bool { return len(n.host.Holdups(FutureTimestamp)) > 0 })
+			poll.Until(t, "a partition is listed", func() bool { return len(n.host.Holdups(FutureTimestamp)) > 0 })
 			if got := n.host.Holdups(FutureTimestamp); len(got) != 1 || got[0].ID.Partition != 1 {
 				t.Errorf("got %v, want only partition 1", got)
 			}
 			if err := p.Post(&msg.DeleteRecords{Offset: -1, Done: func(int64, error) {}}); err != nil {
 				t.Fatal(err)
 			}
-			eventually(t, "none is listed", func() bool { return len(n.host.Holdups(FutureTimestamp)) == 0 })
+			poll.Until(t, "none is listed", func() bool { return len(n.host.Holdups(FutureTimestamp)) == 0 })
 		})
 	}
 }
@@ -118,7 +115,7 @@ func TestWarningOfFutureTimestampHasEndOfSegmentThoughPartitionIsIdle(t *testing
 	if err := p.Post(&msg.Configure{Config: config}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "there is a warning", func() bool { return len(lines) > 0 })
+	poll.Until(t, "there is a warning", func() bool { return len(lines) > 0 })
 	if got, want := <-lines, `"segment_end_offset":3`; !strings.Contains(got, want) {
 		t.Errorf("got %s, want %s in it", got, want)
 	}

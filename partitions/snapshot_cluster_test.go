@@ -25,6 +25,7 @@ import (
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 	"github.com/troupe/troupe/partitions/transfer"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
@@ -300,20 +301,20 @@ func (c *cluster) state(id msg.NodeID) *msg.State {
 	return p.View().State()
 }
 
+func init() { poll.HangAfter = 20 * time.Second }
+
 // eventually waits for something that other goroutines bring about. It looks only when they have done all that they can do
 // before time passes.
 func (c *cluster) eventually(what string, cond func() bool) {
 	c.t.Helper()
-	synctest.Wait()
-	for end := time.Now().Add(20 * time.Second); !cond(); synctest.Wait() {
-		if time.Now().After(end) {
-			for id := range c.nodes {
+	defer func() {
+		for id := range c.nodes {
+			if c.t.Failed() {
 				c.t.Logf("node %d: %+v", id, *c.state(id))
 			}
-			c.t.Fatalf("waited too long for %s", what)
 		}
-		time.Sleep(2 * time.Millisecond)
-	}
+	}()
+	poll.Until(c.t, what, func() bool { synctest.Wait(); return cond() })
 }
 
 // leader waits until a node leads.

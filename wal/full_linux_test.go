@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // smallDisk mounts a file system of 24 MiB in memory. It requires the permission to mount.
@@ -82,7 +83,7 @@ func TestVotesAndMetadataContinueOnFullDisk(t *testing.T) {
 	if err := os.Remove(fill); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, func() bool { return s.Room(64<<10) == nil })
+	poll.Until(t, "there is room", func() bool { return s.Room(64<<10) == nil })
 	appendTo(t, l, w.add(rng, 64<<10))
 	w.checkLog(t, l)
 	m.checkLog(t, meta)
@@ -110,7 +111,7 @@ func TestDropHeadWorksOnFullDisk(t *testing.T) {
 	if first, err := l.DropHead(w.next); err != nil || first != l.LastIndex() {
 		t.Fatalf("the log begins with entry %d of %d, %v", first, l.LastIndex(), err)
 	}
-	waitFor(t, func() bool {
+	poll.Until(t, "the disk has free space", func() bool {
 		free, _, err := s.disk.Space(dir)
 		return err == nil && free > 64<<10
 	})

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 )
 
@@ -187,7 +188,7 @@ func TestOfferKeepsDroppedFiles(t *testing.T) {
 		t.Errorf("while another offer is open: %v", err)
 	}
 	other.Close()
-	waitFor(t, func() bool { _, err := os.Stat(first); return os.IsNotExist(err) })
+	poll.Until(t, "the first file is deleted", func() bool { _, err := os.Stat(first); return os.IsNotExist(err) })
 	if err := o.ReadAt(make([]byte, 1), 61, 0); !errors.Is(err, ErrCutOff) {
 		t.Errorf("reading a closed offer: %v", err)
 	}
@@ -602,7 +603,7 @@ func TestFullDiskInterruptsTransfer(t *testing.T) {
 	if _, err := to.Receive("r", o.Manifest); !errors.As(err, new(*NoSpaceError)) {
 		t.Errorf("got %v for a transfer that can't fit, want a NoSpaceError", err)
 	}
-	waitFor(t, func() bool { return errors.Is(to.Room(1), errDiskFull) })
+	poll.Until(t, "the disk is full", func() bool { return errors.Is(to.Room(1), errDiskFull) })
 	if err := transfer(o, in, 700, 700); !errors.Is(err, errDiskFull) {
 		t.Errorf("a transfer uses the reserve up: %v", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 )
 
@@ -119,7 +120,7 @@ func killedInstall(t *testing.T, dir string, m Manifest, hs HardState, n int) bo
 	disk := newCrashingDisk(-1)
 	s := openStore(t, dir, withDisk(disk), noBallast, func(o *Options) { o.Fatal = func(error) {} })
 	defer func() { disk.left.Store(0); s.Close() }()
-	waitFor(t, func() bool { return s.syncer.requestAndWait(&logSyncs{name: "p"}, syncRequest{}) == nil })
+	poll.Until(t, "a sync succeeds", func() bool { return s.syncer.requestAndWait(&logSyncs{name: "p"}, syncRequest{}) == nil })
 	disk.left.Store(int64(n))
 	err := s.Install("p", m, hs)
 	if err != nil && !errors.Is(err, errDead) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 )
 
@@ -101,7 +102,7 @@ func TestTailsAreClosedToSaveDescriptors(t *testing.T) {
 			l.SyncLater(nil)
 		}
 	}
-	waitFor(t, func() bool { return s.Stats().OpenTails <= 16 })
+	poll.Until(t, "at most 16 tails are open", func() bool { return s.Stats().OpenTails <= 16 })
 	for _, l := range open {
 		syncLog(t, l, nil)
 		if got := readAll(t, l.Reader(), 0, 3, 1000); len(got) != 3*62 {
@@ -157,7 +158,7 @@ func TestTailThatWaitsForDescriptorHasLaterRequestsSynced(t *testing.T) {
 	s.tails.limit = 1
 	began, appended := time.Now(), make(chan error)
 	go func() { appended <- waiter.Append(1, []Frame{recordsFrame(1, 0, 1, 1, nil)}) }()
-	waitFor(t, func() bool { return !holder.writer.isOpen() })
+	poll.Until(t, "the writer is closed", func() bool { return !holder.writer.isOpen() })
 	time.Sleep(2 * promoteInterval)
 	holder.Sync(nil, func(error) {}) // the commit log keeps the descriptor until a checkpoint
 	inTime := time.Since(began) < handleWait/4

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -220,7 +221,7 @@ func TestSectionIsReadableAfterFileIsDeleted(t *testing.T) {
 	if _, err := l.DropHead(f.NextOffset()); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, func() bool { _, err := os.Stat(path); return errors.Is(err, os.ErrNotExist) })
+	poll.Until(t, "the file is deleted", func() bool { _, err := os.Stat(path); return errors.Is(err, os.ErrNotExist) })
 	if all, _ := p.joined(t); !bytes.Equal(all, f.Payload()) {
 		t.Error("the section holds something else now")
 	}

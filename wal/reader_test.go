@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -314,7 +315,7 @@ func TestReadersRunConcurrentlyWithOwner(t *testing.T) {
 			latest.Store(l.Reader())
 		}
 	}
-	waitFor(t, func() bool { return reads.Load() > 300 || t.Failed() })
+	poll.Until(t, "300 reads", func() bool { return reads.Load() > 300 || t.Failed() })
 	stop.Store(true)
 	wg.Wait()
 	if len(l.Damage()) > 0 {
@@ -367,7 +368,7 @@ func TestReaderOfDroppedHeadGetsErrCutOff(t *testing.T) {
 	if _, err := l.DropHead(1); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, func() bool { _, err := os.Stat(segmentPath(l.dir, 1)); return err != nil })
+	poll.Until(t, "the first segment is deleted", func() bool { _, err := os.Stat(segmentPath(l.dir, 1)); return err != nil })
 	if _, _, _, err := r.Read(0, 1, 100, true); !errors.Is(err, ErrCutOff) || len(l.Damage()) > 0 {
 		t.Errorf("%v, damage %v", err, l.Damage())
 	}

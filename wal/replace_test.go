@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -283,7 +284,7 @@ func TestReplacedSegmentsStayWhileTheyAreNeeded(t *testing.T) {
 	old.checkLog(t, openLog(t, to, "p"))
 	o.Close()
 	o.segments = nil
-	waitFor(t, func() bool { runtime.GC(); return segmentFiles(t, l.dir) == 4 })
+	poll.Until(t, "four segment files", func() bool { runtime.GC(); return segmentFiles(t, l.dir) == 4 })
 	w.checkRecords(t, l, rng)
 }
 
@@ -328,7 +329,7 @@ func TestReplacementOfDroppedSegmentsIsDiscarded(t *testing.T) {
 	if err := errors.Join(r.Finish(), l.Replace(r)); !errors.Is(err, ErrCutOff) {
 		t.Errorf("replacing dropped segments: %v", err)
 	}
-	waitFor(t, func() bool { return segmentFiles(t, l.dir) == 3 })
+	poll.Until(t, "three segment files", func() bool { return segmentFiles(t, l.dir) == 3 })
 	for _, c := range [][2]uint64{{11, 19}, {12, 20}, {11, 40}, {1, 10}} {
 		if _, err := l.NewReplacement(c[0], c[1]); !errors.Is(err, ErrOutOfRange) {
 			t.Errorf("rewriting entries %d to %d: %v", c[0], c[1], err)
@@ -406,7 +407,7 @@ func TestSegmentsWithSameContentHaveOwnFiles(t *testing.T) {
 	}
 	runtime.KeepAlive(old)
 	old = nil
-	waitFor(t, func() bool { runtime.GC(); return segmentFiles(t, l.dir) == 3 })
+	poll.Until(t, "three segment files", func() bool { runtime.GC(); return segmentFiles(t, l.dir) == 3 })
 	w.checkRecords(t, l, rng)
 	w.checkRecords(t, openLog(t, openStore(t, copyDir(t, l.store.opts.Dir)), "p"), rng)
 }

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // While a sync is in progress, 64 logs make 1,000 requests. One more cycle answers all of them.
@@ -38,7 +40,7 @@ func TestManyRequestsShareOneSync(t *testing.T) {
 		})
 	}
 	ask(logs[0])
-	waitFor(t, func() bool { // the first cycle has started its sync
+	poll.Until(t, "the first cycle has started its sync", func() bool {
 		names, all := d.syncs()
 		return all > 0 || strings.Contains(names, journalFile) || strings.Contains(names, segmentName(1))
 	})
@@ -58,15 +60,7 @@ func TestManyRequestsShareOneSync(t *testing.T) {
 }
 
 // waitFor waits for a condition that depends on other goroutines.
-func waitFor(t testing.TB, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(10 * time.Second); !cond(); {
-		if time.Now().After(end) {
-			t.Fatal("waited for ten seconds")
-		}
-		time.Sleep(100 * time.Microsecond)
-	}
-}
+func init() { poll.HangAfter = 10 * time.Second }
 
 func TestRequestsAreAnsweredInOrder(t *testing.T) {
 	s := openStore(t, t.TempDir())
@@ -197,7 +191,10 @@ func TestSyncLaterNeedsNoFurtherRequest(t *testing.T) {
 	appendTo(t, l, recordsFrame(1, 0, 1, 1, nil))
 	began := time.Now()
 	l.SyncLater(&HardState{Term: 1})
-	waitFor(t, func() bool { k, _ := s.journal.lookup("a-0"); return k.recoveryPoint.last == 1 && k.state.Term == 1 })
+	poll.Until(t, "the recovery point and the term are in the journal", func() bool {
+		k, _ := s.journal.lookup("a-0")
+		return k.recoveryPoint.last == 1 && k.state.Term == 1
+	})
 	if took := time.Since(began); took < maxSyncDelay/2 {
 		t.Errorf("it came after %v: what has no hurry should wait for company", took)
 	}
@@ -213,7 +210,7 @@ func TestLastRecoveryPointBecomesDurable(t *testing.T) {
 	appendTo(t, l, recordsFrame(1, 0, 1, 1, nil))
 	syncLog(t, l, nil)
 	d.reset()
-	waitFor(t, func() bool { names, all := d.syncs(); return names == journalFile && all == 0 })
+	poll.Until(t, "only the journal is synced", func() bool { names, all := d.syncs(); return names == journalFile && all == 0 })
 }
 
 // The recovery point on disk never claims more than was synced, and is at most one cycle behind.
@@ -300,15 +297,17 @@ func TestRecoveryPointsAreDurableWithinASecond(t *testing.T) {
 	}
 	syncLog(t, l, &HardState{Term: 1})
 	d.reset()
-	waitFor(t, func() bool {
+	for end := time.Now().Add(poll.HangAfter); !once(); time.Sleep(100 * time.Microsecond) { // the syncer must stay busy
 		appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, nil))
 		syncLog(t, l, nil)
-		return once()
-	})
+		if time.Now().After(end) {
+			t.Fatal("got no sync of the journal during appends, want one")
+		}
+	}
 	appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, nil))
 	syncLog(t, l, nil)
 	d.reset()
-	waitFor(t, once)
+	poll.Until(t, "a sync without appends", once)
 }
 
 // BenchmarkSyncFiles shows the number of files from which on syncing the whole file system is cheaper (see syncPlan).

@@ -1,40 +1,23 @@
 package memory
 
 import (
-	"bytes"
 	"runtime"
 	"runtime/debug"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 )
 
-// logged is a log that may be read while it is written.
-type logged struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *logged) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *logged) warnings() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Count(l.text.String(), `"level":"warn"`)
-}
+const warning = `"level":"warn"`
 
 // kept starts a keeper that is stopped, and the runtime's limit restored, when the test ends.
-func kept(t *testing.T, fixed, available int64) (*Keeper, *logged) {
-	before, log := debug.SetMemoryLimit(-1), &logged{}
+func kept(t *testing.T, fixed, available int64) (*Keeper, *logtest.Buffer) {
+	before, log := debug.SetMemoryLimit(-1), &logtest.Buffer{}
 	k := Keep(Options{Fixed: fixed, Available: func() int64 { return available }, Log: zerolog.New(log)})
 	t.Cleanup(func() {
 		k.Stop()
@@ -75,7 +58,7 @@ func TestDefaultLimitGrowsWithTheHeapAndShrinksAgain(t *testing.T) {
 	if !collectUntil(func() bool { return debug.SetMemoryLimit(-1) == least }) {
 		t.Errorf("with nothing live the limit is %d MiB, want %d", debug.SetMemoryLimit(-1)/mib, least/mib)
 	}
-	if n := log.warnings(); n != 0 || k.metric(t) != 0 {
+	if n := log.Count(warning); n != 0 || k.metric(t) != 0 {
 		t.Errorf("%d warnings, metric %v, want none and 0", n, k.metric(t))
 	}
 }
@@ -83,7 +66,7 @@ func TestDefaultLimitGrowsWithTheHeapAndShrinksAgain(t *testing.T) {
 func TestFixedLimitStaysAndIsReportedOnceWhileItIsTooLow(t *testing.T) {
 	held := make([]byte, 64*mib)
 	k, log := kept(t, 60*mib, 4096*mib)
-	if !collectUntil(func() bool { return log.warnings() > 0 }) {
+	if !collectUntil(func() bool { return log.Count(warning) > 0 }) {
 		t.Fatal("nothing was logged of a limit below what is live")
 	}
 	for range 2 * patience {
@@ -92,7 +75,7 @@ func TestFixedLimitStaysAndIsReportedOnceWhileItIsTooLow(t *testing.T) {
 	if got := debug.SetMemoryLimit(-1); got != 60*mib {
 		t.Errorf("the limit is %d MiB, want the 60 that were set", got/mib)
 	}
-	if n := log.warnings(); n != 1 || k.metric(t) != 1 {
+	if n := log.Count(warning); n != 1 || k.metric(t) != 1 {
 		t.Errorf("%d warnings, metric %v, want 1 and 1", n, k.metric(t))
 	}
 	runtime.KeepAlive(held)

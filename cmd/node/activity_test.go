@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/top"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 )
@@ -33,16 +34,11 @@ func startThree(t *testing.T, change func(*Options)) (nodes []*Node) {
 
 func awaitTop(t *testing.T, n *Node, want string, holds func(*top.Snapshot) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(hangAfter); ; time.Sleep(250 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		var s top.Snapshot
 		status, body := get(t, n, "/admin/top")
-		if status == 200 && json.Unmarshal([]byte(body), &s) == nil && holds(&s) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("got %.6000s, want %s", body, want)
-		}
-	}
+		return poll.Want(status == 200 && json.Unmarshal([]byte(body), &s) == nil && holds(&s), "got %.6000s, want %s", body, want)
+	})
 }
 
 func awaitClient(t *testing.T, n *Node, id, want string, holds func(top.Client) bool) {

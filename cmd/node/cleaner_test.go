@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 )
 
@@ -43,11 +43,10 @@ func TestCommittedOffsetsAreCompacted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for until := time.Now().Add(hangAfter); sizeOf(t, n, msg.OffsetsTopic) > 2<<20; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("after 6 MB of commits to one partition, the log has %d bytes", sizeOf(t, n, msg.OffsetsTopic))
-		}
-	}
+	poll.NoError(t, func() error {
+		size := sizeOf(t, n, msg.OffsetsTopic)
+		return poll.Want(size <= 2<<20, "after 6 MB of commits to one partition, the log has %d bytes", size)
+	})
 	stop(t, n)
 	n = start(t, o)
 	found, err := kadm.NewClient(client(t, n)).FetchOffsets(context.Background(), "g")

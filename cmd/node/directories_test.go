@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/partitions"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -250,11 +251,9 @@ func TestReplicaMovesBetweenDirectoriesWhileItIsWritten(t *testing.T) {
 				t.Errorf("moving to %s: %v", to, r.Err)
 			}
 		})
-		for end := time.Now().Add(hangAfter); len(placed(t, n)[to]) == 0; time.Sleep(5 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("the replica does not move to %s: %v", to, placed(t, n))
-			}
-		}
+		poll.NoError(t, func() error {
+			return poll.Want(len(placed(t, n)[to]) > 0, "the replica does not move to %s: %v", to, placed(t, n))
+		})
 	}
 	close(stopped)
 	count := <-written

@@ -4,7 +4,8 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // enlargingListener gives its connections the buffers of busy ones.
@@ -34,13 +35,8 @@ func TestReportHasTheReceiveBuffersOfClients(t *testing.T) {
 		defer c.Close()
 	}
 	const want = `"receive_buffers":{"connections":2,"bytes":800000}`
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		got := string(n.doctorReport(false, func(string) bool { return true }))
-		if strings.Contains(got, want) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("got the report %s, want %s in it", got, want)
-		}
-	}
+		return poll.Want(strings.Contains(got, want), "got the report %s, want %s in it", got, want)
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // withLogin adds a listener with logins, and two users for it.
@@ -80,13 +81,8 @@ func TestSuperUsersAreTheWayBackAfterLockOut(t *testing.T) {
 		t.Fatalf("a super user since the restart creates a rule: %+v, %v", made, err)
 	}
 	ann := as(t, n, "ann", "b")
-	for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
+	poll.NoError(t, func() error {
 		_, err := ann.CreateTopic(t.Context(), 1, 1, nil, "orders")
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("ann still can't create the topic: %v", err)
-		}
-	}
+		return poll.Want(err == nil, "ann still can't create the topic: %v", err)
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/scratch"
 )
@@ -96,15 +97,10 @@ func TestSeedWithAClusterOfItsOwnIsAWarningWhileItRuns(t *testing.T) {
 	ours := start(t, o)
 	awaitWarning := func(want bool) {
 		t.Helper()
-		for end := time.Now().Add(hangAfter); ; time.Sleep(20 * time.Millisecond) {
+		poll.NoError(t, func() error {
 			_, faults := get(t, ours, "/admin/faults")
-			if strings.Contains(faults, "foreign_seed") == want {
-				return
-			}
-			if time.Now().After(end) {
-				t.Fatalf("got the faults %s, want foreign_seed: %v", faults, want)
-			}
-		}
+			return poll.Want(strings.Contains(faults, "foreign_seed") == want, "got the faults %s, want foreign_seed: %v", faults, want)
+		})
 	}
 	awaitWarning(true)
 	if got := ours.faultDetails(func(string) bool { return true })["foreign_seed"]; !strings.Contains(got, theirs.ClusterID()) {
@@ -160,12 +156,10 @@ func awaitWaitReason(t *testing.T, o Options, want string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	started := make(chan error)
 	go func() { started <- n.start(ctx) }()
-	for end := time.Now().Add(hangAfter); !strings.Contains(fmt.Sprint(n.Serves()), want); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Errorf("got %v, want %q", n.Serves(), want)
-			break
-		}
-	}
+	poll.NoError(t, func() error {
+		err := n.Serves()
+		return poll.Want(strings.Contains(fmt.Sprint(err), want), "got %v, want %q", err, want)
+	})
 	cancel()
 	if err := <-started; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v from the start, want it to wait", err)

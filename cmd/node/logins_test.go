@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // patience is how long tests wait for something that should happen soon.
@@ -80,16 +81,6 @@ func (s *secured) request(conn *nats.Conn, subject, body string, headers ...stri
 		s.Fatalf("%s %.100s: %v", subject, body, err)
 	}
 	return answer.Header.Get(protocol.ErrorName), answer
-}
-
-// await waits until f returns true.
-func (s *secured) await(what string, f func() bool) {
-	s.Helper()
-	for deadline := time.Now().Add(patience); !f(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.Fatalf("%s: not within %v", what, patience)
-		}
-	}
 }
 
 const (
@@ -201,15 +192,15 @@ func TestNATSRequestsNeedTheRightsOfTheTable(t *testing.T) {
 			group = r.Verb // which has members only if this request joins it
 		}
 		for _, right := range r.Rights {
-			s.await(r.Subject+" is refused until it has all rights", func() bool { return refused(r, group) })
+			poll.Until(s, r.Subject+" is refused until it has all rights", func() bool { return refused(r, group) })
 			s.allow("eve", ruleFor(right, group))
 		}
-		s.await(fmt.Sprintf("%s is allowed with %v", r.Subject, r.Rights), func() bool { return !refused(r, group) })
+		poll.Until(s, fmt.Sprintf("%s is allowed with %v", r.Subject, r.Rights), func() bool { return !refused(r, group) })
 		for _, right := range r.Rights {
 			if _, err := s.admin.DeleteACLs(t.Context(), ruleFor(right, group).Allow("User:eve")); err != nil {
 				t.Fatal(err)
 			}
-			s.await(r.Subject+" is refused without one of its rights", func() bool { return refused(r, group) })
+			poll.Until(s, r.Subject+" is refused without one of its rights", func() bool { return refused(r, group) })
 			s.allow("eve", ruleFor(right, group))
 		}
 		for _, right := range r.Rights {
@@ -276,7 +267,7 @@ func (s *secured) useEverything(conn *nats.Conn) {
 	if failure, answer := s.request(conn, "troupe.group.billing.leave", push); failure != "" {
 		s.Fatalf("leaving: %s", answer.Data)
 	}
-	s.await("the tail delivers", func() bool {
+	poll.Until(s, "the tail delivers", func() bool {
 		s.request(conn, "troupe.orders", "an apple")
 		m, err := tail.NextMsg(10 * time.Millisecond)
 		return err == nil && string(m.Data) == "an apple"
@@ -326,7 +317,7 @@ func TestRevokedRightsEndDeliveries(t *testing.T) {
 		}
 	}
 	for _, subject := range []string{protocol.TailSubject("orders"), protocol.ASCIITailSubject("orders")} {
-		s.await("the tail delivers", func() bool {
+		poll.Until(s, "the tail delivers", func() bool {
 			publish("before")
 			m, err := answers[subject].NextMsg(10 * time.Millisecond)
 			return err == nil && string(m.Data) == "before"
@@ -368,7 +359,7 @@ func TestChangedPasswordDisconnectsNATSClients(t *testing.T) {
 	s := newSecured(t, "ann", "bob")
 	ann, bob := s.connect("ann"), s.connect("bob")
 	s.setPassword("ann", "another")
-	s.await("ann is disconnected", ann.IsClosed)
+	poll.Within(s, patience, func() error { return poll.Want(ann.IsClosed(), "ann is still there") })
 	if bob.IsClosed() {
 		t.Error("another user was disconnected, too")
 	}
@@ -402,7 +393,7 @@ func TestNATSClientsWithoutLoginAreRefusedWhenRightsAreEnforced(t *testing.T) {
 	if err != nil || changed[0].Err != nil {
 		t.Fatalf("enforcing rights: %+v, %v", changed, err)
 	}
-	s.await("the client is disconnected", conn.IsClosed)
+	poll.Within(s, patience, func() error { return poll.Want(conn.IsClosed(), "the client is still there") })
 	if _, err := nats.Connect(n.NATSAddr(), nats.Timeout(patience)); err == nil || !strings.Contains(err.Error(), "uthorization") {
 		t.Errorf("connecting again: %v, want a refusal", err)
 	}

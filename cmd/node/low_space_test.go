@@ -5,12 +5,12 @@ import (
 	"crypto/rand"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -43,9 +43,5 @@ func TestFullDiskIsCompactedWithoutWaitingForCleanerOrRetention(t *testing.T) {
 		}
 	}
 	disk.free.Store(o.Reserve)
-	for deadline := time.Now().Add(hangAfter); n.actors.host.Stats().Cleanings == 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("got no pass of compaction, want one")
-		}
-	}
+	poll.Until(t, "a pass of compaction", func() bool { return n.actors.host.Stats().Cleanings > 0 })
 }

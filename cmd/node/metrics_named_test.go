@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // scrapeTest is a node on which the user ops may do everything.
@@ -83,20 +84,15 @@ func (s scrapeTest) scrape(user string) string {
 func (s scrapeTest) await(user, metric string, want ...string) {
 	s.Helper()
 	all := regexp.MustCompile("^" + strings.Join(want, "\n") + "\n$")
-	for deadline := time.Now().Add(hangAfter); ; time.Sleep(200 * time.Millisecond) {
+	poll.NoError(s, func() error {
 		got := ""
 		for line := range strings.Lines(s.scrape(user)) {
 			if series, is := strings.CutPrefix(line, "troupe_"+metric); is && !strings.Contains(series, `"__`) {
 				got += series
 			}
 		}
-		if all.MatchString(got) {
-			return
-		}
-		if time.Now().After(deadline) {
-			s.Fatalf("%s for the user %q: got %q, want %q", metric, user, got, want)
-		}
-	}
+		return poll.Want(all.MatchString(got), "%s for the user %q: got %q, want %q", metric, user, got, want)
+	})
 }
 
 const otherGroups, otherTopics = `{group="\(other\)",topic="\(other\)"} `, `{topic="\(other\)"} `

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // send sends a request, and returns the subscription for its responses.
@@ -36,7 +37,7 @@ func TestPatternDeliversReadableTopicsAndNamesNoHiddenOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	ann := s.connect("ann")
-	s.await("the record arrives", func() bool {
+	poll.Until(s, "the record arrives", func() bool {
 		_, m := s.request(ann, "troupe.group.g.pull", `{"member":"m","pattern":"[a-z]+","reset":"earliest","wait_ms":1000}`)
 		if strings.Contains(string(m.Data), "payroll") {
 			t.Fatalf("got %s, want no word of the topic payroll", m.Data)
@@ -58,7 +59,7 @@ func TestWaitingFetchEndsWithItsPermission(t *testing.T) {
 	ann := s.connect("ann")
 	var waiting []*nats.Subscription
 	for _, subject := range []string{protocol.FetchSubject("orders", 0), protocol.LeaderFetchSubject("orders", 0)} {
-		s.await("the partition is served", func() bool {
+		poll.Until(s, "the partition is served", func() bool {
 			failure, m := s.request(ann, subject, `{"offset":0}`)
 			return failure == "" && m.Header.Get(protocol.StatusHeader) != ""
 		})
@@ -84,13 +85,13 @@ func TestMembersEndWithTheirCredentials(t *testing.T) {
 		s.request(ann, "troupe.group.g.pull", `{"member":"m","topics":["orders"],"session_ms":3600000}`)
 		if !connected {
 			ann.Close()
-			s.await("the client has left", func() bool { return s.node.loginStats().Clients == 0 })
+			poll.Within(s, patience, func() error { return poll.Want(s.node.loginStats().Clients == 0, "the client is still there") })
 		}
 		if got := s.node.consumerStats().Members; got != 1 {
 			t.Fatalf("got %d members, want 1", got)
 		}
 		s.setPassword("ann", "another")
-		s.await("the member has left", func() bool { return s.node.consumerStats().Members == 0 })
+		poll.Within(s, patience, func() error { return poll.Want(s.node.consumerStats().Members == 0, "the member is still there") })
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,42 +18,24 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // identities has everything with which clients can show who they are.
 type identities struct {
 	*secured
 	authority *certificates.Authority
-	log       *logBuffer
+	log       *logtest.Buffer
 	trust     *tls.Config // of clients without a certificate, nil without TLS
-}
-
-// logBuffer keeps what a node logs.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *logBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-// take returns what was logged since the last call.
-func (b *logBuffer) take() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	defer b.text.Reset()
-	return b.text.String()
 }
 
 // newIdentities starts a node on which NATS clients log in. The user ann has the password "secret of ann".
 func newIdentities(t *testing.T, secure bool) *identities {
 	t.Helper()
-	o, log := options(t, t.TempDir()), &logBuffer{}
+	o, log := options(t, t.TempDir()), &logtest.Buffer{}
 	o.Log = zerolog.New(log).Level(zerolog.WarnLevel)
 	o.Kafka = []Listener{{Name: "PLAINTEXT", Bind: "127.0.0.1:0", Protocol: auth.Plaintext},
 		{Name: "SASL_PLAINTEXT", Bind: "127.0.0.1:0", Protocol: auth.SASLPlaintext}}
@@ -202,15 +183,15 @@ func TestWrongNATSLoginsAreRefusedAndLogged(t *testing.T) {
 			logins["an expired certificate"] = wrong{i.certificate(i.authority, "eve", time.Now().Add(-2*time.Hour)), "expired"}
 		}
 		for name, w := range logins {
-			i.log.take()
+			i.log.Take()
 			logged := ""
-			i.await(name+" is logged", func() bool {
+			poll.Until(i, name+" is logged", func() bool {
 				conn, err := connect(func(o *nats.Options) error { return errors.Join(w.login(o), nats.Name(name)(o)) })
 				if err == nil {
 					conn.Close()
 					i.Fatalf("%s: logged in", name)
 				}
-				logged += i.log.take()
+				logged += i.log.Take()
 				return strings.Contains(logged, w.cause) && strings.Contains(logged, "127.0.0.1")
 			})
 			if strings.Contains(logged, "secret") {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A client with the quota tiny, in bytes per second, uses it up with its first record. A record of recordSize then takes it
@@ -185,7 +186,7 @@ func TestWaitingNATSFetchesGetNothingOnceTheQuotaIsOverdrawn(t *testing.T) {
 		c.setQuota("consumer_byte_rate", tiny, c.of...)
 		const body = `{"offset":0,"wait_ms":60000}`
 		subjects := []string{protocol.FetchSubject("orders", 0), protocol.LeaderFetchSubject("orders", 0)}
-		c.await("the partition has a leader", func() bool {
+		poll.Until(c, "the partition has a leader", func() bool {
 			failure, _ := c.request(c.greedy, subjects[0], `{"offset":0}`)
 			return failure == ""
 		})
@@ -195,7 +196,7 @@ func TestWaitingNATSFetchesGetNothingOnceTheQuotaIsOverdrawn(t *testing.T) {
 				c.Fatal(err)
 			}
 		}
-		c.await("the fetches wait", func() bool { return c.node.gateways.broker.Load().Reader().Waiting() == 3 })
+		poll.Until(c, "the fetches wait", func() bool { return c.node.gateways.broker.Load().Reader().Waiting() == 3 })
 		c.request(c.greedy, "troupe.orders", strings.Repeat("x", recordSize))
 		var got []string
 		for range 4 {
@@ -225,7 +226,7 @@ func TestTailDropsRecordsWhenQuotaIsUsedUp(t *testing.T) {
 				c.Fatal(err)
 			}
 			tails[conn] = tail
-			c.await("the tail delivers", func() bool {
+			poll.Until(c, "the tail delivers", func() bool {
 				c.request(c.other, "troupe.orders", "before")
 				_, err := tail.NextMsg(10 * time.Millisecond)
 				return err == nil
@@ -282,7 +283,7 @@ func TestNATSConnectionsAreLimitedByAddress(t *testing.T) {
 			addresses = append(addresses, "ws://"+c.node.WebSocketAddr())
 		}
 		for _, address := range addresses {
-			c.await("connections are refused", func() bool { return c.connectAtOnce(address, 20) < 20 })
+			poll.Until(c, "connections are refused", func() bool { return c.connectAtOnce(address, 20) < 20 })
 		}
 		if err := c.greedy.FlushTimeout(patience); err != nil {
 			c.Errorf("a client that was connected before: %v", err)

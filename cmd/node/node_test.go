@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // hangAfter is a time that only a hang reaches.
@@ -308,10 +309,7 @@ func TestStopAnswersInFlightRequests(t *testing.T) {
 func TestHTTPListenerServesHealthAndMetrics(t *testing.T) {
 	n := start(t, options(t, t.TempDir()))
 	createTopic(t, n, "orders", 3)
-	// until the partitions have leaders
-	for deadline := time.Now().Add(hangAfter); n.Ready() != nil && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
+	poll.NoError(t, n.Ready) // until the partitions have leaders
 	for path, wants := range map[string][]string{
 		"/healthz": {"ok\n"}, "/readyz": {"ready\n"},
 		"/metrics": {

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
 )
@@ -76,7 +77,7 @@ func TestStoreIsNotReplacedWhileAnUntieredForkHasObjects(t *testing.T) {
 	c.check(err)
 	c.check(c.node.o.ObjectStore.Delete(c.ctx, c.node.Image().StorageID()+"/marker"))
 	for _, topic := range []string{c.name, "fork"} {
-		c.await("a rejection for topic "+topic, func() bool {
+		poll.Until(c, "a rejection for topic "+topic, func() bool {
 			err := c.node.replaceStore(c.ctx)
 			if err == nil {
 				t.Fatalf("got the store replaced, want it kept for topic %s", topic)
@@ -86,7 +87,7 @@ func TestStoreIsNotReplacedWhileAnUntieredForkHasObjects(t *testing.T) {
 		_, err := kadm.NewClient(c.kafka).DeleteTopic(c.ctx, topic)
 		c.check(err)
 	}
-	c.await("the replacement", func() bool { return c.node.replaceStore(c.ctx) == nil })
+	poll.Until(c, "the replacement", func() bool { return c.node.replaceStore(c.ctx) == nil })
 	newColdTopic(t, c.node)
 }
 
@@ -110,11 +111,9 @@ func TestCheckOfTheStoreFailsWhileWritesAreDenied(t *testing.T) {
 	n := start(t, o)
 	for _, denies := range []bool{true, false} {
 		store.denies.Store(denies)
-		for late := time.Now().Add(hangAfter); n.tieredStats().failing != denies; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(late) {
-				t.Fatalf("the store is failing: got %t, want %t", !denies, denies)
-			}
-		}
+		poll.NoError(t, func() error {
+			return poll.Want(n.tieredStats().failing == denies, "the store is failing: got %t, want %t", !denies, denies)
+		})
 	}
 }
 

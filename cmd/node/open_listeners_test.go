@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // readiness returns the lines of /readyz.
@@ -79,7 +80,7 @@ func TestListenersThatAreOpenToEveryoneSaySo(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := &secured{T: t, node: n}
-	s.await("nothing is open once rights are enforced", func() bool { return len(n.openListeners()) == 0 })
+	poll.Until(s, "nothing is open once rights are enforced", func() bool { return len(n.openListeners()) == 0 })
 	stop(t, n)
 	if !strings.Contains(log.String(), "the Kafka listener at") || !strings.Contains(log.String(), "is open to everyone") {
 		t.Errorf("the log does not warn: %s", log.String())
@@ -163,7 +164,7 @@ func TestLoopbackListenersNeedNoLoginUntilRightsAreEnforced(t *testing.T) {
 	}
 	s := &secured{T: t, node: n}
 	for name, use := range uses {
-		s.await(name+" needs a login", func() bool { return use(t.Context()) != nil })
+		poll.Until(s, name+" needs a login", func() bool { return use(t.Context()) != nil })
 	}
 }
 

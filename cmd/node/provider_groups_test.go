@@ -30,6 +30,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // teamsTest is a cluster in which the group shop may use the topics orders and pay, but the group interns may not read pay.
@@ -72,7 +73,7 @@ func (test *teamsTest) addACLs(b *kadm.ACLBuilder) {
 		test.Fatalf("adding ACLs: got %+v, %v", created, err)
 	}
 	for _, n := range test.nodes {
-		test.await("ACLs on all nodes", func() bool {
+		poll.Until(test, "ACLs on all nodes", func() bool {
 			image, ok := test.enforced.Load(n)
 			return ok && !slices.ContainsFunc(created, func(c kadm.CreateACLsResult) bool {
 				return !image.(*metadata.Image).Security().HasACL(msg.ACL{Resource: msg.ACLResource(c.Type),
@@ -80,15 +81,6 @@ func (test *teamsTest) addACLs(b *kadm.ACLBuilder) {
 					Operation: msg.ACLOperation(c.Operation), Permission: msg.ACLPermission(c.Permission)})
 			})
 		})
-	}
-}
-
-func (test *teamsTest) await(what string, holds func() bool) {
-	test.Helper()
-	for deadline := time.Now().Add(hangAfter); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			test.Fatalf("got a timeout, want %s", what)
-		}
 	}
 }
 
@@ -209,7 +201,7 @@ func (test *teamsTest) checkReauthentication(member, intern string) {
 // their partition moves.
 func (test *teamsTest) checkWaitingReads(member string) {
 	for _, n := range test.nodes {
-		test.await("a leader that each node reaches", func() bool {
+		poll.Until(test, "a leader that each node reaches", func() bool {
 			status, err := test.fetchOverNATS(n, member, "quiet", `{"offset":0}`)
 			return err == nil && !strings.Contains(status, `"error"`)
 		})
@@ -228,7 +220,7 @@ func (test *teamsTest) checkWaitingReads(member string) {
 			}
 		})
 	}
-	test.await("waiting reads", func() bool {
+	poll.Until(test, "waiting reads", func() bool {
 		waiting := 0
 		for _, n := range test.nodes {
 			waiting += n.gateways.broker.Load().Reader().Waiting()
@@ -251,7 +243,7 @@ func (test *teamsTest) moveToNextNode(name string) {
 	if err := errors.Join(err, moves.Error()); err != nil {
 		test.Fatal(err)
 	}
-	test.await("the end of the move", func() bool { return replica() != before })
+	poll.Until(test, "the end of the move", func() bool { return replica() != before })
 }
 
 func (test *teamsTest) publish(token, topic, value string) {
@@ -272,7 +264,7 @@ func (test *teamsTest) checkConsumerWithNewToken(member string) {
 	}
 	receive := func(token, value string) {
 		test.publish(token, "orders", value)
-		test.await("the record "+value, func() bool { return strings.Contains(must(token, "GET", consumer+"/records", ""), value) })
+		poll.Until(test, "the record "+value, func() bool { return strings.Contains(must(token, "GET", consumer+"/records", ""), value) })
 	}
 	must(member, "POST", "/consumers/g", `{"name":"c","format":"json","auto.offset.reset":"earliest"}`)
 	must(member, "POST", consumer+"/subscription", `{"topic_pattern":"ord.*"}`)

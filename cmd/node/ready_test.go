@@ -10,20 +10,17 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // awaitReason waits until a check fails with a text, or passes if that is empty.
 func awaitReason(t *testing.T, what string, check func() error, want string) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		err := check()
-		if err == nil && want == "" || err != nil && want != "" && strings.Contains(err.Error(), want) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: got %v, want %q", what, err, want)
-		}
-	}
+		return poll.Want(err == nil && want == "" || err != nil && want != "" && strings.Contains(err.Error(), want),
+			"%s: got %v, want %q", what, err, want)
+	})
 }
 
 func TestNodeServesWhileAPartitionWaitsForAnother(t *testing.T) {

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestStaleNodeServesNoClientUntilItIsConfirmed(t *testing.T) {
@@ -54,7 +56,7 @@ func TestStaleNodeServesNoClientUntilItIsConfirmed(t *testing.T) {
 	<-stopped
 	s.node.authority.Confirm(time.Now().Add(-time.Hour))
 
-	s.await("the NATS client is disconnected", ann.IsClosed)
+	poll.Within(s, patience, func() error { return poll.Want(ann.IsClosed(), "the NATS client is still there") })
 	_ = kafka.SetReadDeadline(time.Now().Add(patience))
 	if _, err := kafka.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("an open Kafka connection: got %v, want its end", err)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/remote"
@@ -80,13 +81,13 @@ func newColdTopic(t *testing.T, n *Node) *coldTopic {
 		}
 		c.check(producer.EndTransaction(ctx, values[0] != "rec-x"))
 	}
-	c.await("the last marker", func() bool { return c.state().LastStable == coldEnd })
-	c.await("tiering is enabled", func() bool {
+	poll.Until(c, "the last marker", func() bool { return c.state().LastStable == coldEnd })
+	poll.Until(c, "tiering is enabled", func() bool {
 		got, err := kadm.NewClient(c.kafka).AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "remote.storage.enable", Value: new("true")},
 			{Name: "segment.ms", Value: new("50")}, {Name: "local.retention.ms", Value: new("1")}}, c.name)
 		return err == nil && got[0].Err == nil
 	})
-	c.await("the local files are dropped", func() bool { return c.state().LocalStart() == coldEnd })
+	poll.Until(c, "the local files are dropped", func() bool { return c.state().LocalStart() == coldEnd })
 	return c
 }
 
@@ -99,16 +100,6 @@ func (c *coldTopic) check(err error) {
 	c.Helper()
 	if err != nil {
 		c.Fatal(err)
-	}
-}
-
-func (c *coldTopic) await(what string, done func() bool) {
-	c.Helper()
-	for !done() {
-		if c.ctx.Err() != nil {
-			c.Fatalf("timed out waiting for: %s, with %+v", what, c.state().Tier)
-		}
-		time.Sleep(20 * time.Millisecond)
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/backup"
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // coldReader returns a text in which the values appear in the order in which it has read them. want has their last letters.
@@ -127,7 +128,7 @@ func (c *coldTopic) work(scheme, reset string) (text string) {
 
 // getPatiently repeats a request while the response is a retriable error that names the cause.
 func (c *coldTopic) getPatiently(path string) (body string) {
-	c.await(path, func() bool {
+	poll.Until(c, path, func() bool {
 		var status int
 		status, body = get(c.T, c.node, path)
 		return !strings.Contains(body, "from object storage") || status != http.StatusOK && !strings.Contains(body, "50003")
@@ -146,7 +147,7 @@ func (c *coldTopic) backUp() string {
 
 // readFork forks inside the last transaction, which the fork must find and abort.
 func (c *coldTopic) readFork() string {
-	c.await("the fork", func() bool {
+	poll.Until(c, "the fork", func() bool {
 		_, err := c.node.adminClient().Fork(c.ctx, admin.ForkTopic{Source: c.name, Name: c.name + "-fork", Ends: []int64{5, 0}})
 		if !kerr.IsRetriable(err) {
 			c.check(err)

@@ -16,13 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // awaitMetric waits until a metric of a node has a value.
 func awaitMetric(t *testing.T, n *Node, name string, want float64) {
 	t.Helper()
 	got := -1.0
-	for until := time.Now().Add(hangAfter); time.Now().Before(until); time.Sleep(20 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		families, err := n.registry.Gather()
 		if err != nil {
 			t.Fatal(err)
@@ -32,11 +33,8 @@ func awaitMetric(t *testing.T, n *Node, name string, want float64) {
 				got = f.GetMetric()[0].GetGauge().GetValue() + f.GetMetric()[0].GetCounter().GetValue()
 			}
 		}
-		if got == want {
-			return
-		}
-	}
-	t.Fatalf("%s is %v, want %v", name, got, want)
+		return poll.Want(got == want, "%s is %v, want %v", name, got, want)
+	})
 }
 
 // A transaction ends although one of its topics was deleted. A topic that was created again under that name gets nothing

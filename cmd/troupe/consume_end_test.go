@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -106,15 +107,10 @@ func TestConsumeFindsTheEndAcrossMarkersAndAbortedRecords(t *testing.T) {
 // awaitNoMembers is needed after a NATS member has left, whose node waits only briefly for the coordinator.
 func awaitNoMembers(test *txnTest, group string) {
 	test.Helper()
-	for late := time.Now().Add(hangAfter); ; <-time.After(20 * time.Millisecond) {
+	poll.NoError(test, func() error {
 		g, err := membership(test.ctx, test.connect(), group)
-		if err == nil && len(g.Members) == 0 {
-			return
-		}
-		if time.Now().After(late) {
-			test.Fatalf("got group %+v and error %v, want no members", g, err)
-		}
-	}
+		return poll.Want(err == nil && len(g.Members) == 0, "got group %+v and error %v, want no members", g, err)
+	})
 }
 
 // committedGaps returns the committed offsets of a group in the first two partitions of gaps.
@@ -146,9 +142,7 @@ func TestFollowingGroupCommitsPastTrailingMarkers(t *testing.T) {
 		done <- s.run(ctx, strings.Fields("consume gaps -g idle --read-committed -b "+test.env["TROUPE_BOOTSTRAP"]))
 	}()
 	defer func() { cancel(); <-done }()
-	for committedGaps(test, "idle") != [2]int64{34, 5} { // it fails when the test's context ends
-		<-time.After(100 * time.Millisecond)
-	}
+	poll.Until(t, "the commit past the markers", func() bool { return committedGaps(test, "idle") == [2]int64{34, 5} })
 	test.want("", "group reset idle --to start", "! warning: group idle has members, so --execute will be rejected")
 }
 

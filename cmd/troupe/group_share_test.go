@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // newQueueTest has the topic jobs with these numbers of records, and the configs of the share group mailer.
@@ -65,17 +66,11 @@ func rejecting(offsets ...int64) func(*kgo.Record) kgo.AckStatus {
 // eventually repeats a command until its output, with single blanks between its words, contains a text.
 func (test *txnTest) eventually(line, text string) {
 	test.Helper()
-	for {
+	poll.NoError(test, func() error {
 		got := runShell(test.T, test.env, "", shellFields(line)...)
-		if strings.Contains(strings.Join(strings.Fields(got), " "), text) {
-			return
-		}
-		select {
-		case <-test.ctx.Done():
-			test.Fatalf("troupe %s: got\n%s\nwant it to contain %q", line, got, text)
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
+		return poll.Want(strings.Contains(strings.Join(strings.Fields(got), " "), text),
+			"troupe %s: got\n%s\nwant it to contain %q", line, got, text)
+	})
 }
 
 // wantHTTP sends a request to the node, and checks that the status and the body of the response contain all the texts. It returns

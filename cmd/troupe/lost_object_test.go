@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // cancelOnText is a log that ends a context once a line has a text.
@@ -34,7 +35,7 @@ func TestLostObjectIsNamedByTheDoctorAndWaitingConsumersWarn(t *testing.T) {
 		return runShell(t, nil, input, append(shellFields(line), "--bootstrap", s.kafka)...)
 	}
 	run("", "topic create t --set remote.storage.enable=true --set segment.bytes=1MiB --set local.retention.bytes=1")
-	s.await("a dropped file", func() bool {
+	poll.Until(s.t, "a dropped file", func() bool {
 		run(strings.Repeat("x", 400<<10)+"\n", "produce t --compression none")
 		_, table, _ := strings.Cut(run("", "topic describe t"), "BACKLOG-BYTES")
 		row := strings.Fields(table)
@@ -44,7 +45,9 @@ func TestLostObjectIsNamedByTheDoctorAndWaitingConsumersWarn(t *testing.T) {
 	for _, path := range stored {
 		_ = os.Remove(path) // the collector may have been first
 	}
-	s.await("the doctor's finding", func() bool { return strings.Contains(run("", "cluster doctor"), "partition 0 of t: offsets 0 to") })
+	poll.Until(s.t, "the doctor's finding", func() bool {
+		return strings.Contains(run("", "cluster doctor"), "partition 0 of t: offsets 0 to")
+	})
 
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
@@ -225,12 +226,10 @@ func startACLCluster(t *testing.T) (aclShell, []*node.Node) {
 // await repeats a command until its output has a part.
 func (s aclShell) await(who, command, part string) {
 	s.Helper()
-	for late := time.Now().Add(hangAfter); time.Now().Before(late); time.Sleep(100 * time.Millisecond) {
-		if strings.Contains(s.run(who, command), part) {
-			return
-		}
-	}
-	s.want(who, command, part)
+	poll.NoError(s, func() error {
+		got := s.run(who, command)
+		return poll.Want(strings.Contains(got, part), "%s as %s: got %s, want %q in it", command, who, got, part)
+	})
 }
 
 // beginTransaction leaves a transaction open, and returns its producer id.

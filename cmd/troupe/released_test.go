@@ -12,13 +12,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/releasetest"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // commandTree returns a command and all commands below it.
@@ -104,15 +104,13 @@ func scrapeAllMetrics(t *testing.T) string {
 	if err := second.client(t, kgo.DialTLSConfig(trust)).Ping(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(hangAfter); ; time.Sleep(100 * time.Millisecond) {
-		text := scrapeMetrics(t, readyAddress(t, first, "http"), trust)
-		if strings.Contains(text, "troupe_delay_") && strings.Contains(text, "troupe_cluster_link_lag") {
-			return text
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("got %s, want metrics of delays and of a linked topic", text)
-		}
-	}
+	var text string
+	poll.NoError(t, func() error {
+		text = scrapeMetrics(t, readyAddress(t, first, "http"), trust)
+		return poll.Want(strings.Contains(text, "troupe_delay_") && strings.Contains(text, "troupe_cluster_link_lag"),
+			"got %s, want metrics of delays and of a linked topic", text)
+	})
+	return text
 }
 
 // addDelaysAndLink makes a single node use the features whose metrics have no series otherwise.

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -54,15 +54,10 @@ func serveInSession(t *testing.T, ignoreHangups bool, terminal *os.File, args ..
 
 func (n *sessionNode) awaitOutput(want string) {
 	n.t.Helper()
-	for deadline := time.Now().Add(hangAfter); ; time.Sleep(10 * time.Millisecond) {
+	poll.NoError(n.t, func() error {
 		got, _ := os.ReadFile(n.output)
-		if strings.Contains(string(got), want) {
-			return
-		}
-		if time.Now().After(deadline) {
-			n.t.Fatalf("got the output %s, want %q in it", got, want)
-		}
-	}
+		return poll.Want(strings.Contains(string(got), want), "got the output %s, want %q in it", got, want)
+	})
 }
 
 func newTerminal(t *testing.T) (master, terminal *os.File) {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/troupe/troupe/actors/logqueue"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
@@ -59,16 +60,16 @@ func servePiped(t *testing.T, output *os.File) *pipedNode {
 func (n *pipedNode) awaitBody(path, want string) {
 	n.t.Helper()
 	var body []byte
-	for deadline := time.Now().Add(hangAfter); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	poll.NoError(n.t, func() error {
 		if r, err := (&http.Client{Timeout: hangAfter}).Get("http://" + n.http + path); err == nil {
 			body, _ = io.ReadAll(r.Body)
 			r.Body.Close()
 			if r.StatusCode == http.StatusOK && strings.Contains(string(body), want) {
-				return
+				return nil
 			}
 		}
-	}
-	n.t.Fatalf("GET %s: got %.500q, want %q in it", path, body, want)
+		return fmt.Errorf("GET %s: got %.500q, want %q in it", path, body, want)
+	})
 }
 
 func (n *pipedNode) run(line string) string {

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/objects"
 	objectkeys "github.com/troupe/troupe/wal/remote"
 )
@@ -30,7 +30,7 @@ func newClaimedStore(t *testing.T) *claimedStore {
 	s.kafka, s.http, _ = serveNodeWith(t, func(o *node.Options) {
 		o.ObjectStore, o.Static["remote.log.gc.grace.ms"] = objects.Directory(dir), "1000"
 	})
-	s.await("a claim", func() bool {
+	poll.Until(s.t, "a claim", func() bool {
 		claims, _ := filepath.Glob(filepath.Join(dir, "*", "claims"))
 		if len(claims) == 1 {
 			s.dir = filepath.Dir(claims[0])
@@ -44,15 +44,6 @@ func (s *claimedStore) adopt(operator, answer string) string {
 	return runShell(s.t, nil, answer+"\n", "storage", "adopt", "--bootstrap", s.kafka, "--operator", operator)
 }
 
-func (s *claimedStore) await(what string, holds func() bool) {
-	s.t.Helper()
-	for late := time.Now().Add(hangAfter); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(late) {
-			s.t.Fatalf("got a timeout, want %s", what)
-		}
-	}
-}
-
 func (s *claimedStore) put(key string) {
 	s.t.Helper()
 	if err := objects.Directory(s.dir).Put(s.t.Context(), key, []byte("x")); err != nil {
@@ -64,7 +55,7 @@ func (s *claimedStore) put(key string) {
 func (s *claimedStore) suspend() {
 	s.t.Helper()
 	s.put("claims/staging")
-	s.await("a prompt that names the claim", func() bool { return strings.Contains(s.adopt(s.http, "no"), "claims/staging") })
+	poll.Until(s.t, "a prompt that names the claim", func() bool { return strings.Contains(s.adopt(s.http, "no"), "claims/staging") })
 }
 
 func TestStorageAdoptResumesDeletionAfterAnUnknownClaim(t *testing.T) {
@@ -79,7 +70,7 @@ func TestStorageAdoptResumesDeletionAfterAnUnknownClaim(t *testing.T) {
 	if got, want := s.adopt(s.http, "adopt"), "deletion resumes"; !strings.Contains(got, want) {
 		t.Fatalf("got %q, want %q", got, want)
 	}
-	s.await("the garbage deleted", func() bool {
+	poll.Until(s.t, "the garbage deleted", func() bool {
 		_, err := os.Stat(filepath.Join(s.dir, garbage))
 		return os.IsNotExist(err)
 	})

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestStorageMoveGoesThereAndBackBesideANode(t *testing.T) {
@@ -46,11 +48,11 @@ func TestStorageAdoptReplacesAnUnusedStore(t *testing.T) {
 	if err := os.Remove(filepath.Join(s.dir, "marker")); err != nil {
 		t.Fatal(err)
 	}
-	s.await("a prompt", func() bool { return strings.Contains(s.adopt(s.http, "no"), "is not the cluster's") })
+	poll.Until(s.t, "a prompt", func() bool { return strings.Contains(s.adopt(s.http, "no"), "is not the cluster's") })
 	if got, want := s.adopt(s.http, "adopt"), "now uses this node's object store"; !strings.Contains(got, want) {
 		t.Fatalf("got %q, want %q", got, want)
 	}
-	s.await("claims under a new storage id", func() bool {
+	poll.Until(s.t, "claims under a new storage id", func() bool {
 		claims, _ := filepath.Glob(filepath.Join(filepath.Dir(s.dir), "*", "claims"))
 		return len(claims) == 2
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
 )
@@ -101,11 +102,9 @@ func TestRestoreFromAReadOnlyStoreIsAFaultUntilItHasClaimed(t *testing.T) {
 	c.await("cluster doctor", "has no claim")
 	c.await("cluster status", "can't use the object store")
 	store.unlocked.Store(true)
-	for late := time.Now().Add(hangAfter); strings.Contains(c.run("cluster doctor"), "has no claim"); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatal("got the finding with a writable store, want none")
-		}
-	}
+	poll.NoError(t, func() error {
+		return poll.Want(!strings.Contains(c.run("cluster doctor"), "has no claim"), "got the finding with a writable store, want none")
+	})
 }
 
 func TestAdoptFindsAClaimBeforeTheCollectorDoes(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 )
 
@@ -280,9 +281,7 @@ func TestReadOnlyRestoreWarnsIfItCanWrite(t *testing.T) {
 	c.options.RestoreReadOnly = true
 	c.must(c.start())
 	const want = "which --restore-read-only does not prevent"
-	for late := time.Now().Add(hangAfter); !strings.Contains(logged(), want); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatalf("got the log %s, want %q", logged(), want)
-		}
-	}
+	poll.NoError(t, func() error {
+		return poll.Want(strings.Contains(logged(), want), "got the log %s, want %q", logged(), want)
+	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client/outbox"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Flush does not wait for messages that other goroutines publish after it was called.
@@ -73,17 +74,11 @@ func TestDeletedTopicStopsItsGoroutines(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.dropTopic(topic, ErrUnknownTopic)
-	for {
+	poll.NoError(t, func() error {
 		stacks := make([]byte, 1<<20)
 		running := strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "(*natsPartition).run(")
-		if running == 0 {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("goroutines of the deleted topic's partitions: got %d, want 0", running)
-		}
-		time.Sleep(time.Millisecond)
-	}
+		return poll.Want(running == 0, "goroutines of the deleted topic's partitions: got %d, want 0", running)
+	})
 }
 
 // A response may decide a batch that is just about to be sent again. Then the batch is not sent, and no response is

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -217,7 +218,7 @@ func TestTransactionalBatchCarriesItsTransaction(t *testing.T) {
 			editBatch(newBatch("b"), func(b record.Batch) { b[22] |= 0x10; b.StampProducer(7, 0, 0) }))
 		req.TransactionID = &id
 		c.send(req)
-		waitFor(t, "the append", func() bool { return p.heldAppend() != nil })
+		poll.Until(t, "the append", func() bool { return p.heldAppend() != nil })
 		want := msg.AppendTransaction{TransactionalID: id, Version: msg.TransactionV1}
 		if tt.version >= 12 {
 			want.Version = msg.TransactionV2
@@ -351,7 +352,7 @@ func TestProduceTimesOut(t *testing.T) {
 		t.Error("the frame was released while the partition may still read its batch")
 	}
 	parts[0].answerHeld() // the call is answered already
-	waitFor(t, "the frame", func() bool { return s.requestBudget.InUse() == 0 })
+	poll.Until(t, "the frame", func() bool { return s.requestBudget.InUse() == 0 })
 	if got := onlyProduced(t, roundTrip[*kmsg.ProduceResponse](c,
 		newProduceRequest(9, "topic", 0, -1, newBatch("c")))); got.BaseOffset != 1 {
 		t.Errorf("base offset %d, want 1", got.BaseOffset)
@@ -386,7 +387,7 @@ func TestRepliesKeepRequestOrder(t *testing.T) {
 		c.send(newProduceRequest(9, "topic", int32(i%2), -1, newBatch("x")))
 	}
 	c.send(newAPIVersionsRequest(3)) // starts when all the others are answered
-	waitFor(t, "all appends", func() bool {
+	poll.Until(t, "all appends", func() bool {
 		parts[0].mu.Lock()
 		defer parts[0].mu.Unlock()
 		return parts[0].appendCount == n/2
@@ -404,15 +405,6 @@ func TestRepliesKeepRequestOrder(t *testing.T) {
 	}
 	if id, _ := c.receive(); id != n+1 {
 		t.Fatalf("got reply %d last, want the one to the last request", id)
-	}
-}
-
-func waitFor(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }
 
@@ -481,8 +473,8 @@ func TestIdleTimeoutDuringFullMailboxReleasesBudget(t *testing.T) {
 	req := newProduceRequest(9, "topic", 0, -1, newBatch("a"))
 	req.TimeoutMillis = 1 << 30
 	c.send(req)
-	waitFor(t, "the request", func() bool { return s.requestBudget.InUse() > 0 })
-	waitFor(t, "the budget to be returned", func() bool {
+	poll.Until(t, "the request", func() bool { return s.requestBudget.InUse() > 0 })
+	poll.Until(t, "the budget to be returned", func() bool {
 		virtual.Advance(100 * time.Millisecond)
 		return s.requestBudget.InUse() == 0
 	})

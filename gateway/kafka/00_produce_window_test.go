@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // wideTopic has more partitions than the window. They hold their appends, and time stands still.
@@ -61,7 +62,7 @@ func (w *wideTopic) posted() (n int) {
 
 func (w *wideTopic) expectPosted(want int) {
 	w.Helper()
-	waitFor(w, "the appends", func() bool { return w.posted() >= want })
+	poll.Until(w, "the appends", func() bool { return w.posted() >= want })
 	time.Sleep(20 * time.Millisecond) // for any that should not come
 	if got := w.posted(); got != want {
 		w.Fatalf("got %d appends, want %d", got, want)
@@ -108,7 +109,7 @@ func TestWindowStaysSmallWhileResultsAreLate(t *testing.T) {
 	w.expectPosted(firstWindow)
 	w.virtual.Advance(2 * longestRound)
 	w.answer(0, firstWindow)
-	waitFor(t, "a refill", func() bool { return w.posted() > firstWindow })
+	poll.Until(t, "a refill", func() bool { return w.posted() > firstWindow })
 	time.Sleep(20 * time.Millisecond) // for any that should not come
 	if got := w.posted(); got > 2*firstWindow {
 		t.Errorf("got %d appends, want at most %d", got, 2*firstWindow)
@@ -123,7 +124,7 @@ func TestStuckPartitionsDoNotKeepTheRestOfARequestWaiting(t *testing.T) {
 		req.Acks = 1 // so that it can't time out
 		dial(t, w.addr).send(req)
 		w.expectPosted(firstWindow)
-		waitFor(t, "a wider window", func() bool {
+		poll.Until(t, "a wider window", func() bool {
 			w.virtual.Advance(longestRound / 10)
 			return w.posted() > firstWindow
 		})
@@ -175,7 +176,7 @@ func TestClosedConnectionReleasesARequestThatWaitsForItsWindow(t *testing.T) {
 	cancel()
 	_ = w.server.Shutdown(ended) // it reports the ended context
 	w.answer(0, len(w.parts))
-	waitFor(t, "the budget to be returned", func() bool { return w.server.requestBudget.InUse() == 0 })
+	poll.Until(t, "the budget to be returned", func() bool { return w.server.requestBudget.InUse() == 0 })
 }
 
 func TestOnlyALargeRequestTakesTurns(t *testing.T) {
@@ -185,7 +186,7 @@ func TestOnlyALargeRequestTakesTurns(t *testing.T) {
 		p.holdAppends = true
 		_, addr := env.startServer()
 		dial(t, addr).send(newProduceRequest(9, "topic", 0, -1, newBatch(strings.Repeat("a", size))))
-		waitFor(t, "the append", func() bool { return p.heldAppend() != nil })
+		poll.Until(t, "the append", func() bool { return p.heldAppend() != nil })
 		if got := p.heldAppend().Weight(); got != want {
 			t.Errorf("a request of %d bytes: got the weight %d, want %d", size, got, want)
 		}

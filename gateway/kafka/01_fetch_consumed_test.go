@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 type consumedBytes struct{ atomic.Int64 }
@@ -21,7 +23,7 @@ func TestFetchCountsOnlyItsResponseAsConsumed(t *testing.T) {
 	req := newFetchRequest(13, "topic", 0, 0)
 	req.MinBytes, req.MaxWaitMillis = int32(len(p.storedBatches()[0])+1), anHourInMillis
 	c.send(req)
-	waitFor(t, "the waiter", func() bool { return p.waiterCount() == 1 })
+	poll.Until(t, "the waiter", func() bool { return p.waiterCount() == 1 })
 	p.append("two")
 	_, body := c.receive()
 	want := len(onlyFetched(t, decodeReply[*kmsg.FetchResponse](t, req, body)).RecordBatches)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestFollowerServesConsumersFromVersion11(t *testing.T) {
@@ -78,7 +79,7 @@ func TestFollowerThatLacksAnOffsetWaitsAndThenNamesTheLeader(t *testing.T) {
 
 	req.Topics[0].Partitions[0].LastFetchedEpoch, req.MaxWaitMillis, req.MinBytes = -1, 60_000, 1
 	c.send(req)
-	waitFor(t, "the fetch to wait", func() bool { return p.waiterCount() > 0 })
+	poll.Until(t, "the fetch to wait", func() bool { return p.waiterCount() > 0 })
 	p.update(func(p *fakePartition) { p.appendLocked(newBatch("b", "c")) })
 	_, body := c.receive()
 	got := onlyFetched(t, decodeReply[*kmsg.FetchResponse](t, req, body))

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // newVotedPartition returns a replica that has entered epoch 4 by its vote, while the leader that its node knows is that of epoch 3.
@@ -41,7 +42,7 @@ func TestFetchThatMeetsAnElectionNamesTheNewLeader(t *testing.T) {
 				req.SessionID, req.SessionEpoch, req.Topics = roundTrip[*kmsg.FetchResponse](c, &first).SessionID, 1, nil
 			}
 			c.send(req)
-			waitFor(t, "the fetch to wait", func() bool { return p.waiterCount() > 0 })
+			poll.Until(t, "the fetch to wait", func() bool { return p.waiterCount() > 0 })
 			env.setLeader(2, 4, msg.TopicPartition{Topic: topicID("topic")})
 			p.update(func(p *fakePartition) { p.state.Leader, p.state.Lease = 2, nil })
 			_, body := c.receive()

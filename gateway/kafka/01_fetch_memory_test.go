@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // newWideFetch returns a fetch for the first n partitions of a topic.
@@ -27,7 +28,7 @@ func TestAWaitingFetchLeavesTheBudgetToProducers(t *testing.T) {
 	req.MaxWaitMillis = 60_000
 	first := dial(t, addr)
 	first.send(req)
-	waitFor(t, "the fetch to wait", func() bool { return last.waiterCount() == 1 })
+	poll.Until(t, "the fetch to wait", func() bool { return last.waiterCount() == 1 })
 	if held, waiting := s.Expansion.InUse(), s.waitingFetches.InUse(); held != 0 || waiting != 200*elementMemory {
 		t.Errorf("got %d bytes for requests and %d for waiting fetches, want 0 and %d", held, waiting, 200*elementMemory)
 	}
@@ -36,7 +37,7 @@ func TestAWaitingFetchLeavesTheBudgetToProducers(t *testing.T) {
 	defer others.Release()
 	second := dial(t, addr)
 	second.send(req)
-	waitFor(t, "the second to wait", func() bool { return last.waiterCount() == 2 })
+	poll.Until(t, "the second to wait", func() bool { return last.waiterCount() == 2 })
 	virtual.Advance(maxCrowdedWait)
 	second.receive()
 }
@@ -46,12 +47,12 @@ func TestAnIncrementalFetchReservesThePartitionsOfItsSession(t *testing.T) {
 	c, req := dial(t, addr), newWideFetch(1000)
 	req.SessionEpoch = firstSessionEpoch
 	req.SessionID, req.SessionEpoch, req.Topics = roundTrip[*kmsg.FetchResponse](c, req).SessionID, 1, nil
-	waitFor(t, "the first fetch to end", func() bool { return s.Expansion.InUse() == 0 })
+	poll.Until(t, "the first fetch to end", func() bool { return s.Expansion.InUse() == 0 })
 	share, overdraft := s.Expansion.For(auth.Anonymous), s.Expansion.For(auth.Anonymous)
 	share.GrowUpTo(1<<30, 0)
 	overdraft.GrowAtOnce(1 << 30)
 	c.send(req)
-	waitFor(t, "the fetch to wait for memory", func() bool { return s.Expansion.Waiting() == 1 })
+	poll.Until(t, "the fetch to wait for memory", func() bool { return s.Expansion.Waiting() == 1 })
 	share.Release()
 	overdraft.Release()
 	c.receive()

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // sessionClient sends the requests of one fetch session, each without a max wait.
@@ -212,7 +213,7 @@ func TestFetchSessionContinuesOnAnotherConnection(t *testing.T) {
 	req := newFetchRequest(13, "topic", 0)
 	req.Topics, req.SessionID, req.SessionEpoch = nil, c.id, c.epoch
 	waiting.send(req)
-	waitFor(t, "the waiter", func() bool { return p.waiterCount() == 1 })
+	poll.Until(t, "the waiter", func() bool { return p.waiterCount() == 1 })
 	c.epoch++
 	c.expectFetch("on another connection", 0, nil, nil, 0, "")
 	p.append("a")

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // poll sends a request of the session that waits for records of any of parts, calls act while it waits, and returns the number of
@@ -18,7 +19,7 @@ func (c *sessionClient) poll(parts []*fakePartition, act func()) (partition int3
 	c.epoch++
 	c.send(req)
 	for i, p := range parts {
-		waitFor(c, "the waiter at partition "+strconv.Itoa(i), func() bool { return p.waiterCount() == 1 })
+		poll.Until(c, "the waiter at partition "+strconv.Itoa(i), func() bool { return p.waiterCount() == 1 })
 	}
 	act()
 	_, body := c.receive()

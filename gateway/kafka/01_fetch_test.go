@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/conn"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // newFetchRequest returns a request for partitions of a topic, with a long max wait and without a session.
@@ -136,7 +137,7 @@ func TestFetchWaitsForRecords(t *testing.T) {
 	req := newFetchRequest(13, "topic", 0, 0, 1, 2)
 	c.send(req)
 	for _, p := range parts {
-		waitFor(t, "the waiter", func() bool { return p.waiterCount() == 1 })
+		poll.Until(t, "the waiter", func() bool { return p.waiterCount() == 1 })
 	}
 	parts[1].append("late")
 	_, body := c.receive()
@@ -157,7 +158,7 @@ func TestFetchIgnoresRepeatedPartitions(t *testing.T) {
 	c := dial(t, addr)
 	req := newFetchRequest(13, "topic", 0, 1, 1, 1, 1)
 	c.send(req)
-	waitFor(t, "the waiter", func() bool { return p.waiterCount() > 0 })
+	poll.Until(t, "the waiter", func() bool { return p.waiterCount() > 0 })
 	p.append("a")
 	_, body := c.receive()
 	if got := decodeReply[*kmsg.FetchResponse](t, req, body).Topics[0].Partitions; len(got) != 1 || len(got[0].RecordBatches) == 0 {
@@ -174,7 +175,7 @@ func TestFetchWaitsForMinBytes(t *testing.T) {
 	req := newFetchRequest(13, "topic", 0, 0)
 	req.MinBytes = int32(len(p.storedBatches()[0]) + 1)
 	c.send(req)
-	waitFor(t, "the waiter", func() bool { return p.waiterCount() == 1 })
+	poll.Until(t, "the waiter", func() bool { return p.waiterCount() == 1 })
 	p.append("two")
 	_, body := c.receive()
 	if got := onlyFetched(t, decodeReply[*kmsg.FetchResponse](t, req, body)); len(got.RecordBatches) < int(req.MinBytes) {
@@ -369,7 +370,7 @@ func TestSlowConsumersStayWithinFetchBudget(t *testing.T) {
 	for range 4 {
 		startLargeFetch()
 	}
-	waitFor(t, "the budget to be used up", func() bool { return s.fetchBudget.InUse() > 20<<20 })
+	poll.Until(t, "the budget to be used up", func() bool { return s.fetchBudget.InUse() > 20<<20 })
 	if used := s.fetchBudget.InUse(); used > 34<<20 {
 		t.Errorf("%d bytes are held, want no more than the budget and a batch", used)
 	}
@@ -377,7 +378,7 @@ func TestSlowConsumersStayWithinFetchBudget(t *testing.T) {
 	if got := onlyFetched(t, roundTrip[*kmsg.FetchResponse](c, newFetchRequest(13, "topic", 60, 0))); len(got.RecordBatches) == 0 {
 		t.Error("another client got nothing")
 	}
-	waitFor(t, "the stalled clients to be disconnected", func() bool { return s.fetchBudget.InUse() == 0 })
+	poll.Until(t, "the stalled clients to be disconnected", func() bool { return s.fetchBudget.InUse() == 0 })
 }
 
 func TestFetchEncodingMatchesKmsg(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // startUnsynced serves a partition with one replica and two acknowledged records, of which only the first is synced. Before sync makes
@@ -16,7 +18,7 @@ func startUnsynced(t *testing.T) (addr string, sync func()) {
 	p.state.HighWatermark, p.state.LastStable = 1, 1
 	_, addr = env.startServer()
 	return addr, func() {
-		waitFor(t, "the reader to wait", func() bool { return p.waiterCount() > 0 })
+		poll.Until(t, "the reader to wait", func() bool { return p.waiterCount() > 0 })
 		p.update(func(p *fakePartition) { p.state.HighWatermark, p.state.LastStable, p.state.LogEnd = 2, 2, 3 })
 	}
 }

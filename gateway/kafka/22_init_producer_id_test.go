@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestProducerIDsAreUnique(t *testing.T) {
@@ -82,5 +84,5 @@ func TestNextProducerIDBlockIsRequestedEarly(t *testing.T) {
 			t.Fatalf("the controller was asked %d times for %d ids of 150, want once while 100 are left", env.controllerRequests(), taken)
 		}
 	}
-	waitFor(t, "the next block", func() bool { return env.controllerRequests() == 2 })
+	poll.Until(t, "the next block", func() bool { return env.controllerRequests() == 2 })
 }

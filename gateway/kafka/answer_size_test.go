@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/test/poll"
 )
 
 type answerable interface{ Answer(error) }
@@ -28,7 +29,7 @@ func TestLargeAnswersWaitForBudget(t *testing.T) {
 	start := <-received
 	second := dial(t, first.RemoteAddr().String())
 	second.send(req)
-	waitFor(t, "the second to wait", func() bool { return s.Expansion.Waiting() > 0 })
+	poll.Until(t, "the second to wait", func() bool { return s.Expansion.Waiting() > 0 })
 	third := dial(t, first.RemoteAddr().String())
 	third.send(kmsg.NewPtrHeartbeatRequest())
 	(<-received).Answer(nil) // small answers do not wait

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestConnectionLimitsFollowConfigChanges(t *testing.T) {
@@ -53,7 +54,7 @@ func TestShutdownAnswersRequestsInFlight(t *testing.T) {
 	fetch := newFetchRequest(13, "topic", 0, 1)
 	consumer.send(fetch)
 	roundTrip[*kmsg.ApiVersionsResponse](idle, newAPIVersionsRequest(3))
-	waitFor(t, "the append and the waiter", func() bool {
+	poll.Until(t, "the append and the waiter", func() bool {
 		parts[0].mu.Lock()
 		defer parts[0].mu.Unlock()
 		return parts[0].appendCount == 1 && parts[1].waiterCount() == 1
@@ -97,7 +98,7 @@ func TestShutdownDeliversRepliesToSendingClients(t *testing.T) {
 	producer, idle := dial(t, addr), dial(t, addr)
 	producer.send(newProduceRequest(9, "topic", 0, -1, newBatch("a")))
 	roundTrip[*kmsg.ApiVersionsResponse](idle, newAPIVersionsRequest(3))
-	waitFor(t, "the append", func() bool {
+	poll.Until(t, "the append", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return p.appendCount == 1
@@ -131,7 +132,7 @@ func TestShutdownClosesConnectionsWhenContextEnds(t *testing.T) {
 	s, addr := env.startServer()
 	c := dial(t, addr)
 	c.send(newProduceRequest(9, "topic", 0, -1, newBatch("a")))
-	waitFor(t, "the append", func() bool {
+	poll.Until(t, "the append", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return p.appendCount == 1
@@ -165,7 +166,7 @@ func TestPanicClosesOnlyItsConnection(t *testing.T) {
 	c.send(newProduceRequest(9, "topic", 0, -1, newBatch("a")))
 	c.expectClosed()
 	roundTrip[*kmsg.ApiVersionsResponse](good, newAPIVersionsRequest(3))
-	waitFor(t, "the budget", func() bool { return s.requestBudget.InUse() == 0 })
+	poll.Until(t, "the budget", func() bool { return s.requestBudget.InUse() == 0 })
 }
 
 // panickingDirectory is a directory that panics while panics is set.
@@ -193,7 +194,7 @@ func TestRequestWaitsForEarlierAnswers(t *testing.T) {
 	if _, err := c.Write(both); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the append", func() bool {
+	poll.Until(t, "the append", func() bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return p.appendCount == 1
@@ -218,7 +219,7 @@ func TestDecodedRequestIsChargedForItsFrame(t *testing.T) {
 	req := newMetadataRequest(9, "made", strings.Repeat("x", 200))
 	req.AllowAutoTopicCreation = true
 	c.send(req) // waits for the controller
-	waitFor(t, "the controller's request", func() bool { return env.controllerRequests() == 1 })
+	poll.Until(t, "the controller's request", func() bool { return env.controllerRequests() == 1 })
 	if n := s.requestBudget.InUse(); n != 1<<10 {
 		t.Errorf("%d bytes are held while a decoded request waits, want 1 KiB, the smallest buffer", n)
 	}

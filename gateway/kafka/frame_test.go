@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/fuzzing"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // prependLength returns a frame with these bytes.
@@ -113,12 +114,12 @@ func TestUnfinishedFrameDoesNotBlockOthers(t *testing.T) {
 		if _, err := c.Write(head); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, "the frame", func() bool { return s.requestBudget.InUse() > 0 })
+		poll.Until(t, "the frame", func() bool { return s.requestBudget.InUse() > 0 })
 		if resp := roundTrip[*kmsg.ApiVersionsResponse](dial(t, addr), newAPIVersionsRequest(3)); resp.ErrorCode != 0 {
 			t.Fatal("no answer")
 		}
 		c.Close()
-		waitFor(t, "the budget to be returned", func() bool { return s.requestBudget.InUse() == 0 })
+		poll.Until(t, "the budget to be returned", func() bool { return s.requestBudget.InUse() == 0 })
 	}
 }
 

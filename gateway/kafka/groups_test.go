@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // fakeCoordinator replaces the group coordinators of all partitions of the offsets topic.
@@ -138,7 +139,7 @@ func TestWaitingMembersHoldNoBudget(t *testing.T) {
 	sync.Version, sync.Group = 3, "g"
 	other.send(sync)
 	<-waits
-	waitFor(t, "the budget", func() bool { return s.requestBudget.InUse() == 0 })
+	poll.Until(t, "the budget", func() bool { return s.requestBudget.InUse() == 0 })
 }
 
 func TestOffsetCommitFailsPerPartition(t *testing.T) {

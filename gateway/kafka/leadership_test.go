@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // newFiveNodeEnv returns the environment of node 1 in a cluster of five. Node 4 is fenced, and node 5 does not have
@@ -236,11 +237,10 @@ func TestClientsWaitWhileLeadershipMoves(t *testing.T) {
 	fetch.MaxWaitMillis, fetch.MinBytes = 10_000, 1
 	producer.send(produce)
 	consumer.send(fetch)
-	for deadline := time.Now().Add(10 * time.Second); p.waiterCount() == 0 || p.receivedAppends() == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d fetches and %d appends have arrived, want one of each", p.waiterCount(), p.receivedAppends())
-		}
-	}
+	poll.NoError(t, func() error {
+		return poll.Want(p.waiterCount() > 0 && p.receivedAppends() > 0,
+			"%d fetches and %d appends have arrived, want one of each", p.waiterCount(), p.receivedAppends())
+	})
 	id := msg.TopicPartition{Topic: topicID("moving")}
 	env.setLeader(1, 3, id, 1) // as announced before the move
 	if got := roundTrip[*kmsg.MetadataResponse](dial(t, addr), newMetadataRequest(12, "moving")).Topics[0].Partitions[0]; got.Leader != 1 ||

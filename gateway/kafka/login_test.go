@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/conn"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // startSecure starts a server with a listener on which clients log in. admin is a static user, and ann and bob have SCRAM
@@ -164,7 +165,7 @@ func TestAWaitingFetchEndsWithItsSession(t *testing.T) {
 	req := newFetchRequest(13, "topic", 0, 0)
 	req.MaxWaitMillis = 60_000
 	c.send(req)
-	waitFor(t, "the waiter", func() bool { return p.waiterCount() == 1 })
+	poll.Until(t, "the waiter", func() bool { return p.waiterCount() == 1 })
 	virtual.Advance(300 * time.Millisecond)
 	c.receive()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // pauseClock is a virtual clock that jumps over a client's pause.
@@ -67,7 +68,7 @@ func TestClientIsNotReadWhileThrottled(t *testing.T) {
 		t.Fatalf("throttled for %s, %+v, want a minute or more and no error", pause, answer.Topics)
 	}
 	// A client can have its response before the write has returned. If the clock jumped then, the write would count as stalled.
-	waitFor(t, "the response is written", func() bool { return s.requestBudget.InUse() == 0 })
+	poll.Until(t, "the response is written", func() bool { return s.requestBudget.InUse() == 0 })
 	all := kmsg.NewPtrMetadataRequest()
 	all.Version = 9
 	greedy.send(all)

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // withRights makes a server enforce ACLs.
@@ -131,11 +132,7 @@ func TestAPIsNeedTheRightsOfTheTable(t *testing.T) {
 // awaitWaiter waits until a fetch waits at a partition.
 func awaitWaiter(t *testing.T, p *fakePartition) {
 	t.Helper()
-	for deadline := time.Now().Add(testTimeout); p.waiterCount() == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("no fetch waits")
-		}
-	}
+	poll.NoError(t, func() error { return poll.Want(p.waiterCount() > 0, "no fetch waits") })
 }
 
 func TestRevokedRightEndsWaitingFetch(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -111,7 +112,7 @@ func TestConnectionsShareAFile(t *testing.T) {
 	if at, _ := f.Seek(0, 1); at != f.at[7]+int64(len(p.storedBatches()[7])) {
 		t.Errorf("the file's own position has moved to %d", at)
 	}
-	waitFor(t, "the budget", func() bool { return s.fetchBudget.InUse() == 0 })
+	poll.Until(t, "the budget", func() bool { return s.fetchBudget.InUse() == 0 })
 }
 
 func toBytes(batches []record.Batch) (out [][]byte) {
@@ -143,5 +144,5 @@ func TestTruncatedFileClosesTheConnection(t *testing.T) {
 	if n >= 1<<20 {
 		t.Errorf("got %d bytes, although the file has only half of them", n)
 	}
-	waitFor(t, "the connection to be closed", func() bool { return len(s.connections.Connections()) == 0 && s.fetchBudget.InUse() == 0 })
+	poll.Until(t, "the connection to be closed", func() bool { return len(s.connections.Connections()) == 0 && s.fetchBudget.InUse() == 0 })
 }

@@ -19,10 +19,13 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/validate"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // testTimeout bounds how long a test waits for something that should happen immediately.
 const testTimeout = 10 * time.Second
+
+func init() { poll.HangAfter = testTimeout }
 
 // startServer starts a server on a free loopback port, and stops it when the test ends. It returns the address.
 func startServer(t testing.TB, change ...func(*Options)) (*Server, string) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/partitions"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 )
@@ -18,11 +19,9 @@ import (
 // awaitMove waits until a log is in a directory and nowhere else.
 func (m *machine) awaitMove(log, to string) {
 	m.t.Helper()
-	for end := time.Now().Add(20 * time.Second); m.at(log) != to || m.Place(log).Next != ""; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			m.t.Fatalf("the log is at %+v, want it in %s", m.Place(log), to)
-		}
-	}
+	poll.Within(m.t, 20*time.Second, func() error {
+		return poll.Want(m.at(log) == to && m.Place(log).Next == "", "the log is at %+v, want it in %s", m.Place(log), to)
+	})
 }
 
 func (m *machine) move(log, to string) {
@@ -123,9 +122,7 @@ func TestMoveReportsWhatItCantDo(t *testing.T) {
 	if err := m.Move("log", m.path("b")); err != nil {
 		t.Fatal(err)
 	}
-	for m.Place("log").Next != "" {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the move has ended", func() bool { return m.Place("log").Next == "" })
 	m.check("log", 1)
 	if err := m.Move("log", m.path("b")); !errors.Is(err, partitions.ErrOffline) {
 		t.Errorf("moving to a directory that has failed: %v, want ErrOffline", err)
@@ -214,9 +211,7 @@ func TestLogIsCreatedAgainRightAfterItsMove(t *testing.T) {
 	if err := m.Move("log", m.path("b")); err != nil {
 		t.Fatal(err)
 	}
-	for m.at("log") != "b" {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the log is in b", func() bool { return m.at("log") == "b" })
 	release := make(chan struct{})
 	m.disk.set(func() {
 		m.disk.beforeRename = func(from string) {
@@ -255,9 +250,7 @@ func TestOldCopyCantBeOpenedWhileLogMoves(t *testing.T) {
 	if err := m.Move("log", m.path("b")); err != nil {
 		t.Fatal(err)
 	}
-	for m.at("log") != "b" {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the log is in b", func() bool { return m.at("log") == "b" })
 	if !recorded || !errors.Is(opened, wal.ErrOpen) {
 		t.Errorf("opening the old copy while the new place is recorded (%v): %v, want ErrOpen", recorded, opened)
 	}

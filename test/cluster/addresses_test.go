@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -31,11 +32,11 @@ func createProbedTopic(t *testing.T, c *Cluster) {
 func awaitNATSPublishes(t *testing.T, c *Cluster) {
 	t.Helper()
 	for _, n := range c.All() {
-		await(t, fmt.Sprintf("node %d has all routes", n.ID), func() bool {
+		poll.Until(t, fmt.Sprintf("node %d has all routes", n.ID), func() bool {
 			return int(Figure(t, n.HTTP, "troupe_bus_routes")) >= len(c.All())-1
 		})
 		for p := range int32(probedPartitions) {
-			await(t, fmt.Sprintf("a NATS client of node %d publishes to partition %d", n.ID, p), func() bool {
+			poll.Until(t, fmt.Sprintf("a NATS client of node %d publishes to partition %d", n.ID, p), func() bool {
 				return publishes(t, n, protocol.PartitionSubject("probed", p))
 			})
 		}
@@ -58,7 +59,7 @@ func TestClusterConvergesAfterAllAddressesChange(t *testing.T) {
 		if err := early.launch(); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the first node looks for the others", func() bool {
+		poll.Until(t, "the first node looks for the others", func() bool {
 			_, shown := early.metrics(t)["troupe_partitions_hosted"]
 			return shown
 		})
@@ -146,7 +147,7 @@ func TestBlockedRoutesAreBypassedUntilTheyOpen(t *testing.T) {
 	createProbedTopic(t, c)
 	awaitLogged := func(text string) {
 		t.Helper()
-		await(t, "node 1 logs for both other nodes: "+text, func() bool { return strings.Count(c.Node(1).Log(), text) >= 2 })
+		poll.Until(t, "node 1 logs for both other nodes: "+text, func() bool { return strings.Count(c.Node(1).Log(), text) >= 2 })
 	}
 	c.BlockRoutes()
 	begun := time.Now()

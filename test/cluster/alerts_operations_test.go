@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // routineOperations are those of the manual, and background work. They build on each other. Some need several nodes.
@@ -57,7 +59,7 @@ func (m *monitored) shrink(topic, config string) {
 	m.awaitHealthy()
 	id := m.topicID(topic)
 	m.run("topic alter %s --set %s", topic, config)
-	eventually(m.t, func() error {
+	poll.NoError(m.t, func() error {
 		for _, n := range m.running() {
 			for p := range 4 {
 				if use := n.onDisk(fmt.Sprint(id, "-", p)); use.least > 30<<10 {
@@ -71,7 +73,7 @@ func (m *monitored) shrink(topic, config string) {
 
 func (m *monitored) topicID(topic string) string {
 	var described []struct{ ID string }
-	eventually(m.t, func() error { return m.decode("topic describe "+topic, &described) })
+	poll.NoError(m.t, func() error { return m.decode("topic describe "+topic, &described) })
 	return described[0].ID
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -70,7 +71,7 @@ func (m *monitored) command(line string) ([]byte, error) {
 // run repeats a command until it succeeds.
 func (m *monitored) run(format string, args ...any) {
 	m.t.Helper()
-	eventually(m.t, func() error {
+	poll.NoError(m.t, func() error {
 		_, err := m.command(fmt.Sprintf(format, args...))
 		return err
 	})
@@ -101,14 +102,14 @@ func (m *monitored) fill(topic string, partitions int32) {
 	for i := range 5 * partitions {
 		r := kgo.KeyStringRecord("key", strings.Repeat("x", 7<<10))
 		r.Topic, r.Partition = topic, i%partitions
-		eventually(m.t, func() error { return cl.ProduceSync(ctx, r).FirstErr() })
+		poll.NoError(m.t, func() error { return cl.ProduceSync(ctx, r).FirstErr() })
 	}
 }
 
 func (m *monitored) awaitHealthy() {
 	m.t.Helper()
 	m.prometheus.awaitQuiet(len(m.running()))
-	eventually(m.t, m.checkReports)
+	poll.NoError(m.t, m.checkReports)
 }
 
 func TestAlertsAreQuietOnFourNodesAndFireWhenAllAreDead(t *testing.T) {

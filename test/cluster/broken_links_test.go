@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // brokenFor is how long links stay broken at least. It is longer than the second until a silent link is closed plus the six
@@ -75,7 +76,7 @@ func writeDuringSplit(t *testing.T, c *Cluster, cut func(c *Cluster, nodes []msg
 	pulses := visitNewTopic(t, c, adm, "2")
 	nodes, begun := metadataLeaderFirst(t, c, adm), time.Now()
 	cut(c, nodes)
-	await(t, "the smaller side is fenced", func() bool { return c.Node(nodes[2]).fencedNodes(t) >= 2 })
+	poll.Until(t, "the smaller side is fenced", func() bool { return c.Node(nodes[2]).fencedNodes(t) >= 2 })
 	awaitVisits(t, c, pulses, begun)
 }
 
@@ -102,7 +103,7 @@ func writeAroundBrokenLinks(t *testing.T, c *Cluster, cut func(c *Cluster, nodes
 		}
 		t.Logf("got %d fenced nodes and %d leader changes of one partition, want 0 and at most %d", fenced, changes, maxLeaderChanges)
 		c.Heal()
-		await(t, "the cluster has recovered", func() bool {
+		poll.Until(t, "the cluster has recovered", func() bool {
 			return c.Node(nodes[0]).fencedNodes(t) == 0 && adm.isReplicated(t, "pulse", 3)
 		})
 	}
@@ -186,7 +187,7 @@ func visitNewTopic(t testing.TB, c *Cluster, adm operator, minInSync string) (pu
 	}
 	// A node reserves producer ids when it is first asked for one. On the smaller side of a split it can't, and new clients would wait.
 	for _, n := range c.All() {
-		await(t, fmt.Sprintf("node %d has producer ids", n.ID), func() bool {
+		poll.Until(t, fmt.Sprintf("node %d has producer ids", n.ID), func() bool {
 			r, err := adm.raw.Broker(int(n.ID)).Request(t.Context(), kmsg.NewPtrInitProducerIDRequest())
 			return err == nil && r.(*kmsg.InitProducerIDResponse).ErrorCode == 0
 		})
@@ -242,7 +243,7 @@ func TestNATSClientsPublishAroundABrokenLink(t *testing.T) {
 		begun := time.Now()
 		for _, node := range nodes {
 			for n := range int32(partitions) {
-				await(t, fmt.Sprintf("%s, and a client of node %d publishes to partition %d", change.what, node, n),
+				poll.Until(t, fmt.Sprintf("%s, and a client of node %d publishes to partition %d", change.what, node, n),
 					func() bool {
 						return publishes(t, c.Node(node), protocol.PartitionSubject("pulse", n))
 					})
@@ -250,7 +251,7 @@ func TestNATSClientsPublishAroundABrokenLink(t *testing.T) {
 		}
 		for i, node := range nodes {
 			name := fmt.Sprintf("troupe_link_relayed{peer=%q}", fmt.Sprint(nodes[1-i]))
-			await(t, fmt.Sprintf("%s, and %s of node %d is %v", change.what, name, node, change.relayed), func() bool {
+			poll.Until(t, fmt.Sprintf("%s, and %s of node %d is %v", change.what, name, node, change.relayed), func() bool {
 				value, shown := c.Node(node).metrics(t)[name]
 				return shown && value == change.relayed
 			})

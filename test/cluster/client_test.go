@@ -17,7 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/poll"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // operator is an administrative client.
@@ -127,7 +127,7 @@ func (o operator) voters(topic string, partition int32) int {
 // awaitCopies waits until each of the n replicas of a topic's only partition has all records. A replica in the ISR may lack the last.
 func (o operator) awaitCopies(t testing.TB, topic string, n int) {
 	t.Helper()
-	await(t, fmt.Sprintf("%d replicas of %s have all records", n, topic), func() bool {
+	poll.Until(t, fmt.Sprintf("%d replicas of %s have all records", n, topic), func() bool {
 		replicas := o.describe(topic, 0).Replicas
 		return len(replicas) == n && !slices.ContainsFunc(replicas, func(r adminapi.Replica) bool { return r.Lag != 0 }) &&
 			o.isReplicated(t, topic, n)
@@ -154,7 +154,7 @@ func (o operator) replicasOn(t testing.TB, node msg.NodeID, topic string) int {
 func (o operator) leaderOf(t testing.TB, topic string, partition int32) msg.NodeID {
 	t.Helper()
 	var leader msg.NodeID
-	await(t, "the partition has a leader", func() bool {
+	poll.Until(t, "the partition has a leader", func() bool {
 		p, there := o.partitions(t, topic)[partition]
 		leader = p.Leader
 		return there && leader > 0
@@ -162,29 +162,13 @@ func (o operator) leaderOf(t testing.TB, topic string, partition int32) msg.Node
 	return leader
 }
 
-// await polls until a condition holds.
-func await(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	awaitWithin(t, hangAfter, what, holds)
-}
-
-func awaitWithin(t testing.TB, within time.Duration, what string, holds func() bool) {
-	t.Helper()
-	for begun := time.Now(); time.Now().Before(begun.Add(within)); poll.Pause(begun) {
-		if holds() {
-			return
-		}
-	}
-	t.Fatalf("not within %s: %s", within, what)
-}
-
-// awaitTransfers is await for leadership transfers, which the controller requests only once and which time out on a stalled
+// awaitTransfers waits for leadership transfers, which the controller requests only once and which time out on a stalled
 // machine. It calls request again from time to time.
 func awaitTransfers(t testing.TB, what string, request func(), holds func() bool) {
 	t.Helper()
 	const interval = 10 * time.Second
 	next := time.Now().Add(interval)
-	await(t, what, func() bool {
+	poll.Until(t, what, func() bool {
 		if holds() {
 			return true
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Elections, failover and replication work with clocks that are hours apart. Retention goes by the timestamp of the
@@ -22,7 +23,7 @@ func TestClusterWorksWithClocksHoursApart(t *testing.T) {
 	c := Start(t, Clocks(0, 5*time.Hour, -7*time.Hour), Set("log.message.timestamp.after.max.ms", "86400000"))
 	adm := admin(t, c)
 	work := underLoad(t, c, 6, traffic.Light)
-	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	day := "86400000"
 	if _, err := adm.CreateTopic(t.Context(), 3, 3, map[string]*string{"retention.ms": &day}, "kept"); err != nil {
 		t.Fatal(err)
@@ -37,12 +38,12 @@ func TestClusterWorksWithClocksHoursApart(t *testing.T) {
 		c.Node(id).Kill()
 		work.mustContinue(fmt.Sprintf("node %d has left", id))
 		c.Node(id).Start()
-		await(t, "all replicas are in sync", func() bool {
+		poll.Until(t, "all replicas are in sync", func() bool {
 			return adm.isReplicated(t, traffic.Topic, 3) && adm.isReplicated(t, "kept", 3)
 		})
 	}
 	var starts kadm.ListedOffsets
-	await(t, "all partitions have leaders", func() bool {
+	poll.Until(t, "all partitions have leaders", func() bool {
 		var err error
 		starts, err = adm.ListStartOffsets(t.Context(), "kept")
 		return err == nil && starts.Error() == nil

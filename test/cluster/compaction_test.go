@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const compactedTopic = "balances"
@@ -93,7 +94,7 @@ func (b *table) verify() {
 func (b *table) end() int64 {
 	b.t.Helper()
 	var end kadm.ListedOffset
-	await(b.t, "the end offset", func() (found bool) {
+	poll.Until(b.t, "the end offset", func() (found bool) {
 		ends, err := kadm.NewClient(b.client).ListEndOffsets(b.t.Context(), compactedTopic)
 		end, found = ends.Lookup(compactedTopic, 0)
 		return err == nil && found && end.Err == nil
@@ -118,7 +119,7 @@ func (b *table) sizes() map[int32]int64 {
 
 func (b *table) awaitCompaction(replicas int) {
 	b.t.Helper()
-	await(b.t, "all replicas are compacted", func() bool {
+	poll.Until(b.t, "all replicas are compacted", func() bool {
 		sizes := b.sizes()
 		for _, s := range sizes {
 			if s > 2<<20 { // the last file, and one with 16 values

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // mustRefuseStart starts a node whose process must end with an error that contains why.
@@ -63,7 +64,7 @@ func TestSeedsOfAnotherClusterAreIgnored(t *testing.T) {
 	n.Kill()
 	n.spec.Seeds = theirs.seeds()
 	n.Start()
-	await(t, "it says that the seed belongs to another cluster", func() bool {
+	poll.Until(t, "it says that the seed belongs to another cluster", func() bool {
 		return strings.Contains(n.Log(), "belongs to another cluster; take it out of --seeds")
 	})
 	// They must not know the next node, which accepts connections and never responds.
@@ -73,10 +74,10 @@ func TestSeedsOfAnotherClusterAreIgnored(t *testing.T) {
 	if err := lost.launch(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "an empty node joins neither",
+	poll.Until(t, "an empty node joins neither",
 		func() bool { return strings.Contains(lost.Log(), "name seeds of one cluster only") })
 	for c, adm := range admins {
-		await(t, "the cluster has its own nodes and no other", func() bool { return len(adm.brokers(t)) == len(c.seeds()) })
+		poll.Until(t, "the cluster has its own nodes and no other", func() bool { return len(adm.brokers(t)) == len(c.seeds()) })
 		if _, err := adm.CreateTopic(t.Context(), 1, 1, nil, traffic.Topic); err != nil {
 			t.Error(err)
 		}

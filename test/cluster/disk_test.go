@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -23,7 +24,7 @@ func TestFullDiskAffectsOnlyItsNode(t *testing.T) {
 	work := underLoad(t, c, 6, traffic.Light)
 	full := c.Node(2)
 	full.FillDisk()
-	await(t, "some partition is led by another node and goes on", func() bool {
+	poll.Until(t, "some partition is led by another node and goes on", func() bool {
 		before := work.Partitions()
 		time.Sleep(500 * time.Millisecond)
 		for p, n := range work.Partitions() {
@@ -40,7 +41,7 @@ func TestFullDiskAffectsOnlyItsNode(t *testing.T) {
 	t.Logf("a disk is full: %d records acknowledged, longest gap %s", work.Count(), work.Gap().Round(time.Millisecond))
 	full.FreeDisk()
 	work.mustContinue("there is room again")
-	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	work.stopAndVerify()
 }
 
@@ -58,7 +59,7 @@ func TestFailedSyncEndsOnlyItsNode(t *testing.T) {
 	}
 	work.mustContinue("one node has left")
 	broken.Start()
-	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	work.mustContinue("it is back")
 	work.stopAndVerify()
 }
@@ -73,7 +74,7 @@ func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
 	work := underLoad(t, c, 1, traffic.Dense)
 	rotten := c.Node(2)
 	// A start reads only the last file for sure, and takes corruption of its unsynced end for a torn write.
-	await(t, "there are sealed files, and the last one is long", func() bool {
+	poll.Until(t, "there are sealed files, and the last one is long", func() bool {
 		all := segments(t, rotten)
 		if len(all) < 2 {
 			return false
@@ -88,14 +89,14 @@ func TestDamagedReplicaIsRepairedFromItsLeader(t *testing.T) {
 		rotten.Rot(file)
 	}
 	rotten.Start()
-	await(t, "the node says that it is damaged", func() bool {
+	poll.Until(t, "the node says that it is damaged", func() bool {
 		return strings.Contains(rotten.Log(), "the log is corrupt")
 	})
-	await(t, "it has fetched the entries, or the log if its end is lost", func() bool {
+	poll.Until(t, "it has fetched the entries, or the log if its end is lost", func() bool {
 		return strings.Contains(rotten.Log(), "corrupt entries were replaced") ||
 			strings.Contains(rotten.Log(), "the log's files were fetched and are in place")
 	})
-	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	c.Node(1).Kill()
 	work.mustContinue("one of the others has left")
 	work.stopAndVerify()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/doctor"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -44,7 +45,7 @@ var printedCommand, printedConfig = regexp.MustCompile("`(troupe [^`]*)`"), rege
 func (m *monitored) runRemedy(remedy string, answers ...string) {
 	m.t.Helper()
 	for _, command := range printedCommand.FindAllStringSubmatch(remedy, -1) {
-		eventually(m.t, func() error {
+		poll.NoError(m.t, func() error {
 			_, err := m.shell(command[1], answers...)
 			return err
 		})
@@ -54,7 +55,7 @@ func (m *monitored) runRemedy(remedy string, answers ...string) {
 // awaitFindings waits until the doctor's findings have each of some texts, and none of the others.
 func (m *monitored) awaitFindings(present, absent []string) (findings []doctor.Finding) {
 	m.t.Helper()
-	eventually(m.t, func() (err error) {
+	poll.NoError(m.t, func() (err error) {
 		findings, err = m.examine()
 		for i, text := range slices.Concat(present, absent) {
 			found := slices.ContainsFunc(findings, func(f doctor.Finding) bool { return strings.Contains(f.Text, text) })

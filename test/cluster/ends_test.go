@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // End offsets are requested from all nodes while leaders change. None lies before a record that was acknowledged
@@ -28,7 +29,7 @@ func TestEndOffsetsIncludeAcknowledgedRecords(t *testing.T) {
 	go func() { done <- work.Run(working, 0) }()
 	asked := make(chan int)
 	go func() { asked <- askForEnds(working, t, c, work) }()
-	await(t, "every partition is written to", func() bool { return len(work.Partitions()) == 12 })
+	poll.Until(t, "every partition is written to", func() bool { return len(work.Partitions()) == 12 })
 	for i := range max(failovers(), len(c.nodes)) {
 		n := c.nodes[i%3]
 		for _, what := range []string{"drain", "undrain"} {

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // pulse produces one record after the other to a partition, and records the times of the acknowledgements.
@@ -94,7 +95,7 @@ func TestStoppingLeaderNamesItsSuccessor(t *testing.T) {
 	all := startWriters(t, c, "orders", 1)
 	for range maxAttempts {
 		var leader msg.NodeID
-		await(t, "all replicas are in sync, and the leader acknowledges records", func() bool {
+		poll.Until(t, "all replicas are in sync, and the leader acknowledges records", func() bool {
 			leader = adm.leaderOf(t, "orders", 0)
 			return adm.isReplicated(t, "orders", 3) && all.ledBy(leader)
 		})
@@ -102,7 +103,7 @@ func TestStoppingLeaderNamesItsSuccessor(t *testing.T) {
 		if err := c.Node(leader).Stop(); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "another node acknowledges records", func() bool { return !all.ledBy(leader) })
+		poll.Until(t, "another node acknowledges records", func() bool { return !all.ledBy(leader) })
 		if redirectedBy, _ := all.takeRejections(); slices.Contains(redirectedBy, leader) {
 			return
 		}
@@ -140,7 +141,7 @@ func failover(t *testing.T, end func(*Node) error, roundTrip time.Duration) (gap
 		}
 	}()
 	for range failovers() {
-		await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, "pulse", 3) })
+		poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, "pulse", 3) })
 		if !p.after(time.Now()) {
 			t.Fatal("nothing is acknowledged although all nodes run")
 		}

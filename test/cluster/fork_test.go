@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // fork forks a topic by a node's HTTP listener.
@@ -73,7 +74,7 @@ func checkNumbered(t testing.TB, c *Cluster, topic string, count int) {
 // awaitInSync waits until a topic's partition 0 has n replicas, all in sync.
 func (o operator) awaitInSync(t testing.TB, topic string, n int) {
 	t.Helper()
-	await(t, fmt.Sprintf("%s has %d replicas in sync", topic, n), func() bool {
+	poll.Until(t, fmt.Sprintf("%s has %d replicas in sync", topic, n), func() bool {
 		p, there := o.partitions(t, topic)[0]
 		return there && len(p.Replicas) == n && len(p.ISR) == n
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // The node that coordinates a group is killed while offsets are committed. No acknowledged offset is lost, and another
@@ -36,26 +37,26 @@ func TestCommittedOffsetsSurviveTheirCoordinator(t *testing.T) {
 		err := adm.CommitAllOffsets(ctx, "crew", kadm.Offsets{"work": {0: {Topic: "work", At: next, LeaderEpoch: -1}}})
 		return err == nil
 	}
-	await(t, "the first commit", func() bool { return commit(5 * time.Second) })
+	poll.Until(t, "the first commit", func() bool { return commit(5 * time.Second) })
 	var longest time.Duration
 	for range 3 {
 		coordinator := coordinatorOf(t, adm, "crew")
 		for range 50 {
 			next++
-			await(t, "a commit", func() bool { return commit(5 * time.Second) })
+			poll.Until(t, "a commit", func() bool { return commit(5 * time.Second) })
 		}
 		acked := next
 		c.Node(coordinator).Kill()
 		killed := time.Now()
 		next++
-		await(t, "a commit after the coordinator's end", func() bool { return commit(2 * time.Second) })
+		poll.Until(t, "a commit after the coordinator's end", func() bool { return commit(2 * time.Second) })
 		longest = max(longest, time.Since(killed))
 		got, err := adm.FetchOffsets(t.Context(), "crew")
 		if o, ok := got.Lookup("work", 0); err != nil || !ok || o.At < acked+1 {
 			t.Fatalf("offset %d was acknowledged, and %d is committed, error %v", acked+1, o.At, err)
 		}
 		c.Node(coordinator).Start()
-		await(t, "the node to be back", func() bool { return len(admin(t, c).brokers(t)) == 3 })
+		poll.Until(t, "the node to be back", func() bool { return len(admin(t, c).brokers(t)) == 3 })
 	}
 	t.Logf("longest time without a coordinator: %s", longest)
 }

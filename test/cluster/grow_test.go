@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // grownMiB returns how much data the cluster has when the fourth node joins. TROUPE_GROW_MIB overrides it.
@@ -65,7 +66,7 @@ func (m *meter) run(ctx context.Context) {
 // report waits until that many records were acknowledged since the last call, and logs their latencies.
 func (m *meter) report(t testing.TB, when string, records int) {
 	t.Helper()
-	await(t, when+", records are acknowledged", func() bool {
+	poll.Until(t, when+", records are acknowledged", func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return len(m.waited) >= records
@@ -135,8 +136,9 @@ func TestAFourthNodeTakesItsShare(t *testing.T) {
 	added := time.Now()
 	c.Add()
 	t.Logf("the fourth node is there after %.1f s", time.Since(added).Seconds())
-	awaitWithin(t, 10*time.Minute, "a quarter of the replicas is on the fourth node", func() bool {
-		return adm.replicasOn(t, 4, topic) == partitions*3/4 && adm.isReplicated(t, topic, 3)
+	poll.Within(t, 10*time.Minute, func() error {
+		got := adm.replicasOn(t, 4, topic)
+		return poll.Want(got == partitions*3/4 && adm.isReplicated(t, topic, 3), "got %d replicas on node 4, want a quarter, in sync", got)
 	})
 	t.Logf("balanced %.1f s after the fourth node was started", time.Since(added).Seconds())
 	m.report(t, "meanwhile", 1)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -40,7 +41,7 @@ func TestLeadersMoveWithoutAPause(t *testing.T) {
 				func() bool { return all.ledBy(n.ID) })
 			all.takeRejections()
 			n.setService(t, n.ID, "drain")
-			await(t, fmt.Sprintf("other nodes than %d acknowledge all records", n.ID), func() bool { return !all.ledBy(n.ID) })
+			poll.Until(t, fmt.Sprintf("other nodes than %d acknowledge all records", n.ID), func() bool { return !all.ledBy(n.ID) })
 			n.setService(t, n.ID, "undrain")
 			n.awaitUndrained(t, n.ID, func() bool { return all.ledBy(n.ID) })
 			if _, unnamed = all.takeRejections(); len(unnamed) == 0 {
@@ -84,7 +85,7 @@ func startWriters(t *testing.T, c *Cluster, topic string, partitions int32) *wri
 		running.Go(func() { w.write(t.Context(), cl, p) })
 	}
 	t.Cleanup(running.Wait)
-	await(t, "each partition acknowledges a record", func() bool { return !w.ledBy(0) })
+	poll.Until(t, "each partition acknowledges a record", func() bool { return !w.ledBy(0) })
 	return w
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // An orchestrator stops the next node when this one says that its replicas are in sync.
@@ -43,7 +44,7 @@ func TestRestartedNodeIsInSyncOnceItHasEverything(t *testing.T) {
 	late.Start()
 	late.SlowDisk(50 * time.Millisecond)
 	refusals := 0
-	await(t, "the replicas of node 3 are in sync", func() bool {
+	poll.Until(t, "the replicas of node 3 are in sync", func() bool {
 		status, body := late.get("/readyz?replicas=in-sync")
 		if strings.Contains(body, "in sync yet") {
 			refusals++

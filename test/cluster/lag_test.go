@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestLagOfADeadFormerLeaderGrows(t *testing.T) {
@@ -15,7 +16,7 @@ func TestLagOfADeadFormerLeaderGrows(t *testing.T) {
 	adm.create(t, "orders", 3, nil)
 	adm.awaitInSync(t, "orders", 3)
 	c.Node(adm.leaderOf(t, "orders", 0)).Kill()
-	eventually(t, func() error {
+	poll.NoError(t, func() error {
 		produceNumbered(t, c, "orders", 0, 100)
 		shown := c.Node(adm.leaderOf(t, "orders", 0)).metrics(t)
 		if seconds, records := shown["troupe_replicas_lag_seconds"], shown["troupe_replicas_lag_records"]; seconds < 2 || records < 100 {

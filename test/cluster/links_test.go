@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -38,7 +39,7 @@ func endAt(t testing.TB, cl *kgo.Client, node msg.NodeID, partition int32) (int6
 // awaitEnd returns the leader of the traffic's first partition, and its end offset there. Metadata may name a former leader.
 func (o operator) awaitEnd(t testing.TB) (leader msg.NodeID, end int64) {
 	t.Helper()
-	await(t, "the leader responds with the end offset", func() bool {
+	poll.Until(t, "the leader responds with the end offset", func() bool {
 		var err error
 		leader = o.leaderOf(t, traffic.Topic, 0)
 		end, err = endAt(t, o.raw, leader, 0)
@@ -50,7 +51,7 @@ func (o operator) awaitEnd(t testing.TB) (leader msg.NodeID, end int64) {
 // produceToLeader produces a record to that partition, perhaps more than once, and returns the node that has acknowledged it.
 func (o operator) produceToLeader(t testing.TB, id kadm.TopicID) (leader msg.NodeID) {
 	t.Helper()
-	await(t, "the leader acknowledges a record", func() bool {
+	poll.Until(t, "the leader acknowledges a record", func() bool {
 		leader = o.leaderOf(t, traffic.Topic, 0)
 		return produceTo(t, o.raw, id, leader) == nil
 	})
@@ -81,10 +82,10 @@ func TestAPausedLeaderServesNothingStale(t *testing.T) {
 	t.Logf("clients have failed over %s after the pause", time.Since(begun).Round(time.Millisecond))
 	// This needs another client, because the first one waits for the paused node and has old metadata.
 	others := admin(t, c)
-	await(t, "another node leads, as the others say", func() bool { return others.leaderOf(t, traffic.Topic, 0) != paused })
+	poll.Until(t, "another node leads, as the others say", func() bool { return others.leaderOf(t, traffic.Topic, 0) != paused })
 	time.Sleep(time.Until(begun.Add(12 * time.Second)))
 	var now int64
-	await(t, "the new leader responds with the end offset", func() bool {
+	poll.Until(t, "the new leader responds with the end offset", func() bool {
 		for _, n := range c.All() { // without Metadata, which might be requested from the paused node
 			if n.ID == paused {
 				continue
@@ -102,7 +103,7 @@ func TestAPausedLeaderServesNothingStale(t *testing.T) {
 	} else {
 		t.Logf("the question that had waited: end %d, %v; the partition ended at %d", a.end, a.err, now)
 	}
-	await(t, "the paused node is in sync again", func() bool { return others.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "the paused node is in sync again", func() bool { return others.isReplicated(t, traffic.Topic, 3) })
 	work.mustContinue("it is back")
 	work.stopAndVerify()
 }
@@ -139,7 +140,7 @@ func TestLeaderWithoutFollowersServesNothingStale(t *testing.T) {
 		})
 	}
 	answers := 0
-	await(t, "another node leads and acknowledges", func() bool {
+	poll.Until(t, "another node leads and acknowledges", func() bool {
 		want := acknowledged.Load()
 		end, err := endAt(t, adm.raw, first, 0)
 		if err == nil && end < want {
@@ -183,7 +184,7 @@ func TestClientsWriteOverDegradedLinks(t *testing.T) {
 		time.Sleep(bad.last)
 		work.mustContinue(bad.what)
 		c.Heal()
-		await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+		poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	}
 	work.stopAndVerify()
 }
@@ -202,12 +203,12 @@ func TestMinorityAcknowledgesNothing(t *testing.T) {
 	leader, before := adm.awaitEnd(t)
 	c.Isolate(leader)
 	mustRefuse(t, "a leader that is cut off", produceTo(t, adm.raw, topic.ID, leader))
-	await(t, "it knows that it leads no more", func() bool {
+	poll.Until(t, "it knows that it leads no more", func() bool {
 		_, err := endAt(t, adm.raw, leader, 0)
 		return err != nil
 	})
 	c.Heal()
-	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	if _, end := adm.awaitEnd(t); end < max(before, 1) || end > before+1 {
 		t.Errorf("the partition ends at %d; want %d as before, and at most the record whose outcome is unknown", end, before)
 	}
@@ -225,7 +226,7 @@ func tooFewInSync(t *testing.T, c *Cluster, adm operator, topic kadm.TopicID, wa
 	first := leader%3 + 1
 	c.Node(first).Kill()
 	var refusal error
-	await(t, "one is missing", func() bool {
+	poll.Until(t, "one is missing", func() bool {
 		if p := adm.partitions(t, traffic.Topic)[0]; p.Leader > 0 { // the preferred leader may have come back
 			leader = p.Leader
 		}
@@ -233,7 +234,7 @@ func tooFewInSync(t *testing.T, c *Cluster, adm operator, topic kadm.TopicID, wa
 		return errors.Is(refusal, kerr.NotEnoughReplicas)
 	})
 	c.Node(1 + 2 + 3 - first - leader).Kill()
-	await(t, "the last one knows that it is alone", func() bool {
+	poll.Until(t, "the last one knows that it is alone", func() bool {
 		_, err := endAt(t, adm.raw, leader, 0)
 		return err != nil
 	})

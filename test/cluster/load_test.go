@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // load is traffic that runs while a test injects faults.
@@ -28,7 +29,7 @@ func underLoad(t testing.TB, c *Cluster, partitions int32, pace traffic.Pace) *l
 	}
 	go func() { l.done <- l.Run(ctx, 0) }()
 	go func() { l.done <- l.Follow(ctx) }()
-	await(t, "every partition is produced to", func() bool { return len(l.Partitions()) == int(partitions) })
+	poll.Until(t, "every partition is produced to", func() bool { return len(l.Partitions()) == int(partitions) })
 	l.mustContinue("at first")
 	return l
 }

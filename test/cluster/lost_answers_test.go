@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // administrator changes topics of its own through one node, and repeats no request.
@@ -92,7 +93,7 @@ func TestChangesSucceedWhileControllersDie(t *testing.T) {
 	adm := admin(t, c)
 	for round := range failovers() {
 		controller := msg.NoNode
-		await(t, "the metadata log has a leader and three voters", func() bool {
+		poll.Until(t, "the metadata log has a leader and three voters", func() bool {
 			log := adm.metadataLog(t)
 			controller = msg.NodeID(log.LeaderID)
 			return controller > 0 && len(log.CurrentVoters) == 3

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -52,7 +53,7 @@ func registerAndList(t *testing.T, c *Cluster, subject string) (subjects string)
 		subjects = strings.TrimSpace(string(body))
 		return resp.StatusCode == http.StatusOK
 	}
-	await(t, "a schema is registered", func() bool {
+	poll.Until(t, "a schema is registered", func() bool {
 		return succeeds(http.Post(url+"/"+subject+"/versions", "application/json", strings.NewReader(`{"schema":"\"int\""}`))) &&
 			succeeds(http.Get(url))
 	})
@@ -95,10 +96,10 @@ func TestLostPartitionsAreReportedAndStartEmpty(t *testing.T) {
 	troupe.want("", restart+" --yes", "no partition is lost")
 	c.Node(3).Wipe()
 	c.Node(3).Start()
-	await(t, "the log names the remedy", func() bool { return strings.Contains(c.Node(1).Log(), restart) })
+	poll.Until(t, "the log names the remedy", func() bool { return strings.Contains(c.Node(1).Log(), restart) })
 	troupe.run("", "cluster move moved:0 --to 2 --detach") // in vain
 	troupe.want("", "topic describe solo", "LEADER_NOT_AVAILABLE")
-	await(t, "node 2 knows the move", func() bool {
+	poll.Until(t, "node 2 knows the move", func() bool {
 		return strings.Contains(troupe.run("1\n", "partition recover moved:0 --unsafe --node 3"), "moved:0 starts empty")
 	})
 	troupe.want("no\n", restart, "nothing was changed")

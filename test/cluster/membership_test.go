@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestANodeJoinsThroughOneSeed(t *testing.T) {
@@ -28,9 +29,9 @@ func TestANodeJoinsThroughOneSeed(t *testing.T) {
 	go func() { done <- work.Run(ctx, 0) }()
 	c.Add()
 	c.Add()
-	await(t, "all three nodes are there for clients", func() bool { return len(adm.brokers(t)) == 3 })
+	poll.Until(t, "all three nodes are there for clients", func() bool { return len(adm.brokers(t)) == 3 })
 	// A topic without an explicit replication factor gets three replicas.
-	await(t, "the topic has three replicas", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "the topic has three replicas", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)
@@ -67,13 +68,13 @@ func TestAWipedNodeComesBackAsANewReplica(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- work.Run(ctx, 0) }()
-	await(t, "work is under way", func() bool { return work.Count() > 5000 })
+	poll.Until(t, "work is under way", func() bool { return work.Count() > 5000 })
 	n := c.Node(2)
 	n.Kill()
 	n.Wipe()
 	n.Start()
-	await(t, "the wiped node holds every partition again", func() bool { return adm.replicasOn(t, 2, traffic.Topic) == 6 })
-	await(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "the wiped node holds every partition again", func() bool { return adm.replicasOn(t, 2, traffic.Topic) == 6 })
+	poll.Until(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)
@@ -96,7 +97,7 @@ func TestWipedSeedsFoundNoSecondCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "the wiped seeds wait for the third", func() bool {
+	poll.Until(t, "the wiped seeds wait for the third", func() bool {
 		return strings.Contains(c.Node(1).Log(), "no response from seeds") && strings.Contains(c.Node(2).Log(), "no response from seeds")
 	})
 	time.Sleep(time.Second) // they must go on waiting
@@ -129,9 +130,9 @@ func TestMetadataOmitsStoppedNodes(t *testing.T) {
 				t.Fatal(err)
 			}
 			fenced = unfenced() == before
-			await(t, "Metadata lists two nodes", func() bool { return len(adm.brokers(t)) == 2 })
+			poll.Until(t, "Metadata lists two nodes", func() bool { return len(adm.brokers(t)) == 2 })
 			c.Node(id).Start()
-			await(t, "Metadata lists three nodes again", func() bool { return len(adm.brokers(t)) == 3 })
+			poll.Until(t, "Metadata lists three nodes again", func() bool { return len(adm.brokers(t)) == 3 })
 		}
 	}
 }
@@ -145,10 +146,10 @@ func TestSecondNodeWithTheSameIDDoesNotJoin(t *testing.T) {
 	if err := again.launch(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the second node knows the first", func() bool {
+	poll.Until(t, "the second node knows the first", func() bool {
 		return strings.Contains(again.Log(), "is alive")
 	})
-	await(t, "Metadata lists three nodes", func() bool { return len(adm.brokers(t)) == 3 })
+	poll.Until(t, "Metadata lists three nodes", func() bool { return len(adm.brokers(t)) == 3 })
 	cl, err := franz.NewClient(kgo.SeedBrokers(c.Node(2).Kafka))
 	if err != nil {
 		t.Fatal(err)
@@ -169,12 +170,12 @@ func TestAcknowledgedRecordsSurviveTheKillOfAllNodes(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- work.Run(ctx, 0) }()
-	await(t, "work is under way", func() bool { return work.Count() > 5000 })
+	poll.Until(t, "work is under way", func() bool { return work.Count() > 5000 })
 	c.KillAll()
 	begun := time.Now()
 	c.StartAll()
 	before := work.Count()
-	await(t, "records are acknowledged again", func() bool { return work.Count() > before })
+	poll.Until(t, "records are acknowledged again", func() bool { return work.Count() > before })
 	t.Logf("killed all at once, whole again %s after their start", time.Since(begun).Round(time.Millisecond))
 	stop()
 	if err := <-done; err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestNodeWithADirectoryOfItsOwnKeepsTopicsFromBeingTiered(t *testing.T) {
@@ -21,7 +22,7 @@ func TestNodeWithADirectoryOfItsOwnKeepsTopicsFromBeingTiered(t *testing.T) {
 	n.Start()
 	a := c.kafkaAdmin()
 	defer a.Close()
-	await(t, "a rejection that names node 2", func() bool {
+	poll.Until(t, "a rejection that names node 2", func() bool {
 		reason, _ := kafkaclient.WhyNoTiering(t.Context(), a, "orders", 1)
 		return strings.Contains(reason, "node 2 has not found it")
 	})
@@ -31,7 +32,7 @@ func TestNodeWithADirectoryOfItsOwnKeepsTopicsFromBeingTiered(t *testing.T) {
 	if err := errors.Join(os.Remove(own), os.Symlink(c.ObjectStore(), own)); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "tiering, once the store is shared", func() bool {
+	poll.Until(t, "tiering, once the store is shared", func() bool {
 		reason, err := kafkaclient.WhyNoTiering(t.Context(), a, "orders", 1)
 		return reason == "" && err == nil
 	})
@@ -51,13 +52,13 @@ func TestLinkTiersWhereItCanAndNeverTurnsThatOff(t *testing.T) {
 	defer target.Close()
 	expect := func(key, want string) {
 		t.Helper()
-		await(t, "a copy with "+key+"="+want, func() bool {
+		poll.Until(t, "a copy with "+key+"="+want, func() bool {
 			all, _ := kafkaclient.ConfigsOfTopic(t.Context(), target, "orders")
 			return all[key].Value != nil && *all[key].Value == want
 		})
 	}
 	const enable = "remote.storage.enable"
-	await(t, "a tiered topic", func() bool {
+	poll.Until(t, "a tiered topic", func() bool {
 		_, err := source.CreateTopic(t.Context(), 1, 1, map[string]*string{enable: new("true")}, "orders")
 		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
 	})
@@ -69,7 +70,7 @@ func TestLinkTiersWhereItCanAndNeverTurnsThatOff(t *testing.T) {
 	west.Start()
 	expect(enable, "true")
 
-	await(t, "the end of tiering in the source", func() bool {
+	poll.Until(t, "the end of tiering in the source", func() bool {
 		altered, err := source.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: enable, Value: new("false")},
 			{Name: "remote.log.delete.on.disable", Value: new("true")}, {Name: "retention.ms", Value: new("5000")}}, "orders")
 		return err == nil && altered[0].Err == nil

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A node's data directory is replaced by an older copy, such as a backup, which lacks records that the node has
@@ -52,7 +53,7 @@ func TestNodeWithOlderDiskGetsNewReplicas(t *testing.T) {
 	}
 	old.Start()
 	adm.awaitReplacement(t, "orders", before)
-	await(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
+	poll.Until(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
 	other := c.Node(old.ID%3 + 1)
 	other.Kill() // now the one that came back counts
 	if err := produceOne(t, c, "orders", "four"); err != nil {

@@ -17,13 +17,14 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // post sends an administrative request to the node's HTTP listener, and returns the response. It repeats the request after errors that
 // an election causes.
 func (n *Node) post(t testing.TB, path string, body []byte) (answer []byte) {
 	t.Helper()
-	await(t, "POST /admin/"+path+" succeeds", func() bool {
+	poll.Until(t, "POST /admin/"+path+" succeeds", func() bool {
 		resp, err := http.Post("http://"+n.HTTP+"/admin/"+path, "application/json", bytes.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
@@ -147,7 +148,7 @@ func TestConsumersFetchFromTheirRack(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := 0
-		await(t, "a consumer in rack "+rack+" reads at its own node", func() bool {
+		poll.Until(t, "a consumer in rack "+rack+" reads at its own node", func() bool {
 			got += franz.Poll(t, cl, 0).NumRecords()
 			return got == 10 && from.most() == id
 		})

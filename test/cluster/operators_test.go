@@ -11,12 +11,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/manual"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // get sends a GET request to a node's HTTP listener. status is 0 if there is no answer.
@@ -71,25 +70,21 @@ func (c *Cluster) total(t testing.TB, name string) (sum float64) {
 // awaitTotals waits until the sums of metrics over the running nodes have these values, all at the same time.
 func (c *Cluster) awaitTotals(t testing.TB, want map[string]float64) {
 	t.Helper()
-	var wrong []string
-	for begun := time.Now(); time.Now().Before(begun.Add(hangAfter)); poll.Pause(begun) {
-		wrong = nil
+	poll.NoError(t, func() error {
+		var wrong []string
 		for name, value := range want {
 			if got := c.total(t, name); got != value {
 				wrong = append(wrong, fmt.Sprintf("%s is %v, want %v", name, got, value))
 			}
 		}
-		if len(wrong) == 0 {
-			return
-		}
-	}
-	t.Fatalf("not within %s: %s", hangAfter, strings.Join(wrong, "; "))
+		return poll.Want(len(wrong) == 0, "%s", strings.Join(wrong, "; "))
+	})
 }
 
 // awaitLinks waits until the node shows a working link to each other node and none to itself, and returns those metrics.
 func (n *Node) awaitLinks(t testing.TB, c *Cluster) (m map[string]float64) {
 	t.Helper()
-	await(t, fmt.Sprintf("node %d shows its links, with round trips of up to a second", n.ID), func() bool {
+	poll.Until(t, fmt.Sprintf("node %d shows its links, with round trips of up to a second", n.ID), func() bool {
 		m = n.metrics(t)
 		return !slices.ContainsFunc(c.All(), func(peer *Node) bool {
 			label := fmt.Sprintf("{peer=%q}", fmt.Sprint(peer.ID))
@@ -107,7 +102,7 @@ func (n *Node) awaitLinks(t testing.TB, c *Cluster) (m map[string]float64) {
 // awaitReadiness waits for the readiness probe, which fails during a long election.
 func (n *Node) awaitReadiness(t testing.TB) {
 	t.Helper()
-	await(t, fmt.Sprintf("node %d is ready", n.ID), func() bool {
+	poll.Until(t, fmt.Sprintf("node %d is ready", n.ID), func() bool {
 		status, _ := n.get("/readyz")
 		return status == http.StatusOK
 	})
@@ -141,7 +136,7 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 	if _, err := adm.CreateTopic(t.Context(), 6, 3, nil, traffic.Topic); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "three replicas everywhere", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+	poll.Until(t, "three replicas everywhere", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 	c.awaitTotals(t, map[string]float64{
 		"troupe_controller_leads": 1, "troupe_cluster_nodes": 9, "troupe_cluster_nodes_fenced": 0, "troupe_partitions_hosted": 21,
 		"troupe_partitions_led": 7, "troupe_partitions_under_replicated": 0, "troupe_partitions_under_min_isr": 0,
@@ -155,7 +150,7 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 	leads := func() bool { return c.Node(3).metrics(t)["troupe_partitions_led"] > 0 }
 	c.Node(2).setService(t, 3, "drain")
 	c.awaitTotals(t, map[string]float64{"troupe_cluster_nodes_draining": 3, "troupe_partitions_led": 7})
-	await(t, "node 3 leads nothing while it drains", func() bool { return !leads() })
+	poll.Until(t, "node 3 leads nothing while it drains", func() bool { return !leads() })
 	c.Node(3).awaitReadiness(t) // a node that drains serves as before
 	c.Node(2).setService(t, 3, "undrain")
 	c.awaitTotals(t, map[string]float64{"troupe_cluster_nodes_draining": 0, "troupe_partitions_led": 7})
@@ -169,10 +164,10 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 		"troupe_controller_leads": 1, "troupe_cluster_nodes_fenced": 2, "troupe_partitions_led": 7, "troupe_partitions_offline": 0,
 		`troupe_link_up{peer="3"}`: 0, lost: first[lost] + second[lost] + 2,
 	})
-	await(t, "node 1 has seen more elections", func() bool { return c.Node(1).metrics(t)[elections] > first[elections] })
+	poll.Until(t, "node 1 has seen more elections", func() bool { return c.Node(1).metrics(t)[elections] > first[elections] })
 	c.Node(2).Kill()
 	last := c.Node(1)
-	await(t, "the last node is not ready, and says why", func() bool {
+	poll.Until(t, "the last node is not ready, and says why", func() bool {
 		status, body := last.get("/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(body, "have no leader yet")
 	})
@@ -186,7 +181,7 @@ func TestMetricsAndReadinessShowLostNodes(t *testing.T) {
 	if err := last.launch(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "a node that starts alone says what it waits for", func() bool {
+	poll.Until(t, "a node that starts alone says what it waits for", func() bool {
 		status, body := last.get("/readyz")
 		return status == http.StatusServiceUnavailable && strings.Contains(body, "0 of 2 other nodes are linked")
 	})

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // linkStep is a request that changes a link, or its dry run.
@@ -199,7 +200,7 @@ func TestFailbackContinuesAfterEveryStepAndNamesItsForks(t *testing.T) {
 		}
 		r := p.reversal(p.standby, p.active)
 		p.interrupt(reversal.Reversal.Failback, r, linkStep{action: action}, killed)
-		await(t, "no topic is rewinding", func() bool {
+		poll.Until(t, "no topic is rewinding", func() bool {
 			link, err := r.Source.Link(t.Context(), pairLink)
 			return err == nil && !link.Has(linkapi.Rewinding)
 		})

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // One of a partition's two replicas loses its disk. The other one has every acknowledged record, and a new replica
@@ -23,7 +24,7 @@ func TestLostDiskOfOneOfTwoReplicasIsRestored(t *testing.T) {
 	n.Kill()
 	n.Wipe()
 	n.Start()
-	await(t, "there are two replicas again", func() bool { return adm.isReplicated(t, "orders", 2) })
+	poll.Until(t, "there are two replicas again", func() bool { return adm.isReplicated(t, "orders", 2) })
 	if err := produceOne(t, c, "orders", "two"); err != nil {
 		t.Fatal(err)
 	}

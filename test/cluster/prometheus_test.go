@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -72,7 +73,7 @@ func (p *prometheus) query(expression, label string) (values []string) {
 			Result []struct{ Metric map[string]string }
 		}
 	}
-	eventually(p.t, func() error {
+	poll.NoError(p.t, func() error {
 		resp, err := http.Get("http://" + p.address + "/api/v1/query?query=" + url.QueryEscape(expression))
 		if err != nil {
 			return err
@@ -96,7 +97,7 @@ const notOfTheMachine = `alertname!~"TroupeDiskAlmostFull|TroupeDiskFullInADay|T
 func (p *prometheus) awaitQuiet(nodes int) {
 	p.t.Helper()
 	fresh := fmt.Sprintf("troupe_node_start_seconds > 0 and timestamp(troupe_node_start_seconds offset 2s) > %d", time.Now().Unix())
-	eventually(p.t, func() error {
+	poll.NoError(p.t, func() error {
 		scraped, active := p.query(fresh, "instance"), p.query("ALERTS{"+notOfTheMachine+"}", "alertname")
 		if len(scraped) != nodes || len(active) > 0 {
 			return fmt.Errorf("got the alerts %v about %d nodes, want none about %d", active, len(scraped), nodes)
@@ -108,7 +109,7 @@ func (p *prometheus) awaitQuiet(nodes int) {
 // awaitFiring waits until these alerts fire at once, and returns the others that do.
 func (p *prometheus) awaitFiring(want ...string) (others []string) {
 	p.t.Helper()
-	eventually(p.t, func() error {
+	poll.NoError(p.t, func() error {
 		got := p.query(`ALERTS{alertstate="firing"}`, "alertname")
 		others = slices.DeleteFunc(slices.Clone(got), func(name string) bool { return slices.Contains(want, name) })
 		if len(got)-len(others) < len(want) {
@@ -117,14 +118,4 @@ func (p *prometheus) awaitFiring(want ...string) (others []string) {
 		return nil
 	})
 	return others
-}
-
-// eventually is await for a check that is expensive, and says what is wrong.
-func eventually(t testing.TB, check func() error) {
-	t.Helper()
-	err := check()
-	for until := time.Now().Add(hangAfter); err != nil && time.Now().Before(until); err = check() {
-		time.Sleep(time.Second)
-	}
-	must(t, err)
 }

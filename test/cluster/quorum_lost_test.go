@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // recoverQuorum makes a node the only voter of the metadata log, as `troupe cluster recover` does.
@@ -45,7 +46,7 @@ func (o operator) metadataLog(t testing.TB) kmsg.DescribeQuorumResponseTopicPart
 	topic.Topic, topic.Partitions = msg.MetadataTopic, []kmsg.DescribeQuorumRequestTopicPartition{{}}
 	q.Topics = append(q.Topics, topic)
 	var answer *kmsg.DescribeQuorumResponse
-	await(t, "the metadata log has a leader", func() bool {
+	poll.Until(t, "the metadata log has a leader", func() bool {
 		var err error
 		answer, err = q.RequestWith(t.Context(), o.raw)
 		return err == nil && len(answer.Topics) == 1 && len(answer.Topics[0].Partitions) == 1
@@ -74,11 +75,11 @@ func TestClusterIsRecoveredFromItsLastNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	await(t, "the metadata is recovered", func() bool {
+	poll.Until(t, "the metadata is recovered", func() bool {
 		err = recoverQuorum(survivor)
 		return err == nil
 	})
-	await(t, "the partition is recovered", func() bool { return adm.recover(t, survivor, "orders", 3) == nil })
+	poll.Until(t, "the partition is recovered", func() bool { return adm.recover(t, survivor, "orders", 3) == nil })
 	if err := survivor.awaitReady(); err != nil {
 		t.Fatalf("the survivor does not start: %v", err)
 	}
@@ -104,8 +105,8 @@ func TestClusterIsRecoveredFromItsLastNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
-	await(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
+	poll.Until(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
+	poll.Until(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
 	survivor.Kill()
 	if err := produceOne(t, c, "orders", "three"); err != nil {
 		t.Fatal(err)

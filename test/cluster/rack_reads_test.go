@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const rackRecords, rackRecordBytes = 10, 100_000
@@ -56,7 +57,7 @@ func TestEveryProtocolReadsFromItsRack(t *testing.T) {
 			{"an HTTP request", read, func() int { return countEvents(n) }},
 		} {
 			inRack := func() int64 { return Figure(t, c.Node(3).HTTP, tt.metric) + Figure(t, c.Node(4).HTTP, tt.metric) }
-			await(t, tt.name+" reads in its rack", func() bool { // during an election it may not
+			poll.Until(t, tt.name+" reads in its rack", func() bool { // during an election it may not
 				before := inRack()
 				return tt.read() == rackRecords && inRack()-before >= (rackRecords-1)*rackRecordBytes
 			})

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestOverviewNamesTheRackThatHasTheMajority(t *testing.T) {
@@ -22,7 +23,7 @@ func TestOverviewNamesTheRackThatHasTheMajority(t *testing.T) {
 	if _, err := adm.CreateTopic(t.Context(), 1, 3, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the topic and the metadata log depend on rack a alone", func() bool {
+	poll.Until(t, "the topic and the metadata log depend on rack a alone", func() bool {
 		seen, err := overview.Collect(t.Context(), adm.raw, 10*time.Second)
 		return err == nil && fmt.Sprint(seen.RackRisks) == "[{a [orders] true}]"
 	})
@@ -64,12 +65,12 @@ func TestPinnedLeadersFollowTheirRacks(t *testing.T) {
 			return adm.leaderOf(t, "orders", 0) == id && adm.leaderOf(t, "orders", 1) == id && adm.leaderOf(t, "orders", 2) == id
 		}
 	}
-	await(t, "the topic is pinned", func() bool {
+	poll.Until(t, "the topic is pinned", func() bool {
 		altered, err := adm.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "leader.racks", Value: new("b,c")}}, "orders")
 		return err == nil && altered[0].Err == nil
 	})
-	await(t, "the first rack leads", ledBy(2))
-	await(t, "a preferred leader election finds nothing to do", func() bool {
+	poll.Until(t, "the first rack leads", ledBy(2))
+	poll.Until(t, "a preferred leader election finds nothing to do", func() bool {
 		elected, err := adm.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{"orders": {0: {}, 1: {}, 2: {}}})
 		for _, p := range elected["orders"] {
 			if !errors.Is(p.Err, kerr.ElectionNotNeeded) {
@@ -79,7 +80,7 @@ func TestPinnedLeadersFollowTheirRacks(t *testing.T) {
 		return err == nil && len(elected["orders"]) == 3
 	})
 	c.Node(2).Kill()
-	await(t, "the second rack leads", ledBy(3))
+	poll.Until(t, "the second rack leads", ledBy(3))
 	c.Node(2).Start()
-	await(t, "the first rack leads again", ledBy(2))
+	poll.Until(t, "the first rack leads again", ledBy(2))
 }

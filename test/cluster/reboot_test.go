@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 var cached = map[string]*string{"write.caching": new("true")}
@@ -15,7 +16,7 @@ var cached = map[string]*string{"write.caching": new("true")}
 // awaitQuarantine waits until a node logs that one of its replicas may have lost records and no longer votes.
 func awaitQuarantine(t *testing.T, c *Cluster, id msg.NodeID) {
 	t.Helper()
-	await(t, "the replica stands aside", func() bool {
+	poll.Until(t, "the replica stands aside", func() bool {
 		return strings.Contains(c.Node(id).Log(), "it gives up its vote")
 	})
 }
@@ -40,7 +41,7 @@ func TestReplicaWithWriteCachingIsReplacedAfterPowerLoss(t *testing.T) {
 	awaitQuarantine(t, c, 2)
 	for _, topic := range []string{"cached", "synced"} {
 		var all map[uint64]msg.NodeID
-		await(t, "there are three replicas of "+topic+" again", func() bool {
+		poll.Until(t, "there are three replicas of "+topic+" again", func() bool {
 			all = adm.replicas(t, topic, 0) // four during the replacement
 			same := slices.Equal(ids(all), ids(before[topic]))
 			return len(all) == 3 && same == (topic == "synced") && adm.isReplicated(t, topic, 3)
@@ -106,11 +107,11 @@ func TestWriteCachingStaysOfflineAfterPowerLossOfAllMachines(t *testing.T) {
 		}
 	}
 	var err error
-	await(t, "the recovery is taken", func() bool {
+	poll.Until(t, "the recovery is taken", func() bool {
 		err = adm.recover(t, c.Node(1), "cached", 3)
 		return err == nil
 	})
-	await(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "cached", 3) })
+	poll.Until(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "cached", 3) })
 	if err := produceOne(t, c, "cached", "two"); err != nil {
 		t.Fatal(err)
 	}

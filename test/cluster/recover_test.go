@@ -15,13 +15,14 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // replicas returns the members of a partition's raft group by raft id, as its leader sees them. It waits until there is a leader.
 func (o operator) replicas(t testing.TB, topic string, partition int32) map[uint64]msg.NodeID {
 	t.Helper()
 	all := map[uint64]msg.NodeID{}
-	await(t, "the leader of "+topic+" names its replicas", func() bool {
+	poll.Until(t, "the leader of "+topic+" names its replicas", func() bool {
 		for _, r := range o.describe(topic, partition).Replicas {
 			all[r.RaftID] = r.Node
 		}
@@ -34,7 +35,7 @@ func (o operator) replicas(t testing.TB, topic string, partition int32) map[uint
 // stays in the ISR for as long as it lacks no record.
 func (o operator) awaitReplacement(t testing.TB, topic string, before map[uint64]msg.NodeID) {
 	t.Helper()
-	await(t, "a replica of "+topic+" is replaced", func() bool {
+	poll.Until(t, "a replica of "+topic+" is replaced", func() bool {
 		return !maps.Equal(o.replicas(t, topic, 0), before) && o.isReplicated(t, topic, 3)
 	})
 }
@@ -75,7 +76,7 @@ func consume(t testing.TB, c *Cluster, topic string, n int) []string {
 	}
 	defer cl.Close()
 	var all []string
-	await(t, "all records are read", func() bool {
+	poll.Until(t, "all records are read", func() bool {
 		franz.Poll(t, cl, n).EachRecord(func(r *kgo.Record) { all = append(all, string(r.Value)) })
 		return len(all) >= n
 	})
@@ -114,14 +115,14 @@ func TestPartitionIsRecoveredFromItsLastReplica(t *testing.T) {
 		c.Node(id).Wipe()
 	}
 	var err error
-	await(t, "the recovery is taken", func() bool {
+	poll.Until(t, "the recovery is taken", func() bool {
 		err = adm.recover(t, through, "orders", survivor)
 		return err == nil
 	})
 	if err := produceOne(t, c, "orders", "two"); err != nil {
 		t.Fatalf("the recovered partition takes nothing: %v", err)
 	}
-	await(t, "the controller knows", func() bool {
+	poll.Until(t, "the controller knows", func() bool {
 		p := adm.partitions(t, "orders")[0]
 		return p.Leader == survivor && len(p.Replicas) == 3 // the new ones on their way
 	})
@@ -135,7 +136,7 @@ func TestPartitionIsRecoveredFromItsLastReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
+	poll.Until(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
 	for id, node := range adm.replicas(t, "orders", 0) {
 		if _, was := old[id]; was && node != survivor {
 			t.Errorf("node %d is back as %d, which it was before", node, id)
@@ -168,16 +169,16 @@ func TestReplicasThatMissedARecoveryAreReplaced(t *testing.T) {
 	for _, id := range left {
 		c.Node(id).Kill()
 	}
-	await(t, "the recovery is taken", func() bool { return adm.recover(t, c.Node(survivor), "orders", survivor) == nil })
+	poll.Until(t, "the recovery is taken", func() bool { return adm.recover(t, c.Node(survivor), "orders", survivor) == nil })
 	if err := produceOne(t, c, "orders", "two"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the controller knows", func() bool {
+	poll.Until(t, "the controller knows", func() bool {
 		moves, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(t.Context(), adm.raw)
 		return err == nil && len(moves.Topics) == 1
 	})
 	c.StartAll()
-	await(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
+	poll.Until(t, "there are three replicas again", func() bool { return adm.isReplicated(t, "orders", 3) })
 	for id, node := range adm.replicas(t, "orders", 0) {
 		if _, was := old[id]; was && node != survivor {
 			t.Errorf("node %d is back as %d, which it was before", node, id)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // checkConvergence waits, without a write that would wake a group, until the running nodes agree: each partition has one leader, all
@@ -86,17 +87,12 @@ func observe(t *testing.T, c *Cluster, broken ...*Node) *observer {
 // await repeats a step until it succeeds, or fails the test with the step's last error.
 func (o *observer) await(rule string, step func(context.Context) error) {
 	o.t.Helper()
-	for until := time.Now().Add(hangAfter); ; time.Sleep(250 * time.Millisecond) {
+	poll.Within(o.t, hangAfter, func() error {
 		ctx, cancel := context.WithTimeout(o.t.Context(), hangAfter/4)
 		err := step(ctx)
 		cancel()
-		if err == nil {
-			return
-		}
-		if time.Now().After(until) {
-			o.t.Fatalf("no %s within %s: %v", rule, hangAfter, err)
-		}
-	}
+		return poll.Want(err == nil, "no %s: %v", rule, err)
+	})
 }
 
 // observedPartition is a partition as one node describes it. ISR and healthy are sorted.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // It logs the rate; TestRefillUsesTheBandwidthOfDistantLinks in test/sim bounds it.
@@ -38,15 +39,16 @@ func TestWipedNodeIsRefilledFromAfar(t *testing.T) {
 	for p := range int32(partitions) {
 		led[adm.leaderOf(t, topic, p)]++
 	}
-	awaitWithin(t, 10*time.Minute, "the wiped node has all records", func() bool {
+	poll.Within(t, 10*time.Minute, func() error {
 		dirs, err := adm.DescribeBrokerLogDirs(t.Context(), wiped.ID, nil)
-		return err == nil && dirs.Size() >= int64(mib)<<20
+		return poll.Want(err == nil && dirs.Size() >= int64(mib)<<20,
+			"the wiped node has %d bytes (%v), want %d MiB", dirs.Size(), err, mib)
 	})
 	took := time.Since(began).Seconds()
 	rate, most := float64(mib)/took, max(led[1], led[2])
 	t.Logf("%d MiB in %.1f s: %.0f MiB/s; the node that leads %d of %d partitions sent %.0f MiB/s over a link of %d", mib, took, rate,
 		most, partitions, rate*float64(most)/partitions, linkMiB)
-	await(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, topic, 3) })
+	poll.Until(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, topic, 3) })
 }
 
 // spread puts a round trip between all nodes.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A node returns without its link to another one. Stopping the third would then take every partition offline.
@@ -20,11 +21,11 @@ func TestRollingRestartWaitsForARelayedLink(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := c.Node(3)
-	await(t, "the check passes", func() bool { return n.passes(check) })
+	poll.Until(t, "the check passes", func() bool { return n.passes(check) })
 	must(t, n.Stop())
 	c.Cut(2, 3)
 	n.Start()
-	await(t, "node 3 has caught up", func() bool {
+	poll.Until(t, "node 3 has caught up", func() bool {
 		for _, asked := range c.All() {
 			if asked.passes(check) {
 				t.Fatalf("the check at node %d: got 200, want 503 while a link is missing", asked.ID)
@@ -32,21 +33,21 @@ func TestRollingRestartWaitsForARelayedLink(t *testing.T) {
 		}
 		return n.passes(caughtUp)
 	})
-	await(t, "the startup probe names the link", func() bool {
+	poll.Until(t, "the startup probe names the link", func() bool {
 		status, body := n.get(startup)
 		if status == http.StatusOK {
 			t.Fatal("the startup probe: got 200, want 503 while a link is missing")
 		}
 		return strings.Contains(body, "node 3 has no link to node 2")
 	})
-	await(t, "a short wait ends without the link", func() bool { return n.passes(caughtUp + "&max-link-wait=1s") })
-	await(t, "the node that relays passes", func() bool { return c.Node(1).passes(startup) })
+	poll.Until(t, "a short wait ends without the link", func() bool { return n.passes(caughtUp + "&max-link-wait=1s") })
+	poll.Until(t, "the node that relays passes", func() bool { return c.Node(1).passes(startup) })
 
 	c.Heal()
-	await(t, "both probes pass with the link", func() bool { return n.passes(startup) && n.passes(check) })
+	poll.Until(t, "both probes pass with the link", func() bool { return n.passes(startup) && n.passes(check) })
 	c.Node(2).Kill()
-	await(t, "node 2 is missed", func() bool { return !n.passes(check) })
-	await(t, "a node that is down delays no start", func() bool { return n.passes(startup) })
+	poll.Until(t, "node 2 is missed", func() bool { return !n.passes(check) })
+	poll.Until(t, "a node that is down delays no start", func() bool { return n.passes(startup) })
 }
 
 func TestCheckAndDrainWarnOfTopicsThatAStopInterrupts(t *testing.T) {
@@ -73,7 +74,7 @@ func TestCheckAndDrainWarnOfTopicsThatAStopInterrupts(t *testing.T) {
 	if err := m.decode("cluster drain 3", &drained); err != nil || !strings.Contains(strings.Join(drained.Warnings, ""), "pairs") {
 		t.Errorf("--json: got %+v and %v, want a warning for pairs", drained, err)
 	}
-	await(t, "the plain probe says only that it is ready", func() bool {
+	poll.Until(t, "the plain probe says only that it is ready", func() bool {
 		_, body := c.Node(1).get("/readyz?scope=cluster")
 		return body == "ready\n"
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // rightsCluster is a cluster on which the user admin may do everything. The users ann and eve have their names as passwords.
@@ -73,7 +74,7 @@ func (c *rightsCluster) allow(rule *kadm.ACLBuilder) {
 func (c *rightsCluster) connect(to *Node, user, password string) *nats.Conn {
 	c.Helper()
 	var conn *nats.Conn
-	await(c, user+" logs in", func() (ok bool) {
+	poll.Until(c, user+" logs in", func() (ok bool) {
 		var err error
 		conn, err = nats.Connect("nats://"+to.NATS, nats.Secure(c.TLSConfig()), nats.UserInfo(user, password), nats.NoReconnect(),
 			nats.Timeout(time.Minute))
@@ -97,7 +98,7 @@ func (c *rightsCluster) publish(conn *nats.Conn, text string) {
 	c.Helper()
 	for p := range 3 {
 		var answer *nats.Msg
-		await(c, "a record is stored", func() bool {
+		poll.Until(c, "a record is stored", func() bool {
 			var err error
 			answer, err = conn.Request(fmt.Sprintf("troupe.orders.p%d", p), []byte(text), 10*time.Second)
 			return err == nil && answer.Header.Get(protocol.ErrorName) == ""
@@ -122,13 +123,13 @@ func TestRevokedRightsEndDeliveriesOnAllNodes(t *testing.T) {
 		ann := c.connect(n, "ann", "ann")
 		received = append(received, c.subscribe(ann, protocol.TailSubject("orders")), c.subscribe(ann, "deliver.push"))
 		push := `{"member":"m","topics":["orders"],"reset":"earliest","deliver":"deliver.push"}`
-		await(t, "ann joins her group", func() bool {
+		poll.Until(t, "ann joins her group", func() bool {
 			answer, err := ann.Request(fmt.Sprintf("troupe.group.g%d.push", n.ID), []byte(push), 10*time.Second)
 			return err == nil && answer.Header.Get(protocol.ErrorName) == ""
 		})
 	}
 	for _, s := range received {
-		await(t, "records arrive on "+s.Subject, func() bool {
+		poll.Until(t, "records arrive on "+s.Subject, func() bool {
 			c.publish(publisher, "before")
 			m, err := s.NextMsg(10 * time.Millisecond)
 			return err == nil && string(m.Data) == "before"
@@ -194,7 +195,7 @@ func TestRevokedLoginsEndOnAllNodes(t *testing.T) {
 	}
 	began := time.Now()
 	c.setPassword("ann", "another")
-	await(t, "the clients with the old password are disconnected", closed(byPassword))
+	poll.Until(t, "the clients with the old password are disconnected", closed(byPassword))
 	t.Logf("the old password was of no use on all nodes after %v", time.Since(began))
 	for _, conn := range byToken {
 		if err := conn.FlushTimeout(time.Minute); err != nil {
@@ -205,6 +206,6 @@ func TestRevokedLoginsEndOnAllNodes(t *testing.T) {
 	if _, err := owner.ExpireDelegationToken(c.ctx, token.HMAC, -1); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the clients with the expired token are disconnected", closed(byToken))
+	poll.Until(t, "the clients with the expired token are disconnected", closed(byToken))
 	t.Logf("the token was of no use on all nodes after %v", time.Since(began))
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // All nodes are restarted one by one, as for a new version.
@@ -22,7 +23,7 @@ func TestRollingRestartCausesNoProducerErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.Start()
-		await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
+		poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, traffic.Topic, 3) })
 		longest = max(longest, work.Gap())
 	}
 	work.mustContinue("all were restarted")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // register adds a schema by a node's schema registry, and returns its id, or 0 if the node did not confirm it.
@@ -70,7 +71,7 @@ func TestSchemaIDsSurviveTheLossOfNodes(t *testing.T) {
 		for _, n := range c.nodes {
 			var status int
 			var got string
-			await(t, "the registry is available", func() bool { // a restarted node has to read the topic first
+			poll.Until(t, "the registry is available", func() bool { // a restarted node has to read the topic first
 				status, got = n.get(fmt.Sprintf("/schemas/ids/%d/schema", id))
 				return status != 0 && status < http.StatusInternalServerError
 			})

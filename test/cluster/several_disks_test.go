@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // offlineDirs are the data directories that a node reports as failed.
@@ -82,7 +83,7 @@ func TestFailedDiskIsReplaced(t *testing.T) {
 	if _, err := adm.CreateTopic(t.Context(), partitions, 3, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, "orders", 3) })
+	poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, "orders", 3) })
 	p := produce(t, c, "orders", partitions)
 	n := c.Node(1)
 	lost := adm.on(t, n, n.Disks[1], "orders")
@@ -90,8 +91,8 @@ func TestFailedDiskIsReplaced(t *testing.T) {
 		t.Fatalf("the partitions %v are on the second disk, want half of %d", lost, partitions)
 	}
 	n.BreakOneDisk(n.Disks[1])
-	await(t, "the disk has failed", func() bool { return slices.Equal(adm.offlineDirs(t, n), n.Disks[1:]) })
-	await(t, "other nodes lead its partitions", func() bool {
+	poll.Until(t, "the disk has failed", func() bool { return slices.Equal(adm.offlineDirs(t, n), n.Disks[1:]) })
+	poll.Until(t, "other nodes lead its partitions", func() bool {
 		led := 0
 		for number, p := range adm.partitions(t, "orders") {
 			if slices.Contains(lost, number) && p.Leader > 0 && p.Leader != n.ID {
@@ -103,7 +104,7 @@ func TestFailedDiskIsReplaced(t *testing.T) {
 	n.Kill()
 	n.ReplaceDisks(n.Disks[1])
 	n.Start()
-	await(t, "the empty disk holds it all", func() bool { return adm.isReplicated(t, "orders", 3) })
+	poll.Until(t, "the empty disk holds it all", func() bool { return adm.isReplicated(t, "orders", 3) })
 	c.Node(2).Kill() // now the replicas on the replaced disk count
 	p.stop()
 	got := consume(t, c, "orders", len(p.acked))

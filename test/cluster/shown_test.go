@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -19,7 +20,7 @@ func TestOperatorCommandsAnswerWithoutLeaders(t *testing.T) {
 	says := func(line, want string) {
 		t.Helper()
 		said := ""
-		await(t, "troupe "+line+" says "+want, func() bool {
+		poll.Until(t, "troupe "+line+" says "+want, func() bool {
 			cmd := exec.Command(troupe, append([]string{"--timeout=6s"}, strings.Fields(line)...)...)
 			cmd.Env = append(cmd.Environ(), "TROUPE_BOOTSTRAP="+c.Node(1).Kafka, "TROUPE_OPERATOR="+c.Node(1).HTTP)
 			out, _ := cmd.CombinedOutput()

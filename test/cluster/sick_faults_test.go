@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -187,7 +188,7 @@ func staysHealthy(stopped time.Duration) func(*monitored, *Node) {
 func fetchedBy(n *Node) int64 { return Figure(n.t, n.HTTP, "troupe_transfers_in_bytes_total") }
 
 func flipSealedBit(n *Node) {
-	await(n.t, "there are sealed segments", func() bool { return len(segments(n.t, n)) > 3 })
+	poll.Until(n.t, "there are sealed segments", func() bool { return len(segments(n.t, n)) > 3 })
 	f, err := os.OpenFile(filepath.Join(n.Dir, segments(n.t, n)[1]), os.O_RDWR, 0)
 	if err != nil {
 		n.t.Fatal(err)
@@ -212,7 +213,7 @@ func verifyAndAwaitFetch(n *Node) {
 	if text, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != http.StatusOK {
 		n.t.Fatalf("verifying the logs: got %s, %q and %v, want 200", resp.Status, text, err)
 	}
-	await(n.t, "the node has fetched what is corrupt", func() bool {
+	poll.Until(n.t, "the node has fetched what is corrupt", func() bool {
 		return fetchedBy(n) > 0 && n.metrics(n.t)["troupe_partitions_corrupt"] == 0
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -38,7 +39,7 @@ func TestNodeThatKeepsStandingStillIsNamedAndCanBeDrained(t *testing.T) {
 		}
 	})
 	var named clusterhealth.Fault
-	eventually(t, func() error {
+	poll.NoError(t, func() error {
 		var faults []clusterhealth.Fault
 		err := m.Node(1).decode("/admin/faults", &faults)
 		at := slices.IndexFunc(faults, func(f clusterhealth.Fault) bool { return f.Cause == "repeated_pauses" && f.Node == starved.ID })

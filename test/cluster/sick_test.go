@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -82,7 +83,7 @@ func (f sickFault) measure(t *testing.T) (row string) {
 	f.begin(m, sick)
 	reported := m.awaitReported(f)
 	if f.givesWay {
-		await(t, "the node leads nothing", func() bool {
+		poll.Until(t, "the node leads nothing", func() bool {
 			mayControl := !sick.Up() || f.cause == "no_object_store"
 			return !leads() && (mayControl || sick.metrics(t)["troupe_controller_leads"] == 0)
 		})
@@ -90,7 +91,7 @@ func (f sickFault) measure(t *testing.T) (row string) {
 	if !f.fatal {
 		must(t, awaitFlow(work.Traffic))
 		for _, n := range m.All()[:2] {
-			await(t, "the other nodes are ready", func() bool { return n.passes("/readyz?scope=node&replicas=in-sync") })
+			poll.Until(t, "the other nodes are ready", func() bool { return n.passes("/readyz?scope=node&replicas=in-sync") })
 		}
 	}
 	var gap time.Duration
@@ -107,7 +108,7 @@ func (f sickFault) measure(t *testing.T) (row string) {
 		work.stopAndVerify()
 		lost = fmt.Sprint("0 of ", work.Count())
 	}
-	eventually(t, func() error { return m.checkSurfaces("", false) })
+	poll.NoError(t, func() error { return m.checkSurfaces("", false) })
 	checkConvergence(t, m.Cluster)
 	if t.Failed() {
 		lost = "see the errors"
@@ -155,7 +156,7 @@ func (m *monitored) awaitNoFault() {
 			m.t.Logf("got %v, want none", faults)
 		}
 	}()
-	await(m.t, "no node knows of a fault", func() bool {
+	poll.Until(m.t, "no node knows of a fault", func() bool {
 		return !slices.ContainsFunc(m.running(), func(n *Node) bool {
 			return n.decode("/admin/faults", &faults) != nil || len(faults) > 0 || !n.passes("/readyz?replicas=in-sync")
 		})
@@ -167,7 +168,7 @@ func (m *monitored) awaitReported(f sickFault) (faults []clusterhealth.Fault) {
 	if f.cause == "" {
 		return nil
 	}
-	eventually(m.t, func() error {
+	poll.NoError(m.t, func() error {
 		if err := m.Node(1).decode("/admin/faults", &faults); err != nil || !hasCause(faults, f.cause) {
 			return fmt.Errorf("got %v and the error %v, want %s", faults, err, f.cause)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A user is deleted while the node with a partition's only replica is cut off.
@@ -27,24 +28,26 @@ func TestCutOffNodeServesDeletedUserOnlyUntilItsLimit(t *testing.T) {
 				kadm.NewACLs().Topics("alone").Operations(kadm.OpRead).Allow("User:ann").AllowHosts("*"))
 			cut := c.Node(c.admin.create(t, "alone", 1, nil)[0])
 			other := c.Node(cut.ID%3 + 1)
-			await(t, "ann is served", func() bool { return c.served(cut, "ann") == "kafka rest registry console" })
+			poll.Until(t, "ann is served", func() bool { return c.served(cut, "ann") == "kafka rest registry console" })
 
 			c.Isolate(cut.ID)
 			deletion := &kmsg.AlterUserSCRAMCredentialsRequest{
 				Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "ann", Mechanism: int8(kadm.ScramSha256)}},
 			}
-			await(t, "ann is deleted", func() bool {
+			poll.Until(t, "ann is deleted", func() bool {
 				_, _ = c.admin.raw.Broker(int(other.ID)).Request(c.ctx, deletion)
 				return c.status(other, "ann", "/subjects") == http.StatusUnauthorized
 			})
 			if bounded {
-				await(t, "the node is stale", func() bool { return c.status(cut, "ann", "/subjects") == http.StatusServiceUnavailable })
+				poll.Until(t, "the node is stale", func() bool {
+					return c.status(cut, "ann", "/subjects") == http.StatusServiceUnavailable
+				})
 			}
 			if got := c.served(cut, "ann"); bounded && got != "" || !bounded && !strings.HasPrefix(got, "kafka rest") {
 				t.Errorf("got ann served by %q, want Kafka and REST without a limit, and nothing with one", got)
 			}
 			c.Heal()
-			await(t, "the node has caught up", func() bool { return c.status(cut, "ann", "/subjects") == http.StatusUnauthorized })
+			poll.Until(t, "the node has caught up", func() bool { return c.status(cut, "ann", "/subjects") == http.StatusUnauthorized })
 		})
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestThreeNodesFoundOneCluster(t *testing.T) {
@@ -25,5 +27,5 @@ func TestThreeNodesFoundOneCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, "orders", 3) })
+	poll.Until(t, "every partition has three replicas in sync", func() bool { return adm.isReplicated(t, "orders", 3) })
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Twenty static members restart one after the other, in both group protocols. The group keeps its generation, and each
@@ -61,7 +62,7 @@ func rollStatics(t *testing.T, c *Cluster, name string, protocol []kgo.Opt) {
 	}
 	var before map[string][]int32
 	var epoch int32
-	await(t, "the group to settle", func() bool {
+	poll.Until(t, "the group to settle", func() bool {
 		before, epoch = shared(ctx, adm, name, group)
 		// Between the two rounds of a cooperative rebalance, the group is stable and some partitions have no owner.
 		return len(before) == members && len(slices.Concat(slices.Collect(maps.Values(before))...)) == partitions
@@ -73,14 +74,14 @@ func rollStatics(t *testing.T, c *Cluster, name string, protocol []kgo.Opt) {
 	for i := range crew {
 		crew[i].Close()
 		crew[i] = start(i)
-		await(t, fmt.Sprintf("member %d to be back with what it had", i), func() bool {
+		poll.Until(t, fmt.Sprintf("member %d to be back with what it had", i), func() bool {
 			shares, _ := shared(ctx, adm, name, group)
 			return slices.Equal(shares[fmt.Sprint("crew-", i)], before[fmt.Sprint("crew-", i)])
 		})
 	}
 	var after map[string][]int32
 	var now int32
-	await(t, "the group to be described", func() bool {
+	poll.Until(t, "the group to be described", func() bool {
 		after, now = shared(ctx, adm, name, group)
 		return now >= 0
 	})
@@ -99,7 +100,7 @@ func generationOf(t *testing.T, protocol string, m *kgo.Client) (generation int3
 	if protocol == "consumer" {
 		return 0
 	}
-	await(t, "a member to know its generation", func() bool {
+	poll.Until(t, "a member to know its generation", func() bool {
 		_, generation = m.GroupMetadata()
 		return generation > 0
 	})

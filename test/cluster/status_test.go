@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/console"
 	"github.com/troupe/troupe/gateway/http/rest"
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // diskUse is the size of some logs. It is a range, since the zeros allocated at the end of a file look like those that end a record.
@@ -129,11 +130,11 @@ func TestStatusOfTheLastNodeHasNoDeadOneInAnISR(t *testing.T) {
 	for topic, replicas := range map[string]int{"orders": 3, "single": 1} {
 		_, err := adm.CreateTopic(t.Context(), 3, int16(replicas), nil, topic)
 		must(t, err)
-		await(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, topic, replicas) })
+		poll.Until(t, "all replicas are in sync", func() bool { return adm.isReplicated(t, topic, replicas) })
 	}
 	c.Node(2).Kill()
 	c.Node(3).Kill()
-	eventually(t, func() error {
+	poll.NoError(t, func() error {
 		meta, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), adm.raw.Broker(1))
 		if err != nil {
 			return err

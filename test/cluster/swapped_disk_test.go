@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A node is started with an empty data directory, for example because its disk was not mounted, and gets new replicas.
@@ -32,7 +33,7 @@ func TestOldDiskThatReturnsGetsNewReplicas(t *testing.T) {
 	if err := produceOne(t, c, "orders", "two"); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the empty disk holds it all", func() bool { return adm.isReplicated(t, "orders", 3) && adm.quorum(t) == 3 })
+	poll.Until(t, "the empty disk holds it all", func() bool { return adm.isReplicated(t, "orders", 3) && adm.quorum(t) == 3 })
 	before := adm.replicas(t, "orders", 0)
 	n.Kill()
 	if err := os.Rename(n.Dir, second); err != nil {
@@ -50,7 +51,7 @@ func TestOldDiskThatReturnsGetsNewReplicas(t *testing.T) {
 	}
 	n.Start()
 	adm.awaitReplacement(t, "orders", before)
-	await(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
+	poll.Until(t, "all three vote on the metadata again", func() bool { return adm.quorum(t) == 3 })
 	c.Node(n.ID%3 + 1).Kill() // now the one that came back counts
 	if err := produceOne(t, c, "orders", "three"); err != nil {
 		t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestOneNodeReportsALagAlsoWhenItsCoordinatorIsCutOff(t *testing.T) {
@@ -16,11 +17,11 @@ func TestOneNodeReportsALagAlsoWhenItsCoordinatorIsCutOff(t *testing.T) {
 	c := Start(t, Nodes(3), Set("offsets.topic.num.partitions", "1"))
 	o := admin(t, c)
 	o.create(t, "orders", 3, nil)
-	await(t, "a record and a committed offset", func() bool {
+	poll.Until(t, "a record and a committed offset", func() bool {
 		return produceOne(t, c, "orders", "x") == nil &&
 			o.CommitAllOffsets(t.Context(), "billing", kadm.OffsetsList{{Topic: "orders", LeaderEpoch: -1}}.Offsets()) == nil
 	})
-	await(t, "three replicas of both topics", func() bool {
+	poll.Until(t, "three replicas of both topics", func() bool {
 		return o.isReplicated(t, "orders", 3) && o.isReplicated(t, "__consumer_offsets", 3)
 	})
 	const lag, size = `troupe_group_lag_seconds{group="billing",topic="orders"}`, `troupe_topic_size_bytes{topic="orders"}`
@@ -38,19 +39,19 @@ func TestOneNodeReportsALagAlsoWhenItsCoordinatorIsCutOff(t *testing.T) {
 		return nil
 	}
 	var first *Node
-	await(t, "the lag on one node", func() bool {
+	poll.Until(t, "the lag on one node", func() bool {
 		first = reporter(lag, nil)
 		return first != nil && reporter(lag, first) == nil
 	})
 	c.Isolate(first.ID)
 	for _, series := range []string{size, lag} {
-		await(t, series+" on another node", func() bool { return reporter(series, first) != nil })
+		poll.Until(t, series+" on another node", func() bool { return reporter(series, first) != nil })
 		if reports(first, series) {
 			t.Errorf("got %s from node %d, which is cut off, too; want it once", series, first.ID)
 		}
 	}
 	c.Heal()
-	await(t, "the end of the series with its group", func() bool {
+	poll.Until(t, "the end of the series with its group", func() bool {
 		_, _ = o.DeleteGroup(t.Context(), "billing") // it is repeated
 		groups, err := o.ListGroups(t.Context())
 		return reporter(`group="billing"`, nil) == nil && err == nil && len(groups) == 0

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -38,7 +39,7 @@ func TestWhyTellsASilentMemberFromAFailover(t *testing.T) {
 	}
 	awaitVerdict := func(want string) {
 		t.Helper()
-		await(t, "the verdict "+want, func() bool {
+		poll.Until(t, "the verdict "+want, func() bool {
 			out, _ := exec.Command(troupe, "group", "why", "billing", "--json", "--operator", c.Node(1).HTTP).Output()
 			var story struct{ Verdict struct{ Reason string } }
 			return json.Unmarshal(out, &story) == nil && story.Verdict.Reason == want

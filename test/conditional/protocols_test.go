@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Requests go to the nodes in turn, so most of them are passed on to the leader. One that fails with a retriable error is repeated, as a
@@ -65,7 +66,7 @@ func overHTTP(w *world) {
 	} {
 		var status int
 		var got string
-		w.await(step.route, func() bool {
+		poll.Until(w, step.route, func() bool {
 			status, got = w.request(w.All()[i%3], step.route, step.body, strings.Fields(step.headers)...)
 			return status != http.StatusServiceUnavailable
 		})
@@ -104,7 +105,7 @@ func overNATS(w *world) {
 			m.Header.Set(name, value)
 		}
 		var got string
-		w.await(step.subject, func() bool {
+		poll.Until(w, step.subject, func() bool {
 			r, err := all[i%3].RequestMsg(m, patience/10)
 			if err == nil {
 				got = string(r.Data)

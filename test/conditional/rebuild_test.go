@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func (w *world) publishIf(condition client.Condition, topic, pair string) error {
@@ -47,7 +48,7 @@ func TestNewLeaderRebuildsTheIndexOfACompactedLog(t *testing.T) {
 	w.create("t", "conditional.writes=key", "cleanup.policy=compact", "segment.ms=100", "delete.retention.ms=0",
 		"min.cleanable.dirty.ratio=0.01")
 	w.publish("t", "a=1", "b=1", "a=2", "b", "c=1")
-	w.await("the tombstone's removal", func() bool {
+	poll.Until(w, "the tombstone's removal", func() bool {
 		w.publish("t", "filler=1")
 		return fmt.Sprint(w.offsets("t")[:2]) == "[2 4]"
 	})
@@ -78,7 +79,7 @@ func TestIndexIsRebuiltFromTheLog(t *testing.T) {
 		t.Errorf("a third key: got %v, want POLICY_VIOLATION", err)
 	}
 
-	w.await("the idle partition to drop its index", func() bool { return w.metric("troupe_key_index_keys") == 0 })
+	poll.Until(w, "the idle partition to drop its index", func() bool { return w.metric("troupe_key_index_keys") == 0 })
 	w.wantConflict(client.KeyAbsent(), "t", "c=2", 5)
 	rebuilds, conflicts := w.metric("troupe_key_index_rebuilds_total"), w.metric("troupe_conditions_conflicts_total")
 	if rebuilds < 2 || conflicts < 1 {

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/parallel"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestMain(m *testing.M) { parallel.Main(m, 4) }
@@ -67,19 +68,10 @@ func (w *world) create(topic string, configs ...string) {
 	}
 	w.must(w.client.Admin().CreateTopic(w.ctx, topic, config))
 	for _, n := range w.All() {
-		w.await("topic "+topic, func() bool {
+		poll.Until(w, "topic "+topic, func() bool {
 			status, _ := w.request(n, "GET /topics/"+topic, "")
 			return status == http.StatusOK
 		})
-	}
-}
-
-func (w *world) await(what string, done func() bool) {
-	w.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.Fatalf("waiting for %s: got nothing within %v", what, patience)
-		}
 	}
 }
 

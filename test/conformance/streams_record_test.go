@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 )
 
 var recordFrom = flag.String("streams.record", "", "rewrite "+kafkaResponses+" from the new Kafka cluster of one node at this address")
@@ -87,13 +88,6 @@ func (s *streamsScript) note(step, format string, args ...any) {
 	}
 }
 
-// await is ended by the connection's deadline.
-func await(holds func() bool) {
-	for !holds() {
-		time.Sleep(20 * time.Millisecond)
-	}
-}
-
 // awaitKafka lets a change reach Kafka's coordinator, which no response tells. Troupe has applied it before it responds.
 func awaitKafka() {
 	if *recordFrom != "" {
@@ -119,7 +113,7 @@ func (s *streamsScript) begin(group string, settings ...string) {
 }
 
 func (s *streamsScript) awaitCoordinator() {
-	await(func() bool {
+	poll.Until(s.t, "a coordinator", func() bool {
 		ask[kmsg.Response](s.w, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: s.group})
 		return !kerr.IsRetriable(kerr.ErrorForCode(s.describe("").ErrorCode))
 	})
@@ -199,7 +193,7 @@ func (s *streamsScript) commit(step, member string, epoch, partition int32) {
 // commitInTransaction is commit in a transaction of its own, which stays open.
 func (s *streamsScript) commitInTransaction(step, member string, epoch, partition int32) {
 	var p *kmsg.InitProducerIDResponse
-	await(func() bool {
+	poll.Until(s.t, "a producer id", func() bool {
 		ask[kmsg.Response](s.w, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: step, CoordinatorType: 1})
 		req := version(4, kmsg.NewPtrInitProducerIDRequest())
 		req.TransactionalID, req.TransactionTimeoutMillis = &step, 600_000
@@ -210,7 +204,7 @@ func (s *streamsScript) commitInTransaction(step, member string, epoch, partitio
 		ProducerEpoch: p.ProducerEpoch, MemberID: member, Generation: epoch, Topics: []kmsg.TxnOffsetCommitRequestTopic{
 			{Topic: "two", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: partition, Offset: 7, LeaderEpoch: -1}}}}}
 	var code int16
-	await(func() bool {
+	poll.Until(s.t, "the commit", func() bool {
 		code = ask[*kmsg.TxnOffsetCommitResponse](s.w, req).Topics[0].Partitions[0].ErrorCode
 		return !kerr.IsRetriable(kerr.ErrorForCode(code))
 	})
@@ -224,7 +218,7 @@ func (s *streamsScript) fetch(step string) {
 }
 
 func (s *streamsScript) list(step string) {
-	await(func() bool {
+	poll.Until(s.t, "the list of groups", func() bool {
 		resp := ask[*kmsg.ListGroupsResponse](s.w, &kmsg.ListGroupsRequest{Version: 5})
 		if resp.ErrorCode == 0 {
 			s.note(step, "%s", fields(slices.DeleteFunc(resp.Groups,

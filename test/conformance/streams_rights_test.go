@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestStreamsGroupsActWithTheClientsPermissions(t *testing.T) {
@@ -35,10 +36,10 @@ func TestStreamsGroupsActWithTheClientsPermissions(t *testing.T) {
 		t.Fatalf("got the status %s, want %s", got, want)
 	}
 	acl(allow, kmsg.ACLOperationCreate, kmsg.ACLResourceTypeTopic, "log")
-	await(func() bool { return len(s.beat("", a).ActiveTasks) > 0 })
+	poll.Until(s.t, "active tasks", func() bool { return len(s.beat("", a).ActiveTasks) > 0 })
 
 	acl(deny, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "log")
-	await(func() bool { return s.beat("", a).ErrorCode == kerr.TopicAuthorizationFailed.Code })
+	poll.Until(s.t, "the denial", func() bool { return s.beat("", a).ErrorCode == kerr.TopicAuthorizationFailed.Code })
 	if g := s.describe(""); g.ErrorCode != kerr.TopicAuthorizationFailed.Code || g.Topology != nil || len(g.Members) > 0 {
 		t.Errorf("got the description %+v, want only TOPIC_AUTHORIZATION_FAILED", g)
 	}

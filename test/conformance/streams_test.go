@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 type (
@@ -192,7 +194,9 @@ func (s *streamsScript) layouts() {
 	}, func(name string, change func(*heartbeat)) {
 		s.begin(name)
 		a := s.join("join", "a", change)
-		await(func() bool { return !strings.HasPrefix(name, "new") || len(s.beat("", a).Status) == 0 })
+		poll.Until(s.t, "a heartbeat without a status", func() bool {
+			return !strings.HasPrefix(name, "new") || len(s.beat("", a).Status) == 0
+		})
 		s.describe("describe")
 	})
 	req := &kmsg.DescribeConfigsRequest{Version: 4, Resources: []kmsg.DescribeConfigsRequestResource{
@@ -202,7 +206,7 @@ func (s *streamsScript) layouts() {
 
 	s.begin("invalid config")
 	a := s.join("", "a", changelog(kmsg.TopicInfo{Topic: "c2", Configs: []kmsg.TopicInfoConfig{{Key: "nonsense", Value: "1"}}}))
-	await(func() bool {
+	poll.Until(s.t, "the failed creation in the status", func() bool {
 		return strings.Contains(fields(s.beat("", a).Status), "Creation failed: c2 (Unknown topic config name: nonsense")
 	})
 	s.list("list")
@@ -211,7 +215,7 @@ func (s *streamsScript) layouts() {
 	a = s.join("join", "a", topology(reading("0", "grows")))
 	ask[kmsg.Response](s.w, &kmsg.CreatePartitionsRequest{Version: 3, TimeoutMillis: 60_000,
 		Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "grows", Count: 2}}})
-	await(func() bool { return s.beat("", a).MemberEpoch != 2 })
+	poll.Until(s.t, "a new epoch", func() bool { return s.beat("", a).MemberEpoch != 2 })
 	s.beat("heartbeat", a)
 }
 

@@ -5,28 +5,17 @@ package copies
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
-// retry calls do until it succeeds. A node may not know a new topic or its leaders yet.
-func (r *round) retry(do func() error) {
-	r.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for err := do(); err != nil; err = do() {
-		if time.Now().After(deadline) {
-			r.Fatal(err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
-}
-
 func (r *round) offsets(name string, list func(context.Context, ...string) (kadm.ListedOffsets, error)) (offsets [partitions]int64) {
-	r.retry(func() error {
+	poll.NoError(r, func() error {
 		listed, err := list(r.Context(), name)
 		for p := range offsets {
 			o, ok := listed.Lookup(name, int32(p))
@@ -45,7 +34,7 @@ func (r *round) read(at site, name string, s *snapshot) {
 	s.starts = r.offsets(name, at.admin.ListStartOffsets)
 	for p, next := range s.starts {
 		for next < s.ends[p] {
-			r.retry(func() error {
+			poll.NoError(r, func() error {
 				fetched, err := fetch(r.Context(), at, name, int32(p), next)
 				if err != nil {
 					return err

@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // This file makes the situations that the producers seldom reach by chance. The model judges them like all others.
@@ -80,7 +82,7 @@ func (r *round) disturbBackup(t topic) (meanwhile func()) {
 // awaitRemoval gives compaction new files until it has removed the records.
 func (r *round) awaitRemoval(t topic, records ...*kgo.Record) {
 	r.allowWrites()
-	r.retry(func() (err error) {
+	poll.NoError(r, func() (err error) {
 		time.Sleep(segmentTime / 2)
 		for _, old := range records {
 			r.put(t, old.Partition, "filler", []byte("x"))

@@ -23,6 +23,7 @@ import (
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/manual"
 	"github.com/troupe/troupe/test/parallel"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -42,18 +43,6 @@ func connect(t *testing.T, url string, opts ...client.Option) client.Client {
 }
 
 func kafkaOf(c *cluster.Cluster) string { return "kafka://" + strings.Join(c.Bootstrap(), ",") }
-
-// await waits for a condition, with a deadline that only a hang reaches.
-func await(t *testing.T, condition func() error) {
-	t.Helper()
-	deadline := time.Now().Add(2 * time.Minute)
-	for err := condition(); err != nil; err = condition() {
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-}
 
 // request returns the status and the body of a response.
 func request(t *testing.T, with *http.Client, method, url, body string) string {
@@ -123,7 +112,7 @@ func TestNoRecordIsEarlyLostOrDoubledWhileLeadersAreKilled(t *testing.T) {
 		}
 		check(t, p.Flush(t.Context()))
 		var leader *cluster.Node
-		await(t, func() error { // for the middle of the deliveries
+		poll.NoError(t, func() error { // for the middle of the deliveries
 			delivered, _ := committed(t.Context(), c, target)
 			topic, err := c.Admin().Topic(t.Context(), staging)
 			if err != nil || topic.Partitions[0].Leader < 0 || len(delivered) < round*300+50 {
@@ -135,7 +124,7 @@ func TestNoRecordIsEarlyLostOrDoubledWhileLeadersAreKilled(t *testing.T) {
 		leader.Kill()
 		leader.Start()
 	}
-	await(t, func() error { return l.settled(t, c) })
+	poll.NoError(t, func() error { return l.settled(t, c) })
 	_ = l.verify(t, stop()) // it may not have got the last ones yet
 }
 
@@ -149,16 +138,16 @@ func TestAnIdleStagingPartitionDeliversAfterAStart(t *testing.T) {
 		check(t, err)
 	}
 	metrics := func() string { return request(t, http.DefaultClient, "GET", "http://"+n.HTTP+"/metrics", "") }
-	await(t, func() error { // then the scheduler has read both, and won't open the log again
+	poll.NoError(t, func() error { // then the scheduler has read both, and won't open the log again
 		return matches(metrics(), `troupe_delay_(pending_records{topic="orders.delayed"} 2|delivered_records_total{topic="orders.delayed"} 1)\n`)
 	})
-	await(t, func() error { // only the metadata log and the coordinators' four, which are never closed
+	poll.NoError(t, func() error { // only the metadata log and the coordinators' four, which are never closed
 		return matches(metrics(), `\ntroupe_wal_open_tails 5\n`)
 	})
 	check(t, n.Stop()) // a kill could come before the journal has recorded the closing
 	n.Start()
-	await(t, holds(t, c, target, "near"))
-	await(t, func() error { return matches(metrics(), `troupe_delay_pending_records{topic="orders.delayed"} 1\n`) })
+	poll.NoError(t, holds(t, c, target, "near"))
+	poll.NoError(t, func() error { return matches(metrics(), `troupe_delay_pending_records{topic="orders.delayed"} 1\n`) })
 	named, err := os.ReadFile(manual.Root(t) + "/cmd/troupe/packaging/helm/troupe/monitoring/alerts.yaml")
 	check(t, err)
 	for _, page := range manual.Pages(t) {
@@ -180,7 +169,7 @@ func TestEachDelayedRetryOfAMessageWithAnIDIsStoredOnce(t *testing.T) {
 		check(t, err)
 		defer nc.Close()
 		var got string
-		await(t, func() error {
+		poll.NoError(t, func() error {
 			got = publishOverNATS(t, nc, protocol.PublishSubject(target), topic+offset, protocol.MessageID, "id", protocol.DelayMillis, "1",
 				protocol.TopicHeader, topic, protocol.OffsetHeader, offset)
 			return matches(got, `"offset"`)
@@ -196,7 +185,7 @@ func TestEachDelayedRetryOfAMessageWithAnIDIsStoredOnce(t *testing.T) {
 	nodes.Node(1).Start()
 	retry("a", "1", true)
 	retry("b", "1", false)
-	await(t, holds(t, c, target, "a0", "a1", "b1"))
+	poll.NoError(t, holds(t, c, target, "a0", "a1", "b1"))
 	delivered, err := committed(t.Context(), c, target)
 	check(t, err)
 	if len(delivered[0].Headers) != 1 {
@@ -213,8 +202,8 @@ func TestTheCommandLineDelaysAndListsRecordsAndCopiesDeliverNone(t *testing.T) {
 	wantMatch(t, troupe(t, n, "later\n", "produce", target, "--key", "k", "--delay", "1h"), `produced 1 record to orders\n<nil>`)
 	wantMatch(t, troupe(t, n, "now\n", "produce", target, "--deliver-at", "2020-01-01T00:00:00Z"), `<nil>`)
 	wantMatch(t, troupe(t, n, "x\n", "produce", target, "--deliver-at", "noon"), `--deliver-at noon: want a time`)
-	await(t, holds(t, c, target, "now"))
-	await(t, func() error {
+	poll.NoError(t, holds(t, c, target, "now"))
+	poll.NoError(t, func() error {
 		return matches(troupe(t, n, "", "topic", "delayed", target), `^1 record pending in orders.delayed for orders\n.*\n\S+Z +0 +0 +k +5\n`)
 	})
 	wantMatch(t, troupe(t, n, "", "topic", "fork", staging, "forked"), `<nil>`)
@@ -236,7 +225,7 @@ func TestALinkedCopyContinuesAtTheCursorAfterASwitchover(t *testing.T) {
 		_, err := east.Publisher().Publish(t.Context(), m)
 		check(t, err)
 	}
-	await(t, holds(t, east, target, "east"))
+	poll.NoError(t, holds(t, east, target, "east"))
 	pair.Link()
 	pair.AwaitCopied(target, staging)
 	pair.Switchover()
@@ -245,8 +234,8 @@ func TestALinkedCopyContinuesAtTheCursorAfterASwitchover(t *testing.T) {
 	// Scripts for release 0.3.0 set the configs themselves.
 	check(t, west.Admin().SetTopicConfigs(t.Context(), target, map[string]string{due.SourceConfig: staging}))
 	check(t, west.Admin().SetTopicConfigs(t.Context(), staging, map[string]string{due.TargetConfig: target}))
-	await(t, holds(t, west, target, "east", "west"))
-	await(t, holds(t, east, target, "east", "west"))
+	poll.NoError(t, holds(t, west, target, "east", "west"))
+	poll.NoError(t, holds(t, east, target, "east", "west"))
 }
 
 func TestARollingRestartAbortsNoDelivery(t *testing.T) {
@@ -265,7 +254,7 @@ func TestARollingRestartAbortsNoDelivery(t *testing.T) {
 		time.Sleep(time.Second)
 		check(t, nodes.Node(1+round%3).Stop())
 		nodes.Node(1 + round%3).Start()
-		await(t, func() error { return l.settled(t, c) })
+		poll.NoError(t, func() error { return l.settled(t, c) })
 	}
 	check(t, l.verify(t, uncommitted(t, c)))
 }

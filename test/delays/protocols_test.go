@@ -20,6 +20,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestEveryProtocolDelaysRecordsOrSaysWhyNot(t *testing.T) {
@@ -67,7 +68,7 @@ func testClient(t *testing.T, c client.Client, topic string) {
 		}
 		check(t, tx.Abort(ctx))
 	}
-	await(t, holds(t, c, topic, "committed"))
+	poll.NoError(t, holds(t, c, topic, "committed"))
 	direct, err := p.Publish(ctx, client.Message{Topic: topic, Key: []byte("k")})
 	check(t, err)
 	all, err := committed(ctx, c, topic)
@@ -90,7 +91,7 @@ func testKafka(t *testing.T, c client.Client, nodes *cluster.Cluster) {
 	value := strings.Repeat("compressed", 20)
 	check(t, produce("kafka.delayed", value, "10"))
 	wantMatch(t, produce("kafka.delayed", "invalid", "soon"), "INVALID_RECORD")
-	await(t, holds(t, c, "kafka", value))
+	poll.NoError(t, holds(t, c, "kafka", value))
 	check(t, produce("kafka", "at once", "3600000"))
 	check(t, holds(t, c, "kafka", value, "at once")())
 
@@ -109,7 +110,7 @@ func publishOverNATS(t *testing.T, nc *nats.Conn, subject, value string, headers
 		m.Header[pair[0]] = pair[1:]
 	}
 	var response *nats.Msg
-	await(t, func() (err error) { // until the leader has subscribed
+	poll.NoError(t, func() (err error) { // until the leader has subscribed
 		response, err = nc.RequestMsg(m, time.Minute)
 		return err
 	})
@@ -123,12 +124,12 @@ func testNATS(t *testing.T, c client.Client, nodes *cluster.Cluster) {
 	defer nc.Close()
 	var want []string
 	for _, subject := range []string{"troupe.nats", "troupe.nats.p0", "troupe.topic.nats.p0", "troupe.nats~delayed"} {
-		await(t, func() error {
+		poll.NoError(t, func() error {
 			return matches(publishOverNATS(t, nc, subject, subject, protocol.DelayMillis, "10"), `"offset"`)
 		})
 		want = append(want, subject)
 	}
-	await(t, holds(t, c, "nats", want...))
+	poll.NoError(t, holds(t, c, "nats", want...))
 	for cause, m := range map[string][]string{
 		"plain has no delayed delivery":    {"troupe.plain", protocol.DeliverAt, "2020-01-01T00:00:00Z"},
 		"has no delayed delivery: create":  {"troupe.plain.p0", due.DelayHeader, "1"},
@@ -158,8 +159,8 @@ func testHTTP(t *testing.T, c client.Client, url string) {
 		`"offset":1`)
 	wantMatch(t, post("/topics/http", `{"records": [{"value": 3, "deliver_at": "2020-01-01T00:00:00Z"}, {"value": 4, "delay_ms": 0}]}`),
 		`"offset":3`)
-	await(t, holds(t, c, "http", "3", "4"))
-	await(t, func() error {
+	poll.NoError(t, holds(t, c, "http", "3", "4"))
+	poll.NoError(t, func() error {
 		return matches(request(t, http.DefaultClient, "GET", url+"/topics/http/delayed?limit=1", ""),
 			`"pending":2,"records":\[{"partition":0,"offset":1,"deliver_at":"[^"]+","key":"near","value_bytes":1}\]`)
 	})
@@ -200,16 +201,16 @@ func TestDelayedRecordsNeedPermissionsOnTheStagingTopic(t *testing.T) {
 	defer web.CloseIdleConnections()
 
 	allowWrite(target)
-	await(t, func() error { return matches(publishOverNATS(t, nc, "troupe.orders", "direct"), `"offset"`) })
+	poll.NoError(t, func() error { return matches(publishOverNATS(t, nc, "troupe.orders", "direct"), `"offset"`) })
 	encoded := protocol.EncodeHeader(due.DelayHeader, []byte("1"))
 	for _, header := range [][]string{{protocol.DelayMillis, "1"}, {protocol.EncodedHeader, encoded}} {
 		wantMatch(t, publishOverNATS(t, nc, "troupe.orders", "denied", header...), `TOPIC_AUTHORIZATION_FAILED.*orders.delayed`)
 	}
 	wantMatch(t, request(t, web, "POST", url+"/events/orders?delay_ms=1", `1`), `^403 .*orders.delayed`)
 	allowWrite(staging)
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		return matches(publishOverNATS(t, nc, "troupe.orders", "delayed", protocol.DelayMillis, "1"), `"offset"`)
 	})
-	await(t, holds(t, root, target, "direct", "delayed"))
+	poll.NoError(t, holds(t, root, target, "direct", "delayed"))
 	wantMatch(t, request(t, web, "GET", url+"/topics/orders/delayed", ""), `^403 .*orders.delayed`)
 }

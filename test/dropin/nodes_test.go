@@ -11,11 +11,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
@@ -51,15 +51,10 @@ func background(t *testing.T, c *exec.Cmd) (await func(text string)) {
 	t.Cleanup(func() { _ = c.Wait() }) // its context has killed it
 	return func(text string) {
 		t.Helper()
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+		poll.NoError(t, func() error {
 			got, _ := os.ReadFile(log.Name())
-			if strings.Contains(string(got), text) {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: got %s, want %q", c.Args[0], got, text)
-			}
-		}
+			return poll.Want(strings.Contains(string(got), text), "%s: got %s, want %q", c.Args[0], got, text)
+		})
 	}
 }
 

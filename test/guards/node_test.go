@@ -24,8 +24,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/wal/record"
@@ -110,13 +110,10 @@ func makeCertificates(t *testing.T, dir string) *tls.Config {
 // await repeats a step of the setup until it succeeds.
 func await(t *testing.T, what string, step func() outcome) {
 	t.Helper()
-	begun := time.Now()
-	for got := step(); got.verdict != succeeded; got = step() {
-		if time.Now().After(begun.Add(bystanderDeadline)) {
-			t.Fatalf("%s: got %v, want success", what, got)
-		}
-		poll.Pause(begun)
-	}
+	poll.Within(t, bystanderDeadline, func() error {
+		got := step()
+		return poll.Want(got.verdict == succeeded, "%s: got %v, want success", what, got)
+	})
 }
 
 // permit gives users all permissions by ACLs. Super users would skip their evaluation.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // crew is consumers of one group, which tell each record that they got.
@@ -68,13 +69,7 @@ func (c *crew) distinct() int {
 // await waits until n different records were read.
 func (c *crew) await(n int) {
 	c.t.Helper()
-	deadline := time.Now().Add(3 * time.Minute)
-	for c.distinct() < n {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("%d of %d records were read", c.distinct(), n)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	poll.NoError(c.t, func() error { return poll.Want(c.distinct() >= n, "%d of %d records were read", c.distinct(), n) })
 }
 
 // Consumers join and leave while records are written, and a node is killed. Each record is read once, because consumers

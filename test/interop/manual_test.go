@@ -12,12 +12,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/manual"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -255,13 +255,8 @@ func TestManualSecuresAClusterThatTheDoctorFindsClean(t *testing.T) {
 	// This leaves out the findings about the test's machine, which the nodes share. The exit code may be about its disk.
 	const examine = `{ troupe cluster doctor --json --bootstrap a:9092 --tls-ca tls/ca.pem --user admin || true; } |
 		jq -c 'map(.check + ": " + .text | select(test("^disks|^limits|share the host name|the advertised host") | not))'`
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(500 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		got := m.run(t, examine)
-		if got == "[]\n" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("got the findings %s, want none", got)
-		}
-	}
+		return poll.Want(got == "[]\n", "got the findings %s, want none", got)
+	})
 }

@@ -19,8 +19,8 @@ import (
 
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const restartPartitions = 3
@@ -181,29 +181,25 @@ func awaitProgress(t *testing.T, clients []*steadyClient) {
 	for _, c := range clients {
 		before[c], _ = c.progress()
 	}
-	begun := time.Now()
 	for _, c := range clients {
-		for _, consumed := c.progress(); consumed <= before[c]; _, consumed = c.progress() {
-			if time.Now().After(begun.Add(3 * time.Minute)) {
-				c.check(t)
-				t.Fatalf("%s has consumed all partitions up to record %d, want beyond %d", c.name, consumed, before[c])
-			}
-			poll.Pause(begun)
-		}
+		poll.NoError(t, func() error {
+			_, consumed := c.progress()
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return poll.Want(consumed > before[c], "%s has consumed all partitions up to record %d, want beyond %d; %d resets, errors %q",
+				c.name, consumed, before[c], c.resets, c.errors[:min(len(c.errors), 5)])
+		})
 	}
 }
 
 // awaitInSync waits until all nodes pass the check that the manual prescribes between two restarts.
 func awaitInSync(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	begun := time.Now()
 	for _, n := range c.All() {
-		for err := checkInSync(n); err != nil; err = checkInSync(n) {
-			if time.Now().After(begun.Add(3 * time.Minute)) {
-				t.Fatalf("node %d is not in sync: %v", n.ID, err)
-			}
-			poll.Pause(begun)
-		}
+		poll.NoError(t, func() error {
+			err := checkInSync(n)
+			return poll.Want(err == nil, "node %d is not in sync: %v", n.ID, err)
+		})
 	}
 }
 

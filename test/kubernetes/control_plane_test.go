@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
@@ -68,15 +69,13 @@ func startControlPlane(t *testing.T) *controlPlane {
 		"--service-account-issuer=test", "--service-account-key-file="+certificates.NodeFile,
 		"--service-account-signing-key-file="+certificates.NodeKeyFile, "--disable-admission-plugins=ServiceAccount",
 		"--enable-priority-and-fairness=false", "--watch-cache=false")
-	for until := time.Now().Add(patience); ; time.Sleep(time.Second) {
+	poll.NoError(t, func() error {
 		status, text := c.send(http.MethodGet, "/readyz", "")
-		if status == http.StatusOK {
-			break
+		if isClosed(exited) {
+			t.Fatalf("the API server has ended: %s", text)
 		}
-		if isClosed(exited) || time.Now().After(until) {
-			t.Fatalf("the API server does not start: %s", text)
-		}
-	}
+		return poll.Want(status == http.StatusOK, "the API server does not start: %s", text)
+	})
 	c.launch("kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0", "--leader-elect=false",
 		"--controllers=statefulset,job,disruption,garbagecollector")
 	c.call(http.MethodPost, "/api/v1/namespaces",

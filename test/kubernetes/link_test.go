@@ -9,8 +9,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -35,18 +35,13 @@ func linkFromAnotherCluster(t *testing.T, p *pods) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	n, body := p.nodes[0], fmt.Sprintf(`{"settings":{"bootstrap":%q}}`, at[0])
-	for until := time.Now().Add(2 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		q, err := http.NewRequest(http.MethodPost, "https://"+n.at["http"]+"/admin/links/dr/create", strings.NewReader(body))
 		if err != nil {
 			t.Fatal(err)
 		}
 		q.SetBasicAuth("admin", password)
 		status, text := n.ask(q, clientTLS(t, p))
-		if status == http.StatusOK {
-			return
-		}
-		if time.Now().After(until) {
-			t.Fatalf("creating a link: got %d %s, want 200", status, text)
-		}
-	}
+		return poll.Want(status == http.StatusOK, "creating a link: got %d %s, want 200", status, text)
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
@@ -198,21 +199,18 @@ func (p *pods) awaitReady(n *pod) {
 	p.Helper()
 	c := p.set.Spec.Template.Spec.Containers[0]
 	for _, path := range []string{c.StartupProbe.HTTPGet.Path, c.ReadinessProbe.HTTPGet.Path} {
-		answer := ""
-		for until := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		poll.NoError(p, func() error {
 			status, body := n.get(path)
-			if answer = body; status == http.StatusOK {
-				break
+			if status == http.StatusOK {
+				return nil
 			}
 			select {
 			case <-n.exited:
 				p.Fatalf("%s ended: %v", n.name, n.cmd.ProcessState)
 			default:
 			}
-			if time.Now().After(until) {
-				p.Fatalf("%s does not pass the probe %s: %s", n.name, path, answer)
-			}
-		}
+			return fmt.Errorf("%s does not pass the probe %s: %s", n.name, path, body)
+		})
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // TestRolloutUnderLoadLosesNothing founds a cluster with all pods at once, and then restarts them as a rolling update does: from the
@@ -66,10 +67,8 @@ func TestRolloutUnderLoadLosesNothing(t *testing.T) {
 func progress(t *testing.T, work *traffic.Traffic, when string) {
 	t.Helper()
 	before := work.Count()
-	for until := time.Now().Add(2 * time.Minute); work.Count() < before+500; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("%s, only %d records were acknowledged within 2 minutes", when, work.Count()-before)
-		}
-	}
+	poll.NoError(t, func() error {
+		return poll.Want(work.Count() >= before+500, "%s, only %d records were acknowledged", when, work.Count()-before)
+	})
 	t.Logf("%s: %d records acknowledged, longest gap %s", when, work.Count(), work.Gap().Round(time.Millisecond))
 }

@@ -12,13 +12,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const password = "secret of admin"
@@ -87,11 +87,9 @@ func listBrokers(t *testing.T, p *pods, port string) kadm.BrokerDetails {
 func TestClientsInsideAndOutsideLogInAndLearnTheirAddresses(t *testing.T) {
 	p := startSecured(t)
 	for port, want := range map[string]string{"kafka": "127.0.0.1", "external": "kafka-1.example.com"} {
-		brokers := listBrokers(t, p, port)
+		var brokers kadm.BrokerDetails
 		// Node 1 may not have applied the registration of a node that is ready.
-		for until := time.Now().Add(2 * time.Minute); len(brokers) < 3 && time.Now().Before(until); brokers = listBrokers(t, p, port) {
-			time.Sleep(50 * time.Millisecond)
-		}
+		poll.Until(t, "three nodes", func() bool { brokers = listBrokers(t, p, port); return len(brokers) >= 3 })
 		if ids := brokers.NodeIDs(); !slices.Equal(ids, []int32{0, 1, 2}) {
 			t.Fatalf("clients of the port %s see the nodes %v, want 0, 1 and 2", port, ids)
 		}
@@ -127,12 +125,9 @@ func scrape(t *testing.T, p *pods) string {
 func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
 	p := startSecured(t)
 	linkFromAnotherCluster(t, p)
-	all := scrape(t, p)
+	var all string
 	const lag = "\ntroupe_cluster_link_lag_seconds{" // a node has it once it leads a copy
-	for until := time.Now().Add(2 * time.Minute); !strings.Contains(all, lag) && time.Now().Before(until); {
-		time.Sleep(100 * time.Millisecond)
-		all = scrape(t, p)
-	}
+	poll.Until(t, "the metric of a link's lag", func() bool { all = scrape(t, p); return strings.Contains(all, lag) })
 	for _, file := range []string{"rules", "dashboard"} {
 		var names []string
 		path := filepath.Join(chart, "monitoring", map[string]string{"rules": "alerts.yaml", "dashboard": "dashboard.json"}[file])

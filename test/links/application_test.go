@@ -20,6 +20,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // feature is a part of the application of the differential test. In each round it changes its kind of state, and returns what it has
@@ -49,7 +50,7 @@ func (s secureSite) install() {
 	s.create("dlq.jobs", 1, configs.AcceptsDeadLetters+"=true")
 	s.configureGroup("workers", lettersTo("dlq.jobs"))
 	for group, topic := range map[string]string{"workers": "jobs", "growers": "grown"} {
-		await(s.t, func() error { return overview.SetShareStarts(s.ctx(), s.admin, group, offsetIn(topic, 0, "")) })
+		poll.NoError(s.t, func() error { return overview.SetShareStarts(s.ctx(), s.admin, group, offsetIn(topic, 0, "")) })
 	}
 	s.produce("grown", "first")
 }
@@ -76,7 +77,7 @@ func (s *site) deleteBefore(topic string, offset int) {
 
 // awaitValue returns the values of a topic once it has a certain one.
 func (s *site) awaitValue(topic, want string) (values []string) {
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		values = valuesOf(s.read(topic))
 		return equal(fmt.Sprintf("%s is among %v", want, values), slices.Contains(values, want), true)
 	})
@@ -135,7 +136,7 @@ func remind(s secureSite, round, _ int) any {
 // evolve observes the schemas with which the records decode, and not their ids.
 func evolve(s secureSite, round, n int) any {
 	var registered struct{ ID uint32 }
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		schema := s.encode(object{"type": "enum", "name": fmt.Sprint("E", round), "symbols": []string{fmt.Sprint("S", n)}})
 		status, response := s.request("POST", fmt.Sprintf("/subjects/typed-%d/versions", round),
 			string(s.encode(object{"schema": string(schema)})))
@@ -151,7 +152,7 @@ func evolve(s secureSite, round, n int) any {
 
 // position returns the offset of a group in orders with its metadata, or "".
 func (s *site) position(group string) (seen string) {
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		offsets, err := s.admin.FetchOffsets(s.ctx(), group)
 		if o, exists := offsets.Lookup(orders, 0); exists {
 			seen = fmt.Sprint(o.At, " ", o.Metadata)
@@ -203,7 +204,7 @@ type job struct {
 // take returns the next jobs, of which there must be some.
 func (s *site) take(group, topic string) []job {
 	var taken struct{ Jobs []job }
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		_, response := s.request("POST", "/queues/"+group+"/take/"+topic+"?limit=100&wait=5&worker=w", "")
 		err := json.Unmarshal([]byte(response), &taken)
 		return errors.Join(err, equal("there are jobs in "+response, len(taken.Jobs) > 0, true))
@@ -226,7 +227,7 @@ func growQueue(s secureSite, round, _ int) any {
 	}
 	grown, err := s.admin.UpdatePartitions(s.ctx(), round+2, "grown")
 	check(s.t, errors.Join(err, grown.Error()))
-	await(s.t, func() error { return s.post(fmt.Sprint("/events/grown?partition=", round+1), round) })
+	poll.NoError(s.t, func() error { return s.post(fmt.Sprint("/events/grown?partition=", round+1), round) })
 	return seen
 }
 
@@ -241,7 +242,7 @@ func workJobs(s secureSite, round, _ int) any {
 	for _, j := range taken {
 		seen = append(seen, s.finish("workers", cmp.Or(map[int]string{0: "release", 3*round + 2: "reject"}[j.Offset], "accept"), j))
 	}
-	await(s.t, func() error { // until the dead letter is known to be written
+	poll.NoError(s.t, func() error { // until the dead letter is known to be written
 		return equal("the lag", overview.ShareLag(overview.ShareOffsets(s.ctx(), s.admin, "workers")["workers"].Offsets["jobs"]), 1)
 	})
 	return [][]string{seen, valuesOf(s.read("dlq.jobs"))}

@@ -11,11 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func (s *site) awaitConsumers(link string, inSource bool, groups ...string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		var got []string
 		for _, c := range s.status(link).Consumers {
 			if c.InSource == inSource {
@@ -29,7 +30,7 @@ func (s *site) awaitConsumers(link string, inSource bool, groups ...string) {
 // completeStatus returns the output of `troupe link status` once it has listed the consumers in time.
 func (s *site) completeStatus(link string) (out string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		out = s.link("status", link)
 		if strings.Contains(out, "may be incomplete") {
 			return fmt.Errorf("got %q, want a complete list of consumers", out)
@@ -60,7 +61,7 @@ func testConsumersThatWereNotMovedAreNamed(t *testing.T, east, west *site) {
 
 func testWorkersThatWereNotMovedAreNamed(t *testing.T, east, west *site) {
 	name := linkTopic("chores", east, west)
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		west.request(http.MethodPost, "/queues/stays-http/take/"+name+"?worker=w&wait=1", "")
 		want := []linkapi.Consumer{{Group: "stays-http", Topics: []string{name}, Clients: []string{"workers over NATS or HTTP"}}}
 		return equal("the consumers of the copy", west.status(name).Consumers, want)

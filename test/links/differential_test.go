@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -125,7 +126,7 @@ func (j *journey) link() {
 	j.other.link("create", "dr", "--from", j.active.kafka, "--from-config", j.active.flags[1])
 	j.linked = true
 	j.awaitTopics()
-	await(j.t, func() error { return j.other.hasCommitted("standing", orders, 1) })
+	poll.NoError(j.t, func() error { return j.other.hasCommitted("standing", orders, 1) })
 }
 
 func (s *site) topics() []string {
@@ -145,7 +146,7 @@ func (j *journey) awaitTopics() {
 			j.other.deleteTopic(name)
 		}
 	}
-	await(j.t, func() error { return equal("the state of the link", j.other.status("dr").State, linkapi.Following) })
+	poll.NoError(j.t, func() error { return equal("the state of the link", j.other.status("dr").State, linkapi.Following) })
 }
 
 // reverse runs a switchover or a failback as the administrator of both clusters.
@@ -156,7 +157,7 @@ func (s secureSite) reverse(command string, source secureSite, more ...string) s
 }
 
 func (j *journey) switchOver() {
-	await(j.t, func() error { // a worker counts as a member for a few seconds after its last request
+	poll.NoError(j.t, func() error { // a worker counts as a member for a few seconds after its last request
 		active, err := j.other.admin.ListGroups(j.other.ctx(), "Stable")
 		return errors.Join(err, equal("the groups with members", active.Groups(), []string{}))
 	})
@@ -184,7 +185,7 @@ func (j *journey) withFailover(at int) {
 	j.runTo(at)
 	for n := range int64(3) { // each copy of this offset comes after a whole sync and a refresh
 		j.active.commit("barrier", orders, n+1)
-		await(j.t, func() error { return j.other.hasCommitted("barrier", orders, n+1) })
+		poll.NoError(j.t, func() error { return j.other.hasCommitted("barrier", orders, n+1) })
 	}
 	j.other.link("pause", "dr")
 	j.linked = false

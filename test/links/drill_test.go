@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestResumeAfterAFailover(t *testing.T) {
@@ -106,7 +107,7 @@ func testResumeBesideAMovedGroup(t *testing.T, east, west *site) {
 	migration{t, east, west}.run("move moved --group moved")
 	member := west.connect(kgo.ConsumerGroup(name), kgo.ConsumeTopics(name))
 	franz.Poll(t, member, 1)
-	await(t, func() error { return equal("the consumers that were not moved", len(west.status(name).Consumers), 0) })
+	poll.NoError(t, func() error { return equal("the consumers that were not moved", len(west.status(name).Consumers), 0) })
 	west.link("failover", name, "--yes")
 	west.produce(name, "test")
 	check(t, member.CommitRecords(west.ctx(), franz.Poll(t, member, 1).Records()...))

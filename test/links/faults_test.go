@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // drill is a pair of clusters under load. The load runs in active, and the link dr copies it to standby.
@@ -78,7 +79,7 @@ func (d *drill) awaitLoad() {
 	d.t.Helper()
 	for _, topic := range topicsOfLoad {
 		want := len(d.history.of(topic)) + 20
-		await(d.t, func() error {
+		poll.NoError(d.t, func() error {
 			return atLeast("the acknowledged records of "+topic, int64(len(d.history.of(topic))), int64(want))
 		})
 	}
@@ -88,7 +89,7 @@ func (d *drill) awaitLoad() {
 func (d *drill) awaitOffsets() {
 	d.t.Helper()
 	want := d.watcher.billed() + 1
-	await(d.t, func() error { return atLeast("the sum of the job's copied offsets", d.watcher.billed(), want) })
+	poll.NoError(d.t, func() error { return atLeast("the sum of the job's copied offsets", d.watcher.billed(), want) })
 }
 
 func atLeast(what string, got, want int64) error {
@@ -120,7 +121,7 @@ func (d *drill) injectFaults() {
 func (d *drill) reverse(command string, target, source *site) {
 	args := reversing(command, "dr", source)
 	if d.round == 0 {
-		await(d.t, func() error { // while leaders return to a restarted node, the lag is unknown for a moment
+		poll.NoError(d.t, func() error { // while leaders return to a restarted node, the lag is unknown for a moment
 			out, err := target.try(args...)
 			if !strings.Contains(out, "nothing was changed") {
 				check(d.t, err)
@@ -146,7 +147,7 @@ func (d *drill) reverse(command string, target, source *site) {
 		d.t.Log(says.Text())
 	}
 	d.t.Logf("the %s has ended with the error %v", command, cmd.Wait())
-	await(d.t, func() error {
+	poll.NoError(d.t, func() error {
 		_, err := target.try(args...)
 		return err
 	})
@@ -217,7 +218,7 @@ func (d *drill) checkEqual() {
 	check(d.t, err)
 	for _, topic := range topicsOfLoad {
 		d.standby.awaitCopy(topic, d.active)
-		await(d.t, func() error { return d.hasAcknowledged(topic) }) // the markers of the last transaction may be in flight
+		poll.NoError(d.t, func() error { return d.hasAcknowledged(topic) }) // the markers of the last transaction may be in flight
 	}
 }
 

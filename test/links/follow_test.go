@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestLink(t *testing.T) {
@@ -71,7 +72,7 @@ func (s *site) alter(topic, name, value string) error {
 
 func (s *site) awaitConfig(topic, name, want string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		described, err := s.admin.DescribeTopicConfigs(s.ctx(), topic)
 		check(s.t, err)
 		for _, c := range described[0].Configs {
@@ -99,7 +100,7 @@ func testConfigsAndRetention(t *testing.T, east, west *site) {
 	west.awaitConfig(name, "max.message.bytes", "60000")
 	west.awaitConfig(name, "min.compaction.lag.ms", "0")
 	west.awaitConfig(name, "delete.retention.ms", "1000")
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		starts, err := west.admin.ListStartOffsets(west.ctx(), name)
 		return errors.Join(err, equal("the start of the copy", starts[name][0].Offset, 2))
 	})
@@ -114,7 +115,7 @@ func testConfigsAndRetention(t *testing.T, east, west *site) {
 
 func (s *site) awaitResponse(method, path, body, want string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		if status, got := s.request(method, path, body); !strings.Contains(got, want) {
 			return fmt.Errorf("%s %s: got %d %s, want %s in it", method, path, status, got, want)
 		}
@@ -190,7 +191,7 @@ func testMarkersStayOut(t *testing.T, east, west *site) {
 	check(t, err)
 	check(t, kerr.ErrorForCode(added.Topics[0].Partitions[0].ErrorCode))
 	check(t, producer.EndTransaction(west.ctx(), kgo.TryAbort))
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		described, err := west.admin.DescribeTransactions(west.ctx(), "marked-accepted")
 		return errors.Join(err, equal("the transaction", described["marked-accepted"].State, "CompleteAbort"))
 	})
@@ -205,7 +206,7 @@ func testOffsetsWaitForOutput(t *testing.T, east, west *site) {
 	east.produce("job-input", "a", "b")
 	east.commit("job", "job-input", 1)
 	west.link("create", "job", "--from", east.kafka, "--topic", "job-*")
-	await(t, func() error { return west.hasCommitted("job", "job-input", 1) })
+	poll.NoError(t, func() error { return west.hasCommitted("job", "job-input", 1) })
 	other := east.begin("job-output", "open")
 	east.produce("job-output", "output of b")
 	east.commit("job", "job-input", 2)
@@ -213,7 +214,7 @@ func testOffsetsWaitForOutput(t *testing.T, east, west *site) {
 	contains(t, west.link("status", "job"), "waits for an open transaction")
 	check(t, west.hasCommitted("job", "job-input", 1))
 	check(t, other.EndTransaction(east.ctx(), kgo.TryAbort))
-	await(t, func() error { return west.hasCommitted("job", "job-input", 2) })
+	poll.NoError(t, func() error { return west.hasCommitted("job", "job-input", 2) })
 	check(t, equal("the output", valuesOf(west.read("job-output")), []string{"output of b"}))
 }
 
@@ -230,7 +231,7 @@ func testActiveActive(t *testing.T, east, west *site) {
 	contains(t, east.linkFails("create", "west", "--from", west.kafka, "--topic", "east.clicks", "--prefix", "west."), "cycle")
 	contains(t, east.link("create", "west", "--from", west.kafka, "--topic", "*clicks", "--prefix", "west."), "skip east.clicks")
 	east.awaitValues("west.clicks", "in west")
-	await(t, func() error { return west.hasCommitted("counter", "east.clicks", 1) })
+	poll.NoError(t, func() error { return west.hasCommitted("counter", "east.clicks", 1) })
 	west.awaitResponse("GET", "/admin/links/east", "", "west.clicks")
 	for link, s := range map[string]*site{"east": west, "west": east} {
 		status := s.status(link)
@@ -278,14 +279,14 @@ func testMissedTombstone(t *testing.T, east, west *site) {
 		return t.LagSeconds != nil && *t.LagSeconds > 2
 	})
 	check(t, east.client.ProduceSync(east.ctx(), &kgo.Record{Topic: name, Key: []byte("a")}).FirstErr())
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		check(t, east.client.ProduceSync(east.ctx(), &kgo.Record{Topic: name, Key: []byte("b"), Value: []byte("b")}).FirstErr())
 		return equal("the first key in the source", east.read(name)[0].entries[0].key, "b")
 	})
 	west.link("resume", name)
 	west.awaitFailure(name, name, "tombstone")
 	west.deleteTopic(name)
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		return equal("the new copy", lastOfKeys(west.read(name)[0].entries), lastOfKeys(east.read(name)[0].entries))
 	})
 	west.awaitFollowing(name, name)
@@ -351,6 +352,6 @@ func testNewLinkContinues(t *testing.T, east, west *site) {
 	west.awaitFollowing("successor", name)
 	west.link("delete", "successor")
 	check(t, west.alter(name, "accept.stored.batches", "false"))
-	await(t, func() error { return west.send(name, "c") })
+	poll.NoError(t, func() error { return west.send(name, "c") })
 	west.awaitValues(name, "a", "b", "c")
 }

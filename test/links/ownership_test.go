@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func (s *site) awaitWarning(link, want string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		if got := fmt.Sprint(s.status(link).Warnings); !strings.Contains(got, want) {
 			return fmt.Errorf("got the warnings %s, want %q", got, want)
 		}
@@ -22,7 +23,7 @@ func (s *site) awaitWarning(link, want string) {
 
 func (s *site) awaitAnyACLOf(user string, want bool) {
 	s.t.Helper()
-	await(s.t, func() error { return equal("an ACL of "+user+" exists", strings.Contains(s.acl("list"), user), want) })
+	poll.NoError(s.t, func() error { return equal("an ACL of "+user+" exists", strings.Contains(s.acl("list"), user), want) })
 }
 
 func TestPrefixedACLStaysOursUntilTheWayBack(t *testing.T) {

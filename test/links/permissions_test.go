@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // These tests are about all records that a node moves for somebody. The user eve may do everything to topics and groups, except to read
@@ -97,7 +98,7 @@ func (s *site) replaceConfigs(t kmsg.ConfigResourceType, name string, set map[st
 // rejectJob has a worker of a group give up the next record of payroll.
 func (s *site) rejectJob(group string) {
 	var taken struct{ Jobs []struct{ Receipt string } }
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		_, response := s.request(http.MethodPost, "/queues/"+group+"/take/"+payroll+"?wait=5", "")
 		return errors.Join(json.Unmarshal([]byte(response), &taken), equal("the jobs of "+response, len(taken.Jobs), 1))
 	})
@@ -108,7 +109,7 @@ func (s *site) rejectJob(group string) {
 // awaitLettersHeld waits until a group names the permission that its dead letters wait for.
 func (s *site) awaitLettersHeld(group, lacked string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		why := s.get("/admin/groups/" + group + "/queue")
 		return equal("whether eve lacks "+lacked+" in "+why, strings.Contains(why, "User:eve") && strings.Contains(why, lacked), true)
 	})
@@ -216,7 +217,7 @@ func TestDenialsOutlastFailoverAndFailback(t *testing.T) {
 	east.rejectJob("jobs")
 	west.link("create", "dr", "--from", east.kafka, "--skip", "users", "--from-config", east.flags[1])
 	p.AwaitCopied(payroll)
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		copied, err := kafkaclient.OwnConfigsOfGroup(west.ctx(), west.asEve().client, "jobs")
 		return errors.Join(err, equal("the dead-letter topic", copied[configs.DeadLetterTopic], "dlq.eve"))
 	})

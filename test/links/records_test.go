@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // create creates a topic with configs of the form NAME=VALUE.
@@ -143,7 +144,7 @@ func (s *site) readPartition(ctx context.Context, t *kmsg.MetadataResponseTopic,
 // read returns the committed records of a topic.
 func (s *site) read(topic string) (read []partition) {
 	s.t.Helper()
-	await(s.t, func() (err error) {
+	poll.NoError(s.t, func() (err error) {
 		read, err = s.readOn(s.ctx(), topic, nil)
 		return err
 	})
@@ -162,14 +163,14 @@ func valuesOf(read []partition) (values []string) {
 // awaitValues waits until a topic has exactly these values.
 func (s *site) awaitValues(topic string, want ...string) {
 	s.t.Helper()
-	await(s.t, func() error { return equal("the values of "+topic, valuesOf(s.read(topic)), want) })
+	poll.NoError(s.t, func() error { return equal("the values of "+topic, valuesOf(s.read(topic)), want) })
 }
 
 // awaitCopy waits until a copy ends where its original does, and checks that it has the same records. Nobody must write to the original.
 func (s *site) awaitCopy(topic string, source *site) {
 	s.t.Helper()
 	var got, want []partition
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		want, got = source.read(topic), s.read(topic)
 		return equal("the ends of "+topic, endsOf(got), endsOf(want))
 	})
@@ -209,7 +210,7 @@ func (s *site) commit(group, topic string, offset int64) {
 	s.t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.AddOffset(topic, 0, offset, -1)
-	await(s.t, func() error { return s.admin.CommitAllOffsets(s.ctx(), group, offsets) })
+	poll.NoError(s.t, func() error { return s.admin.CommitAllOffsets(s.ctx(), group, offsets) })
 }
 
 // hasCommitted returns an error unless a group has an offset in partition 0.

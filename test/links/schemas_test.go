@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/schemas"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -20,7 +21,7 @@ import (
 func (s *site) register(subject, primitive string) int {
 	s.t.Helper()
 	var registered struct{ ID int }
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		status, response := s.request("POST", "/subjects/"+subject+"/versions", `{"schema": "\"`+primitive+`\""}`)
 		check(s.t, json.Unmarshal([]byte(response), &registered))
 		return equal(response, status, http.StatusOK)
@@ -80,7 +81,7 @@ func TestCopiesBetweenSeparateRegistriesBringSchemasOrWarn(t *testing.T) {
 	contains(t, west.troupe("import", "--from", east.kafka, "--dry-run"), warnings...)
 	contains(t, west.linkFails("create", "whole", "--from", east.kafka, "--topic", "_schemas"), "exclude it")
 	contains(t, west.link("create", "in", "--from", east.kafka, "--topic", "fees", "--prefix", "east."), warnings...)
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		return equal("a warning", strings.Contains(west.link("status", "in"), warnings[0]), true)
 	})
 	checkOvertakenChangeDecidesAgain(west)

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const adminPassword, linkPassword = "the-password-of-admin", "the-password-of-the-link"
@@ -80,7 +81,7 @@ func (s secureSite) revoke(rule *kadm.ACLBuilder) {
 // awaitReaders waits until exactly these users have an ACL for orders.
 func (s secureSite) awaitReaders(want ...string) {
 	s.t.Helper()
-	await(s.t, func() error { return equal("the readers of orders", s.readers(), want) })
+	poll.NoError(s.t, func() error { return equal("the readers of orders", s.readers(), want) })
 }
 
 func (s secureSite) readers() (got []string) {
@@ -160,7 +161,7 @@ func (s secureSite) setPassword(user, password string) {
 // awaitLogin waits until a password is accepted, or rejected.
 func (s secureSite) awaitLogin(user, password string, want bool) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		c, err := client.Connect(s.ctx(), "kafka://"+s.kafka, client.WithTLS(s.tls), client.WithPassword(user, password))
 		if err == nil {
 			c.Close()
@@ -238,7 +239,7 @@ func TestSwitchoverNeedsThePermissionsForAllThatTheLinkCopies(t *testing.T) {
 	east.grant(kadm.NewACLs().Deny("User:weak").Groups("billing").Operations(kadm.OpDescribe))
 	offsets := kadm.Offsets{}
 	offsets.AddOffset(orders, 0, 1, -1)
-	await(t, func() error { return east.admin.CommitAllOffsets(east.ctx(), "billing", offsets) })
+	poll.NoError(t, func() error { return east.admin.CommitAllOffsets(east.ctx(), "billing", offsets) })
 	contains(t, west.linkFails(reversing("switchover", "dr", east.site, "--dry-run", "--source-config", east.flags[1], "--reverse-config",
 		west.forLink())...), "group billing", "nothing was changed")
 }

@@ -22,9 +22,9 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/parallel"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -102,18 +102,6 @@ func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// await repeats try until it returns nil.
-func await(t *testing.T, try func() error) {
-	t.Helper()
-	begun := time.Now()
-	for err := try(); err != nil; err = try() {
-		if time.Now().After(begun.Add(hangAfter)) {
-			t.Fatalf("after %s: %v", hangAfter, err)
-		}
-		poll.Pause(begun)
 	}
 }
 
@@ -224,7 +212,7 @@ func (s *site) status(name string) (link linkapi.Status) {
 // awaitTopic waits until a topic of a link is as wanted.
 func (s *site) awaitTopic(link, topic, want string, is func(linkapi.TopicStatus) bool) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		status := s.status(link)
 		if slices.ContainsFunc(status.Topics, func(t linkapi.TopicStatus) bool { return t.Topic == topic && is(t) }) {
 			return nil

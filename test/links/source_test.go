@@ -19,12 +19,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // awaitProblem waits until a link reports a problem with a text in it.
 func (s *site) awaitProblem(link, want string) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		if got := s.status(link).Problems; !strings.Contains(strings.Join(got, "\n"), want) {
 			return fmt.Errorf("got the problems %q, want %q in one", got, want)
 		}
@@ -45,7 +46,7 @@ func TestLinkTakesNothingFromAnotherClusterAtItsSourcesAddress(t *testing.T) {
 		quotas, err := west.admin.DescribeClientQuotas(west.ctx(), false, nil)
 		return errors.Join(err, equal("the number of quotas", len(quotas), 1))
 	}
-	await(t, hasQuota)
+	poll.NoError(t, hasQuota)
 	west.awaitFollowing("dr", orders)
 
 	node := p.East.Node(1)

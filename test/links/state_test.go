@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func testPendingRecordsAreKept(t *testing.T, east, west *site) {
@@ -43,11 +45,11 @@ func testOnlyCopiesAreDeleted(t *testing.T, east, west *site) {
 	for _, group := range []string{"tidied-deleted", "tidied-moved", "tidied-kept"} {
 		east.commit(group, name, 1)
 	}
-	await(t, func() error { return west.hasCommitted("tidied-kept", name, 1) })
+	poll.NoError(t, func() error { return west.hasCommitted("tidied-kept", name, 1) })
 	deleted, err := east.admin.DeleteGroups(east.ctx(), "tidied-deleted", "tidied-moved")
 	check(t, errors.Join(err, deleted.Error()))
 	east.commit("tidied-kept", name, 2)
-	await(t, func() error { return west.hasCommitted("tidied-kept", name, 2) }) // so no older offsets are on their way
+	poll.NoError(t, func() error { return west.hasCommitted("tidied-kept", name, 2) }) // so no older offsets are on their way
 	check(t, west.hasCommitted("tidied-deleted", name, 1))
 	west.commit("tidied-moved", name, 2)
 	west.commit("tidied-own", name, 1)

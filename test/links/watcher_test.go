@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // watcher keeps all that the target of a link ever shows of the load, to check two promises: the copy is a prefix of the committed
@@ -82,7 +84,7 @@ func (w *watcher) stop() {
 	w.target.t.Helper()
 	w.cancel()
 	w.work.Wait()
-	await(w.target.t, func() error { return w.look(w.target.ctx()) })
+	poll.NoError(w.target.t, func() error { return w.look(w.target.ctx()) })
 }
 
 // check compares what was seen with the source.
@@ -91,7 +93,7 @@ func (w *watcher) check(source *site) {
 	t.Helper()
 	for _, topic := range topicsOfLoad {
 		var original []partition
-		await(t, func() error { // a source that has restarted may show less for a moment
+		poll.NoError(t, func() error { // a source that has restarted may show less for a moment
 			original = source.read(topic)
 			for n, p := range w.seen[topic] {
 				if p.next > original[n].next {

@@ -24,6 +24,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/mirror/waves"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // dyingConn reports the moments before and after it sends a request.
@@ -162,7 +163,7 @@ func testInterruptedMove(t *testing.T, old, here *site) {
 		return false
 	}), "topic busy is still written in the source", "stays in the source")
 	old.commit(name, name, 1)
-	await(t, func() error { return here.hasCommitted(name, name, 1) })
+	poll.NoError(t, func() error { return here.hasCommitted(name, name, 1) })
 
 	old.produce(name, "last")
 	old.commit(name, name, 2)

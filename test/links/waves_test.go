@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // migration moves applications from the cluster old to the cluster here.
@@ -75,7 +76,7 @@ func (s *site) acl(line string) string { return s.troupe(strings.Fields("acl " +
 
 func (s *site) awaitACLOf(user string, want bool) {
 	s.t.Helper()
-	await(s.t, func() error {
+	poll.NoError(s.t, func() error {
 		return equal("an ACL of "+user+" exists", slices.Contains(secureSite{site: s}.readers(), user), want)
 	})
 }
@@ -143,7 +144,7 @@ func (m migration) moveBilling() {
 	m.old.acl("add fenced write --topic invoices --deny")
 	m.old.acl("remove marker")
 	m.here.awaitACLOf("marker", false)
-	await(m.t, func() error { return m.here.hasCommitted("marker", orders, 4) })
+	poll.NoError(m.t, func() error { return m.here.hasCommitted("marker", orders, 4) })
 	acls := m.here.acl("list")
 	contains(m.t, acls, "invoices", billing)
 	check(m.t, errors.Join(m.here.hasCommitted(billing, orders, 2), equal("the DENY is copied", strings.Contains(acls, "fenced"), false)))
@@ -316,7 +317,7 @@ func testRefusedWayBack(t *testing.T, old, here *site) {
 	m := follow(t, old, here, "typed", "typed")
 	m.refuses("move typed --topic typo", "no such topic")
 	m.run("move typed --topic typed")
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		status, response := here.request(http.MethodPost, "/subjects/typed-value/versions", `{"schema":"\"int\""}`)
 		return equal("the status of "+response, status, http.StatusOK)
 	})
@@ -354,7 +355,7 @@ func testCleanedWayBack(t *testing.T, old, here *site) {
 		check(t, here.alter(changelog, config, value))
 	}
 	check(t, here.client.ProduceSync(here.ctx(), &kgo.Record{Topic: changelog, Key: []byte("deleted")}).FirstErr())
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		here.produce(changelog, "new")
 		return equal("the key is left", strings.Contains(fmt.Sprint(here.read(changelog)), "deleted"), false)
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // returningKind is how a moved application changes a kind of state, and what must become of that on its way back.
@@ -68,7 +69,7 @@ var returningKinds = map[*kinds.Kind]returningKind{
 		carried: func(old secureSite) error {
 			old.postOnce()
 			old.setConfig("keyed", "conditional.writes", "key")
-			await(old.t, func() error {
+			poll.NoError(old.t, func() error {
 				status, response := old.request(http.MethodPost, "/events/keyed?key=a", "1", "Troupe-If-Key-Absent", "true")
 				return equal("the conflict in "+fmt.Sprint(status, response), strings.Contains(response, "current_offset"), true)
 			})
@@ -79,7 +80,7 @@ var returningKinds = map[*kinds.Kind]returningKind{
 			here.create("later", 1, "troupe.delay.target=due")
 			here.setConfig("due", "troupe.delay.source", "later")
 			for _, topic := range []string{"due", "reminded"} {
-				await(here.t, func() error { return here.post("/events/"+topic+"?delay_ms=86400000", "tomorrow") })
+				poll.NoError(here.t, func() error { return here.post("/events/"+topic+"?delay_ms=86400000", "tomorrow") })
 			}
 		},
 		named: "delayed records are pending in later",
@@ -152,7 +153,7 @@ var returningKinds = map[*kinds.Kind]returningKind{
 }
 
 func (s secureSite) startJobsAt(group string, offset int) {
-	await(s.t, func() error { return overview.SetShareStarts(s.ctx(), s.admin, group, offsetIn("jobs", offset, "")) })
+	poll.NoError(s.t, func() error { return overview.SetShareStarts(s.ctx(), s.admin, group, offsetIn("jobs", offset, "")) })
 }
 
 func TestEveryKindHasItsCheckOfTheWayBack(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/mirror/waves"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func testExpiredKeys(t *testing.T, old, here *site) {
@@ -182,7 +183,7 @@ func TestPendingDelayedRecordsMoveWithTheirTarget(t *testing.T) {
 	const name, staging = "notices", "notices.later"
 	old.create(name, 1, "troupe.delay.source="+staging)
 	old.create(staging, 1, "troupe.delay.target="+name)
-	await(t, func() error { return old.post("/events/notices?delay_ms=1", "soon") })
+	poll.NoError(t, func() error { return old.post("/events/notices?delay_ms=1", "soon") })
 	old.awaitValues(name, `"soon"`)
 	m := follow(t, old, here, name, name, staging)
 	m.run("move notices --topic notices --dry-run", "these stay in the source", staging)
@@ -206,7 +207,7 @@ func testPendingDelays(t *testing.T, old, here *site) {
 	m.run("move mails --topic mails")
 	here.create(staging, 1, "troupe.delay.target="+name)
 	check(t, here.alter(name, "troupe.delay.source", staging))
-	await(t, func() error { return here.post("/events/mails?delay_ms=1", "soon") })
+	poll.NoError(t, func() error { return here.post("/events/mails?delay_ms=1", "soon") })
 	here.awaitValues(name, `"soon"`)
 	m.run("back mails --dry-run")
 	check(t, here.post("/events/mails?delay_ms=86400000", "tomorrow"))
@@ -271,7 +272,7 @@ func testLinkAfterMove(t *testing.T, old, here *site) {
 	create := []string{"create", again, "--from", old.kafka, "--topic", name + "*"}
 	contains(t, here.linkFails(create...), "relinked-opened was opened to producers here", "exclude it")
 	contains(t, here.link(append(create, "--exclude", opened)...), "leave out relinked, which has moved here with application relinked")
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		status := here.link("status", again)
 		return equal("the move is named in "+status, strings.Contains(status, "all that match have moved here"), true)
 	})

@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // hangAfter is a time that only a hang reaches, also for a command that compiles the project.
@@ -109,7 +111,7 @@ func (n *newcomer) run(e Example) string {
 
 // awaitSameTopics waits until the running nodes of `troupe local` know the same topics, as they do before a person has typed the next line.
 func (n *newcomer) awaitSameTopics() {
-	for late := time.Now().Add(hangAfter); ; time.Sleep(20 * time.Millisecond) {
+	poll.NoError(n.t, func() error {
 		lists := map[string]bool{}
 		for _, port := range []string{"8080", "8180", "8280"} {
 			var topics []string
@@ -119,13 +121,8 @@ func (n *newcomer) awaitSameTopics() {
 				lists[strings.Join(slices.Sorted(slices.Values(topics)), " ")] = true
 			}
 		}
-		if len(lists) <= 1 {
-			return
-		}
-		if time.Now().After(late) {
-			n.t.Fatalf("got the lists of topics %v, want one", lists)
-		}
-	}
+		return poll.Want(len(lists) <= 1, "got the lists of topics %v, want one", lists)
+	})
 }
 
 // start returns a server's output up to its ready line, and a function that stops it as Ctrl-C does.

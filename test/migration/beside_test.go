@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -96,7 +97,7 @@ func TestGroupsFollowTheSourceAlsoBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		command := startImport(t, source, target)
-		await(t, "the offset is copied", func() bool { return committed(t, target) == committed(t, source) })
+		poll.Until(t, "the offset is copied", func() bool { return committed(t, target) == committed(t, source) })
 		command.kill()
 	}
 }
@@ -112,7 +113,7 @@ func TestImportLeavesGroupsInUseAlone(t *testing.T) {
 		produce(t, cl, kgo.StringRecord("x"))
 	}
 	startImport(t, source, target)
-	await(t, "the records are copied", func() bool { return size(t, target) == 20 })
+	poll.Until(t, "the records are copied", func() bool { return size(t, target) == 20 })
 	member := client(t, target, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 	first := franz.Poll(t, member, 5).Records()
 	if err := member.CommitRecords(t.Context(), first...); err != nil {
@@ -127,7 +128,7 @@ func TestImportLeavesGroupsInUseAlone(t *testing.T) {
 		}
 	}
 	here := kadm.NewClient(client(t, target))
-	await(t, "the offsets of another group are copied", func() bool {
+	poll.Until(t, "the offsets of another group are copied", func() bool {
 		found, err := here.FetchOffsets(t.Context(), "shipping")
 		o, ok := found.Lookup("orders", 0)
 		return err == nil && ok && o.At == 15

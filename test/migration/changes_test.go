@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // pair is a source and a target. Each test imports topics of its own.
@@ -81,7 +82,7 @@ func (p pair) unfinished(t *testing.T) {
 	}
 	produce(t, open, &kgo.Record{Topic: "sales"})
 	command := startImport(t, p.source, p.target, "--finish", "--topic", "sales")
-	await(t, "the import runs", func() bool { return strings.Contains(command.said(), " copied, ") })
+	poll.Until(t, "the import runs", func() bool { return strings.Contains(command.said(), " copied, ") })
 	if err := command.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
@@ -109,12 +110,12 @@ func (p pair) idlePartition(t *testing.T, metricsAt string) {
 		return string(regexp.MustCompile(`\ntroupe_wal_open_tails \d+`).Find(text))
 	}
 	before := openTails()
-	await(t, "the partition is closed", func() bool {
+	poll.Until(t, "the partition is closed", func() bool {
 		time.Sleep(2 * time.Second) // that takes half a minute
 		return openTails() != before
 	})
 	startImport(t, p.source, p.target, "--topic", "idle")
-	await(t, "the record is copied", func() bool { return end(t, p.target, "idle") == 1 })
+	poll.Until(t, "the record is copied", func() bool { return end(t, p.target, "idle") == 1 })
 }
 
 func (p pair) missedTombstone(t *testing.T) {
@@ -123,13 +124,13 @@ func (p pair) missedTombstone(t *testing.T) {
 	cl := client(t, p.source, kgo.DefaultProduceTopic("users"))
 	produce(t, cl, kgo.KeyStringRecord("ann", "1"), kgo.KeyStringRecord("bob", "1"))
 	first := startImport(t, p.source, p.target, "--topic", "users")
-	await(t, "the records are copied", func() bool { return end(t, p.target, "users") == 2 })
+	poll.Until(t, "the records are copied", func() bool { return end(t, p.target, "users") == 2 })
 	first.kill()
 	produce(t, cl, &kgo.Record{Key: []byte("ann")})
 	hasAnn := func(at string) bool {
 		return strings.Contains(strings.Join(contentsOf(t, at, "users", 0, end(t, at, "users")), "\n"), "ann=")
 	}
-	await(t, "the tombstone is removed", func() bool {
+	poll.Until(t, "the tombstone is removed", func() bool {
 		time.Sleep(200 * time.Millisecond) // for another segment
 		produce(t, cl, kgo.KeyStringRecord("filler", "x"))
 		return !hasAnn(p.source)
@@ -139,9 +140,11 @@ func (p pair) missedTombstone(t *testing.T) {
 	contains(t, run(t, p.source, p.target, "--topic", "users", "--dry-run"), want)
 	contains(t, fails(t, p.source, p.target, "--topic", "users", "--finish"), want, "not finished")
 	second := startImport(t, p.source, p.target, "--topic", "users") // the copy is past the hole now
-	await(t, "the next import finds the key, too", func() bool { return strings.Contains(second.said(), want) })
+	poll.Until(t, "the next import finds the key, too", func() bool { return strings.Contains(second.said(), want) })
 	troupe(t, p.target, "topic delete users")
-	await(t, "the running import copies the topic again", func() bool { return strings.Contains(second.said(), "everything is copied") })
+	poll.Until(t, "the running import copies the topic again", func() bool {
+		return strings.Contains(second.said(), "everything is copied")
+	})
 	if hasAnn(p.target) {
 		t.Error("the new copy has the deleted key")
 	}
@@ -171,7 +174,7 @@ func (p pair) createdAgain(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- copyClicks(ctx, false) }()
-	await(t, "the records are copied", func() bool { return end(t, p.target, "clicks") == 3 || len(ended) > 0 })
+	poll.Until(t, "the records are copied", func() bool { return end(t, p.target, "clicks") == 3 || len(ended) > 0 })
 	stop()
 	if err := <-ended; err != nil {
 		t.Fatal(err)
@@ -197,7 +200,7 @@ func (p pair) offsetsWait(t *testing.T) {
 	troupe(t, p.source, "group reset billing --topic job-in --to 1 --execute")
 
 	command := startImport(t, p.source, p.target, "--topic", "job-*")
-	await(t, "the import names what it waits for", func() bool {
+	poll.Until(t, "the import names what it waits for", func() bool {
 		return strings.Contains(command.said(), "the offsets of groups wait for the records of job-out:0") ||
 			committed(t, p.target) != "null"
 	})
@@ -207,7 +210,7 @@ func (p pair) offsetsWait(t *testing.T) {
 	if err := other.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the offsets are copied", func() bool { return committed(t, p.target) == committed(t, p.source) })
+	poll.Until(t, "the offsets are copied", func() bool { return committed(t, p.target) == committed(t, p.source) })
 }
 
 // TestImportStopsWhenTheSourceLosesRecordsAndGrowsAgain puts the source's directory back to an earlier state. It grows where the
@@ -238,11 +241,11 @@ func TestImportStopsWhenTheSourceLosesRecordsAndGrowsAgain(t *testing.T) {
 	write(source.Bootstrap, "lost")
 
 	command := startImport(t, source.Bootstrap, target)
-	await(t, "the records are copied", func() bool { return end(t, target, "orders") == 2 })
+	poll.Until(t, "the records are copied", func() bool { return end(t, target, "orders") == 2 })
 	source.Kill()
 	source.Dir = earlier
 	source.Restart()
-	await(t, "the import reacts", func() bool {
+	poll.Until(t, "the import reacts", func() bool {
 		return strings.Contains(command.said(), "different records at offset 1") || end(t, target, "orders") > 2
 	})
 	if got := end(t, target, "orders"); got != 2 {

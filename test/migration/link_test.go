@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -37,10 +38,10 @@ func (l linked) run(t *testing.T, args ...string) {
 func (l linked) failOver(t *testing.T) {
 	t.Helper()
 	want := committed(t, l.source)
-	await(t, "the link has copied the offsets of billing", func() bool { return committed(t, l.Bootstrap) == want })
+	poll.Until(t, "the link has copied the offsets of billing", func() bool { return committed(t, l.Bootstrap) == want })
 	for topic := range topics {
 		want := ranges(t, l.source, topic)
-		await(t, "the link's copy of "+topic+" has the offsets "+want, func() bool { return ranges(t, l.Bootstrap, topic) == want })
+		poll.Until(t, "the link's copy of "+topic+" has the offsets "+want, func() bool { return ranges(t, l.Bootstrap, topic) == want })
 	}
 	l.run(t, "failover", "old", "--yes")
 	for topic := range topics {

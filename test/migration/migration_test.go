@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -42,16 +43,18 @@ func TestImportedTopicsEqualTheirSource(t *testing.T) {
 
 			for round := range 4 {
 				command := startImport(t, source, target.Bootstrap, "--max-rate", "8MiB")
-				await(t, "the import has started", func() bool { return strings.Contains(command.said(), " copied, ") })
+				poll.Until(t, "the import has started", func() bool { return strings.Contains(command.said(), " copied, ") })
 				before := size(t, target.Bootstrap)
-				await(t, "the import copies records", func() bool { return size(t, target.Bootstrap) > before+100 })
+				poll.Until(t, "the import copies records", func() bool { return size(t, target.Bootstrap) > before+100 })
 				if round == 2 {
 					target.Kill()
 					target.Restart()
 					link.Kill()
 					link.Restart()
 					after := size(t, target.Bootstrap)
-					await(t, "the import goes on after the target's death", func() bool { return size(t, target.Bootstrap) > after+100 })
+					poll.Until(t, "the import goes on after the target's death", func() bool {
+						return size(t, target.Bootstrap) > after+100
+					})
 				}
 				command.kill()
 			}
@@ -67,7 +70,7 @@ func TestImportedTopicsEqualTheirSource(t *testing.T) {
 				compare(t, source, target.Bootstrap, topic)
 			}
 			want := contents(t, source, "orders")
-			await(t, "the consumer has read all orders", func() bool { return reader.count() >= len(want) })
+			poll.Until(t, "the consumer has read all orders", func() bool { return reader.count() >= len(want) })
 			if got := reader.sorted(); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 				t.Errorf("a consumer of the copy got %d records, which differ from the source's %d", len(got), len(want))
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -45,11 +46,13 @@ func TestImportNamesWhatTheSourceDenies(t *testing.T) {
 	administer("acl add mover describe-configs --topic orders")
 	administer("quota set user:mover request_percentage=0.001")
 	command := startImport(t, source, target, login)
-	await(t, "the import names the quota", func() bool { return strings.Contains(command.said(), "a quota of the source delays requests") })
+	poll.Until(t, "the import names the quota", func() bool {
+		return strings.Contains(command.said(), "a quota of the source delays requests")
+	})
 	administer("quota remove user:mover request_percentage")
 	command.kill()
 	command = startImport(t, source, target, login)
-	await(t, "the import names the permission", func() bool { return strings.Contains(command.said(), "Read on topic orders") })
+	poll.Until(t, "the import names the permission", func() bool { return strings.Contains(command.said(), "Read on topic orders") })
 	command.kill()
 	administer("acl add mover read --topic orders")
 
@@ -75,7 +78,7 @@ func TestImportDeletesOnlyTheRulesThatItHasCreated(t *testing.T) {
 		troupe(t, source, line)
 	}
 	command := startImport(t, source, target)
-	await(t, "ACLs and quotas are copied", func() bool { return strings.Contains(command.said(), "copied quotas") })
+	poll.Until(t, "ACLs and quotas are copied", func() bool { return strings.Contains(command.said(), "copied quotas") })
 	command.kill()
 	for _, line := range []string{"acl remove leaver", "acl remove earlier", "quota remove user:leaver producer_byte_rate"} {
 		troupe(t, source, line)

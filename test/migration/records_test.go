@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // topics are what the source has, with their configs.
@@ -54,7 +55,7 @@ func create(t *testing.T, at string) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "all partitions are led", func() bool {
+	poll.Until(t, "all partitions are led", func() bool {
 		ends, err := admin.ListEndOffsets(t.Context(), slices.Collect(maps.Keys(topics))...)
 		return err == nil && ends.Error() == nil
 	})
@@ -64,7 +65,7 @@ func create(t *testing.T, at string) {
 			Value: fmt.Appendf(nil, "%04096d", i)})
 	}
 	produce(t, cl, records...)
-	await(t, "the topic balances is compacted", func() bool { return len(contents(t, at, "balances")) < 2500 })
+	poll.Until(t, "the topic balances is compacted", func() bool { return len(contents(t, at, "balances")) < 2500 })
 	produce(t, cl, order(), order(), order(), order(), order(), order())
 	deleted := kadm.Offsets{}
 	for p := range int32(partitions) {

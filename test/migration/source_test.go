@@ -4,10 +4,8 @@ package migration
 
 import (
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/test/internal/kafka"
-	"github.com/troupe/troupe/test/internal/poll"
 	"github.com/troupe/troupe/test/internal/process"
 )
 
@@ -27,14 +25,4 @@ share.coordinator.state.topic.min.isr=1
 group.share.min.heartbeat.interval.ms=500
 group.share.heartbeat.interval.ms=500
 `)
-}
-
-// await waits for an event.
-func await(t *testing.T, event string, happened func() bool) {
-	t.Helper()
-	for begun := time.Now(); !happened(); poll.Pause(begun) {
-		if time.Now().After(begun.Add(4 * time.Minute)) {
-			t.Fatalf("after 4 minutes it is not true that %s", event)
-		}
-	}
 }

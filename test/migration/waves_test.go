@@ -23,6 +23,7 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -227,7 +228,7 @@ func (c *company) launchTally(jars string) {
 
 func (c *company) awaitOrders() {
 	before := c.orders.Load()
-	await(c.T, "shop has written more orders", func() bool { return c.orders.Load() > before+15 })
+	poll.Until(c.T, "shop has written more orders", func() bool { return c.orders.Load() > before+15 })
 }
 
 // awaitWork waits until each application has worked where it is now.
@@ -243,7 +244,7 @@ func (c *company) awaitAudit() map[string]int {
 		want[fmt.Sprint(n)], want[fmt.Sprint(n%10, "=", n/10+1)] = 1, 1
 	}
 	for result := range want {
-		await(c.T, "audit has read "+result, func() bool {
+		poll.Until(c.T, "audit has read "+result, func() bool {
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			return c.audited[result] > 0 || c.Failed()

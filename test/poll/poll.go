@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// hangAfter is a deadline that only a hang reaches.
-const hangAfter = 5 * time.Minute
+// HangAfter is a deadline that only a hang reaches. A package lowers it in init if a timer of the product could end its waits, too.
+var HangAfter = 4 * time.Minute
 
 // Until waits until a condition holds. Prefer NoError if the state that was last seen would explain a failure.
 func Until(t testing.TB, what string, holds func() bool) {
@@ -20,7 +20,7 @@ func Until(t testing.TB, what string, holds func() bool) {
 // NoError waits until check returns nil. After a hang, it fails the test with the last error.
 func NoError(t testing.TB, check func() error) {
 	t.Helper()
-	Within(t, hangAfter, check)
+	Within(t, HangAfter, check)
 }
 
 // Within is NoError with another deadline: a bound on virtual time, or one that must end before a timeout of the product.
@@ -50,6 +50,6 @@ func Want(holds bool, format string, args ...any) error {
 // pause returns the time between two checks. One that only reads memory is repeated soon. A request costs processor time in the test
 // and in the nodes, often more than what the test waits for, so its pause grows to a quarter of the time waited.
 func pause(waited, lastCheck time.Duration) time.Duration {
-	forCost := min(100*lastCheck, max(waited/4, 20*time.Millisecond))
+	forCost := min(100*lastCheck, max(waited/4, 2*lastCheck, 20*time.Millisecond))
 	return min(max(forCost, waited/100, time.Millisecond), 500*time.Millisecond)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func (s shop) set(kind kmsg.ConfigResourceType, name string, pairs ...string) {
@@ -75,7 +76,7 @@ func compactedRetryFreesItsKey(s shop) {
 	s.publish(numbered(1)...)
 	m := s.member("a")
 	must(s.T, m.acknowledge(s.take(m, 1, "0:1"), all(release)))
-	eventually(s.T, func() error {
+	poll.NoError(s.T, func() error {
 		s.publish(numbered(1)...) // the active segment is not compacted
 		if jobs, _, err := m.fetch(1, time.Second); len(jobs) == 0 || jobs[0].Offset == 0 {
 			return fmt.Errorf("got %v and %v, want a later record of the key", jobs, err)
@@ -104,7 +105,7 @@ func TestQueueWithoutWorkersWarnsOfRetentionAndCountsItsLossOnce(t *testing.T) {
 	c := cluster.Start(t, cluster.Set("offsets.topic.num.partitions", "1"), cluster.Set("log.retention.check.interval.ms", "200"),
 		cluster.IdleAfter(2*time.Second))
 	awaitMetric := func(name string, least, most float64) {
-		eventually(t, func() error {
+		poll.NoError(t, func() error {
 			if got := metric(t, c, name); got < least || got > most {
 				return fmt.Errorf("got %s %v, want %v to %v", name, got, least, most)
 			}
@@ -143,7 +144,7 @@ func TestQueueDeletesOnlyTheJobsThatAllItsGroupsHaveFinished(t *testing.T) {
 	s := shop{t, c, connectKafka(t, c), "kept"}
 	admin := kadm.NewClient(s.kafka)
 	awaitLogStart := func(want int64) {
-		eventually(t, func() error {
+		poll.NoError(t, func() error {
 			starts, err := admin.ListStartOffsets(t.Context(), s.name)
 			if got, _ := starts.Lookup(s.name, 0); err != nil || got.Offset != want {
 				return fmt.Errorf("got the log start %d and the error %v, want %d", got.Offset, err, want)
@@ -155,10 +156,10 @@ func TestQueueDeletesOnlyTheJobsThatAllItsGroupsHaveFinished(t *testing.T) {
 	s.publish(numbered(10)...)
 	audit := kadm.Offsets{}
 	audit.AddOffset(s.name, 0, 3, -1)
-	eventually(t, func() error { return overview.SetShareStarts(t.Context(), admin, "audit", audit) })
+	poll.NoError(t, func() error { return overview.SetShareStarts(t.Context(), admin, "audit", audit) })
 	s.reset(6)
 	awaitLogStart(3)
-	eventually(t, func() error {
+	poll.NoError(t, func() error {
 		_, err := admin.DeleteGroup(t.Context(), "audit")
 		return err
 	})
@@ -209,7 +210,7 @@ func holdJobsThroughRestarts(s shop) (failure error) {
 		}
 		return nil
 	}
-	eventually(s.T, func() error { return take(s.cluster.Node(1)) })
+	poll.NoError(s.T, func() error { return take(s.cluster.Node(1)) })
 	for _, n := range s.cluster.All() {
 		stopped := make(chan error, 1)
 		go func() { stopped <- n.Stop() }()

@@ -23,6 +23,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 var faultTime = flag.Duration("queues.for", 8*time.Second, "how long real nodes are killed and paused")
@@ -86,7 +87,7 @@ func (f *factory) at(address string, do func(connection) error) error {
 // configure sends a change to each node, which then knows it.
 func (f *factory) configure(q kmsg.Request) {
 	for _, address := range f.brokers {
-		eventually(f.t, func() error { return f.at(address, func(c connection) error { return alter(c, q) }) })
+		poll.NoError(f.t, func() error { return f.at(address, func(c connection) error { return alter(c, q) }) })
 	}
 }
 
@@ -101,7 +102,7 @@ func alter(c connection, q kmsg.Request) error {
 // atAnyNode repeats a request at all nodes until one responds without an error.
 func (f *factory) atAnyNode(do func(connection) (int16, error)) {
 	f.t.Helper()
-	eventually(f.t, func() (all error) {
+	poll.NoError(f.t, func() (all error) {
 		for _, address := range f.brokers {
 			err := f.at(address, func(c connection) error {
 				_, err := call[*kmsg.FindCoordinatorResponse](c, 3, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
@@ -284,7 +285,7 @@ func TestEachJobIsAcceptedOrDeadLetteredWhileNodesAreKilledAndPaused(t *testing.
 		}
 	}
 	f.verify()
-	eventually(t, func() error {
+	poll.NoError(t, func() error {
 		q, err := describeQueue(c, "g")
 		return errors.Join(err, f.checkLost(q.Total.Lost, f.promises))
 	})

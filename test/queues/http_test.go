@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/gateway/ops/explain"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func request(n *cluster.Node, method, path string) ([]byte, error) {
@@ -34,17 +34,6 @@ func request(n *cluster.Node, method, path string) ([]byte, error) {
 	return body, err
 }
 
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		if err := check(); err == nil {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
-
 func describeQueue(c *cluster.Cluster, group string) (q explain.Queue, _ error) {
 	body, err := request(c.Node(1), "GET", "/admin/groups/"+group+"/queue")
 	if err == nil {
@@ -55,7 +44,7 @@ func describeQueue(c *cluster.Cluster, group string) (q explain.Queue, _ error) 
 
 func awaitExplanation(t *testing.T, c *cluster.Cluster, group, want string) {
 	t.Helper()
-	eventually(t, func() error {
+	poll.NoError(t, func() error {
 		got, err := request(c.Node(1), "GET", "/admin/groups/"+group+"/queue")
 		if quoted := strconv.Quote(want); err == nil && !strings.Contains(string(got), quoted[1:len(quoted)-1]) {
 			err = fmt.Errorf("got %s, want %q in it", got, want)

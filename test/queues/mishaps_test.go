@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // deleteRecords deletes most of one partition, while workers have some of its records.
@@ -35,7 +37,7 @@ func (f *factory) expireRecords(r *rand.Rand) {
 	must(f.t, f.publisher.Flush(f.t.Context()))
 	before := f.starts
 	f.configure(setConfigs(kmsg.ConfigResourceTypeTopic, "jobs", "retention.ms", "1"))
-	eventually(f.t, func() error {
+	poll.NoError(f.t, func() error {
 		f.findStarts()
 		if f.starts == before {
 			return fmt.Errorf("got the log starts %v, want later ones", f.starts)

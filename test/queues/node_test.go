@@ -23,6 +23,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func must(t *testing.T, err error) {
@@ -148,16 +149,13 @@ func all(outcome int8) func(job) int8 { return func(job) int8 { return outcome }
 
 func (s shop) awaitLag(want int64) {
 	s.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	poll.NoError(s, func() error {
 		q := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: s.name}}}
 		resp, err := q.RequestWith(s.Context(), s.kafka)
 		must(s.T, err)
-		if got := resp.Groups[0]; len(got.Topics) > 0 && got.Topics[0].Partitions[0].Lag == want {
-			return
-		} else if time.Now().After(deadline) {
-			s.Fatalf("got %+v, want the lag %d", got, want)
-		}
-	}
+		got := resp.Groups[0]
+		return poll.Want(len(got.Topics) > 0 && got.Topics[0].Partitions[0].Lag == want, "got %+v, want the lag %d", got, want)
+	})
 }
 
 func TestQueuesOnOneNode(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A job that a leader has locked for a take, and that never reached its worker, would stay unfinished for an hour.
@@ -47,7 +48,7 @@ func TestStopOfTheWorkersNodeStrandsNoJob(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, func() error {
+	poll.NoError(t, func() error {
 		if got := taken.Load(); got < workers {
 			return fmt.Errorf("got %d jobs, want %d before the stop", got, workers)
 		}

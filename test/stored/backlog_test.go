@@ -6,12 +6,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 )
 
 var orderedQueue = queue{"couriers", "parcels"}
@@ -55,13 +55,8 @@ func continueBacklog(t *testing.T, n *process.Node) {
 func awaitLostJob(t *testing.T, n *process.Node) {
 	t.Helper()
 	const want = `"lost":1,`
-	for ctx := patience(t); ; time.Sleep(10 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		got := strings.ReplaceAll(call(t, n, http.MethodGet, "/admin/groups/"+orderedQueue.group+"/queue", ""), " ", "")
-		if strings.Contains(got, want) {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("the queue: got %s, want %s", got, want)
-		}
-	}
+		return poll.Want(strings.Contains(got, want), "the queue: got %s, want %s", got, want)
+	})
 }

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const (
@@ -56,18 +56,13 @@ func stage(t *testing.T, n *process.Node, key, header, value string) {
 // awaitPending waits until the pending records have these keys, by due time.
 func awaitPending(t *testing.T, n *process.Node, want ...string) {
 	t.Helper()
-	for ctx := patience(t); ; time.Sleep(10 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		var pending struct{ Records []struct{ Key string } }
 		must(t, json.Unmarshal([]byte(call(t, n, http.MethodGet, "/topics/"+reminders+"/delayed", "")), &pending))
 		var got []string
 		for _, r := range pending.Records {
 			got = append(got, r.Key)
 		}
-		if slices.Equal(got, want) {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("pending records: got %q, want %q", got, want)
-		}
-	}
+		return poll.Want(slices.Equal(got, want), "pending records: got %q, want %q", got, want)
+	})
 }

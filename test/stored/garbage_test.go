@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const grace = "remote.log.gc.grace.ms"
@@ -24,9 +24,7 @@ func writeGarbage(t *testing.T, n *process.Node, store string) {
 	awaitOffset(t, kadm.NewClient(cl).ListLocalLogStartOffsets, discarded, 1)
 	run(t, *writer, n, "topic", "delete", discarded)
 	run(t, *writer, n, "cluster", "config", "--set", grace+"=5000")
-	for ctx := patience(t); len(results(t, store)) == 0; time.Sleep(20 * time.Millisecond) {
-		must(t, ctx.Err())
-	}
+	poll.Until(t, "a result of the collector", func() bool { return len(results(t, store)) > 0 })
 	run(t, *writer, n, "cluster", "config", "--unset", grace)
 }
 
@@ -52,10 +50,7 @@ func TestCollectorContinuesWithTheGarbageOfEarlierReleases(t *testing.T) {
 			}
 			n, _ := startCopy(t, stored, process.Args("--set", grace+"=1000"))
 			var first []string
-			for ctx := patience(t); first == nil; time.Sleep(20 * time.Millisecond) {
-				must(t, ctx.Err())
-				first = endOfRound.FindStringSubmatch(n.Log())
-			}
+			poll.Until(t, "the end of a round", func() bool { first = endOfRound.FindStringSubmatch(n.Log()); return first != nil })
 			if garbage, due := first[1], first[2]; due == "0" {
 				t.Errorf("the first round deletes none of %s objects, want those that the stored result has", garbage)
 			}

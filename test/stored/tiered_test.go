@@ -8,12 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -90,14 +90,9 @@ func continueTiered(t *testing.T, n *process.Node) {
 // awaitOffset waits until the listed offset of a topic's first partition is at least want.
 func awaitOffset(t *testing.T, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string, want int64) {
 	t.Helper()
-	for ctx := patience(t); ; time.Sleep(20 * time.Millisecond) {
-		offsets, err := list(ctx, topic)
+	poll.NoError(t, func() error {
+		offsets, err := list(patience(t), topic)
 		got, _ := offsets.Lookup(topic, 0)
-		if got.Offset >= want {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("offset of %s: got %+v, %v, want at least %d", topic, got, err, want)
-		}
-	}
+		return poll.Want(got.Offset >= want, "offset of %s: got %+v, %v, want at least %d", topic, got, err, want)
+	})
 }

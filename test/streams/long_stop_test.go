@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/client/streams"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestApplicationContinuesAfterOtherOffsetsAndItsTransactionalIDHaveExpired(t *testing.T) {
@@ -55,10 +56,8 @@ func awaitExpiry(t *testing.T, c client.Client) {
 	must(t, err)
 	<-assigned.Done()
 	must(t, errors.Join(m.Commit(t.Context(), map[client.TopicPartition]client.Offset{{Topic: "words"}: {Offset: 1}}), m.Leave()))
-	for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); time.Sleep(time.Second) {
-		if _, err := c.Admin().Group(t.Context(), "other"); errors.Is(err, client.ErrUnknownGroup) {
-			return
-		}
-	}
-	t.Fatal("got a group with offsets after five minutes, want them to expire after one")
+	poll.Within(t, 5*time.Minute, func() error {
+		_, err := c.Admin().Group(t.Context(), "other")
+		return poll.Want(errors.Is(err, client.ErrUnknownGroup), "got a group with offsets (%v), want them to expire after a minute", err)
+	})
 }

@@ -5,6 +5,7 @@ package streams
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -25,6 +26,7 @@ import (
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/parallel"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // With this variable, the test binary is an instance of the shop. Its arguments are a URL and the instance's name.
@@ -142,7 +144,7 @@ func openBusiness(t *testing.T, url string, replicas int16) business {
 func (b business) awaitCommit() {
 	b.Helper()
 	first := int64(-1)
-	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+	poll.NoError(b, func() error {
 		group, err := b.client.Admin().Group(b.Context(), "shop")
 		sum := int64(0)
 		for _, offset := range group.Committed {
@@ -151,10 +153,10 @@ func (b business) awaitCommit() {
 		if err == nil && first < 0 {
 			first = sum
 		} else if err == nil && sum > first {
-			return
+			return nil
 		}
-	}
-	b.Fatal("got no commit for three minutes, want the shop to go on")
+		return errors.New("got no commit, want the shop to go on")
+	})
 }
 
 // check publishes orders during the faults, and then wants each of their results once.

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // awaitReplicas waits until a node has a voting replica of every partition and of the metadata log, and all replicas are in sync.
@@ -30,16 +31,13 @@ func awaitReplicas(t *testing.T, c *cluster.Cluster, n *cluster.Node) {
 	}
 	defer cl.Close()
 	begun := time.Now()
-	missing := "everything"
-	for ; missing != ""; time.Sleep(100 * time.Millisecond) {
-		if time.Since(begun) > maxEnd {
-			t.Fatalf("node %d has no replicas of %s after %s", n.ID, missing, maxEnd)
-		}
-		missing = missingReplicas(t.Context(), kadm.NewClient(cl), c, n)
+	poll.Within(t, maxEnd, func() error {
+		missing := missingReplicas(t.Context(), kadm.NewClient(cl), c, n)
 		if missing == "" && !hasMetadataVoters(t.Context(), cl) {
 			missing = msg.MetadataTopic
 		}
-	}
+		return poll.Want(missing == "", "node %d has no replicas of %s", n.ID, missing)
+	})
 	t.Logf("node %d has all its replicas after %s", n.ID, time.Since(begun).Round(time.Millisecond))
 }
 

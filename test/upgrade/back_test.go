@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -50,7 +51,7 @@ func awaitReplicas(t *testing.T, bootstrap []string, nodes int) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	await(t, "all replicas are in sync", func() bool {
+	poll.Until(t, "all replicas are in sync", func() bool {
 		topics, err := kadm.NewClient(cl).ListTopicsWithInternal(t.Context())
 		if err != nil || len(topics) == 0 {
 			return false

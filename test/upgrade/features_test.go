@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const (
@@ -141,7 +142,7 @@ func (w *workload) takeOrders(ctx context.Context, s *session, c client.Client) 
 func (w *workload) checkStoredOnce(topic string) {
 	c := w.connect()
 	defer c.Close()
-	w.await(func() error {
+	poll.NoError(w, func() error {
 		stored := map[string]bool{}
 		for m, err := range c.Consumer(topic, client.ReadCommitted(), client.UntilEnd()).Messages(w.Context()) {
 			if err != nil {

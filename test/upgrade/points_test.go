@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
 )
@@ -50,7 +51,7 @@ func (w *workload) restoreFromNewPoint(binary string, n *process.Node, topic str
 	run := func(args ...string) error {
 		return w.command(binary, append(args, "--bootstrap", n.Bootstrap, "--operator", n.HTTP, "--timeout", maxWait.String())...)
 	}
-	w.await(func() error { return run("cluster", "backup") }) // an attempt fails if a leader moves, or commits pause for a second
+	poll.NoError(w, func() error { return run("cluster", "backup") }) // an attempt fails if a leader moves, or commits pause for a second
 	if err := run("storage", "restore", orders, "--as", topic); err != nil {
 		w.Fatal(err)
 	}

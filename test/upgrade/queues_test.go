@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
@@ -62,12 +63,12 @@ func TestQueuesAreRejectedUntilAllNodesAreUpgraded(t *testing.T) {
 		n.Restart()
 	}
 	with("nats://"+nats[0], func(c client.Client) {
-		await(t, "a topic opts in to conditions", func() bool { return c.Admin().SetTopicConfigs(ctx, "accounts", byKey) == nil })
+		poll.Until(t, "a topic opts in to conditions", func() bool { return c.Admin().SetTopicConfigs(ctx, "accounts", byKey) == nil })
 		report(t, errors.Join(c.Admin().SetTopicConfigs(ctx, "jobs", map[string]string{"troupe.delay.source": "later"}),
 			c.Admin().SetTopicConfigs(ctx, "later", map[string]string{"troupe.delay.target": "jobs"}),
 			client.SetGroupConfigs(ctx, c, "g", map[string]string{"share.auto.offset.reset": "earliest"})))
-		await(t, "the old record is a conflict", func() bool { return errors.Is(publishIfAbsent(ctx, c), client.ErrConflict) })
-		await(t, "a delayed record is accepted", func() bool { return publishDelayed(ctx, c) == nil })
+		poll.Until(t, "the old record is a conflict", func() bool { return errors.Is(publishIfAbsent(ctx, c), client.ErrConflict) })
+		poll.Until(t, "a delayed record is accepted", func() bool { return publishDelayed(ctx, c) == nil })
 		if got, err := takeJobs(ctx, c, 2); err != nil || !slices.Equal(got, []string{"old", "delayed"}) {
 			t.Errorf("got the jobs %q and %v, want old and delayed", got, err)
 		}

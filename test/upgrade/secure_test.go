@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
@@ -39,13 +40,15 @@ func TestRunningClusterIsSecured(t *testing.T) {
 	for _, mode := range []string{"accept", "require"} {
 		for i, n := range c.nodes {
 			c.restart(i, "PLAINTEXT="+c.plain[i], append(both, "--kafka", "SASL_SSL="+c.secure[i], "--peer-tls", mode)...)
-			await(t, "a node has links to both others", func() bool { return countMetric(n, "troupe_link_up", 1) == 2 })
-			await(t, "a node has routes to both others", func() bool { return countMetric(n, "troupe_bus_routes", 2) == 1 })
+			poll.Until(t, "a node has links to both others", func() bool { return countMetric(n, "troupe_link_up", 1) == 2 })
+			poll.Until(t, "a node has routes to both others", func() bool { return countMetric(n, "troupe_bus_routes", 2) == 1 })
 			anonymous.goOn(fmt.Sprintf("with %d nodes that %s TLS", i+1, mode))
 		}
 	}
 	for i, n := range c.nodes {
-		await(t, fmt.Sprintf("node %d has two links with TLS", i+1), func() bool { return countMetric(n, "troupe_link_secured", 1) == 2 })
+		poll.Until(t, fmt.Sprintf("node %d has two links with TLS", i+1), func() bool {
+			return countMetric(n, "troupe_link_secured", 1) == 2
+		})
 	}
 
 	c.troupe("user add admin")
@@ -57,7 +60,7 @@ func TestRunningClusterIsSecured(t *testing.T) {
 	users.goOn("with logins")
 	c.env = append(c.env, "TROUPE_BOOTSTRAP="+c.secure[0], "TROUPE_TLS_CA="+c.authorityFile(), "TROUPE_USER=admin",
 		"TROUPE_PASSWORD="+password)
-	await(t, "the refusals are listed", func() bool { return strings.Contains(c.troupe("acl refused"), "User:ann") })
+	poll.Until(t, "the refusals are listed", func() bool { return strings.Contains(c.troupe("acl refused"), "User:ann") })
 	c.troupe("acl add ann read,write --topic orders")
 	anonymous.stop()
 
@@ -156,7 +159,7 @@ func (c *unsecured) troupe(line string) string {
 func (c *unsecured) awaitUser(credentials []client.Option) {
 	c.Helper()
 	for _, address := range c.nats {
-		await(c.T, address+" knows the new user", func() bool {
+		poll.Until(c.T, address+" knows the new user", func() bool {
 			user, err := client.Connect(c.Context(), "nats://"+address, credentials...)
 			if err == nil {
 				user.Close()
@@ -253,7 +256,7 @@ func (a *applications) run(ctx context.Context, name, url string, opts []client.
 func (a *applications) goOn(when string) {
 	a.t.Helper()
 	before := a.counts()
-	await(a.t, when+", both applications publish", func() bool {
+	poll.Until(a.t, when+", both applications publish", func() bool {
 		now := a.counts()
 		for url, n := range now {
 			if n < before[url]+50 {

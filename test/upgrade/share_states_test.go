@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -28,11 +29,11 @@ func TestQueueKeepsItsStateThroughARollingUpgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	await(t, "the group has its configs", func() bool {
+	poll.Until(t, "the group has its configs", func() bool {
 		return client.SetGroupConfigs(t.Context(), c, "g", map[string]string{"share.auto.offset.reset": "earliest", "share.ordering": "key",
 			"share.delivery.count.limit": "10"}) == nil
 	})
-	await(t, "the topic is created", func() bool {
+	poll.Until(t, "the topic is created", func() bool {
 		return c.Admin().CreateTopic(t.Context(), "jobs", client.TopicConfig{Partitions: 3, Replicas: 3}) == nil
 	})
 	q := &upgradedQueue{t: t, publisher: c.Publisher(), open: map[string]int{}, closed: map[string]bool{}}
@@ -79,7 +80,7 @@ func (q *upgradedQueue) round(n *process.Node) {
 		}
 	}
 	held := map[string]takenJob{}
-	await(q.t, "all open jobs are delivered", func() bool {
+	poll.Until(q.t, "all open jobs are delivered", func() bool {
 		var got struct{ Jobs []takenJob }
 		postToQueue(n, "take/jobs?limit=100", &got)
 		for _, j := range got.Jobs {

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 )
 
@@ -31,7 +32,7 @@ func (w *workload) startTiering() {
 	createTopic(w.T, w.bootstrap, history, int32(len(w.nodes)), map[string]*string{"segment.ms": new("1000")})
 	c := w.connect()
 	defer c.Close()
-	w.await(func() error { // this is rejected until all nodes have found the store's marker
+	poll.NoError(w, func() error { // this is rejected until all nodes have found the store's marker
 		return c.Admin().SetTopicConfigs(w.Context(), history,
 			map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1"})
 	})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -80,12 +81,10 @@ type spreader struct {
 func (p *spreader) awaitCommits(t *testing.T, when string) {
 	t.Helper()
 	want := p.committed.Load() + 20
-	for until := time.Now().Add(maxCommitting); p.committed.Load() < want; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("%s: %s has committed %d transactions within %s, want %d; its last error: %v", when, p.id, p.committed.Load(),
-				maxCommitting, want, p.last.Load())
-		}
-	}
+	poll.Within(t, maxCommitting, func() error {
+		return poll.Want(p.committed.Load() >= want, "%s: %s has committed %d transactions, want %d; its last error: %v",
+			when, p.id, p.committed.Load(), want, p.last.Load())
+	})
 }
 
 func (p *spreader) run(working context.Context, bootstrap []string) error {
@@ -160,7 +159,7 @@ func readSpread(t *testing.T, bootstrap []string) map[string]int {
 	}
 	defer cl.Close()
 	var ends kadm.ListedOffsets
-	await(t, "all transactions have ended", func() bool {
+	poll.Until(t, "all transactions have ended", func() bool {
 		stable, err := kadm.NewClient(cl).ListCommittedOffsets(t.Context(), spread)
 		if err = errors.Join(err, stable.Error()); err != nil {
 			return false

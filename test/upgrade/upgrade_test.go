@@ -20,6 +20,7 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
@@ -79,7 +80,7 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 		progress(t, fmt.Sprintf("after the upgrade of %d nodes", i+1), work, handled)
 	}
 	before := transactions.committed.Load()
-	await(t, "the producer commits further transactions", func() bool { return transactions.committed.Load() > before+20 })
+	poll.Until(t, "the producer commits further transactions", func() bool { return transactions.committed.Load() > before+20 })
 
 	stop()
 	producers.Wait()
@@ -90,7 +91,7 @@ func TestClientsWorkWhileNodesAreUpgraded(t *testing.T) {
 	for _, b := range broken {
 		t.Error(b)
 	}
-	await(t, fmt.Sprintf("the group has read all %d records", work.Count()), func() bool { return handled.count() >= work.Count() })
+	poll.Until(t, fmt.Sprintf("the group has read all %d records", work.Count()), func() bool { return handled.count() >= work.Count() })
 }
 
 // clusterConfigs make groups rebalance soon, also after a member was lost with its node.
@@ -151,17 +152,8 @@ func report(t *testing.T, err error) {
 func progress(t *testing.T, when string, work *traffic.Traffic, h *handled) {
 	t.Helper()
 	acked, read := work.Count(), h.count()
-	await(t, when+", records are acknowledged and read", func() bool { return work.Count() > acked+500 && h.count() > read+500 })
+	poll.Until(t, when+", records are acknowledged and read", func() bool { return work.Count() > acked+500 && h.count() > read+500 })
 	t.Logf("%s: %d records acknowledged, %d read, longest gap %s", when, work.Count(), h.count(), work.Gap().Round(time.Millisecond))
-}
-
-func await(t *testing.T, what string, so func() bool) {
-	t.Helper()
-	for until := time.Now().Add(maxWait); !so(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("not within %s: %s", maxWait, what)
-		}
-	}
 }
 
 // handled holds the values that a consumer group has read.

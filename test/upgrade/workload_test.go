@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -152,22 +153,10 @@ func (w *workload) receive(s *session, reader, value string) int {
 	return w.read[reader][value]
 }
 
-// await waits until check returns nil.
-func (w *workload) await(check func() error) {
-	w.Helper()
-	for until := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		if err := check(); err == nil {
-			return
-		} else if time.Now().After(until) {
-			w.Fatalf("after %v: %v", patience, err)
-		}
-	}
-}
-
 // awaitLeadership elects the preferred leaders until a node leads a partition of the topic.
 func (w *workload) awaitLeadership(admin *kadm.Client, node int) {
 	w.Helper()
-	w.await(func() error {
+	poll.NoError(w, func() error {
 		topics, err := admin.ListTopicsWithInternal(w.Context())
 		if err != nil {
 			return err
@@ -191,7 +180,7 @@ func (w *workload) awaitProgress(when string, down int) {
 	for _, s := range w.clients {
 		before = append(before, s.successes.Load())
 	}
-	w.await(func() error {
+	poll.NoError(w, func() error {
 		for i, s := range w.clients {
 			if got := s.successes.Load() - before[i]; got < want && s.node != down {
 				slowest = s.name
@@ -217,7 +206,7 @@ func (w *workload) restartAll(nodes []*process.Node, what string, change func(*p
 
 // awaitFeatureLevel waits until all nodes have a feature level, and the clients make progress at it.
 func (w *workload) awaitFeatureLevel(nodes []*process.Node, level int) {
-	w.await(func() error {
+	poll.NoError(w, func() error {
 		for i, n := range nodes {
 			if countMetric(n, "troupe_cluster_feature_level", level) != 1 {
 				return fmt.Errorf("node %d reports another feature level or none, want %d", i+1, level)
@@ -237,7 +226,7 @@ func (w *workload) checkRecords() {
 		w.checkStoredOnce(topic)
 	}
 	acked := w.acked[orders]
-	w.await(func() error {
+	poll.NoError(w, func() error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for reader, read := range w.read {

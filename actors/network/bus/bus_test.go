@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestAllNodesReceiveMessagesInOrder(t *testing.T) {
@@ -107,7 +109,7 @@ func TestCloseLeavesNoGoroutine(t *testing.T) {
 			t.Logf("%d goroutines, %d before:\n%s", n, before, stacks)
 		}
 	}()
-	eventually(t, func() bool { n, stacks = busGoroutines(); return n <= before })
+	poll.Until(t, "the goroutines end", func() bool { n, stacks = busGoroutines(); return n <= before })
 }
 
 func TestNothingIsDeliveredAfterClose(t *testing.T) {
@@ -120,7 +122,7 @@ func TestNothingIsDeliveredAfterClose(t *testing.T) {
 	<-entered
 	closed := make(chan bool)
 	go func() { b.Close(); close(closed) }()
-	eventually(t, b.conn.IsClosed)
+	poll.Until(t, "the connection is closed", b.conn.IsClosed)
 	select {
 	case <-closed:
 		t.Error("Close returned while a subscriber's function ran")
@@ -145,11 +147,11 @@ func TestSlowSubscriberDelaysNoOther(t *testing.T) {
 	for sent := int64(1); sent <= 2*pendingMessages; sent++ {
 		publish(t, b, "troupe.news.y", "")
 		if sent%(pendingMessages/2) == 0 {
-			eventually(t, func() bool { return heard.Load() == sent })
+			poll.Until(t, "all messages arrive", func() bool { return heard.Load() == sent })
 		}
 	}
 	// One is in the slow one's hand, the queue is full, the rest was dropped.
-	eventually(t, func() bool { return b.Stats().Dropped >= pendingMessages })
+	poll.Until(t, "messages are dropped", func() bool { return b.Stats().Dropped >= pendingMessages })
 }
 
 func TestInvalidOptionsAreRefused(t *testing.T) {
@@ -184,7 +186,7 @@ func TestInvalidOptionsAreRefused(t *testing.T) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 	}
-	eventually(t, func() bool { n, _ := busGoroutines(); return n <= before })
+	poll.Until(t, "the goroutines end", func() bool { n, _ := busGoroutines(); return n <= before })
 }
 
 func BenchmarkPublish(b *testing.B) {

@@ -9,6 +9,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit/logtest"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestRestartedNodeIsHeardAgain(t *testing.T) {
@@ -17,16 +19,16 @@ func TestRestartedNodeIsHeardAgain(t *testing.T) {
 	a, b, c := buses[0], buses[1], buses[2]
 	address := c.RoutesAddress()
 	c.Close()
-	eventually(t, doesNotHear(a, c))
-	eventually(t, doesNotHear(b, c))
+	poll.NoError(t, doesNotHear(a, c))
+	poll.NoError(t, doesNotHear(b, c))
 	if !a.Heard(2) || !b.Heard(1) {
 		t.Error("the survivors lost each other")
 	}
 	o := node(3)
 	o.Routes = address
 	c = start(t, o)
-	eventually(t, hears(a, c))
-	eventually(t, hears(c, b))
+	poll.NoError(t, hears(a, c))
+	poll.NoError(t, hears(c, b))
 }
 
 func TestNodeIsNotHeardBeforeAnnounce(t *testing.T) {
@@ -38,14 +40,14 @@ func TestNodeIsNotHeardBeforeAnnounce(t *testing.T) {
 	}
 	t.Cleanup(b.Close)
 	peer(t, a, b.RoutesAddress())
-	eventually(t, func() bool { return b.Stats().Heard == 1 })
+	poll.Until(t, "one node is heard", func() bool { return b.Stats().Heard == 1 })
 	if a.Stats().Heard != 0 {
 		t.Error("it is heard")
 	}
 	b.Announce()
 	b.Announce()
-	eventually(t, hears(a, b))
-	eventually(t, hears(b, a))
+	poll.NoError(t, hears(a, b))
+	poll.NoError(t, hears(b, a))
 }
 
 // pair starts two nodes whose only wire is a proxy in front of the second.
@@ -56,8 +58,8 @@ func pair(t *testing.T) (a, b *Bus, wire *proxy) {
 	wire = startProxy(t, b.RoutesAddress())
 	a = start(t, node(1))
 	peer(t, a, wire.address())
-	eventually(t, hears(a, b))
-	eventually(t, hears(b, a))
+	poll.NoError(t, hears(a, b))
+	poll.NoError(t, hears(b, a))
 	return a, b, wire
 }
 
@@ -67,12 +69,12 @@ func TestRouteRecoversAfterCut(t *testing.T) {
 	box := listen(t, b, "troupe.news.y")
 	reaches(t, a, box, "troupe.news.y")
 	wire.setCut(true)
-	eventually(t, doesNotHear(a, b))
-	eventually(t, doesNotHear(b, a))
+	poll.NoError(t, doesNotHear(a, b))
+	poll.NoError(t, doesNotHear(b, a))
 	publish(t, a, "troupe.news.y", "into the void")
 	wire.setCut(false)
-	eventually(t, hears(a, b))
-	eventually(t, hears(b, a))
+	poll.NoError(t, hears(a, b))
+	poll.NoError(t, hears(b, a))
 	publish(t, a, "troupe.news.y", "back")
 	got := box.next(t)
 	for isProbe(got) {
@@ -89,11 +91,11 @@ func TestOneWaySilenceCountsForBothSides(t *testing.T) {
 	t.Parallel()
 	a, b, wire := pair(t)
 	wire.setQuiet(true)
-	eventually(t, doesNotHear(a, b))
-	eventually(t, doesNotHear(b, a))
+	poll.NoError(t, doesNotHear(a, b))
+	poll.NoError(t, doesNotHear(b, a))
 	wire.setQuiet(false)
-	eventually(t, hears(a, b))
-	eventually(t, hears(b, a))
+	poll.NoError(t, hears(a, b))
+	poll.NoError(t, hears(b, a))
 }
 
 func TestRouteNeedsSecretAndCluster(t *testing.T) {
@@ -108,7 +110,7 @@ func TestRouteNeedsSecretAndCluster(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			var log logBuffer
+			var log logtest.Buffer
 			home := node(1)
 			home.Log = zerolog.New(&log)
 			a := start(t, home)
@@ -117,7 +119,7 @@ func TestRouteNeedsSecretAndCluster(t *testing.T) {
 			b := start(t, o)
 			box := listen(t, a, "troupe.news.y")
 			peer(t, b, a.RoutesAddress())
-			eventually(t, log.has(c.says))
+			poll.NoError(t, func() error { return poll.Want(log.Count(c.says) > 0, "got the log %s, want %q in it", &log, c.says) })
 			publish(t, b, "troupe.news.y", "let me in")
 			publish(t, a, "troupe.news.y", "nobody there")
 			if got := box.next(t); got != "troupe.news.y nobody there" {
@@ -127,7 +129,7 @@ func TestRouteNeedsSecretAndCluster(t *testing.T) {
 				t.Error("a route is up")
 			}
 			// The dialing node has a route for a moment, until the other one refuses it. It tries again every second.
-			eventually(t, func() bool { return b.Stats().Routes == 0 })
+			poll.Until(t, "no routes", func() bool { return b.Stats().Routes == 0 })
 		})
 	}
 }
@@ -141,15 +143,15 @@ func TestAdvertisedAddressIsDialed(t *testing.T) {
 	first.RoutesAdvertise = "127.0.0.1:1"
 	a := start(t, first)
 	peer(t, a, b.RoutesAddress())
-	eventually(t, hears(a, b))
+	poll.NoError(t, hears(a, b))
 	proxy := startProxy(t, "")
 	third := node(3)
 	third.RoutesAdvertise = proxy.address()
 	c := start(t, third)
 	proxy.setTarget(c.RoutesAddress())
 	peer(t, c, b.RoutesAddress())
-	eventually(t, hears(a, c))
-	eventually(t, hears(c, a))
+	poll.NoError(t, hears(a, c))
+	poll.NoError(t, hears(c, a))
 	if proxy.accepted.Load() == 0 {
 		t.Error("nobody came through the advertised address")
 	}
@@ -160,10 +162,10 @@ func TestPeersCanBeAddedAndRemoved(t *testing.T) {
 	a, b, c := start(t, node(1)), start(t, node(2)), start(t, node(3))
 	box := listen(t, a, "troupe.news.y")
 	peer(t, a, b.RoutesAddress(), a.RoutesAddress(), b.RoutesAddress())
-	eventually(t, hears(a, b))
+	poll.NoError(t, hears(a, b))
 	peer(t, a, b.RoutesAddress(), c.RoutesAddress())
-	eventually(t, hears(a, c))
-	eventually(t, hears(c, b))
+	poll.NoError(t, hears(a, c))
+	poll.NoError(t, hears(c, b))
 	if !a.Heard(2) {
 		t.Error("a new peer broke the route to the old one")
 	}
@@ -172,13 +174,13 @@ func TestPeersCanBeAddedAndRemoved(t *testing.T) {
 		t.Errorf("heard %q", got)
 	}
 	peer(t, a)
-	eventually(t, routes(a, 0))
-	eventually(t, doesNotHear(a, b))
+	poll.Until(t, "no routes", func() bool { return a.Stats().Routes == 0 })
+	poll.NoError(t, doesNotHear(a, b))
 	if err := a.SetPeers([]string{"nowhere"}); err == nil {
 		t.Error("an address without a port was taken")
 	}
 	peer(t, a, c.RoutesAddress())
-	eventually(t, hears(a, c))
+	poll.NoError(t, hears(a, c))
 }
 
 // The other node only dials if there is no route a second later.
@@ -216,8 +218,8 @@ func TestPatientRouteOutlastsMissingPongs(t *testing.T) {
 	}
 	wire := startProxy(t, b.RoutesAddress())
 	peer(t, a, wire.address())
-	eventually(t, hears(a, b))
-	eventually(t, hears(b, a))
+	poll.NoError(t, hears(a, b))
+	poll.NoError(t, hears(b, a))
 	wire.setQuiet(true)
 	time.Sleep((routePingsOut + 3) * routePing)
 	if got := a.Stats().Routes; got == 0 {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestSecretOfARouteIsReplaced(t *testing.T) {
@@ -83,6 +85,6 @@ func TestServersWithOwnSecretsJoinThroughATunnel(t *testing.T) {
 	if err := a.SetPeers(nil, l.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, hears(a, b))
-	eventually(t, hears(b, a))
+	poll.NoError(t, hears(a, b))
+	poll.NoError(t, hears(b, a))
 }

@@ -1,41 +1,22 @@
 package bus
 
 import (
-	"bytes"
 	"fmt"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // patience is how long a test waits for what must come.
 const patience = 20 * time.Second
 
-// logBuffer collects a bus's log lines.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *logBuffer) Write(line []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(line)
-}
-
-func (l *logBuffer) has(text string) func() bool {
-	return func() bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return strings.Contains(l.text.String(), text)
-	}
-}
+func init() { poll.HangAfter = patience }
 
 // node makes options for a node of the cluster that all tests speak of.
 func node(id msg.NodeID) Options {
@@ -68,7 +49,7 @@ func join(t *testing.T, n int) []*Bus {
 	for _, a := range buses {
 		for _, b := range buses {
 			if a != b {
-				eventually(t, hears(a, b))
+				poll.NoError(t, hears(a, b))
 			}
 		}
 	}
@@ -82,17 +63,15 @@ func peer(t *testing.T, b *Bus, routes ...string) {
 	}
 }
 
-func hears(a, b *Bus) func() bool       { return func() bool { return a.Heard(b.options.Node) } }
-func doesNotHear(a, b *Bus) func() bool { return func() bool { return !a.Heard(b.options.Node) } }
-func routes(b *Bus, n int) func() bool  { return func() bool { return b.Stats().Routes == n } }
+func hears(a, b *Bus) func() error {
+	return func() error {
+		return poll.Want(a.Heard(b.options.Node), "node %d does not hear node %d", a.options.Node, b.options.Node)
+	}
+}
 
-// eventually polls until a condition holds that depends on other goroutines and sockets.
-func eventually(t *testing.T, what func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !what(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("it did not come about within %v", patience)
-		}
+func doesNotHear(a, b *Bus) func() error {
+	return func() error {
+		return poll.Want(!a.Heard(b.options.Node), "node %d still hears node %d", a.options.Node, b.options.Node)
 	}
 }
 
@@ -132,7 +111,7 @@ func publish(t *testing.T, b *Bus, subject, text string) {
 func reaches(t *testing.T, from *Bus, to inbox, subject string) {
 	t.Helper()
 	probe := fmt.Sprint("knock of node ", from.options.Node)
-	eventually(t, func() bool {
+	poll.Until(t, "a probe arrives", func() bool {
 		publish(t, from, subject, probe)
 		for {
 			select {

@@ -12,6 +12,7 @@ import (
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 )
 
 // passwords are those of testdata/generate.sh.
@@ -108,7 +109,7 @@ func TestReplacedKeyStoreIsLoadedUnlessItIsUnusable(t *testing.T) {
 		}
 	}
 	install("legacy.p12")
-	s := open(t, f, clock.NewVirtual(time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)), &logs{})
+	s := open(t, f, clock.NewVirtual(time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)), &logtest.Buffer{})
 	for _, name := range []string{"keytool.jks", "two-keys.jks"} {
 		install(name)
 		s.check()

@@ -1,20 +1,19 @@
 package certificates
 
 import (
-	"bytes"
 	"crypto/tls"
 	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 )
 
 const year = 365 * 24 * time.Hour
@@ -45,7 +44,7 @@ func newAuthority(t *testing.T, now time.Time) *Authority {
 	return a
 }
 
-func open(t *testing.T, f Files, c clock.Clock, log *logs) *Store {
+func open(t *testing.T, f Files, c clock.Clock, log *logtest.Buffer) *Store {
 	t.Helper()
 	s, err := Open(f, c, zerolog.New(log))
 	if err != nil {
@@ -53,24 +52,6 @@ func open(t *testing.T, f Files, c clock.Clock, log *logs) *Store {
 	}
 	t.Cleanup(s.Close)
 	return s
-}
-
-// logs collects log lines.
-type logs struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *logs) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *logs) count(what string) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Count(l.text.String(), what)
 }
 
 // shake makes a TLS connection between two configurations, and returns the states of the client and the server.
@@ -108,7 +89,7 @@ func shake(t *testing.T, client, server *tls.Config) (c, s tls.ConnectionState, 
 
 func TestNewConnectionsUseReplacedFiles(t *testing.T) {
 	now := time.Now()
-	a, c, log := newAuthority(t, now), clock.NewVirtual(now), &logs{}
+	a, c, log := newAuthority(t, now), clock.NewVirtual(now), &logtest.Buffer{}
 	dir := t.TempDir()
 	f := issue(t, dir, a, Subject{Name: "first", Hosts: []string{"localhost"}, Valid: year}, now)
 	s := open(t, f, c, log)
@@ -138,15 +119,15 @@ func TestNewConnectionsUseReplacedFiles(t *testing.T) {
 	if got := name(); got != "second" {
 		t.Errorf("after a broken change the certificate is of %s, want second", got)
 	}
-	if got := log.count("can't be used"); got != 1 {
-		t.Errorf("the broken file was logged %d times, want once: %s", got, &log.text)
+	if got := log.Count("can't be used"); got != 1 {
+		t.Errorf("the broken file was logged %d times, want once: %s", got, log)
 	}
 }
 
 func TestRereadLoadsOrRejectsFilesAtOnce(t *testing.T) {
 	now := time.Now()
 	a, dir, subject := newAuthority(t, now), t.TempDir(), Subject{Name: "node", Valid: year}
-	s := open(t, issue(t, dir, a, subject, now), clock.NewVirtual(now), &logs{})
+	s := open(t, issue(t, dir, a, subject, now), clock.NewVirtual(now), &logtest.Buffer{})
 	f := issue(t, dir, a, subject, now)
 	s.Reread()
 	if s.Reloads() != 1 || s.Fault() != "" {
@@ -165,7 +146,7 @@ func TestReloadRejectsWhatAStartWould(t *testing.T) {
 	now := time.Now()
 	a, dir, node := newAuthority(t, now), t.TempDir(), Subject{Name: "node", Node: true, Valid: year}
 	f, c := issue(t, dir, a, node, now), clock.NewVirtual(now)
-	s := open(t, f, c, &logs{})
+	s := open(t, f, c, &logtest.Buffer{})
 	s.RequireNode()
 	expect := func(want string) {
 		t.Helper()
@@ -230,17 +211,17 @@ func TestUnusableFilesAreExplained(t *testing.T) {
 
 func TestCertificateThatExpiresSoonIsLoggedOnceADay(t *testing.T) {
 	now := time.Now()
-	c, log := clock.NewVirtual(now), &logs{}
+	c, log := clock.NewVirtual(now), &logtest.Buffer{}
 	f := issue(t, t.TempDir(), newAuthority(t, now), Subject{Name: "node", Valid: 40 * 24 * time.Hour}, now)
 	s := open(t, f, c, log)
-	if got := log.count("expires soon"); got != 0 {
+	if got := log.Count("expires soon"); got != 0 {
 		t.Errorf("40 days before, it was logged %d times, want 0", got)
 	}
 	s.Close()
 	c.Advance(13 * 24 * time.Hour)
 	s.check()
 	s.check()
-	if got := log.count("expires soon"); got != 1 {
+	if got := log.Count("expires soon"); got != 1 {
 		t.Errorf("27 days before, it was logged %d times, want once", got)
 	}
 }
@@ -248,7 +229,7 @@ func TestCertificateThatExpiresSoonIsLoggedOnceADay(t *testing.T) {
 func TestOnlyNodesPassTheCheckOfNodes(t *testing.T) {
 	now := time.Now()
 	a, c := newAuthority(t, now), clock.NewVirtual(now)
-	node := open(t, issue(t, t.TempDir(), a, Subject{Name: "node", Node: true, Valid: year}, now), c, &logs{})
+	node := open(t, issue(t, t.TempDir(), a, Subject{Name: "node", Node: true, Valid: year}, now), c, &logtest.Buffer{})
 	for _, tt := range []struct {
 		name string
 		by   *Authority
@@ -259,7 +240,7 @@ func TestOnlyNodesPassTheCheckOfNodes(t *testing.T) {
 		{"a client", a, Subject{Name: "app", Valid: year}, "is not one of a node"},
 		{"a foreign node", newAuthority(t, now), Subject{Name: "stranger", Node: true, Valid: year}, "which is not among the authorities"},
 	} {
-		other := open(t, issue(t, t.TempDir(), tt.by, tt.s, now), c, &logs{})
+		other := open(t, issue(t, t.TempDir(), tt.by, tt.s, now), c, &logtest.Buffer{})
 		_, seen, _, err := shake(t, other.Nodes(), node.Nodes())
 		if err != nil {
 			t.Fatal(err)

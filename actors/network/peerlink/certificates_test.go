@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func newAuthority(t testing.TB) *certificates.Authority {
@@ -88,7 +89,7 @@ func TestNodesUseTLSIfBothHaveIt(t *testing.T) {
 			a, b := start(t, oa), start(t, ob)
 			a.Connect(2, b.endpoint())
 			if c.refused != "" {
-				within(t, "a line about it", func() (string, bool) { return a.log.String(), a.log.count(c.refused) == 1 })
+				poll.NoError(t, func() error { return poll.Want(a.log.Count(c.refused) == 1, "got %v, want a line about it", a.log) })
 				return
 			}
 			a.awaitEvents("up 2")
@@ -133,10 +134,10 @@ func TestBothNodesLogWhyACertificateIsRefused(t *testing.T) {
 				a, b := start(t, oa), start(t, ob)
 				a.Connect(2, b.endpoint())
 				for _, n := range []*node{a, b} {
-					within(t, "a line about it", func() (string, bool) { return n.log.String(), n.log.count(c.want) > 0 })
+					n.awaitLine(c.want)
 				}
-				within(t, "more attempts", func() (string, bool) { return "", a.sessions.Load() > 3 })
-				if n, m := a.log.count(c.want), b.log.count(c.want); n != 1 || m != 1 {
+				poll.Until(t, "more attempts", func() bool { return a.sessions.Load() > 3 })
+				if n, m := a.log.Count(c.want), b.log.Count(c.want); n != 1 || m != 1 {
 					t.Errorf("logged %d and %d times, want once each:\n%s\n%s", n, m, a.log, b.log)
 				}
 			})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // linked returns nodes 1 and 2 with a link over a proxy. Node 1 dials.
@@ -97,14 +98,16 @@ func TestSlowBulkHandlerDoesNotDelayUrgentLane(t *testing.T) {
 		}
 		// The urgent lane works for much longer than a silent link would last.
 		end := time.Now().Add(3 * a.o.DeadAfter)
-		within(t, "the answer to a ping while bulk is stalled", func() (string, bool) { return a.Echo(2).String(), a.Echo(2).After(end) })
+		poll.NoError(t, func() error {
+			return poll.Want(a.Echo(2).After(end), "got %v, want the answer to a ping while bulk is stalled", a.Echo(2))
+		})
 		a.Send(2, Urgent, recordedKind, []byte("overtakes"))
 		b.awaitFrames("1:overtakes")
 		if events, _, why := a.observed(); events != "up 2" {
 			t.Errorf("a peer that works slowly was given up: %s, %v", events, why)
 		}
 		goOn()
-		within(t, "an empty queue", func() (string, bool) { return "", a.Peers()[0].Queued[Bulk] == 0 })
+		poll.Until(t, "an empty queue", func() bool { return a.Peers()[0].Queued[Bulk] == 0 })
 		a.Send(2, Bulk, recordedKind, []byte("after"))
 		b.awaitFrames("1:overtakes 1:after")
 	}, func(o *Options) { o.QueueBytes = limit })
@@ -115,15 +118,19 @@ func TestUnansweredPingsBreakLink(t *testing.T) {
 	a, b, _ := linked(t, expires)
 	goOn := b.blockHandler()
 	a.Send(2, Urgent, blockedKind)
-	within(t, "the end of the link", func() (string, bool) {
+	poll.NoError(t, func() error {
 		events, _, _ := a.observed()
-		return events, strings.HasPrefix(events, "up 2, down 2")
+		return poll.Want(strings.HasPrefix(events, "up 2, down 2"), "got %v, want the end of the link", events)
 	})
-	within(t, "the reason, at the side that noticed", func() (string, bool) {
-		return fmt.Sprint(a.log, b.log), a.log.count("no ping got a response")+b.log.count("no ping got a response") > 0
+	poll.NoError(t, func() error {
+		return poll.Want(a.log.Count("no ping got a response")+b.log.Count("no ping got a response") > 0,
+			"got %v, want the reason, at the side that noticed", fmt.Sprint(a.log, b.log))
 	})
 	goOn()
-	within(t, "a new link", func() (string, bool) { events, _, _ := a.observed(); return events, events == "up 2, down 2, up 2" })
+	poll.NoError(t, func() error {
+		events, _, _ := a.observed()
+		return poll.Want(events == "up 2, down 2, up 2", "got %v, want a new link", events)
+	})
 }
 
 func TestCorruptFrameBreaksLink(t *testing.T) {
@@ -131,7 +138,7 @@ func TestCorruptFrameBreaksLink(t *testing.T) {
 	p.forth.flip.Store(true)
 	a.awaitEvents("up 2, down 2, up 2")
 	b.awaitEvents("up 1, down 1, up 1")
-	if b.log.count("checksum") != 1 {
+	if b.log.Count("checksum") != 1 {
 		t.Errorf("log: %s", b.log)
 	}
 }
@@ -139,9 +146,10 @@ func TestCorruptFrameBreaksLink(t *testing.T) {
 func TestDelayOnlyRaisesRoundTrip(t *testing.T) {
 	a, _, p := linked(t)
 	p.forth.delay.Store(int64(20 * time.Millisecond))
-	within(t, "a longer round trip", func() (string, bool) {
+	poll.NoError(t, func() error {
 		trip := a.Peers()[0].RoundTrip
-		return fmt.Sprint(trip, a.RoundTrip(2)), min(trip, a.RoundTrip(2)) >= 20*time.Millisecond
+		return poll.Want(min(trip, a.RoundTrip(2)) >= 20*time.Millisecond,
+			"got %v, want a longer round trip", fmt.Sprint(trip, a.RoundTrip(2)))
 	})
 	if events, _, _ := a.observed(); events != "up 2" {
 		t.Errorf("saw %s", events)
@@ -163,8 +171,8 @@ func TestCrossingDialsEndWithOneLink(t *testing.T) {
 		b.Connect(1, a.endpoint())
 		time.Sleep(75*time.Millisecond + time.Duration(round)*6*time.Millisecond)
 		a.Connect(2, b.endpoint())
-		within(t, "a link", func() (string, bool) {
-			return "", a.Send(2, Bulk, recordedKind, []byte("x")) && b.Send(1, Bulk, recordedKind, []byte("y"))
+		poll.Until(t, "a link", func() bool {
+			return a.Send(2, Bulk, recordedKind, []byte("x")) && b.Send(1, Bulk, recordedKind, []byte("y"))
 		})
 		a.end()
 		b.end()
@@ -282,7 +290,9 @@ func TestSilentConnectionsKeepNoNodeOut(t *testing.T) {
 		_, _ = c.Write(bytes.Repeat([]byte("no"), 100))
 		_ = c.Close()
 	}
-	within(t, "the end of the others", func() (string, bool) { return fmt.Sprint(a.unverified.Len()), a.unverified.Len() == 0 })
+	poll.NoError(t, func() error {
+		return poll.Want(a.unverified.Len() == 0, "got %v, want the end of the others", a.unverified.Len())
+	})
 }
 
 func TestSilentConnectionsBreakNoLink(t *testing.T) {
@@ -319,8 +329,8 @@ func TestEmptyConnectionIsNotLogged(t *testing.T) {
 		t.Error(err)
 	}
 	_ = c.Close()
-	within(t, "the end of it", func() (string, bool) { return "", a.unverified.Len() == 0 })
-	if a.log.count("warn") != 0 {
+	poll.Until(t, "the end of it", func() bool { return a.unverified.Len() == 0 })
+	if a.log.Count("warn") != 0 {
 		t.Errorf("log: %s", a.log)
 	}
 }
@@ -355,7 +365,7 @@ func TestHalfOpenLinkExpires(t *testing.T) {
 		}
 	}
 	// A node that is not a peer is forgotten when its attempt to connect has failed.
-	within(t, "no peers", func() (string, bool) { return fmt.Sprint(a.Peers()), len(a.Peers()) == 0 })
+	poll.NoError(t, func() error { return poll.Want(len(a.Peers()) == 0, "got %v, want no peers", a.Peers()) })
 	if events, _, _ := a.observed(); events != "" {
 		t.Errorf("saw %s", events)
 	}
@@ -452,7 +462,7 @@ func TestOversizedFrameIsRefused(t *testing.T) {
 	s := a.find(2).live.Load()
 	s.lanes[Urgent].send(newFrame(recordedKind, [][]byte{make([]byte, maxPayload[Urgent]+1)}))
 	b.awaitEvents("up 1, down 1, up 1")
-	if b.log.count("are allowed") != 1 {
+	if b.log.Count("are allowed") != 1 {
 		t.Errorf("log: %s", b.log)
 	}
 }
@@ -464,9 +474,9 @@ func TestRepeatedLossesReportUpAndDownInPairs(t *testing.T) {
 		want := strings.Repeat("up 2, down 2, ", i+1) + "up 2"
 		a.awaitEvents(want)
 	}
-	within(t, "pairs of events", func() (string, bool) {
+	poll.NoError(t, func() error {
 		events, _, _ := b.observed()
-		return events, events == strings.Repeat("up 1, down 1, ", 20)+"up 1"
+		return poll.Want(events == strings.Repeat("up 1, down 1, ", 20)+"up 1", "got %v, want pairs of events", events)
 	})
 }
 
@@ -494,13 +504,13 @@ func TestNoFrameIsHandledAfterDisconnect(t *testing.T) {
 	}
 	q.signal()
 	q.mu.Unlock()
-	within(t, "both frames on their way", func() (string, bool) { return "", q.queuedBytes() == 0 })
+	poll.Until(t, "both frames on their way", func() bool { return q.queuedBytes() == 0 })
 	other := b.find(1).live.Load()
-	within(t, "the handler", func() (string, bool) { return "", other.lanes[Bulk].reader.steps.Load()%2 == 0 })
+	poll.Until(t, "the handler", func() bool { return other.lanes[Bulk].reader.steps.Load()%2 == 0 })
 	b.Disconnect(1)
-	within(t, "the end", func() (string, bool) {
+	poll.NoError(t, func() error {
 		events, _, _ := b.observed()
-		return events, strings.HasPrefix(events, "up 1, down 1")
+		return poll.Want(strings.HasPrefix(events, "up 1, down 1"), "got %v, want the end", events)
 	})
 	goOn()
 	other.running.Wait()
@@ -513,7 +523,7 @@ func TestInvalidPingBreaksLink(t *testing.T) {
 	a, b, _ := linked(t)
 	a.find(2).live.Load().lanes[Bulk].send(newFrame(ping, [][]byte{[]byte("short")}))
 	b.awaitEvents("up 1, down 1, up 1")
-	if b.log.count("a ping of 5 bytes is none") != 1 {
+	if b.log.Count("a ping of 5 bytes is none") != 1 {
 		t.Errorf("log: %s", b.log)
 	}
 }
@@ -541,7 +551,7 @@ func TestPeerInUseIsNotRemoved(t *testing.T) {
 		}
 	}
 	p.release()
-	within(t, "no peers", func() (string, bool) { return "", a.find(7) == nil })
+	poll.Until(t, "no peers", func() bool { return a.find(7) == nil })
 }
 
 // The dialing side checks the other's identity as well.
@@ -582,7 +592,7 @@ func TestWelcomeWithWrongIdentityIsRefused(t *testing.T) {
 				}
 			}()
 			a.Connect(2, endpointOf(l))
-			within(t, "a line about it", func() (string, bool) { return a.log.String(), a.log.count(c.want) > 0 })
+			a.awaitLine(c.want)
 			if events, _, _ := a.observed(); events != "" {
 				t.Errorf("saw %s", events)
 			}

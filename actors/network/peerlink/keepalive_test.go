@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // lateClock holds up the caller that sets the third timer of a duration, until long after that timer has fired.
@@ -28,7 +29,9 @@ func (c *lateClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 func TestPingsContinueAfterBeatThatStalled(t *testing.T) {
 	a, _, _ := linked(t, func(o *Options) { o.Clock = &lateClock{Clock: o.Clock, duration: o.PingInterval} })
 	end := time.Now().Add(20 * a.o.PingInterval)
-	within(t, "the answer to a later ping", func() (string, bool) { return a.Echo(2).String(), a.Echo(2).After(end) })
+	poll.NoError(t, func() error {
+		return poll.Want(a.Echo(2).After(end), "got %v, want the answer to a later ping", a.Echo(2))
+	})
 }
 
 // stuckClock never fires the timers of a duration, like a processor that marks for the garbage collector.
@@ -47,9 +50,9 @@ func (c stuckClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 func TestTrafficKeepsPingsGoingWhileTheirTimerIsStuck(t *testing.T) {
 	a, b, _ := linked(t, func(o *Options) { o.Clock = stuckClock{o.Clock, o.PingInterval} })
 	end := time.Now().Add(5 * a.o.PingInterval)
-	within(t, "the response to a later ping", func() (string, bool) {
+	poll.NoError(t, func() error {
 		b.Send(1, Urgent, Members, []byte("traffic"))
-		return a.Echo(2).String(), a.Echo(2).After(end)
+		return poll.Want(a.Echo(2).After(end), "got %v, want the response to a later ping", a.Echo(2))
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"runtime"
@@ -15,7 +16,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 )
 
@@ -25,7 +28,7 @@ type node struct {
 	t        *testing.T
 	listener net.Listener
 	served   chan error
-	log      *logBuffer
+	log      *logtest.Buffer
 
 	mu     sync.Mutex
 	events []string // "up 2", "down 2"
@@ -35,35 +38,10 @@ type node struct {
 	stop chan struct{}
 }
 
-// logBuffer collects a node's log.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (j *logBuffer) Write(p []byte) (int, error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if os.Getenv("LINK_LOG") != "" {
-		_, _ = os.Stderr.Write(p)
-	}
-	return j.text.Write(p)
-}
-
-func (j *logBuffer) String() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.text.String()
-}
-
-func (j *logBuffer) count(what string) int {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return strings.Count(j.text.String(), what)
-}
-
 // hangTimeout is how long a test waits for something that must happen.
 const hangTimeout = 30 * time.Second
+
+func init() { poll.HangAfter = hangTimeout }
 
 // Kinds of the tests.
 const (
@@ -100,9 +78,12 @@ func start(t *testing.T, o Options) *node {
 }
 
 func startOn(t *testing.T, o Options, listener net.Listener) *node {
-	n := &node{t: t, listener: listener, served: make(chan error, 1), log: &logBuffer{}, stop: make(chan struct{})}
+	n := &node{t: t, listener: listener, served: make(chan error, 1), log: &logtest.Buffer{}, stop: make(chan struct{})}
 	close(n.stop)
 	o.Log = zerolog.New(n.log)
+	if os.Getenv("LINK_LOG") != "" {
+		o.Log = zerolog.New(io.MultiWriter(n.log, os.Stderr))
+	}
 	o.Self.Peer = endpointOf(listener)
 	o.Up = func(id Identity) { n.note(fmt.Sprintf("up %d", id.Node), nil) }
 	o.Down = func(id msg.NodeID, why error) { n.note(fmt.Sprintf("down %d", id), why) }
@@ -163,47 +144,36 @@ func (n *node) observed() (events, got string, why error) {
 // awaitEvents waits until the node's events are these.
 func (n *node) awaitEvents(events string) {
 	n.t.Helper()
-	within(n.t, "events "+events, func() (string, bool) {
+	poll.NoError(n.t, func() error {
 		now, _, why := n.observed()
-		return fmt.Sprintf("%s (%v)", now, why), now == events
+		return poll.Want(now == events, "got the events %s (%v), want %s", now, why, events)
 	})
 }
 
 func (n *node) awaitFrames(got string) {
 	n.t.Helper()
-	within(n.t, "frames "+got, func() (string, bool) {
+	poll.NoError(n.t, func() error {
 		_, now, _ := n.observed()
-		return now, now == got
+		return poll.Want(now == got, "got the frames %s, want %s", now, got)
 	})
 }
 
-// within waits for something that has to come soon.
-func within(t *testing.T, what string, check func() (now string, ok bool)) {
-	t.Helper()
-	deadline := time.Now().Add(hangTimeout)
-	for {
-		now, ok := check()
-		if ok {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("waited for %s; it is %s", what, now)
-		}
-		time.Sleep(time.Millisecond)
-	}
+func (n *node) awaitLine(text string) {
+	n.t.Helper()
+	poll.NoError(n.t, func() error { return poll.Want(n.log.Count(text) > 0, "got the log %s, want %q in it", n.log, text) })
 }
 
 // noLeaks counts goroutines when everything else of the test has ended.
 func noLeaks(t *testing.T) {
 	before := runtime.NumGoroutine()
 	t.Cleanup(func() {
-		within(t, fmt.Sprintf("%d goroutines", before), func() (string, bool) {
+		poll.NoError(t, func() error {
 			now := runtime.NumGoroutine()
 			if now <= before {
-				return "", true
+				return nil
 			}
 			stacks := make([]byte, 1<<20)
-			return string(stacks[:runtime.Stack(stacks, true)]), false
+			return poll.Want(false, "got %v, want %s", string(stacks[:runtime.Stack(stacks, true)]), fmt.Sprintf("%d goroutines", before))
 		})
 	})
 }
@@ -258,14 +228,14 @@ func TestFramesKeepTheirOrderAndContent(t *testing.T) {
 		}
 		p := bytes.Repeat([]byte{byte(i), byte(i >> 8), 7}, size/3+1)
 		want = append(want, p)
-		within(t, "room in the queue", func() (string, bool) {
-			return "", a.Send(2, Bulk, Raft, p[:len(p)/3], p[len(p)/3:len(p)/2], p[len(p)/2:])
+		poll.Until(t, "room in the queue", func() bool {
+			return a.Send(2, Bulk, Raft, p[:len(p)/3], p[len(p)/3:len(p)/2], p[len(p)/2:])
 		})
 	}
-	within(t, "all frames", func() (string, bool) {
+	poll.NoError(t, func() error {
 		mu.Lock()
 		defer mu.Unlock()
-		return fmt.Sprint(len(got)), len(got) == len(want)
+		return poll.Want(len(got) == len(want), "got %v, want all frames", len(got))
 	})
 	for i := range want {
 		if !bytes.Equal(got[i], want[i]) {
@@ -273,7 +243,7 @@ func TestFramesKeepTheirOrderAndContent(t *testing.T) {
 		}
 	}
 	if q := a.Peers()[0].Queued; q[Bulk] != 0 {
-		within(t, "an empty queue", func() (string, bool) { return "", a.Peers()[0].Queued[Bulk] == 0 })
+		poll.Until(t, "an empty queue", func() bool { return a.Peers()[0].Queued[Bulk] == 0 })
 	}
 }
 
@@ -295,9 +265,9 @@ func TestEchoAdvancesWithAnsweredPings(t *testing.T) {
 		*node
 		other msg.NodeID
 	}{{a, 2}, {b, 1}} {
-		within(t, "an echo", func() (string, bool) { return "", n.Echo(n.other).After(before) })
+		poll.Until(t, "an echo", func() bool { return n.Echo(n.other).After(before) })
 		first := n.Echo(n.other)
-		within(t, "the next echo", func() (string, bool) { return "", n.Echo(n.other).After(first) })
+		poll.Until(t, "the next echo", func() bool { return n.Echo(n.other).After(first) })
 		if age := time.Since(n.Echo(n.other)); age < 0 {
 			t.Errorf("an echo of the future: %v", age)
 		}
@@ -339,11 +309,11 @@ func TestHelloWithWrongIdentityIsRefused(t *testing.T) {
 			}
 			a.Connect(to, b.endpoint())
 			for _, n := range []*node{a, b} {
-				within(t, "a line about it", func() (string, bool) { return n.log.String(), n.log.count(c.want) > 0 })
+				n.awaitLine(c.want)
 			}
 			// It is logged once, however often it is tried.
-			within(t, "more attempts", func() (string, bool) { return "", a.sessions.Load() > 3 })
-			if n, m := a.log.count(c.want), b.log.count(c.want); n != 1 || m != 1 {
+			poll.Until(t, "more attempts", func() bool { return a.sessions.Load() > 3 })
+			if n, m := a.log.Count(c.want), b.log.Count(c.want); n != 1 || m != 1 {
 				t.Errorf("logged %d times by who dials, %d times by who refuses", n, m)
 			}
 			if events, _, _ := b.observed(); events != "" {
@@ -357,7 +327,7 @@ func TestHelloToWrongNodeIsRefused(t *testing.T) {
 	noLeaks(t)
 	a, b := start(t, options(1)), start(t, options(2))
 	a.Connect(3, b.endpoint())
-	within(t, "a line about it", func() (string, bool) { return "", a.log.count("this is node 2, not 3") == 1 })
+	poll.Until(t, "a line about it", func() bool { return a.log.Count("this is node 2, not 3") == 1 })
 }
 
 func TestLinkWaitsUntilClusterIsSet(t *testing.T) {
@@ -366,8 +336,8 @@ func TestLinkWaitsUntilClusterIsSet(t *testing.T) {
 	ob.Self.Cluster = ""
 	a, b := start(t, options(1)), start(t, ob)
 	a.Connect(2, b.endpoint())
-	within(t, "attempts", func() (string, bool) { return "", a.sessions.Load() > 2 })
-	if a.log.count("warn")+b.log.count("warn") != 0 {
+	poll.Until(t, "attempts", func() bool { return a.sessions.Load() > 2 })
+	if a.log.Count("warn")+b.log.Count("warn") != 0 {
 		t.Error("it is a matter of a moment, and a warning was logged")
 	}
 	b.SetCluster("c")
@@ -393,7 +363,7 @@ func TestRestartedNodeReplacesLink(t *testing.T) {
 	again.Connect(1, a.endpoint())
 	again.awaitEvents("up 1")
 	a.awaitEvents("up 2, down 2, up 2")
-	if a.log.count("the node was started again") != 1 {
+	if a.log.Count("the node was started again") != 1 {
 		t.Errorf("log: %s", a.log.String())
 	}
 }
@@ -407,7 +377,7 @@ func TestSecondDirectoryWithSameNodeIDIsRefused(t *testing.T) {
 	o.Self.Incarnation, o.Self.Directory = "other", "other"
 	twin := start(t, o)
 	twin.Connect(1, a.endpoint())
-	within(t, "a line about it", func() (string, bool) { return "", twin.log.count("was the same node id started twice?") == 1 })
+	poll.Until(t, "a line about it", func() bool { return twin.log.Count("was the same node id started twice?") == 1 })
 	a.awaitEvents("up 2")
 }
 

@@ -31,8 +31,8 @@ func TestResetConnectionsOfOneHostAreLoggedOnce(t *testing.T) {
 		c.Close()
 	}
 	sendAndWait(t, n, "") // the others were accepted before it
-	within(t, "a line about it", func() (string, bool) { return n.log.String(), n.log.count("a peer is rejected") > 0 })
-	if got := n.log.count("a peer is rejected"); got != 1 {
+	n.awaitLine("a peer is rejected")
+	if got := n.log.Count("a peer is rejected"); got != 1 {
 		t.Errorf("got %d warnings, want 1: %s", got, n.log)
 	}
 }
@@ -44,7 +44,7 @@ func TestProbeOfANodeIsNotLoggedUnlikeOtherHTTPRequests(t *testing.T) {
 			for _, request := range requests {
 				sendAndWait(t, n, request+" HTTP/1.1\r\nHost: h\r\n\r\n")
 			}
-			if got := n.log.count("a peer is rejected"); got != want {
+			if got := n.log.Count("a peer is rejected"); got != want {
 				t.Errorf("TLS required %v, after %q: got %d warnings, want %d", required, requests, got, want)
 			}
 		}

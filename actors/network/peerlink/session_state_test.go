@@ -1,6 +1,10 @@
 package peerlink
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/troupe/troupe/test/poll"
+)
 
 func TestSessionsDifferByDialerIncarnationsAndNumber(t *testing.T) {
 	ids := map[uint64]bool{}
@@ -24,9 +28,9 @@ func TestBothEndsOfALinkHaveOneSessionUntilItBreaks(t *testing.T) {
 	if got, want := s.ID(), b.Session(1).ID(); got != want || !s.Ended().IsZero() {
 		t.Errorf("got id %d and end %v, want the other side's %d and no end", got, s.Ended(), want)
 	}
-	within(t, "a pong", func() (string, bool) { return "none", !s.Echo().IsZero() })
+	poll.Until(t, "a pong", func() bool { return !s.Echo().IsZero() })
 	b.Close()
-	within(t, "the session's end", func() (string, bool) { return "none", !s.Ended().IsZero() })
+	poll.Until(t, "the session's end", func() bool { return !s.Ended().IsZero() })
 	if got := s.Echo(); !got.IsZero() {
 		t.Errorf("after the end: got echo %v, want zero", got)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // recordGone returns an option that makes a node report calls of Gone.
@@ -38,8 +39,9 @@ func awaitGone(t *testing.T, gone chan msg.NodeID, want msg.NodeID) {
 // awaitWatch waits until the link to a peer has its watch.
 func (n *node) awaitWatch(peer msg.NodeID) {
 	n.t.Helper()
-	within(n.t, "a watch", func() (string, bool) {
-		return n.log.String(), slices.ContainsFunc(n.Peers(), func(p PeerStatus) bool { return p.Node == peer && p.Watched })
+	poll.NoError(n.t, func() error {
+		return poll.Want(slices.ContainsFunc(n.Peers(), func(p PeerStatus) bool { return p.Node == peer && p.Watched }),
+			"got %v, want a watch", n.log)
 	})
 }
 
@@ -69,7 +71,7 @@ func TestRefusedConnectionIsNotReportedGone(t *testing.T) {
 			c.refuse(p, b)
 			p.reset()
 			a.awaitEvents("up 2, down 2")
-			within(t, "a failed attempt", func() (string, bool) { return a.log.String(), a.log.count("no link to a peer") > 0 })
+			a.awaitLine("no link to a peer")
 			time.Sleep(100 * time.Millisecond) // so that a wrong answer would show
 			c.mend(a, b)
 			a.awaitEvents("up 2, down 2, up 2")

@@ -23,6 +23,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/route"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // patience is the time limit for expected events.
@@ -126,12 +127,13 @@ func (w *testNode) commit(q *msg.CommitOffsets) error {
 // await waits until a condition holds.
 func (w *testNode) await(what string, holds func() bool) {
 	w.Helper()
-	for late := time.Now().Add(patience); !holds(); time.Sleep(time.Millisecond) {
-		w.clock.Advance(0) // fires timers that were set after the last advance and are already due
-		if time.Now().After(late) {
-			w.Fatalf("timed out waiting until %s", what)
+	poll.Within(w, patience, func() error {
+		err := poll.Want(holds(), "still waiting until %s", what)
+		if err != nil {
+			w.clock.Advance(0) // fires timers that were set after the last advance and are already due
 		}
-	}
+		return err
+	})
 }
 
 // expectEpochs waits until the last epochs that a member sent to the coordinator are the given ones.

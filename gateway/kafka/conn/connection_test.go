@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestIdleConnectionsUseLittleMemory(t *testing.T) {
@@ -47,7 +48,7 @@ func TestConnectionLimits(t *testing.T) {
 			}
 			env.dial(t).expectClosed()
 			last.Close()
-			waitFor(t, "the connection to be removed", func() bool { return len(env.Connections()) == 2 })
+			poll.Until(t, "the connection to be removed", func() bool { return len(env.Connections()) == 2 })
 			env.dial(t).roundTrip()
 		})
 	}
@@ -56,7 +57,7 @@ func TestConnectionLimits(t *testing.T) {
 // waitForWrites waits until no write is in progress: the server may still record one that its client has read
 // already.
 func (env *testEnv) waitForWrites(t *testing.T) {
-	waitFor(t, "the server's side of the write", func() bool {
+	poll.Until(t, "the server's side of the write", func() bool {
 		for _, c := range env.Connections() {
 			if c.writeStall.since.Load() != 0 {
 				return false
@@ -76,7 +77,7 @@ func TestIdleAndStalledConnectionsAreClosed(t *testing.T) {
 	if _, err := stuck.Write(append([]byte{0, 0, 0, 100}, newRequest(apiVersionsKey, 2)...)); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the server to read half a frame", func() bool {
+	poll.Until(t, "the server to read half a frame", func() bool {
 		for _, c := range env.Connections() {
 			if c.readStall.since.Load() != 0 {
 				return true
@@ -101,11 +102,11 @@ func TestSlowFrameIsClosedWhileOthersWaitForBudget(t *testing.T) {
 	overdraft.Grow(nil, 4<<20)
 	defer overdraft.Release()
 	slow := env.dial(t)
-	waitFor(t, "the connection", func() bool { return len(env.Connections()) == 1 })
+	poll.Until(t, "the connection", func() bool { return len(env.Connections()) == 1 })
 	reading := &env.Connections()[0].readStall.since
 	trickle := func(b ...byte) {
 		_, _ = slow.Write(b)
-		waitFor(t, "the server to read it", func() bool {
+		poll.Until(t, "the server to read it", func() bool {
 			return reading.Load() == virtual.Now().UnixNano() || len(env.Connections()) == 1
 		})
 		virtual.Advance(20 * time.Second)
@@ -128,7 +129,7 @@ func TestSlowFrameIsClosedWhileOthersWaitForBudget(t *testing.T) {
 		defer light.Release()
 	}
 	other.send(apiVersionsKey)
-	waitFor(t, "the other client to wait for budget", func() bool { return env.Requests.Waiting() > 0 })
+	poll.Until(t, "the other client to wait for budget", func() bool { return env.Requests.Waiting() > 0 })
 	trickle(0)
 	other.receive()
 }

@@ -13,10 +13,13 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // testTimeout bounds how long a test waits for something that should happen immediately.
 const testTimeout = 10 * time.Second
+
+func init() { poll.HangAfter = testTimeout }
 
 // The APIs of the test servers, and their keys.
 const (
@@ -136,14 +139,5 @@ func (c *client) expectClosed() {
 	n, err := c.Conn.Read(make([]byte, 1))
 	if timeout, ok := err.(net.Error); n != 0 || err == nil || ok && timeout.Timeout() {
 		c.Fatalf("read %d bytes (%v) where the connection should be closed", n, err)
-	}
-}
-
-func waitFor(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestHangupIsSeenWithoutARead(t *testing.T) {
@@ -27,9 +29,5 @@ func TestHangupIsSeenWithoutARead(t *testing.T) {
 		t.Fatalf("with unread bytes: got %v, and hung up: %t, want nil and false", err, c.HungUp())
 	}
 	client.Close()
-	for late := time.Now().Add(time.Minute); !c.HungUp(); time.Sleep(time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatal("after the close: got hung up: false, want true")
-		}
-	}
+	poll.Within(t, time.Minute, func() error { return poll.Want(c.HungUp(), "after the close: got hung up: false, want true") })
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestARequestIsDecodedOnlyWhenItsMemoryIsReserved(t *testing.T) {
@@ -19,7 +20,7 @@ func TestARequestIsDecodedOnlyWhenItsMemoryIsReserved(t *testing.T) {
 	env.dial(t).send(produceKey)
 	<-decoded
 	env.dial(t).send(produceKey)
-	waitFor(t, "the second request to wait", func() bool { return env.Expansion.Waiting() == 1 })
+	poll.Until(t, "the second request to wait", func() bool { return env.Expansion.Waiting() == 1 })
 	if env.dial(t).roundTrip(); len(decoded) > 0 {
 		t.Error("the second request was decoded, want it to wait")
 	}

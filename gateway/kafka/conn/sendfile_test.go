@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // fileAnswer is an answer that consists of a file.
@@ -44,7 +45,7 @@ func TestStalledFileTransferClosesTheConnection(t *testing.T) {
 	env := startServer(t, func(o *Options) { o.Clock, o.StallTimeout, o.IdleTimeout = virtual, time.Second, 1000*time.Hour })
 	env.answerWithFile(t, 40<<20)
 	env.dial(t).send(fetchKey)
-	waitFor(t, "a stall", func() bool {
+	poll.Until(t, "a stall", func() bool {
 		for _, c := range env.Connections() {
 			if c.writeStall.since.Load() != 0 {
 				return true
@@ -52,7 +53,7 @@ func TestStalledFileTransferClosesTheConnection(t *testing.T) {
 		}
 		return false
 	})
-	waitFor(t, "the connection to be closed", func() bool {
+	poll.Until(t, "the connection to be closed", func() bool {
 		for _, c := range env.Connections() { // time passes only until a stall has lasted twice its timeout
 			if since := c.writeStall.since.Load(); since != 0 && virtual.Now().UnixNano()-since < int64(2*time.Second) {
 				virtual.Advance(time.Second)
@@ -73,7 +74,7 @@ func TestSlowFileTransferContinues(t *testing.T) {
 		if _, err := io.ReadFull(c, make([]byte, 4<<20)); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, "the next portion", func() bool {
+		poll.Until(t, "the next portion", func() bool {
 			for _, conn := range env.Connections() {
 				if since := conn.writeStall.since.Load(); since == 0 || since == virtual.Now().UnixNano() {
 					return true

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestMissingLeaderIsReportedAtOnce(t *testing.T) {
@@ -178,11 +179,9 @@ func TestWaitingFetchesGetAResponseWhenTheNodeStops(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for late := time.Now().Add(patience); w.broker.Reader().Waiting() < fetches; time.Sleep(time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatalf("got %d waiting fetches, want %d", w.broker.Reader().Waiting(), fetches)
-		}
-	}
+	poll.NoError(t, func() error {
+		return poll.Want(w.broker.Reader().Waiting() >= fetches, "got %d waiting fetches, want %d", w.broker.Reader().Waiting(), fetches)
+	})
 	w.writeDelay.Store(int64(100 * time.Millisecond))
 	w.api.Close(t.Context())
 	for i := range fetches {

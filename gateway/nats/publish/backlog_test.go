@@ -24,6 +24,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/access"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/server"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -113,22 +114,13 @@ func (n *crowdedNode) connect(user string) *nats.Conn {
 	return c
 }
 
-func (n *crowdedNode) await(what string, done func() bool) {
-	n.Helper()
-	for late := time.Now().Add(patience); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(late) {
-			n.Fatalf("got %+v, want that %s", n.api.Stats(), what)
-		}
-	}
-}
-
 // block publishes a batch with the key "slow", which waits for memory.
 func (n *crowdedNode) block(c *nats.Conn) {
 	n.Helper()
 	if err := c.PublishMsg(compressed(n.T, "troupe.t", "slow", largeWindow)); err != nil {
 		n.Fatal(err)
 	}
-	n.await("the batch waits for memory", func() bool { return n.memory.Waiting() == 1 })
+	poll.Until(n, "the batch waits for memory", func() bool { return n.memory.Waiting() == 1 })
 }
 
 func (n *crowdedNode) mustStore(c *nats.Conn, m *nats.Msg) {
@@ -198,7 +190,7 @@ func TestFloodBehindSlowBatchPausesOnlyItsPrincipal(t *testing.T) {
 		}
 		published <- err
 	}()
-	n.await("the flood is held", func() bool { return n.api.Stats().Stalls > 0 })
+	poll.Until(n, "the flood is held", func() bool { return n.api.Stats().Stalls > 0 })
 	for read := int64(0); read != n.api.Stats().Messages; time.Sleep(100 * time.Millisecond) { // without a pause, all of it arrives
 		read = n.api.Stats().Messages
 	}
@@ -211,7 +203,7 @@ func TestFloodBehindSlowBatchPausesOnlyItsPrincipal(t *testing.T) {
 	if got, want := n.log.stored(), append(want, "last"); !slices.Equal(got, want) {
 		t.Errorf("got the keys %q, want %q", got, want)
 	}
-	n.await("nothing is held", func() bool { return n.api.Stats().Held == 0 })
+	poll.Until(n, "nothing is held", func() bool { return n.api.Stats().Held == 0 })
 	if got := n.api.Stats(); got.Acknowledged != 2 || got.Lost != 0 {
 		t.Errorf("got %+v, want 2 acknowledged messages, and none lost", got)
 	}
@@ -237,7 +229,7 @@ func TestBacklogBeyondItsShareIsRejectedAndStaysPaused(t *testing.T) {
 		if err := other.PublishMsg(m); err != nil {
 			t.Fatal(err)
 		}
-		n.await("the message is read", func() bool { return n.api.Stats().Messages > sent })
+		poll.Until(n, "the message is read", func() bool { return n.api.Stats().Messages > sent })
 	}
 	expect := func(subject, failure string) {
 		t.Helper()

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // ledElsewhere is a Directory in which node 2 leads every partition.
@@ -46,11 +47,10 @@ func TestFloodWaitsForItsLeaderAndLosesNothing(t *testing.T) {
 		}
 		published <- err
 	}()
-	for late := time.Now().Add(patience); api.stats.stalls.Load() == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatalf("%d of %d messages were forwarded without an acknowledgement, want a pause", api.stats.forwarded.Load(), flood)
-		}
-	}
+	poll.NoError(t, func() error {
+		return poll.Want(api.stats.stalls.Load() > 0,
+			"%d of %d messages were forwarded without an acknowledgement, want a pause", api.stats.forwarded.Load(), flood)
+	})
 	for received := 0; received < flood; {
 		m, err := forwarded.NextMsg(patience)
 		switch {

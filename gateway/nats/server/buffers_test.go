@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func connectAs(t *testing.T, s *LoginServer, user string) (*nats.Conn, error) {
@@ -29,7 +31,7 @@ func TestPrincipalWithAllConnectionsMakesRoomForAnother(t *testing.T) {
 			t.Fatalf("connection %d, of %s: got error %v, want admitted %v", i, c.user, err, c.admitted)
 		}
 	}
-	await(t, "ann's newest connection is closed", conns[2].IsClosed)
+	poll.Until(t, "ann's newest connection is closed", conns[2].IsClosed)
 	if err := conns[1].FlushTimeout(patience); err != nil {
 		t.Errorf("ann's older connection: got %v, want it open", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestClosingServerCutsOffASlowReader(t *testing.T) {
@@ -52,7 +53,7 @@ func checkSlowReaderIsCutOff(t *testing.T, s closingServer, address, token strin
 		t.Fatal(err)
 	}
 	defer gateway.Close()
-	await(t, "the subscription", func() bool {
+	poll.Until(t, "the subscription", func() bool {
 		_, err := gateway.Request("_INBOX.slow", nil, 100*time.Millisecond)
 		return !errors.Is(err, nats.ErrNoResponders)
 	})
@@ -67,7 +68,7 @@ func checkSlowReaderIsCutOff(t *testing.T, s closingServer, address, token strin
 		defer close(closed)
 		s.Close()
 	}()
-	await(t, "the server to begin closing", gateway.IsClosed)
+	poll.Until(t, "the server to begin closing", gateway.IsClosed)
 	virtual.Advance(closeGrace)
 	got, _ := io.Copy(io.Discard, slow) // a reset ends it as well
 	<-closed

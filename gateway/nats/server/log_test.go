@@ -2,18 +2,18 @@ package server
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/actors/network/bus"
 )
 
 func TestClientErrorsAreRateLimitedInLog(t *testing.T) {
 	const refusals = 10_000
-	var log logBuffer
+	var log logtest.Buffer
 	o := node(1)
 	o.Clients, o.WebSocket, o.Bus.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.New(&log)
 	b := start(t, o)
@@ -28,30 +28,28 @@ func TestClientErrorsAreRateLimitedInLog(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if !log.has("Publish Violation")() {
+	if log.Count("Publish Violation") == 0 {
 		t.Error("the log does not say what was refused")
 	}
-	log.mu.Lock()
-	defer log.mu.Unlock()
-	if n := strings.Count(log.text.String(), "\n"); n > refusals {
+	if n := log.Count("\n"); n > refusals {
 		t.Errorf("%d refusals left %d lines", 2*refusals, n)
 	}
 }
 
 // A node says in its own words which listeners are open.
 func TestLogHasNoWarningOfServerAboutWebSocketWithoutTLS(t *testing.T) {
-	var log logBuffer
+	var log logtest.Buffer
 	o := node(1)
 	o.Clients, o.WebSocket, o.Bus.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.New(&log)
 	start(t, o)
 	loginServer(t, func(o *LoginOptions) { o.Log = zerolog.New(&log) })
-	if log.has("DO NOT USE IN PRODUCTION")() {
-		t.Errorf("the log has the server's warning: %s", log.text.String())
+	if log.Count("DO NOT USE IN PRODUCTION") > 0 {
+		t.Errorf("the log has the server's warning: %s", &log)
 	}
 }
 
 func TestSubjectThatNoNodeServesIsLogged(t *testing.T) {
-	var log logBuffer
+	var log logtest.Buffer
 	o := node(1)
 	o.Clients, o.WebSocket, o.Bus.Log = "127.0.0.1:0", "127.0.0.1:0", zerolog.New(&log)
 	b := start(t, o)
@@ -71,7 +69,7 @@ func TestSubjectThatNoNodeServesIsLogged(t *testing.T) {
 			if err := errors.Join(conn.Publish(subject, nil), conn.FlushTimeout(patience), conn.FlushTimeout(patience)); err != nil {
 				t.Fatal(err)
 			}
-			if got, want := log.has(subject)(), subject == dotted; got != want {
+			if got, want := log.Count(subject) > 0, subject == dotted; got != want {
 				t.Errorf("%s is logged: got %v, want %v", subject, got, want)
 			}
 		}

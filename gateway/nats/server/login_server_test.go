@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // loginServer starts a server that lets in every user whose password is the same as the name, into an account of that name.
@@ -117,8 +118,8 @@ func TestConnectionsWithoutLoginAreReplaced(t *testing.T) {
 	for _, address := range []string{clients, "ws://" + webSocket} {
 		client(t, address, nats.UserInfo("ann", "ann"))
 	}
-	await(t, "the oldest silent connections are closed", func() bool { return ended.Load() >= 100 })
-	await(t, "the others are closed after the time for a login", func() bool {
+	poll.Until(t, "the oldest silent connections are closed", func() bool { return ended.Load() >= 100 })
+	poll.Until(t, "the others are closed after the time for a login", func() bool {
 		s.admission.mu.Lock()
 		defer s.admission.mu.Unlock()
 		return s.admission.unverified.Len() == 0 && s.admission.admitted == 2
@@ -143,11 +144,11 @@ func TestLeftIsCalledWhenClientDisconnects(t *testing.T) {
 			t.Errorf("the login at %s is %+v", address, q)
 		}
 		conn.Close()
-		await(t, "the client of "+address+" has left", func() bool { return here.Load() == 0 })
+		poll.Until(t, "the client of "+address+" has left", func() bool { return here.Load() == 0 })
 		conn, _ = client(t, address, nats.Token("t"))
 		(<-logins).Disconnect()
-		await(t, "a client is disconnected", conn.IsClosed)
-		await(t, "the disconnected client has left", func() bool { return here.Load() == 0 })
+		poll.Until(t, "a client is disconnected", conn.IsClosed)
+		poll.Until(t, "the disconnected client has left", func() bool { return here.Load() == 0 })
 	}
 }
 

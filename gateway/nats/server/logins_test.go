@@ -11,6 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // logins are the ways in which a client may say who it is.
@@ -90,7 +92,7 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 		second.Close()
 		third.Close()
 		peer(t, b)
-		await(t, "the routes are closed", func() bool { return b.Stats().Routes == 0 })
+		poll.Until(t, "the routes are closed", func() bool { return b.Stats().Routes == 0 })
 		for _, c := range clients {
 			if answer, err := c.conn.Request("troupe.x", nil, patience); err != nil || string(answer.Data) != "heard troupe.x" {
 				t.Fatalf("round %d, %s: a request is answered with %v, %v; closed: %v", round, c.name, answer, err, c.closed.Load())
@@ -98,7 +100,7 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 		}
 	}
 	for _, c := range clients {
-		await(t, "the tail arrives", func() bool { return c.heard.Load() >= rounds || c.closed.Load() })
+		poll.Until(t, "the tail arrives", func() bool { return c.heard.Load() >= rounds || c.closed.Load() })
 		if got := c.heard.Load(); got != rounds || c.closed.Load() {
 			t.Errorf("%s: heard %d messages, want %d; closed: %v", c.name, got, rounds, c.closed.Load())
 		}
@@ -110,7 +112,7 @@ func TestClientMaySendConnectAfterRoutesHaveChanged(t *testing.T) {
 	o := node(1)
 	o.Clients = "127.0.0.1:0"
 	b, other := start(t, o), start(t, node(2))
-	await(t, "a late CONNECT is accepted", func() bool {
+	poll.Until(t, "a late CONNECT is accepted", func() bool {
 		late, err := net.Dial("tcp", b.ClientsAddress())
 		if err != nil {
 			t.Fatal(err)

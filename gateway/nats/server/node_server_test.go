@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // client connects to a node's listener for NATS clients, and collects the permission errors that it receives.
@@ -251,7 +252,7 @@ func TestGroupRequestsAreAnsweredLocally(t *testing.T) {
 	respondOn(t, second, "troupe.*")
 	respondOn(t, second, "troupe.*.*")
 	respondOn(t, second, "troupe.topic.*.*")
-	await(t, "the subscription crosses the route", func() bool { return first.HasClientSubscribers("troupe.topic.x.p0") })
+	poll.Until(t, "the subscription crosses the route", func() bool { return first.HasClientSubscribers("troupe.topic.x.p0") })
 	conn, _ := client(t, first.ClientsAddress())
 	if _, err := conn.Request("troupe.topic.x.p0", nil, patience); err != nil {
 		t.Errorf("a partition that another node leads: %v", err)

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestServerWithOtherPrivateFieldsGetsNoListeners(t *testing.T) {
@@ -45,7 +47,7 @@ func TestInvalidListenersAreRefused(t *testing.T) {
 			t.Errorf("listeners %q and %q: got %v, want an error of node 7 with %q", c.clients, c.webSocket, err, c.want)
 		}
 	}
-	await(t, "the servers' goroutines end", func() bool { return serverGoroutines() <= before })
+	poll.Until(t, "the servers' goroutines end", func() bool { return serverGoroutines() <= before })
 }
 
 // serverGoroutines counts the goroutines of NATS servers and their connections.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // It happens within half a second, earlier than the server itself would do it, as the client delays others.
@@ -33,9 +34,7 @@ func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	for !b.HasClientSubscribers("_INBOX.silent") {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the subscription", func() bool { return b.HasClientSubscribers("_INBOX.silent") })
 	// The publisher stops before the client's queue is full, for which the server would cut it off.
 	payload := make([]byte, 64<<10)
 	for deadline := time.Now().Add(patience); b.server.NumStalledClients() == 0; {
@@ -47,7 +46,7 @@ func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 		}
 	}
 	virtual.Advance(500 * time.Millisecond)
-	for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
+	poll.NoError(t, func() error {
 		closed, err := b.server.Connz(&server.ConnzOptions{State: server.ConnClosed})
 		if err != nil {
 			t.Fatal(err)
@@ -56,12 +55,10 @@ func TestClientThatDoesNotReadIsDisconnected(t *testing.T) {
 			if got := closed.Conns[0].Reason; got != server.Kicked.String() {
 				t.Errorf("it was closed for %q", got)
 			}
-			return
+			return nil
 		}
-		if time.Now().After(deadline) {
-			t.Fatal("it was never cut off")
-		}
-	}
+		return errors.New("it was never cut off")
+	})
 }
 
 // A busy gateway reads slowly, which slows publishers down. It must keep its connection as long as it reads at all:
@@ -83,9 +80,7 @@ func TestSlowInternalConnectionIsKept(t *testing.T) {
 	if _, err := fmt.Fprintf(conn, "CONNECT {\"verbose\":false,\"auth_token\":%q}\r\nSUB troupe.x 1\r\n", bus.GatewayToken); err != nil {
 		t.Fatal(err)
 	}
-	for !b.HasClientSubscribers("troupe.x") {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the subscription", func() bool { return b.HasClientSubscribers("troupe.x") })
 	publisher, _ := client(t, b.ClientsAddress())
 	const messages = 100
 	for range messages {

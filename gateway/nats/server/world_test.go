@@ -1,9 +1,6 @@
 package server
 
 import (
-	"bytes"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -11,30 +8,13 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // patience is how long a test waits for what must come.
 const patience = time.Minute
 
-// logBuffer collects a server's log lines.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *logBuffer) Write(line []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(line)
-}
-
-func (l *logBuffer) has(text string) func() bool {
-	return func() bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return strings.Contains(l.text.String(), text)
-	}
-}
+func init() { poll.HangAfter = patience }
 
 // node makes options for a node without listeners for clients.
 func node(id msg.NodeID) Options {
@@ -61,14 +41,5 @@ func peer(t *testing.T, b *NodeServer, routes ...string) {
 
 func awaitHeard(t *testing.T, by, other *NodeServer) {
 	t.Helper()
-	await(t, "the nodes hear each other", func() bool { return by.Heard(other.o.Bus.Node) })
-}
-
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v", what, patience)
-		}
-	}
+	poll.Until(t, "the nodes hear each other", func() bool { return by.Heard(other.o.Bus.Node) })
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/test/fuzzing"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const patience = time.Minute
@@ -187,11 +188,8 @@ func TestReconnectRestoresSubscriptions(t *testing.T) {
 	if err != nats.ErrNoResponders {
 		t.Errorf("a subscription that was closed: got %v, want %v", err, nats.ErrNoResponders)
 	}
-	for end := time.Now().Add(patience); c.Pending() != 0; time.Sleep(time.Millisecond) { // the server may respond before a write returns
-		if time.Now().After(end) {
-			t.Fatalf("got %d pending bytes, want 0", c.Pending())
-		}
-	}
+	// The server may respond before a write returns.
+	poll.NoError(t, func() error { return poll.Want(c.Pending() == 0, "got %d pending bytes, want 0", c.Pending()) })
 }
 
 func TestCloseReleasesSync(t *testing.T) {

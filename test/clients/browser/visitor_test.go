@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/session"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // visitor is a browser: a client that keeps cookies. As in browsers, all ports of a machine share them.
@@ -94,12 +95,9 @@ func (v *visitor) freshSession(n *cluster.Node) session.Session {
 // awaitAnonymous waits until a node does not know the visitor any more, and returns for how long.
 func (v *visitor) awaitAnonymous(n *cluster.Node, began time.Time) time.Duration {
 	v.Helper()
-	for v.session(n).Principal != "User:ANONYMOUS" {
-		if time.Since(began) > time.Minute {
-			v.Fatalf("node %d knows the visitor still", n.ID)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	poll.Within(v, time.Minute, func() error {
+		return poll.Want(v.session(n).Principal == "User:ANONYMOUS", "node %d knows the visitor still", n.ID)
+	})
 	return time.Since(began)
 }
 
@@ -173,15 +171,11 @@ func awaitTopic(t *testing.T, client *kgo.Client, n *cluster.Node, topic string)
 	t.Helper()
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-	for late := time.Now().Add(2 * time.Minute); ; time.Sleep(5 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		r, err := q.RequestWith(t.Context(), client.Broker(int(n.ID)))
-		if err == nil && len(r.Topics) == 1 && len(r.Topics[0].Partitions) > 0 {
-			return
-		}
-		if time.Now().After(late) {
-			t.Fatalf("node %d: got %+v, %v, want the topic %s", n.ID, r, err, topic)
-		}
-	}
+		return poll.Want(err == nil && len(r.Topics) == 1 && len(r.Topics[0].Partitions) > 0,
+			"node %d: got %+v, %v, want the topic %s", n.ID, r, err, topic)
+	})
 }
 
 func setPassword(t *testing.T, admin *kadm.Client, user, password string) {

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // get returns the response of node 1 to a request of the pages.
@@ -38,13 +39,10 @@ func get[T any](t *testing.T, c *cluster.Cluster, path string) (got T) {
 // await repeats a request of the pages until its response is as wanted.
 func await[T any](t *testing.T, c *cluster.Cluster, path, want string, holds func(T) bool) {
 	t.Helper()
-	for late := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		if got := get[T](t, c, path); holds(got) {
-			return
-		} else if time.Now().After(late) {
-			t.Fatalf("GET %s: got %+v, want %s", path, got, want)
-		}
-	}
+	poll.NoError(t, func() error {
+		got := get[T](t, c, path)
+		return poll.Want(holds(got), "GET %s: got %+v, want %s", path, got, want)
+	})
 }
 
 func connectToNode1(t *testing.T, c *cluster.Cluster) *kgo.Client {

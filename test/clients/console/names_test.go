@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Eve may describe a classic group and a transactional id, but not the topic that they use.
@@ -60,14 +61,10 @@ func TestNoPageNamesATopicThatItsUserMayNotDescribe(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{"groups/g", "groups/g/why", "transactions", "transactions/g"} {
-		got := send("ops", "GET", path, "")
-		for late := time.Now().Add(2 * time.Minute); !strings.Contains(got, "hidden") && time.Now().Before(late); {
-			time.Sleep(20 * time.Millisecond) // some coordinators may still be elected
-			got = send("ops", "GET", path, "")
-		}
-		if !strings.Contains(got, "hidden") {
-			t.Errorf("%s as ops: got %s, want the topic", path, got)
-		}
+		poll.NoError(t, func() error {
+			got := send("ops", "GET", path, "") // some coordinators may still be elected
+			return poll.Want(strings.Contains(got, "hidden"), "%s as ops: got %s, want the topic", path, got)
+		})
 	}
 	for _, path := range []string{
 		"cluster", "topics", "groups", "groups/g", "groups/g/why", "groups/g/offsets?to=start", "transactions", "transactions/g", "schemas",
@@ -78,11 +75,11 @@ func TestNoPageNamesATopicThatItsUserMayNotDescribe(t *testing.T) {
 		}
 	}
 	got, want := "", `{"topic":"g","partition":0,"committed":-1,"end":0,"lag":0`
-	for late := time.Now().Add(2 * time.Minute); !strings.Contains(got, want) && time.Now().Before(late); {
-		time.Sleep(20 * time.Millisecond) // the member may get the second topic later
-		got = send("eve", "GET", "groups/g/why", "")
-	}
-	if !strings.Contains(got, want) || !strings.Contains(got, `"partial":true`) || strings.Contains(got, "hidden") {
+	poll.NoError(t, func() error {
+		got = send("eve", "GET", "groups/g/why", "") // the member may get the second topic later
+		return poll.Want(strings.Contains(got, want), "got %s, want %s in it", got, want)
+	})
+	if !strings.Contains(got, `"partial":true`) || strings.Contains(got, "hidden") {
 		t.Errorf("got %s, want only the offsets of the topic that eve may describe: %s", got, want)
 	}
 	existing, missing := send("eve", "GET", "topics/hidden/groups", ""), send("eve", "GET", "topics/missing/groups", "")

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // openTransaction leaves a transaction open, whose records hold back the one that follows them, and the group "audit" with it.
@@ -68,15 +69,12 @@ func TestTransactionsAreNamedOnlyToThoseWhoCanDescribeThem(t *testing.T) {
 		}
 		return string(text)
 	}
-	await := func(user, path, want string) string {
+	await := func(user, path, want string) (got string) {
 		t.Helper()
-		got := send(user, "GET", path, "")
-		for late := time.Now().Add(2 * time.Minute); !strings.Contains(got, want); got = send(user, "GET", path, "") {
-			if time.Now().After(late) {
-				t.Fatalf("%s as %s: got %s, want %s", path, user, got, want)
-			}
-			time.Sleep(time.Second)
-		}
+		poll.NoError(t, func() error {
+			got = send(user, "GET", path, "")
+			return poll.Want(strings.Contains(got, want), "%s as %s: got %s, want %s", path, user, got, want)
+		})
 		return got
 	}
 	allowDescribe := func(resource int, name string) {

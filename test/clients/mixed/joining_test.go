@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Clients stay connected to their node and keep their subscriptions while other nodes join and leave, with any kind of
@@ -101,14 +102,14 @@ func TestClientsStayConnectedWhileNodesJoinAndLeave(t *testing.T) {
 func (h *testCluster) awaitInSync(topic string, n int) {
 	h.Helper()
 	var last kadm.PartitionDetail
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+	poll.NoError(h, func() error {
 		if topics, err := h.adm.ListTopics(h.Context(), topic); err == nil {
 			if last = topics[topic].Partitions[0]; len(last.ISR) == n {
-				return
+				return nil
 			}
 		}
-	}
-	h.Fatalf("partition 0 of %s has the replicas %v, of which %v are in sync; want %d", topic, last.Replicas, last.ISR, n)
+		return fmt.Errorf("partition 0 of %s has the replicas %v, of which %v are in sync; want %d", topic, last.Replicas, last.ISR, n)
+	})
 }
 
 // heard reports whether a tail delivers a text within a short time.

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // worker is the simplest client with at-least-once processing: it pulls, processes and commits in a loop, and ignores
@@ -177,9 +178,5 @@ func (h *testCluster) progress(mu *sync.Mutex, times map[string]int, more int) {
 	h.Helper()
 	done := func() int { mu.Lock(); defer mu.Unlock(); return len(times) }
 	from := done()
-	for deadline := time.Now().Add(patience); done() < from+more; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			h.Fatalf("only %d records were done since", done()-from)
-		}
-	}
+	poll.NoError(h, func() error { return poll.Want(done() >= from+more, "only %d records were done since", done()-from) })
 }

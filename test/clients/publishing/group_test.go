@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // askGroup sends a request to the group g, and returns the first message of the response.
@@ -33,19 +34,14 @@ func askGroup[A any](h *testNode, verb string, request any) (response A) {
 // awaitStable waits until a stable description has these offsets.
 func (h *testNode) awaitStable(want ...string) {
 	h.t.Helper()
-	for late := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+	poll.NoError(h.t, func() error {
 		d := askGroup[model.Description](h, protocol.VerbDescribe, model.DescribeRequest{Stable: true})
 		var got []string
 		for _, o := range d.Offsets {
 			got = append(got, fmt.Sprintf("%d: %d %s%s", o.Partition, o.Offset, o.Metadata, errorName(o.Error)))
 		}
-		if d.Stable && d.Error == nil && slices.Equal(got, want) {
-			return
-		}
-		if time.Now().After(late) {
-			h.t.Fatalf("got %q in %+v, want %q", got, d, want)
-		}
-	}
+		return poll.Want(d.Stable && d.Error == nil && slices.Equal(got, want), "got %q in %+v, want %q", got, d, want)
+	})
 }
 
 func TestStableDescriptionReportsPendingOffsets(t *testing.T) {

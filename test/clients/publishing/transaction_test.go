@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // inTransaction returns a record with the headers of a transaction.
@@ -51,13 +52,10 @@ func (h *testNode) committed(topic string) (values []string) {
 
 func (h *testNode) awaitCommitted(topic string, want ...string) {
 	h.t.Helper()
-	var got []string
-	for late := time.Now().Add(patience); time.Now().Before(late); time.Sleep(5 * time.Millisecond) {
-		if got = h.committed(topic); slices.Equal(got, want) {
-			return
-		}
-	}
-	h.t.Errorf("committed records of %s: got %q, want %q", topic, got, want)
+	poll.NoError(h.t, func() error {
+		got := h.committed(topic)
+		return poll.Want(slices.Equal(got, want), "committed records of %s: got %q, want %q", topic, got, want)
+	})
 }
 
 func (h *testNode) initTransactions(id string) model.Transaction {
@@ -123,21 +121,18 @@ func (h *testNode) commitOffset(tx model.Transaction, offset int64) {
 
 func (h *testNode) awaitGroupOffset(want int64) {
 	h.t.Helper()
-	var got model.Description
-	for late := time.Now().Add(patience); time.Now().Before(late); time.Sleep(5 * time.Millisecond) {
+	poll.NoError(h.t, func() error {
 		m, err := h.nats.Request(protocol.GroupSubject("copies", protocol.VerbDescribe), nil, patience)
 		if err != nil {
 			h.t.Fatal(err)
 		}
-		got = model.Description{}
+		var got model.Description
 		if err := json.Unmarshal(m.Data, &got); err != nil {
 			h.t.Fatal(err)
 		}
-		if len(got.Offsets) == 1 && got.Offsets[0].Offset == want {
-			return
-		}
-	}
-	h.t.Errorf("committed offsets of the group: got %+v, want %d", got.Offsets, want)
+		return poll.Want(len(got.Offsets) == 1 && got.Offsets[0].Offset == want,
+			"committed offsets of the group: got %+v, want %d", got.Offsets, want)
+	})
 }
 
 func TestFencedNATSPublisherIsRefused(t *testing.T) {

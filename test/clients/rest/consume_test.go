@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // consumer is a consumer that was created over HTTP.
@@ -105,17 +106,14 @@ func TestConsumersOfAStoppedNodeLeaveTheirGroup(t *testing.T) {
 			a.Body.Close()
 		}
 	}()
-	for len(members(t, k, "g")) < 2 {
-		time.Sleep(50 * time.Millisecond)
-	}
+	poll.Until(t, "two members", func() bool { return len(members(t, k, "g")) >= 2 })
 	if err := stopping.Stop(); err != nil {
 		t.Error(err)
 	}
-	for until := time.Now().Add(30 * time.Second); len(members(t, k, "g")) > 0; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(until) { // less than a member's session timeout
-			t.Fatalf("got members %v, want none", members(t, k, "g"))
-		}
-	}
+	poll.Within(t, 30*time.Second, func() error { // less than a member's session timeout
+		got := members(t, k, "g")
+		return poll.Want(len(got) == 0, "got members %v, want none", got)
+	})
 }
 
 func coordinatorOf(t *testing.T, c *cluster.Cluster, group string) int32 {
@@ -125,15 +123,12 @@ func coordinatorOf(t *testing.T, c *cluster.Cluster, group string) int32 {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	for late := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		found := kadm.NewClient(cl).FindGroupCoordinators(t.Context(), group)[group]
-		if found.Err == nil {
-			return found.NodeID
-		}
-		if time.Now().After(late) {
-			t.Fatalf("looking for the coordinator of %s: %v", group, found.Err)
-		}
-	}
+	var found kadm.FindCoordinatorResponse
+	poll.NoError(t, func() error {
+		found = kadm.NewClient(cl).FindGroupCoordinators(t.Context(), group)[group]
+		return poll.Want(found.Err == nil, "looking for the coordinator of %s: %v", group, found.Err)
+	})
+	return found.NodeID
 }
 
 func members(t *testing.T, k client.Client, group string) []client.MemberInfo {

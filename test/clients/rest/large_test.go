@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // The large record compresses well, and is too large to be copied for merging the partitions.
@@ -84,13 +84,10 @@ func TestLargeRecordIsReadAtAnotherNodeAlsoWithoutALinkToItsLeader(t *testing.T)
 	other := leader%3 + 1
 	h := call(t, c.Node(other))
 	for _, link := range []string{"direct", "relayed"} {
-		got := h.send("GET", "/events/t", "")
-		for late := time.Now().Add(2 * time.Minute); !strings.Contains(got.body, want); got = h.send("GET", "/events/t", "") {
-			if time.Now().After(late) {
-				t.Fatalf("%s: got %d %.200s, want the record", link, got.status, got.body)
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
+		poll.NoError(t, func() error {
+			got := h.send("GET", "/events/t", "")
+			return poll.Want(strings.Contains(got.body, want), "%s: got %d %.200s, want the record", link, got.status, got.body)
+		})
 		c.Cut(leader, other)
 	}
 }

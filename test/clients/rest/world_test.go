@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const (
@@ -144,15 +145,10 @@ func awaitTopic(t *testing.T, c *cluster.Cluster, topic string, partitions int32
 		h := call(t, n)
 		for p := range partitions {
 			path := fmt.Sprintf("/topics/%s/partitions/%d/offsets", topic, p)
-			for late := time.Now().Add(2 * time.Minute); ; time.Sleep(10 * time.Millisecond) {
+			poll.NoError(t, func() error {
 				a := h.send("GET", path, "")
-				if a.status == http.StatusOK {
-					break
-				}
-				if time.Now().After(late) {
-					t.Fatalf("node %d, GET %s: got %d %s, want 200", n.ID, path, a.status, a.body)
-				}
-			}
+				return poll.Want(a.status == http.StatusOK, "node %d, GET %s: got %d %s, want 200", n.ID, path, a.status, a.body)
+			})
 		}
 	}
 }

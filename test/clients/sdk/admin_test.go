@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func topicsAreMadeAndChanged(t *testing.T, w *world) {
@@ -50,7 +51,7 @@ func topicsAreMadeAndChanged(t *testing.T, w *world) {
 	if err := a.DeleteTopic(w.ctx(), topic); err != nil {
 		t.Error(err)
 	}
-	w.eventually("the topic is gone", func() bool {
+	poll.Until(w, "the topic is gone", func() bool {
 		_, err := a.Topic(w.ctx(), topic)
 		return errors.Is(err, client.ErrUnknownTopic)
 	})

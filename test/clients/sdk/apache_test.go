@@ -7,6 +7,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/kafka"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // onlyInTroupe has the rows of behaviour that need what Apache Kafka lacks.
@@ -55,7 +56,7 @@ num.partitions=1
 func (w *world) awaitLeaders(c client.Client, topic string, partitions int32) {
 	w.Helper()
 	if w.is("apache") {
-		w.eventually("the partitions have leaders", func() bool {
+		poll.Until(w, "the partitions have leaders", func() bool {
 			ends, _ := c.Admin().Offsets(w.ctx(), topic, client.Latest())
 			return len(ends) == int(partitions)
 		})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // lateResponses holds back what a client receives while it is locked.
@@ -55,7 +56,7 @@ func (c *lateConn) Close() error {
 func aCancelledWriteConcernsNoOtherCall(t *testing.T, w *world) {
 	t.Parallel()
 	w.subtests([]string{"PublishOnce", "PublishIf"}, func(w *world, name string) {
-		w.eventually("a round without a stall", func() bool { return w.cancelBesideAnother(name) })
+		poll.Until(w, "a round without a stall", func() bool { return w.cancelBesideAnother(name) })
 	})
 }
 
@@ -75,7 +76,7 @@ func (w *world) cancelBesideAnother(call string) bool {
 	round, end := context.WithTimeout(w.ctx(), 2*time.Second)
 	defer end()
 	awaitStored := func(n int64) {
-		w.eventually("it is stored", func() bool { return round.Err() != nil || w.end(observer, conditional)+w.end(observer, plain) == n })
+		poll.Until(w, "it is stored", func() bool { return round.Err() != nil || w.end(observer, conditional)+w.end(observer, plain) == n })
 	}
 	w.must(write(w.ctx(), "first"))
 	_, _, err := client.PublishOnce(w.ctx(), c, "second", message(plain, "x"))
@@ -108,7 +109,7 @@ func (w *world) cancelBesideAnother(call string) bool {
 // If the other call were sent again, it would find that its own topic exists.
 func aCancelledTopicChangeConcernsNoOtherCall(t *testing.T, w *world) {
 	t.Parallel()
-	w.eventually("a round without a stall", func() bool {
+	poll.Until(w, "a round without a stall", func() bool {
 		var wire lateResponses
 		c, observer := w.connect(client.WithDialer(wire.dial)), w.connect()
 		prefix := w.topic(c, 1)
@@ -120,7 +121,7 @@ func aCancelledTopicChangeConcernsNoOtherCall(t *testing.T, w *world) {
 			}
 		}
 		awaitCreated := func(name string) {
-			w.eventually("it is created", func() bool {
+			poll.Until(w, "it is created", func() bool {
 				_, err := observer.Admin().Topic(round, name)
 				return err == nil || round.Err() != nil
 			})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // One handler is free, so the order of its calls is that of the queue. The second message has to wait for the first.
@@ -60,7 +61,7 @@ func aSeekWaitsForTheRunningHandlersOfItsPartition(t *testing.T, w *world) {
 	w.must(g.Seek(w.ctx(), client.TopicPartition{Topic: topic}, client.AtOffset(2)))
 	for n := range int64(2) {
 		w.put(c, topic, 1, "other")
-		w.eventually("the other partition is committed", func() bool { return w.offsetsOf(c, topic)[1] == n+1 })
+		poll.Until(w, "the other partition is committed", func() bool { return w.offsetsOf(c, topic)[1] == n+1 })
 	}
 	same(t, "the handlers while the first one runs", events.all(), []string{"begins 0"})
 	release()
@@ -176,10 +177,10 @@ func aMemberCommitsAndLeavesWhileARebalanceWaitsForAnother(t *testing.T, w *worl
 			<-stuck.Done()
 		}
 	})
-	w.eventually("a member has all partitions", func() bool { return assigned()["holding"] == 6 })
+	poll.Until(w, "a member has all partitions", func() bool { return assigned()["holding"] == 6 })
 	revoked := make(chan []client.TopicPartition, 6)
 	stopping := member("stopping", &got, func(_ context.Context, partitions []client.TopicPartition) { revoked <- partitions })
-	w.eventually("two members have three partitions each", func() bool { n := assigned(); return n["holding"] == 3 && n["stopping"] == 3 })
+	poll.Until(w, "two members have three partitions each", func() bool { n := assigned(); return n["holding"] == 3 && n["stopping"] == 3 })
 	w.fillEach(c, topic, 6)
 	w.awaitLines(&got, 3)
 	holding.Store(true)
@@ -259,7 +260,7 @@ func aStoppingMemberStaysInItsGroupUntilItsHandlersReturn(t *testing.T, w *world
 	w.awaitLines(&begun, 2)
 	stop()
 	close(release[0])
-	w.eventually("the finished message is committed", func() bool { return w.offsetsOf(c, topic)[0] == 1 })
+	poll.Until(w, "the finished message is committed", func() bool { return w.offsetsOf(c, topic)[0] == 1 })
 	releaseLast()
 	w.must(member.wait())
 	same(t, "the offsets", w.offsetsOf(c, topic), map[int32]int64{0: 1, 1: 1})

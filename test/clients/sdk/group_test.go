@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // take returns the first n messages of a group's loop, and leaves the group.
@@ -228,7 +229,7 @@ func membersShareTheWork(t *testing.T, w *world) {
 			t.Fatal(err)
 		}
 	}
-	w.eventually("all 44 were handled", func() bool { mu.Lock(); defer mu.Unlock(); return len(seen) == 44 })
+	poll.Until(w, "all 44 were handled", func() bool { mu.Lock(); defer mu.Unlock(); return len(seen) == 44 })
 	if err := leaveSecond(); err != nil {
 		t.Error("leaving:", err)
 	}
@@ -244,22 +245,6 @@ func membersShareTheWork(t *testing.T, w *world) {
 	same(t, "members", len(info.Members), 0)
 	for p := range int32(4) {
 		same(t, fmt.Sprint("committed of ", p), info.Committed[client.TopicPartition{Topic: topic, Partition: p}], 11)
-	}
-}
-
-// eventually polls until the condition holds.
-func (w *world) eventually(what string, so func() bool) {
-	w.Helper()
-	w.within(patience, what, so)
-}
-
-// within is eventually for a condition that something else would make true after the limit.
-func (w *world) within(limit time.Duration, what string, so func() bool) {
-	w.Helper()
-	for late := time.Now().Add(limit); !so(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(late) {
-			w.Fatalf("not within %v: %s", limit, what)
-		}
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A consumer with UntilEnd or with named partitions begins with this lookup.
@@ -104,11 +105,7 @@ func TestPublisherWithoutAcksFindsANewLeader(t *testing.T) {
 	// Other clients refresh their metadata once a minute.
 	within := func(what string, holds func() bool) {
 		t.Helper()
-		for end := time.Now().Add(40 * time.Second); !holds(); time.Sleep(100 * time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("got no %s within 40 s, want one", what)
-			}
-		}
+		poll.Within(t, 40*time.Second, func() error { return poll.Want(holds(), "got no %s, want one", what) })
 	}
 	publisher := cl.Publisher(client.WithAcks(client.AcksNone))
 	isStored := func(value string) func() bool {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 type offsets = map[client.TopicPartition]client.Offset
@@ -58,13 +59,13 @@ func (j *joined) partitions() []client.TopicPartition {
 
 func (w *world) awaitPartitions(j *joined, n int) {
 	w.Helper()
-	w.eventually(fmt.Sprintf("a member has %d partitions", n), func() bool { w.must(j.Err()); return len(j.partitions()) == n })
+	poll.Until(w, fmt.Sprintf("a member has %d partitions", n), func() bool { w.must(j.Err()); return len(j.partitions()) == n })
 }
 
 // stableOffset waits until no transaction has an offset for the partition.
 func (w *world) stableOffset(j *joined, tp client.TopicPartition) (o client.Offset) {
 	w.Helper()
-	w.eventually("the offset is stable", func() (stable bool) {
+	poll.Until(w, "the offset is stable", func() (stable bool) {
 		all, err := j.Committed(w.ctx(), tp)
 		w.must(err)
 		o, stable = all[tp]
@@ -79,7 +80,7 @@ func copartitionedMembersGetEqualNumbersAndShowTheirNames(t *testing.T, w *world
 	group := "join " + topics[0]
 	a := w.join(c, group, topics, client.Copartitioned(), client.MemberName("a"))
 	b := w.join(c, group, topics, client.Copartitioned(), client.MemberName("b"))
-	w.eventually("each member has the same two numbers of both topics", func() bool {
+	poll.Until(w, "each member has the same two numbers of both topics", func() bool {
 		w.must(errors.Join(a.Err(), b.Err()))
 		ofA, ofB := a.partitions(), b.partitions()
 		return len(ofA) == 4 && len(ofB) == 4 && !slices.ContainsFunc(ofA, func(tp client.TopicPartition) bool {

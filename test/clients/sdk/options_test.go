@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Applications pass on settings that their users have left at zero.
@@ -80,7 +81,7 @@ func aFullBufferBlocksAndAnUnacknowledgedMessageExpires(t *testing.T, w *world) 
 	m := message(w.topic(c, 1), strings.Repeat("x", 2000))
 	full, expiring := c.Publisher(client.Buffer(3000)), c.Publisher(client.DeliveryTimeout(time.Second))
 	for _, p := range []client.Publisher{full, expiring} {
-		w.eventually("a message is acknowledged", func() bool { _, err := p.Publish(w.ctx(), m); return err == nil })
+		poll.Until(w, "a message is acknowledged", func() bool { _, err := p.Publish(w.ctx(), m); return err == nil })
 	}
 	wire.lost.Store(true)
 	defer wire.lost.Store(false)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // closedConn is a connection to a proxy whose node does not respond: it takes a request, and ends.
@@ -46,12 +47,12 @@ func errorsOfAnOutageNameNoOtherCause(t *testing.T, w *world) {
 	m := message(topic, "k=v")
 	w.wantAppended(c, client.EndOffsetIs(0), 0, m)
 	p := c.Publisher(client.DeliveryTimeout(time.Second))
-	w.eventually("the publisher knows the topic", func() bool {
+	poll.Until(w, "the publisher knows the topic", func() bool {
 		_, err := p.Publish(w.ctx(), m)
 		return err == nil
 	})
 	fail()
-	w.eventually("the outage begins", func() bool {
+	poll.Until(w, "the outage begins", func() bool {
 		ctx, cancel := context.WithTimeout(w.ctx(), 100*time.Millisecond)
 		defer cancel()
 		_, err := c.Admin().Topics(ctx)

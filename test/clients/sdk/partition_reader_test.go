@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // reading is a reader of the first partition of a topic.
@@ -82,7 +83,7 @@ func aPartitionReaderWaitsForTransactionsAndPassesAbortedOnes(t *testing.T, w *w
 	tx := open()
 	w.publish(c, topic, "behind")
 	r.want(1, false, "first")
-	w.eventually("the high watermark shows the open transaction", func() bool {
+	poll.Until(w, "the high watermark shows the open transaction", func() bool {
 		got, err := r.Take(r.tp)
 		w.must(err)
 		return got.End == 1 && got.HighWatermark == 3
@@ -90,7 +91,7 @@ func aPartitionReaderWaitsForTransactionsAndPassesAbortedOnes(t *testing.T, w *w
 	w.must(tx.Abort(w.ctx()))
 	w.must(open().Abort(w.ctx()))
 	end, values := w.end(c, topic), []string{}
-	w.eventually("the reader has passed the aborted messages", func() bool {
+	poll.Until(w, "the reader has passed the aborted messages", func() bool {
 		got, err := r.Take(r.tp)
 		w.must(err)
 		for _, m := range got.Messages {
@@ -195,7 +196,7 @@ func aPartitionReaderFailsIfItsTopicIsMadeAgain(t *testing.T, w *world) {
 	r.want(1, false, "old")
 	w.makeAgain(c, topic)
 	w.publish(c, topic, "new", "newer")
-	w.eventually("the reader fails", func() bool {
+	poll.Until(w, "the reader fails", func() bool {
 		clock.ahead.Add(int64(time.Minute))
 		got, err := r.Take(r.tp)
 		if len(got.Messages) > 0 || err != nil && !errors.Is(err, client.ErrUnknownTopic) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 var (
@@ -39,7 +40,7 @@ func aManualCommitIncludesTheEndsAtWhichTheGroupBegan(t *testing.T, w *world) {
 	var got journal
 	g := c.Group(topic, []string{topic}, atLatest, client.ManualCommit(), commitSoon)
 	w.consume(runners["Run"], g, &got)
-	w.eventually("a message arrives", func() bool { w.put(c, topic, 0, "new"); return got.count("new") > 0 })
+	poll.Until(w, "a message arrives", func() bool { w.put(c, topic, 0, "new"); return got.count("new") > 0 })
 	info, err := c.Admin().Group(w.ctx(), topic)
 	w.must(err)
 	same(t, "the number of offsets before Commit", len(info.Committed), 0)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Programs that were written for release 0.6.0 rely on this to skip CreateQueue.
@@ -47,7 +48,7 @@ func aQueueIsCreatedByManyAndKeepsAnOperatorsConfigs(t *testing.T, w *world) {
 	for n := range 2 { // the second time, the group exists
 		w.must(client.CreateQueue(w.ctx(), c, name, client.QueueConfig{}))
 		w.put(c, name, 0, "job")
-		w.eventually("the operator's topic gets the dead letter", func() bool { return w.end(c, letters) > int64(n) })
+		poll.Until(w, "the operator's topic gets the dead letter", func() bool { return w.end(c, letters) > int64(n) })
 	}
 	w.must(stop())
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // The first message of each partition but the last is stuck. The others have no key and fit into the window, so all that the member reads
@@ -49,11 +50,11 @@ func stuckPartitionsShareABoundedReadAhead(t *testing.T, w *world) {
 			}
 		})
 	})
-	w.eventually("each partition has begun", func() bool { return begun.Load() == partitions })
+	poll.Until(w, "each partition has begun", func() bool { return begun.Load() == partitions })
 	for before, sent := int64(-1), int64(1); before != read.Load(); sent++ { // until a fetch brings nothing else
 		before = read.Load()
 		w.put(c, topic, partitions, "x")
-		w.eventually("the last partition goes on", func() bool { return healthy.Load() == sent })
+		poll.Until(w, "the last partition goes on", func() bool { return healthy.Load() == sent })
 	}
 	if got := read.Load() * size >> 20; got > maxMiB {
 		t.Errorf("got %d MiB that were read ahead, want at most %d", got, maxMiB)
@@ -80,10 +81,10 @@ func partitionDoesNotWaitForTheFetchOfAnother(t *testing.T, w *world) {
 		handled[m.Partition].Add(1)
 		return nil
 	}, client.Concurrency(2))
-	w.eventually("the first partition has begun", func() bool { return handled[0].Load() > 0 })
+	poll.Until(w, "the first partition has begun", func() bool { return handled[0].Load() > 0 })
 	for sent := range int64(2) { // the first may be in a fetch that was under way
 		w.put(c, topic, 1, "x")
-		w.eventually("the second partition has its turn", func() bool { return handled[1].Load() > sent })
+		poll.Until(w, "the second partition has its turn", func() bool { return handled[1].Load() > sent })
 	}
 	if got := handled[0].Load(); got > backlog/2 {
 		t.Errorf("got %d messages of the first partition before those of the second, want far less than its backlog", got)
@@ -121,7 +122,7 @@ func largeMessagesFillBatchesAndOccupyAllHandlers(t *testing.T, w *world) {
 	stuck, release := context.WithCancel(w.ctx())
 	defer release()
 	w.handle(c, topic, func(context.Context, client.Message) error { begun.Add(1); <-stuck.Done(); return nil }, client.Concurrency(n))
-	w.eventually("all handlers run", func() bool { return begun.Load() == n })
+	poll.Until(w, "all handlers run", func() bool { return begun.Load() == n })
 }
 
 // After a pause, a member delivers what it has read ahead.

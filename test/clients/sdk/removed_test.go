@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // overEachProtocol runs a test on one node with each protocol, for behaviour that the in-memory cluster does not have.
@@ -133,7 +134,7 @@ func strictMembersAndWorkersEndWhenTheirTopicIsDeleted(t *testing.T, w *world) {
 	joined := w.join(c, "join "+topic, []string{topic})
 	w.failsWith("Run", member.wait(), client.ErrUnknownTopic)
 	w.failsWith("RunWorker", worker.wait(), client.ErrUnknownTopic)
-	w.eventually("the member of Join ends", func() bool { return joined.Err() != nil })
+	poll.Until(w, "the member of Join ends", func() bool { return joined.Err() != nil })
 	w.failsWith("Join", joined.Err(), client.ErrUnknownTopic)
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // background is a call that runs beside its test.
@@ -105,7 +106,7 @@ func (w *world) put(c client.Client, topic string, partition int32, values ...st
 // awaitOffsets waits until the group with the name of a topic has committed these offsets in it, by partition.
 func (w *world) awaitOffsets(c client.Client, topic string, want ...int64) {
 	w.Helper()
-	for late := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	poll.NoError(w, func() error {
 		info, err := c.Admin().Group(w.ctx(), topic)
 		var got []int64
 		for p := range want {
@@ -113,13 +114,8 @@ func (w *world) awaitOffsets(c client.Client, topic string, want ...int64) {
 				got = append(got, offset)
 			}
 		}
-		if slices.Equal(got, want) {
-			return
-		}
-		if time.Now().After(late) {
-			w.Fatalf("got the offsets %v and error %v, want %v", info.Committed, err, want)
-		}
-	}
+		return poll.Want(slices.Equal(got, want), "got the offsets %v and error %v, want %v", info.Committed, err, want)
+	})
 }
 
 func (j *journal) Write(line []byte) (int, error) {
@@ -141,11 +137,7 @@ func (j *journal) callback(name string) func(context.Context, []client.TopicPart
 
 func (w *world) awaitText(j *journal, part string) {
 	w.Helper()
-	for late := time.Now().Add(patience); j.count(part) == 0; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(late) {
-			w.Fatalf("got %q, want %q in it", j.all(), part)
-		}
-	}
+	poll.NoError(w, func() error { return poll.Want(j.count(part) > 0, "got %q, want %q in it", j.all(), part) })
 }
 
 func (w *world) failsWith(what string, got, want error) {
@@ -184,7 +176,7 @@ var shortSession = client.SessionTimeout(2 * time.Second)
 func (w *world) expel(g *gate, other client.Client, group string, meanwhile func()) {
 	g.Lock()
 	defer g.Unlock()
-	w.eventually("the member is removed", func() bool {
+	poll.Until(w, "the member is removed", func() bool {
 		time.Sleep(100 * time.Millisecond)
 		info, err := other.Admin().Group(w.ctx(), group)
 		return err == nil && len(info.Members) == 0

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Each round has one poison record, and half of its orders are of one customer.
@@ -36,7 +37,7 @@ func killUnderService(w *world, nodes *cluster.Cluster, binary, url string) {
 	a, b := start(), start()
 	faults := []func(){
 		func() {
-			w.eventually("both instances have joined", func() bool {
+			poll.Until(w, "both instances have joined", func() bool {
 				time.Sleep(100 * time.Millisecond)
 				info, _ := c.Admin().Group(w.ctx(), "billing")
 				return len(info.Members) == 2
@@ -56,7 +57,7 @@ func killUnderService(w *world, nodes *cluster.Cluster, binary, url string) {
 		poison = append(poison, fmt.Sprint("poison ", round))
 		w.publish(c, "orders", slices.Insert(orders, ordersPerRound/2, "customer 0="+poison[round])...)
 		fault()
-		w.eventually(fmt.Sprint("the orders are committed in round ", round), func() bool {
+		poll.Until(w, fmt.Sprint("the orders are committed in round ", round), func() bool {
 			time.Sleep(200 * time.Millisecond)
 			info, _ := c.Admin().Group(w.ctx(), "billing")
 			sum := 0

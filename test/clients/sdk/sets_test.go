@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func copartitionedSetsStayTogetherAndAreSpread(_ *testing.T, w *world) {
@@ -19,11 +20,11 @@ func copartitionedSetsStayTogetherAndAreSpread(_ *testing.T, w *world) {
 		return slices.Contains(owned, client.TopicPartition{Topic: set[0]}) && slices.Contains(owned, client.TopicPartition{Topic: set[1]})
 	}
 	a, b := w.join(c, group, topics, client.CopartitionedSets(set)), w.join(c, group, topics, client.CopartitionedSets(set))
-	w.eventually("one member has the set, and one the other topic", func() bool {
+	poll.Until(w, "one member has the set, and one the other topic", func() bool {
 		return hasSet(a) && len(b.partitions()) == 1 || hasSet(b) && len(a.partitions()) == 1
 	})
 	plain := w.join(c, group, topics, client.Copartitioned())
-	w.eventually("a member without sets has joined", func() bool {
+	poll.Until(w, "a member without sets has joined", func() bool {
 		described, err := c.Admin().Group(w.ctx(), group)
 		return slices.ContainsFunc([]*joined{plain, a, b}, hasSet) && err == nil && len(described.Members) == 3
 	})

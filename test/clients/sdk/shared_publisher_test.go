@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func oversized(topic string) client.Message {
@@ -163,7 +164,7 @@ func aPublisherForEachMessageLeaksNothing(t *testing.T, w *world) {
 	publish(c.Publisher(byPartition), 0, 42)
 	w.addPartitions(c, topic, 2)
 	publish(c.Publisher(byPartition), 1, 0)
-	w.eventually("the idle connections are closed", func() bool { return conns.open.Load() <= 3 })
+	poll.Until(w, "the idle connections are closed", func() bool { return conns.open.Load() <= 3 })
 
 	c.Publisher().PublishAsync(w.ctx(), oversized(w.pickyTopic(c)))
 	w.failsWith("another publisher's Flush", c.Publisher().Flush(w.ctx()), nil)

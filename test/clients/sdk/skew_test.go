@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // fill publishes n messages with the same key, which may be nil, to a partition. They share batches, and their values count from 0.
@@ -41,7 +42,7 @@ func aStuckKeyHoldsUpOnlyItsPartition(t *testing.T, w *world) {
 		})
 	})
 	counts := func() []int64 { return []int64{begun[0].Load(), begun[1].Load(), begun[2].Load()} }
-	w.eventually("two partitions are stuck", func() bool { return begun[0].Load() >= 2 && begun[1].Load() >= 11 })
+	poll.Until(w, "two partitions are stuck", func() bool { return begun[0].Load() >= 2 && begun[1].Load() >= 11 })
 	w.fill(c, topic, 2, nil, 100)
 	w.awaitOffsets(c, topic, 1, 1, 100)
 	same(t, "the handlers that have begun, by partition", counts(), []int64{2, 11, 100})
@@ -66,7 +67,7 @@ func handlersWorkOnAllPartitionsOfABacklog(t *testing.T, w *world) {
 		w.start(func(ctx context.Context) error {
 			return runners[name](ctx, g, func(client.Message) { begun.Add(1); <-stuck.Done() })
 		})
-		w.eventually("three handlers run", func() bool { return begun.Load() == 3 })
+		poll.Until(w, "three handlers run", func() bool { return begun.Load() == 3 })
 		release()
 		w.awaitOffsets(c, topic, 50, 50, 50)
 	})
@@ -122,7 +123,7 @@ func aMemberThatIsCutOffBeginsNoHandler(t *testing.T, w *world) {
 	w.awaitLines(&got, 1)
 	w.expel(&wire, c, topic, func() {
 		release()
-		w.eventually("the member stops", func() bool { return log.count("may have expired")+log.count("partitions lost") > 0 })
+		poll.Until(w, "the member stops", func() bool { return log.count("may have expired")+log.count("partitions lost") > 0 })
 		same(t, "the messages", got.all(), []string{"0"})
 	})
 	w.awaitOffsets(c, topic, 20)

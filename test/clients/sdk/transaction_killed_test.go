@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // Nodes are killed one after the other, with their coordinators and leaders, while group members copy messages in
@@ -86,12 +87,9 @@ func killNodesUnderTransactions(t *testing.T, url func(*cluster.Cluster) string)
 		return next
 	}
 	awaitCopies := func(during string) {
-		for committed() < int64(published) {
-			if ctx.Err() != nil {
-				t.Fatalf("%s: %d of %d messages are copied", during, committed(), published)
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
+		poll.NoError(t, func() error {
+			return poll.Want(committed() >= int64(published), "%s: %d of %d messages are copied", during, committed(), published)
+		})
 	}
 	publish(300)
 	awaitCopies("before the first kill")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // begin begins a transaction that must begin.
@@ -68,7 +69,7 @@ func aTransactionIsSeenAsAWhole(t *testing.T, w *world) {
 // awaitCommitted reads a topic until read_committed consumers see n messages, which may be a moment after the commit.
 func (w *world) awaitCommitted(c client.Client, topic string, n int) (values []string) {
 	w.Helper()
-	w.eventually(fmt.Sprintf("%s has %d committed messages", topic, n), func() bool {
+	poll.Until(w, fmt.Sprintf("%s has %d committed messages", topic, n), func() bool {
 		values = w.committedValues(c, topic)
 		return len(values) >= n
 	})
@@ -177,14 +178,14 @@ func aTransactionThatTakesTooLongIsAborted(t *testing.T, w *world) {
 	if _, err := tx.Publish(w.ctx(), message(topic, "late")); err != nil {
 		t.Fatal(err)
 	}
-	w.within(30*time.Second, "the transaction has ended", func() bool { // the default timeout
+	poll.Within(w, 30*time.Second, func() error { // the default timeout
 		_, err := tx.Publish(w.ctx(), message(topic, "later"))
-		return err != nil
+		return poll.Want(err != nil, "got an open transaction, want it to time out")
 	})
 	if err := tx.Commit(w.ctx()); !errors.Is(err, client.ErrAborted) {
 		t.Errorf("committing: got %v, want ErrAborted", err)
 	}
-	w.eventually("a later transaction commits", func() bool { // on a stalled machine it may take too long as well
+	poll.Until(w, "a later transaction commits", func() bool { // on a stalled machine it may take too long as well
 		tx = w.begin(p)
 		tx.PublishAsync(w.ctx(), message(topic, "quick"))
 		err := tx.Commit(w.ctx())
@@ -340,7 +341,7 @@ func transactOutlastsAnOutageInItsHandler(t *testing.T, w *world) {
 				return err
 			}, client.TransactionTimeout(timeouts["TransactionTimeout"]))
 		})
-		w.eventually("Transact commits or ends", func() bool {
+		poll.Until(w, "Transact commits or ends", func() bool {
 			time.Sleep(50 * time.Millisecond)
 			return running.Err() != nil || len(w.committedValues(other, to)) > 0
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/deaf"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // deafDialer dials connections that drop everything they receive while lost is set. What the client sends still arrives.
@@ -40,7 +41,7 @@ func TestUnansweredPublishFailsAfterItsTimeout(t *testing.T) {
 				}
 				return err == nil
 			}
-			w.eventually("the first message of a topic is acknowledged", func() bool {
+			poll.Until(w, "the first message of a topic is acknowledged", func() bool {
 				topic = w.topic(reader, 1)
 				return acknowledged("answered")
 			})
@@ -51,9 +52,9 @@ func TestUnansweredPublishFailsAfterItsTimeout(t *testing.T) {
 			if !errors.As(err, &failed) || !errors.Is(err, client.ErrTimedOut) || !failed.Unknown {
 				t.Errorf("acks %s: a message that was stored, without an answer: got %v, want ErrTimedOut that is Unknown", name, err)
 			}
-			w.eventually("the message is stored", func() bool { return len(w.read(reader, topic)) > 1 })
+			poll.Until(w, "the message is stored", func() bool { return len(w.read(reader, topic)) > 1 })
 			same(t, "log with acks "+name, w.read(reader, topic), []string{"0/0 =answered", "0/1 =lost"})
-			w.eventually("a message is acknowledged when answers come again", func() bool { return acknowledged("after") })
+			poll.Until(w, "a message is acknowledged when answers come again", func() bool { return acknowledged("after") })
 		}
 	})
 }
@@ -64,7 +65,7 @@ func TestUnansweredMemberCanLeave(t *testing.T) {
 	overEachProtocol(t, func(t *testing.T, w *world, _ *cluster.Cluster) {
 		wire := &deafDialer{}
 		var c client.Client
-		w.eventually("the client connects within its timeout", func() bool {
+		poll.Until(w, "the client connects within its timeout", func() bool {
 			var err error
 			c, err = w.dial(w.ctx(), client.WithDialer(wire.dial), client.WithTimeout(time.Second))
 			return err == nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func (w *world) isKafka() bool { return w.is("kafka") || w.is("apache") }
@@ -68,7 +69,7 @@ func (j *journal) sorted() []string { return slices.Sorted(slices.Values(j.all()
 
 func (w *world) awaitLines(j *journal, n int) {
 	w.Helper()
-	w.eventually(fmt.Sprint(n, " lines are noted"), func() bool { return len(j.all()) >= n })
+	poll.Until(w, fmt.Sprint(n, " lines are noted"), func() bool { return len(j.all()) >= n })
 }
 
 func workersShareAPartition(t *testing.T, w *world) {

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // crowd is a number of connections that never log in. One that the node closes is opened again after a while.
@@ -33,11 +35,9 @@ func gather(t *testing.T, address string, size int) *crowd {
 	for i := range size {
 		c.running.Go(func() { c.stay(i) })
 	}
-	for until := time.Now().Add(2 * time.Minute); c.dialed.Load() < int64(size); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("only %d of %d connections to %s were accepted", c.dialed.Load(), size, address)
-		}
-	}
+	poll.NoError(t, func() error {
+		return poll.Want(c.dialed.Load() >= int64(size), "only %d of %d connections to %s were accepted", c.dialed.Load(), size, address)
+	})
 	return c
 }
 

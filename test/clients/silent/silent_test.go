@@ -22,6 +22,7 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/secured"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // size returns how many connections are opened on each port.
@@ -195,13 +196,9 @@ func (c *cluster) restartOther(n int) {
 	}
 	c.Nodes[2].Restart()
 	began := time.Now()
-	for until := began.Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if up := c.Metric(c.Nodes[0], "troupe_link_up"); len(up) == 2 && up[0]+up[1] == 2 {
-			break
-		}
-		if time.Now().After(until) {
-			c.t.Fatal("a restarted node gets no link to one with silent connections")
-		}
-	}
+	poll.Within(c.t, time.Minute-time.Since(began), func() error {
+		up := c.Metric(c.Nodes[0], "troupe_link_up")
+		return poll.Want(len(up) == 2 && up[0]+up[1] == 2, "a restarted node gets no link to one with silent connections")
+	})
 	c.t.Logf("other nodes: a restarted one is linked after %s", time.Since(began).Round(time.Millisecond))
 }

@@ -128,19 +128,3 @@ func (n *node) get(path string) (string, error) {
 	}
 	return string(text), err
 }
-
-// await repeats f until it succeeds.
-func (c *cluster) await(t *testing.T, f func() error) {
-	t.Helper()
-	deadline := time.Now().Add(hangAfter)
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {
-		err := f()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%v\n%s", err, c.nodes[0].output())
-		}
-		time.Sleep(pause)
-	}
-}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 var topics = []string{"events", "table", "expired"}
@@ -143,7 +144,7 @@ func (w *writer) round(from int) {
 func (w *writer) start() {
 	w.c.start(w.t)
 	for _, n := range w.c.nodes {
-		w.c.await(w.t, func() error { return n.ready("replicas=in-sync") })
+		poll.NoError(w.t, func() error { return n.ready("replicas=in-sync") })
 	}
 	w.cl = w.c.client(w.t)
 }
@@ -152,7 +153,7 @@ func (w *writer) stop(signal syscall.Signal) *image {
 	want, ends := map[string]table{}, map[string]int64{}
 	for _, topic := range topics {
 		want[topic] = maps.Clone(w.want[topic])
-		w.c.await(w.t, func() (err error) {
+		poll.NoError(w.t, func() (err error) {
 			if err = lead(w.t.Context(), w.cl, topic); err == nil {
 				ends[topic], err = listOffset(w.t.Context(), w.cl, topic, -1)
 			}
@@ -209,7 +210,7 @@ func (w *writer) abort(topic string) {
 	must(w.t, cl.BeginTransaction())
 	must(w.t, cl.ProduceSync(w.t.Context(), r).FirstErr())
 	must(w.t, cl.EndTransaction(w.t.Context(), kgo.TryAbort))
-	w.c.await(w.t, func() error {
+	poll.NoError(w.t, func() error {
 		stable, err := kadm.NewClient(cl).ListCommittedOffsets(w.t.Context(), topic)
 		if stable[topic][0].Offset <= r.Offset {
 			return errors.Join(errors.New("the marker is not written yet"), err)
@@ -242,7 +243,7 @@ func (w *writer) move(topic string, dir int) {
 	n := w.c.nodes[0]
 	_, err := kadm.NewClient(w.cl).AlterBrokerReplicaLogDirs(w.t.Context(), 1, kadm.AlterReplicaLogDirsReq{n.dirs[dir]: {topic: {0: {}}}})
 	must(w.t, err)
-	w.c.await(w.t, func() error {
+	poll.NoError(w.t, func() error {
 		if _, err := os.Stat(filepath.Join(n.dirs[1-dir], "partitions", w.ids[topic].String()+"-0")); err == nil {
 			return fmt.Errorf("%s has not moved", topic)
 		}
@@ -258,7 +259,7 @@ func (w *writer) awaitChange(k kind, do func()) {
 }
 
 func (w *writer) awaitFile(k kind, ok func(path string, text []byte) bool) {
-	w.c.await(w.t, func() error {
+	poll.NoError(w.t, func() error {
 		img := w.copyFiles()
 		if path := w.find(img, k); path == "" || !ok(path, img.files[path]) {
 			return fmt.Errorf("got %q, want another file that matches %s", path, k.path)

@@ -18,6 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // operator starts a cluster with a spoiled file, and does only what the node tells it to.
@@ -43,7 +45,7 @@ var advice = regexp.MustCompile("run `troupe log repair`|copy (/\\S+) to (/\\S+j
 func (o *operator) recover() {
 	n := o.c.nodes[0]
 	o.c.start(o.t)
-	o.c.await(o.t, func() error {
+	poll.NoError(o.t, func() error {
 		err := n.ready("scope=node")
 		serves := err == nil
 		if serves && len(o.c.nodes) > 1 { // a replica can't fetch a whole log while it is made the leader

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -66,16 +67,7 @@ func (c *crashes) kill(meanwhile func()) {
 func (c *crashes) awaitRecords() {
 	c.t.Helper()
 	want := c.work.Count() + 100
-	await(c.t, "100 more records are acknowledged", func() bool { return c.work.Count() >= want })
-}
-
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for until := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatalf("waited in vain until %s", what)
-		}
-	}
+	poll.Until(c.t, "100 more records are acknowledged", func() bool { return c.work.Count() >= want })
 }
 
 // verify returns the promises that the node has broken.

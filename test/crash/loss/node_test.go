@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/wal"
 )
@@ -52,7 +53,7 @@ func (n *ledgerNode) replayHasRestored() bool {
 func (n *ledgerNode) awaitWrap() {
 	n.t.Helper()
 	written, checkpoints := n.metric("commit_log_written_bytes_total"), n.metric("checkpoints_total")
-	await(n.t, "the commit log has wrapped", func() bool {
+	poll.Until(n.t, "the commit log has wrapped", func() bool {
 		return n.metric("commit_log_written_bytes_total") > written+wal.MinCommitLogBytes && n.metric("checkpoints_total") >= checkpoints+2
 	})
 }

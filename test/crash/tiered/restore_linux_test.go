@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/test/poll"
 )
 
 // gate is a proxy before the store. It counts the collector's rounds, and can hold the downloads of a topic.
@@ -55,7 +57,7 @@ func newGate(t *testing.T, store string) *gate {
 
 func awaitCount(t *testing.T, what string, count *atomic.Int32, want int32) {
 	t.Helper()
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		if got := count.Load(); got < want {
 			return fmt.Errorf("got %d %s, want %d", got, what, want)
 		}
@@ -90,14 +92,14 @@ func startShop(t *testing.T, nodes int, flags ...string) *shop {
 func (s *shop) run(line, want string) {
 	s.Helper()
 	env := []string{"TROUPE_BOOTSTRAP=" + strings.Join(s.kafka, ","), "TROUPE_OPERATOR=" + s.http[0], "TROUPE_PASSWORD=" + password}
-	await(s.T, func() error { return command(s.T, env, line+" --user admin", want) })
+	poll.NoError(s.T, func() error { return command(s.T, env, line+" --user admin", want) })
 }
 
 // call repeats an HTTP request until its status and body have the wanted text, and returns the body.
 func (s *shop) call(user, request, body, want string) (response []byte) {
 	s.Helper()
 	method, path, _ := strings.Cut(request, " ")
-	await(s.T, func() error {
+	poll.NoError(s.T, func() error {
 		q, _ := http.NewRequestWithContext(s.Context(), method, "http://"+s.http[0]+path, strings.NewReader(body))
 		q.SetBasicAuth(user, password)
 		q.Header.Set("Content-Type", "application/json")

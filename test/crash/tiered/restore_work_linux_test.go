@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // The pipeline copies each number of the topic inputs to the tiered topic outputs, and to the compacted topic table, under its last digit.
@@ -48,7 +49,7 @@ func (s *shop) setUp() {
 		"outputs": {"remote.storage.enable": new("true"), "segment.ms": new("1000"), "local.retention.ms": new("1")},
 		"table":   {"cleanup.policy": new("compact"), "segment.ms": new("500"), "min.cleanable.dirty.ratio": new("0.01")},
 	} {
-		await(s.T, func() error {
+		poll.NoError(s.T, func() error {
 			if _, err := kadm.NewClient(cl).CreateTopic(s.Context(), 1, 3, configs, topic); !errors.Is(err, kerr.TopicAlreadyExists) {
 				return err
 			}
@@ -184,7 +185,7 @@ func (s *shop) checkOutputs(inputs []string) {
 
 // finishJobs accepts a number of the jobs that are chosen, and returns them. It keeps the others locked.
 func (s *shop) finishJobs(chosen func(job int) bool, count int) (finished []int) {
-	await(s.T, func() error {
+	poll.NoError(s.T, func() error {
 		var taken struct {
 			Jobs []struct {
 				Offset  int

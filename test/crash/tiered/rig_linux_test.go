@@ -3,7 +3,6 @@
 package tiered
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -18,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
@@ -36,19 +36,6 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// await repeats something until it succeeds.
-func await(t *testing.T, try func() error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
-	defer cancel()
-	for err := try(); err != nil; err = try() {
-		if ctx.Err() != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(25 * time.Millisecond)
 	}
 }
 
@@ -100,7 +87,7 @@ func startStore(t *testing.T) (location string, server []*process) {
 		"minio", "server", "--quiet", "--address", at[0], "--console-address", at[1], dir+"/data")
 	client, err := minio.New(at[0], &minio.Options{Creds: credentials.NewStaticV4(keyID, secret, ""), Region: "us-east-1", MaxRetries: 1})
 	must(t, err)
-	await(t, func() error { return client.MakeBucket(t.Context(), bucket, minio.MakeBucketOptions{}) })
+	poll.NoError(t, func() error { return client.MakeBucket(t.Context(), bucket, minio.MakeBucketOptions{}) })
 	return prefix + "http://" + at[0], []*process{p}
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const (
@@ -51,7 +52,7 @@ func (c *cluster) client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 // fill creates a tiered topic with some records. It calls meanwhile before each, while earlier ones are in flight.
 func (c *cluster) fill(t *testing.T, topic string, records int, meanwhile func(offset int)) {
 	cl := c.client(t)
-	await(t, func() error {
+	poll.NoError(t, func() error {
 		_, err := kadm.NewClient(cl).CreateTopic(t.Context(), 1, int16(len(c.nodes)), map[string]*string{
 			"remote.storage.enable": new("true"), "local.retention.bytes": new("1"), "segment.bytes": new("2097152")}, topic)
 		if errors.Is(err, kerr.TopicAlreadyExists) {
@@ -114,7 +115,7 @@ func surviveKills(t *testing.T, store string, server []*process) {
 		case at == start:
 			victim.start(t)
 		case at < kill || at > start:
-			await(t, func() error { return checkRoom(disks) })
+			poll.NoError(t, func() error { return checkRoom(disks) })
 		}
 	})
 	c.expectRecords(t, "events", records, func(offset int) {
@@ -126,7 +127,7 @@ func surviveKills(t *testing.T, store string, server []*process) {
 			victim.start(t)
 		}
 	})
-	await(t, func() error { return c.command(t, "topic describe events", "REMOTE-BYTES") })
+	poll.NoError(t, func() error { return c.command(t, "topic describe events", "REMOTE-BYTES") })
 }
 
 // checkRoom keeps a producer to the pace of the uploads. A node whose disk was full counts as sick for many seconds.
