@@ -3,34 +3,18 @@
 package demo
 
 import (
-	"bufio"
 	"context"
-	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/test/ports"
-	"github.com/troupe/troupe/test/program"
+	"github.com/troupe/troupe/test/process"
 )
 
 // The demo would otherwise not exit after a Ctrl-C that comes just as it produces.
 func TestProduceReturnsWhenTheWorkloadHasEnded(t *testing.T) {
-	w := workload{Options: Options{Bootstrap: ports.Free(t, 1)}}
-	node := exec.CommandContext(t.Context(), program.Troupe(t), "serve", "--data", t.TempDir(), "--kafka", w.Bootstrap[0], "--http", "off",
-		"--peer", "off", "--nats", "off", "--nats-routes", "off")
-	out, err := node.StdoutPipe()
-	if err == nil {
-		err = node.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { node.Wait() })
-	if !bufio.NewScanner(out).Scan() {
-		t.Fatal("got no output, want the node's ready line")
-	}
+	w := workload{Options: Options{Bootstrap: []string{process.Start(t).Bootstrap}}}
 	for range 20 { // the client leaves the record in its buffer about every other time
 		ctx, end := context.WithCancel(t.Context())
 		cl, err := w.connect(ctx, "test", kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic(Orders), kgo.UnknownTopicRetries(-1),

@@ -82,8 +82,7 @@ func TestDoctorShowsEachUserWhatIsPermittedAndBundlesNoSecret(t *testing.T) {
 	ann("cluster doctor --bundle DIR/part", "need Alter on the cluster", "topics were examined")
 	expectParts(t, unpacked(t, dir+"/part"), "node-1/report.json", "not log.jsonl", "not metrics.txt")
 
-	n.cmd.Process.Kill()
-	n.wait()
+	n.Kill()
 	admin("cluster doctor --timeout 1s --bundle DIR/down --operator "+n.address("http"), "start a majority", "not exit")
 	expectParts(t, unpacked(t, dir+"/down"), "findings.json", "operator/readyz.txt")
 }
@@ -131,11 +130,11 @@ func TestLogLevelChangesWhileTheNodeRuns(t *testing.T) {
 			t.Errorf("%+v: got %+v, %v; want %v", c, resp, err, c.want)
 		}
 	}
-	if err := n.cmd.Process.Signal(os.Interrupt); err != nil {
+	if err := n.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	n.wait()
-	expectParts(t, n.stderr.String(), `not "message":"serving"`, "the log level is changed", "stopping;", `not "level":"debug"`)
+	n.ExitCode()
+	expectParts(t, n.Log(), `not "message":"serving"`, "the log level is changed", "stopping;", `not "level":"debug"`)
 }
 
 func TestBundleIsAloneOnStandardOutput(t *testing.T) {

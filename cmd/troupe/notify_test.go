@@ -23,12 +23,12 @@ func TestServiceManagerIsNotifiedWhenTheNodeServesAndStops(t *testing.T) {
 		t.Fatalf("clients can't connect although the node is ready: %v", err)
 	}
 	conn.Close()
-	if err := c.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := c.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	expectState(t, manager, "STOPPING=1")
 	expectState(t, manager, "EXTEND_TIMEOUT_USEC=40001000") // with the one replica of the metadata log
-	if code, _ := c.wait(); code != exitDone {
+	if code := c.ExitCode(); code != exitDone {
 		t.Errorf("got exit code %d, want %d", code, exitDone)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
 )
@@ -16,14 +17,10 @@ func TestOperatorsMissNothingHiddenBesideTheLastRelease(t *testing.T) {
 	t.Parallel()
 	kafka, http, peers := ports.Free(t, 2), ports.Free(t, 2), ports.Free(t, 2)
 	serve := func(binary string, i int) {
-		cmd := exec.CommandContext(t.Context(), binary, "serve", "--node-id", fmt.Sprint(i+1), "--data", scratch.Dir(t), "--http", http[i],
+		process.Launch(t, exec.Command(binary, "serve", "--node-id", fmt.Sprint(i+1), "--data", scratch.Dir(t), "--http", http[i],
 			"--kafka", "SASL_PLAINTEXT="+kafka[i], "--peer", peers[i], "--seeds", peers[0], "--nats", "off", "--nats-routes", "off",
 			"--set", "sasl.oauthbearer.unsecured.tokens=true", "--set", "super.users=User:admin",
-			"--set", "transaction.state.log.num.partitions=1")
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { cmd.Wait() })
+			"--set", "transaction.state.log.num.partitions=1"))
 	}
 	serve(program.ReleasedTroupe(t), 0)
 	s := aclShell{t, map[string]string{"TROUPE_BOOTSTRAP": kafka[0], "TROUPE_OPERATOR": http[0]}}

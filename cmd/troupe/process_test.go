@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"os/exec"
@@ -10,34 +9,27 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 
 // child is a node in a process of its own.
 type child struct {
-	cmd    *exec.Cmd
-	stdout chan string // its lines, closed at its end
-	stderr *strings.Builder
-	ready  string // the ready line
+	*process.Child
+	ready string // the ready line
 }
 
 // spawn starts `troupe serve` on dir and waits for its ready line.
 func spawn(t testing.TB, dir string, args ...string) *child {
 	t.Helper()
 	c := launch(t, dir, args...)
-	select {
-	case c.ready = <-c.stdout:
-	case <-time.After(hangAfter):
-		t.Fatalf("no ready line within %v", hangAfter)
-	}
-	if c.ready == "" {
-		c.wait()
-		t.Fatalf("it ended: %s", c.stderr)
+	var err error
+	if c.ready, err = c.AwaitReady(); err != nil {
+		t.Fatal(err)
 	}
 	return c
 }
@@ -46,39 +38,11 @@ func launch(t testing.TB, dir string, args ...string) *child {
 	t.Helper()
 	args = append([]string{"serve", "--data", dir, "--kafka", "127.0.0.1:0", "--http", "off", "--peer", "off", "--nats-routes", "off",
 		"--nats", "off", "--log-format", "json"}, args...)
-	c := &child{cmd: exec.Command(program.Troupe(t), args...), stdout: make(chan string, 10), stderr: &strings.Builder{}}
-	c.cmd.Stderr = c.stderr
-	out, err := c.cmd.StdoutPipe()
-	if err == nil {
-		err = c.cmd.Start()
-	}
-	if err != nil {
+	c := &child{Child: process.New(t, "the node")}
+	if err := c.Start(exec.Command(program.Troupe(t), args...)); err != nil {
 		t.Fatal(err)
 	}
-	go func() {
-		defer close(c.stdout)
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			c.stdout <- lines.Text()
-		}
-	}()
-	t.Cleanup(func() {
-		c.cmd.Process.Kill()
-		c.wait()
-		if t.Failed() {
-			t.Logf("the node's log:\n%s", c.stderr)
-		}
-	})
 	return c
-}
-
-// wait waits for the process's end and returns its exit code, -1 for a signal. More lines on standard output are an error.
-func (c *child) wait() (code int, rest []string) {
-	for line := range c.stdout {
-		rest = append(rest, line)
-	}
-	// An error is an exit code other than 0, or that it has been waited for.
-	_ = c.cmd.Wait()
-	return c.cmd.ProcessState.ExitCode(), rest
 }
 
 // addr is the address of the child's Kafka listener.
@@ -125,12 +89,12 @@ func TestAcknowledgedRecordsSurviveAKill(t *testing.T) {
 		}
 	}()
 	<-enough
-	c.cmd.Process.Kill()
+	c.Signal(syscall.SIGKILL)
 	// What is still in flight has an unknown outcome, so that the client would wait for its broker for ever.
 	stop()
 	mu.Lock()
 	defer mu.Unlock()
-	c.wait()
+	c.Kill()
 	c = spawn(t, dir)
 	consumer := c.client(t, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
@@ -153,16 +117,16 @@ func TestOneProcessPerDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	first := spawn(t, dir)
 	second := launch(t, dir)
-	if code, _ := second.wait(); code != exitFailed || !strings.Contains(second.stderr.String(), "in use by another process") {
-		t.Errorf("the second process: exit code %d, %s", code, second.stderr)
+	if code := second.ExitCode(); code != exitFailed || !strings.Contains(second.Log(), "in use by another process") {
+		t.Errorf("the second process: exit code %d, %s", code, second.Log())
 	}
-	first.cmd.Process.Signal(syscall.SIGTERM)
-	if code, _ := first.wait(); code != exitDone {
+	first.Signal(syscall.SIGTERM)
+	if code := first.ExitCode(); code != exitDone {
 		t.Errorf("the first process, stopped: exit code %d", code)
 	}
 	other := launch(t, dir, "--node-id", "2")
-	if code, _ := other.wait(); code != exitFailed || !strings.Contains(other.stderr.String(), "--node-id 1") {
-		t.Errorf("another node: exit code %d, %s", code, other.stderr)
+	if code := other.ExitCode(); code != exitFailed || !strings.Contains(other.Log(), "--node-id 1") {
+		t.Errorf("another node: exit code %d, %s", code, other.Log())
 	}
 }
 
@@ -172,13 +136,13 @@ func TestSignalsStopCleanly(t *testing.T) {
 		if want := `ready kafka=` + c.addr() + ` data="`; !strings.HasPrefix(c.ready, want) {
 			t.Errorf("ready line %q, want it to begin with %q", c.ready, want)
 		}
-		c.cmd.Process.Signal(sig)
-		code, rest := c.wait()
+		c.Signal(sig)
+		code, rest := c.ExitCode(), strings.TrimPrefix(c.Output(), c.ready+"\n")
 		if code != exitDone || len(rest) > 0 {
 			t.Errorf("%v: exit code %d, and on standard output %q", sig, code, rest)
 		}
-		if !strings.Contains(c.stderr.String(), `"message":"stopped"`) {
-			t.Errorf("%v: the log does not say that it stopped: %s", sig, c.stderr)
+		if !strings.Contains(c.Log(), `"message":"stopped"`) {
+			t.Errorf("%v: the log does not say that it stopped: %s", sig, c.Log())
 		}
 	}
 }
@@ -192,8 +156,7 @@ func BenchmarkStart(b *testing.B) {
 			b.Fatal(err)
 		}
 		b.StopTimer()
-		c.cmd.Process.Kill()
-		c.wait()
+		c.Kill()
 		b.StartTimer()
 	}
 }

@@ -85,7 +85,7 @@ func (n *secretNode) kafka(listener string, m sasl.Mechanism) (*kgo.Client, erro
 	if listener == "SASL_SSL" {
 		opts = append(opts, kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true})) // another test checks the certificate
 	}
-	cl := n.client(n, opts...)
+	cl := n.client(n.T, opts...)
 	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	return cl, cl.Ping(ctx)
@@ -190,11 +190,11 @@ func TestSecretsAppearNowhere(t *testing.T) {
 		}
 		shown["troupe config "+form] = string(out)
 	}
-	if err := n.cmd.Process.Signal(os.Interrupt); err != nil {
+	if err := n.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	n.wait()
-	shown["the log"] = n.stderr.String()
+	n.ExitCode()
+	shown["the log"] = n.child.Log()
 	for where, text := range shown {
 		if len(text) < 100 {
 			t.Errorf("%s has only %q", where, text)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,52 +11,25 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 
-// sessionNode is a node that leads a session, and has a file for its output.
-type sessionNode struct {
-	pipedNode
-	output string
-}
-
 // serveInSession starts a node with SIGHUP ignored or not, and with a controlling terminal unless that is nil.
-func serveInSession(t *testing.T, ignoreHangups bool, terminal *os.File, args ...string) *sessionNode {
+func serveInSession(t *testing.T, ignoreHangups bool, terminal *os.File, args ...string) *pipedNode {
 	disposition, troupe, dir := "--default-signal=HUP", program.Troupe(t), t.TempDir()
 	if ignoreHangups {
 		disposition = "--ignore-signal=HUP"
 	}
-	output, err := os.Create(filepath.Join(dir, "output"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer output.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*hangAfter)
-	cmd := exec.CommandContext(ctx, "env", append([]string{disposition, troupe, "serve", "--data", filepath.Join(dir, "data"),
+	cmd := exec.Command("env", append([]string{disposition, troupe, "serve", "--data", filepath.Join(dir, "data"),
 		"--kafka", "127.0.0.1:0", "--http", "off", "--peer", "off", "--nats-routes", "off", "--nats", "off"}, args...)...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = output, output, &syscall.SysProcAttr{Setsid: true, Setctty: terminal != nil}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: terminal != nil}
 	if terminal != nil {
 		cmd.Stdin = terminal
 	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cancel()
-		cmd.Wait()
-	})
-	n := &sessionNode{pipedNode{t: t, cmd: cmd}, output.Name()}
-	n.awaitOutput("ready kafka=")
+	n := &pipedNode{Child: process.Launch(t, cmd), t: t}
+	n.AwaitLog("ready kafka=")
 	return n
-}
-
-func (n *sessionNode) awaitOutput(want string) {
-	n.t.Helper()
-	poll.NoError(n.t, func() error {
-		got, _ := os.ReadFile(n.output)
-		return poll.Want(strings.Contains(string(got), want), "got the output %s, want %q in it", got, want)
-	})
 }
 
 func newTerminal(t *testing.T) (master, terminal *os.File) {
@@ -93,11 +65,11 @@ func TestHangupRereadsCertificatesAndKeepsTheNodeRunning(t *testing.T) {
 			if err := os.Remove(filepath.Join(node, "node.key")); err != nil {
 				t.Fatal(err)
 			}
-			n.cmd.Process.Signal(syscall.SIGHUP)
-			n.awaitOutput("got SIGHUP")
-			n.awaitOutput("changed certificates can't be used")
+			n.Signal(syscall.SIGHUP)
+			n.AwaitLog("got SIGHUP")
+			n.AwaitLog("changed certificates can't be used")
 			n.stop()
-			n.awaitOutput(`"cause":"terminated`)
+			n.AwaitLog(`"cause":"terminated`)
 		})
 	}
 }
@@ -108,14 +80,14 @@ func TestNodeStopsCleanlyWhenItsTerminalCloses(t *testing.T) {
 		master, terminal := newTerminal(t)
 		n := serveInSession(t, false, terminal)
 		if signalFirst {
-			n.cmd.Process.Signal(syscall.SIGHUP)
-			n.awaitOutput("got SIGHUP")
+			n.Signal(syscall.SIGHUP)
+			n.AwaitLog("got SIGHUP")
 		}
 		master.Close()
-		n.awaitOutput(errTerminalGone.Error())
-		n.cmd.Process.Signal(syscall.SIGHUP)
+		n.AwaitLog(errTerminalGone.Error())
+		n.Signal(syscall.SIGHUP)
 		n.wantExit(exitDone)
-		n.awaitOutput(`"message":"stopped"`)
+		n.AwaitLog(`"message":"stopped"`)
 	}
 }
 
@@ -123,7 +95,7 @@ func TestIgnoredHangupStaysIgnored(t *testing.T) {
 	t.Parallel()
 	master, terminal := newTerminal(t)
 	n := serveInSession(t, true, terminal)
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.cmd.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.Pid()))
 	_, mask, _ := strings.Cut(string(status), "SigIgn:")
 	var ignored uint64
 	fmt.Sscanf(mask, "%x", &ignored)
@@ -132,5 +104,5 @@ func TestIgnoredHangupStaysIgnored(t *testing.T) {
 	}
 	master.Close()
 	n.stop()
-	n.awaitOutput(`"cause":"terminated`)
+	n.AwaitLog(`"cause":"terminated`)
 }

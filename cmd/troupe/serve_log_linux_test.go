@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -22,30 +21,22 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 
 // pipedNode is a serving process whose standard output and error are one file.
 type pipedNode struct {
+	*process.Child
 	t           *testing.T
-	cmd         *exec.Cmd
 	kafka, http string
 }
 
 func startPiped(t *testing.T, output *os.File, kafka, http string, args ...string) *pipedNode {
-	troupe := program.Troupe(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*hangAfter)
-	n := &pipedNode{t, exec.CommandContext(ctx, troupe, append(args, "--data", filepath.Join(t.TempDir(), "data"))...), kafka, http}
-	n.cmd.Stdout, n.cmd.Stderr = output, output
-	if err := n.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	output.Close()
-	t.Cleanup(func() {
-		cancel()
-		n.cmd.Wait()
-	})
-	return n
+	defer output.Close()
+	cmd := exec.Command(program.Troupe(t), append(args, "--data", filepath.Join(t.TempDir(), "data"))...)
+	cmd.Stdout, cmd.Stderr = output, output
+	return &pipedNode{process.Launch(t, cmd), t, kafka, http}
 }
 
 func servePiped(t *testing.T, output *os.File) *pipedNode {
@@ -85,15 +76,14 @@ func (n *pipedNode) succeed(line string) {
 
 func (n *pipedNode) wantExit(want int) {
 	n.t.Helper()
-	n.cmd.Wait()
-	if n.cmd.ProcessState.ExitCode() != want {
-		n.t.Errorf("got %v, want exit code %d", n.cmd.ProcessState, want)
+	if n.ExitCode() != want {
+		n.t.Errorf("got %v, want exit code %d", n.Cmd.ProcessState, want)
 	}
 }
 
 func (n *pipedNode) stop() {
 	n.t.Helper()
-	n.cmd.Process.Signal(syscall.SIGTERM)
+	n.Signal(syscall.SIGTERM)
 	n.wantExit(exitDone)
 }
 
@@ -170,7 +160,7 @@ func TestLinesLostToAClosedPipeAreCountedAndReportedToTheNextReader(t *testing.T
 	n.run("topic create orders") // fails, so its line is not one of a change
 	n.awaitBody("/metrics", `troupe_node_lost_log_lines_total{kind="audit"} 1`+"\n")
 	n.awaitBody("/admin/faults", "failing_log_output")
-	r, err := os.Open(fmt.Sprintf("/proc/%d/fd/1", n.cmd.Process.Pid))
+	r, err := os.Open(fmt.Sprintf("/proc/%d/fd/1", n.Pid()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ func checkTimerSlack(t *testing.T, node *child, want int) {
 	if own, err := os.ReadFile("/proc/self/timerslack_ns"); err != nil || strings.TrimSpace(string(own)) != fmt.Sprint(defaultTimerSlack) {
 		t.Skipf("this test needs Linux's default timer slack, and has %q: %v", own, err)
 	}
-	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", node.cmd.Process.Pid))
+	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", node.Pid()))
 	if err != nil {
 		t.Fatal(err)
 	}

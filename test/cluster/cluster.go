@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -331,7 +332,7 @@ func (c *Cluster) Heal() {
 func (c *Cluster) KillAll() {
 	for _, n := range c.nodes {
 		if n.Up() {
-			n.cmd.Process.Kill()
+			n.child.Signal(os.Kill)
 		}
 	}
 	for _, n := range c.nodes {

@@ -102,10 +102,8 @@ func TestWipedSeedsFoundNoSecondCluster(t *testing.T) {
 	})
 	time.Sleep(time.Second) // they must go on waiting
 	for _, id := range []msg.NodeID{1, 2} {
-		select {
-		case <-c.Node(id).ready:
+		if strings.Contains(c.Node(id).child.Output(), "ready") {
 			t.Errorf("node %d serves: there are two clusters now", id)
-		default:
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -15,7 +14,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 )
 
 // Node is one node of a cluster. Its process can be restarted, and keeps its addresses and data directory.
@@ -32,10 +31,8 @@ type Node struct {
 	cluster string // "east " or "west " in a Pair
 	spec    childSpec
 	log     *os.File
-	cmd     *exec.Cmd // nil while the node is stopped
+	child   process.Child
 	input   io.WriteCloser
-	ready   chan struct{}
-	exited  chan struct{}
 	boots   int
 }
 
@@ -55,40 +52,24 @@ func (n *Node) launch() error {
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), childVariable+"="+string(text))
 	cmd.Stderr = n.log
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
 	if n.input, err = cmd.StdinPipe(); err != nil {
 		return err
 	}
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("starting node %d: %w", n.ID, err)
+	return n.named(n.child.Start(cmd))
+}
+
+// named adds the node's id to an error.
+func (n *Node) named(err error) error {
+	if err != nil {
+		return fmt.Errorf("node %d: %w", n.ID, err)
 	}
-	ready, exited := make(chan struct{}), make(chan struct{})
-	n.cmd, n.ready, n.exited = cmd, ready, exited
-	go func() {
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			if lines.Text() == "ready" {
-				close(ready)
-			}
-		}
-		cmd.Wait() // the ProcessState holds the result
-		close(exited)
-	}()
 	return nil
 }
 
 // awaitReady waits until the node serves.
 func (n *Node) awaitReady() error {
-	select {
-	case <-n.ready:
-		return nil
-	case <-n.exited:
-		return fmt.Errorf("node %d ended before it was ready: %s", n.ID, n.cmd.ProcessState)
-	case <-time.After(hangAfter):
-		return fmt.Errorf("node %d was not ready after %s", n.ID, hangAfter)
-	}
+	_, err := n.child.AwaitReady()
+	return n.named(err)
 }
 
 // Start starts the node again after Kill or Stop, and waits until it serves.
@@ -111,25 +92,10 @@ func (n *Node) TryStart() error {
 }
 
 // Up reports whether the process runs.
-func (n *Node) Up() bool {
-	if n.cmd == nil {
-		return false
-	}
-	select {
-	case <-n.exited:
-		return false
-	default:
-		return true
-	}
-}
+func (n *Node) Up() bool { return n.child.Runs() }
 
 // Kill ends the process with SIGKILL and waits until it is gone.
-func (n *Node) Kill() {
-	if n.Up() {
-		n.cmd.Process.Kill()
-		<-n.exited
-	}
-}
+func (n *Node) Kill() { n.child.Kill() }
 
 // Stop stops the process cleanly, waits until it has ended, and returns an error if that failed.
 func (n *Node) Stop() error {
@@ -139,15 +105,7 @@ func (n *Node) Stop() error {
 	if _, err := fmt.Fprintln(n.input, "stop"); err != nil {
 		return err
 	}
-	select {
-	case <-n.exited:
-	case <-time.After(hangAfter):
-		return fmt.Errorf("node %d did not stop within %s", n.ID, hangAfter)
-	}
-	if !n.cmd.ProcessState.Success() {
-		return fmt.Errorf("node %d ended with %s", n.ID, n.cmd.ProcessState)
-	}
-	return nil
+	return n.named(n.child.Wait())
 }
 
 // Pause suspends the process (SIGSTOP), as happens to a machine that swaps or a virtual machine that is migrated.
@@ -170,13 +128,13 @@ func (n *Node) Resume() { n.signal(syscall.SIGCONT) }
 
 func (n *Node) signal(s os.Signal) {
 	n.t.Helper()
-	if err := n.cmd.Process.Signal(s); err != nil {
+	if err := n.child.Signal(s); err != nil {
 		n.t.Errorf("signal %s to node %d: %v", s, n.ID, err)
 	}
 }
 
 // PID returns the process id, for measurements.
-func (n *Node) PID() int { return n.cmd.Process.Pid }
+func (n *Node) PID() int { return n.child.Pid() }
 
 // SlowDisk delays every sync of the node by the given time; 0 ends the delay.
 func (n *Node) SlowDisk(by time.Duration) { n.tell("slow " + by.String()) }
@@ -226,12 +184,10 @@ func (n *Node) Rot(file string) {
 // AwaitExit waits until the process has ended by itself and returns its exit code, -1 after a signal.
 func (n *Node) AwaitExit() int {
 	n.t.Helper()
-	select {
-	case <-n.exited:
-	case <-time.After(hangAfter):
-		n.t.Fatalf("node %d still runs after %s", n.ID, hangAfter)
+	if err := n.child.Wait(); n.Up() {
+		n.t.Fatal(n.named(err))
 	}
-	return n.cmd.ProcessState.ExitCode()
+	return n.child.Cmd.ProcessState.ExitCode()
 }
 
 // Wipe empties all data directories. The node must be stopped.
@@ -304,7 +260,7 @@ func firstRace(log string) string {
 // an assertion has failed there, which a failover would hide.
 func (n *Node) end() {
 	if n.Up() {
-		n.cmd.Process.Signal(syscall.SIGCONT) // a paused process does not end
+		n.child.Signal(syscall.SIGCONT) // a paused process does not end
 	}
 	n.Kill()
 	n.log.Close()

@@ -10,12 +10,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 // prometheus is a real Prometheus that evaluates alert rules every second.
@@ -38,17 +38,9 @@ global: {scrape_interval: 2s, evaluation_interval: 1s}
 rule_files: [rules.yaml]
 scrape_configs: [{job_name: brokers, file_sd_configs: [{files: [targets.yaml], refresh_interval: 1s}]}]`)
 	p.scrape(nodes)
-	var log strings.Builder
 	cmd := exec.Command("prometheus", "--config.file=prometheus.yaml", "--storage.tsdb.path=data", "--web.listen-address="+p.address)
-	cmd.Dir, cmd.Stderr = p.dir, &log
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-		if t.Failed() {
-			t.Logf("Prometheus said:\n%s", &log)
-		}
-	})
+	cmd.Dir = p.dir
+	process.Launch(t, cmd)
 	return p
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 )
 
 // newTopic is a topic of one partition, as a request describes it.

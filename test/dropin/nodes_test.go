@@ -15,8 +15,8 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/troupe/troupe/test/long"
-	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
 )
@@ -39,23 +39,7 @@ func expect(t *testing.T, line string, code int, want string) {
 
 // background starts a process, and returns a function that waits for a text in its output.
 func background(t *testing.T, c *exec.Cmd) (await func(text string)) {
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close()
-	c.Stdout, c.Stderr = log, log
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Wait() }) // its context has killed it
-	return func(text string) {
-		t.Helper()
-		poll.NoError(t, func() error {
-			got, _ := os.ReadFile(log.Name())
-			return poll.Want(strings.Contains(string(got), text), "%s: got %s, want %q", c.Args[0], got, text)
-		})
-	}
+	return process.Launch(t, c).AwaitLog
 }
 
 const started = "Transitioning from RECOVERY to RUNNING"

@@ -21,9 +21,9 @@ import (
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/wal/record"
 )

@@ -24,9 +24,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/wal/record"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/internal/kafka"
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 )
 
 func startJava(t *testing.T, options ...process.Option) (node *process.Node, jars string) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/process"
 )
 
 // kcat runs Debian's kcat (librdkafka) against a node.

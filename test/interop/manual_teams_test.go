@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 func TestManualSetsUpATeam(t *testing.T) {

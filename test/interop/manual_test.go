@@ -14,11 +14,11 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/internal/kafka"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/manual"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 func TestExamplesOfTheManualWork(t *testing.T) {

@@ -3,7 +3,6 @@
 package kubernetes
 
 import (
-	"bytes"
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
@@ -22,6 +21,7 @@ import (
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -63,7 +63,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 	c.launch("etcd", "--data-dir=data", "--listen-client-urls="+store, "--advertise-client-urls="+store, "--listen-peer-urls="+peers,
 		"--initial-advertise-peer-urls="+peers, "--initial-cluster=default="+peers)
 	_, port, _ := net.SplitHostPort(at[2])
-	exited := c.launch("kube-apiserver", "--etcd-servers="+store, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
+	server := c.launch("kube-apiserver", "--etcd-servers="+store, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
 		"--secure-port="+port, "--endpoint-reconciler-type=none", "--service-cluster-ip-range=192.0.2.0/24",
 		"--tls-cert-file="+certificates.NodeFile, "--tls-private-key-file="+certificates.NodeKeyFile, "--token-auth-file=tokens.csv",
 		"--service-account-issuer=test", "--service-account-key-file="+certificates.NodeFile,
@@ -71,7 +71,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 		"--enable-priority-and-fairness=false", "--watch-cache=false")
 	poll.NoError(t, func() error {
 		status, text := c.send(http.MethodGet, "/readyz", "")
-		if isClosed(exited) {
+		if !server.Runs() {
 			t.Fatalf("the API server has ended: %s", text)
 		}
 		return poll.Want(status == http.StatusOK, "the API server does not start: %s", text)
@@ -98,40 +98,12 @@ func (c *controlPlane) writeCredentials() {
 	}
 }
 
-// launch starts a program that runs at most until the test ends. The channel is closed when it has exited.
-func (c *controlPlane) launch(name string, args ...string) <-chan struct{} {
+// launch starts a program with nothing of the user's environment, which could name another cluster.
+func (c *controlPlane) launch(name string, args ...string) *process.Child {
 	c.Helper()
-	var log bytes.Buffer
-	_, exited := c.run(&log, name, args...)
-	c.Cleanup(func() {
-		if c.Failed() && isClosed(exited) {
-			c.Logf("%s has exited:\n%s", name, log.Bytes()[max(0, log.Len()-2000):])
-		}
-	})
-	return exited
-}
-
-// run is launch with the output in a buffer. Programs get nothing of the user's environment, which could name another cluster.
-func (c *controlPlane) run(output *bytes.Buffer, name string, args ...string) (*exec.Cmd, <-chan struct{}) {
-	c.Helper()
-	cmd, exited := exec.Command(name, args...), make(chan struct{})
-	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, output, output
-	cmd.Env = []string{"HOME=" + c.dir, "KUBECONFIG=" + filepath.Join(c.dir, "kubeconfig")}
-	if err := cmd.Start(); err != nil {
-		c.Fatal(err)
-	}
-	go func() { cmd.Wait(); close(exited) }()
-	c.Cleanup(func() { cmd.Process.Kill(); <-exited })
-	return cmd, exited
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
+	cmd := exec.Command(name, args...)
+	cmd.Dir, cmd.Env = c.dir, []string{"HOME=" + c.dir, "KUBECONFIG=" + filepath.Join(c.dir, "kubeconfig")}
+	return process.Launch(c, cmd)
 }
 
 // send sends a request to the API server. The status is 0 if there is no response.

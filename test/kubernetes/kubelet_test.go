@@ -3,7 +3,6 @@
 package kubernetes
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -102,8 +101,8 @@ func (k *kubelet) syncNode(n *pod, o podObject) {
 		n.template, n.binary, s.running = o.template, k.binaries[c.Image], true
 		k.pods.start(n)
 	}
-	if s.running && isClosed(n.exited) {
-		k.Fatalf("%s ended: %v", n.name, n.cmd.ProcessState)
+	if s.running && !n.Runs() {
+		k.Fatalf("%s ended: %v", n.name, n.Cmd.ProcessState)
 	}
 	passes := func(path string) bool {
 		status, _ := n.get(path)
@@ -145,12 +144,11 @@ func (k *kubelet) report(o podObject, status string) {
 // helm runs Helm while the pods run.
 func (k *kubelet) helm(args ...string) error {
 	k.Helper()
-	var out bytes.Buffer
 	k.checks = ""
-	cmd, exited := k.run(&out, "helm", args...)
-	k.await("Helm exits", func() bool { return isClosed(exited) })
-	if !cmd.ProcessState.Success() {
-		return fmt.Errorf("helm %s: %s%s", strings.Join(args, " "), &out, k.checks)
+	helm := k.launch("helm", args...)
+	k.await("Helm exits", func() bool { return !helm.Runs() })
+	if helm.Wait() != nil {
+		return fmt.Errorf("helm %s: %s%s", strings.Join(args, " "), helm.Log(), k.checks)
 	}
 	return nil
 }

@@ -3,7 +3,6 @@
 package kubernetes
 
 import (
-	"bufio"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -11,30 +10,17 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/poll"
-	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 // linkFromAnotherCluster starts a node with a topic, and links a secured release from it. Nodes without a link lack its metrics.
 func linkFromAnotherCluster(t *testing.T, p *pods) {
 	t.Helper()
-	at := ports.Free(t, 2)
-	source := exec.CommandContext(t.Context(), p.binary, "serve", "--data", t.TempDir(), "--kafka", at[0], "--http", at[1],
-		"--peer", "off", "--nats", "off", "--nats-routes", "off")
-	out, err := source.StdoutPipe()
-	if err == nil {
-		err = source.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { source.Wait() })
-	if !bufio.NewScanner(out).Scan() {
-		t.Fatal("got no output of the link's source, want its ready line")
-	}
-	if out, err := exec.Command(p.binary, "topic", "create", "orders", "--bootstrap", at[0]).CombinedOutput(); err != nil {
+	source := process.Start(t, process.Binary(p.binary))
+	if out, err := exec.Command(p.binary, "topic", "create", "orders", "--bootstrap", source.Bootstrap).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	n, body := p.nodes[0], fmt.Sprintf(`{"settings":{"bootstrap":%q}}`, at[0])
+	n, body := p.nodes[0], fmt.Sprintf(`{"settings":{"bootstrap":%q}}`, source.Bootstrap)
 	poll.NoError(t, func() error {
 		q, err := http.NewRequest(http.MethodPost, "https://"+n.at["http"]+"/admin/links/dr/create", strings.NewReader(body))
 		if err != nil {

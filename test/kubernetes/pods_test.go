@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -42,10 +43,7 @@ type pod struct {
 	// at is the address of each port by its name. own replaces what each pod has of its own.
 	at  map[string]string
 	own *strings.Replacer
-	cmd *exec.Cmd
-	log *os.File
-	// exited is closed when the process has ended.
-	exited chan struct{}
+	*process.Child
 }
 
 // newPods prepares the pods of a release, and starts none.
@@ -69,7 +67,7 @@ func newPods(t *testing.T, all map[string]manifest, secrets map[string]string) *
 		own = append(own, "/var/lib/troupe", filepath.Join(dir, "data"), "/etc/troupe", filepath.Join(dir, "etc"))
 		n.own = strings.NewReplacer(own...)
 		p.nodes = append(p.nodes, n)
-		t.Cleanup(func() { p.kill(n) })
+		n.Child = process.New(t, n.name)
 	}
 	p.local = strings.NewReplacer(names...)
 	return p
@@ -145,53 +143,33 @@ func (p *pods) environment(n *pod) []string {
 // start starts a pod and does not wait for it. Its root file system is read-only, so there is no directory for temporary files.
 func (p *pods) start(n *pod) {
 	p.Helper()
-	if n.log == nil {
-		var err error
-		if n.log, err = os.Create(filepath.Join(p.TempDir(), "log")); err != nil {
-			p.Fatal(err)
-		}
-	}
 	p.mount(n)
 	var args []string
 	for _, a := range n.template.Spec.Containers[0].Args {
 		args = append(args, p.translate(n, a))
 	}
-	n.cmd, n.exited = exec.Command(n.binary, args...), make(chan struct{})
-	n.cmd.Env, n.cmd.Dir, n.cmd.Stderr = append(p.environment(n), "TMPDIR=/nonexistent"), "/", n.log
-	if err := n.cmd.Start(); err != nil {
+	cmd := exec.Command(n.binary, args...)
+	cmd.Env, cmd.Dir = append(p.environment(n), "TMPDIR=/nonexistent"), "/"
+	if err := n.Start(cmd); err != nil {
 		p.Fatal(err)
 	}
-	go func(cmd *exec.Cmd, exited chan struct{}) { cmd.Wait(); close(exited) }(n.cmd, n.exited)
 }
 
 // stop ends a pod as Kubernetes does, and fails the test if it would be killed.
 func (p *pods) stop(n *pod) {
 	p.Helper()
-	if err := n.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := n.Signal(syscall.SIGTERM); err != nil {
 		p.Fatal(err)
 	}
 	grace := time.Duration(p.set.Spec.Template.Spec.TerminationGracePeriodSeconds) * time.Second
 	select {
-	case <-n.exited:
+	case <-n.Exited():
 	case <-time.After(grace):
 		p.Fatalf("%s did not stop within %s", n.name, grace)
 	}
-	if !n.cmd.ProcessState.Success() {
-		p.Errorf("%s ended with %v", n.name, n.cmd.ProcessState)
+	if !n.Cmd.ProcessState.Success() {
+		p.Errorf("%s ended with %v", n.name, n.Cmd.ProcessState)
 	}
-}
-
-// kill ends a pod's process at the end of the test, and shows its log if the test has failed.
-func (p *pods) kill(n *pod) {
-	if n.cmd == nil {
-		return
-	}
-	n.cmd.Process.Kill()
-	<-n.exited
-	if text, err := os.ReadFile(n.log.Name()); p.Failed() && err == nil {
-		p.Logf("%s said:\n%s", n.name, text[max(0, len(text)-4000):])
-	}
-	n.log.Close()
 }
 
 // awaitReady waits until the start-up probe and then the readiness probe of a pod succeed.
@@ -201,15 +179,10 @@ func (p *pods) awaitReady(n *pod) {
 	for _, path := range []string{c.StartupProbe.HTTPGet.Path, c.ReadinessProbe.HTTPGet.Path} {
 		poll.NoError(p, func() error {
 			status, body := n.get(path)
-			if status == http.StatusOK {
-				return nil
+			if !n.Runs() {
+				p.Fatalf("%s ended: %v", n.name, n.Cmd.ProcessState)
 			}
-			select {
-			case <-n.exited:
-				p.Fatalf("%s ended: %v", n.name, n.cmd.ProcessState)
-			default:
-			}
-			return fmt.Errorf("%s does not pass the probe %s: %s", n.name, path, body)
+			return poll.Want(status == http.StatusOK, "%s does not pass the probe %s: %s", n.name, path, body)
 		})
 	}
 }

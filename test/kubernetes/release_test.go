@@ -3,7 +3,6 @@
 package kubernetes
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
 	"net/http"
@@ -66,10 +65,9 @@ func installLastRelease(t *testing.T) *release {
 	if out, err := git.CombinedOutput(); err != nil {
 		t.Fatalf("getting the chart of commit %s, which a shallow clone lacks: %v\n%s", program.LastRelease, err, out)
 	}
-	var out bytes.Buffer
-	cmd, exited := c.run(&out, "helm", "install", "troupe", "./old.tar.gz", "--set", "image.tag=old")
-	if <-exited; !cmd.ProcessState.Success() {
-		t.Fatalf("installing the last release: %s", &out)
+	helm := c.launch("helm", "install", "troupe", "./old.tar.gz", "--set", "image.tag=old")
+	if err := helm.Wait(); err != nil {
+		t.Fatalf("installing the last release: %v", err)
 	}
 	var set manifest
 	c.call(http.MethodGet, setPath, "", &set)

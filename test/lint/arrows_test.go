@@ -20,6 +20,7 @@ var arrows = []struct {
 	{fuzzChecks, nil},
 	{freePorts, nil},
 	{polling, nil},
+	{proxies, nil},
 	{manualPages, nil},
 	{parallelTests, nil},
 	{scratchDirs, nil},
@@ -100,11 +101,12 @@ var arrows = []struct {
 var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "gateway/broker", "gateway/auth", "gateway/quota",
 	"gateway/audit", "gateway/budget", "gateway/validate", "gateway/due", "gateway/spelling"}
 
-// These packages import nothing of the repository. All code may import the first, and every test the others.
+// All code may import the first of these packages, and every test the others.
 const (
 	invariants                                              = "wal/invariants"
 	longTests, programs, fuzzChecks, freePorts, manualPages = "test/long", "test/program", "test/fuzzing", "test/ports", "test/manual"
 	parallelTests, scratchDirs, smallVolumes, polling       = "test/parallel", "test/scratch", "test/volume", "test/poll"
+	processes, proxies                                      = "test/process", "test/tcpproxy"
 )
 
 // owners name the only folders that may import a dependency, so that it can be understood and replaced in one place. The
@@ -161,7 +163,7 @@ func checkArrow(t *testing.T, s source, ours string) {
 			continue
 		}
 		forTests := slices.Contains([]string{longTests, programs, fuzzChecks, freePorts, manualPages, parallelTests, scratchDirs,
-			smallVolumes, polling}, ours)
+			smallVolumes, polling, processes, proxies}, ours)
 		if ours == s.pkg || ours == invariants || s.isTest && forTests {
 			return
 		}

@@ -19,9 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe/troupe/gateway/mirror/importer"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 )
 
 // pair is a source and a target. Each test imports topics of its own.

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 func writeFile(t *testing.T, text string) string {

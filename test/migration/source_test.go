@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/test/internal/kafka"
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 )
 
 // sources start the clusters to move from, and return their address.

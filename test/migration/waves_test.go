@@ -22,9 +22,9 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/internal/kafka"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 var runWaves = flag.Bool("waves", false, "move four running applications from Kafka 4.4 with SCRAM and ACLs")

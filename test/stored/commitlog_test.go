@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 )
 
 const replayed = "replayed" // only the commit log has its last record

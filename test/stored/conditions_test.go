@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	sdk "github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 )
 
 const accounts = "accounts" // has conditional writes

@@ -12,7 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 )
 
 var (

@@ -3,7 +3,6 @@
 package streams
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -27,6 +26,7 @@ import (
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/parallel"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 )
 
 // With this variable, the test binary is an instance of the shop. Its arguments are a URL and the instance's name.
@@ -66,60 +66,49 @@ func runInstance(url, name string) error {
 	return nil
 }
 
-// process is an instance of the shop in a child process.
-type process struct {
+// shopProcess is an instance of the shop in a child process.
+type shopProcess struct {
+	*process.Child
 	t         *testing.T
 	url, name string
-	cmd       *exec.Cmd
-	log       bytes.Buffer
 }
 
-func startProcess(t *testing.T, url, name string) *process {
-	p := &process{t: t, url: url, name: name}
+func startProcess(t *testing.T, url, name string) *shopProcess {
+	p := &shopProcess{process.New(t, "instance "+name), t, url, name}
 	p.start()
-	t.Cleanup(func() {
-		_ = p.cmd.Process.Kill() // it may have ended
-		_ = p.cmd.Wait()
-		if t.Failed() {
-			t.Logf("instance %s said:\n%s", name, p.log.Bytes()[max(p.log.Len()-4000, 0):])
-		}
-	})
 	return p
 }
 
-func (p *process) start() {
+func (p *shopProcess) start() {
 	p.t.Helper()
 	binary, err := os.Executable()
 	must(p.t, err)
-	p.cmd = exec.Command(binary, p.url, p.name)
-	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), instanceVariable+"=1"), &p.log
-	_, err = p.cmd.StdinPipe()
+	cmd := exec.Command(binary, p.url, p.name)
+	cmd.Env = append(os.Environ(), instanceVariable+"=1")
+	_, err = cmd.StdinPipe()
 	must(p.t, err)
-	out, err := p.cmd.StdoutPipe()
-	must(p.t, err)
-	must(p.t, p.cmd.Start())
-	_, err = out.Read(make([]byte, 16)) // it handles SIGTERM from now on
+	must(p.t, p.Start(cmd))
+	_, err = p.AwaitReady() // it handles SIGTERM from now on
 	must(p.t, err)
 }
 
-func (p *process) signal(s syscall.Signal) {
+func (p *shopProcess) signal(s syscall.Signal) {
 	p.t.Helper()
-	must(p.t, p.cmd.Process.Signal(s))
+	must(p.t, p.Signal(s))
 }
 
-func (p *process) killAndRestart() {
+func (p *shopProcess) killAndRestart() {
 	p.t.Helper()
 	p.signal(syscall.SIGKILL)
-	if _ = p.cmd.Wait(); p.cmd.ProcessState.Exited() {
-		p.t.Errorf("instance %s: got %v, want it to run until it is killed", p.name, p.cmd.ProcessState)
+	if p.ExitCode() >= 0 {
+		p.t.Errorf("instance %s: got %v, want it to run until it is killed", p.name, p.Cmd.ProcessState)
 	}
 	p.start()
 }
 
-func (p *process) stop() {
+func (p *shopProcess) stop() {
 	p.t.Helper()
-	p.signal(syscall.SIGTERM)
-	if err := p.cmd.Wait(); err != nil {
+	if err := p.Stop(); err != nil {
 		p.t.Errorf("stopping instance %s: got %v, want no error", p.name, err)
 	}
 }
@@ -160,7 +149,7 @@ func (b business) awaitCommit() {
 }
 
 // check publishes orders during the faults, and then wants each of their results once.
-func (b business) check(instances []*process, faults func()) {
+func (b business) check(instances []*shopProcess, faults func()) {
 	m, publisher := newModel(1), b.client.Publisher(client.DeliveryTimeout(5*time.Minute))
 	var published []*client.Future
 	publish := func(messages []client.Message) {
@@ -202,7 +191,7 @@ func TestEachResultComesOnceWhileProcessesAreKilledAndStopped(t *testing.T) {
 			c := cluster.Start(t, cluster.Nodes(3), cluster.Room(0), cluster.LogLevel("warn"),
 				cluster.Set("default.replication.factor", "3"), cluster.Set("group.initial.rebalance.delay.ms", "0"))
 			b := openBusiness(t, urlOf(c), 3)
-			all := []*process{startProcess(t, urlOf(c), "a"), startProcess(t, urlOf(c), "b"), startProcess(t, urlOf(c), "c")}
+			all := []*shopProcess{startProcess(t, urlOf(c), "a"), startProcess(t, urlOf(c), "b"), startProcess(t, urlOf(c), "c")}
 			b.check(all, func() {
 				c.Node(1).Kill()
 				b.awaitCommit()
@@ -231,7 +220,7 @@ func TestEachResultComesOnceWithApacheKafka(t *testing.T) {
 	t.Parallel()
 	url := "kafka://" + kafka.Start(t, "group.initial.rebalance.delay.ms=0\n")
 	b, a := openBusiness(t, url, 1), startProcess(t, url, "a")
-	b.check([]*process{a}, func() {
+	b.check([]*shopProcess{a}, func() {
 		a.killAndRestart()
 		b.awaitCommit()
 	})

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
 )

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
 )

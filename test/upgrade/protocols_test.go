@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 

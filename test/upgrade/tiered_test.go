@@ -13,8 +13,8 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/scratch"
 )
 

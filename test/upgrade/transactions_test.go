@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe/troupe/test/internal/franz"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 const (

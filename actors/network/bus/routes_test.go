@@ -11,6 +11,8 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/tcpproxy"
 )
 
 func TestRestartedNodeIsHeardAgain(t *testing.T) {
@@ -51,13 +53,13 @@ func TestNodeIsNotHeardBeforeAnnounce(t *testing.T) {
 }
 
 // pair starts two nodes whose only wire is a proxy in front of the second.
-func pair(t *testing.T) (a, b *Bus, wire *proxy) {
+func pair(t *testing.T) (a, b *Bus, wire *tcpproxy.Proxy) {
 	t.Helper()
 	second := node(2)
 	b = start(t, second)
-	wire = startProxy(t, b.RoutesAddress())
+	wire = tcpproxy.Start(t, b.RoutesAddress())
 	a = start(t, node(1))
-	peer(t, a, wire.address())
+	peer(t, a, wire.Address())
 	poll.NoError(t, hears(a, b))
 	poll.NoError(t, hears(b, a))
 	return a, b, wire
@@ -68,11 +70,13 @@ func TestRouteRecoversAfterCut(t *testing.T) {
 	a, b, wire := pair(t)
 	box := listen(t, b, "troupe.news.y")
 	reaches(t, a, box, "troupe.news.y")
-	wire.setCut(true)
+	wire.Dead.Store(true)
+	wire.Reset()
 	poll.NoError(t, doesNotHear(a, b))
 	poll.NoError(t, doesNotHear(b, a))
 	publish(t, a, "troupe.news.y", "into the void")
-	wire.setCut(false)
+	wire.Dead.Store(false)
+	wire.Reset()
 	poll.NoError(t, hears(a, b))
 	poll.NoError(t, hears(b, a))
 	publish(t, a, "troupe.news.y", "back")
@@ -90,10 +94,10 @@ func TestRouteRecoversAfterCut(t *testing.T) {
 func TestOneWaySilenceCountsForBothSides(t *testing.T) {
 	t.Parallel()
 	a, b, wire := pair(t)
-	wire.setQuiet(true)
+	wire.Back.Mute.Store(true)
 	poll.NoError(t, doesNotHear(a, b))
 	poll.NoError(t, doesNotHear(b, a))
-	wire.setQuiet(false)
+	wire.Back.Mute.Store(false)
 	poll.NoError(t, hears(a, b))
 	poll.NoError(t, hears(b, a))
 }
@@ -144,15 +148,15 @@ func TestAdvertisedAddressIsDialed(t *testing.T) {
 	a := start(t, first)
 	peer(t, a, b.RoutesAddress())
 	poll.NoError(t, hears(a, b))
-	proxy := startProxy(t, "")
 	third := node(3)
-	third.RoutesAdvertise = proxy.address()
+	third.Routes = ports.Free(t, 1)[0]
+	proxy := tcpproxy.Start(t, third.Routes)
+	third.RoutesAdvertise = proxy.Address()
 	c := start(t, third)
-	proxy.setTarget(c.RoutesAddress())
 	peer(t, c, b.RoutesAddress())
 	poll.NoError(t, hears(a, c))
 	poll.NoError(t, hears(c, a))
-	if proxy.accepted.Load() == 0 {
+	if proxy.Accepted.Load() == 0 {
 		t.Error("nobody came through the advertised address")
 	}
 }
@@ -216,11 +220,11 @@ func TestPatientRouteOutlastsMissingPongs(t *testing.T) {
 	if err := errors.Join(a.SetPatience(time.Hour), b.SetPatience(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	wire := startProxy(t, b.RoutesAddress())
-	peer(t, a, wire.address())
+	wire := tcpproxy.Start(t, b.RoutesAddress())
+	peer(t, a, wire.Address())
 	poll.NoError(t, hears(a, b))
 	poll.NoError(t, hears(b, a))
-	wire.setQuiet(true)
+	wire.Back.Mute.Store(true)
 	time.Sleep((routePingsOut + 3) * routePing)
 	if got := a.Stats().Routes; got == 0 {
 		t.Errorf("got %d routes, want the one from before the silence", got)

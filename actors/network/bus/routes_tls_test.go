@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/tcpproxy"
 )
 
 func TestSecretOfARouteIsReplaced(t *testing.T) {
@@ -62,23 +63,13 @@ func TestServersWithOwnSecretsJoinThroughATunnel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			near, err := l.Accept()
-			if err != nil {
-				return
-			}
-			far, err := net.Dial("tcp", b.RoutesAddress())
-			if err != nil {
-				near.Close()
-				continue
-			}
-			far = ReplaceSecret(far, func(string) (string, error) { return "secret of node 2", nil })
-			go func() { _, _ = io.Copy(far, near); far.Close() }()
-			go func() { _, _ = io.Copy(near, far); near.Close() }()
+	tcpproxy.StartOn(t, l, func() (net.Conn, error) {
+		far, err := net.Dial("tcp", b.RoutesAddress())
+		if err != nil {
+			return nil, err
 		}
-	}()
+		return ReplaceSecret(far, func(string) (string, error) { return "secret of node 2", nil }), nil
+	})
 	o = node(1)
 	o.Tunneled, o.Secret = true, "secret of node 1"
 	a := start(t, o)

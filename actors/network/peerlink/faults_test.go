@@ -15,22 +15,22 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/tcpproxy"
 )
 
 // linked returns nodes 1 and 2 with a link over a proxy. Node 1 dials.
-func linked(t *testing.T, change ...func(*Options)) (a, b *node, p *proxy) {
+func linked(t *testing.T, change ...func(*Options)) (a, b *node, p *tcpproxy.Proxy) {
 	t.Helper()
 	noLeaks(t)
 	a, b = start(t, options(1, change...)), start(t, options(2, change...))
-	p = newProxy(t, b.listener.Addr().String())
+	p = tcpproxy.Start(t, b.listener.Addr().String())
 	connectOver(t, p, a, b)
 	return a, b, p
 }
 
-func connectOver(t *testing.T, p *proxy, a, b *node) {
+func connectOver(t *testing.T, p *tcpproxy.Proxy, a, b *node) {
 	t.Helper()
-	t.Cleanup(p.close)
-	a.Connect(2, p.endpoint())
+	a.Connect(2, endpointOf(p.Listener))
 	a.awaitEvents("up 2")
 	b.awaitEvents("up 1")
 }
@@ -39,16 +39,16 @@ func connectOver(t *testing.T, p *proxy, a, b *node) {
 func TestSilentConnectionBreaksLink(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		cut  func(p *proxy, cut bool)
+		cut  func(p *tcpproxy.Proxy, cut bool)
 	}{
-		{"half open", func(p *proxy, cut bool) { p.forth.cut.Store(cut); p.back.cut.Store(cut) }},
-		{"the way there", func(p *proxy, cut bool) { p.forth.cut.Store(cut) }},
-		{"the way back", func(p *proxy, cut bool) { p.back.cut.Store(cut) }},
-		{"nobody reads", func(p *proxy, cut bool) { p.forth.stall.Store(cut); p.back.stall.Store(cut) }},
+		{"half open", func(p *tcpproxy.Proxy, cut bool) { p.Forth.Cut.Store(cut); p.Back.Cut.Store(cut) }},
+		{"the way there", func(p *tcpproxy.Proxy, cut bool) { p.Forth.Cut.Store(cut) }},
+		{"the way back", func(p *tcpproxy.Proxy, cut bool) { p.Back.Cut.Store(cut) }},
+		{"nobody reads", func(p *tcpproxy.Proxy, cut bool) { p.Forth.Stall.Store(cut); p.Back.Stall.Store(cut) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			linkedInVirtualTime(t, func(t *testing.T, a, b *node, p *proxy) {
-				p.dead.Store(true)
+			linkedInVirtualTime(t, func(t *testing.T, a, b *node, p *tcpproxy.Proxy) {
+				p.Dead.Store(true)
 				c.cut(p, true)
 				a.awaitEvents("up 2, down 2")
 				b.awaitEvents("up 1, down 1")
@@ -61,9 +61,9 @@ func TestSilentConnectionBreaksLink(t *testing.T) {
 				if !a.Echo(2).IsZero() || a.Send(2, Urgent, recordedKind) {
 					t.Error("a link that is down has an echo, or takes frames")
 				}
-				p.dead.Store(false)
+				p.Dead.Store(false)
 				c.cut(p, false)
-				p.reset()
+				p.Reset()
 				a.awaitEvents("up 2, down 2, up 2")
 				if lost := a.Peers()[0].Lost; lost != 1 {
 					t.Errorf("the link was lost %d times", lost)
@@ -77,7 +77,7 @@ func TestSilentConnectionBreaksLink(t *testing.T) {
 // The data queued for a slow peer is bounded, too.
 func TestSlowBulkHandlerDoesNotDelayUrgentLane(t *testing.T) {
 	const limit = 1 << 20
-	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *proxy) {
+	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *tcpproxy.Proxy) {
 		goOn := b.blockHandler()
 		payload := make([]byte, 100<<10)
 		// The reader and the proxy take some frames.
@@ -135,7 +135,7 @@ func TestUnansweredPingsBreakLink(t *testing.T) {
 
 func TestCorruptFrameBreaksLink(t *testing.T) {
 	a, b, p := linked(t, func(o *Options) { o.PingInterval = 100 * time.Millisecond })
-	p.forth.flip.Store(true)
+	p.Forth.Flip.Store(true)
 	a.awaitEvents("up 2, down 2, up 2")
 	b.awaitEvents("up 1, down 1, up 1")
 	if b.log.Count("checksum") != 1 {
@@ -145,7 +145,7 @@ func TestCorruptFrameBreaksLink(t *testing.T) {
 
 func TestDelayOnlyRaisesRoundTrip(t *testing.T) {
 	a, _, p := linked(t)
-	p.forth.delay.Store(int64(20 * time.Millisecond))
+	p.Forth.Delay.Store(int64(20 * time.Millisecond))
 	poll.NoError(t, func() error {
 		trip := a.Peers()[0].RoundTrip
 		return poll.Want(min(trip, a.RoundTrip(2)) >= 20*time.Millisecond,
@@ -296,7 +296,7 @@ func TestSilentConnectionsKeepNoNodeOut(t *testing.T) {
 }
 
 func TestSilentConnectionsBreakNoLink(t *testing.T) {
-	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *proxy) {
+	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *tcpproxy.Proxy) {
 		for _, n := range []*node{a, b} {
 			for range 2 * maxHandshakes {
 				c, err := n.o.Dial(t.Context(), "tcp", n.listener.Addr().String())
@@ -470,7 +470,7 @@ func TestOversizedFrameIsRefused(t *testing.T) {
 func TestRepeatedLossesReportUpAndDownInPairs(t *testing.T) {
 	a, b, p := linked(t)
 	for i := range 20 {
-		p.reset()
+		p.Reset()
 		want := strings.Repeat("up 2, down 2, ", i+1) + "up 2"
 		a.awaitEvents(want)
 	}

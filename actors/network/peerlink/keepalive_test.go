@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/tcpproxy"
 )
 
 // lateClock holds up the caller that sets the third timer of a duration, until long after that timer has fired.
@@ -153,7 +154,7 @@ func TestEchoIsTimeOfNewestAnsweredPing(t *testing.T) {
 
 func TestLinkOutlastsASlowCallOfStarted(t *testing.T) {
 	var returned atomic.Int32
-	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *proxy) {
+	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *tcpproxy.Proxy) {
 		a.Send(2, Urgent, recordedKind, []byte("early"))
 		b.awaitFrames("1:early")
 		if got := returned.Load(); got != 0 {
@@ -173,7 +174,7 @@ func TestLinkOutlastsASlowCallOfStarted(t *testing.T) {
 
 func TestPatienceDelaysTheEndOfALinkWhosePeerIsStuck(t *testing.T) {
 	const patience = time.Second / 2
-	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *proxy) {
+	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *tcpproxy.Proxy) {
 		goOn := b.blockHandler()
 		defer goOn()
 		a.Send(2, Urgent, blockedKind)
@@ -206,7 +207,7 @@ func TestPatienceKeepsALinkWhosePongsAreLateButNotASilentOne(t *testing.T) {
 }
 
 func TestNodeIsBehindOnlyWhileItsUrgentReaderIsBusy(t *testing.T) {
-	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *proxy) {
+	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *tcpproxy.Proxy) {
 		expect := func(when string, want bool) {
 			time.Sleep(time.Second)
 			if a.Behind() || b.Behind() != want {

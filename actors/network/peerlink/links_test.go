@@ -20,6 +20,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/tcpproxy"
 )
 
 // node is one end of a link, and records its events.
@@ -134,6 +135,10 @@ func (n *node) end() {
 }
 
 func (n *node) endpoint() msg.Endpoint { return endpointOf(n.listener) }
+
+func endpointOf(l net.Listener) msg.Endpoint {
+	return msg.Endpoint{Host: "127.0.0.1", Port: int32(l.Addr().(*net.TCPAddr).Port)}
+}
 
 func (n *node) observed() (events, got string, why error) {
 	n.mu.Lock()
@@ -348,14 +353,13 @@ func TestLinkWaitsUntilClusterIsSet(t *testing.T) {
 func TestRestartedNodeReplacesLink(t *testing.T) {
 	noLeaks(t)
 	a, b := start(t, options(1)), start(t, options(2))
-	p := newProxy(t, b.listener.Addr().String())
-	t.Cleanup(p.close)
-	a.Connect(2, p.endpoint())
+	p := tcpproxy.Start(t, b.listener.Addr().String())
+	a.Connect(2, endpointOf(p.Listener))
 	a.awaitEvents("up 2")
 	// Node 2 dies without a sound, and is started again elsewhere.
-	p.dead.Store(true)
-	p.forth.cut.Store(true)
-	p.back.cut.Store(true)
+	p.Dead.Store(true)
+	p.Forth.Cut.Store(true)
+	p.Back.Cut.Store(true)
 	b.Close()
 	o := options(2, expires)
 	o.Self.Incarnation = "i2 again"
@@ -384,15 +388,14 @@ func TestSecondDirectoryWithSameNodeIDIsRefused(t *testing.T) {
 func TestBrokenLinkIsRedialed(t *testing.T) {
 	noLeaks(t)
 	a, b := start(t, options(1)), start(t, options(2))
-	p := newProxy(t, b.listener.Addr().String())
-	t.Cleanup(p.close)
-	a.Connect(2, p.endpoint())
+	p := tcpproxy.Start(t, b.listener.Addr().String())
+	a.Connect(2, endpointOf(p.Listener))
 	a.awaitEvents("up 2")
 	b.awaitEvents("up 1")
 	if wait := a.find(2).newBackoff().wait(); wait != 0 {
 		t.Errorf("a broken link is dialed again after %v, want at once", wait)
 	}
-	p.reset()
+	p.Reset()
 	a.awaitEvents("up 2, down 2, up 2")
 	b.awaitEvents("up 1, down 1, up 1")
 	a.Send(2, Urgent, recordedKind, []byte("x"))

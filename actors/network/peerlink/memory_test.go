@@ -7,16 +7,18 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+
+	"github.com/troupe/troupe/test/tcpproxy"
 )
 
 // linkedInVirtualTime is like linked, for links that expire. They run over pipes in virtual time, where a busy machine breaks none.
-func linkedInVirtualTime(t *testing.T, test func(t *testing.T, a, b *node, p *proxy), change ...func(*Options)) {
+func linkedInVirtualTime(t *testing.T, test func(t *testing.T, a, b *node, p *tcpproxy.Proxy), change ...func(*Options)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		m := &memoryNetwork{}
 		change = append(change, expires, func(o *Options) { o.Dial = m.dial })
 		a, b := startOn(t, options(1, change...), m.listen()), startOn(t, options(2, change...), m.listen())
-		p := newProxyOn(t, m.listen(), m.dial, b.listener.Addr().String())
+		p := tcpproxy.StartOn(t, m.listen(), func() (net.Conn, error) { return m.dial(t.Context(), "tcp", b.listener.Addr().String()) })
 		connectOver(t, p, a, b)
 		test(t, a, b, p)
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/tcpproxy"
 )
 
 // recordGone returns an option that makes a node report calls of Gone.
@@ -49,13 +50,13 @@ func (n *node) awaitWatch(peer msg.NodeID) {
 func TestRefusedConnectionIsNotReportedGone(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		refuse func(p *proxy, b *node)
+		refuse func(p *tcpproxy.Proxy, b *node)
 		mend   func(a, b *node)
 	}{
-		{"refused", func(p *proxy, _ *node) { _ = p.listener.Close() }, func(a, b *node) {
+		{"refused", func(p *tcpproxy.Proxy, _ *node) { _ = p.Listener.Close() }, func(a, b *node) {
 			a.Connect(2, b.endpoint())
 		}},
-		{"closed by a peer that is busy", func(_ *proxy, b *node) {
+		{"closed by a peer that is busy", func(_ *tcpproxy.Proxy, b *node) {
 			for range maxHandshakes {
 				b.handshakes <- struct{}{}
 			}
@@ -69,7 +70,7 @@ func TestRefusedConnectionIsNotReportedGone(t *testing.T) {
 			gone, change := recordGone(1)
 			a, b, p := linked(t, change)
 			c.refuse(p, b)
-			p.reset()
+			p.Reset()
 			a.awaitEvents("up 2, down 2")
 			a.awaitLine("no link to a peer")
 			time.Sleep(100 * time.Millisecond) // so that a wrong answer would show

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/test/internal/process"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/volume"
 )
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
 )
@@ -30,10 +30,9 @@ type cluster struct {
 }
 
 type node struct {
-	args, dirs       []string
-	kafka, http, log string
-	process          *os.Process
-	exited           chan struct{}
+	args, dirs     []string
+	kafka, http    string
+	*process.Child // of the last start
 }
 
 func newCluster(t *testing.T, size int) *cluster {
@@ -41,7 +40,7 @@ func newCluster(t *testing.T, size int) *cluster {
 	peers := ports.Free(t, size)
 	for i, peer := range peers {
 		id, at := strconv.Itoa(i+1), ports.Free(t, 3)
-		n := &node{kafka: at[0], http: at[1], log: c.root + id + ".log",
+		n := &node{kafka: at[0], http: at[1], Child: &process.Child{},
 			dirs: []string{filepath.Join(c.root, id, "a"), filepath.Join(c.root, id, "b")}}
 		n.args = []string{"serve", "--node-id", id, "--data", strings.Join(n.dirs, ","), "--kafka", n.kafka, "--http", n.http,
 			"--peer", peer, "--nats", "off", "--nats-routes", at[2], "--set", "log.cleaner.backoff.ms=50",
@@ -51,27 +50,15 @@ func newCluster(t *testing.T, size int) *cluster {
 		}
 		c.nodes = append(c.nodes, n)
 	}
-	t.Cleanup(func() { c.stop(syscall.SIGKILL) })
 	return c
 }
 
 // start starts the nodes that don't run.
 func (c *cluster) start(t *testing.T) {
 	for _, n := range c.nodes {
-		if n.runs() {
-			continue
+		if !n.Runs() {
+			n.Child = process.Launch(t, exec.Command(c.binary, n.args...))
 		}
-		log, err := os.Create(n.log)
-		must(t, err)
-		cmd, exited := exec.Command(c.binary, n.args...), make(chan struct{})
-		cmd.Stdout, cmd.Stderr = log, log
-		must(t, cmd.Start())
-		log.Close()
-		n.process, n.exited = cmd.Process, exited
-		go func() {
-			_ = cmd.Wait() // the log has the reason
-			close(exited)
-		}()
 	}
 }
 
@@ -82,24 +69,10 @@ func (c *cluster) stop(signal syscall.Signal) {
 }
 
 func (n *node) stop(signal syscall.Signal) {
-	if n.runs() {
-		_ = n.process.Signal(signal) // it may just have exited
-		<-n.exited
+	if n.Runs() {
+		_ = n.Signal(signal) // it may just have exited
+		<-n.Exited()
 	}
-}
-
-func (n *node) runs() bool {
-	select {
-	case <-n.exited:
-		return false
-	default:
-		return n.process != nil
-	}
-}
-
-func (n *node) output() string {
-	text, _ := os.ReadFile(n.log) // there is none before the first start
-	return string(text)
 }
 
 func (n *node) ready(query string) error {

@@ -54,8 +54,8 @@ func (o *operator) recover() {
 		if err == nil {
 			err = o.checkTopics()
 		}
-		runs := n.runs()
-		log := n.output()
+		runs := n.Runs()
+		log := n.Log()
 		given := advice.FindStringSubmatch(log)
 		switch {
 		case strings.Contains(log, "assertion failed"):
@@ -168,7 +168,7 @@ func (o *operator) checkRecords(ctx context.Context, cl *kgo.Client, topic strin
 	}
 	if !maps.Equal(got, want) || end < wantEnd {
 		o.t.Fatalf("%s after the advice %q:\n got %v up to offset %d\nwant %v up to offset %d\n%s", topic, o.followed, got, end, want,
-			wantEnd, o.c.nodes[0].output())
+			wantEnd, o.c.nodes[0].Log())
 	}
 	return nil
 }

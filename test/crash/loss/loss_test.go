@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/internal/traffic"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/wal"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/wal"
 )

@@ -119,7 +119,7 @@ func (s *shop) call(user, request, body, want string) (response []byte) {
 
 func (s *shop) killAll() {
 	for _, n := range s.nodes {
-		n.kill()
+		n.Kill()
 	}
 }
 
@@ -133,7 +133,7 @@ func TestClusterIsRestoredAfterAllDisksAreLost(t *testing.T) {
 	for _, n := range s.nodes[1:] {
 		work.awaitProgress()
 		s.run("cluster backup --json", "storage_id")
-		n.kill()
+		n.Kill()
 		work.awaitProgress()
 		n.start(t)
 	}

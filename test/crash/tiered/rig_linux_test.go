@@ -5,9 +5,7 @@ package tiered
 import (
 	"flag"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,6 +17,7 @@ import (
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -39,42 +38,26 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// process is a server that can be killed and started again.
-type process struct {
+// daemon is a server that can be killed and started again.
+type daemon struct {
+	*process.Child
 	args, env []string
-	log       *os.File
-	cmd       *exec.Cmd
 }
 
-func startProcess(t *testing.T, env []string, args ...string) *process {
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	must(t, err)
-	p := &process{args: args, env: env, log: log}
-	p.start(t)
-	t.Cleanup(func() {
-		p.kill()
-		log.Close()
-		if text, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("%v:\n%s", args, text[max(len(text)-4000, 0):])
-		}
-	})
-	return p
+func startDaemon(t *testing.T, env []string, args ...string) *daemon {
+	d := &daemon{process.New(t, fmt.Sprint(args)), args, env}
+	d.start(t)
+	return d
 }
 
-func (p *process) start(t *testing.T) {
-	p.cmd = exec.Command(p.args[0], p.args[1:]...)
-	p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = p.env, p.log, p.log
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, p.cmd.Start())
-}
-
-func (p *process) kill() {
-	p.cmd.Process.Kill()
-	p.cmd.Wait()
+func (d *daemon) start(t *testing.T) {
+	cmd := exec.Command(d.args[0], d.args[1:]...)
+	cmd.Env, cmd.SysProcAttr = d.env, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must(t, d.Start(cmd))
 }
 
 // startStore returns the value of --object-store, and the server unless it was already running.
-func startStore(t *testing.T) (location string, server []*process) {
+func startStore(t *testing.T) (location string, server []*daemon) {
 	long.Test(t)
 	const prefix = "s3://" + bucket + "/tests?endpoint="
 	if *endpoint != "" {
@@ -82,13 +65,13 @@ func startStore(t *testing.T) (location string, server []*process) {
 	}
 	long.NeedCommands(t, "minio")
 	at, dir := ports.Free(t, 2), t.TempDir()
-	p := startProcess(t, []string{"HOME=" + dir, "MINIO_ROOT_USER=" + keyID, "MINIO_ROOT_PASSWORD=" + secret, "MINIO_UPDATE=off",
+	p := startDaemon(t, []string{"HOME=" + dir, "MINIO_ROOT_USER=" + keyID, "MINIO_ROOT_PASSWORD=" + secret, "MINIO_UPDATE=off",
 		"MINIO_CALLHOME_ENABLE=off", "MINIO_BROWSER=off"},
 		"minio", "server", "--quiet", "--address", at[0], "--console-address", at[1], dir+"/data")
 	client, err := minio.New(at[0], &minio.Options{Creds: credentials.NewStaticV4(keyID, secret, ""), Region: "us-east-1", MaxRetries: 1})
 	must(t, err)
 	poll.NoError(t, func() error { return client.MakeBucket(t.Context(), bucket, minio.MakeBucketOptions{}) })
-	return prefix + "http://" + at[0], []*process{p}
+	return prefix + "http://" + at[0], []*daemon{p}
 }
 
 // smallDisk mounts a file system of diskBytes.
@@ -103,7 +86,7 @@ func smallDisk(t *testing.T) string {
 
 // cluster has a node for each of some directories.
 type cluster struct {
-	nodes       []*process
+	nodes       []*daemon
 	kafka, http []string
 }
 
@@ -117,7 +100,7 @@ func startClusterWith(t *testing.T, flags []string, dirs ...string) *cluster {
 		args := []string{program.Troupe(t), "serve", "--node-id", fmt.Sprint(i + 1), "--data", dir,
 			"--kafka", c.kafka[i], "--http", c.http[i], "--peer", peers[i], "--seeds", strings.Join(peers, ","), "--nats", "off",
 			"--nats-routes", "off", "--set", "log.retention.check.interval.ms=100"}
-		c.nodes = append(c.nodes, startProcess(t, keys, append(args, flags...)...))
+		c.nodes = append(c.nodes, startDaemon(t, keys, append(args, flags...)...))
 	}
 	return c
 }

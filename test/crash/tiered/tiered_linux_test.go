@@ -101,7 +101,7 @@ func TestAgainstAnS3Server(t *testing.T) {
 	t.Run("several disks of records survive kills", func(t *testing.T) { surviveKills(t, store, server) })
 }
 
-func surviveKills(t *testing.T, store string, server []*process) {
+func surviveKills(t *testing.T, store string, server []*daemon) {
 	records := max(*fills, 4) * diskRecords // at least a disk for each victim
 	disks := []string{smallDisk(t), smallDisk(t), smallDisk(t)}
 	c := startCluster(t, store, disks...)
@@ -111,7 +111,7 @@ func surviveKills(t *testing.T, store string, server []*process) {
 	c.fill(t, "events", records, func(offset int) {
 		switch victim, at := victims[offset/turn%len(victims)], offset%turn; {
 		case at == kill:
-			victim.kill()
+			victim.Kill()
 		case at == start:
 			victim.start(t)
 		case at < kill || at > start:
@@ -123,7 +123,7 @@ func surviveKills(t *testing.T, store string, server []*process) {
 			return
 		}
 		for _, victim := range victims {
-			victim.kill()
+			victim.Kill()
 			victim.start(t)
 		}
 	})

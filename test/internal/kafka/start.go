@@ -3,8 +3,6 @@ package kafka
 import (
 	"context"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -12,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 // Start runs one broker until the test ends, and returns its address. properties are additional lines for its server.properties. The
@@ -37,45 +37,21 @@ func StartWith(t testing.TB, jars string, properties func(Node) string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, err := os.Create(filepath.Join(dir, "kafka.log"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	nodes[0].Args = slices.Insert(nodes[0].Args, 1, "-XX:TieredStopAtLevel=1") // it ends before the optimizing compiler pays off
-	nodes[0].Stdout, nodes[0].Stderr = log, log
-	if err := nodes[0].Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		nodes[0].Wait()
-	}()
-	t.Cleanup(func() {
-		nodes[0].Process.Kill()
-		<-ended
-		log.Close()
-		if said, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("Kafka said:\n%s", said[max(0, len(said)-4000):])
-		}
-	})
+	broker := process.Launch(t, nodes[0])
 	cl, err := franz.NewClient(kgo.SeedBrokers(at[0]))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	for deadline := time.Now().Add(4 * time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		select {
-		case <-ended:
+	poll.NoError(t, func() error {
+		if !broker.Runs() {
 			t.Fatalf("Kafka ended: %v", nodes[0].ProcessState)
-		default:
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		err = cl.Ping(ctx)
-		if cancel(); err == nil {
-			return at[0]
-		}
-	}
-	t.Fatalf("Kafka does not answer after 4 minutes: %v", err)
-	return ""
+		defer cancel()
+		err := cl.Ping(ctx)
+		return poll.Want(err == nil, "Kafka does not respond: %v", err)
+	})
+	return at[0]
 }

@@ -23,8 +23,8 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
-	"github.com/troupe/troupe/test/internal/process"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
 
