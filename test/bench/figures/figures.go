@@ -70,6 +70,9 @@ func (o *Options) within(name string, f func(ctx context.Context, dir string) er
 	return nil
 }
 
+// Scaled returns a duration multiplied by -scale.
+func (o Options) Scaled(d time.Duration) time.Duration { return time.Duration(o.Scale * float64(d)) }
+
 // Work is one measurement of a round.
 type Work interface{ Title() string }
 

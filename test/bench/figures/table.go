@@ -43,7 +43,7 @@ func (t *Table) Empty() bool { return len(t.rows) == 0 }
 func (t *Table) Print(w io.Writer) {
 	columns := t.columns
 	if t.Ratio[0] != "" {
-		columns = append(slices.Clone(columns), t.Ratio[0]+" / "+t.Ratio[1])
+		columns = append(slices.Clone(columns), t.Ratio[0]+" ÷ "+t.Ratio[1])
 	}
 	fmt.Fprintln(w, "| "+cmp.Or(t.Rows, "figure (median)")+" | "+strings.Join(columns, " | ")+" |")
 	fmt.Fprintln(w, "|"+strings.Repeat(" --- |", len(columns)+1))
@@ -53,7 +53,7 @@ func (t *Table) Print(w io.Writer) {
 			fmt.Fprintf(w, " %s |", t.cell(row, column))
 		}
 		if t.Ratio[0] != "" {
-			fmt.Fprintf(w, " %s |", formatMedian(Ratios(t.values[[2]string{row, t.Ratio[0]}], t.values[[2]string{row, t.Ratio[1]}])))
+			fmt.Fprintf(w, " %s |", formatRange(Ratios(t.Values(row, t.Ratio[0]), t.Values(row, t.Ratio[1]))))
 		}
 		fmt.Fprintln(w)
 	}
@@ -95,8 +95,15 @@ func Format(v float64) string {
 func (t *Table) Values(row, column string) []float64 { return t.values[[2]string{row, column}] }
 
 func (t *Table) cell(row, column string) string {
-	values := t.Values(row, column)
-	if len(values) < 2 || !slices.Contains(t.WithRange, column) {
+	if slices.Contains(t.WithRange, column) {
+		return formatRange(t.Values(row, column))
+	}
+	return formatMedian(t.Values(row, column))
+}
+
+// formatRange returns the median, followed by the lowest and the highest of several values.
+func formatRange(values []float64) string {
+	if len(values) < 2 {
 		return formatMedian(values)
 	}
 	return fmt.Sprintf("%s (%s–%s)", formatMedian(values), Format(slices.Min(values)), Format(slices.Max(values)))

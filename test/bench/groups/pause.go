@@ -4,182 +4,128 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
 
-	"github.com/troupe/troupe/test/bench/figures"
 	"github.com/troupe/troupe/test/bench/trio"
 )
 
 const (
-	// trickle is the interval between two records of a partition, and so the shortest gap that can be measured.
-	trickle = 200 * time.Millisecond
-	// quiet is how long no partition may move before a group counts as settled. It is longer than two heartbeats.
-	quiet = 5 * time.Second
-	// patience limits how long a group may take to settle, and to take over the partitions of a dead member.
-	patience = time.Minute
+	// The partitions divide evenly among the members, and among one more.
+	partitions, members = 12, 3
+	// trickle is the interval between two records of a partition, and so the shortest pause that can be measured.
+	trickle = 50 * time.Millisecond
+	// phases is the number of groups with each protocol. A pause depends on the time until the next heartbeat, so their joins are
+	// spread over its interval.
+	phases = 4
 )
 
-// pause measures how long consumption stops when a member joins, leaves or dies.
-type pause struct {
-	name                string
-	members, partitions int
-	opts                []option
+var protocols = []struct {
+	name string
+	opts []kgo.Opt
+}{
+	{"cooperative-sticky", []kgo.Opt{kgo.Balancers(kgo.CooperativeStickyBalancer())}},
+	{"KIP-848", []kgo.Opt{kgo.Balancers(kgo.StickyBalancer()), kgo.ServerSideBalancer()}}, // the uniform assignor
 }
 
-// whileFed returns a measurement that does another one with a new topic, whose partitions all get records.
-func (p pause) whileFed(measure measurement) measurement {
-	return func(ctx context.Context, t *figures.Table, c *trio.Cluster, topic string) error {
-		if err := create(ctx, c, topic, p.partitions); err != nil {
-			return err
-		}
-		defer remove(ctx, c, topic)
-		feeding, stop := context.WithCancel(ctx)
-		var feed sync.WaitGroup
-		var failed error
-		feed.Go(func() { failed = p.feed(feeding, c, topic) })
-		err := measure(ctx, t, c, topic)
-		stop()
-		feed.Wait()
-		if failed != nil {
-			return failed
-		}
-		return err
-	}
-}
-
-// feed sends a record to every partition each trickle, until ctx ends.
-func (p pause) feed(ctx context.Context, c *trio.Cluster, topic string) error {
-	cl, err := client(c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+// pauses returns for each protocol the mean of its groups' longest pauses.
+func (c contender) pauses(ctx context.Context) ([]time.Duration, error) {
+	cl, err := c.connect(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer cl.Close()
-	var failed atomic.Pointer[error]
-	for tick := time.NewTicker(trickle); ctx.Err() == nil; <-tick.C {
-		for i := range p.partitions {
-			cl.Produce(context.WithoutCancel(ctx), &kgo.Record{Partition: int32(i), Value: []byte("drop")}, func(_ *kgo.Record, err error) {
-				if err != nil {
-					failed.Store(&err)
-				}
+	topic, err := createTopic(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	go func() {
+		for tick := time.Tick(trickle); ctx.Err() == nil; <-tick {
+			err := trio.ProduceAll(ctx, cl, partitions, func(i int) *kgo.Record { return &kgo.Record{Topic: topic, Partition: int32(i)} })
+			if err != nil {
+				stop(fmt.Errorf("feeding the partitions: %w", err))
+			}
+		}
+	}()
+	var all errgroup.Group
+	var mu sync.Mutex
+	means := make([]time.Duration, len(protocols))
+	for i, p := range protocols {
+		for phase := range time.Duration(phases) {
+			all.Go(func() error {
+				pause, err := c.pause(ctx, phase*heartbeat/phases, append([]kgo.Opt{kgo.ConsumeTopics(topic), kgo.HeartbeatInterval(heartbeat),
+					kgo.ConsumerGroup(fmt.Sprintf("%s-%s-%d", topic, p.name, phase))}, p.opts...))
+				mu.Lock()
+				defer mu.Unlock()
+				means[i] += pause / phases
+				return err
 			})
 		}
 	}
-	if err := cl.Flush(context.WithoutCancel(ctx)); err != nil {
-		return err
+	if err := all.Wait(); context.Cause(ctx) == nil {
+		return means, err
 	}
-	if err := failed.Load(); err != nil {
-		return fmt.Errorf("feeding the partitions: %w", *err)
-	}
-	return nil
+	return nil, context.Cause(ctx)
 }
 
-// kill waits until the group is settled, kills one member, and waits until others consume its partitions.
-func (p pause) kill(ctx context.Context, t *figures.Table, c *trio.Cluster, topic string) error {
-	w := newWatch(p.partitions)
-	var crew []*member
-	defer func() {
-		for _, m := range crew {
-			m.close()
-		}
-	}()
-	for i := range p.members {
-		m, err := join(c, topic, topic, i, w, p.opts)
-		if err != nil {
-			return err
-		}
-		crew = append(crew, m)
-	}
-	if err := until(ctx, "the group to settle", func() bool { return w.settled(p.members, quiet) }); err != nil {
-		return err
-	}
-	ready := w.ready()
-	err := p.visit(ctx, t, c.Name, w, func() (leave func(), err error) {
-		guest, err := join(c, topic, topic, p.members, w, p.opts)
-		return func() { guest.client.LeaveGroup(); guest.close() }, err
-	})
-	if err != nil {
-		return err
-	}
-	w.calm()
-	before := w.state()
-	victim := crew[before[0].member]
-	victim.die()
-	killed := time.Now()
-	err = until(ctx, "the others to take over", func() bool { return p.takenOver(w.state(), victim.number, killed) })
-	if err != nil {
-		return err
-	}
-	time.Sleep(quiet) // the rebalance may also interrupt other partitions
-	p.tell(t, c.Name, w, ready, before, victim)
-	return nil
-}
-
-// visit measures how long partitions have no reader while another member joins, and while it leaves again.
-func (p pause) visit(ctx context.Context, t *figures.Table, contender string, w *watch, join func() (leave func(), err error)) error {
-	w.calm()
-	time.Sleep(quiet / 2)
-	t.Add(p.name+": longest gap at rest, ms", contender, float64(w.calm().Milliseconds()))
-	leave, err := join()
-	if err != nil {
-		return err
-	}
-	err = until(ctx, "the group to settle with another member", func() bool { return w.settled(p.members+1, quiet) })
-	joined := w.calm()
-	leave()
-	if err == nil {
-		err = until(ctx, "the group to settle after a member has left", func() bool { return w.settled(p.members, quiet) })
-	}
-	if err == nil {
-		t.Add(p.name+": longest gap when a member joins, ms", contender, float64(joined.Milliseconds()))
-		t.Add(p.name+": longest gap when a member leaves, ms", contender, float64(w.calm().Milliseconds()))
-	}
-	return err
-}
-
-// takenOver reports whether every partition is consumed again, and none by the dead member.
-func (p pause) takenOver(now []consumption, dead int, killed time.Time) bool {
-	for _, n := range now {
-		if n.member == dead || n.last.Before(killed) {
-			return false
-		}
-	}
-	return true
-}
-
-func (p pause) tell(t *figures.Table, contender string, w *watch, ready time.Duration, before []consumption, victim *member) {
-	var again time.Time
-	var gap time.Duration
-	moved := 0
-	for i, now := range w.state() {
-		if before[i].member == victim.number {
-			if now.taken.After(again) {
-				again = now.taken
+// pause starts a group, and adds a member some time after it is balanced. It returns the longest time in which a partition was not
+// consumed, until the group is balanced again.
+func (c contender) pause(ctx context.Context, after time.Duration, opts []kgo.Opt) (time.Duration, error) {
+	var w watch
+	for member := 1; member <= members+1; member++ {
+		if member > members {
+			if _, err := w.awaitBalance(ctx, members); err != nil {
+				return 0, err
 			}
-			continue
+			time.Sleep(after)
 		}
-		gap = max(gap, now.longest)
-		if now.member != before[i].member {
-			moved++
+		cl, err := c.connect(opts...)
+		if err != nil {
+			return 0, err
 		}
+		defer cl.Close()
+		go w.consume(ctx, cl, member)
 	}
-	add := func(what string, v float64) { t.Add(p.name+": "+what, contender, v) }
-	add(fmt.Sprintf("%d members start to all consumed as it stays, s", p.members), ready.Seconds())
-	add("detection to all of the dead member's consumed again, ms", float64(again.Sub(victim.expires()).Milliseconds()))
-	add("others' longest gap, ms", float64(gap.Milliseconds()))
-	add("others that moved", float64(moved))
+	return w.awaitBalance(ctx, members+1)
 }
 
-func until(ctx context.Context, what string, is func() bool) error {
-	for begun := time.Now(); ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-		if is() {
-			return nil
+// watch records when each partition of a group was last consumed, and by which member.
+type watch struct {
+	mu      sync.Mutex
+	member  [partitions]int
+	last    [partitions]time.Time
+	longest time.Duration
+}
+
+func (w *watch) consume(ctx context.Context, cl *kgo.Client, member int) {
+	for fetches := cl.PollFetches(ctx); ctx.Err() == nil && !fetches.IsClientClosed(); fetches = cl.PollFetches(ctx) {
+		w.mu.Lock()
+		now := time.Now()
+		for r := range fetches.RecordsAll() {
+			w.longest = max(w.longest, now.Sub(w.last[r.Partition]))
+			w.member[r.Partition], w.last[r.Partition] = member, now
 		}
-		if time.Since(begun) > patience {
-			return fmt.Errorf("waited %s for %s", patience, what)
-		}
+		w.mu.Unlock()
 	}
-	return ctx.Err()
+}
+
+// awaitBalance waits until n members consume equally many partitions. It returns the longest pause since its last call.
+func (w *watch) awaitBalance(ctx context.Context, n int) (longest time.Duration, err error) {
+	err = trio.Await(ctx, "a balanced group", func(context.Context) error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		counts := map[int]int{}
+		for _, m := range w.member {
+			if counts[m]++; m == 0 || counts[m] > partitions/n {
+				return fmt.Errorf("got the members %v for the partitions, want %d with equal parts", w.member, n)
+			}
+		}
+		longest, w.longest = w.longest, 0
+		return nil
+	})
+	return longest, err
 }

@@ -58,7 +58,7 @@ func (c comparison) run(ctx context.Context, o figures.Options, dir string) erro
 		if err != nil || n < 1 {
 			return fmt.Errorf("-partitions %s: %q is not a number of partitions", c.partitions, text)
 		}
-		s := setup{nodes: c.nodes, partitions: n, rest: time.Duration(o.Scale * float64(time.Minute)), table: &t}
+		s := setup{nodes: c.nodes, partitions: n, rest: o.Scaled(time.Minute), table: &t}
 		all = append(all, s.ofTroupe("troupe", binary))
 		if c.release != "" {
 			all = append(all, s.ofTroupe("release", c.release))

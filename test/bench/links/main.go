@@ -1,44 +1,48 @@
-// Command links measures cluster links beside MirrorMaker 2, with one node in each region and a proxy that delays between them. The
-// links copy from Troupe and from Apache Kafka into Troupe, and MirrorMaker 2 from Kafka into Kafka. Producers and consumers are near
-// their clusters. CPU is that of the target and of what copies, without the source and the proxy.
+// Command links compares a cluster link between two nodes of Troupe with MirrorMaker 2 between two of Apache Kafka. A proxy delays the
+// traffic between the regions, and producers and consumers are near their clusters. CPU time is that of the target and of what copies,
+// without the source and the proxy.
 //
-//	go run ./test/bench/links [-rounds 3] [-rtt 100ms] [-kafka=false] [-scale 1] [-only lag]
+//	go run ./test/bench/links [-rounds 3] [-scale 1]
 //
-// Kafka needs Java 17 and Maven. The command leaves no process or file behind.
+// Kafka needs Java 17 and Maven.
 package main
 
 import (
 	"context"
-	"flag"
-	"os"
+	"fmt"
 	"time"
 
 	"github.com/troupe/troupe/test/bench/figures"
 	"github.com/troupe/troupe/test/bench/trio"
 )
 
-// work is one measurement.
-type work struct {
-	name string
-	do   func(ctx context.Context, round int) error
-}
-
-func (w work) Title() string { return w.name }
+const (
+	roundTrip = 100 * time.Millisecond
+	// warmUp is how long the JVMs copy backlogs before the first round.
+	warmUp = 25 * time.Second
+)
 
 func main() {
 	var o figures.Options
-	o.Flags(3, 30*time.Minute)
-	kafka := flag.Bool("kafka", true, "run Apache Kafka and MirrorMaker 2 beside Troupe")
-	rtt := flag.Duration("rtt", 100*time.Millisecond, "round trip between the regions")
+	o.Flags(3, 15*time.Minute)
 	o.Main("links", func(ctx context.Context, dir string) (err error) {
-		w := &world{dir: dir, rtt: *rtt, scale: o.Scale}
+		w := &world{dir: dir}
 		defer w.end()
-		defer w.table.Print(os.Stdout)
 		if w.binary, err = trio.Build(ctx, dir); err != nil {
 			return err
 		}
-		return figures.Each(o, []work{
-			{"backlog", w.withAll(*kafka, w.backlog)}, {"lag", w.withAll(*kafka, w.lag)}, {"switchover", w.switchover}, {"idle", w.idle},
-		}, func(round int, each work) error { return each.do(ctx, round) })
+		ours, theirs := &copier{name: "Troupe", scale: o.Scale}, &copier{name: "MirrorMaker 2", scale: o.Scale}
+		if err := w.follow(ctx, ours, w.troupeNode, w.createLink); err != nil {
+			return err
+		}
+		if err := w.follow(ctx, theirs, kafkaNode, w.mirror); err != nil {
+			return err
+		}
+		for began := time.Now(); time.Since(began) < o.Scaled(warmUp); {
+			if _, _, err := theirs.copyBacklog(ctx); err != nil {
+				return fmt.Errorf("warming up: %w", err)
+			}
+		}
+		return o.Compare(ctx, "links", ours, theirs)
 	})
 }

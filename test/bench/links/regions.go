@@ -6,71 +6,57 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/test/bench/figures"
 	"github.com/troupe/troupe/test/bench/trio"
 	"github.com/troupe/troupe/test/internal/kafka"
 )
 
-// world has all processes, and what was measured.
+// world has all processes.
 type world struct {
 	dir, binary string
-	rtt         time.Duration
-	scale       float64
-	table       figures.Table
 	regions     []*region
-	copiers     []*copier
 }
 
-// region is a cluster of one node. Clients near it use Kafka and HTTP, and those in other regions farKafka and farHTTP.
+// region is a cluster of one node. Clients near it use Kafka and HTTP, and those in other regions farKafka.
 type region struct {
 	trio.Cluster
 	distance
-	farKafka, farHTTP string
-	client            *kgo.Client
-	admin             *kadm.Client
+	farKafka string
+	client   *kgo.Client
+	admin    *kadm.Client
 }
 
 func (w *world) end() {
 	for _, r := range w.regions {
-		r.end()
+		r.client.Close()
+		r.Kill()
 	}
-}
-
-func (r *region) end() {
-	r.client.Close()
-	r.Kill()
 }
 
 // nodeCommand returns the command of a node that also listens at hidden, and advertises farKafka there.
 type nodeCommand func(ctx context.Context, r *region, dir, hidden string) (*exec.Cmd, error)
 
 func (w *world) start(ctx context.Context, command nodeCommand) (*region, error) {
-	at, err := trio.FreeAddresses(5)
+	at, err := trio.FreeAddresses(4)
 	if err != nil {
 		return nil, err
 	}
-	r := &region{Cluster: trio.Cluster{Name: "node", Kafka: at[:1], HTTP: at[1:2]}, distance: distance{rtt: w.rtt}, farKafka: at[2],
-		farHTTP: at[3]}
+	r := &region{Cluster: trio.Cluster{Name: "node", Kafka: at[:1], HTTP: at[1:2]}, distance: distance{rtt: roundTrip}, farKafka: at[2]}
 	if r.client, err = r.connect(kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
 		return nil, err
 	}
 	w.regions, r.admin = append(w.regions, r), kadm.NewClient(r.client)
 	dir, err := os.MkdirTemp(w.dir, "region")
 	if err == nil {
-		err = r.forward(r.farKafka, at[4])
-	}
-	if err == nil {
-		err = r.forward(r.farHTTP, r.HTTP[0])
+		err = r.forward(r.farKafka, at[3])
 	}
 	if err != nil {
 		return nil, err
 	}
-	cmd, err := command(ctx, r, dir, at[4])
+	cmd, err := command(ctx, r, dir, at[3])
 	if err == nil {
 		err = r.Start(dir, cmd)
 	}
@@ -110,15 +96,6 @@ socket.receive.buffer.bytes=-1
 		return nil, err
 	}
 	return all[0], nil
-}
-
-// link runs `troupe link` near a region.
-func (w *world) link(ctx context.Context, r *region, args ...string) error {
-	args = append(append([]string{"link"}, args...), "-b", r.Kafka[0], "--operator", r.HTTP[0])
-	if out, err := exec.CommandContext(ctx, w.binary, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("troupe %v: %w\n%s", args, err, out)
-	}
-	return nil
 }
 
 // offsets returns the sum of a topic's end offsets, or 0.

@@ -1,139 +1,96 @@
-// Command queues compares work queues on this machine, in one run: share groups on Troupe and on Apache Kafka, both with franz-go, and
-// a JetStream work queue that syncs each write.
+// Command queues compares share groups on one node of Troupe and one of Apache Kafka, both with franz-go. Each load is a new group, which
+// works on the same backlog of 100-byte records in one partition.
 //
-// Workers drain a backlog of 100-byte records from one partition or stream. Each has its own connection, and takes records, works on
-// them, acknowledges them and waits for the confirmation, in turn. The clock starts when all have had records, or after joinWait.
+//	go run ./test/bench/queues [-rounds 3] [-scale 1]
 //
-//	go run ./test/bench/queues [-nodes 1] [-rounds 3] [-contenders troupe,kafka,jetstream] [-only single] [-scale 1] [-failover]
-//
-// Kafka needs Java 17 and Maven, and is warmed up first.
+// Kafka needs Java 17 and Maven.
 package main
 
 import (
 	"context"
-	"errors"
-	"flag"
 	"fmt"
-	"os"
-	"slices"
-	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/bench/figures"
 	"github.com/troupe/troupe/test/bench/trio"
+	"github.com/troupe/troupe/test/internal/franz"
 )
 
-// contender is a cluster with queues.
-type contender struct {
-	*trio.Cluster
-	// fill creates a queue with a backlog.
-	fill func(ctx context.Context, queue string, w work) error
-	// join connects a worker that takes up to w.batch records at a time.
-	join func(ctx context.Context, queue string, w work) (worker, error)
-}
-
-type worker interface {
-	// take waits for records, and returns their number, which may be 0.
-	take(ctx context.Context) (int, error)
-	// acknowledge accepts them, and waits for the confirmation.
-	acknowledge(ctx context.Context) error
-	close()
-}
-
-// errUnconfirmed means that an acknowledgement does not count, as its records will be delivered again.
-var errUnconfirmed = errors.New("the acknowledgement has failed")
-
-// work is one measurement.
-type work struct {
-	workers, batch, backlog int
-	// each is the time that a worker needs for a record.
-	each time.Duration
-	// partitions is 0 for one. compressed has them written in batches of 1 MB with zstd, instead of 16 KiB without a codec.
-	// Neither applies to JetStream.
-	partitions int32
-	compressed bool
-}
-
-func (w work) Title() string {
-	switch {
-	case w.each > 0:
-		return fmt.Sprintf("%d workers, %v per record", w.workers, w.each)
-	case w.partitions > 0:
-		return fmt.Sprintf("%d workers, one by one from %d partitions", w.workers, w.partitions)
-	case w.compressed:
-		return fmt.Sprintf("%d workers, one by one from compressed batches", w.workers)
-	case w.batch == 1:
-		return fmt.Sprintf("%d workers, single records", w.workers)
-	}
-	return fmt.Sprintf("%d workers, batches", w.workers)
-}
-
-var (
-	spread = work{workers: 200, batch: 1, backlog: 400_000, partitions: 100}
-	works  = []work{
-		{workers: 1, batch: 500, backlog: 400_000}, {workers: 20, batch: 500, backlog: 400_000},
-		{workers: 200, batch: 500, backlog: 400_000},
-		{workers: 1, batch: 1, backlog: 100_000}, {workers: 20, batch: 1, backlog: 100_000}, {workers: 200, batch: 1, backlog: 100_000},
-		{workers: 20, batch: 1, backlog: 100_000, compressed: true}, spread,
-		{workers: 20, batch: 500, backlog: 30_000, each: 10 * time.Millisecond},
-	}
+const (
+	topic = "jobs"
+	// warmUp is how long Kafka gets each load before the first round.
+	warmUp = 10 * time.Second
 )
+
+// load has workers that each take up to batch records at a time.
+type load struct {
+	row            string
+	workers, batch int
+}
+
+var loads = []load{{"1 worker, single records", 1, 1}, {"20 workers, single records", 20, 1}, {"3 workers, batches of 500", 3, 500}}
 
 func main() {
-	trio.BecomeJetStreamNode()
 	var o figures.Options
-	o.Flags(3, 40*time.Minute)
-	nodes := flag.Int("nodes", 1, "the nodes of each cluster, which all have a replica")
-	names := flag.String("contenders", "troupe,kafka,jetstream", "what to compare")
-	failover := flag.Bool("failover", false, "in the end, kill the coordinator of a busy group; needs three nodes")
+	o.Flags(3, 15*time.Minute)
 	o.Main("queues", func(ctx context.Context, dir string) error {
-		var all []contender
-		for name := range strings.SplitSeq(*names, ",") {
-			c, err := start(ctx, dir, name, *nodes)
-			if c.Cluster != nil {
-				defer c.Kill()
-			}
-			if err != nil {
-				return fmt.Errorf("starting %s: %w", name, err)
-			}
-			all = append(all, c)
+		ours, theirs, err := trio.StartPair(ctx, dir, "offsets.topic.num.partitions=4", "share.coordinator.state.topic.num.partitions=4",
+			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
+			"group.share.min.heartbeat.interval.ms=500", "group.share.heartbeat.interval.ms=1000",
+			"group.share.partition.max.record.locks=4000") // enough for all workers, also for what they fetch ahead
+		defer ours.Kill()
+		defer theirs.Kill()
+		if err != nil {
+			return err
 		}
-		return run(ctx, o, all, *failover)
+		backlog, span := int(3e6*o.Scale), o.Scaled(3*time.Second)
+		troupe, kafka := contender{"Troupe", ours.Kafka[0], backlog, span}, contender{"Kafka", theirs.Kafka[0], backlog, span}
+		for _, c := range []contender{troupe, kafka} {
+			if err := c.fill(ctx); err != nil {
+				return fmt.Errorf("filling the queue of %s: %w", c.name, err)
+			}
+		}
+		cold := kafka
+		cold.span = o.Scaled(warmUp)
+		if err := cold.Measure(ctx, func(string, float64) {}); err != nil {
+			return fmt.Errorf("warming up: %w", err)
+		}
+		return o.Compare(ctx, "queues", troupe, kafka)
 	})
 }
 
-func run(ctx context.Context, o figures.Options, all []contender, failover bool) error {
-	t, span, queues := figures.Table{}, time.Duration(o.Scale*float64(3*time.Second)), 0
-	defer t.Print(os.Stdout)
-	measure := func(t *figures.Table, c contender, w work) error {
-		queues++
-		if err := w.measure(ctx, t, c, fmt.Sprint("queue", queues), span); err != nil {
-			return fmt.Errorf("%s on %s: %w", w.Title(), c.Name, err)
+type contender struct {
+	name, address string
+	backlog       int
+	// span is how long a load is measured, unless the backlog runs out.
+	span time.Duration
+}
+
+func (c contender) Title() string { return c.name }
+
+func (c contender) Measure(ctx context.Context, add func(string, float64)) error {
+	for _, l := range loads {
+		rate, err := c.work(ctx, l)
+		if err != nil {
+			return fmt.Errorf("%s: %w", l.row, err)
 		}
-		return nil
+		add(l.row+", only Troupe syncs: records/s", rate)
 	}
-	if at := slices.IndexFunc(all, func(c contender) bool { return c.Name == "kafka" }); at >= 0 {
-		for _, w := range []work{works[0], works[1], works[4]} {
-			if err := measure(&figures.Table{}, all[at], w); err != nil {
-				return err
-			}
-		}
+	return nil
+}
+
+// fill writes batches of 16 KiB, as Java's producer does by default.
+func (c contender) fill(ctx context.Context) error {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.address), kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if err != nil {
+		return err
 	}
-	err := figures.Each(o, works, func(_ int, w work) error {
-		for _, c := range all {
-			if c.Kafka == nil && (w.partitions > 0 || w.compressed) {
-				continue
-			}
-			if err := measure(&t, c, w); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	for _, c := range all {
-		if err == nil && failover && c.Kafka != nil {
-			err = measureFailover(ctx, &t, c, 10*span)
-		}
+	defer cl.Close()
+	if _, err := franz.CreateTopic(ctx, cl, 1, 1, nil, topic); err != nil {
+		return err
 	}
-	return err
+	value := make([]byte, 100)
+	return trio.ProduceAll(ctx, cl, c.backlog, func(int) *kgo.Record { return &kgo.Record{Topic: topic, Value: value} })
 }

@@ -1,50 +1,107 @@
-// Command streams compares the Go library for stream processing with Kafka Streams and Quix Streams, on one node of Troupe. Each works
-// through the same backlog in a process of its own, on one thread, exactly once, with a commit every 100 ms and a result for each record.
-// It also measures the Go library with state that is ten times its cache, and how it restores that state.
+// Command streams compares the Go library for stream processing with Kafka Streams, on one node of Troupe. Each works through the same
+// backlog in a process of its own: on one thread, exactly once, with its state in memory, a commit every 100 ms and a result for each
+// record. One job counts the records of each key in windows of a minute, and one joins them with a table.
 //
-//	go run ./test/bench/streams [-rounds 3] [-scale 1] [-only count] [-contenders 'Go|Quix'] [-python VENV/bin/python]
+//	go run ./test/bench/streams [-rounds 3] [-scale 1]
 //
-// Rates count from the first commit to the last, and CPU and memory are those of the application. A contender is stopped after 10 s if it
-// has not finished. The JVM does each work twice, and the second time counts. The time to the first result is without the start of the
-// process.
-//
-// Kafka Streams needs a JDK and Maven. Quix Streams is left out unless -python can import quixstreams. The command leaves no process or
-// file behind.
+// Rates count from the first commit of a result to the last, and CPU time is that of the application. Kafka Streams needs a JDK and Maven.
 package main
 
 import (
 	"context"
-	"flag"
+	"errors"
+	"fmt"
+	"log"
+	"math/rand/v2"
 	"os"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/troupe/troupe/test/bench/figures"
+	"github.com/troupe/troupe/test/bench/trio"
 )
 
-// work is one measurement.
-type work struct {
-	name string
-	do   func(ctx context.Context) error
-}
-
-func (w work) Title() string { return w.name }
+const (
+	stream, table, partitions = "events", "rows", 4
+	// The stream has backlog records at scale 1, and 10,000 of them are a second of event time.
+	backlog, keys, eventGap = 2_000_000, 100_000, 100 * time.Microsecond
+	// A job ends after span if it has not finished. Before the first round, the JVM does each job for warmUp.
+	span, warmUp = 4 * time.Second, 15 * time.Second
+)
 
 func main() {
+	if len(os.Args) == 3 && os.Args[1] == applicationArgument {
+		log.Fatal(serve(os.Args[2]))
+	}
 	var o figures.Options
-	o.Flags(3, 30*time.Minute)
-	w := &world{}
-	flag.StringVar(&w.selected, "contenders", "", "a regular expression for the names of the contenders of count and join")
-	flag.StringVar(&w.python, "python", "python3", "the Python that has quixstreams")
-	flag.StringVar(&w.jvm, "jvm", "-Xmx256m -XX:+UseSerialGC", "the options of the JVM")
-	flag.StringVar(&w.profiles, "profiles", "", "a directory for profiles of the Go library's CPU time and allocations")
-	o.Main("streams", func(ctx context.Context, dir string) error {
-		w.dir, w.scale = dir, o.Scale
-		defer w.end()
-		defer w.table.Print(os.Stdout)
-		if err := w.start(ctx); err != nil {
-			return err
+	o.Flags(3, 15*time.Minute)
+	o.Main("streams", func(ctx context.Context, dir string) error { return run(ctx, o, dir) })
+}
+
+func run(ctx context.Context, o figures.Options, dir string) error {
+	binary, err := trio.Build(ctx, dir)
+	if err != nil {
+		return err
+	}
+	node, err := trio.Launch(dir, binary, 1, "group.initial.rebalance.delay.ms=0")
+	defer node.Kill()
+	if err != nil {
+		return err
+	}
+	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Kafka...), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	ours := &contender{name: "Go library", address: node.Kafka[0], admin: kadm.NewClient(cl), records: int64(backlog * o.Scale), span: span}
+	theirs := new(*ours)
+	theirs.name, theirs.span = "Kafka Streams", o.Scaled(warmUp)
+	if err := node.AwaitNodes(ctx); err != nil {
+		return err
+	}
+	if err := fill(ctx, cl, int(ours.records), max(1, int(keys*o.Scale))); err != nil {
+		return fmt.Errorf("filling the inputs: %w", err)
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	java, err := compileJava(ctx, dir)
+	if err != nil {
+		return err
+	}
+	if err := ours.start(ctx, self, applicationArgument); err != nil {
+		return err
+	}
+	defer ours.kill()
+	if err := theirs.start(ctx, java...); err != nil {
+		return err
+	}
+	defer theirs.kill()
+	if err := theirs.Measure(ctx, func(string, float64) {}); err != nil {
+		return fmt.Errorf("warming up: %w", err)
+	}
+	theirs.span = span
+	return o.Compare(ctx, "streams", ours, theirs)
+}
+
+// fill writes a row for each key, and a stream that begins after the rows.
+func fill(ctx context.Context, cl *kgo.Client, records, keys int) error {
+	created, err := kadm.NewClient(cl).CreateTopics(ctx, partitions, 1, nil, stream, table)
+	if err := errors.Join(err, created.Error()); err != nil {
+		return err
+	}
+	epoch := time.Now().Add(-time.Hour)
+	return trio.ProduceAll(ctx, cl, keys+records, func(i int) *kgo.Record {
+		topic, key, at := table, i, epoch
+		if i >= keys {
+			topic, key, at = stream, rand.IntN(keys), epoch.Add(time.Second+time.Duration(i-keys)*eventGap)
 		}
-		return figures.Each(o, []work{{"count", w.count}, {"join", w.join}, {"large state", w.largeState}},
-			func(_ int, each work) error { return each.do(ctx) })
+		// The product scatters the keys, so that a store does not get them in order.
+		return &kgo.Record{Topic: topic, Key: fmt.Appendf(nil, "%016x", uint64(key)*0x9e3779b97f4a7c15),
+			Value: fmt.Appendf(nil, "%016x%016x", rand.Uint64(), rand.Uint64()), Timestamp: at}
 	})
 }

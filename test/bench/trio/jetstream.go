@@ -40,12 +40,10 @@ func runStreamNode(text string) error {
 	o := &server.Options{ServerName: fmt.Sprint("node", n.Number), NoSigs: true, JetStream: true, StoreDir: n.Dir, SyncAlways: n.Always,
 		JetStreamMaxStore: 20 << 30, JetStreamMaxMemory: 1 << 30}
 	o.Host, o.Port = split(n.Clients)
-	if len(n.Routes) > 1 {
-		o.Cluster.Name = "bench"
-		o.Cluster.Host, o.Cluster.Port = split(n.Routes[n.Number])
-		for _, at := range n.Routes {
-			o.Routes = append(o.Routes, &url.URL{Scheme: "nats", Host: at})
-		}
+	o.Cluster.Name = "bench"
+	o.Cluster.Host, o.Cluster.Port = split(n.Routes[n.Number])
+	for _, at := range n.Routes {
+		o.Routes = append(o.Routes, &url.URL{Scheme: "nats", Host: at})
 	}
 	s, err := server.NewServer(o)
 	if err != nil {
@@ -62,10 +60,10 @@ func split(address string) (host string, port int) {
 	return at.Addr().String(), int(at.Port())
 }
 
-// LaunchJetStream starts n nodes of JetStream, as copies of this program. With always, they sync before each response.
-func LaunchJetStream(dir, name string, n int, always bool) (*Cluster, error) {
+// LaunchJetStream starts Nodes nodes of JetStream, as copies of this program. With always, they sync before each response.
+func LaunchJetStream(dir, name string, always bool) (*Cluster, error) {
 	c := &Cluster{Name: name}
-	at, err := FreeAddresses(2 * n)
+	at, err := FreeAddresses(2 * Nodes)
 	if err != nil {
 		return c, err
 	}
@@ -73,8 +71,8 @@ func LaunchJetStream(dir, name string, n int, always bool) (*Cluster, error) {
 	if err != nil {
 		return c, err
 	}
-	for i := range n {
-		text, err := json.Marshal(streamNode{Number: i, Clients: at[i], Routes: at[n:], Dir: filepath.Join(dir, fmt.Sprint(name, i)),
+	for i := range Nodes {
+		text, err := json.Marshal(streamNode{Number: i, Clients: at[i], Routes: at[Nodes:], Dir: filepath.Join(dir, fmt.Sprint(name, i)),
 			Always: always})
 		if err != nil {
 			return c, err

@@ -2,6 +2,7 @@ package trio
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -56,6 +57,22 @@ func LaunchKafka(ctx context.Context, dir string, n int, sets ...string) (*Clust
 		c.Kafka = append(c.Kafka, at[i])
 	}
 	return c, nil
+}
+
+// StartPair starts one node of Troupe and one of Kafka, both with these settings. The caller kills both, also after an error.
+func StartPair(ctx context.Context, dir string, sets ...string) (ours, theirs *Cluster, err error) {
+	ours, theirs = &Cluster{}, &Cluster{}
+	binary, err := Build(ctx, dir)
+	if err == nil {
+		ours, err = Launch(dir, binary, 1, sets...)
+	}
+	if err == nil {
+		theirs, err = LaunchKafka(ctx, dir, 1, sets...)
+	}
+	if err == nil {
+		err = errors.Join(ours.AwaitNodes(ctx), theirs.AwaitNodes(ctx))
+	}
+	return ours, theirs, err
 }
 
 // AwaitNodes waits until Kafka's clients see all nodes.

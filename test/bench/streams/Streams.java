@@ -1,5 +1,4 @@
 import java.io.BufferedReader;
-import java.io.File;
 import java.io.InputStreamReader;
 import java.time.Duration;
 import java.util.Properties;
@@ -14,19 +13,17 @@ import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.kstream.TimeWindows;
 import org.apache.kafka.streams.kstream.WindowedSerdes;
 
-/** The contender with Kafka Streams. Its arguments are the bootstrap address and the class of its stores' suppliers. */
+/** The contender with Kafka Streams. Its argument is the bootstrap address, and application.go describes its input and output. */
 public class Streams {
     public static void main(String[] args) throws Exception {
         var orders = new BufferedReader(new InputStreamReader(System.in));
         System.out.println("idle");
         for (String line; (line = orders.readLine()) != null; System.out.println("idle")) {
-            String[] job = line.split(" ", 6);
-            new File(job[5]).mkdirs();
+            String[] job = line.split(" ");
             var config = new Properties();
             config.put("bootstrap.servers", args[0]);
-            config.put("dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$" + args[1]);
+            config.put("dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers");
             config.put("application.id", job[1]);
-            config.put("state.dir", job[5]);
             config.put("processing.guarantee", "exactly_once_v2");
             config.put("commit.interval.ms", 100);
             config.put("statestore.cache.max.bytes", 0);
@@ -34,7 +31,7 @@ public class Streams {
             config.put("producer.batch.size", 256 << 10); // faster than the default of 16 KiB
             config.put("default.key.serde", Serdes.StringSerde.class);
             config.put("default.value.serde", Serdes.StringSerde.class);
-            var streams = new KafkaStreams(topology(job[0], job[2], job[3], job[4]), config);
+            var streams = new KafkaStreams(topology(job[0], job[2]), config);
             streams.setUncaughtExceptionHandler(e -> {
                 e.printStackTrace();
                 Runtime.getRuntime().halt(1);
@@ -46,15 +43,15 @@ public class Streams {
         }
     }
 
-    static Topology topology(String kind, String stream, String table, String output) {
+    static Topology topology(String kind, String output) {
         var builder = new StreamsBuilder();
-        KStream<String, String> events = builder.stream(stream);
+        KStream<String, String> events = builder.stream("events");
         if (kind.equals("count")) {
             var minute = Duration.ofMinutes(1);
             events.groupByKey().windowedBy(TimeWindows.ofSizeWithNoGrace(minute)).count().toStream()
                 .to(output, Produced.with(WindowedSerdes.timeWindowedSerdeFrom(String.class, minute.toMillis()), Serdes.Long()));
         } else {
-            events.join(builder.<String, String>table(table, Materialized.as("state")), (event, row) -> event + row).to(output);
+            events.join(builder.<String, String>table("rows", Materialized.as("state")), (event, row) -> event + row).to(output);
         }
         return builder.build();
     }
