@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestPartitionsOfAReplacedSecondDiskAreLost(t *testing.T) {
@@ -92,17 +93,7 @@ func TestOnlyCopiesThatReplaceAReplicaCountAsRepairs(t *testing.T) {
 		"a dead node":     {2, metadata.NodeFenced{Node: 2}, true},
 		"a replaced disk": {2, register(2, "new"), true},
 	} {
-		d := metadata.Empty().Draft()
-		for _, r := range []metadata.Record{
-			metadata.ClusterFounded{ClusterID: "c", Level: 1}, register(1, "d"), register(2, "d"), metadata.RaftIDsIssued{Next: 50},
-			metadata.TopicCreated{ID: id.Topic, Name: "t"},
-			metadata.PartitionCreated{Topic: id.Topic, Replicas: []metadata.Replica{{Node: tt.on, Directory: "d", RaftID: 11}}}, tt.change,
-		} {
-			if err := d.Apply(r); err != nil {
-				t.Fatal(err)
-			}
-		}
-		n.image.Store(d.Image())
+		n.image.Store(metadatatest.New(t).Nodes(2).Topic("t", id.Topic, 1, tt.on).Apply(tt.change).Image())
 		if got, ofMetadata := n.isDegraded(id), n.isDegraded(metadataPartition); got != tt.want || !ofMetadata {
 			t.Errorf("%s: got %t, and %t for the metadata log, want %t and true", name, got, ofMetadata, tt.want)
 		}

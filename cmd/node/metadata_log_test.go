@@ -7,6 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
@@ -17,9 +18,11 @@ import (
 	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/txn"
 	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal/invariants"
 )
@@ -40,18 +43,6 @@ func (*oneReplica) View() msg.View                                       { retur
 func (*oneReplica) Logs() ([]string, error)                              { return nil, nil }
 func (*oneReplica) Remove(string) error                                  { return nil }
 
-// step applies records to an image.
-func step(t *testing.T, i *metadata.Image, records ...metadata.Record) (*metadata.Image, metadata.Changes) {
-	t.Helper()
-	d := i.Draft()
-	for _, r := range records {
-		if err := d.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return d.Image(), d.Changes()
-}
-
 func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	h := &oneReplica{}
 	r := replicas.New(replicas.Options{Node: configs.Node{ID: 1}, Directory: "here", Host: h, Logs: h, Log: zerolog.Nop()})
@@ -59,6 +50,9 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	t.Cleanup(n.lifetime.cancelRunning)
 	n.newMonitor()
 	n.member.incarnation, n.actors.replicas = "now", r
+	still := clock.NewVirtual(time.Unix(0, 0))
+	system := actors.NewSystem(actors.Options{Node: 1, Clock: still, Log: zerolog.Nop(), Dispatcher: actors.NewDeterministic(1)})
+	n.actors.host = partitions.NewHost(partitions.HostOptions{System: system, Node: 1, Log: zerolog.Nop()})
 	n.member.identity.Store(&bootstrap.Identity{Cluster: "c"})
 	n.image.Store(metadata.Empty())
 	var err error
@@ -66,7 +60,7 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.quotas = quota.New(n.o.Clock, n.o.Static)
-	n.network.announcer = leaders.NewAnnouncer(1, clock.System(), zerolog.Nop())
+	n.network.announcer = leaders.NewAnnouncer(1, still, zerolog.Nop())
 	n.network.peers = datadir.NewPeerAddresses(1, zerolog.Nop(), func(msg.NodeID, msg.Endpoint) {})
 	n.actors.coordinators = group.NewCoordinators(group.Options{Directory: h}, nil, zerolog.Nop())
 	n.actors.transactions = txn.NewCoordinators(txn.Options{Directory: h}, nil, zerolog.Nop())
@@ -78,20 +72,17 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	t.Cleanup(n.network.bus.Close)
 	n.deps.updatePeers = n.updatePeers
 
-	past, changes := step(t, metadata.Empty(),
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Incarnation: "before", Directory: "here", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 100},
-		metadata.TopicCreated{ID: ordersID, Name: "orders"},
-		metadata.PartitionCreated{Topic: ordersID, Replicas: []metadata.Replica{{Node: 1, Directory: "here", RaftID: 2}}},
-	)
+	register := func(incarnation string) metadata.Record {
+		return metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Incarnation: incarnation, Directory: "here"}}
+	}
+	before := metadatatest.New(t).Apply(register("before")).Topic("orders", ordersID, 1).Image()
+	past, changes := metadatatest.Step(t, metadata.Empty(), before.Snapshot()...)
 	n.applyImage(past, changes)
 	if h.runs || n.Image() == past {
 		t.Errorf("an image without this start's registration is in use; its partition runs: %v", h.runs)
 	}
 
-	present, changes := step(t, past, metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Incarnation: "now", Directory: "here",
-		MinLevel: 1, MaxLevel: 1}})
+	present, changes := metadatatest.Step(t, past, register("now"))
 	n.applyImage(present, changes)
 	if !h.runs || n.Image() != present {
 		t.Errorf("an image with it: its partition runs: %v, it is published: %v; want both", h.runs, n.Image() == present)
@@ -100,7 +91,7 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 		t.Error("the node does not know that its image is up to date")
 	}
 
-	later, changes := step(t, present, metadata.TopicDeleted{ID: ordersID})
+	later, changes := metadatatest.Step(t, present, metadata.TopicDeleted{ID: ordersID})
 	n.applyImage(later, changes)
 	if h.runs || n.Image() != later {
 		t.Errorf("a later image: the deleted partition runs: %v, it is published: %v; want false and true", h.runs, n.Image() == later)

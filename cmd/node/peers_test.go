@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/cmd/node/joining"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -53,8 +54,7 @@ func TestHealthyClusterOpensNoConnections(t *testing.T) {
 }
 
 func TestAddressOfADecommissionedNodeIsNotRecorded(t *testing.T) {
-	image, _ := step(t, metadata.Empty(), metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel},
-		metadata.NodeRemoved{Node: 4, Directory: "removed"})
+	image := metadatatest.New(t).Apply(metadata.NodeRemoved{Node: 4, Directory: "removed"}).Image()
 	for directory, want := range map[string]int{"removed": 0, "new": 1} {
 		peers := datadir.NewPeerAddresses(1, zerolog.Nop(), func(msg.NodeID, msg.Endpoint) {})
 		e := joining.New(joining.Options{

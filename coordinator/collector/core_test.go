@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/wal/remote"
 )
 
@@ -33,23 +34,15 @@ func keyOf(sequence int) string {
 }
 
 func newWorld(t *testing.T, keys ...string) *world {
-	w := &world{T: t, now: time.Unix(0, 0), image: metadata.Empty(), keys: keys, before: func(any) error { return nil }}
+	w := &world{T: t, now: time.Unix(0, 0), keys: keys, before: func(any) error { return nil }}
 	w.core = core{grace: day, newToken: func() string { return fmt.Sprintf("%016d", w.image.Collector().Version) }}
 	w.leader.ID.Topic, w.results = msg.TopicID{7}, map[string]result{}
-	w.apply(metadata.ClusterFounded{ClusterID: "c", Level: 1}, metadata.NodeRegistered{Registration: msg.Registration{ID: 1}},
-		metadata.RaftIDsIssued{Next: 2}, metadata.TopicCreated{ID: w.leader.ID.Topic, Name: "t"},
-		metadata.PartitionCreated{Topic: w.leader.ID.Topic, Replicas: []metadata.Replica{{Node: 1, RaftID: 1}}})
+	w.image = metadatatest.New(t).Topic("t", w.leader.ID.Topic, 1).Image()
 	return w
 }
 
 func (w *world) apply(records ...metadata.Record) {
-	d := w.image.Draft()
-	for _, r := range records {
-		if err := d.Apply(r); err != nil {
-			w.Fatal(err)
-		}
-	}
-	w.image = d.Image()
+	w.image = metadatatest.From(w, w.image).Apply(records...).Image()
 }
 
 func (w *world) run(d time.Duration) {

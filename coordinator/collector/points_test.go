@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/points"
 	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/remote"
@@ -31,7 +32,6 @@ type pointWorld struct {
 func newPointWorld(t *testing.T) *pointWorld {
 	w := &pointWorld{world: newWorld(t), written: map[string]writeRoot{}, fails: func(any) bool { return false }}
 	w.now = w.now.Add(day)
-	w.apply(metadata.LevelRaised{Level: metadata.RestoreLevel})
 	w.core.schedule = schedule{PointSchedule: configs.PointSchedule{Interval: 6 * time.Hour, Retention: 2 * day}, trustsClock: true}
 	w.before = func(effect any) error {
 		if w.fails(effect) {
@@ -156,8 +156,7 @@ func TestPointFailsIfATopicHasMissedItsBarrier(t *testing.T) {
 	w := newPointWorld(t)
 	attempt := taking{barrier: newBarrier(1, w.image)}
 	w.performForPoints(attempt.barrier)
-	w.apply(metadata.RaftIDsIssued{Next: 3}, metadata.TopicCreated{ID: msg.TopicID{8}, Name: msg.TransactionsTopic},
-		metadata.PartitionCreated{Topic: msg.TopicID{8}, Replicas: []metadata.Replica{{Node: 1, RaftID: 2}}})
+	w.image = metadatatest.From(t, w.image).Topic(msg.TransactionsTopic, msg.TopicID{8}, 1).Image()
 	if err := attempt.takeImage(w.image); err == nil || !strings.Contains(err.Error(), msg.TransactionsTopic) {
 		t.Errorf("got %v, want an error that names the new coordinator", err)
 	}

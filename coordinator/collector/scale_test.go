@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/wal/remote"
 )
@@ -18,11 +18,7 @@ const busyPartitions, busyScale = 20, 500
 func newBusyWorld(t *testing.T) *pointWorld {
 	w := newPointWorld(t)
 	w.core.schedule.Interval, w.core.schedule.Retention = time.Hour, 7*day
-	w.apply(metadata.RaftIDsIssued{Next: busyPartitions + 1})
-	for p := int32(1); p < busyPartitions; p++ {
-		w.apply(metadata.PartitionCreated{Topic: w.leader.ID.Topic, Number: p,
-			Replicas: []metadata.Replica{{Node: 1, RaftID: uint64(p + 1)}}})
-	}
+	w.image = metadatatest.From(t, w.image).Topic("t", w.leader.ID.Topic, busyPartitions).Image()
 	w.before = func(effect any) error {
 		switch e := effect.(type) {
 		case report:

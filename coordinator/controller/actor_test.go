@@ -40,7 +40,7 @@ func newActorTest(t *testing.T, seed uint64, log *fakeLog) *actorTest {
 	test := &actorTest{t: t, steps: actors.NewDeterministic(seed), clock: clock.NewVirtual(time.UnixMilli(1000)), log: log}
 	test.system = actors.NewSystem(actors.Options{Node: 1, Clock: test.clock, Log: zerolog.New(&test.printed), Dispatcher: test.steps})
 	test.options = Options{
-		Node:     msg.Registration{ID: 1, Incarnation: "first", Directory: "dir1", MinLevel: 1, MaxLevel: 1},
+		Node:     msg.Registration{ID: 1, Incarnation: "first", Directory: "dir1", MinLevel: 1, MaxLevel: metadata.FeatureLevel},
 		Founding: Founding{ClusterID: "troupe-1", Quorum: []metadata.Quorum{{Node: 1, Directory: "dir1", RaftID: 1, Voter: true}}},
 		Log:      log, Random: &countingRandom{},
 		Applied: func(i *metadata.Image, c metadata.Changes) {

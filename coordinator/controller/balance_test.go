@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // report answers ReadLoad, with the replicas that the node has in its image.
@@ -117,12 +118,7 @@ func TestPlacedPartitionsStayUntilReleased(t *testing.T) {
 		cluster.wantReplicas(how, 4, 0)
 		cluster.do(&msg.ReleasePartitions{Topic: "t", Partition: 5})
 		cluster.wantReplicas(how+", one released", 4, 1)
-		restored := metadata.Empty().Draft()
-		for _, record := range cluster.nodes[1].image().Snapshot() {
-			if err := restored.Apply(record); err != nil {
-				t.Fatal(err)
-			}
-		}
+		restored := metadatatest.From(t, metadata.Empty()).Apply(cluster.nodes[1].image().Snapshot()...)
 		if all := restored.Image().Topics()[0].Partitions; countManual(all) != 11 || all[5].Manual {
 			t.Errorf("%s: got %+v from a snapshot, want all placed but partition 5", how, all)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // boundedCluster is the leading core of three nodes.
@@ -249,7 +250,7 @@ func TestReplacingTheBrokerConfigsKeepsBounds(t *testing.T) {
 func TestBoundsBeginWithTheirFeatureLevel(t *testing.T) {
 	for key, value := range map[string]string{configs.BoundsPrefix + "a": "partitions=1", configs.MemoryCheck: "true"} {
 		set := map[string]string{key: value}
-		err := roundAtLevel(metadata.BoundsLevel-1).checkOverrides(msg.BrokerResource, "", set, set)
+		err := roundAt(metadatatest.AtLevel(t, metadata.BoundsLevel-1)).checkOverrides(msg.BrokerResource, "", set, set)
 		if !errors.Is(err, kerr.UnsupportedVersion) {
 			t.Errorf("%s: got %v, want UNSUPPORTED_VERSION", key, err)
 		}

@@ -266,6 +266,8 @@ func clusterRequest(t *testing.T, d *datadriven.TestData, asked msg.Completion, 
 			q.Partitions = append(q.Partitions, p)
 		}
 		return q
+	case "release":
+		return &msg.ReleasePartitions{Completion: asked, Topic: arg("topic"), Partition: -1}
 	case "balance":
 		return &msg.BalanceCluster{Completion: asked}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestConditionalWritesNeedTheirLevelAndATopicOfClients(t *testing.T) {
@@ -21,11 +22,7 @@ func TestConditionalWritesNeedTheirLevelAndATopicOfClients(t *testing.T) {
 		{metadata.QueuesLevel, msg.OffsetsTopic, "key", kerr.InvalidConfig.Code},
 		{metadata.QueuesLevel, msg.SchemasTopic, "key", kerr.InvalidConfig.Code},
 	} {
-		r := newLeadingCore("d").core.newRound()
-		r.draft = metadata.Empty().Draft()
-		if err := r.draft.Apply(metadata.ClusterFounded{ClusterID: "c", Level: c.level}); err != nil {
-			t.Fatal(err)
-		}
+		r := roundAt(metadatatest.AtLevel(t, c.level))
 		configs := map[string]string{msg.ConditionsConfig: c.mode}
 		if err := r.checkOverrides(msg.TopicResource, c.topic, configs, configs); msg.Code(err) != c.want {
 			t.Errorf("%+v: got %v, want code %d", c, err, c.want)

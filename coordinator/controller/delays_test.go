@@ -7,15 +7,12 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestDelayConfigsNeedTheirLevel(t *testing.T) {
 	for level, want := range map[int]int16{metadata.QueuesLevel - 1: kerr.InvalidConfig.Code, metadata.QueuesLevel: 0} {
-		r := newLeadingCore("d").core.newRound()
-		r.draft = metadata.Empty().Draft()
-		if err := r.draft.Apply(metadata.ClusterFounded{ClusterID: "c", Level: level}); err != nil {
-			t.Fatal(err)
-		}
+		r := roundAt(metadatatest.AtLevel(t, level))
 		for _, key := range []string{msg.DelayTargetConfig, msg.DelaySourceConfig} {
 			overrides := map[string]string{key: "other"}
 			if err := r.checkOverrides(msg.TopicResource, "orders", overrides, overrides); msg.Code(err) != want {

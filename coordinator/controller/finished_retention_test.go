@@ -5,10 +5,11 @@ import (
 
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestFinishedRetentionBeginsWithItsFeatureLevel(t *testing.T) {
 	const set = configs.FinishedRetention + "=1000"
-	expectTopicConfigs(t, roundAtLevel(metadata.FinishedRetentionLevel-1), "t", set, "feature level")
-	expectTopicConfigs(t, roundAtLevel(metadata.FinishedRetentionLevel), "t", set, "")
+	expectTopicConfigs(t, roundAt(metadatatest.AtLevel(t, metadata.FinishedRetentionLevel-1)), "t", set, "feature level")
+	expectTopicConfigs(t, roundAt(metadatatest.AtLevel(t, metadata.FinishedRetentionLevel)), "t", set, "")
 }

@@ -12,12 +12,11 @@ import (
 
 func TestLeadersReturnNoFasterThanTheirTransfersEnd(t *testing.T) {
 	s := newCoreTest()
-	s.core.node.MaxLevel = 2
 	s.state.Role, s.state.Leader, s.state.Epoch = msg.Leader, 1, 1
-	s.run(t, &datadriven.TestData{Cmd: "committed", Input: `ClusterFounded {"clusterId":"troupe-1","level":2,` +
+	s.run(t, &datadriven.TestData{Cmd: "committed", Input: `ClusterFounded {"clusterId":"troupe-1",` +
 		`"founders":[{"node":1,"directory":"dir1","raftId":1,"voter":true}]}
-NodeRegistered {"id":1,"incarnation":"first","directory":"dir1","minLevel":1,"maxLevel":2}
-NodeRegistered {"id":2,"incarnation":"a","directory":"dir2","minLevel":1,"maxLevel":2}`})
+NodeRegistered {"id":1,"incarnation":"first","directory":"dir1"}
+NodeRegistered {"id":2,"incarnation":"a","directory":"dir2"}`})
 	s.run(t, &datadriven.TestData{Cmd: "create-topics", Input: "t assign=1,2" + strings.Repeat("/1,2", 3*maxTransfers)})
 	s.round()
 	returned := int32(0)

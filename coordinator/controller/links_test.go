@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 var linkedConfigs = map[string]string{msg.StoredBatchesConfig: "true", msg.ImportSourceConfig: "east/id", msg.LinkNameConfig: "dr",
@@ -117,11 +118,7 @@ func TestNumberOfLinksIsLimited(t *testing.T) {
 
 func TestLinksNeedTheirLevel(t *testing.T) {
 	for level, want := range map[int]int16{metadata.LinksLevel - 1: kerr.UnsupportedVersion.Code, metadata.LinksLevel: 0} {
-		r := newLeadingCore("d").core.newRound()
-		r.draft = metadata.Empty().Draft()
-		if err := r.draft.Apply(metadata.ClusterFounded{ClusterID: "c", Level: level}); err != nil {
-			t.Fatal(err)
-		}
+		r := roundAt(metadatatest.AtLevel(t, level))
 		q := &msg.AlterLink{Link: msg.ClusterLink{Name: "dr"}}
 		if r.decide(q); msg.Code(r.refused[q]) != want || (len(r.records) > 0) != (want == 0) {
 			t.Errorf("level %d: got %v and %d records, want code %d, and records only with 0", level, r.refused[q], len(r.records), want)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -16,20 +17,9 @@ import (
 func TestProposalsAlwaysApply(t *testing.T) {
 	for seed := range uint64(30) {
 		rnd := rand.New(rand.NewPCG(seed, 7))
-		image := metadata.Empty()
-		draft := image.Draft()
-		for _, r := range []metadata.Record{
-			metadata.ClusterFounded{ClusterID: "c", Level: 1},
-			metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d1"}},
-			metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d2", Rack: "r"}},
-		} {
-			if err := draft.Apply(r); err != nil {
-				t.Fatal(err)
-			}
-		}
-		image = draft.Image()
+		image := metadatatest.New(t).Apply(metadatatest.Node(2, "r")).Image()
 		for range 40 {
-			c := &core{node: msg.Registration{ID: 1, Directory: "d1"}, random: seededRandom{rnd}, image: image}
+			c := &core{node: metadatatest.Node(1, "").Registration, random: seededRandom{rnd}, image: image}
 			r := c.newRound()
 			for range 1 + rnd.IntN(4) {
 				before := len(r.records)

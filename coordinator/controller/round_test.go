@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // newLeadingCore is a core that leads a cluster of its own, whose directory's id is given: the longer, the larger are records.
@@ -150,19 +151,7 @@ func TestLargeSnapshotIsSplitIntoBatches(t *testing.T) {
 // A cluster is full at some time.
 func TestClusterPartitionsAreBounded(t *testing.T) {
 	s := newLeadingCore("d")
-	draft := s.core.image.Draft()
-	id := msg.TopicID{15: 99}
-	changes := []metadata.Record{metadata.TopicCreated{ID: id, Name: "huge"}, metadata.RaftIDsIssued{Next: maxClusterPartitions}}
-	for n := range maxClusterPartitions - 1 {
-		changes = append(changes, metadata.PartitionCreated{Topic: id, Number: int32(n),
-			Replicas: []metadata.Replica{{Node: 1, RaftID: 1}}})
-	}
-	for _, change := range changes {
-		if err := draft.Apply(change); err != nil {
-			t.Fatal(err)
-		}
-	}
-	s.core.image = draft.Image()
+	s.core.image = metadatatest.From(t, s.core.image).Topic("huge", msg.TopicID{15: 99}, maxClusterPartitions-1).Image()
 	for _, c := range []struct {
 		partitions int32
 		code       int16
@@ -200,11 +189,8 @@ func TestTopicIDsAreUnused(t *testing.T) {
 		{"no randomness left", ids(0), msg.TopicID{}},
 		{"half an id", []byte{1, 2, 3}, msg.TopicID{}},
 	} {
-		draft := metadata.Empty().Draft()
-		if err := draft.Apply(metadata.TopicCreated{ID: msg.TopicID{15: 5}, Name: "taken"}); err != nil {
-			t.Fatal(err)
-		}
-		r := (&core{image: draft.Image(), random: bytes.NewReader(c.draws)}).newRound()
+		image := metadatatest.New(t).Topic("taken", msg.TopicID{15: 5}, 1).Image()
+		r := (&core{image: image, random: bytes.NewReader(c.draws)}).newRound()
 		id, err := r.drawTopicID()
 		if c.want == (msg.TopicID{}) {
 			if !errors.Is(err, kerr.UnknownServerError) {
@@ -227,14 +213,9 @@ func TestDefaultReplication(t *testing.T) {
 		{4, map[string]string{"default.replication.factor": "1"}, 1},
 		{4, map[string]string{"default.replication.factor": "4"}, 4},
 	} {
-		draft := metadata.Empty().Draft()
-		for n := range c.nodes {
-			if err := draft.Apply(metadata.NodeRegistered{Registration: msg.Registration{ID: msg.NodeID(n + 1)}}); err != nil {
-				t.Fatal(err)
-			}
-		}
+		image := metadatatest.New(t).Nodes([]msg.NodeID{1, 2, 3, 4}[:c.nodes]...).Image()
 		q := &msg.CreateTopics{Topics: []*msg.NewTopic{{Name: "t", Partitions: 1, ReplicationFactor: -1}}}
-		(&core{image: draft.Image(), static: c.static, random: &countingRandom{}}).newRound().decide(q)
+		(&core{image: image, static: c.static, random: &countingRandom{}}).newRound().decide(q)
 		if got := q.Topics[0]; got.Err != nil || got.ReplicationFactor != c.want {
 			t.Errorf("%d nodes, %v: %d replicas, %v, want %d", c.nodes, c.static, got.ReplicationFactor, got.Err, c.want)
 		}

@@ -7,22 +7,12 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // roundWithRegistry has the topic _schemas with some configs.
-func roundWithRegistry(partitions int, configs ...metadata.Record) *round {
-	id := msg.TopicID{1}
-	r := roundAtLevel(metadata.RestoreLevel, metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "a"}},
-		metadata.TopicCreated{ID: id, Name: msg.SchemasTopic})
-	for number := range partitions {
-		for _, record := range r.partitionRecords(id, number, [][]msg.NodeID{{1}}) {
-			r.must(record)
-		}
-	}
-	for _, record := range configs {
-		r.must(record)
-	}
-	return r
+func roundWithRegistry(t *testing.T, partitions int, configs ...metadata.Record) *round {
+	return roundAt(metadatatest.New(t).Topic(msg.SchemasTopic, msg.TopicID{1}, partitions).Apply(configs...))
 }
 
 func TestASoundRegistryTopicCannotBeMadeUnsound(t *testing.T) {
@@ -44,24 +34,24 @@ func TestASoundRegistryTopicCannotBeMadeUnsound(t *testing.T) {
 		alter msg.AlteredResource
 		want  int16
 	}{
-		"set":               {roundWithRegistry(1, compact), topic(deletes, false, false), rejected},
-		"append":            {roundWithRegistry(1, compact), topic(op(msg.ConfigAppend, policy, "delete"), false, false), rejected},
-		"delete":            {roundWithRegistry(1, compact), topic(op(msg.ConfigDelete, policy, ""), false, false), rejected},
-		"replace":           {roundWithRegistry(1, compact), topic(op(msg.ConfigSet, "retention.ms", "1"), true, false), rejected},
-		"inherited default": {roundWithRegistry(1, byDefault), defaultDeletes, rejected},
-		"unused default":    {roundWithRegistry(1, compact), defaultDeletes, 0},
-		"another config":    {roundWithRegistry(1, compact), topic(op(msg.ConfigSet, "retention.ms", "1"), false, false), 0},
-		"by a link":         {roundWithRegistry(1, compact), topic(deletes, false, true), 0},
-		"an imported copy":  {roundWithRegistry(1, compact, own(msg.StoredBatchesConfig, "true")), topic(deletes, false, false), 0},
-		"already unsound":   {roundWithRegistry(2, compact), topic(deletes, false, false), 0},
-		"repair":            {roundWithRegistry(1), topic(op(msg.ConfigSet, policy, "compact"), false, false), 0},
+		"set":               {roundWithRegistry(t, 1, compact), topic(deletes, false, false), rejected},
+		"append":            {roundWithRegistry(t, 1, compact), topic(op(msg.ConfigAppend, policy, "delete"), false, false), rejected},
+		"delete":            {roundWithRegistry(t, 1, compact), topic(op(msg.ConfigDelete, policy, ""), false, false), rejected},
+		"replace":           {roundWithRegistry(t, 1, compact), topic(op(msg.ConfigSet, "retention.ms", "1"), true, false), rejected},
+		"inherited default": {roundWithRegistry(t, 1, byDefault), defaultDeletes, rejected},
+		"unused default":    {roundWithRegistry(t, 1, compact), defaultDeletes, 0},
+		"another config":    {roundWithRegistry(t, 1, compact), topic(op(msg.ConfigSet, "retention.ms", "1"), false, false), 0},
+		"by a link":         {roundWithRegistry(t, 1, compact), topic(deletes, false, true), 0},
+		"an imported copy":  {roundWithRegistry(t, 1, compact, own(msg.StoredBatchesConfig, "true")), topic(deletes, false, false), 0},
+		"already unsound":   {roundWithRegistry(t, 2, compact), topic(deletes, false, false), 0},
+		"repair":            {roundWithRegistry(t, 1), topic(op(msg.ConfigSet, policy, "compact"), false, false), 0},
 	} {
 		if err := c.r.alterResource(&c.alter, "", true); msg.Code(err) != c.want {
 			t.Errorf("%s: got %v, want code %d", name, err, c.want)
 		}
 	}
 	for _, byLink := range []bool{false, true} {
-		err := roundWithRegistry(1, compact).addPartitions(&msg.ExpandedTopic{Name: msg.SchemasTopic, Count: 2, ByLink: byLink}, true)
+		err := roundWithRegistry(t, 1, compact).addPartitions(&msg.ExpandedTopic{Name: msg.SchemasTopic, Count: 2, ByLink: byLink}, true)
 		if got := msg.Code(err) == rejected; got == byLink {
 			t.Errorf("adding a partition, by a link: %v: got %v, want a rejection: %v", byLink, err, !byLink)
 		}

@@ -46,7 +46,7 @@ type namedRequest struct {
 func newCoreTest() *coreTest {
 	return &coreTest{
 		core: &core{
-			node:     msg.Registration{ID: 1, Incarnation: "first", Directory: "dir1", MinLevel: 1, MaxLevel: 1},
+			node:     msg.Registration{ID: 1, Incarnation: "first", Directory: "dir1", MinLevel: 1, MaxLevel: metadata.FeatureLevel},
 			founding: Founding{ClusterID: "troupe-1", Quorum: []metadata.Quorum{{Node: 1, Directory: "dir1", RaftID: 1, Voter: true}}},
 			random:   &countingRandom{}, image: metadata.Empty(), static: map[string]string{},
 			settings: Settings{}.withDefaults(), leader: msg.NoNode, now: time.Unix(0, 0),
@@ -144,10 +144,17 @@ func (s *coreTest) run(t *testing.T, d *datadriven.TestData) {
 	s.core.observe(&s.state)
 }
 
+// shippedLevels are the fields that a script's records have, unless it is about an earlier level and sets them.
+var shippedLevels = map[string]string{
+	"ClusterFounded": fmt.Sprintf(`"level":%d,`, metadata.FeatureLevel),
+	"NodeRegistered": fmt.Sprintf(`"minLevel":%d,"maxLevel":%d,`, metadata.LowestLevel, metadata.FeatureLevel),
+}
+
 func (s *coreTest) records(lines string) []record.Record {
 	var out []record.Record
 	for _, line := range strings.Split(lines, "\n") {
 		kind, fields, _ := strings.Cut(line, " ")
+		fields = strings.Replace(fields, "{", "{"+shippedLevels[kind], 1)
 		out = append(out, record.Record{Key: []byte(kind), Value: fmt.Appendf(nil, `{"v":1,"data":%s}`, fields)})
 	}
 	return out

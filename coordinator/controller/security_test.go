@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // decideOne has a request decided and committed, and returns the error of the whole request.
@@ -182,13 +183,7 @@ func TestTokensAreRenewedUpToTheirMaximumLifetime(t *testing.T) {
 
 // A node of the previous release can't read the records.
 func TestSecurityNeedsItsLevel(t *testing.T) {
-	s := newLeadingCore("d")
-	d := metadata.Empty().Draft()
-	if err := d.Apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel - 1}); err != nil {
-		t.Fatal(err)
-	}
-	r := s.core.newRound()
-	r.draft = d
+	r := roundAt(metadatatest.AtLevel(t, metadata.SecurityLevel-1))
 	for _, q := range []request{&msg.AlterACLs{Create: []*msg.CreatedACL{rule(func(*msg.ACL) {})}}, &msg.AlterUsers{}, &msg.AlterQuotas{},
 		&msg.AlterTokens{Issue: &msg.IssuedToken{}}} {
 		if r.decide(q); msg.Code(r.refused[q]) != kerr.UnsupportedVersion.Code || len(r.records) != 0 {

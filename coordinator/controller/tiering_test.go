@@ -10,17 +10,14 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 const tieringOn = "remote.storage.enable=true "
 
-func roundAtLevel(level int, records ...metadata.Record) *round {
+func roundAt(cluster metadatatest.Builder) *round {
 	r := newLeadingCore("d").core.newRound()
-	r.draft = metadata.Empty().Draft()
-	r.must(metadata.ClusterFounded{ClusterID: "c", Level: level})
-	for _, record := range records {
-		r.must(record)
-	}
+	r.draft, r.recordsLeft, r.bytesLeft = cluster.Image().Draft(), maxRequestRecords, maxRequestBytes
 	return r
 }
 
@@ -39,11 +36,10 @@ func expectTopicConfigs(t *testing.T, r *round, topic, pairs, want string) {
 }
 
 func TestTieringNeedsOneStoreOnAllLiveNodes(t *testing.T) {
-	expectTopicConfigs(t, roundAtLevel(metadata.TieredLevel-1), "t", tieringOn, "feature level")
-	r := roundAtLevel(metadata.TieredLevel, metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "a"}},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "b"}})
+	expectTopicConfigs(t, roundAt(metadatatest.AtLevel(t, metadata.TieredLevel-1)), "t", tieringOn, "feature level")
+	r := roundAt(metadatatest.New(t).Apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "b"}}))
 	expectTopicConfigs(t, r, "t", tieringOn, "no node has reached one")
-	r.decideKind(&msg.ReportStore{Storage: "first", Directory: "a"})
+	r.decideKind(&msg.ReportStore{Storage: "first", Directory: "d"})
 	r.decideKind(&msg.ReportStore{Storage: "second", Directory: "b"})
 	expectTopicConfigs(t, r, "t", tieringOn, "node 2 has not found it")
 	r.decideKind(&msg.ReportStore{Storage: "first", Directory: "b"})
@@ -51,8 +47,8 @@ func TestTieringNeedsOneStoreOnAllLiveNodes(t *testing.T) {
 }
 
 func TestTieringConfigsFollowKafkasRules(t *testing.T) {
-	r := roundAtLevel(metadata.TieredLevel, metadata.StoreVerified{Storage: "s"}, metadata.TopicCreated{ID: msg.TopicID{7}, Name: "tiered"},
-		metadata.SetConfig(msg.TopicResource, "tiered", configs.RemoteStorage, "TRUE"))
+	r := roundAt(metadatatest.New(t).Topic("tiered", msg.TopicID{7}, 1).Apply(metadata.StoreVerified{Storage: "s", Directory: "d"},
+		metadata.SetConfig(msg.TopicResource, "tiered", configs.RemoteStorage, "TRUE")))
 	for pairs, want := range map[string]string{
 		"retention.ms=5 local.retention.ms=5":               "",
 		"retention.ms=-1 local.retention.ms=-1":             "",
@@ -78,10 +74,10 @@ func TestTieringConfigsFollowKafkasRules(t *testing.T) {
 }
 
 func TestRestorePointsNeedTheirLevelAndAStore(t *testing.T) {
-	expectTopicConfigs(t, roundAtLevel(metadata.RestoreLevel-1), "t", configs.PointsExclude+"=true", "feature level")
-	expectTopicConfigs(t, roundAtLevel(metadata.RestoreLevel), msg.SchemasTopic, configs.PointsExclude+"=true", "the other topics need")
+	expectTopicConfigs(t, roundAt(metadatatest.AtLevel(t, metadata.RestoreLevel-1)), "t", configs.PointsExclude+"=true", "feature level")
+	expectTopicConfigs(t, roundAt(metadatatest.New(t)), msg.SchemasTopic, configs.PointsExclude+"=true", "the other topics need")
 	on := map[string]string{configs.PointsEnable: "true"}
-	err := roundAtLevel(metadata.RestoreLevel).checkOverrides(msg.BrokerResource, "", on, on)
+	err := roundAt(metadatatest.New(t)).checkOverrides(msg.BrokerResource, "", on, on)
 	if want := configs.PointsEnable + " needs an object store"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}

@@ -4,7 +4,6 @@ package group
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/statelog"
 	"github.com/troupe/troupe/coordinator/statelog/fakelog"
 	"github.com/troupe/troupe/wal/record"
@@ -36,7 +36,8 @@ type actorTest struct {
 }
 
 func newActorTest(t *testing.T, log *fakelog.Log) *actorTest {
-	test := &actorTest{T: t, steps: actors.NewDeterministic(1), clock: clock.NewVirtual(startTime), log: log, image: metadata.Empty()}
+	test := &actorTest{T: t, steps: actors.NewDeterministic(1), clock: clock.NewVirtual(startTime), log: log}
+	test.image = metadatatest.New(t).Image()
 	test.system = actors.NewSystem(actors.Options{Node: 1, Clock: test.clock, Log: zerolog.Nop(), Dispatcher: test.steps})
 	test.startCoordinator()
 	return test
@@ -244,22 +245,16 @@ func TestOffsetsOfTopicDeletedDuringLoadAreRemoved(t *testing.T) {
 // coordinator.
 func (test *actorTest) recreateTopic(id string) {
 	test.Helper()
-	draft := test.image.Draft()
+	next := metadatatest.From(test, test.image)
 	var deleted deletedTopics
-	records := []metadata.Record{metadata.TopicCreated{ID: topicNamed(id), Name: "t"}}
 	if old, ok := test.image.Topic("t"); ok {
 		deleted = deletedTopics{{old.Name, old.ID}}
-		records = slices.Insert(records, 0, metadata.Record(metadata.TopicDeleted{ID: old.ID}))
-	}
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			test.Fatal(err)
-		}
+		next.Apply(metadata.TopicDeleted{ID: old.ID})
 	}
 	if err := test.ref.Post(deleted); err != nil {
 		test.Fatal(err)
 	}
-	test.image = draft.Image()
+	test.image = next.Topic("t", topicNamed(id), 0).Image()
 	test.run(0)
 }
 
@@ -322,14 +317,8 @@ func TestOffsetsOfTopicDeletedBeforeStartAreRemoved(t *testing.T) {
 		t.Fatalf("committed %d after a restart, want 5", got)
 	}
 	restart(func() {
-		draft := test.image.Draft()
-		for _, r := range []metadata.Record{metadata.TopicDeleted{ID: topicNamed("old")},
-			metadata.TopicCreated{ID: topicNamed("new"), Name: "t"}} {
-			if err := draft.Apply(r); err != nil {
-				t.Fatal(err)
-			}
-		}
-		test.image = draft.Image()
+		test.image = metadatatest.From(t, test.image).Apply(metadata.TopicDeleted{ID: topicNamed("old")}).
+			Topic("t", topicNamed("new"), 0).Image()
 	})
 	if got := test.fetchOffset(); got != -1 {
 		t.Errorf("the new topic of that name begins at %d, want -1", got)
@@ -453,17 +442,8 @@ func TestRecreatedOffsetsTopicHasCoordinators(t *testing.T) {
 	}, test.system, zerolog.Nop())
 	all.Follow(s.image)
 	test.run(0)
-	draft := s.image.Draft()
-	for _, r := range []metadata.Record{
-		metadata.TopicDeleted{ID: topicNamed(msg.OffsetsTopic)}, metadata.TopicCreated{ID: topicNamed("another"), Name: msg.OffsetsTopic},
-		metadata.RaftIDsIssued{Next: 100}, metadata.PartitionCreated{Topic: topicNamed("another"),
-			Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 99}}},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	all.Follow(draft.Image())
+	all.Follow(metadatatest.From(t, s.image).Apply(metadata.TopicDeleted{ID: topicNamed(msg.OffsetsTopic)}).
+		Topic(msg.OffsetsTopic, topicNamed("another"), 1).Image())
 	test.run(time.Minute)
 	if err := test.system.At(1, msg.GroupCoordinator(0)).Post(deletedTopics{}); err != nil {
 		t.Errorf("there is no coordinator: %v", err)

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // backlogTest has logs in which the record at offset n was written n seconds after origin, which is 100 s before the first round.
@@ -26,15 +26,6 @@ func newBacklogTest(t *testing.T, partitions int) *backlogTest {
 	s.origin = s.now.Add(firstLag - 100*time.Second)
 	s.core.lags.backlogs = backlogs{enabled: true, timestamps: map[msg.LogOffset]*timestamp{}}
 	return s
-}
-
-func (s *backlogTest) upgrade() {
-	draft, node := s.image.Draft(), msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: metadata.TimestampsLevel}
-	if err := errors.Join(draft.Apply(metadata.NodeRegistered{Registration: node}),
-		draft.Apply(metadata.LevelRaised{Level: node.MaxLevel, Secret: "s"})); err != nil {
-		s.t.Fatal(err)
-	}
-	s.core.observe(draft.Image(), s.set)
 }
 
 // round runs the next round, and checks the report and how many timestamps were read for it.
@@ -72,7 +63,6 @@ func (s *backlogTest) read(q *msg.ReadTimestamps) {
 
 func TestARecordIsReadOnceForAllGroupsThatStandAtIt(t *testing.T) {
 	s := newBacklogTest(t, 2)
-	s.upgrade()
 	s.ends[0], s.ends[1] = 100, 100
 	s.commit("a", 90, 70)
 	s.commit("b", 90, 100)
@@ -89,7 +79,6 @@ func TestARecordIsReadOnceForAllGroupsThatStandAtIt(t *testing.T) {
 
 func TestAMarkerHasNoAgeUntilARecordFollows(t *testing.T) {
 	s := newBacklogTest(t, 1)
-	s.upgrade()
 	s.ends[0], s.marker = 100, 99
 	s.commit("g", 99)
 	s.round(1, "g 1 0s")
@@ -100,7 +89,6 @@ func TestAMarkerHasNoAgeUntilARecordFollows(t *testing.T) {
 
 func TestPartitionsWithoutAnOffsetAreSampledForTheAge(t *testing.T) {
 	s := newBacklogTest(t, 100)
-	s.upgrade()
 	for p := range int32(100) {
 		s.ends[p] = int64(p / 50)
 	}
@@ -112,8 +100,9 @@ func TestAnAgeThatCannotBeReadIsUnknownAndHoldsNothingBack(t *testing.T) {
 	s := newBacklogTest(t, 1)
 	s.ends[0] = 100
 	s.commit("g", 90)
+	s.core.observe(metadatatest.AtLevel(t, metadata.TimestampsLevel-1).Topic("t", topicNamed("t"), 1).Image(), s.set)
 	s.round(0, "g 10 -1ns")
-	s.upgrade()
+	s.core.observe(s.image, s.set)
 	s.silent, s.ends[0] = true, 101
 	s.round(0, "g 10 -1ns")
 	s.round(0, "g 11 -1ns")

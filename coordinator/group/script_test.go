@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/statelog"
 	"github.com/troupe/troupe/coordinator/statelog/fakelog"
 	"github.com/troupe/troupe/wal/record"
@@ -47,7 +48,7 @@ type coreTest struct {
 }
 
 func newCoreTest(t *testing.T) *coreTest {
-	s := &coreTest{t: t, now: startTime, requestNames: map[request]string{}, image: metadata.Empty()}
+	s := &coreTest{t: t, now: startTime, requestNames: map[request]string{}, image: metadatatest.New(t).Image()}
 	s.set = settingsOf(s.image, 1, map[string]string{"group.min.session.timeout.ms": "1000", "offset.metadata.max.bytes": "10"})
 	s.core = newCore(&countingRandom{})
 	s.begin()
@@ -166,21 +167,8 @@ func topicNamed(name string) msg.TopicID {
 }
 
 func (s *coreTest) topic(name string, partitions int) {
-	id := topicNamed(name)
-	records := []metadata.Record{}
-	first := 0
-	if old, ok := s.image.Topic(name); ok {
-		first = len(old.Partitions)
-	} else {
-		records = append(records, metadata.TopicCreated{ID: id, Name: name})
-	}
-	raft := s.image.NextRaftID()
-	records = append(records, metadata.RaftIDsIssued{Next: raft + uint64(partitions)})
-	for p := first; p < partitions; p++ {
-		records = append(records, metadata.PartitionCreated{Topic: id, Number: int32(p),
-			Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: raft + uint64(p)}}})
-	}
-	s.apply(records...)
+	s.image = metadatatest.From(s.t, s.image).Topic(name, topicNamed(name), partitions).Image()
+	s.core.observe(s.image, s.set)
 }
 
 func (s *coreTest) drop(name string) {
@@ -189,17 +177,7 @@ func (s *coreTest) drop(name string) {
 }
 
 func (s *coreTest) apply(records ...metadata.Record) {
-	draft := s.image.Draft()
-	if _, ok := s.image.Node(1); !ok {
-		records = append([]metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: 1},
-			metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}}}, records...)
-	}
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			s.t.Fatal(err)
-		}
-	}
-	s.image = draft.Image()
+	s.image = metadatatest.From(s.t, s.image).Apply(records...).Image()
 	s.core.observe(s.image, s.set)
 }
 

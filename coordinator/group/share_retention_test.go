@@ -1,7 +1,6 @@
 package group
 
 import (
-	"errors"
 	"maps"
 	"testing"
 
@@ -12,14 +11,8 @@ import (
 func TestDeletedOffsetsWithoutAnOwnerAreLostUnlessTheTopicIsACopy(t *testing.T) {
 	for isCopy, want := range map[string]int64{"false": 3, "true": 0} {
 		s := newShareTest(t, 1)
-		start, draft := s.load(0).State.Start, s.image.Draft()
-		node := msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: metadata.ShareChangesLevel}
-		if err := errors.Join(draft.Apply(metadata.NodeRegistered{Registration: node}),
-			draft.Apply(metadata.LevelRaised{Level: node.MaxLevel, Secret: "s"}),
-			draft.Apply(metadata.ConfigSet{Resource: "topic", Name: "t", Key: msg.StoredBatchesConfig, Value: isCopy})); err != nil {
-			t.Fatal(err)
-		}
-		s.core.observe(draft.Image(), s.set)
+		start := s.load(0).State.Start
+		s.apply(metadata.SetConfig(msg.TopicResource, "t", msg.StoredBatchesConfig, isCopy))
 		s.advance(msg.ShareReportLife)
 		got := msg.DescribedShare{Topic: "t", TopicID: topicNamed("t")}
 		for range 2 {

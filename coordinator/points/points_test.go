@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/remote"
 )
@@ -32,37 +33,28 @@ func must(t *testing.T, err error) {
 }
 
 func exampleRoot(t *testing.T) *Root {
-	draft := metadata.Empty().Draft()
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: metadata.RestoreLevel, Secret: "hidden"},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1}}, metadata.RaftIDsIssued{Next: 2},
-		metadata.TopicCreated{ID: msg.TopicID{7}, Name: "t"},
-		metadata.PartitionCreated{Topic: msg.TopicID{7}, Replicas: []metadata.Replica{{Node: 1, RaftID: 1}}},
+	image := metadatatest.New(t).Topic("t", msg.TopicID{7}, 1).Apply(
 		metadata.SetConfig(msg.TopicResource, "t", "retention.ms", "5"),
 		metadata.SetConfig(msg.BrokerResource, "1", "ssl.key.password", "hidden"),
 		metadata.LinkSet{ClusterLink: msg.ClusterLink{Name: "l", Credentials: msg.LinkCredentials{Password: "hidden", Key: "hidden"}}},
-	} {
-		must(t, draft.Apply(r))
-	}
+	).Image()
 	static := map[string]string{"num.partitions": "3", "sasl.jaas.config": "hidden", "listener.name.a.plain.sasl.jaas.config": "hidden"}
-	return NewRoot(draft.Image(), configs.Node{ID: 1, Static: static}, examplePartitions)
+	return NewRoot(image, configs.Node{ID: 1, Static: static}, examplePartitions)
 }
 
 func TestRootHasNoSecrets(t *testing.T) {
 	text, err := json.Marshal(exampleRoot(t))
-	if err != nil || strings.Contains(string(text), "hidden") {
+	if err != nil || strings.Contains(string(text), "hidden") || strings.Contains(string(text), metadatatest.Secret) {
 		t.Errorf("got %s, %v, want no secret", text, err)
 	}
 }
 
 func TestRootHasNoCredentialsOfURLs(t *testing.T) {
 	const url = "https://user:hush@idp.invalid/keys?key=hush"
-	draft := metadata.Empty().Draft()
-	must(t, draft.Apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.RestoreLevel}))
-	must(t, draft.Apply(metadata.SetConfig(msg.BrokerResource, "", configs.LinkTokenURLs, url)))
-	must(t, draft.Apply(metadata.LinkSet{ClusterLink: msg.ClusterLink{Name: "l", Credentials: msg.LinkCredentials{TokenURL: url}}}))
+	image := metadatatest.New(t).Apply(metadata.SetConfig(msg.BrokerResource, "", configs.LinkTokenURLs, url),
+		metadata.LinkSet{ClusterLink: msg.ClusterLink{Name: "l", Credentials: msg.LinkCredentials{TokenURL: url}}}).Image()
 	static := map[string]string{"sasl.oauthbearer.jwks.endpoint.url": url, "listener.name.a.sasl.oauthbearer.jwks.endpoint.url": url}
-	text, err := json.Marshal(NewRoot(draft.Image(), configs.Node{Static: static}, nil))
+	text, err := json.Marshal(NewRoot(image, configs.Node{Static: static}, nil))
 	if err != nil || strings.Contains(string(text), "hush") {
 		t.Errorf("got %s, %v, want no secret", text, err)
 	}

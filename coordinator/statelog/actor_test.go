@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/statelog/fakelog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -46,7 +47,7 @@ type sent struct {
 
 func newActorTest(t *testing.T) *actorTest {
 	test := &actorTest{T: t, steps: actors.NewDeterministic(1), clock: clock.NewVirtual(startTime), log: fakelog.Follower(),
-		image: metadata.Empty()}
+		image: metadatatest.New(t).Image()}
 	test.system = actors.NewSystem(actors.Options{Node: 1, Clock: test.clock, Log: zerolog.New(&test.logged), Dispatcher: test.steps})
 	var err error
 	if test.ref, err = test.system.Spawn(Spec(test.options())); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/statelog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -41,7 +42,7 @@ type coreTest struct {
 }
 
 func newCoreTest(t *testing.T) *coreTest {
-	s := &coreTest{t: t, now: startTime, image: metadata.Empty(), config: map[string]string{}, created: map[string]byte{},
+	s := &coreTest{t: t, now: startTime, image: metadatatest.New(t).Image(), config: map[string]string{}, created: map[string]byte{},
 		nextID: 1000}
 	s.load()
 	s.createTopic("t", 3)
@@ -358,14 +359,8 @@ func topicID(name string, n byte) (id msg.TopicID) {
 
 func (s *coreTest) createTopic(name string, partitions int) {
 	s.created[name]++
-	id := topicID(name, s.created[name])
-	raft := s.image.NextRaftID()
-	records := []metadata.Record{metadata.TopicCreated{ID: id, Name: name}, metadata.RaftIDsIssued{Next: raft + uint64(partitions)}}
-	for p := range partitions {
-		records = append(records, metadata.PartitionCreated{Topic: id, Number: int32(p),
-			Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: raft + uint64(p)}}})
-	}
-	s.apply(records...)
+	s.image = metadatatest.From(s.t, s.image).Topic(name, topicID(name, s.created[name]), partitions).Image()
+	s.apply(metadata.RaftIDsIssued{Next: s.image.NextRaftID() + 1}) // advances the offset
 }
 
 func (s *coreTest) dropTopic(name string) {
@@ -374,10 +369,6 @@ func (s *coreTest) dropTopic(name string) {
 }
 
 func (s *coreTest) apply(records ...metadata.Record) {
-	if _, ok := s.image.Node(1); !ok {
-		records = append([]metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: 1},
-			metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}}}, records...)
-	}
 	var batch []record.Record
 	for _, r := range records {
 		batch = append(batch, metadata.Encode(r))

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // policyTest is an authority with the metadata that it follows.
@@ -23,7 +24,7 @@ type policyTest struct {
 }
 
 func newPolicyTest(t *testing.T, static map[string]string) *policyTest {
-	test := &policyTest{T: t, image: metadata.Empty()}
+	test := &policyTest{T: t, image: metadatatest.New(t).Image()}
 	a, err := New(Options{
 		Image: func() *metadata.Image { return test.image }, Static: static, Clock: clock.System(),
 		Log: zerolog.New(&test.log).Level(zerolog.InfoLevel),
@@ -32,19 +33,13 @@ func newPolicyTest(t *testing.T, static map[string]string) *policyTest {
 		t.Fatal(err)
 	}
 	test.Authority = a
-	test.apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel})
+	test.Apply(test.image)
 	return test
 }
 
 func (test *policyTest) apply(records ...metadata.Record) {
 	test.Helper()
-	draft := test.image.Draft()
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			test.Fatal(err)
-		}
-	}
-	test.image = draft.Image()
+	test.image = metadatatest.From(test, test.image).Apply(records...).Image()
 	test.Apply(test.image)
 }
 
@@ -85,8 +80,8 @@ func TestAuthorizerClassTurnsRulesOn(t *testing.T) {
 // Earlier releases accepted the config and ignored it, so their clusters would refuse all clients during the upgrade.
 func TestAuthorizerClassCountsOnceAllNodesKnowRules(t *testing.T) {
 	test := newPolicyTest(t, map[string]string{"authorizer.class.name": "StandardAuthorizer"})
-	test.image = metadata.Empty()
-	test.apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel - 1})
+	test.image = metadatatest.AtLevel(t, metadata.SecurityLevel-1).Image()
+	test.Apply(test.image)
 	if !test.reads("orders") {
 		t.Error("rights are enforced before all nodes know them")
 	}

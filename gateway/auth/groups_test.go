@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // groupNames returns names of the length of Entra ID's.
@@ -35,8 +36,8 @@ type groupsTest struct {
 	log   strings.Builder
 }
 
-func newGroupsTest(t testing.TB, claim string, level int, acls ...msg.ACL) *groupsTest {
-	test := &groupsTest{TB: t, image: metadata.Empty(), now: clock.NewVirtual(time.Unix(1e9, 0))}
+func newGroupsTest(t testing.TB, claim string, acls ...msg.ACL) *groupsTest {
+	test := &groupsTest{TB: t, image: metadatatest.New(t).Image(), now: clock.NewVirtual(time.Unix(1e9, 0))}
 	a, err := New(Options{Image: func() *metadata.Image { return test.image }, Clock: test.now,
 		Log:    zerolog.New(&test.log).Level(zerolog.InfoLevel),
 		Static: map[string]string{unsecuredTokens: "true", GroupsClaimConfig: claim, "authorizer.mode": "on"}})
@@ -44,7 +45,7 @@ func newGroupsTest(t testing.TB, claim string, level int, acls ...msg.ACL) *grou
 		t.Fatal(err)
 	}
 	test.Authority = a
-	records := []metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: level}}
+	var records []metadata.Record
 	for _, acl := range acls {
 		records = append(records, metadata.ACLCreated{ACL: acl})
 	}
@@ -53,13 +54,7 @@ func newGroupsTest(t testing.TB, claim string, level int, acls ...msg.ACL) *grou
 }
 
 func (test *groupsTest) apply(records ...metadata.Record) {
-	draft := test.image.Draft()
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			test.Fatal(err)
-		}
-	}
-	test.image = draft.Image()
+	test.image = metadatatest.From(test, test.image).Apply(records...).Image()
 	test.Apply(test.image)
 }
 
@@ -95,7 +90,7 @@ func TestTokensHaveAllTheirGroupsOrAreRejected(t *testing.T) {
 		{"groups", groupsClaim(slices.Repeat([]string{"a"}, maxGroups+1)), "1001 groups, want at most 1000"},
 		{"groups", groupsClaim(groupNames(500)), "bytes, want at most 16384"},
 	} {
-		test := newGroupsTest(t, c.claim, metadata.ProviderGroupsLevel)
+		test := newGroupsTest(t, c.claim)
 		s, err := test.LoginWithToken(t.Context(), test.token(c.claims))
 		got := fmt.Sprintf("%q", s.Groups.Names())
 		if err != nil {
@@ -108,7 +103,9 @@ func TestTokensHaveAllTheirGroupsOrAreRejected(t *testing.T) {
 }
 
 func TestGroupsNeedTheirFeatureLevel(t *testing.T) {
-	test := newGroupsTest(t, "groups", metadata.ProviderGroupsLevel-1)
+	test := newGroupsTest(t, "groups")
+	test.image = metadatatest.AtLevel(t, metadata.ProviderGroupsLevel-1).Image()
+	test.Apply(test.image)
 	if _, err := test.LoginWithToken(t.Context(), test.token(`"groups":["a"]`)); err == nil || !strings.Contains(err.Error(), "upgrade") {
 		t.Errorf("got %v, want a rejection that asks for the upgrade", err)
 	}
@@ -142,7 +139,7 @@ func TestGroupsKeepTheirNamesWhenEncoded(t *testing.T) {
 
 func TestDerivedSessionsKeepDenialsOfGroupsAndLoseTheirGrants(t *testing.T) {
 	const read, literal, topic = msg.ReadOperation, msg.LiteralACLPattern, msg.TopicACLResource
-	test := newGroupsTest(t, "groups", metadata.ProviderGroupsLevel, allow("Group:shop", msg.AllOperations, literal, "orders"),
+	test := newGroupsTest(t, "groups", allow("Group:shop", msg.AllOperations, literal, "orders"),
 		allow("User:ann", read, msg.PrefixedACLPattern, "hr."), deny("Group:interns", read, literal, "hr.pay"))
 	login, err := test.LoginWithToken(t.Context(), test.token(`"groups":["shop","interns"]`))
 	if err != nil {
@@ -204,7 +201,7 @@ func newTeams(t testing.TB, withGroups bool) *groupsTest {
 				allow("Group:"+group, msg.ReadOperation, msg.LiteralACLPattern, "shared"))
 		}
 	}
-	return newGroupsTest(t, "groups", metadata.ProviderGroupsLevel, acls...)
+	return newGroupsTest(t, "groups", acls...)
 }
 
 func (test *groupsTest) clientIn(groups int) *Client {
@@ -249,7 +246,7 @@ func BenchmarkGroups(b *testing.B) {
 	}
 	for _, groups := range []int{0, 200} {
 		b.Run(fmt.Sprintf("authentication/%d in the token", groups), func(b *testing.B) {
-			test := newGroupsTest(b, "groups", metadata.ProviderGroupsLevel)
+			test := newGroupsTest(b, "groups")
 			token := test.token(groupsClaim(groupNames(groups)))
 			b.ReportAllocs()
 			for b.Loop() {

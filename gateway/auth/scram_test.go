@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // scramCluster is the metadata of a cluster with the user ann, whose password is secret.
@@ -22,16 +23,7 @@ func scramCluster(t *testing.T) *metadata.Image {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := metadata.Empty().Draft()
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel, Secret: "cluster"},
-		metadata.UserCredentialSet{ScramCredential: credential},
-	} {
-		if err := d.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return d.Image()
+	return metadatatest.New(t).Apply(metadata.UserCredentialSet{ScramCredential: credential}).Image()
 }
 
 func scramAuthority(t *testing.T, image *metadata.Image) *Authority {

@@ -9,12 +9,13 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // An expired token stays in the metadata for a while. Its sessions end at once, also if it expires sooner than at their login.
 func TestSessionsEndWhenTheirTokenExpires(t *testing.T) {
 	began := time.Unix(1e9, 0)
-	now, image := clock.NewVirtual(began), metadata.Empty()
+	now, image := clock.NewVirtual(began), metadatatest.New(t).Image()
 	a, err := New(Options{Image: func() *metadata.Image { return image }, Clock: now, Log: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
@@ -23,14 +24,9 @@ func TestSessionsEndWhenTheirTokenExpires(t *testing.T) {
 	a.OnChange(func() { reported++ })
 	apply := func(r metadata.Record) {
 		t.Helper()
-		draft := image.Draft()
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-		image = draft.Image()
+		image = metadatatest.From(t, image).Apply(r).Image()
 		a.Apply(image)
 	}
-	apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel})
 	apply(metadata.TokenIssued{DelegationToken: msg.DelegationToken{ID: "t", Owner: "User:ann", Requester: "User:ann", Issued: began,
 		Expires: began.Add(time.Hour), MaxExpires: began.Add(time.Hour)}})
 	session := Session{Principal: User("ann"), Expires: began.Add(time.Hour), TokenID: "t"}

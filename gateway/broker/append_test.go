@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
@@ -37,15 +38,11 @@ func TestErrorsOfAppendNameTheirPartition(t *testing.T) {
 		{false, msg.TopicID{9}, "there is no such partition"},
 		{true, msg.TopicID{2}, "there was no response"},
 	} {
-		founded := metadata.ClusterFounded{ClusterID: "c", Level: metadata.BrokerLevel}
+		cluster := metadatatest.New(t)
 		if c.previous {
-			founded.Level--
+			cluster = metadatatest.AtLevel(t, metadata.BrokerLevel-1)
 		}
-		b, _ := newAdministeredBroker(t, founded,
-			metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", MinLevel: 1, MaxLevel: metadata.BrokerLevel}},
-			metadata.RaftIDsIssued{Next: 2},
-			metadata.TopicCreated{ID: msg.TopicID{2}, Name: "t"},
-			metadata.PartitionCreated{Topic: msg.TopicID{2}, Replicas: []metadata.Replica{{Node: 2, Directory: "d", RaftID: 1}}})
+		b, _ := newAdministeredBroker(cluster.Nodes(2).Topic("t", msg.TopicID{2}, 1, 2))
 		b.o.Calls, b.o.PreviousAppender = remote.NewCalls(deadLinks{}, b.o.Clock), failingAppender{}
 		got, q := &model.Error{}, msg.AppendRecords{Partition: msg.TopicPartition{Topic: c.topic}}
 		b.Append("t", q, time.Second, func(a msg.AppendedRecords, err error) {

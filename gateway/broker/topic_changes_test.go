@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -33,17 +34,10 @@ func (c *mutedController) Post(m msg.Message) error {
 	return nil
 }
 
-// newAdministeredBroker returns a broker in a cluster with these records, in which users may change one partition per second.
-func newAdministeredBroker(t *testing.T, records ...metadata.Record) (*Broker, *mutedController) {
-	t.Helper()
-	draft := metadata.Empty().Draft()
+// newAdministeredBroker returns a broker in a cluster in which users may change one partition per second.
+func newAdministeredBroker(cluster metadatatest.Builder) (*Broker, *mutedController) {
 	limit := metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: "controller_mutation_rate", Value: 1}
-	for _, r := range append(records, limit) {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image, virtual, c := draft.Image(), clock.NewVirtual(time.Unix(1000, 0)), &mutedController{}
+	image, virtual, c := cluster.Apply(limit).Image(), clock.NewVirtual(time.Unix(1000, 0)), &mutedController{}
 	o := Options{Node: 1, Image: func() *metadata.Image { return image }, Directory: c, Leaders: leaders.NewWatch(virtual), Clock: virtual,
 		At: func(msg.NodeID, string) msg.Target { return c }, Quotas: quota.New(virtual, nil), Configs: validate.NewConfigs(1, nil)}
 	o.Quotas.Apply(image)
@@ -52,7 +46,7 @@ func newAdministeredBroker(t *testing.T, records ...metadata.Record) (*Broker, *
 }
 
 func TestNewTopicsAreChargedToTheMutationQuota(t *testing.T) {
-	b, controller := newAdministeredBroker(t)
+	b, controller := newAdministeredBroker(metadatatest.New(t))
 	var got []model.TopicResult
 	q := model.NewTopics{Topics: []model.NewTopic{{Name: "first", Partitions: 100}, {Name: "second"}}}
 	ann := &auth.Client{Principal: auth.User("ann")}
@@ -68,17 +62,7 @@ func TestNewTopicsAreChargedToTheMutationQuota(t *testing.T) {
 
 func TestChangedPartitionsAreChargedToTheMutationQuota(t *testing.T) {
 	const partitions = 100
-	records := []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: partitions + 1},
-		metadata.TopicCreated{ID: msg.TopicID{2}, Name: "t"},
-	}
-	for p := range int32(partitions) {
-		records = append(records, metadata.PartitionCreated{Topic: msg.TopicID{2}, Number: p,
-			Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: uint64(p + 1)}}})
-	}
-	b, controller := newAdministeredBroker(t, records...)
+	b, controller := newAdministeredBroker(metadatatest.New(t).Topic("t", msg.TopicID{2}, partitions))
 	var got []model.TopicResult
 	done := func(r model.TopicResults, _ error) { got = r.Topics }
 	grow := func(validateOnly bool) func(*auth.Client) {
@@ -106,7 +90,7 @@ func TestChangedPartitionsAreChargedToTheMutationQuota(t *testing.T) {
 }
 
 func TestCreationsInFlightAreBoundedPerPrincipal(t *testing.T) {
-	b, controller := newAdministeredBroker(t)
+	b, controller := newAdministeredBroker(metadatatest.New(t))
 	ensure := func(user string) (got error) {
 		b.EnsureTopic(&auth.Client{Principal: auth.User(user)}, "missing", func(err error) { got = err })
 		return got

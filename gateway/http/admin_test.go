@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker/admin"
 )
 
@@ -30,29 +32,20 @@ type controller struct {
 	asked []string // who was
 }
 
-func newController(t *testing.T) *controller {
-	c := &controller{t: t, image: metadata.Empty()}
-	c.apply(metadata.ClusterFounded{ClusterID: "c", Level: 1})
-	for id, rack := range []string{"a", "b", ""} {
-		c.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: msg.NodeID(id + 1), Directory: "d", Rack: rack, MinLevel: 1,
-			MaxLevel: 1}})
-	}
-	c.apply(metadata.NodeFenced{Node: 3})
-	c.apply(metadata.RaftIDsIssued{Next: 50})
+func newController(t *testing.T) *controller { return newControllerAt(t, metadata.FeatureLevel) }
+
+func newControllerAt(t *testing.T, level int) *controller {
+	cluster := metadatatest.AtLevel(t, level).
+		Apply(metadatatest.Node(1, "a"), metadatatest.Node(2, "b"), metadatatest.Node(3, ""), metadata.NodeFenced{Node: 3}).
+		Apply(metadata.RaftIDsIssued{Next: 11})
 	for i, name := range []string{"orders", "lost", msg.TransactionsTopic} {
-		id := msg.TopicID{byte(i + 1)}
-		c.apply(metadata.TopicCreated{ID: id, Name: name})
-		c.apply(metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 2, Directory: "d", RaftID: uint64(11 + i)}}})
+		cluster.Topic(name, msg.TopicID{byte(i + 1)}, 1, 2)
 	}
-	return c
+	return &controller{t: t, image: cluster.Apply(metadata.RaftIDsIssued{Next: 50}).Image()}
 }
 
 func (c *controller) apply(r metadata.Record) {
-	draft := c.image.Draft()
-	if err := draft.Apply(r); err != nil {
-		c.t.Fatal(err)
-	}
-	c.image = draft.Image()
+	c.image = metadatatest.From(c.t, c.image).Apply(r).Image()
 }
 
 func (c *controller) Leadership(tp msg.TopicPartition) (msg.Leadership, bool) {
@@ -95,6 +88,8 @@ func (c *controller) Post(m msg.Message) error {
 	case *msg.AlterTokens:
 		c.alterTokens(q, c.now)
 		q.Answer(nil)
+	case *msg.InspectReplica:
+		q.Answer(nil)
 	case *msg.RecoverUnsafe:
 		q.Answer(nil)
 	case *msg.ChangeNode:
@@ -124,12 +119,14 @@ func (c *controller) client() *admin.Client {
 }
 
 func TestAdministration(t *testing.T) {
+	replica := "2 " + msg.PartitionName(msg.TopicPartition{Topic: msg.TopicID{2}})
 	for _, tt := range []struct {
 		name, method, path string
 		from, origin       string
 		anywhere, starting bool
-		status             int
-		body, asks         string
+		status, level      int
+		body               string
+		asks               []string
 	}{
 		{name: "who is there", method: "GET", path: "/admin/nodes", status: 200,
 			body: `[{"id":1,"rack":"a","fenced":false,"draining":false,"leaving":false},{"id":2,"rack":"b","fenced":false,"draining":false,"leaving":false},{"id":3,"fenced":true,"draining":false,"leaving":false}]`},
@@ -150,8 +147,9 @@ func TestAdministration(t *testing.T) {
 		{name: "not a partition", method: "GET", path: "/admin/partitions/orders/one", status: 404, body: "there is no partition one"},
 		{name: "a partition without a leader", method: "GET", path: "/admin/partitions/lost/0", status: 503, body: "no leader"},
 		{name: "the last resort", method: "POST", path: "/admin/partitions/lost/0/recover-unsafe?node=2", status: 200,
-			body: `{"topic":"lost","partition":0,"node":2,"left":[]}`,
-			asks: "2 " + msg.PartitionName(msg.TopicPartition{Topic: msg.TopicID{2}})},
+			body: `{"topic":"lost","partition":0,"node":2,"left":[]}`, asks: []string{replica, replica}}, // it is inspected first
+		{name: "the last resort, before nodes know inspections", level: metadata.RecoveryLevel - 1, method: "POST",
+			path: "/admin/partitions/lost/0/recover-unsafe?node=2", status: 200, body: `"node":2,"left":[]}`, asks: []string{replica}},
 		{name: "recovery on a node without a replica", method: "POST", path: "/admin/partitions/lost/0/recover-unsafe?node=1", status: 409,
 			body: "node 1 has no replica of it; nodes [2] have one"},
 		{name: "recovery of nothing", method: "POST", path: "/admin/partitions/lost/1/recover-unsafe?node=2", status: 404,
@@ -166,7 +164,7 @@ func TestAdministration(t *testing.T) {
 				`"started":"1970-01-01T00:16:40Z","updated":"1970-01-01T00:16:40Z","partitions":[{"topic":"orders","partition":0}],` +
 				`"events":[{"at":"1970-01-01T00:16:40Z","what":"it began"}],` +
 				`"waits_for":[{"topic":"orders","partition":0,"attempts":2,"last_error":"no leader"}]}`,
-			asks: "2 " + msg.TransactionCoordinator(0)},
+			asks: []string{"2 " + msg.TransactionCoordinator(0)}},
 		{name: "an aborted transaction", method: "POST", path: "/admin/transactions/a%2Fb/abort", status: 200, body: `"PrepareAbort"`},
 		{name: "no such transaction", method: "GET", path: "/admin/transactions/x/why", status: 404, body: "there is no such id"},
 		{name: "a question aborts nothing", method: "GET", path: "/admin/transactions/a%2Fb/abort", status: 405},
@@ -181,7 +179,7 @@ func TestAdministration(t *testing.T) {
 		{name: "a node that starts", method: "GET", path: "/admin/nodes", starting: true, status: 503, body: "starting"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := newController(t)
+			c := newControllerAt(t, cmp.Or(tt.level, metadata.FeatureLevel))
 			client := c.client()
 			if tt.starting {
 				client = nil
@@ -205,7 +203,7 @@ func TestAdministration(t *testing.T) {
 			if w.Code != tt.status || !strings.Contains(string(body), tt.body) {
 				t.Errorf("%d %s; want %d with %s", w.Code, body, tt.status, tt.body)
 			}
-			if tt.asks != "" && !slices.Equal(c.asked, []string{tt.asks}) {
+			if tt.asks != nil && !slices.Equal(c.asked, tt.asks) {
 				t.Errorf("asked %v, not %s", c.asked, tt.asks)
 			}
 		})

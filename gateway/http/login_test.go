@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 )
@@ -207,11 +208,7 @@ func TestNodeThatStartsAnswersNoStranger(t *testing.T) {
 	if got := elsewhere.Body.String(); !strings.Contains(got, "only to its own machine") {
 		t.Errorf("recovery from another machine: got %s, want where to send it from", got)
 	}
-	draft := image.Draft()
-	if err := draft.Apply(metadata.ClusterFounded{ClusterID: "c", Level: 1}); err != nil {
-		t.Fatal(err)
-	}
-	image = draft.Image()
+	image = metadatatest.New(t).Image()
 	a.Apply(image)
 	if got := status("GET", "/metrics"); got != http.StatusOK {
 		t.Errorf("metrics of a cluster that does not enforce rights: got %d, want 200", got)

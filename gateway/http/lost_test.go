@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker/admin"
 )
 
@@ -42,8 +43,7 @@ func (n inspectedNode) Post(m msg.Message) error {
 // The partition was moving from node 2 to the nodes 1 and 3.
 func TestRecoveryOfALostPartitionKeepsTheMostCompleteCopy(t *testing.T) {
 	c := newController(t)
-	c.apply(metadata.LevelRaised{Level: metadata.RecoveryLevel})
-	c.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 3, Directory: "d"}})
+	c.apply(metadatatest.Node(3, ""))
 	c.apply(metadata.PartitionMoving{Topic: msg.TopicID{2},
 		Target: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 21}, {Node: 3, Directory: "d", RaftID: 23}}})
 	type nodes = map[msg.NodeID]msg.Remains

@@ -23,7 +23,6 @@ type claimSet = map[string]any
 // newWorldOfGroups returns a world in which only the console uses the provider, with the claims email and roles, and its log.
 func newWorldOfGroups(t *testing.T, p *provider, scopes ...string) (*world, *strings.Builder) {
 	w, log := newWorld(t), &strings.Builder{}
-	w.controller.apply(metadata.LevelRaised{Level: metadata.ProviderGroupsLevel, Secret: "s"})
 	a, err := auth.New(auth.Options{Image: func() *metadata.Image { return w.controller.image }, Clock: w.now,
 		Static: map[string]string{auth.GroupsClaimConfig: "roles", "sasl.oauthbearer.sub.claim.name": "email"}})
 	if err != nil {

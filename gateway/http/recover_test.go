@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker/admin"
 )
 
@@ -29,8 +30,7 @@ func (s scheduledLeaders) Leadership(id msg.TopicPartition) (msg.Leadership, boo
 // Three partitions have no leader, and replicas on the nodes 1 to 3, of which the last is fenced. They are recovered in turn.
 func TestForcedRecoveriesShareOneBoundedWaitForElections(t *testing.T) {
 	register := func(directory, incarnation string) metadata.Record {
-		return metadata.NodeRegistered{
-			Registration: msg.Registration{ID: 2, Directory: directory, Incarnation: incarnation, MinLevel: 1, MaxLevel: 1}}
+		return metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: directory, Incarnation: incarnation}}
 	}
 	type outcome struct {
 		err    error
@@ -52,14 +52,7 @@ func TestForcedRecoveriesShareOneBoundedWaitForElections(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c, id, leaders, begun := newController(t), msg.TopicID{9}, scheduledLeaders{}, time.Now()
-			c.apply(metadata.TopicCreated{ID: id, Name: "t"})
-			for number := range int32(3) {
-				var replicas []metadata.Replica
-				for node := range int32(3) {
-					replicas = append(replicas, metadata.Replica{Node: node + 1, Directory: "d", RaftID: uint64(20 + 3*number + node)})
-				}
-				c.apply(metadata.PartitionCreated{Topic: id, Number: number, Replicas: replicas})
-			}
+			c.image = metadatatest.From(t, c.image).Topic("t", id, 3, 1, 2, 3).Image()
 			for number, after := range tt.elects {
 				leaders[number] = begun.Add(after)
 			}

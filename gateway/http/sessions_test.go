@@ -42,7 +42,6 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	c := newController(t)
-	c.apply(metadata.LevelRaised{Level: metadata.SecurityLevel, Secret: "s"})
 	w := &world{T: t, controller: c, now: impatient{clock.NewVirtual(start)}}
 	static := map[string]string{
 		"sasl.jaas.config": `PlainLoginModule required user_ann="secret";`, "authorizer.mode": "on", "super.users": "User:ann",

@@ -9,6 +9,8 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -97,7 +99,7 @@ func TestProduceErrors(t *testing.T) {
 	env.createTopic("compact", 1, "cleanup.policy=compact")
 	env.createTopic("recent", 1, "message.timestamp.before.max.ms=3600000")
 	env.createTopic("appendtime", 1, "message.timestamp.type=LogAppendTime")
-	env.createTopic("_internal", 1)
+	env.createTopic(msg.OffsetsTopic, 1)
 	env.createTopic("follower", 1)[0].state.Role = msg.Follower
 	env.createTopic("broken", 1)[0].state.Err = kerr.KafkaStorageError
 	env.createTopic("refusing", 1)[0].appendErr = kerr.NotEnoughReplicas
@@ -121,7 +123,7 @@ func TestProduceErrors(t *testing.T) {
 		{"unknown topic id", 13, "nowhere", 0, -1, good, kerr.UnknownTopicID, nil},
 		{"unknown partition", 12, "topic", 1, -1, good, kerr.UnknownTopicOrPartition, nil},
 		{"negative partition", 12, "topic", -1, -1, good, kerr.UnknownTopicOrPartition, nil},
-		{"internal topic", 12, "_internal", 0, -1, good, kerr.InvalidTopicException, nil},
+		{"internal topic", 12, msg.OffsetsTopic, 0, -1, good, kerr.InvalidTopicException, nil},
 		{"acks 2", 12, "topic", 0, 2, good, kerr.InvalidRequiredAcks, nil},
 		{"acks -2", 12, "topic", 0, -2, good, kerr.InvalidRequiredAcks, nil},
 		{"not the leader", 9, "follower", 0, -1, good, kerr.NotLeaderForPartition, nil},
@@ -198,7 +200,6 @@ func TestProduceErrors(t *testing.T) {
 // the coordinator's errors here.
 func TestTransactionalBatchCarriesItsTransaction(t *testing.T) {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	p := env.createTopic("topic", 1)[0]
 	_, addr := env.startServer()
 	c := dial(t, addr)
@@ -246,18 +247,20 @@ func TestTransactionalBatchCarriesItsTransaction(t *testing.T) {
 
 // Without a transactional id the whole request fails, including the batches for other partitions.
 func TestTransactionalRecordsRequireTransactionalID(t *testing.T) {
-	env := newTestEnv(t)
-	p := env.createTopic("topic", 2)[0]
-	_, addr := env.startServer()
-	c := dial(t, addr)
 	id := "transfers"
 	for _, tt := range []struct {
+		level       int
 		id          *string
 		plain, txnl *kerr.Error
 	}{
-		{nil, kerr.TransactionalIDAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed},
-		{&id, nil, kerr.InvalidTxnState},
+		{metadata.FeatureLevel, nil, kerr.TransactionalIDAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed},
+		{metadata.FeatureLevel, &id, nil, nil},
+		{metadata.TransactionsLevel - 1, &id, nil, kerr.InvalidTxnState},
 	} {
+		env := newTestEnvOf(t, metadatatest.AtLevel(t, tt.level))
+		partitions := env.createTopic("topic", 2)
+		_, addr := env.startServer()
+		c := dial(t, addr)
 		req := newProduceRequest(9, "topic", 0, -1, newBatch("a"))
 		req.TransactionID = tt.id
 		other := kmsg.NewProduceRequestTopicPartition()
@@ -267,12 +270,12 @@ func TestTransactionalRecordsRequireTransactionalID(t *testing.T) {
 		got := roundTrip[*kmsg.ProduceResponse](c, req).Topics[0].Partitions
 		for i, want := range []*kerr.Error{tt.plain, tt.txnl} {
 			if err := kerr.ErrorForCode(got[i].ErrorCode); want == nil && err != nil || want != nil && err != want {
-				t.Errorf("transactional id %s, partition %d: got %v, want %v", messageText(tt.id), i, err, want)
+				t.Errorf("level %d, transactional id %s, partition %d: got %v, want %v", tt.level, messageText(tt.id), i, err, want)
+			}
+			if n := len(partitions[i].storedBatches()); n > 1 || (n == 1) != (want == nil) {
+				t.Errorf("level %d, partition %d: got %d stored batches after %v, want one, or none after an error", tt.level, i, n, want)
 			}
 		}
-	}
-	if n := len(p.storedBatches()); n != 1 {
-		t.Errorf("%d batches are stored, want the one that came with a transactional id", n)
 	}
 }
 
@@ -303,7 +306,7 @@ func TestProduceStoresTopicCompressionType(t *testing.T) {
 
 func TestProduceReturnsCurrentLeader(t *testing.T) {
 	env := newTestEnv(t)
-	env.registerNode(2, 9192)
+	env.registerNode(2, "", 9192)
 	p := env.createTopic("topic", 1)[0]
 	p.state.Role, p.state.Leader, p.state.Epoch = msg.Follower, 2, 8
 	_, addr := env.startServer()

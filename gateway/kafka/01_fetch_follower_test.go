@@ -93,8 +93,7 @@ func TestFollowerThatLacksAnOffsetWaitsAndThenNamesTheLeader(t *testing.T) {
 func TestPreferredReplicaIsInClientRack(t *testing.T) {
 	env := newTestEnv(t)
 	for id, rack := range map[msg.NodeID]string{1: "a", 2: "b", 3: "b", 4: "c", 6: "d"} {
-		env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: id, Directory: "d", Rack: rack, MinLevel: 1, MaxLevel: 1,
-			Listeners: map[string]metadata.Endpoint{"kafka": {Host: "h", Port: 1}}}})
+		env.registerNode(id, rack, 1)
 	}
 	env.apply(metadata.NodeFenced{Node: 4})
 	p := env.createTopic("topic", 1)[0]
@@ -153,8 +152,7 @@ func TestPreferredReplicaIsInClientRack(t *testing.T) {
 
 func TestSessionAnswersAlwaysNamePreferredReplica(t *testing.T) {
 	env := newTestEnv(t)
-	env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", Rack: "b", MinLevel: 1, MaxLevel: 1,
-		Listeners: map[string]metadata.Endpoint{"kafka": {Host: "h", Port: 1}}}})
+	env.registerNode(2, "b", 1)
 	p := env.createTopic("topic", 1)[0]
 	p.state.InSync, p.members = []msg.NodeID{1, 2}, []msg.Member{{Placed: msg.Placed{Node: 2}}}
 	_, addr := env.startServer(func(o *Options) { o.Static = map[string]string{"replica.selector.class": rackAwareSelector} })
@@ -171,8 +169,7 @@ func TestSessionAnswersAlwaysNamePreferredReplica(t *testing.T) {
 
 func TestLeaderServesAClientThatIgnoresThePreferredReplica(t *testing.T) {
 	env := newTestEnv(t)
-	env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", Rack: "b", MinLevel: 1, MaxLevel: 1,
-		Listeners: map[string]metadata.Endpoint{"kafka": {Host: "h", Port: 1}}}})
+	env.registerNode(2, "b", 1)
 	p := env.createTopic("topic", 1)[0]
 	p.append("a", "b")
 	p.state.InSync, p.members = []msg.NodeID{1, 2}, []msg.Member{{Placed: msg.Placed{Node: 2}, LogEnd: 2}}
@@ -193,8 +190,7 @@ func TestLeaderServesAClientThatIgnoresThePreferredReplica(t *testing.T) {
 
 func TestFetchedBytesAreCountedByRack(t *testing.T) {
 	env := newTestEnv(t)
-	env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", Rack: "a", MinLevel: 1, MaxLevel: 1,
-		Listeners: map[string]metadata.Endpoint{"kafka": {Host: "h", Port: 1}}}})
+	env.registerNode(1, "a", 1)
 	env.createTopic("topic", 1)[0].append("a", "b", "c")
 	s, addr := env.startServer()
 	c := dial(t, addr)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func newMetadataRequest(version int16, names ...string) *kmsg.MetadataRequest {
@@ -25,10 +26,10 @@ func newMetadataRequest(version int16, names ...string) *kmsg.MetadataRequest {
 
 func TestMetadataInEveryVersion(t *testing.T) {
 	env := newTestEnv(t)
-	env.registerNode(2, 9192)
+	env.registerNode(2, "", 9192)
 	p := env.createTopic("topic", 2)[1]
 	p.state.Leader, p.state.Epoch = msg.NoNode, 4
-	env.createTopic("_inner", 1)
+	env.createTopic(msg.OffsetsTopic, 1)
 	_, addr := env.startServer()
 	c := dial(t, addr)
 	for version := int16(0); version <= 13; version++ {
@@ -36,7 +37,7 @@ func TestMetadataInEveryVersion(t *testing.T) {
 		if len(resp.Brokers) != 2 || resp.Brokers[0].NodeID != 1 || resp.Brokers[0].Host != "127.0.0.1" || resp.Brokers[1].Port != 9192 {
 			t.Errorf("v%d: nodes %+v", version, resp.Brokers)
 		}
-		if version >= 1 && resp.ControllerID != 1 || version >= 2 && *resp.ClusterID != "test-cluster" {
+		if version >= 1 && resp.ControllerID != 1 || version >= 2 && *resp.ClusterID != metadatatest.ClusterID {
 			t.Errorf("v%d: controller %d, cluster %v", version, resp.ControllerID, resp.ClusterID)
 		}
 		topic := resp.Topics[0]
@@ -57,7 +58,7 @@ func TestMetadataInEveryVersion(t *testing.T) {
 func TestMetadataReturnsRequestedTopics(t *testing.T) {
 	env := newTestEnv(t)
 	env.createTopic("topic", 1)
-	env.createTopic("_inner", 1)
+	env.createTopic(msg.OffsetsTopic, 1)
 	_, addr := env.startServer()
 	c := dial(t, addr)
 	null := func(version int16) *kmsg.MetadataRequest {
@@ -77,10 +78,10 @@ func TestMetadataReturnsRequestedTopics(t *testing.T) {
 		req  *kmsg.MetadataRequest
 		want string
 	}{
-		{"v0, none means all", newMetadataRequest(0), "_inner topic"},
+		{"v0, none means all", newMetadataRequest(0), "__consumer_offsets topic"},
 		{"v1, none means none", newMetadataRequest(1), ""},
-		{"null means all", null(1), "_inner topic"},
-		{"null means all in flexible versions", null(12), "_inner topic"},
+		{"null means all", null(1), "__consumer_offsets topic"},
+		{"null means all in flexible versions", null(12), "__consumer_offsets topic"},
 		{"an unknown topic", newMetadataRequest(12, "nowhere"), "nowhere!3"},
 		{"invalid names", newMetadataRequest(12, "a b", "", "..", strings.Repeat("x", 250)),
 			"a b!17 !17 ..!17 " + strings.Repeat("x", 250) + "!17"},

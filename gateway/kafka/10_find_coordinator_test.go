@@ -16,11 +16,11 @@ func sendFindCoordinator(c *client, version int16, kind int8, keys ...string) *k
 	return roundTrip[*kmsg.FindCoordinatorResponse](c, req)
 }
 
-func TestOnlyGroupsHaveCoordinators(t *testing.T) {
+func TestOnlyGroupsAndTransactionsHaveCoordinators(t *testing.T) {
 	_, addr := newTestEnv(t).startServer()
 	c := dial(t, addr)
 	for version := int16(0); version <= 6; version++ {
-		for kind, want := range []*kerr.Error{nil, kerr.CoordinatorNotAvailable, kerr.CoordinatorNotAvailable, kerr.InvalidRequest} {
+		for kind, want := range []*kerr.Error{nil, nil, kerr.CoordinatorNotAvailable, kerr.InvalidRequest} {
 			if version == 0 && kind > groupKey {
 				continue
 			}

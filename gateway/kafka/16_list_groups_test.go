@@ -9,13 +9,11 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // A client would take a partial list for the whole one.
 func TestListsFailIfCoordinatorIsSilent(t *testing.T) {
 	env, virtual := newTestEnv(t), clock.NewVirtual(time.Unix(0, 0))
-	env.apply(metadata.LevelRaised{Level: metadata.TransactionsLevel})
 	env.createTopic(msg.OffsetsTopic, 2)
 	env.createTopic(msg.TransactionsTopic, 2)
 	responding := fakeCoordinator(func(m msg.Message) error {
@@ -66,7 +64,6 @@ func TestListsFailWhileCoordinatorIsInTransit(t *testing.T) {
 		{"a transfer", msg.Follower, msg.NoNode, movingLease{}, kerr.CoordinatorNotAvailable.Code},
 	} {
 		env := newTestEnv(t)
-		env.apply(metadata.LevelRaised{Level: metadata.TransactionsLevel})
 		for _, topic := range []string{msg.OffsetsTopic, msg.TransactionsTopic} {
 			p := env.createTopic(topic, 1)[0]
 			p.state.Role, p.state.Leader, p.state.Lease = tt.role, tt.leader, tt.lease

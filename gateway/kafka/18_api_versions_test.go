@@ -14,7 +14,6 @@ func newAPIVersionsRequest(version int16) *kmsg.ApiVersionsRequest {
 
 func TestAPIVersionsListsRegisteredAPIs(t *testing.T) {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	_, addr := env.startServer()
 	c := dial(t, addr)
 	for version := int16(0); version <= 4; version++ {

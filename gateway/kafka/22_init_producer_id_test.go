@@ -52,7 +52,7 @@ func TestInitProducerIDErrors(t *testing.T) {
 		want  *kerr.Error
 	}{
 		{"the controller is away", nil, -1, -1, kerr.CoordinatorLoadInProgress},
-		{"a transactional id", kmsg.StringPtr("t"), -1, -1, kerr.CoordinatorNotAvailable},
+		{"a transactional id without a coordinator", kmsg.StringPtr("t"), -1, -1, kerr.NotCoordinator},
 		{"an empty transactional id", kmsg.StringPtr(""), -1, -1, kerr.InvalidRequest},
 		{"an id without epoch", nil, 5, -1, kerr.InvalidRequest},
 		{"an epoch without id", nil, -1, 5, kerr.InvalidRequest},

@@ -7,12 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
 // A controller of an earlier release does not know the request.
 func TestACLsChangeOnlyOnceAllNodesKnowThem(t *testing.T) {
-	env := newTestEnv(t)
+	env := newTestEnvOf(t, metadatatest.AtLevel(t, metadata.SecurityLevel-1))
 	server, addr := env.startServer(env.withRights, func(o *Options) {
 		o.At = func(_ msg.NodeID, name string) msg.Target {
 			t.Errorf("%s was asked", name)

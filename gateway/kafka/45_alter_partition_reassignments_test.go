@@ -59,12 +59,11 @@ func TestListPartitionReassignments(t *testing.T) {
 		var target []metadata.Replica
 		topic, _ := env.Image().Topic(name)
 		for _, node := range to {
-			r := metadata.Replica{Node: node, Directory: "d", RaftID: env.nextRaftID}
+			r := metadata.Replica{Node: node, Directory: "d", RaftID: env.Image().NextRaftID()}
 			if i := slices.Index(from, node); i >= 0 {
 				r = topic.Partitions[0].Replicas[i]
 			} else {
-				env.apply(metadata.RaftIDsIssued{Next: env.nextRaftID + 1})
-				env.nextRaftID++
+				env.apply(metadata.RaftIDsIssued{Next: r.RaftID + 1})
 			}
 			target = append(target, r)
 		}

@@ -47,7 +47,6 @@ func TestUpdateFeaturesRejectsUnsupportedLevels(t *testing.T) {
 
 func TestTransactionVersionCanBeLoweredAndRaised(t *testing.T) {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	_, addr := env.startServer()
 	c := dial(t, addr)
 	invalid := kerr.InvalidUpdateVersion.Code

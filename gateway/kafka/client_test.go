@@ -19,7 +19,7 @@ func (env *testEnv) newFranzClient(opts ...kgo.Opt) *kgo.Client {
 	_, addr := env.startServer()
 	_, port, _ := net.SplitHostPort(addr)
 	number, _ := strconv.Atoi(port)
-	env.registerNode(1, int32(number))
+	env.registerNode(1, "", int32(number))
 	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(addr)}, opts...)...)
 	if err != nil {
 		env.Fatal(err)
@@ -78,7 +78,6 @@ func TestFranzGoProducesAndConsumes(t *testing.T) {
 
 func TestFranzGoGetsAllAPIVersions(t *testing.T) {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	client := env.newFranzClient()
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()

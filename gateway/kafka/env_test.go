@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -25,7 +26,6 @@ type testEnv struct {
 	partitions       map[msg.TopicPartition]*fakePartition
 	remoteLeaders    map[msg.TopicPartition]msg.Leadership // as set by setLeader
 	nextProducerID   int64
-	nextRaftID       uint64
 	controllerErr    error // with which the controller fails requests
 	requestCount     int   // received by the controller
 	controllerSilent bool  // the controller does not answer
@@ -36,19 +36,21 @@ type testEnv struct {
 	decide           func(msg.Request) // carries out the requests that Post does not know; nil rejects them
 }
 
-func newTestEnv(t testing.TB) *testEnv {
-	env := &testEnv{TB: t, image: metadata.Empty(), partitions: map[msg.TopicPartition]*fakePartition{},
-		remoteLeaders: map[msg.TopicPartition]msg.Leadership{}, nextRaftID: 1}
-	env.apply(metadata.ClusterFounded{ClusterID: "test-cluster", Level: 1})
-	env.registerNode(1, 9092)
+func newTestEnv(t testing.TB) *testEnv { return newTestEnvOf(t, metadatatest.New(t)) }
+
+func newTestEnvOf(t testing.TB, cluster metadatatest.Builder) *testEnv {
+	env := &testEnv{TB: t, image: cluster.Image(), partitions: map[msg.TopicPartition]*fakePartition{},
+		remoteLeaders: map[msg.TopicPartition]msg.Leadership{}}
+	env.registerNode(1, "", 9092)
 	env.partitions[metadataLog] = newFakePartition()
 	env.setLeader(1, 1, metadataLog)
 	return env
 }
 
-func (env *testEnv) registerNode(id msg.NodeID, port int32) {
-	env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: id, Directory: "d", MinLevel: 1, MaxLevel: 1,
-		Listeners: map[string]metadata.Endpoint{"kafka": {Host: "127.0.0.1", Port: port}}}})
+func (env *testEnv) registerNode(id msg.NodeID, rack string, port int32) {
+	node := metadatatest.Node(id, rack)
+	node.Listeners = map[string]metadata.Endpoint{"kafka": {Host: "127.0.0.1", Port: port}}
+	env.apply(node)
 }
 
 // apply applies records to the metadata image. The caller must not hold env.mu.
@@ -56,13 +58,7 @@ func (env *testEnv) apply(records ...metadata.Record) {
 	env.Helper()
 	env.mu.Lock()
 	defer env.mu.Unlock()
-	draft := env.image.Draft()
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			env.Fatal(err)
-		}
-	}
-	env.image = draft.Image()
+	env.image = metadatatest.From(env, env.image).Apply(records...).Image()
 }
 
 // commit is like apply, and also advances the image's offset.
@@ -88,40 +84,28 @@ func topicID(name string) msg.TopicID {
 
 // createTopic creates a topic whose partitions are led by node 1. Each config has the form key=value.
 func (env *testEnv) createTopic(name string, partitions int, configs ...string) []*fakePartition {
-	id := topicID(name)
-	records := []metadata.Record{metadata.RaftIDsIssued{Next: env.nextRaftID + uint64(partitions)},
-		metadata.TopicCreated{ID: id, Name: name, Internal: name[0] == '_'}}
-	created := make([]*fakePartition, partitions)
 	env.mu.Lock()
+	defer env.mu.Unlock()
+	id, created := topicID(name), make([]*fakePartition, partitions)
 	for i := range created {
-		tp := msg.TopicPartition{Topic: id, Partition: int32(i)}
-		records = append(records, metadata.PartitionCreated{Topic: id, Number: int32(i),
-			Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: env.nextRaftID}}})
-		env.nextRaftID++
 		created[i] = newFakePartition()
-		env.partitions[tp] = created[i]
+		env.partitions[msg.TopicPartition{Topic: id, Partition: int32(i)}] = created[i]
 	}
-	env.mu.Unlock()
+	cluster := metadatatest.From(env, env.image).Topic(name, id, partitions)
 	for _, c := range configs {
 		key, value, _ := strings.Cut(c, "=")
-		records = append(records, metadata.SetConfig(msg.TopicResource, name, key, value))
+		cluster.Apply(metadata.SetConfig(msg.TopicResource, name, key, value))
 	}
-	env.apply(records...)
+	env.image = cluster.Image()
 	return created
 }
 
 // createRemoteTopic creates a topic with one partition, which has replicas on these nodes but is not hosted here.
 func (env *testEnv) createRemoteTopic(name string, replicas ...msg.NodeID) msg.TopicPartition {
-	id := topicID(name)
-	records := []metadata.Record{metadata.RaftIDsIssued{Next: env.nextRaftID + uint64(len(replicas))},
-		metadata.TopicCreated{ID: id, Name: name}}
-	created := metadata.PartitionCreated{Topic: id}
-	for _, node := range replicas {
-		created.Replicas = append(created.Replicas, metadata.Replica{Node: node, Directory: "d", RaftID: env.nextRaftID})
-		env.nextRaftID++
-	}
-	env.apply(append(records, created)...)
-	return msg.TopicPartition{Topic: id}
+	env.mu.Lock()
+	defer env.mu.Unlock()
+	env.image = metadatatest.From(env, env.image).Topic(name, topicID(name), 1, replicas...).Image()
+	return msg.TopicPartition{Topic: topicID(name)}
 }
 
 // startServer starts a server that uses this environment.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -201,7 +202,7 @@ func TestBytesAfterBodyAreIgnored(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, body := c.receive()
-		if resp := decodeReply[*kmsg.MetadataResponse](t, req, body); *resp.ClusterID != "test-cluster" {
+		if resp := decodeReply[*kmsg.MetadataResponse](t, req, body); *resp.ClusterID != metadatatest.ClusterID {
 			t.Errorf("v%d: %+v", version, resp)
 		}
 	}

@@ -34,7 +34,7 @@ func TestMetadataNamesReachableFencedLeaders(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			env := newFiveNodeEnv(t)
-			env.registerNode(6, 9492)
+			env.registerNode(6, "", 9492)
 			env.apply(metadata.NodeFenced{Node: 6})
 			env.setLeader(tt.leads, 7, env.createRemoteTopic(msg.OffsetsTopic, tt.replicas...))
 			_, addr := env.startServer(func(o *Options) {

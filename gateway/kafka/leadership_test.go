@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -21,11 +22,10 @@ import (
 // the clients' listener.
 func newFiveNodeEnv(t *testing.T) *testEnv {
 	env := newTestEnv(t)
-	env.registerNode(2, 9192)
-	env.registerNode(3, 9292)
-	env.registerNode(4, 9392)
-	env.apply(metadata.NodeFenced{Node: 4})
-	env.apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 5, Directory: "d", MinLevel: 1, MaxLevel: 1}})
+	env.registerNode(2, "", 9192)
+	env.registerNode(3, "", 9292)
+	env.registerNode(4, "", 9392)
+	env.apply(metadata.NodeFenced{Node: 4}, metadatatest.Node(5, ""))
 	return env
 }
 

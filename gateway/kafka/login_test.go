@@ -29,7 +29,6 @@ import (
 // credentials. All passwords are "secret".
 func (env *testEnv) startSecure(k clock.Clock, configs map[string]string) (s *Server, authority *auth.Authority, addr string) {
 	env.Helper()
-	env.apply(metadata.LevelRaised{Level: metadata.SecurityLevel})
 	for user, m := range map[string]msg.ScramMechanism{"ann": msg.ScramSHA256, "bob": msg.ScramSHA512} {
 		c, err := auth.NewCredential(user, "secret", m)
 		if err != nil {

@@ -43,7 +43,6 @@ func (c *pauseClock) skip(pause time.Duration) {
 // startWithQuota starts a server whose clients have a quota, and returns its clock, if that is not the real one.
 func startWithQuota(t *testing.T, key string, rate float64, real bool) (*testEnv, *pauseClock, *Server, string) {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	env.createTopic("t", 1)
 	env.apply(metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: key, Value: rate})
 	now := &pauseClock{Virtual: clock.NewVirtual(time.Now())}

@@ -32,7 +32,6 @@ type guardedCluster struct {
 // startGuarded starts a cluster in which the secret exists, or doesn't.
 func startGuarded(t *testing.T, exists bool) *guardedCluster {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	env.createTopic(msg.TransactionsTopic, 1)
 	env.createTopic(msg.OffsetsTopic, 1)
 	g := &guardedCluster{}

@@ -94,7 +94,6 @@ func inShareSession(c *client, req kmsg.Request) kmsg.Request {
 // The rights that the table names are enough, and none of them can be left out.
 func TestAPIsNeedTheRightsOfTheTable(t *testing.T) {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	env.createTopic(msg.TransactionsTopic, 1)
 	env.createTopic(msg.OffsetsTopic, 1)
 	env.createTopic(secret, 2)

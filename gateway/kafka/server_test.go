@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/leaders"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -35,7 +35,7 @@ func startServer(t testing.TB, change ...func(*Options)) (*Server, string) {
 		f(&o)
 	}
 	if o.Image == nil {
-		o.Image = metadata.Empty
+		o.Image = metadatatest.New(t).Image
 	}
 	if o.Leaders == nil {
 		o.Leaders = leaders.NewWatch(o.Clock)

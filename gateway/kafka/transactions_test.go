@@ -10,18 +10,13 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
-
-// enableTransactions raises the feature level, as the controller does once all nodes run this release.
-func (env *testEnv) enableTransactions() {
-	env.apply(metadata.LevelRaised{Level: metadata.FeatureLevel})
-}
 
 // startWithTransactions starts a server with a topic t of two partitions, and with a fake that replaces the transaction
 // coordinators, the group coordinators and the markers' side of partitions.
 func startWithTransactions(t *testing.T, fake fakeCoordinator) (*testEnv, *client) {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	env.createTopic(msg.TransactionsTopic, 3)
 	env.createTopic(msg.OffsetsTopic, 3)
 	env.createTopic("t", 2)
@@ -46,7 +41,7 @@ var transactionAPIs = []kmsg.Request{
 
 // A client that heard of transactions from one node could not continue on one of the previous release.
 func TestTransactionsBeginWithTheirFeatureLevel(t *testing.T) {
-	env := newTestEnv(t)
+	env := newTestEnvOf(t, metadatatest.AtLevel(t, metadata.TransactionsLevel-1))
 	_, addr := env.startServer()
 	lists := func(r *kmsg.ApiVersionsResponse, key int16) bool {
 		return slices.ContainsFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key })
@@ -63,7 +58,11 @@ func TestTransactionsBeginWithTheirFeatureLevel(t *testing.T) {
 	if got := sendFindCoordinator(dial(t, addr), 3, transactionKey, "x").ErrorCode; got != kerr.CoordinatorNotAvailable.Code {
 		t.Errorf("FindCoordinator: got error %d, want %v", got, kerr.CoordinatorNotAvailable)
 	}
-	env.enableTransactions()
+	initialized := roundTrip[*kmsg.InitProducerIDResponse](dial(t, addr), &kmsg.InitProducerIDRequest{TransactionalID: new("x")})
+	if initialized.ErrorCode != kerr.CoordinatorNotAvailable.Code {
+		t.Errorf("InitProducerId: got error %d, want %v", initialized.ErrorCode, kerr.CoordinatorNotAvailable)
+	}
+	env.apply(metadata.LevelRaised{Level: metadata.FeatureLevel})
 	for version, lowest := range map[int16]int16{3: 1, 4: 0} { // older clients can't read a lowest level of 0 (KAFKA-17011)
 		after := roundTrip[*kmsg.ApiVersionsResponse](dial(t, addr), newAPIVersionsRequest(version))
 		for _, req := range transactionAPIs {
@@ -86,7 +85,6 @@ func TestTransactionsBeginWithTheirFeatureLevel(t *testing.T) {
 
 func TestFindCoordinatorCreatesTransactionsTopic(t *testing.T) {
 	env := newTestEnv(t)
-	env.enableTransactions()
 	_, addr := env.startServer()
 	if got := sendFindCoordinator(dial(t, addr), 3, transactionKey, "x"); got.ErrorCode != 0 || got.NodeID != 1 {
 		t.Errorf("got %+v, want node 1", got)

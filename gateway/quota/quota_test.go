@@ -9,19 +9,18 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
 func set(t testing.TB, q *Quotas, image *metadata.Image, quotas ...metadata.QuotaSet) *metadata.Image {
 	t.Helper()
-	d := image.Draft()
+	next := metadatatest.From(t, image)
 	for _, r := range quotas {
-		if err := d.Apply(r); err != nil {
-			t.Fatal(err)
-		}
+		next.Apply(r)
 	}
-	q.Apply(d.Image())
-	return d.Image()
+	q.Apply(next.Image())
+	return next.Image()
 }
 
 func produce(user, client string, rate float64) metadata.QuotaSet {

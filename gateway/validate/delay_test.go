@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -38,7 +39,7 @@ func TestAStagingTopicRejectsWhatItCouldNotDeliver(t *testing.T) {
 }
 
 func TestDelaysNeedAllNodesUpgraded(t *testing.T) {
-	_, err := StagingTopic(metadata.Empty(), "orders")
+	_, err := StagingTopic(metadatatest.AtLevel(t, metadata.QueuesLevel-1).Image(), "orders")
 	if err == nil {
 		t.Fatal("got no error, want one that names the feature level")
 	}

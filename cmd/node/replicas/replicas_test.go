@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/partitions/replica"
 )
@@ -92,31 +93,11 @@ var (
 	metadataPartition = msg.TopicPartition{Topic: msg.MetadataTopicID}
 )
 
-// step applies records to an image.
-func step(t *testing.T, i *metadata.Image, records ...metadata.Record) (*metadata.Image, metadata.Changes) {
-	t.Helper()
-	d := i.Draft()
-	for _, r := range records {
-		if err := d.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return d.Image(), d.Changes()
-}
-
 // cluster is an image with two nodes and a topic of two partitions: number 0 on this node, number 1 on the other.
 func cluster(t *testing.T) *metadata.Image {
-	t.Helper()
-	i, _ := step(t, metadata.Empty(),
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "here", MinLevel: 1, MaxLevel: 1}},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "there", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 100},
-		metadata.TopicCreated{ID: ordersID, Name: "orders"},
-		metadata.PartitionCreated{Topic: ordersID, Number: 0, Replicas: []metadata.Replica{{Node: 1, Directory: "here", RaftID: 2}}},
-		metadata.PartitionCreated{Topic: ordersID, Number: 1, Replicas: []metadata.Replica{{Node: 2, Directory: "there", RaftID: 3}}},
-	)
-	return i
+	return metadatatest.New(t).Apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "here"}},
+		metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "there"}}).
+		Topic("orders", ordersID, 1, 1).Topic("orders", ordersID, 2, 2).Apply(metadata.RaftIDsIssued{Next: 100}).Image()
 }
 
 func newReplicas(disk ...string) (*Set, *fakeHost) {
@@ -186,7 +167,7 @@ func TestImageChangesAreApplied(t *testing.T) {
 		}, "delete " + msg.TopicPartition{Topic: otherID}.String() + "/0"},
 	} {
 		var changes metadata.Changes
-		image, changes = step(t, image, c.records...)
+		image, changes = metadatatest.Step(t, image, c.records...)
 		r.ApplyChanges(image, changes)
 		r.Remove(changes.Deleted)
 		if got := h.takeCalls(); got != c.want {
@@ -218,7 +199,7 @@ func TestMovedPartitionsAreStartedAndDeleted(t *testing.T) {
 			"delete " + id.String() + "/1", nil},
 	} {
 		var changes metadata.Changes
-		image, changes = step(t, image, c.record)
+		image, changes = metadatatest.Step(t, image, c.record)
 		clear(h.assigned)
 		r.ApplyChanges(image, changes)
 		if got := h.takeCalls(); got != c.want || !slices.Equal(h.assigned[id], c.assigned) {
@@ -233,10 +214,10 @@ func TestOnlyMovedPartitionIsAssigned(t *testing.T) {
 	replica := func(id uint64) []metadata.Replica {
 		return []metadata.Replica{{Node: 1, Directory: "here", RaftID: id}}
 	}
-	image, _ := step(t, cluster(t), metadata.PartitionCreated{Topic: ordersID, Number: 2, Replicas: replica(4)})
+	image, _ := metadatatest.Step(t, cluster(t), metadata.PartitionCreated{Topic: ordersID, Number: 2, Replicas: replica(4)})
 	r.StartAll(image)
 	clear(h.assigned)
-	image, changes := step(t, image, metadata.PartitionMoving{Topic: ordersID, Number: 2, Target: replica(5)})
+	image, changes := metadatatest.Step(t, image, metadata.PartitionMoving{Topic: ordersID, Number: 2, Target: replica(5)})
 	r.ApplyChanges(image, changes)
 	if id := (msg.TopicPartition{Topic: ordersID, Partition: 2}); len(h.assigned) != 1 || len(h.assigned[id]) != 1 {
 		t.Fatalf("assigned: %v", h.assigned)
@@ -260,7 +241,7 @@ func TestReturningReplicaStartsAfterDeletion(t *testing.T) {
 		metadata.PartitionMoving{Topic: ordersID, Number: 0, Target: []metadata.Replica{here}},
 	} {
 		var changes metadata.Changes
-		image, changes = step(t, image, record)
+		image, changes = metadatatest.Step(t, image, record)
 		r.ApplyChanges(image, changes)
 	}
 	if h.running[id] {
@@ -292,7 +273,7 @@ func TestReplicaOfCancelledMoveStaysUntilDropped(t *testing.T) {
 	} {
 		h.takeCalls()
 		var changes metadata.Changes
-		i, changes = step(t, i, c.record)
+		i, changes = metadatatest.Step(t, i, c.record)
 		r.ApplyChanges(i, changes)
 		if got := h.takeCalls(); got != c.want {
 			t.Errorf("after %T did %q, want %q", c.record, got, c.want)
@@ -323,11 +304,11 @@ func TestLogNamesAreParsed(t *testing.T) {
 func TestRestartedPartitionKeepsNoReplicaOfItsLostGroup(t *testing.T) {
 	r, h := newReplicas()
 	id, founders := msg.TopicPartition{Topic: ordersID, Partition: 1}, []metadata.Replica{{Node: 1, Directory: "here", RaftID: 9}}
-	i, _ := step(t, cluster(t),
+	i, _ := metadatatest.Step(t, cluster(t),
 		metadata.PartitionMoving{Topic: ordersID, Number: 1, Target: []metadata.Replica{{Node: 1, Directory: "here", RaftID: 8}}})
 	r.StartAll(i)
 	h.takeCalls()
-	i, changes := step(t, i, metadata.PartitionMoved{Topic: ordersID, Number: 1, Replicas: founders},
+	i, changes := metadatatest.Step(t, i, metadata.PartitionMoved{Topic: ordersID, Number: 1, Replicas: founders},
 		metadata.PartitionRestarted{Topic: ordersID, Number: 1, Founders: founders, Restart: metadata.Restart{Epoch: 5, Time: 1}})
 	for _, want := range []string{"delete " + id.String() + "/1", "start orders/1", ""} {
 		r.ApplyChanges(i, changes)

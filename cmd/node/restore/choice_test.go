@@ -9,19 +9,15 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/points"
 )
 
 // pointOf parses four characters: the cluster, the number of its ancestors, the id of topic t, and that topic's end.
 func pointOf(t *testing.T, text string) *Point {
-	draft, id := metadata.Empty().Draft(), msg.TopicID{text[2]}
-	for _, r := range []metadata.Record{metadata.ClusterFounded{ClusterID: text[:1], Level: 1}, metadata.TopicCreated{ID: id, Name: "t"},
-		metadata.SetConfig(msg.BrokerResource, "", configs.MinSchemaID, fmt.Sprint(1+int(text[1]-'0')*skippedSchemaIDs))} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return &Point{msg.RestorePoint{ID: text, Cluster: text[:1]}, &points.Root{}, draft.Image(),
+	id, minID := msg.TopicID{text[2]}, fmt.Sprint(1+int(text[1]-'0')*skippedSchemaIDs)
+	image := metadatatest.New(t).Topic("t", id, 1).Apply(metadata.SetConfig(msg.BrokerResource, "", configs.MinSchemaID, minID)).Image()
+	return &Point{msg.RestorePoint{ID: text, Cluster: text[:1]}, &points.Root{}, image,
 		map[msg.TopicID][]msg.PointPartition{id: {{ForkPoint: msg.ForkPoint{End: int64(text[3])}}}}}
 }
 

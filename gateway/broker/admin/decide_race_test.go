@@ -28,7 +28,7 @@ func (l *busyLeader) Leadership(tp msg.TopicPartition) (msg.Leadership, bool) {
 func TestRefusalWhileAnswerIsLookedFor(t *testing.T) {
 	silent := attempt{none: true}
 	script := &scriptedController{attempts: []attempt{silent, silent, {answer: kerr.TopicAlreadyExists}}}
-	s := newStage(script)
+	s := newStage(t, script)
 	directory := &busyLeader{leader: 2}
 	s.Directory = directory
 	var answers []error
@@ -48,7 +48,7 @@ func TestRefusalWhileAnswerIsLookedFor(t *testing.T) {
 // A client that has heard that nothing was changed can rely on it.
 func TestNothingIsSentAfterTheTimeout(t *testing.T) {
 	script := &scriptedController{attempts: []attempt{{taken: msg.ErrStopped}, {}}}
-	s := newStage(script)
+	s := newStage(t, script)
 	directory := &busyLeader{leader: 2}
 	s.Directory = directory
 	var answers []error

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -58,8 +59,8 @@ type stage struct {
 	image *metadata.Image
 }
 
-func newStage(script *scriptedController) *stage {
-	s := &stage{clock: clock.NewVirtual(time.Unix(0, 0)), image: metadata.Empty()}
+func newStage(t *testing.T, script *scriptedController) *stage {
+	s := &stage{clock: clock.NewVirtual(time.Unix(0, 0)), image: metadatatest.New(t).Image()}
 	at := func(node msg.NodeID, name string) msg.Target {
 		if node != 2 || name != msg.ControllerName {
 			return &scriptedController{attempts: []attempt{{taken: msg.ErrStopped}}}
@@ -106,7 +107,7 @@ func TestDecide(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			script := &scriptedController{attempts: tt.attempts}
-			s := newStage(script)
+			s := newStage(t, script)
 			answers, code := 0, int16(0)
 			Decide(s.Client, limit, func() *msg.CreateTopics { return &msg.CreateTopics{} }, func(_ *msg.CreateTopics, err error) {
 				answers, code = answers+1, msg.Code(err)
@@ -152,7 +153,7 @@ func TestLostAnswerIsFound(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			script := &scriptedController{attempts: tt.attempts}
-			s := newStage(script)
+			s := newStage(t, script)
 			var answers []error
 			build := func() *msg.CreateTopics { return &msg.CreateTopics{Topics: []*msg.NewTopic{{Partitions: -1}}} }
 			Decide(s.Client, limit, build, func(q *msg.CreateTopics, err error) {
@@ -192,7 +193,7 @@ func TestLateAnswerIsLookedFor(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			script := &scriptedController{attempts: []attempt{silent, tt.second, {}}}
-			s := newStage(script)
+			s := newStage(t, script)
 			var answers []error
 			build := func() *msg.CreateTopics { return &msg.CreateTopics{Topics: []*msg.NewTopic{{}}} }
 			Decide(s.Client, time.Minute, build, func(_ *msg.CreateTopics, err error) { answers = append(answers, err) })
@@ -226,7 +227,7 @@ func TestLateSearchIsRepeated(t *testing.T) {
 	for name, order := range map[string][2]int{"the first is late": {1, 2}, "the second overtakes it": {2, 1}} {
 		t.Run(name, func(t *testing.T) {
 			script := &scriptedController{attempts: []attempt{lost, silent, silent, {}}}
-			s := newStage(script)
+			s := newStage(t, script)
 			var answers []error
 			build := func() *msg.CreateTopics { return &msg.CreateTopics{} }
 			Decide(s.Client, time.Minute, build, func(_ *msg.CreateTopics, err error) { answers = append(answers, err) })
@@ -252,7 +253,7 @@ func TestLateSearchIsRepeated(t *testing.T) {
 func TestFailedSearchDoesNotRepeatTheRequest(t *testing.T) {
 	silent := attempt{none: true}
 	script := &scriptedController{attempts: []attempt{silent, silent, {answer: kerr.UnsupportedVersion}, silent}}
-	s := newStage(script)
+	s := newStage(t, script)
 	Decide(s.Client, time.Minute, func() *msg.CreateTopics { return &msg.CreateTopics{} }, func(*msg.CreateTopics, error) {})
 	s.clock.Advance(answerPatience)
 	s.clock.Advance(answerPatience)
@@ -291,7 +292,7 @@ func checkSent(t *testing.T, seen []msg.Message, want string) {
 
 func TestAnAnswerFromAnotherNodeWaitsForTheImageHere(t *testing.T) {
 	script := &scriptedController{attempts: []attempt{{}}, applied: 0}
-	s := newStage(script)
+	s := newStage(t, script)
 	answers := 0
 	send := func(applied int64) {
 		script.applied = applied
@@ -322,7 +323,7 @@ func TestAnAnswerFromAnotherNodeWaitsForTheImageHere(t *testing.T) {
 }
 
 func TestNoControllerIsSoughtByANodeThatStops(t *testing.T) {
-	s := newStage(&scriptedController{attempts: []attempt{{}}})
+	s := newStage(t, &scriptedController{attempts: []attempt{{}}})
 	s.Directory = leader(msg.NoNode)
 	var answers []error
 	Decide(s.Client, time.Hour, func() *msg.CreateTopics { return &msg.CreateTopics{} },
@@ -343,7 +344,7 @@ type hangup bool
 func (h *hangup) HungUp() bool { return bool(*h) }
 
 func TestChangeOfAClientThatHasDisconnectedIsNotMadeLater(t *testing.T) {
-	s, gone := newStage(&scriptedController{attempts: []attempt{{}}}), new(hangup)
+	s, gone := newStage(t, &scriptedController{attempts: []attempt{{}}}), new(hangup)
 	s.Directory = leader(msg.NoNode)
 	var answers []error
 	DecideFor(s.Client, &auth.Client{Connection: gone}, time.Hour, func() *msg.CreateTopics { return &msg.CreateTopics{} },
@@ -372,7 +373,7 @@ func TestLostAnswerIsFoundByANodeThatStops(t *testing.T) {
 		{"nothing was changed", []attempt{lost, {found: msg.FindAnswer{Outcome: msg.NothingChanged}}}, kerr.NotController.Code},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			s := newStage(&scriptedController{attempts: tt.attempts})
+			s := newStage(t, &scriptedController{attempts: tt.attempts})
 			s.Stop()
 			var answers []error
 			build := func() *msg.CreateTopics { return &msg.CreateTopics{Topics: []*msg.NewTopic{{}}} }
@@ -386,7 +387,7 @@ func TestLostAnswerIsFoundByANodeThatStops(t *testing.T) {
 }
 
 func TestUnreachableControllerIsNamed(t *testing.T) {
-	s := newStage(&scriptedController{attempts: []attempt{{taken: msg.ErrStopped}}})
+	s := newStage(t, &scriptedController{attempts: []attempt{{taken: msg.ErrStopped}}})
 	var got error
 	create := func() *msg.CreateTopics { return &msg.CreateTopics{} }
 	Decide(s.Client, time.Second, create, func(_ *msg.CreateTopics, err error) { got = err })

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // fixedISR has the leader first.
@@ -32,13 +33,7 @@ func (r sleepingReplica) Post(m msg.Message) error {
 
 // imageWithThreeReplicas has the topic replicated, on the nodes 2 to 4.
 func imageWithThreeReplicas(t *testing.T) *metadata.Image {
-	var records []metadata.Record
-	created := metadata.PartitionCreated{Topic: msg.TopicID{2}}
-	for _, id := range []msg.NodeID{2, 3, 4} {
-		records = append(records, metadata.NodeRegistered{Registration: msg.Registration{ID: id, Directory: "d"}})
-		created.Replicas = append(created.Replicas, metadata.Replica{Node: id, Directory: "d", RaftID: uint64(10 + id)})
-	}
-	return imageWithOrders(t, append(records, metadata.TopicCreated{ID: created.Topic, Name: "replicated"}, created)...)
+	return metadatatest.From(t, imageWithOrders(t)).Nodes(3, 4).Topic("replicated", msg.TopicID{2}, 1, 2, 3, 4).Image()
 }
 
 func TestForkWaitsForAHealthyReplicaAndWarnsOfAnyOther(t *testing.T) {

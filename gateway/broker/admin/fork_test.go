@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // patientClock never lets a request time out.
@@ -46,19 +47,7 @@ func (p slowPartition) Post(m msg.Message) error {
 
 // imageWithOrders has the topic orders with one partition, and further records.
 func imageWithOrders(t *testing.T, more ...metadata.Record) *metadata.Image {
-	d := metadata.Empty().Draft()
-	for _, r := range append([]metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: metadata.StorageLevel},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", MinLevel: 1, MaxLevel: metadata.StorageLevel}},
-		metadata.RaftIDsIssued{Next: 100},
-		metadata.TopicCreated{ID: msg.TopicID{1}, Name: "orders"},
-		metadata.PartitionCreated{Topic: msg.TopicID{1}, Replicas: []metadata.Replica{{Node: 2, Directory: "d", RaftID: 2}}},
-	}, more...) {
-		if err := d.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return d.Image()
+	return metadatatest.New(t).Nodes(2).Topic("orders", msg.TopicID{1}, 1, 2).Apply(more...).Image()
 }
 
 // The nodes delete logs for which no topic is created in time, so a topic must not be created with them later.

@@ -6,17 +6,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestPointIsRequestedAgainIfItsControllerIsGone(t *testing.T) {
-	s, draft := newStage(nil), metadata.Empty().Draft()
-	for _, r := range []metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: metadata.RestoreLevel},
-		metadata.StoreVerified{Storage: "s"}} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	s.image = draft.Image()
+	s := newStage(t, nil)
+	s.image = metadatatest.New(t).Apply(metadata.StoreVerified{Storage: "s"}).Image()
 	if _, err := s.TakePoint(0); !kerr.IsRetriable(err) {
 		t.Errorf("got %v, want a retriable error", err)
 	}

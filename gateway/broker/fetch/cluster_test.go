@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/wal/record"
@@ -62,19 +63,7 @@ func onBothNodes(t *testing.T, test func(t *testing.T, c *cluster, r *Reader)) {
 }
 
 func imageWith(t *testing.T, more ...metadata.Record) *metadata.Image {
-	draft := metadata.Empty().Draft()
-	for _, r := range append([]metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: metadata.BrokerLevel},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: metadata.BrokerLevel}},
-		metadata.RaftIDsIssued{Next: 2},
-		metadata.TopicCreated{ID: topicID, Name: "t"},
-		metadata.PartitionCreated{Topic: topicID, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-	}, more...) {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return draft.Image()
+	return metadatatest.New(t).Topic("t", topicID, 1).Apply(more...).Image()
 }
 
 func newCluster(t *testing.T) *cluster {

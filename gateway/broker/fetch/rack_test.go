@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/budget"
@@ -88,12 +89,7 @@ func (f followerOf) View() msg.View {
 }
 
 func newRacks(t *testing.T) *racks {
-	var registered []metadata.Record
-	for i, rack := range []string{"a", "b", "b", "c"} {
-		registered = append(registered, metadata.NodeRegistered{Registration: msg.Registration{ID: msg.NodeID(i + 1), Directory: "d",
-			Rack: rack, MinLevel: 1, MaxLevel: metadata.BrokerLevel}})
-	}
-	current := imageWith(t, registered...)
+	current := imageWith(t, metadatatest.Node(1, "a"), metadatatest.Node(2, "b"), metadatatest.Node(3, "b"), metadatatest.Node(4, "c"))
 	image := func() *metadata.Image { return current }
 	authority, err := auth.New(auth.Options{Image: image, Clock: clock.System(), Log: zerolog.Nop()})
 	if err != nil {

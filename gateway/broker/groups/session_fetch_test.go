@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/member"
@@ -52,7 +54,10 @@ func newIdleRemoteNode(t *testing.T) *remoteNode {
 	w.inbox = &w.testNode.inbox
 	o := &w.groups.o
 	o.Coordinate = w.assign
-	o.Reader = fetch.New(fetch.Options{Node: 1, Image: o.Image, Directory: w, Previous: w, Memory: w.memory, Clock: w.clock})
+	// Only the transport of earlier levels can be replaced. Sessions are the same with both, and have the shipped level.
+	earlier := metadatatest.AtLevel(t, metadata.BrokerLevel-1).Topic("t", msg.TopicID{2}, 3).Image()
+	o.Reader = fetch.New(fetch.Options{Node: 1, Image: func() *metadata.Image { return earlier }, Directory: w, Previous: w,
+		Memory: w.memory, Clock: w.clock})
 	return w
 }
 

@@ -6,17 +6,16 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/quota"
 )
 
 func TestRecordsOfAnotherNodeAreHeldBackOnlyOnceForTheQuota(t *testing.T) {
 	w := newIdleRemoteNode(t)
-	draft, quotas, ann := metadata.Empty().Draft(), quota.New(w.clock, nil), callerOf("ann").Client
-	if err := draft.Apply(metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: msg.ConsumerByteRate, Value: 100}); err != nil {
-		t.Fatal(err)
-	}
-	quotas.Apply(draft.Image())
+	quotas, ann := quota.New(w.clock, nil), callerOf("ann").Client
+	limit := metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: msg.ConsumerByteRate, Value: 100}
+	quotas.Apply(metadatatest.New(t).Apply(limit).Image())
 	w.groups.o.Quotas = quotas
 	w.post(model.VerbPull, "pull", &model.PullRequest{WaitMillis: 60_000,
 		Membership: model.Membership{Member: "a", Topics: []string{"t"}, Format: model.FormatBatches}})

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -53,7 +54,7 @@ type testNode struct {
 func newTestNode(t *testing.T, members int) *testNode {
 	w := &testNode{T: t, clock: clock.NewVirtual(time.UnixMilli(1_700_000_000_000)), notifications: make(chan []byte, 100),
 		epochs: map[string][]int32{}, committed: map[int32]int64{}}
-	image := imageOf(t)
+	image := metadatatest.New(t).Topic("t", msg.TopicID{2}, 3).Image()
 	w.groups = New(Options{
 		Node: 1, Image: func() *metadata.Image { return image }, Coordinate: w.coordinate,
 		Tell:    func(data []byte) { w.notifications <- data },
@@ -62,28 +63,6 @@ func newTestNode(t *testing.T, members int) *testNode {
 	})
 	t.Cleanup(func() { w.groups.Close(context.Background()) })
 	return w
-}
-
-// imageOf returns the metadata of a cluster with node 1, and topic t with three partitions.
-func imageOf(t *testing.T) *metadata.Image {
-	t.Helper()
-	draft, id := metadata.Empty().Draft(), msg.TopicID{2}
-	records := []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 4},
-		metadata.TopicCreated{ID: id, Name: "t"},
-	}
-	for n := range int32(3) {
-		records = append(records,
-			metadata.PartitionCreated{Topic: id, Number: n, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: uint64(n) + 1}}})
-	}
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return draft.Image()
 }
 
 // coordinate accepts every member, and assigns nothing.

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/validate"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -34,23 +35,7 @@ type leader struct {
 }
 
 func newLeader(t *testing.T) *leader {
-	draft := metadata.Empty().Draft()
-	records := []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 10},
-		metadata.TopicCreated{ID: msg.TopicID{1}, Name: "t"},
-	}
-	for n := range 5 {
-		records = append(records, metadata.PartitionCreated{Topic: msg.TopicID{1}, Number: int32(n),
-			Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: uint64(n + 1)}}})
-	}
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image := draft.Image()
+	image := metadatatest.New(t).Topic("t", msg.TopicID{1}, 5).Image()
 	l := &leader{readable: make(chan struct{}), state: msg.State{Role: msg.Leader, Leader: 1, Epoch: 1}}
 	close(l.readable)
 	l.all = New(Options{Node: 1, Image: func() *metadata.Image { return image }, Directory: l, Configs: validate.NewConfigs(1, nil),
@@ -276,7 +261,7 @@ func TestOnlyTheLeaderRespondsWithTheErrorOfItsLog(t *testing.T) {
 
 func TestTransactionalBatchNeedsItsFeatureLevel(t *testing.T) {
 	l := newLeader(t)
-	image := l.all.o.Image()
+	image := metadatatest.AtLevel(t, metadata.TransactionsLevel-1).Topic("t", msg.TopicID{1}, 1).Image()
 	topic, _ := image.Topic("t")
 	b := record.Build([]record.Record{{}}, time.Now())
 	b.StampProducer(1, 0, 0)

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/validate"
@@ -41,19 +42,7 @@ type errEach []error
 func (errEach) Error() string { return "each" }
 
 func newWorld(t *testing.T, script ...error) *world {
-	draft := metadata.Empty().Draft()
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 2},
-		metadata.TopicCreated{ID: msg.TopicID{1}, Name: "t"},
-		metadata.PartitionCreated{Topic: msg.TopicID{1}, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image, w := draft.Image(), &world{script: script}
+	image, w := metadatatest.New(t).Topic("t", msg.TopicID{1}, 1).Image(), &world{script: script}
 	w.Producer = New(Options{
 		Image:      func() *metadata.Image { return image },
 		Leadership: func(msg.TopicPartition) msg.Leadership { return msg.Leadership{Leader: 1} },

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -23,17 +24,11 @@ func allow(op msg.ACLOperation, on msg.ACLResource, name string) msg.ACL {
 
 func newAuthority(t *testing.T, mode auth.Mode, acls ...msg.ACL) *auth.Authority {
 	t.Helper()
-	records := []metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel}}
+	cluster := metadatatest.New(t)
 	for _, acl := range acls {
-		records = append(records, metadata.ACLCreated{ACL: acl})
+		cluster.Apply(metadata.ACLCreated{ACL: acl})
 	}
-	draft := metadata.Empty().Draft()
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image := draft.Image()
+	image := cluster.Image()
 	a, err := auth.New(auth.Options{Image: func() *metadata.Image { return image }, Clock: clock.System(), Log: zerolog.Nop(),
 		Static: map[string]string{"authorizer.mode": string(mode)}})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // cluster has the topics of both kinds of coordinators, with two partitions each.
@@ -34,26 +35,8 @@ func (followerView) State() *msg.State { return &msg.State{Leader: 7} }
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
-	records := []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 5},
-	}
-	for i, kind := range []*Kind{Groups, Transactions} {
-		id := msg.TopicID{byte(i + 1)}
-		records = append(records, metadata.TopicCreated{ID: id, Name: kind.Topic})
-		for p := range 2 {
-			records = append(records, metadata.PartitionCreated{Topic: id, Number: int32(p),
-				Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: uint64(2*i + p + 1)}}})
-		}
-	}
-	draft := metadata.Empty().Draft()
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return &cluster{image: draft.Image(), clock: clock.NewVirtual(time.Unix(0, 0)), leaders: [2]msg.NodeID{7, 8}}
+	image := metadatatest.New(t).Topic(Groups.Topic, msg.TopicID{1}, 2).Topic(Transactions.Topic, msg.TopicID{2}, 2).Image()
+	return &cluster{image: image, clock: clock.NewVirtual(time.Unix(0, 0)), leaders: [2]msg.NodeID{7, 8}}
 }
 
 func (c *cluster) Leadership(tp msg.TopicPartition) (msg.Leadership, bool) {
@@ -102,7 +85,7 @@ func TestRouterFindsCoordinator(t *testing.T) {
 	if got := add(c.router()); !errors.Is(got, kerr.CoordinatorNotAvailable) {
 		t.Errorf("without a leader: got %v, want COORDINATOR_NOT_AVAILABLE", got)
 	}
-	c.image = metadata.Empty()
+	c.image = metadatatest.New(t).Image()
 	if got := add(c.router()); !errors.Is(got, kerr.CoordinatorNotAvailable) {
 		t.Errorf("without the topic: got %v, want COORDINATOR_NOT_AVAILABLE", got)
 	}

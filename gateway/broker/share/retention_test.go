@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker/route"
 )
 
@@ -73,24 +74,11 @@ func (l *retainedLog) Post(m msg.Message) error {
 }
 
 func (l *retainedLog) image(t *testing.T) *metadata.Image {
-	records := []metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: metadata.FeatureLevel}},
-		metadata.RaftIDsIssued{Next: 3}}
-	for i, name := range []string{"jobs", msg.OffsetsTopic} {
-		id := msg.TopicID{byte(i + 1)}
-		records = append(records, metadata.TopicCreated{ID: id, Name: name},
-			metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: uint64(i + 1)}}})
-	}
+	cluster := metadatatest.New(t).Topic("jobs", msg.TopicID{1}, 1).Topic(msg.OffsetsTopic, msg.TopicID{2}, 1)
 	for key, value := range l.configs {
-		records = append(records, metadata.ConfigSet{Resource: "topic", Name: "jobs", Key: key, Value: value})
+		cluster.Apply(metadata.SetConfig(msg.TopicResource, "jobs", key, value))
 	}
-	draft := metadata.Empty().Draft()
-	for _, r := range records {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return draft.Image()
+	return cluster.Image()
 }
 
 func TestRetentionDeletesOnlyOldRecordsThatAllShareGroupsHaveFinished(t *testing.T) {

@@ -10,25 +10,14 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/budget"
 )
 
 func TestDescriptionsWaitForMemory(t *testing.T) {
-	draft, id := metadata.Empty().Draft(), msg.TopicID{2}
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 2},
-		metadata.TopicCreated{ID: id, Name: "t"},
-		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image := draft.Image()
+	image := metadatatest.New(t).Topic("t", msg.TopicID{2}, 1).Image()
 	controller := admin.New(admin.Options{Image: func() *metadata.Image { return image }, Clock: clock.System()})
 	c := New(Options{Clock: clock.System(), Admin: func() *admin.Client { return controller }})
 	memory := budget.New(1 << 30)

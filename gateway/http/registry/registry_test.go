@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/schema/catalog"
@@ -311,14 +312,7 @@ func users(t *testing.T, topic *memory, acls ...metadata.Record) func(user strin
 }
 
 func imageWith(t *testing.T, records ...metadata.Record) *metadata.Image {
-	t.Helper()
-	draft := metadata.Empty().Draft()
-	for _, r := range append([]metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel}}, records...) {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return draft.Image()
+	return metadatatest.New(t).Apply(records...).Image()
 }
 
 func TestClientsNeedRightsToTheTopic(t *testing.T) {

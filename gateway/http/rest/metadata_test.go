@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/budget"
@@ -17,19 +18,7 @@ import (
 
 // imageWithTopic returns metadata with the topic t, which has one partition.
 func imageWithTopic(t *testing.T, id msg.TopicID) *metadata.Image {
-	draft := metadata.Empty().Draft()
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 2},
-		metadata.TopicCreated{ID: id, Name: "t"},
-		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return draft.Image()
+	return metadatatest.New(t).Topic("t", id, 1).Image()
 }
 
 func TestDescriptionsWaitForMemory(t *testing.T) {

@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // The server lists the subscriptions of a client with its lock, and holds that lock while the client leaves.
 func TestClientsCanLeaveWhileSubscriptionsAreListed(t *testing.T) {
 	acc := annsAccount(t)
-	wanted, _, err := acc.api.tailSubscribers(metadata.Empty(), func(f func(account, subject string)) error {
+	wanted, _, err := acc.api.tailSubscribers(metadatatest.New(t).Image(), func(f func(account, subject string)) error {
 		if !acc.api.mu.TryLock() {
 			t.Fatal("got the lock that leave needs held, want it free")
 		}

@@ -153,8 +153,8 @@ func TestFetchMovesToNewLeader(t *testing.T) {
 		[]byte(`{"member":"m","topics":["t"],"reset":"earliest","deliver":"deliver.m"}`)); err != nil {
 		t.Fatal(err)
 	}
-	if q := <-w.elsewhere; q.TopicID != testTopic {
-		t.Errorf("got a fetch for topic %v, want %v", q.TopicID, testTopic)
+	if to := <-w.elsewhere; to != 2 {
+		t.Errorf("got a fetch from node %d, want 2", to)
 	}
 	w.partition.moveTo(3)
 	for moved := w.clock.Now(); len(w.elsewhere) == 0; {
@@ -166,6 +166,9 @@ func TestFetchMovesToNewLeader(t *testing.T) {
 		if _, err := w.conn.Request(protocol.GroupSubject("g", protocol.VerbCredit), []byte(`{"member":"m"}`), patience); err != nil {
 			t.Fatal(err)
 		}
+	}
+	if to := <-w.elsewhere; to != 3 {
+		t.Errorf("got the next fetch from node %d, want 3", to)
 	}
 }
 

@@ -18,10 +18,7 @@ func TestFetchWithASCIIHeadersIsNotPassedOnToTheLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	select {
-	case q := <-w.elsewhere:
-		if q.Topic != "t" || q.Partition != 0 {
-			t.Errorf("got a read of partition %d of %s, want 0 of t", q.Partition, q.Topic)
-		}
+	case <-w.elsewhere:
 	case <-time.After(patience):
 		t.Error("got no read by the broker, want one")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/budget"
@@ -125,12 +126,11 @@ func TestEmptyHeadersAreOmittedWithoutBeingEncoded(t *testing.T) {
 func TestLargeBatchCountsTowardsTheQuotaWhileItIsDecoded(t *testing.T) {
 	w := newTestNode(t)
 	batch, err := largeKeyBatch()
-	draft := metadata.Empty().Draft()
-	limit := metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: msg.ConsumerByteRate, Value: float64(len(batch) / 20)}
-	if err := errors.Join(err, draft.Apply(limit)); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
-	w.quotas.Apply(draft.Image())
+	limit := metadata.QuotaSet{Entity: msg.QuotaEntity{User: new("")}, Key: msg.ConsumerByteRate, Value: float64(len(batch) / 20)}
+	w.quotas.Apply(metadatatest.New(t).Apply(limit).Image())
 	release := w.exhaustMemory()
 	w.partition.append(append(record.Batch{}, batch...))
 	first := w.send(protocol.FetchSubject("t", 0), `{"offset":1}`)

@@ -1,9 +1,10 @@
 package consume
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"net"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,10 +16,11 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/peerlink"
+	"github.com/troupe/troupe/actors/remote"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker"
-	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/quota"
@@ -35,7 +37,7 @@ type testNode struct {
 	api    *Consumers
 	conn   *nats.Conn
 	broker *broker.Broker
-	// elsewhere has the reads that were sent to other nodes.
+	// elsewhere has the nodes that were asked for records of partition 0 of t.
 	elsewhere silentLeaders
 	partition *fakePartition // for reading
 	// assigned is the assignment of every member.
@@ -66,11 +68,14 @@ func newTestNode(t *testing.T) *testNode {
 	if _, err := system.Spawn(actors.Spec{Name: msg.GroupCoordinator(0), New: func() actors.Actor { return coordinator{w} }}); err != nil {
 		t.Fatal(err)
 	}
-	image, memory := imageOf(t), budget.New(256<<20)
+	image := metadatatest.New(t).Topic(msg.OffsetsTopic, msg.TopicID{1}, 1).Topic("t", testTopic, 1).
+		Topic("wide", msg.TopicID{0xff}, 3).Image()
+	memory := budget.New(256 << 20)
 	w.quotas = quota.New(w.clock, nil)
+	calls := remote.NewCalls(w.elsewhere, w.clock)
 	w.broker = broker.New(broker.Options{
 		Node: 1, Image: func() *metadata.Image { return image }, Directory: w.partition, At: system.At, System: system,
-		TellMembers: func([]byte) {}, PreviousReader: w.elsewhere, Memory: memory, Clock: w.clock, Log: zerolog.Nop(),
+		TellMembers: func([]byte) {}, Calls: calls, Memory: memory, Clock: w.clock, Log: zerolog.Nop(),
 	})
 	dial := func() (net.Conn, error) {
 		conn, err := b.InProcessConn()
@@ -87,6 +92,7 @@ func newTestNode(t *testing.T) *testNode {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
+		calls.Close()
 		w.broker.CloseGroups(context.Background())
 		w.api.Close(context.Background())
 		w.broker.Decoder().Wait()
@@ -96,32 +102,6 @@ func newTestNode(t *testing.T) *testNode {
 	}
 	t.Cleanup(w.conn.Close)
 	return w
-}
-
-// imageOf returns the metadata of a cluster with node 1, __consumer_offsets and topic t, with one partition each, and topic wide
-// with three.
-func imageOf(t *testing.T) *metadata.Image {
-	t.Helper()
-	draft := metadata.Empty().Draft()
-	id, wide := msg.TopicID{1}, msg.TopicID{0xff}
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 6},
-		metadata.TopicCreated{ID: id, Name: msg.OffsetsTopic, Internal: true},
-		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-		metadata.TopicCreated{ID: testTopic, Name: "t"},
-		metadata.PartitionCreated{Topic: testTopic, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 2}}},
-		metadata.TopicCreated{ID: wide, Name: "wide"},
-		metadata.PartitionCreated{Topic: wide, Number: 0, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 3}}},
-		metadata.PartitionCreated{Topic: wide, Number: 1, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 4}}},
-		metadata.PartitionCreated{Topic: wide, Number: 2, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 5}}},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return draft.Image()
 }
 
 // coordinator accepts every member.
@@ -142,14 +122,14 @@ func (c coordinator) Receive(_ *actors.Context, m msg.Message) {
 	}
 }
 
-// silentLeaders are other nodes that never respond to a read.
-type silentLeaders chan fetch.Request
+// silentLeaders are the links to other nodes, which never respond.
+type silentLeaders chan msg.NodeID
 
-func (s silentLeaders) Read(_ *auth.Client, q *fetch.Request, leader msg.NodeID, _ time.Duration, _ func(int) bool, done func(fetch.Result),
-) (cancel func()) {
-	cancel = sync.OnceFunc(func() { done(fetch.Result{Err: fetch.NoLeader(q.Topic, q.Partition)}) })
-	if s <- *q; leader == msg.NoNode {
-		cancel()
+func (silentLeaders) Handle(peerlink.Kind, func(msg.NodeID, []byte)) {}
+
+func (s silentLeaders) Send(to msg.NodeID, _ peerlink.Lane, _ peerlink.Kind, frame ...[]byte) bool {
+	if bytes.Contains(bytes.Join(frame, nil), binary.BigEndian.AppendUint32(testTopic[:], 0)) { // how the head of a read begins
+		s <- to
 	}
-	return cancel
+	return true
 }

@@ -12,34 +12,13 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/server"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
 var topicID = msg.TopicID{5}
-
-// image has the topic t with three partitions.
-func image(t *testing.T) *metadata.Image {
-	t.Helper()
-	draft := metadata.Empty().Draft()
-	all := []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 4},
-		metadata.TopicCreated{ID: topicID, Name: "t"},
-	}
-	for p := range uint64(3) {
-		all = append(all, metadata.PartitionCreated{Topic: topicID, Number: int32(p),
-			Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: p + 1}}})
-	}
-	for _, r := range all {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return draft.Image()
-}
 
 // Whatever partitions the node leads, each message to one of them arrives once, and messages to others find nobody.
 func TestMessagesArriveForLedPartitions(t *testing.T) {
@@ -72,7 +51,7 @@ func TestMessagesArriveForLedPartitions(t *testing.T) {
 		want   []int32
 	}{
 		{"the topic is not known yet", func() { s.Lead(partition(0), partition(1), partition(2)) }, nil},
-		{"all are led", func() { now = image(t); s.Changed() }, []int32{-1, 0, 1, 2}},
+		{"all are led", func() { now = metadatatest.New(t).Topic("t", topicID, 3).Image(); s.Changed() }, []int32{-1, 0, 1, 2}},
 		{"one was moved away", func() { s.Leave(partition(1)); virtual.Advance(time.Second) }, []int32{0, 2}},
 		{"another one, too", func() { s.Leave(partition(0)); virtual.Advance(time.Second) }, []int32{2}},
 		{"the first one is back", func() { s.Lead(partition(1)) }, []int32{1, 2}},

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/validate"
@@ -62,19 +63,9 @@ func (d directly) Post(m msg.Message) error {
 }
 
 func TestRegistryReachesTheLeadersKeeperBelowBrokerLevel(t *testing.T) {
-	id, draft := msg.TopicID{2}, metadata.Empty().Draft()
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: metadata.BrokerLevel - 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: metadata.BrokerLevel}},
-		metadata.RaftIDsIssued{Next: 2},
-		metadata.TopicCreated{ID: id, Name: msg.SchemasTopic},
-		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image, log, virtual := draft.Image(), &schemasLog{}, clock.NewVirtual(time.UnixMilli(1))
+	id := msg.TopicID{2}
+	image := metadatatest.AtLevel(t, metadata.BrokerLevel-1).Topic(msg.SchemasTopic, id, 1).Image()
+	log, virtual := &schemasLog{}, clock.NewVirtual(time.UnixMilli(1))
 	o := broker.Options{Node: 1, Image: func() *metadata.Image { return image }, Directory: log, Configs: validate.NewConfigs(1, nil),
 		Clock: virtual}
 	leader := directly{keeper{broker.New(o)}}

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/server"
@@ -62,21 +63,7 @@ func open(t *testing.T, log *damagedPartition, changes ...func(*Options)) (*serv
 		t.Fatal(err)
 	}
 	t.Cleanup(b.Close)
-	draft, id := metadata.Empty().Draft(), msg.TopicID{1}
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: metadata.FeatureLevel}},
-		metadata.RaftIDsIssued{Next: 3},
-		metadata.TopicCreated{ID: id, Name: "t"},
-		metadata.PartitionCreated{Topic: id, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-		metadata.TopicCreated{ID: msg.TopicID{2}, Name: "p3"},
-		metadata.PartitionCreated{Topic: msg.TopicID{2}, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 2}}},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image := draft.Image()
+	image := metadatatest.New(t).Topic("t", msg.TopicID{1}, 1).Topic("p3", msg.TopicID{2}, 1).Image()
 	o := Options{
 		Broker: broker.New(broker.Options{Node: 1, Image: func() *metadata.Image { return image }, Directory: log, Clock: clock.System()}),
 		Node:   1, Dial: b.InProcessConn, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers, Pace: b.Pace,

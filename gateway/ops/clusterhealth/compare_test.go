@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 var (
@@ -28,13 +29,13 @@ type world struct {
 	local     map[msg.TopicPartition]*msg.State
 }
 
-func registered(id msg.NodeID, directory string) metadata.Record {
-	return metadata.NodeRegistered{Registration: msg.Registration{ID: id, Directory: fmt.Sprint(directory, id)}}
+func newDisk(id msg.NodeID) metadata.Record {
+	return metadata.NodeRegistered{Registration: msg.Registration{ID: id, Directory: "new"}}
 }
 
 func replicasOn(nodes ...msg.NodeID) (all []metadata.Replica) {
 	for _, n := range nodes {
-		all = append(all, metadata.Replica{Node: n, Directory: fmt.Sprint("disk", n), RaftID: uint64(n)})
+		all = append(all, metadata.Replica{Node: n, Directory: "d", RaftID: uint64(n) + 1})
 	}
 	return all
 }
@@ -43,7 +44,7 @@ func newWorld(t testing.TB) *world {
 	w := &world{t: t, status: map[msg.NodeID]nodehealth.Status{1: {}, 2: {}, 3: {}, 4: {}},
 		announced: map[msg.TopicPartition]msg.Leadership{}, local: map[msg.TopicPartition]*msg.State{orders: {Leader: 1, Epoch: 1}}}
 	w.Observer = Observer{
-		Node: 1, Image: metadata.Empty(), MinISR: func(string) int { return 2 }, Reached: []msg.NodeID{2, 3, 4},
+		Node: 1, MinISR: func(string) int { return 2 }, Reached: []msg.NodeID{2, 3, 4},
 		Status: func(n msg.NodeID) (nodehealth.Status, bool) {
 			s, heard := w.status[n]
 			return s, heard
@@ -53,15 +54,10 @@ func newWorld(t testing.TB) *world {
 		Announced: func(id msg.TopicPartition) msg.Leadership { return w.announced[id] },
 		Local:     func(id msg.TopicPartition) *msg.State { return w.local[id] },
 		MetadataMembers: []msg.Member{
-			{Placed: msg.Placed{Node: 1, RaftID: 9}}, {Placed: msg.Placed{Node: 2}}, {Placed: msg.Placed{Node: 4, Learner: true}},
+			{Placed: msg.Placed{Node: 1, RaftID: 1}}, {Placed: msg.Placed{Node: 2}}, {Placed: msg.Placed{Node: 4, Learner: true}},
 		},
 	}
-	w.apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel, Founders: []metadata.Quorum{{Node: 1, RaftID: 9}}},
-		registered(1, "disk"), registered(2, "disk"), registered(3, "disk"), registered(4, "disk"),
-		metadata.TopicCreated{ID: orders.Topic, Name: "orders"},
-		metadata.PartitionCreated{Topic: orders.Topic, Replicas: replicasOn(1, 2, 3)},
-		metadata.TopicCreated{ID: single.Topic, Name: "single"},
-		metadata.PartitionCreated{Topic: single.Topic, Replicas: replicasOn(4)})
+	w.Image = metadatatest.New(t).Nodes(2, 3, 4).Topic("orders", orders.Topic, 1, 1, 2, 3).Topic("single", single.Topic, 1, 4).Image()
 	w.announce(metadataLog, 2, 1)
 	w.announce(orders, 1, 2, 3)
 	w.announce(single, 4)
@@ -69,13 +65,7 @@ func newWorld(t testing.TB) *world {
 }
 
 func (w *world) apply(records ...metadata.Record) {
-	d := w.Image.Draft()
-	for _, r := range records {
-		if err := d.Apply(r); err != nil {
-			w.t.Fatal(err)
-		}
-	}
-	w.Image = d.Image()
+	w.Image = metadatatest.From(w.t, w.Image).Apply(records...).Image()
 }
 
 // announce takes the leader first.
@@ -111,15 +101,17 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 		"a silent node":              {func(w *world) { delete(w.status, 3) }, "node_unheard@3!"},
 		"a dead node in the ISR":     {func(w *world) { w.Reached = []msg.NodeID{2, 4} }, "node_down@3! out_of_sync@3!"},
 		"a fenced leader":            {func(w *world) { w.apply(metadata.NodeFenced{Node: 4}) }, "node_down@4! no_leader@-1"},
-		"a replaced disk in the ISR": {func(w *world) { w.apply(registered(3, "new")) }, "out_of_sync@3!"},
-		"the only disk is replaced":  {func(w *world) { w.apply(registered(4, "new")) }, "lost_partitions@-1"},
+		"a replaced disk in the ISR": {func(w *world) { w.apply(newDisk(3)) }, "out_of_sync@3!"},
+		"the only disk is replaced":  {func(w *world) { w.apply(newDisk(4)) }, "lost_partitions@-1"},
 		"no announcement":            {func(w *world) { w.announce(single, msg.NoNode) }, "no_leader@-1"},
 		"a leader that does not run": {func(w *world) { clear(w.local) }, "no_leader@-1!"},
 		"a follower that is missing": {func(w *world) { clear(w.local); w.announce(orders, 2, 1, 3) }, "out_of_sync@1!"},
 		"an ISR of one":              {func(w *world) { w.announce(orders, 1) }, "under_min_isr@-1 out_of_sync@2! out_of_sync@3!"},
 		"no controller":              {func(w *world) { w.announce(metadataLog, msg.NoNode) }, "no_controller@-1!"},
 		"a voter that lags":          {func(w *world) { w.announce(metadataLog, 2) }, "metadata_out_of_sync@1"},
-		"a lost vote":                {func(w *world) { w.MetadataMembers[0].RaftID = 8 }, "metadata_out_of_sync@1!"},
+		"a lost vote": {func(w *world) {
+			w.apply(metadata.QuorumChanged{Quorum: []metadata.Quorum{{Node: 1, RaftID: 2, Voter: true}}})
+		}, "metadata_out_of_sync@1!"},
 		"a voter that has never registered": {func(w *world) { w.MetadataMembers[2].Placed = msg.Placed{Node: 5} },
 			"node_down@5! metadata_out_of_sync@5"},
 		"sickness":                     {reports(nodehealth.Status{Sick: msg.WrongClock | msg.FullDisk}), "wrong_clock@3 full_disk@3!"},
@@ -151,8 +143,7 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 			w.unlinked, w.Reached = [2]msg.NodeID{2, 3}, []msg.NodeID{2, 4}
 		}, "node_down@3! out_of_sync@3!"},
 		"a slow link between the only two nodes": {func(w *world) {
-			w.Image, w.paths = metadata.Empty(), map[[2]msg.NodeID]msg.PathState{{1, 2}: msg.PathFaulty}
-			w.apply(metadata.ClusterFounded{ClusterID: "c", Level: metadata.FeatureLevel}, registered(1, "disk"), registered(2, "disk"))
+			w.Image, w.paths = metadatatest.New(t).Nodes(2).Image(), map[[2]msg.NodeID]msg.PathState{{1, 2}: msg.PathFaulty}
 		}, "faulty_link@1"},
 		"a slow link of a sick node": {func(w *world) {
 			w.paths, w.status[3] = slowLink, nodehealth.Status{Sick: msg.BrokenNetwork}
@@ -250,13 +241,11 @@ func TestEachSicknessHasARemedy(t *testing.T) {
 }
 
 func (w *world) addPartitions(n int32) {
-	var records []metadata.Record
 	for number := int32(1); number <= n; number++ {
 		id := msg.TopicPartition{Topic: orders.Topic, Partition: number}
-		records = append(records, metadata.PartitionCreated{Topic: id.Topic, Number: number, Replicas: replicasOn(1, 2, 3)})
 		w.announced[id], w.local[id] = w.announced[orders], w.local[orders]
 	}
-	w.apply(records...)
+	w.Image = metadatatest.From(w.t, w.Image).Topic("orders", orders.Topic, int(n)+1, 1, 2, 3).Image()
 }
 
 func TestHealthyPartitionsCostNoAllocation(t *testing.T) {

@@ -7,22 +7,18 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestStopWarningsNameWhatNeedsTheNode(t *testing.T) {
 	create := func(w *world, number byte, name string, nodes ...msg.NodeID) {
-		id := msg.TopicID{10 + number}
-		w.apply(metadata.TopicCreated{ID: id, Name: name}, metadata.PartitionCreated{Topic: id, Replicas: replicasOn(nodes...)})
+		w.Image = metadatatest.From(t, w.Image).Topic(name, msg.TopicID{10 + number}, 1, nodes...).Image()
 	}
 	pair := func(w *world) { create(w, 0, "pair", 2, 3) }
 	minISR := func(n int) func(*world) { return func(w *world) { w.MinISR = func(string) int { return n } } }
-	nodes := func(n int32) func(*world) {
+	nodes := func(others ...msg.NodeID) func(*world) {
 		return func(w *world) {
-			w.Image, w.MetadataMembers = metadata.Empty(), w.MetadataMembers[:1]
-			w.apply(metadata.ClusterFounded{ClusterID: "c", Level: 1, Founders: []metadata.Quorum{{Node: 1, RaftID: 9}}})
-			for id := range n {
-				w.apply(registered(id+1, "disk"))
-			}
+			w.Image, w.MetadataMembers = metadatatest.New(t).Nodes(others...).Image(), w.MetadataMembers[:1]
 			create(w, 0, "alone", 1)
 		}
 	}
@@ -41,7 +37,7 @@ func TestStopWarningsNameWhatNeedsTheNode(t *testing.T) {
 		"an internal topic":        {func(w *world) { create(w, 0, msg.TransactionsTopic, 1) }, 1, []string{msg.TransactionsTopic}},
 		"two voters":               {func(w *world) { w.MetadataMembers[2].Learner = true }, 1, []string{"fewer than three voters"}},
 		"two voters, and not this": {func(w *world) { w.MetadataMembers[2].Learner = true }, 3, nil},
-		"a single node":            {nodes(1), 1, nil},
+		"a single node":            {nodes(), 1, nil},
 		"two nodes":                {nodes(2), 1, []string{"needs a third node", "fewer than three voters"}},
 		"a move to two replicas": {func(w *world) {
 			w.apply(metadata.PartitionMoving{Topic: orders.Topic, Target: replicasOn(1, 2)})

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker/admin"
 )
 
@@ -17,17 +18,7 @@ func (node ledBy) Leadership(msg.TopicPartition) (msg.Leadership, bool) {
 }
 
 func TestFullDiskOfTheCoordinatorIsNotBlamedOnClients(t *testing.T) {
-	draft := metadata.Empty().Draft()
-	for _, r := range []metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: 1},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: 1}},
-		metadata.RaftIDsIssued{Next: 2}, metadata.TopicCreated{ID: msg.TopicID{1}, Name: msg.OffsetsTopic},
-		metadata.PartitionCreated{Topic: msg.TopicID{1}, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image := draft.Image()
+	image := metadatatest.New(t).Topic(msg.OffsetsTopic, msg.TopicID{1}, 1).Image()
 	for sick, want := range map[msg.NodeID]string{1: lagFullDisk, 2: lagNoOwner} {
 		in := inquiry{Client: &admin.Client{Options: admin.Options{Image: func() *metadata.Image { return image }, Directory: ledBy(1),
 			Health: func(node msg.NodeID) (s nodehealth.Status, known bool) {

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -55,22 +56,8 @@ type emptyLog struct{ msg.View }
 func (emptyLog) State() *msg.State { return &msg.State{Role: msg.Leader, Leader: 1} }
 
 func newBroker(t *testing.T, f failovers) *broker.Broker {
-	draft := metadata.Empty().Draft()
-	for _, r := range []metadata.Record{
-		metadata.ClusterFounded{ClusterID: "c", Level: metadata.QueuesLevel},
-		metadata.NodeRegistered{Registration: msg.Registration{ID: 1, Directory: "d", MinLevel: 1, MaxLevel: metadata.QueuesLevel}},
-		metadata.RaftIDsIssued{Next: 3},
-		metadata.TopicCreated{ID: msg.TopicID{1}, Name: msg.OffsetsTopic, Internal: true},
-		metadata.PartitionCreated{Topic: msg.TopicID{1}, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 1}}},
-		metadata.TopicCreated{ID: msg.TopicID{2}, Name: "dlq.g"},
-		metadata.PartitionCreated{Topic: msg.TopicID{2}, Replicas: []metadata.Replica{{Node: 1, Directory: "d", RaftID: 2}}},
-		metadata.ConfigSet{Resource: "group", Name: "g", Key: configs.DeadLetterTopic, Value: "dlq.g"},
-	} {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	current := draft.Image()
+	current := metadatatest.New(t).Topic(msg.OffsetsTopic, msg.TopicID{1}, 1).Topic("dlq.g", msg.TopicID{2}, 1).
+		Apply(metadata.SetConfig(msg.GroupResource, "g", configs.DeadLetterTopic, "dlq.g")).Image()
 	image := func() *metadata.Image { return current }
 	return broker.New(broker.Options{Node: 1, Image: image, Directory: f, At: func(msg.NodeID, string) msg.Target { return f },
 		Admin: admin.New(admin.Options{Image: image, Clock: clock.System()}), Configs: validate.NewConfigs(1, nil), Clock: clock.System(),

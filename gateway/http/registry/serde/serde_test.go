@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/schema"
@@ -119,13 +120,7 @@ func rule(user string, op msg.ACLOperation, topic string) metadata.Record {
 
 // enforcing returns an empty registry with ACLs.
 func enforcing(t *testing.T, rules ...metadata.Record) *registry.Registry {
-	draft := metadata.Empty().Draft()
-	for _, r := range append([]metadata.Record{metadata.ClusterFounded{ClusterID: "c", Level: metadata.SecurityLevel}}, rules...) {
-		if err := draft.Apply(r); err != nil {
-			t.Fatal(err)
-		}
-	}
-	image := draft.Image()
+	image := metadatatest.New(t).Apply(rules...).Image()
 	authority, err := auth.New(auth.Options{Image: func() *metadata.Image { return image }, Clock: clock.System(), Log: zerolog.Nop(),
 		Static: map[string]string{"authorizer.mode": "on"}})
 	if err != nil {
