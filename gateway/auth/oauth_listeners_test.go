@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestEachListenerVerifiesTokensByItsOwnConfigs(t *testing.T) {
@@ -44,7 +44,8 @@ func TestEachListenerVerifiesTokensByItsOwnConfigs(t *testing.T) {
 		}
 	}
 	static["sasl.oauthbearer.allow.unverified.issuer"] = "false"
-	if _, err := New(Options{Image: metadata.Empty, Static: static}); err == nil || !strings.Contains(err.Error(), "expected.issuer") {
+	if _, err := New(Options{Image: metadatatest.New(t).Image, Static: static}); err == nil || !strings.Contains(err.Error(),
+		"expected.issuer") {
 		t.Errorf("without an issuer: got %v, want an error that names the config", err)
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestClaimForGroupsIsReportedUntilATokenHasIt(t *testing.T) {
 	var log strings.Builder
-	a, err := New(Options{Image: metadata.Empty, Clock: clock.NewVirtual(time.Unix(1, 0)), Log: zerolog.New(&log),
+	a, err := New(Options{Image: metadatatest.New(t).Image, Clock: clock.NewVirtual(time.Unix(1, 0)), Log: zerolog.New(&log),
 		Static: map[string]string{unsecuredTokens: "true", GroupsClaimConfig: "clients.shop.example.roles"}})
 	if err != nil {
 		t.Fatal(err)

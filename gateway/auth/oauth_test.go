@@ -26,7 +26,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // provider signs tokens, and has a key set.
@@ -65,7 +65,7 @@ func (p *provider) token(claims map[string]any) string {
 }
 
 func newTokenAuthority(t testing.TB, k clock.Clock, static map[string]string) *Authority {
-	a, err := New(Options{Image: metadata.Empty, Static: static, Clock: k})
+	a, err := New(Options{Image: metadatatest.New(t).Image, Static: static, Clock: k})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +211,7 @@ func TestUnreachableTokenProviderIsLogged(t *testing.T) {
 	server := httptest.NewServer(nil)
 	server.Close() // its port is closed now
 	var log bytes.Buffer
-	a, err := New(Options{Image: metadata.Empty, Clock: clock.System(), Log: zerolog.New(&log),
+	a, err := New(Options{Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.New(&log),
 		Static: map[string]string{"sasl.oauthbearer.jwks.endpoint.url": server.URL}})
 	if err != nil {
 		t.Fatal(err)
@@ -231,7 +231,7 @@ func TestUnsignedTokensNeedASetting(t *testing.T) {
 	claims := base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"sub":"ann","exp":%d}`, time.Now().Add(time.Hour).Unix()))
 	for _, allowed := range []bool{true, false} {
 		var log bytes.Buffer
-		a, err := New(Options{Image: metadata.Empty, Clock: clock.System(), Log: zerolog.New(&log),
+		a, err := New(Options{Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.New(&log),
 			Static: map[string]string{unsecuredTokens: strconv.FormatBool(allowed)}})
 		if err != nil {
 			t.Fatal(err)
@@ -351,7 +351,7 @@ func TestKeysWithoutAnExpectedIssuerGetAWarning(t *testing.T) {
 		want   bool
 	}{{nil, false}, {map[string]string{keys: file}, true}, {map[string]string{keys: file, issuer: "idp"}, false}} {
 		var log bytes.Buffer
-		_, err := New(Options{Image: metadata.Empty, Static: c.static, Clock: clock.System(), Log: zerolog.New(&log)})
+		_, err := New(Options{Image: metadatatest.New(t).Image, Static: c.static, Clock: clock.System(), Log: zerolog.New(&log)})
 		if err != nil || strings.Contains(log.String(), issuer) != c.want {
 			t.Errorf("%v: got %v and the log %q, want a warning: %v", c.static, err, &log, c.want)
 		}

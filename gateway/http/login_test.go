@@ -35,7 +35,7 @@ func enforcing(t *testing.T) *auth.Authority {
 func enforcingFor(t *testing.T, configs map[string]string) *auth.Authority {
 	t.Helper()
 	configs["authorizer.mode"] = "on"
-	a, err := auth.New(auth.Options{Image: metadata.Empty, Clock: clock.System(), Log: zerolog.Nop(), Static: configs})
+	a, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.Nop(), Static: configs})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +122,7 @@ func TestRightsDecideWhoSeesDetails(t *testing.T) {
 
 func TestWrongLoginsAreRefusedWhateverTheMode(t *testing.T) {
 	a, err := auth.New(auth.Options{
-		Image: metadata.Empty, Clock: clock.System(), Log: zerolog.Nop(),
+		Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.Nop(),
 		Static: map[string]string{"sasl.jaas.config": `PlainLoginModule required user_ann="secret";`},
 	})
 	if err != nil {
@@ -217,7 +217,7 @@ func TestNodeThatStartsAnswersNoStranger(t *testing.T) {
 
 // A proxy in front of the node may pass on a login that is for the proxy.
 func TestLoginsCountOnlyWhereSomebodyCanLogIn(t *testing.T) {
-	a, err := auth.New(auth.Options{Image: metadata.Empty, Clock: clock.System(), Log: zerolog.Nop()})
+	a, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -240,7 +240,7 @@ func TestLoginsCountOnlyWhereSomebodyCanLogIn(t *testing.T) {
 }
 
 func TestEmptyLoginIsNone(t *testing.T) {
-	a, err := auth.New(auth.Options{Image: metadata.Empty, Clock: clock.System(), Log: zerolog.Nop()})
+	a, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/unverified"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
@@ -24,7 +24,7 @@ import (
 // guarded returns the authority of a node whose Kafka clients have to authenticate.
 func guarded(t *testing.T, mode auth.Mode) *auth.Authority {
 	t.Helper()
-	a, err := auth.New(auth.Options{Image: metadata.Empty, Guarded: true, Clock: clock.System(), Static: map[string]string{
+	a, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Guarded: true, Clock: clock.System(), Static: map[string]string{
 		"authorizer.mode": string(mode), "super.users": "User:ann", "sasl.jaas.config": `PlainLoginModule required user_ann="secret";`}})
 	if err != nil {
 		t.Fatal(err)

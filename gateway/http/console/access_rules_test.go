@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -18,7 +18,7 @@ func rule(user string, op msg.ACLOperation, t msg.ACLResource, name string) msg.
 }
 
 func TestPreviewSaysWhatAChangeOfRulesTakesAway(t *testing.T) {
-	a, err := auth.New(auth.Options{Image: metadata.Empty, Clock: clock.System(), Log: zerolog.Nop(),
+	a, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.Nop(),
 		Static: map[string]string{"super.users": "User:root"}})
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/network/bus"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/test/ports"
 )
@@ -49,14 +49,14 @@ func TestClientsLogInWhileAPIIsBeingOpened(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	authority, err := auth.New(auth.Options{Image: metadata.Empty, Clock: system, Log: log})
+	authority, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Clock: system, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}
 	client := &eagerClient{Clock: system, address: ports.Free(t, 1)[0]}
 	a, err := Open(Options{
 		Node: 1, Clients: client.address, Anonymous: true, Authority: authority, Dial: node.InProcessConn, Token: bus.RelayToken,
-		Image: metadata.Empty, Published: func(done func()) { done() }, Clock: client, Log: log, Random: rand.Reader,
+		Image: metadatatest.New(t).Image, Published: func(done func()) { done() }, Clock: client, Log: log, Random: rand.Reader,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func TestOnlyWrongCredentialsAreAnAuthorizationViolation(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer node.Close()
-	authority, err := auth.New(auth.Options{Image: metadata.Empty, Clock: system, Log: log,
+	authority, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Clock: system, Log: log,
 		Static: map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file://" + t.TempDir() + "/missing.json"}})
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +99,7 @@ func TestOnlyWrongCredentialsAreAnAuthorizationViolation(t *testing.T) {
 	address := ports.Free(t, 1)[0]
 	a, err := Open(Options{
 		Node: 1, Clients: address, Authority: authority, Dial: node.InProcessConn, Token: bus.RelayToken,
-		Image: metadata.Empty, Published: func(done func()) { done() }, Clock: system, Log: log, Random: rand.Reader,
+		Image: metadatatest.New(t).Image, Published: func(done func()) { done() }, Clock: system, Log: log, Random: rand.Reader,
 	})
 	if err != nil {
 		t.Fatal(err)

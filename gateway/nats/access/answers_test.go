@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -38,7 +38,7 @@ func TestAnswersAreDroppedWhileAccountIsNotOpen(t *testing.T) {
 // The right can end when the leader has already sent the record.
 func TestRecordOnItsWayIsNotDeliveredWithoutTheRightToReadIt(t *testing.T) {
 	for user, want := range map[string]string{"reader": "treasure", "ann": "TOPIC_AUTHORIZATION_FAILED"} {
-		authority, err := auth.New(auth.Options{Image: metadata.Empty, Clock: clock.System(), Log: zerolog.Nop(),
+		authority, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.Nop(),
 			Static: map[string]string{"authorizer.mode": "on", "super.users": "User:reader"}})
 		if err != nil {
 			t.Fatal(err)

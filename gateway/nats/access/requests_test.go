@@ -8,7 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -19,11 +19,11 @@ import (
 
 // annsAccount returns the open account of a user who may do everything.
 func annsAccount(t *testing.T) *account {
-	authority, err := auth.New(auth.Options{Image: metadata.Empty, Clock: clock.System(), Log: zerolog.Nop()})
+	authority, err := auth.New(auth.Options{Image: metadatatest.New(t).Image, Clock: clock.System(), Log: zerolog.Nop()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &API{o: Options{Authority: authority, Image: metadata.Empty, Clock: clock.System()}}
+	a := &API{o: Options{Authority: authority, Image: metadatatest.New(t).Image, Clock: clock.System()}}
 	ann := &auth.Client{Principal: auth.User("ann")}
 	acc := &account{api: a, client: ann, caller: &groups.Caller{Client: ann}, fetchHeader: consume.FetchHeader(ann), name: "1",
 		opened: make(chan struct{}), grants: map[string]*grant{}}

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/validate"
@@ -53,11 +53,11 @@ func (leaderless) Leadership(msg.TopicPartition) (msg.Leadership, bool) {
 // Another node may have created the topic, and only the controller knows.
 func TestStoppingNodeDoesNotCallTheRegistryEmpty(t *testing.T) {
 	now := clock.System()
-	controller := admin.New(admin.Options{Directory: leaderless{}, Image: metadata.Empty, Clock: now})
-	b := broker.New(broker.Options{Node: 1, Image: metadata.Empty, Directory: leaderless{}, Admin: controller, Clock: now,
+	controller := admin.New(admin.Options{Directory: leaderless{}, Image: metadatatest.New(t).Image, Clock: now})
+	b := broker.New(broker.Options{Node: 1, Image: metadatatest.New(t).Image, Directory: leaderless{}, Admin: controller, Clock: now,
 		Random: rand.Reader, Configs: validate.NewConfigs(1, nil), System: actors.NewSystem(actors.Options{Clock: now})})
 	controller.Stop()
-	log := &Log{Broker: func() *broker.Broker { return b }, Image: metadata.Empty, Clock: now}
+	log := &Log{Broker: func() *broker.Broker { return b }, Image: metadatatest.New(t).Image, Clock: now}
 	if page, err := log.Read(t.Context(), Position{}); !errors.Is(err, kerr.NotController) {
 		t.Errorf("got %+v, %v, want %v", page, err, kerr.NotController)
 	}
