@@ -13,10 +13,9 @@ import (
 	"github.com/troupe/troupe/partitions/transfer"
 )
 
-// withPatches runs a test with nodes at the latest feature level, which all have 30 batches.
+// withPatches runs a test with nodes that all have 30 batches.
 func withPatches(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *cluster)) {
 	inVirtualTime(t, voters, func(t *testing.T, c *cluster) {
-		c.patches = true
 		for id := range voters {
 			c.up(id + 1)
 		}

@@ -45,8 +45,8 @@ type cluster struct {
 	farthest time.Duration
 	// capacity is that of each disk from its node's start on.
 	capacity int64
-	// patches is whether the nodes call EnablePatches.
-	patches bool
+	// belowHealthLevel is set if the nodes send neither patches nor hints.
+	belowHealthLevel bool
 	// idleAfter and retentionInterval are those of HostOptions.
 	idleAfter, retentionInterval time.Duration
 
@@ -200,8 +200,9 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: c.retentionInterval}, h.logs)
 	h.host.EnableFortification()
-	if c.patches {
+	if !c.belowHealthLevel {
 		h.host.EnablePatches()
+		h.host.EnableTierHints()
 	}
 	c.mu.Lock()
 	c.nodes[id] = h

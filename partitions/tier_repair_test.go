@@ -13,7 +13,7 @@ import (
 // A corrupt file is never uploaded. If the others have dropped its entries, the replica gets their remaining files.
 func TestCorruptReplicaIsRepairedBesideUploads(t *testing.T) {
 	withBucket(t, 3, func(t *testing.T, c *cluster, _ *faultyBucket) {
-		c.patches, c.config.Tiering.CopyDisabled, c.config.Tiering.LocalRetentionBytes = true, true, -1
+		c.config.Tiering.CopyDisabled, c.config.Tiering.LocalRetentionBytes = true, -1
 		c.up(1, 2, 3)
 		c.fill(0, 30)
 		l, sick := c.leader(), c.follower()
