@@ -116,12 +116,11 @@ func readEvents(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	slots := q.api.following.For(q.client.Principal)
-	if !slots.TryGrow(len(r.places)) {
-		return nil, fail(codeRetriable, "the requests of %s read as many partitions at this node as they may, at most %d: close "+
-			"streams, or use another node", q.client.Principal, maxFollowing)
+	r.slots = q.api.following.For(q.client.Principal)
+	defer r.slots.Release()
+	if err := r.reserveSlots(); err != nil {
+		return nil, err
 	}
-	defer slots.Release()
 	defer r.close()
 	if q.answerType == typeStream {
 		if given := q.URL.Query(); given.Has("limit") || given.Has("wait") {

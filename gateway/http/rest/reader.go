@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/quota"
 )
 
@@ -35,6 +36,8 @@ type reader struct {
 	q         *request
 	places    []Place
 	isolation string
+	// all means that places are all partitions of a topic.
+	all bool
 	// topicIDs makes a fetch fail if its topic was deleted and created again.
 	topicIDs map[string]model.TopicID
 	// start is where to begin in the partitions that have no position yet, which is -1 in next.
@@ -50,6 +53,8 @@ type reader struct {
 	failures []atomic.Pointer[model.Error]
 	// open means that the headers of a stream were sent.
 	open bool
+	// slots is a request's part of maxFollowing.
+	slots budget.Reservation
 
 	// results has room for one result of each partition, which is fetched again only after that was received.
 	results  chan *fetched
@@ -94,19 +99,35 @@ func newReader(q *request) (*reader, error) {
 			return nil, err
 		}
 		r.places = []Place{{t.Name, n}}
-	} else {
-		for n := range min(len(t.Partitions), maxPartitions+1) {
-			r.places = append(r.places, Place{t.Name, int32(n)})
-		}
-	}
-	if len(r.places) > maxPartitions {
-		return nil, fail(http.StatusUnprocessableEntity, "topic %s has %d partitions, and a request reads at most %d: choose one "+
-			"with ?partition=", t.Name, len(t.Partitions), maxPartitions)
+	} else if err := r.selectAll(t.Name, len(t.Partitions)); err != nil {
+		return nil, err
 	}
 	if err := r.startFrom(given.Get("from")); err != nil {
 		return nil, err
 	}
 	return r, r.resume(cmp.Or(q.Header.Get("Last-Event-ID"), given.Get("after")))
+}
+
+// selectAll makes the reader read all partitions of a topic.
+func (r *reader) selectAll(topic string, partitions int) error {
+	if partitions > maxPartitions {
+		return fail(http.StatusUnprocessableEntity, "topic %s has %d partitions, and a request reads at most %d: choose one "+
+			"with ?partition=", topic, partitions, maxPartitions)
+	}
+	r.all = true
+	for len(r.places) < partitions {
+		r.places = append(r.places, Place{topic, int32(len(r.places))})
+	}
+	return nil
+}
+
+// reserveSlots counts the reader's partitions towards maxFollowing.
+func (r *reader) reserveSlots() error {
+	if !r.slots.TryGrow(len(r.places) - r.slots.Held()) {
+		return fail(codeRetriable, "the requests of %s read as many partitions at this node as they may, at most %d: close "+
+			"streams, or use another node", r.q.client.Principal, maxFollowing)
+	}
+	return nil
 }
 
 // startFrom sets where to begin: "earliest", "latest" or a time. Streams begin with the next event, other answers with the first.
@@ -276,18 +297,21 @@ func (r *reader) receive(f *fetched) error {
 	return f.err
 }
 
-// begin fetches what each partition has now.
-func (r *reader) begin() {
+// begin follows each partition. No fetch may be running.
+func (r *reader) begin(wait time.Duration) {
 	r.ctx, r.stop = context.WithCancel(r.q.Context())
 	r.results = make(chan *fetched, len(r.places))
+	if r.patient {
+		r.failures = make([]atomic.Pointer[model.Error], len(r.places))
+	}
 	for i := range r.places {
-		r.follow(i, 0)
+		r.follow(i, wait)
 	}
 }
 
 // gather receives what each partition has now.
 func (r *reader) gather() error {
-	r.begin()
+	r.begin(0)
 	for range r.places {
 		select {
 		case f := <-r.results:

@@ -10,11 +10,9 @@ import (
 	"math"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe/troupe/gateway/broker/fetch"
-	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 )
 
@@ -59,8 +57,7 @@ var errStreamEnded = fail(codeRetriable, "the node is stopping: send the request
 
 // awaitPosition is gather for a stream, which it opens if that takes long. An error status would keep a browser from connecting again.
 func (r *reader) awaitPosition() error {
-	r.failures = make([]atomic.Pointer[model.Error], len(r.places))
-	r.begin()
+	r.begin(0)
 	for left := len(r.places); left > 0; {
 		f, err := r.await()
 		if err != nil {
@@ -73,8 +70,27 @@ func (r *reader) awaitPosition() error {
 	return nil
 }
 
+// followAdded makes a stream of a whole topic read the partitions that were added to it, from their start.
+func (r *reader) followAdded() error {
+	topic := r.places[0].Topic
+	id, partitions := r.q.api.o.Broker().Identify(topic)
+	if !r.all || id != r.topicIDs[topic] || partitions <= len(r.places) {
+		return nil
+	}
+	r.close() // the fetches use what changes here
+	if err := cmp.Or(r.selectAll(topic, partitions), r.reserveSlots()); err != nil {
+		return err
+	}
+	r.next = append(r.next, make([]int64, partitions-len(r.next))...)
+	r.begin(fetchWait)
+	return nil
+}
+
 // sendNext waits for the next records, and sends them or a ping.
 func (r *reader) sendNext() error {
+	if err := r.followAdded(); err != nil {
+		return err
+	}
 	if len(r.results) == 0 {
 		r.q.call.Idle()
 	}
