@@ -16,8 +16,8 @@ import (
 )
 
 // commit commits offsets and responds at reply. Missing offsets, and those of unknown partitions, are refused individually.
-// others are the member's commits in flight.
-func (g *Groups) commit(q *msg.CommitOffsets, from *Caller, out Output, reply string, others *commits) {
+// others are the member's commits in flight. answered gets the coordinator's verdicts before the client does.
+func (g *Groups) commit(q *msg.CommitOffsets, from *Caller, out Output, reply string, others *commits, answered func(commitAnswered)) {
 	image := g.o.Image()
 	var refused []msg.CommittedOffset
 	kept := 0
@@ -50,6 +50,9 @@ func (g *Groups) commit(q *msg.CommitOffsets, from *Caller, out Output, reply st
 	}
 	coordinateWithRetry(g, from, q.Group, kept, build, func(q *msg.CommitOffsets, err error) {
 		others.end()
+		if err == nil {
+			answered(q.Offsets)
+		}
 		a := model.OffsetsAnswer{Offsets: []model.Position{}, Error: model.ErrorOf(err)}
 		for _, o := range slices.Concat(q.Offsets, overtaken, refused) {
 			a.Offsets = append(a.Offsets, model.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset,
@@ -86,7 +89,7 @@ func (g *Groups) commitFor(q *model.CommitRequest, r *Request) error {
 		commit.Transaction = &msg.OffsetsTransaction{Version: msg.TransactionV2,
 			Producer: msg.Producer{TransactionalID: t.TransactionalID, ID: t.ID, Epoch: t.Epoch}}
 	}
-	g.commit(commit, r.From, r.Out, r.Reply, &only)
+	g.commit(commit, r.From, r.Out, r.Reply, &only, func(commitAnswered) {})
 	if q.Member != "" {
 		only.stop() // its next commit may go through a session
 	}

@@ -84,7 +84,7 @@ func (s *session) reset() actors.Actor {
 
 // Messages to a session, beside requests.
 type (
-	// heartbeatAnswered and offsetsFetched are answers of the coordinator.
+	// heartbeatAnswered, offsetsFetched and commitAnswered are answers of the coordinator.
 	heartbeatAnswered struct {
 		request *msg.HeartbeatConsumer
 		err     error
@@ -93,6 +93,7 @@ type (
 		request *msg.FetchOffsets
 		err     error
 	}
+	commitAnswered []msg.CommittedOffset
 	// fetchWoken means that there may be more to read from a local partition.
 	fetchWoken struct{ waiting *waiting }
 	// takenOver means that another node has taken over the member; timerFired means that the timer fired.
@@ -104,6 +105,7 @@ type (
 
 func (heartbeatAnswered) Bytes() int { return 0 }
 func (offsetsFetched) Bytes() int    { return 0 }
+func (commitAnswered) Bytes() int    { return 0 }
 func (fetchWoken) Bytes() int        { return 0 }
 func (takenOver) Bytes() int         { return 0 }
 func (timerFired) Bytes() int        { return 0 }
@@ -138,6 +140,8 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 		s.member.HeartbeatAnswered(now, m.request, m.err)
 	case offsetsFetched:
 		s.member.OffsetsFetched(now, m.request, m.err)
+	case commitAnswered:
+		s.member.CommitAnswered(m)
 	case fetchWoken:
 		if s.endWait(m.waiting) {
 			s.resumeFetch(now, m.waiting.fetch)
@@ -277,7 +281,7 @@ func (s *session) execute(now time.Time, e member.Effect) {
 	case member.FetchOffsets:
 		s.g.o.Coordinate(s.key.group, e.Request, func(err error) { _ = s.ref.Post(offsetsFetched{e.Request, err}) })
 	case member.Commit:
-		s.g.commit(e.Request, s.acting, s.out, e.Reply, &s.commits)
+		s.g.commit(e.Request, s.acting, s.out, e.Reply, &s.commits, func(a commitAnswered) { _ = s.ref.Post(a) })
 	case member.Fetch:
 		s.fetch(now, &e)
 	case member.DecodeLarge:

@@ -24,7 +24,7 @@ type Leave struct {
 // FetchOffsets requests committed offsets. The answer goes to OffsetsFetched.
 type FetchOffsets struct{ Request *msg.FetchOffsets }
 
-// Commit commits offsets. The answer goes to the client on Reply, if that is not empty, and not to the member.
+// Commit commits offsets. The answer goes to CommitAnswered, and then to the client on Reply, if that is not empty.
 type Commit struct {
 	Request *msg.CommitOffsets
 	Reply   string

@@ -101,10 +101,10 @@ type partition struct {
 	position int64
 	start    *model.Start
 	// committed is where to begin again if the client acknowledges no delivery. done is the offset after the
-	// acknowledged records. Both are -1 if there is none.
-	committed, done int64
-	epoch           int32 // of the last record sent
-	seek            *seeking
+	// acknowledged records. confirmed is the last offset that the coordinator has accepted. Each is -1 if there is none.
+	committed, done, confirmed int64
+	epoch                      int32 // of the last record sent
+	seek                       *seeking
 	// gapEnd is the offset after the last run without records, or 0. outOfRange means that the log does not have position, and that the
 	// client decides where to continue.
 	gapEnd     int64

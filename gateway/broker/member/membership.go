@@ -180,7 +180,7 @@ func (m *Member) addPartition(id msg.TopicPartition, at Place) {
 		m.reportLost(known)
 		m.removePartition(known)
 	}
-	p := &partition{id: id, place: at, position: -1, committed: -1, done: -1, epoch: -1}
+	p := &partition{id: id, place: at, position: -1, committed: -1, done: -1, confirmed: -1, epoch: -1}
 	_, p.paused = slices.BinarySearchFunc(m.paused, at, Place.Compare)
 	if i, claimed := slices.BinarySearchFunc(m.claims, at, compareClaim); claimed {
 		switch c := &m.claims[i]; {

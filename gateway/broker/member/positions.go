@@ -122,11 +122,12 @@ func Commits(named []model.Position) []msg.CommittedOffset {
 	return all
 }
 
-// commitAcknowledged commits the acknowledged records, and the offsets that the client named.
+// commitAcknowledged commits the acknowledged records, and the offsets that the client named. If it named none, this repeats
+// what the coordinator has not confirmed, as an earlier commit may have failed, or may still fail.
 func (m *Member) commitAcknowledged(reply string, epoch int32, named []model.Position) {
 	all := Commits(named)
 	for _, p := range m.partitions {
-		if p.done > p.committed {
+		if p.done > p.committed || len(named) == 0 && p.done == p.committed && p.done != p.confirmed {
 			all = append(all, msg.CommittedOffset{
 				Topic: p.place.Topic, TopicID: p.id.Topic, Partition: p.place.Partition, Offset: p.done, LeaderEpoch: p.epoch,
 			})
@@ -149,6 +150,15 @@ func (m *Member) commit(reply string, epoch int32, offsets []msg.CommittedOffset
 		Group: m.group, Epoch: epoch, MemberID: m.settings.Member, InstanceID: optional(m.settings.Instance), KnowsEpochs: true,
 		Retention: -1, Offsets: offsets,
 	}})
+}
+
+// CommitAnswered handles the offsets of a Commit that the coordinator has answered without an error of the whole request.
+func (m *Member) CommitAnswered(offsets []msg.CommittedOffset) {
+	for _, o := range offsets {
+		if p := m.partition(Place{o.Topic, o.Partition}); p != nil && p.isOf(o.TopicID) && o.Err == nil {
+			p.confirmed = o.Offset
+		}
+	}
 }
 
 // seeking is a seek that waits until the offsets of all its positions are known.
@@ -221,7 +231,14 @@ func (m *Member) move(p *partition, to *model.Start, s *seeking) {
 
 // resolved sets a partition's position to the offset found for its start position.
 func (m *Member) resolved(p *partition, offset int64) {
+	resetToEnd := p.seek == nil && p.start.From == model.FromLatest
 	p.position, p.committed, p.start = offset, offset, nil
+	if resetToEnd { // unless this is committed, the next owner begins at a later end, and skips the records in between
+		p.done = offset
+		if m.settings.AutoCommit && !slices.ContainsFunc(m.partitions, func(other *partition) bool { return other.start != nil }) {
+			m.commitAcknowledged("", m.epoch, nil)
+		}
+	}
 	if s := p.seek; s != nil {
 		p.seek = nil
 		s.set(p)

@@ -20,8 +20,8 @@ import (
 
 // TestScripts runs the scripts in testdata. Their commands are the inputs of a member: requests of its client with
 // their JSON (pull, push, credit, commit, seek, leave), answers of the group's coordinator (heartbeat-answered,
-// offsets-fetched), and answers of partition leaders (waiting, run-fetched, fetched). revoke takes away the right to read
-// topics. advance moves the time forward.
+// offsets-fetched, commit-answered), and answers of partition leaders (waiting, run-fetched, fetched). revoke takes away the
+// right to read topics. advance moves the time forward.
 // The output is what the member does. Deliveries are numbered from 1, and partitions are written as topic/number. The
 // id of topic a is a; if the topic is recreated, it gets another id, such as a.2.
 func TestScripts(t *testing.T) {
@@ -43,6 +43,7 @@ type script struct {
 	// heartbeat and offsets are the requests that have not been answered.
 	heartbeat *msg.HeartbeatConsumer
 	offsets   *msg.FetchOffsets
+	commit    []msg.CommittedOffset // of the last one
 }
 
 func (s *script) step(d *datadriven.TestData) {
@@ -69,6 +70,11 @@ func (s *script) step(d *datadriven.TestData) {
 		s.answerHeartbeat(d)
 	case "offsets-fetched":
 		s.answerOffsets(d)
+	case "commit-answered":
+		for i := range s.commit {
+			s.commit[i].Err = failure(d)
+		}
+		m.CommitAnswered(s.commit)
 	case "waiting":
 		m.Waiting(s.now, number(d, "token"), d.HasArg("nothing"))
 	case "run-fetched":
@@ -262,6 +268,7 @@ func (s *script) print() {
 			s.offsets = e.Request
 			fmt.Fprintf(&s.out, "fetch-offsets %s\n", showOffsets(e.Request.Offsets, false))
 		case Commit:
+			s.commit = e.Request.Offsets
 			fmt.Fprintf(&s.out, "commit epoch=%d reply=%q %s\n", e.Request.Epoch, e.Reply, showOffsets(e.Request.Offsets, true))
 		case Fetch:
 			resolveOnly, _ := json.Marshal(e.Start)

@@ -125,6 +125,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		isolation: c.isolation, topicIDs: c.topicIDs}
 	defer r.close()
 	records, err := r.collect(wait, model.MaxBatch, maxBytes)
+	c.keepStarts(r.next)
 	if err != nil {
 		return err
 	}
@@ -141,6 +142,16 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		}
 	}
 	return nil
+}
+
+// keepStarts makes the ends at which a request has begun the consumer's positions, which are to be committed, even if the request fails.
+// Otherwise the next request, or the next consumer, would begin at a later end, and skip the records in between.
+func (c *consumer) keepStarts(starts []int64) {
+	for i, at := range c.assigned {
+		if c.next[i] < 0 && starts[i] >= 0 && c.reset == model.FromLatest {
+			c.next[i], c.read[at] = starts[i], starts[i]
+		}
+	}
 }
 
 // deliver responds with records, and returns the offsets behind them.

@@ -150,3 +150,32 @@ func TestConsumersBelongToTheirUser(t *testing.T) {
 	ann.want(http.StatusNotFound, "40403", "GET", own.path+"/records", "")
 	ann.want(http.StatusForbidden, "40301", "POST", "/consumers/g", "{}", "Content-Type", typeV2)
 }
+
+// The first consumer begins at the end, and gets no record from which an offset to commit would follow.
+func TestRecordsBetweenTwoConsumersAreNotSkipped(t *testing.T) {
+	t.Parallel()
+	c := start(t, 1)
+	create(t, connect(t, c), "t", 2)
+	h := call(t, c.Node(1))
+	h.publish("t", 2, "1", "2")
+	const both = `{"partitions":[{"topic":"t","partition":0},{"topic":"t","partition":1}]}`
+	for route, body := range map[string]string{"subscription": `{"topics":["t"]}`, "assignments": both} {
+		one := consumer{h, "/consumers/" + route + "/instances/one"}
+		join := func() {
+			h.want(http.StatusOK, "", "POST", "/consumers/"+route, `{"name":"one","format":"json"}`, "Content-Type", typeV2)
+			h.want(http.StatusNoContent, "", "POST", one.path+"/"+route, body, "Content-Type", typeV2)
+		}
+		join()
+		poll.NoError(t, func() error {
+			h.want(http.StatusOK, "[]", "GET", one.path+"/records?timeout=0", "")
+			got := h.want(http.StatusOK, "", "GET", one.path+"/offsets", both, "Content-Type", typeV2).body
+			return poll.Want(strings.Count(got, `"offset":`) == 2, "with %s: got the committed offsets %s, want two", route, got)
+		})
+		h.want(http.StatusNoContent, "", "DELETE", one.path, "")
+		h.publish("t", 2, "3", "4")
+		join()
+		if got := one.read(2); !slices.Equal(got, []string{"3", "4"}) {
+			t.Errorf("with %s: got %v, want 3 and 4", route, got)
+		}
+	}
+}
