@@ -85,13 +85,6 @@ func (m *Member) decodeLarge(p *partition, b record.Batch) {
 	m.emit(DecodeLarge{Token: p.fetch.token, Batch: b, Offset: p.position, Records: max(1, m.demand.records-m.demand.usedRecords)})
 }
 
-// extendHeldPull restarts the session timeout if a pull is held for decoding: its client waits, and sends no other request.
-func (m *Member) extendHeldPull() {
-	if m.decodingFrom != nil && m.demand != nil && !m.demand.push {
-		m.lastRequest = m.now
-	}
-}
-
 // AwaitsDecoded reports whether the result of DecodeLarge is still wanted.
 func (m *Member) AwaitsDecoded(token int64) bool {
 	return m.decodingFrom != nil && m.decodingFrom.fetch.token == token

@@ -17,6 +17,8 @@ const idleInterval = 5 * time.Second
 // demand is the client's current pull or push.
 type demand struct {
 	push bool
+	// long marks a pull that may wait for most of the session timeout, and whose client has sent no heartbeat meanwhile.
+	long bool
 	// subject receives the records and statuses.
 	subject string
 	// records and bytes are the limits for what a push may have in flight, or a pull may deliver. The used fields count
@@ -66,8 +68,16 @@ func (m *Member) begin(d *demand, records, bytes int) {
 	}
 }
 
+// extendHeldPull restarts the session timeout if a pull is long, or is held for decoding: its client waits, and sends no other request.
+func (m *Member) extendHeldPull() {
+	if d := m.demand; d != nil && !d.push && (d.long || m.decodingFrom != nil) {
+		m.lastRequest = m.now
+	}
+}
+
 // endDemand ends the current pull or push.
 func (m *Member) endDemand() {
+	m.extendHeldPull()
 	if d := m.demand; d != nil && !d.push {
 		m.sendStatus(d.subject, model.StatusEnd)
 	}

@@ -153,7 +153,7 @@ func (m *Member) Pull(now time.Time, q *model.PullRequest, reply string) {
 	}
 	m.receive(&q.Receipt, true)
 	wait := time.Duration(clamp(q.WaitMillis, 0, model.MaxWaitMillis)) * time.Millisecond
-	m.begin(&demand{subject: reply, until: now.Add(wait)}, q.Batch, q.MaxBytes)
+	m.begin(&demand{subject: reply, until: now.Add(wait), long: wait > m.sessionTimeout()/2}, q.Batch, q.MaxBytes)
 	m.settle()
 }
 
@@ -177,6 +177,8 @@ func (m *Member) Credit(now time.Time, q *model.CreditRequest, reply string) {
 	m.receive(&q.Receipt, false)
 	if d := m.demand; d != nil && d.push {
 		d.allow(q.Credit, q.MaxBytes)
+	} else if d != nil {
+		d.long = false
 	}
 	m.sendStatus(reply, model.StatusEnd)
 	m.settle()
