@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A callGraph lists, for each name, the functions that mention it. Both have the form "directory.Name". It knows no types, so a method stands
-// for all its namesakes in the package. That can only make a set larger.
+// A callGraph lists, for each name, the functions that mention it. Both have the form "directory.Name". It knows no types, so a method
+// stands for all its namesakes in the package. That can only make a set larger.
 type callGraph map[string][]string
 
 func (g callGraph) add(dir string, file *ast.File) {

@@ -1,5 +1,5 @@
-// Sets prints the arguments with which `go test` runs one of the repository's sets of tests: default, long, simulated or race. The Makefile
-// calls it from the repository's root.
+// Command sets prints the arguments with which `go test` runs one of the repository's sets of tests: default, long, simulated or race. The
+// Makefile calls it from the repository's root.
 //
 // Tests say for themselves where they belong. A test is long if its file has the build tag e2e, or if it uses the package test/long,
 // directly or through a function of its package or of a package in test. A directive above the package clause of any test file describes
