@@ -57,8 +57,8 @@ func (c contender) pauses(ctx context.Context) ([]time.Duration, error) {
 	for i, p := range protocols {
 		for phase := range time.Duration(phases) {
 			all.Go(func() error {
-				pause, err := c.pause(ctx, phase*heartbeat/phases, append([]kgo.Opt{kgo.ConsumeTopics(topic), kgo.HeartbeatInterval(heartbeat),
-					kgo.ConsumerGroup(fmt.Sprintf("%s-%s-%d", topic, p.name, phase))}, p.opts...))
+				pause, err := c.pause(ctx, phase*heartbeat/phases, append([]kgo.Opt{kgo.ConsumeTopics(topic),
+					kgo.HeartbeatInterval(heartbeat), kgo.ConsumerGroup(fmt.Sprintf("%s-%s-%d", topic, p.name, phase))}, p.opts...))
 				mu.Lock()
 				defer mu.Unlock()
 				means[i] += pause / phases

@@ -40,7 +40,8 @@ func main() {
 			return err
 		}
 		span := o.Scaled(1500 * time.Millisecond)
-		return o.Compare(ctx, "nats", contender{"Troupe", span, ours, ours, topics{}}, contender{"JetStream", span, syncing, caching, streams{}})
+		return o.Compare(ctx, "nats", contender{"Troupe", span, ours, ours, topics{}},
+			contender{"JetStream", span, syncing, caching, streams{}})
 	})
 }
 
@@ -100,7 +101,8 @@ func throughAll(c *trio.Cluster, load func(url string) (int, error)) (records in
 // publish returns the number of records, once all are acknowledged. Unless they are sent one by one, up to 4,000 are in flight.
 func (c contender) publish(ctx context.Context, url, subject string, oneByOne bool) (n int, _ error) {
 	var failed atomic.Pointer[error]
-	js, err := connect(url, jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, _ *nats.Msg, err error) { failed.Store(&err) }))
+	js, err := connect(url,
+		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, _ *nats.Msg, err error) { failed.Store(&err) }))
 	if err != nil {
 		return 0, err
 	}

@@ -83,7 +83,8 @@ func (c contender) Measure(ctx context.Context, add func(string, float64)) error
 
 // fill writes batches of 16 KiB, as Java's producer does by default.
 func (c contender) fill(ctx context.Context) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.address), kgo.ProducerBatchMaxBytes(16<<10), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.address), kgo.ProducerBatchMaxBytes(16<<10),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return err
 	}
