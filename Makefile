@@ -13,7 +13,7 @@ SIM_TAGS = $(E2E_TAGS),invariants,synctests
 # Followed by a set's name, this prints the set's packages and tests. Each test says for itself where it belongs: see `go doc ./test/sets`.
 SET = $(GO) run ./test/sets
 
-.PHONY: help demo build release test test-long soak sim race lint lint-js vulns fuzz interop bench groups nats loss faults copies guards grow upgrade \
+.PHONY: help demo build release test test-long soak sim race lint lint-js vulns fuzz interop bench loss faults copies guards grow upgrade \
 	figures compare chart screenshot clean simulated
 
 help: ## this list
@@ -80,16 +80,11 @@ figures: build ## measures and rewrites the tables of the benchmarks page and th
 	$(GO) run ./test/bench $(FIGURES),README.md -partitions -defaults -warm-up 3m -limit 90m
 	$(GO) run ./test/bench/failover $(FIGURES) -scale 0.1
 	$(GO) run ./test/bench/idle $(FIGURES) -kafka=false -nodes 3 -partitions 10000
+	for program in groups queues nats streams links; do $(GO) run ./test/bench/$$program $(FIGURES) || exit; done
 figures: FIGURES = -troupe "$(CURDIR)/troupe" -write docs/reference/benchmarks.md
 
 compare: ## marks what is worse than in the last release, or in COMMIT; ONLY selects loads, ROUNDS (6) repeats them, DIR holds the data
 	$(GO) run ./test/bench -compare -rounds $(or $(ROUNDS),6) -only "$(ONLY)" $(if $(COMMIT),-commit "$(COMMIT)") $(if $(DIR),-dir "$(DIR)")
-
-groups: ## rebalances and commits beside Apache Kafka, three nodes each; needs Java 17 and Maven
-	$(GO) run ./test/bench/groups
-
-nats: ## the NATS API, the Go client, the Kafka API and JetStream, three nodes each
-	$(GO) run ./test/bench/nats
 
 upgrade: ## rolling upgrades under load from the last release, which is built from git, or from the binary FROM
 	TROUPE_LONG=1 TROUPE_REQUIRE_TOOLS=1 $(GO_TEST) $(E2E_TAGS) -v -count=1 -timeout 30m ./test/upgrade -upgrade.from "$(abspath $(FROM))"
