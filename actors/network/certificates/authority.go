@@ -87,6 +87,10 @@ func OpenAuthority(dir string) (*Authority, error) {
 
 func parseAuthority(certificate, key []byte) (*Authority, error) {
 	both, err := tls.X509KeyPair(certificate, key)
+	// While a CA is rotated, the file has several, and X509KeyPair tries only the first.
+	for block, rest := pem.Decode(certificate); err != nil && block != nil; block, rest = pem.Decode(rest) {
+		both, err = tls.X509KeyPair(pem.EncodeToMemory(block), key)
+	}
 	if err != nil {
 		return nil, err
 	}

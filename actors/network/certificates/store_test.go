@@ -266,3 +266,16 @@ func TestKeysAreNotOverwrittenOrShown(t *testing.T) {
 		t.Errorf("mode of the key: %v, %v, want 0600", info.Mode(), err)
 	}
 }
+
+func TestAuthoritySignsWhereverItsCertificateIsInTheFile(t *testing.T) {
+	old := newAuthority(t, time.Now())
+	next, key, err := NewAuthority("next", time.Now(), year)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, both := range []string{string(old.PEM) + string(next.PEM), string(next.PEM) + string(old.PEM)} {
+		if a, err := parseAuthority([]byte(both), key); err != nil || !a.certificate.Equal(next.certificate) {
+			t.Errorf("got error %v or another CA, want the CA of the key", err)
+		}
+	}
+}
