@@ -126,6 +126,14 @@ func (a *Authority) loginWithToken(ctx context.Context, t *tokens, token string)
 	if len(token) > maxCredentialBytes {
 		return Session{}, errTooLarge(len(token))
 	}
+	session, err := a.checkToken(ctx, t, token)
+	if errors.Is(err, errWrongSignature) && t.keys.fetchAgain(ctx) { // a new key may have the id of the old one, or none
+		return a.checkToken(ctx, t, token)
+	}
+	return session, err
+}
+
+func (a *Authority) checkToken(ctx context.Context, t *tokens, token string) (Session, error) {
 	keys, err := t.findKeys(ctx, token)
 	if err != nil {
 		return Session{}, err
@@ -141,7 +149,10 @@ func (a *Authority) loginWithToken(ctx context.Context, t *tokens, token string)
 	return t.session(payload, a.o.Clock.Now())
 }
 
-var errMalformedToken = &LoginError{"the token is not a JSON Web Token with a signature of RSA or ECDSA"}
+var (
+	errMalformedToken = &LoginError{"the token is not a JSON Web Token with a signature of RSA or ECDSA"}
+	errWrongSignature = &LoginError{"the token's signature is not one of the token provider"}
+)
 
 // findKeys returns the keys that may have signed a token, none if it has no signature. It may wait for the provider, so it keeps
 // nothing of the token but the id of its key.
@@ -184,7 +195,7 @@ func (t *tokens) verify(token string, keys []jose.JSONWebKey) (payload []byte, e
 			return payload, nil
 		}
 	}
-	return nil, &LoginError{"the token's signature is not one of the token provider"}
+	return nil, errWrongSignature
 }
 
 // unsecuredClaims returns the claims of a token that says itself that it has no signature.

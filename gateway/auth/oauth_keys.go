@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,12 +31,14 @@ const (
 )
 
 // keySource has the public keys of the token provider: a JSON Web Key Set (RFC 7517), from a URL or a file. It fetches them
-// for RefreshKeys, again after a while, and when a token names an unknown one. While that fails, the old ones count.
+// for RefreshKeys, again after a while, and when none of them verifies a token. While that fails, the old ones count.
 type keySource struct {
 	location *url.URL
 	refresh  time.Duration
 	clock    clock.Clock
 	log      zerolog.Logger
+	// missing has the hashes of ids for which the keys were fetched in vain.
+	missing recent[[sha256.Size]byte]
 
 	mu       sync.Mutex
 	keys     jose.JSONWebKeySet
@@ -82,14 +85,35 @@ func (s *keySource) find(ctx context.Context, id string) ([]jose.JSONWebKey, err
 			return nil, fmt.Errorf("waiting for the keys of the token provider: %w", err)
 		}
 	}
-	found = s.lookup(id)
+	found, hash := s.lookup(id), sha256.Sum256([]byte(id))
 	switch {
 	case found != nil:
 		return found, nil
 	case s.failure != nil:
 		return nil, fmt.Errorf("fetching the keys of the token provider: %w", s.failure)
+	case done != nil:
+		s.missing.add(hash)
+	case !s.missing.has(hash): // clients give up after a LoginError, and the provider may have this key by now
+		return nil, fmt.Errorf("the token is signed with an unknown key, and the provider's keys are fetched at most every %v",
+			keysRetryInterval)
 	}
 	return nil, &LoginError{"the token is signed with a key that the token provider does not have"}
+}
+
+// fetchAgain tries to fetch the keys and waits for that. It reports false if that was tried just now, or ctx has ended.
+func (s *keySource) fetchAgain(ctx context.Context) bool {
+	s.mu.Lock()
+	done := s.fetchLocked(s.clock.Now())
+	s.mu.Unlock()
+	if done == nil {
+		return false
+	}
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // lookup returns the keys with an id, or all signing keys for "".

@@ -166,6 +166,39 @@ func TestNewKeysOfTheTokenProviderAreFetched(t *testing.T) {
 	}
 }
 
+func TestRotatedKeyIsNotRejectedBeforeItWasLookedFor(t *testing.T) {
+	for name, ids := range map[string][2]string{"a new id": {"1", "2"}, "the same id": {"1", "1"}, "no id": {"", ""}} {
+		old, changed, foreign := newProvider(t, ids[0]), newProvider(t, ids[1]), newProvider(t, "foreign")
+		path, k := filepath.Join(t.TempDir(), "keys.json"), clock.NewVirtual(time.Unix(0, 0))
+		a := newTokenAuthority(t, k, map[string]string{"sasl.oauthbearer.jwks.endpoint.url": "file://" + path})
+		expect := func(published, signer *provider, want string) {
+			t.Helper()
+			if err := os.WriteFile(path, published.keys(), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			_, err := a.LoginWithToken(t.Context(), signer.token(map[string]any{"sub": "ann", "exp": 3600}))
+			got := "accepted"
+			if errors.As(err, new(*LoginError)) {
+				got = "rejected"
+			} else if err != nil {
+				got = "retriable"
+			}
+			if got != want {
+				t.Errorf("%s: got %s (%v), want %s", name, got, err, want)
+			}
+		}
+		expect(old, foreign, "rejected")
+		expect(old, foreign, "rejected")
+		if ids[0] != ids[1] {
+			expect(changed, changed, "retriable")
+		}
+		k.Advance(keysRetryInterval)
+		expect(changed, changed, "accepted")
+		k.Advance(keysRetryInterval)
+		expect(changed, old, "rejected")
+	}
+}
+
 func TestClaimsOfNameAndScopeCanBeChosen(t *testing.T) {
 	p := newProvider(t, "1")
 	path := filepath.Join(t.TempDir(), "keys.json")
