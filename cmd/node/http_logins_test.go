@@ -63,6 +63,7 @@ func TestHTTPClientsLogIn(t *testing.T) {
 		{"/metrics", basic("ops", "guess"), anonymous, http.StatusUnauthorized, "invalid user name or password"},
 		{"/metrics", basic("eve", "secret"), anonymous, http.StatusForbidden, "User:eve lacks"},
 		{"/metrics", bearer("ops"), anonymous, http.StatusOK, "troupe_"},
+		{"/metrics", strings.Replace(bearer("ops"), "Bearer", "bearer", 1), anonymous, http.StatusOK, "troupe_"},
 		{"/metrics", bearer("eve"), anonymous, http.StatusForbidden, "User:eve lacks"},
 		{"/metrics", "", withCertificate, http.StatusOK, "troupe_"},
 		{"/admin/nodes", "", anonymous, http.StatusUnauthorized, "DESCRIBE on CLUSTER"},

@@ -67,7 +67,9 @@ func (n *Node) secureListener(l *kafkaListener) (conn.Listener, error) {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
 	}
 	if wanted != tls.NoClientCert {
-		secured.Certificate = func(chain []*x509.Certificate) (auth.Session, error) { return n.authority.LoginWithCertificate(chain) }
+		secured.Certificate = func(chain []*x509.Certificate) (auth.Session, error) {
+			return n.authority.LoginWithCertificate(chain, store)
+		}
 	}
 	return secured, nil
 }
@@ -93,6 +95,7 @@ func (n *Node) listenerCertificates(listener string, clients tls.ClientAuthType)
 	if err == nil {
 		all := append(n.listeners.ownCertificates(), store)
 		n.listeners.certificates.Store(&all)
+		n.authority.WatchCAs(store)
 	}
 	return store, err
 }

@@ -73,8 +73,8 @@ func (n *Node) serveLogins(context.Context) error {
 	logins, err := access.Open(access.Options{
 		Node: n.o.ID, Clients: n.o.NATS, WebSocket: n.o.NATSWebSocket, Origins: n.o.NATSOrigins, TLS: n.natsTLS(), Connections: connections,
 		Anonymous: mode == LoginOptional, Authority: n.authority, Quotas: n.quotas, Activity: n.activity, Accepts: n.acceptsNATSClients(),
-		Audit: n.audit,
-		Dial:  n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load, Memory: n.o.Memory,
+		Audit: n.audit, Certificates: n.o.TLS,
+		Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load, Memory: n.o.Memory,
 		CreatesTopics: validate.NewConfigs(n.o.ID, n.static()).CreatesTopics,
 		Group:         consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive,
 		Revoked:   n.gateways.broker.Load().Groups().EndRevoked,

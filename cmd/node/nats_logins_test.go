@@ -29,11 +29,12 @@ type identities struct {
 	*secured
 	authority *certificates.Authority
 	log       *logtest.Buffer
+	files     certificates.Files
 	trust     *tls.Config // of clients without a certificate, nil without TLS
 }
 
 // newIdentities starts a node on which NATS clients log in. The user ann has the password "secret of ann".
-func newIdentities(t *testing.T, secure bool) *identities {
+func newIdentities(t *testing.T, secure bool, changes ...func(*Options)) *identities {
 	t.Helper()
 	o, log := options(t, t.TempDir()), &logtest.Buffer{}
 	o.Log = zerolog.New(log).Level(zerolog.WarnLevel)
@@ -66,8 +67,12 @@ func newIdentities(t *testing.T, secure bool) *identities {
 			t.Fatal(err)
 		}
 		t.Cleanup(o.TLS.Close)
+		i.files = f
 		i.trust = &tls.Config{RootCAs: x509.NewCertPool()}
 		i.trust.RootCAs.AppendCertsFromPEM(authority.PEM)
+	}
+	for _, change := range changes {
+		change(&o)
 	}
 	i.secured = &secured{T: t, node: start(t, o)}
 	i.admin = kadm.NewClient(client(t, i.node))
@@ -77,6 +82,11 @@ func newIdentities(t *testing.T, secure bool) *identities {
 
 // certificate returns the login with a certificate of an authority.
 func (i *identities) certificate(from *certificates.Authority, name string, at time.Time) nats.Option {
+	i.Helper()
+	return nats.Secure(i.clientTLS(from, name, at))
+}
+
+func (i *identities) clientTLS(from *certificates.Authority, name string, at time.Time) *tls.Config {
 	i.Helper()
 	certificate, key, err := from.Issue(certificates.Subject{Name: name, Valid: time.Hour}, at)
 	if err != nil {
@@ -89,7 +99,7 @@ func (i *identities) certificate(from *certificates.Authority, name string, at t
 	config := i.trust.Clone()
 	// Without this, the client would leave a certificate out that the node can't verify.
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
-	return nats.Secure(config)
+	return config
 }
 
 // delegationToken returns the login with a token that belongs to the user admin.

@@ -15,6 +15,9 @@ func (n *Node) newAuthority() (*auth.Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("setting up authentication and authorization: %w", err)
 	}
+	if n.o.TLS != nil {
+		a.WatchCAs(n.o.TLS)
+	}
 	return a, nil
 }
 

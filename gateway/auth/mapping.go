@@ -5,13 +5,19 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
-// LoginWithCertificate logs in the client whose certificate a TLS handshake has verified. chain begins with that
-// certificate. The name is its distinguished name, which ssl.principal.mapping.rules can shorten.
-func (a *Authority) LoginWithCertificate(chain []*x509.Certificate) (Session, error) {
+// LoginWithCertificate logs in the client whose certificate a TLS handshake has verified. chain leads from that certificate to a
+// CA of the listener's store. The name is its distinguished name, which ssl.principal.mapping.rules can shorten.
+func (a *Authority) LoginWithCertificate(chain []*x509.Certificate, store *certificates.Store) (Session, error) {
 	if len(chain) == 0 {
 		return Session{}, &LoginError{"a client certificate is required"}
+	}
+	ca := chain[len(chain)-1]
+	if !store.Trusts(ca) { // not a LoginError: another handshake may find a chain to another CA
+		return Session{}, fmt.Errorf("the CA %s was removed after the TLS handshake", certificates.Name(ca))
 	}
 	dn, err := distinguishedName(chain[0].RawSubject)
 	if err != nil {
@@ -21,7 +27,7 @@ func (a *Authority) LoginWithCertificate(chain []*x509.Certificate) (Session, er
 	if !ok || name == "" {
 		return Session{}, &LoginError{fmt.Sprintf("no rule of ssl.principal.mapping.rules gives %.200q a user name", dn)}
 	}
-	return Session{Principal: User(name), Mechanism: "SSL"}, nil
+	return Session{Principal: User(name), Mechanism: "SSL", ca: ca, store: store}, nil
 }
 
 // mappingRules are Kafka's ssl.principal.mapping.rules. The first one that matches a distinguished name counts.

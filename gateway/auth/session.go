@@ -2,9 +2,12 @@ package auth
 
 import (
 	"crypto/sha256"
+	"crypto/x509"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/actors/network/certificates"
 )
 
 // Session is what a login gives. It is comparable.
@@ -21,6 +24,9 @@ type Session struct {
 	Groups Groups
 	// credential is the fingerprint of the credential that the client proved to know, or zero.
 	credential [sha256.Size]byte
+	// ca has verified the client's certificate, and must stay in store. Both are nil for other credentials.
+	ca    *x509.Certificate
+	store *certificates.Store
 }
 
 // LoginError is why a login was refused. Its text may be sent to the client: it doesn't say whether the user exists.
@@ -31,9 +37,12 @@ func (e *LoginError) Error() string { return e.reason }
 // Refuse returns an error for a login that is refused for a reason that the client may know.
 func Refuse(reason string) error { return &LoginError{reason} }
 
-// Valid reports whether a session may continue. It is false once the user was deleted, the password changed, or the token
-// expired.
+// Valid reports whether a session may continue. It is false once the user was deleted, the password changed, the token
+// expired, or the certificate's CA was removed.
 func (a *Authority) Valid(s Session) bool {
+	if s.ca != nil {
+		return s.store.Trusts(s.ca)
+	}
 	if !s.Expires.IsZero() && !a.o.Clock.Now().Before(s.Expires) {
 		return false
 	}
@@ -45,6 +54,9 @@ func (a *Authority) Valid(s Session) bool {
 	}
 	return s.credential == ([sha256.Size]byte{}) || slices.Contains(a.credentials(s.Principal.Name), s.credential)
 }
+
+// WatchCAs has each reload of a store reported as a change (OnChange), since it can end sessions.
+func (a *Authority) WatchCAs(store *certificates.Store) { store.OnReload(a.reportChange) }
 
 // Removed reports whether a client has authenticated with the password of a user that no longer exists. Its connection is about to be
 // closed.

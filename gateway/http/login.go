@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/broker/rights"
@@ -25,7 +26,8 @@ import (
 // (Basic), with a token (Bearer), or with the certificate of its connection. Its rights are those of the same principal in the other
 // protocols, and only count if the cluster enforces them. A request without credentials is from auth.Authority.AnonymousHTTP.
 type access struct {
-	authority *auth.Authority
+	authority    *auth.Authority
+	certificates *certificates.Store
 	// refusedLogins is a log that clients can't flood.
 	refusedLogins *loglimit.Limiter
 	clock         clock.Clock
@@ -33,7 +35,7 @@ type access struct {
 }
 
 func newAccess(o Options) *access {
-	a := &access{authority: o.Authority, refusedLogins: loglimit.New(o.Log, o.Clock), clock: o.Clock}
+	a := &access{authority: o.Authority, certificates: o.TLS, refusedLogins: loglimit.New(o.Log, o.Clock), clock: o.Clock}
 	if a.clock == nil {
 		a.clock = clock.System()
 	}
@@ -94,6 +96,9 @@ func (a *access) login(answer http.Handler) http.Handler {
 			elapsed := make(chan struct{})
 			a.clock.AfterFunc(failedLoginDelay, func() { close(elapsed) })
 			<-elapsed
+			if q.Header.Get("Authorization") == "" { // only a new connection can bring another certificate
+				w.Header().Set("Connection", "close")
+			}
 			if !isProbe(q) {
 				refuseCredentials(w, q, err)
 				return
@@ -131,18 +136,18 @@ func (a *access) identify(q *http.Request, from netip.Addr) (auth.Session, error
 	var login auth.Session
 	var err error
 	user, password, basic := q.BasicAuth()
-	token, bearer := strings.CutPrefix(header, "Bearer ")
+	scheme, token, _ := strings.Cut(header, " ")
 	switch {
 	case header != "" && (basic && user == "" && password == "" || !a.authority.HasLogins()):
 		return nobody, nil // some clients send empty ones if they have no login
 	case header != "" && basic:
 		login, err = a.authority.LoginWithPassword(ctx, from, user, password)
-	case bearer:
+	case strings.EqualFold(scheme, "Bearer"):
 		login, err = a.authority.LoginWithToken(ctx, strings.TrimSpace(token))
 	case header != "":
 		return nobody, errors.New("this authentication scheme is not supported; use Basic or Bearer")
 	case q.TLS != nil && len(q.TLS.VerifiedChains) > 0:
-		login, err = a.authority.LoginWithCertificate(q.TLS.VerifiedChains[0])
+		login, err = a.authority.LoginWithCertificate(q.TLS.VerifiedChains[0], a.certificates)
 	default:
 		return nobody, nil
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -42,5 +43,9 @@ func (s *Server) changeToken(c *conn.Call, secret []byte, change msg.ChangedToke
 		return
 	}
 	change.ID, change.By = id, c.Client().Principal.String()
+	ends := change.Expire && change.PeriodMillis <= 0
+	if t, exists := s.Image().Security().Token(id); exists && ends && rights.RevokeTokens.Shows(s.Authority, c.Client(), "") {
+		change.By = t.Owner
+	}
 	askController(s, c.Client(), alterTimeout, func() *msg.AlterTokens { return &msg.AlterTokens{Change: &change} }, answer)
 }

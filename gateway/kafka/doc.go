@@ -135,7 +135,7 @@
 //	37  CreatePartitions               Alter on topic
 //	38  CreateDelegationToken          CreateTokens on user (for the token of another user)
 //	39  RenewDelegationToken           to be the token's owner or one of its renewers
-//	40  ExpireDelegationToken          to be the token's owner or one of its renewers
+//	40  ExpireDelegationToken          to be the token's owner or a renewer, or Alter on cluster to end it now
 //	41  DescribeDelegationToken        Describe on token (or DescribeTokens on its owner; nothing for owner and renewers)
 //	42  DeleteGroups                   Delete on group
 //	43  ElectLeaders                   Alter on cluster

@@ -195,8 +195,7 @@ func (s *Server) refuseLogin(c *conn.Call, err error, answer func()) {
 	s.Clock.AfterFunc(time.Duration(delay)*time.Millisecond, answer)
 }
 
-// closeInvalidSoon closes the connections whose users were deleted or have another password, and all if the node is stale. It is
-// called after each change.
+// closeInvalidSoon closes the connections whose credentials were withdrawn, and all if the node is stale. It is called after each change.
 func (s *Server) closeInvalidSoon() {
 	if s.rechecking.CompareAndSwap(false, true) {
 		s.Clock.AfterFunc(recheckAfter, func() {
@@ -213,6 +212,8 @@ func (s *Server) closeInvalid() {
 			c.Close(stale.Error())
 		} else if session := stateOf(c).login.session.Load(); session != nil && !s.Authority.Valid(*session) {
 			c.Close("the user " + session.Principal.Name + " was deleted or has a new password, or its token has expired")
+		} else if session := c.CertificateSession(); session != nil && !s.Authority.Valid(*session) {
+			c.Close("the CA of the certificate of " + session.Principal.Name + " was removed")
 		}
 	}
 }

@@ -175,7 +175,7 @@ var needs = map[string]need{
 	"AlterUserSCRAMCredentials": needCluster(rights.AdministerCluster, refuseCredentials),
 	"CreateDelegationToken":     {rules: of(rights.CreateTokenFor), note: "for the token of another user"},
 	"RenewDelegationToken":      {note: "to be the token's owner or one of its renewers"},
-	"ExpireDelegationToken":     {note: "to be the token's owner or one of its renewers"},
+	"ExpireDelegationToken":     {note: "to be the token's owner or a renewer, or Alter on cluster to end it now"},
 	"DescribeDelegationToken": {
 		rules: of(rights.DescribeToken),
 		note:  "or DescribeTokens on its owner; nothing for owner and renewers",

@@ -144,12 +144,12 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 	if f.Authorities == "" {
 		return p, nil
 	}
-	authorities, err := parseCertificates(c.authorities, f.Authorities)
+	p.roots, err = parseCertificates(c.authorities, f.Authorities)
 	if err != nil {
 		return nil, err
 	}
 	p.authorities = x509.NewCertPool()
-	for _, a := range authorities {
+	for _, a := range p.roots {
 		p.authorities.AddCert(a)
 	}
 	p.limitExpiry(certificates, now)

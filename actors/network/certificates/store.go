@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -28,6 +29,8 @@ type pair struct {
 	own tls.Certificate
 	// authorities is nil if the operating system's are used.
 	authorities *x509.CertPool
+	// roots are the certificates in authorities.
+	roots []*x509.Certificate
 	// expires is when the certificate, or one of those that it depends on, expires.
 	expires time.Time
 }
@@ -78,6 +81,8 @@ type Store struct {
 	read    *contents
 	failing bool
 	warned  time.Time
+	// onReload are the functions of OnReload.
+	onReload []func()
 }
 
 // Open reads the files, and returns an error if they can't be used. Close must be called.
@@ -124,6 +129,20 @@ func (s *Store) CheckServer(host string) error {
 		return errors.New("its subject alternative names lack that host")
 	}
 	return nil
+}
+
+// Trusts reports whether the CA of a chain that a handshake has verified is still trusted, perhaps with a renewed certificate.
+func (s *Store) Trusts(ca *x509.Certificate) bool {
+	return slices.ContainsFunc(s.now.Load().roots, func(c *x509.Certificate) bool {
+		return bytes.Equal(c.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo) && bytes.Equal(c.RawSubject, ca.RawSubject)
+	})
+}
+
+// OnReload has f called whenever changed files were loaded. f must not block.
+func (s *Store) OnReload(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.onReload = append(s.onReload, f)
 }
 
 // Source names the file or the config that has the certificate.
@@ -207,6 +226,9 @@ func (s *Store) reload() error {
 	s.read, s.warned = read, time.Time{}
 	s.log.Info().Str("file", s.files.Certificate).Time("expires", next.expires).
 		Msg("certificates were replaced; open connections continue, new ones use these")
+	for _, f := range s.onReload {
+		f()
+	}
 	return nil
 }
 

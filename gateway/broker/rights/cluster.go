@@ -62,6 +62,8 @@ var (
 	// DescribeToken is one of the ways to pass ShowsToken. The name is the token's id.
 	DescribeToken = &Rule{op: msg.DescribeOperation, on: msg.DelegationTokenACLResource, code: kerr.DelegationTokenAuthorizationFailed,
 		doing: "describing token"}
+	// RevokeTokens ends the tokens of other users at once, as deleting them would. Users of OAuth and certificates can't be deleted.
+	RevokeTokens = Filter{AdministerCluster}
 )
 
 // ShowsToken is the Filter for a list of delegation tokens. Their owners and renewers need no ACL. c must not be nil.

@@ -93,16 +93,20 @@ func (c *Connection) shakeHands() error {
 	if c.listener.Login {
 		return nil
 	}
-	if chain := socket.ConnectionState().PeerCertificates; len(chain) > 0 && c.listener.Certificate != nil {
-		session, err := c.listener.Certificate(chain)
+	if chains := socket.ConnectionState().VerifiedChains; len(chains) > 0 && c.listener.Certificate != nil {
+		session, err := c.listener.Certificate(chains[0])
 		if err != nil {
 			return &frameError{"the client's certificate does not authenticate it: " + err.Error()}
 		}
 		c.SetSession(session)
+		c.certified.Store(&session)
 	}
 	c.Verified()
 	return nil
 }
+
+// CertificateSession returns the session of a client that has authenticated with a certificate, or nil.
+func (c *Connection) CertificateSession() *auth.Session { return c.certified.Load() }
 
 // encrypt returns the socket with the listener's TLS.
 func (l Listener) encrypt(socket net.Conn) net.Conn {

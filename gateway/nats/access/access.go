@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/audit"
 	"github.com/troupe/troupe/gateway/auth"
@@ -34,8 +35,9 @@ type Options struct {
 	// Origins are the web sites whose pages may connect by WebSocket (server.LoginOptions).
 	Clients, WebSocket string
 	Origins            []string
-	// TLS is the configuration of both listeners, nil for none.
-	TLS *tls.Config
+	// TLS is the configuration of both listeners, nil for none. It was made from Certificates.
+	TLS          *tls.Config
+	Certificates *certificates.Store
 	// Connections is the maximum number of clients that are logged in; 0 means 10 000.
 	Connections int
 	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.

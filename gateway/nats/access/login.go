@@ -57,8 +57,17 @@ func (a *API) admit(q *server.Login) (server.Admission, error) {
 		a.leave(acc, l)
 		return server.Admission{}, err
 	}
-	return server.Admission{Account: acc.name, Expires: session.Expires, Limit: a.o.Quotas.Meter(acc.client, quota.Produced),
-		User: session.Principal.Name, Paused: acc.pauses.resumed, Left: func() { a.leave(acc, l) }}, nil
+	left := func() { a.leave(acc, l) }
+	if !session.Expires.IsZero() {
+		// The server's own deadline sends an error, after which nats-py closes for good instead of reconnecting with a new token.
+		expiry := a.o.Clock.AfterFunc(session.Expires.Sub(a.o.Clock.Now()), q.Disconnect)
+		left = func() {
+			expiry.Stop()
+			a.leave(acc, l)
+		}
+	}
+	return server.Admission{Account: acc.name, Limit: a.o.Quotas.Meter(acc.client, quota.Produced), User: session.Principal.Name,
+		Paused: acc.pauses.resumed, Left: left}, nil
 }
 
 func (a *API) verify(ctx context.Context, q *server.Login) (auth.Session, error) {
@@ -68,7 +77,7 @@ func (a *API) verify(ctx context.Context, q *server.Login) (auth.Session, error)
 	case q.User != "":
 		return a.o.Authority.LoginWithPassword(ctx, q.Address, q.User, q.Password)
 	case len(q.Certificates) > 0:
-		return a.o.Authority.LoginWithCertificate(q.Certificates)
+		return a.o.Authority.LoginWithCertificate(q.Certificates, a.o.Certificates)
 	}
 	if a.o.Anonymous {
 		return auth.Session{Principal: auth.Anonymous}, nil

@@ -69,7 +69,7 @@ type Login struct {
 	// Context ends when the connection is closed to make room for another one.
 	Context               context.Context
 	User, Password, Token string
-	// Certificates is the client's certificate and the chain that it sent. The first one has been verified.
+	// Certificates is the verified chain from the client's certificate to its CA.
 	Certificates []*x509.Certificate
 	Address      netip.Addr
 	// Name is what the client calls itself.
@@ -86,8 +86,6 @@ type Admission struct {
 	Account string
 	// User is the name of its principal.
 	User string
-	// Expires is when the client is disconnected, zero for never.
-	Expires time.Time
 	// Limit is the client's quota, nil for none.
 	Limit Limit
 	// Paused may be nil.
@@ -197,7 +195,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	}
 	s.pace.usages.admit(c, admitted.User)
 	account, _ := s.server.LookupOrRegisterAccount(admitted.Account)
-	c.RegisterUser(&server.User{Account: account, Permissions: clientPermissions(), ConnectionDeadline: admitted.Expires})
+	c.RegisterUser(&server.User{Account: account, Permissions: clientPermissions()})
 	return true
 }
 
@@ -222,7 +220,7 @@ func (s *LoginServer) login(c server.ClientAuthentication, from net.Addr) (Admis
 	q := &Login{Context: conn.ctx, User: o.Username, Password: o.Password, Token: o.Token, Address: conn.address, Name: o.Name,
 		Dial: s.InProcessConn, Disconnect: func() { _ = s.server.DisconnectClientByID(id) }} // an error means that it has gone
 	if state := c.GetTLSConnectionState(); state != nil && len(state.VerifiedChains) > 0 {
-		q.Certificates = state.PeerCertificates
+		q.Certificates = state.VerifiedChains[0]
 	}
 	admitted, err := s.o.Login(q)
 	if err != nil {
