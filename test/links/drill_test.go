@@ -3,6 +3,7 @@
 package links
 
 import (
+	"errors"
 	"regexp"
 	"testing"
 
@@ -22,6 +23,11 @@ func TestResumeAfterAFailover(t *testing.T) {
 		"can be given up while it waits":       testResumeIsGivenUp,
 		"leaves a topic without original open": testResumeWithoutOriginal,
 		"names the offsets that it deletes":    testResumeBesideAMovedGroup,
+		"lets a later reset follow":            testResetAfterADrill,
+		"deletes the offsets of the drill":     testOffsetsOfTheDrill,
+		"returns to the copied offsets":        testOffsetsWhileCatchingUp,
+		"names the records that were deleted":  testRecordsDeletedInTheDrill,
+		"gives no schema id twice":             testSchemasOfTheDrill,
 	})
 }
 
@@ -30,9 +36,7 @@ func testFalseAlarm(t *testing.T, east, west *site) {
 	west.awaitValues(name, "a")
 	east.commit(name, name, 0)
 	west.link("failover", name, "--yes")
-	member := west.connect(kgo.ConsumerGroup(name), kgo.ConsumeTopics(name))
-	check(t, member.CommitRecords(west.ctx(), franz.Poll(t, member, 1).Records()...))
-	member.Close()
+	west.consume(name, name, 1)
 	west.awaitTopic(name, name, "has a source", func(t linkapi.TopicStatus) bool { return t.Source != nil })
 	east.produce(name, "b")
 	west.awaitTopic(name, name, "is written in the source", func(t linkapi.TopicStatus) bool { return t.Source != nil && t.Source.Written })
@@ -123,4 +127,106 @@ func testResumeWithoutOriginal(t *testing.T, east, west *site) {
 	east.deleteTopic(name)
 	contains(t, west.link("resume", name, "--yes"), "orphan can't follow")
 	west.produce(name, "b")
+}
+
+// consume has a member of a group read and commit a number of records.
+func (s *site) consume(group, topic string, records int) {
+	s.t.Helper()
+	member := s.connect(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic))
+	check(s.t, member.CommitRecords(s.ctx(), franz.Poll(s.t, member, records).Records()...))
+	member.Close()
+}
+
+func testResetAfterADrill(t *testing.T, east, west *site) {
+	name := linkTopic("reset", east, west)
+	east.produce(name, "b")
+	west.awaitValues(name, "a", "b")
+	west.link("failover", name, "--yes")
+	west.consume(name, name, 2)
+	west.consume("reset-new", name, 2)
+	east.commit(name, name, 1)
+	west.link("resume", name)
+	check(t, west.hasCommitted(name, name, 1))
+	east.commit(name, name, 0)
+	east.commit("reset-new", name, 1)
+	poll.NoError(t, func() error { return west.hasCommitted(name, name, 0) })
+
+	west.awaitResponse("GET", "/admin/links/"+name, "", "group reset-new has read further here")
+	check(t, west.hasCommitted("reset-new", name, 2))
+	contains(t, west.troupe("group", "delete", "reset-new"), "deleted")
+	poll.NoError(t, func() error { return west.hasCommitted("reset-new", name, 1) })
+}
+
+func testOffsetsOfTheDrill(t *testing.T, east, west *site) {
+	name := linkTopic("nightly", east, west)
+	east.create("nightly-other", 1)
+	east.commit(name, "nightly-other", 0)
+	west.awaitValues(name, "a")
+	west.link("failover", name, "--yes")
+	west.consume(name, name, 1)
+	west.consume("nightly-own", name, 1)
+	contains(t, west.link("resume", name), `group "nightly" loses these offsets`, "\nnightly,0,1\n")
+	check(t, errors.Join(west.hasCommitted(name, name, 0), west.hasCommitted("nightly-own", name, 1)))
+}
+
+func testOffsetsWhileCatchingUp(t *testing.T, east, west *site) {
+	const name, input, output = "late", "late-input", "late-output"
+	for _, topic := range []string{input, output} {
+		east.create(topic, 1)
+		east.produce(topic, "a", "b", "c")
+		east.commit(name, topic, 1)
+	}
+	west.link("create", name, "--from", east.kafka, "--topic", name+"-*")
+	west.awaitFollowing(name, input, output)
+	west.link(reversing("switchover", name, east)...) // which leaves no doubt about the offsets that were last copied
+	east.awaitFollowing(name, input, output)
+	east.link(reversing("switchover", name, west)...)
+	west.link("failover", name, "--yes")
+	west.consume(name, input, 2)
+	west.produce(output, "test")
+	blocking := east.begin(output, "open")
+	east.produce(output, "output of b and c")
+	east.commit(name, input, 3)
+	east.commit(name, output, 2)
+	west.link("resume", name, "--yes")
+	west.awaitResponse("GET", "/admin/links/"+name, "", "the offsets of groups are copied when "+output)
+	check(t, errors.Join(west.hasCommitted(name, input, 1), west.hasCommitted(name, output, 1)))
+	check(t, blocking.EndTransaction(east.ctx(), kgo.TryAbort))
+	poll.NoError(t, func() error {
+		return errors.Join(west.hasCommitted(name, input, 3), west.hasCommitted(name, output, 2))
+	})
+}
+
+func testRecordsDeletedInTheDrill(t *testing.T, east, west *site) {
+	const name, here, warning = "purged", "east.purged", "loses them after a switchover, in east.purged:0"
+	east.create(name, 1)
+	east.produce(name, "a")
+	west.link("create", name, "--from", east.kafka, "--topic", name, "--prefix", "east.")
+	west.awaitValues(here, "a")
+	west.link("failover", name, "--yes")
+	west.deleteBefore(here, 1)
+	contains(t, west.link("resume", name), warning)
+	east.produce(name, "b")
+	poll.NoError(t, func() error {
+		ends, err := west.admin.ListEndOffsets(west.ctx(), here)
+		return errors.Join(err, equal("the end of the copy", ends[here][0].Offset, 2))
+	})
+	west.awaitResponse("GET", "/admin/links/"+name, "", warning)
+	west.deleteTopic(here)
+	west.awaitFollowing(name, here)
+	west.awaitValues(here, "a", "b")
+}
+
+func testSchemasOfTheDrill(t *testing.T, east, west *site) {
+	const name = "registry"
+	west.link("create", name, "--from", east.kafka, "--topic", "_schemas")
+	west.awaitSchema(east.register("first", "int"), "int")
+	west.link("failover", name, "--yes")
+	used := west.register("drill", "long")
+	west.link("resume", name, "--yes")
+	west.awaitFollowing(name, "_schemas")
+	west.link(reversing("switchover", name, east)...)
+	if got := west.register("later", "float"); got <= used {
+		t.Errorf("got the id %d, want one above the drill's %d", got, used)
+	}
 }

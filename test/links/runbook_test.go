@@ -23,7 +23,6 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
-	"github.com/troupe/troupe/test/internal/franz"
 )
 
 // stateOf returns the versions of a link, which every change increases.
@@ -360,9 +359,7 @@ func testDeletedLinkIsReported(t *testing.T, east, west *site) {
 
 func testResetOffsetsComeBack(t *testing.T, east, west *site) {
 	name := linkTopic("replayed", east, west)
-	member := east.connect(kgo.ConsumerGroup(name), kgo.ConsumeTopics(name))
-	check(t, member.CommitRecords(east.ctx(), franz.Poll(t, member, 1).Records()...))
-	member.Close()
+	east.consume(name, name, 1)
 	west.link(reversing("switchover", name, east)...)
 	check(t, west.hasCommitted(name, name, 1))
 	west.commit(name, name, 0)

@@ -51,7 +51,8 @@ func (i *Importer) carriers() []carrier {
 		// A dead-letter topic must accept dead letters before a group names it, and cleanup.policy must allow deleting records.
 		{name: groupConfigKind, kinds: of(kinds.GroupConfigs), wanted: i.Offsets, follow: i.copyGroupConfigs, settle: i.settleGroupConfigs,
 			rules: i.groupConfigs(), late: true, optional: true},
-		{name: "log start offsets", kinds: of(kinds.LogStarts), wanted: true, follow: i.reportGaps, settle: i.settleLogStarts, late: true},
+		{name: "log start offsets", kinds: of(kinds.LogStarts), wanted: true, follow: i.reportMissing, settle: i.settleLogStarts,
+			late: true},
 	}
 }
 

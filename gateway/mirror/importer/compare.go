@@ -31,6 +31,9 @@ func isMismatch(err error) bool { return errors.As(err, new(*mismatch)) }
 type comparison struct {
 	source, here partitionLog
 	policy       policy
+	// mayStartLater is set if the copy may have deleted all that the source has, as in a drill. That takes topic ids: without them, it is
+	// the only sign of a topic that was created again.
+	mayStartLater bool
 	// await waits until the copy has reached an offset. It is nil if nothing is copied meanwhile.
 	await  func(ctx context.Context, offset int64) error
 	memory Memory
@@ -51,7 +54,7 @@ func (c *comparison) checkEnd(ctx context.Context, end int64) error {
 		case w.last == nil && c.policy.deletes && from <= w.source.start:
 			return nil // the source has deleted all that was copied
 		case w.last == nil:
-		case w.last.only == nil:
+		case w.last.only == nil, c.mayStartLater && w.last.offset < w.here.start:
 			return nil
 		case c.policy.compacts:
 			return c.checkKeys(ctx, end)

@@ -180,7 +180,7 @@ func TestCompactionDuringAComparisonIsNoMismatch(t *testing.T) {
 			}
 		}
 		here.before = source.before
-		if err := (&comparison{source, here, compacted, flush, nil}).checkKeys(t.Context(), 20); err != nil {
+		if err := (&comparison{source: source, here: here, policy: compacted, await: flush}).checkKeys(t.Context(), 20); err != nil {
 			t.Fatalf("seed %d: got %v, want no error\nsource %v\ncopy   %v", seed, err, source.words, here.words)
 		}
 	}

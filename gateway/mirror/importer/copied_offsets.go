@@ -18,9 +18,9 @@ import (
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
-// A link records in the ledger which offsets it has copied. One that still has that value is the link's, and no consumer's: its
-// metadata follows the source, and a switchover deletes it if the source has. Until then it stays, since a group that has moved here is
-// deleted in the source, or expires there.
+// A link records in the ledger which offsets it has copied. One that still has that value is the link's, and no consumer's: it
+// follows the source, also backwards, and a switchover deletes it if the source has. Until then it stays, since a group that has moved here
+// is deleted in the source, or expires there.
 
 const offsetKind = "offsets"
 
@@ -60,19 +60,69 @@ func parseMarks(value string) (marks map[int32]mark) {
 	return marks
 }
 
-// claimMetadata lets the metadata of equal offsets follow the source where it is still what the link has copied.
-func (i *Importer) claimMetadata(ctx context.Context, all []Committed) error {
-	isStuck := func(c Committed) bool { return c.used && c.Here == c.Source && c.metadata != c.metadataHere }
+// lastCopied returns the highest offset of some marks, or -1.
+func lastCopied(marks []mark) int64 {
+	last := int64(-1)
+	for _, m := range marks {
+		last = max(last, m[0])
+	}
+	return last
+}
+
+func (i *Importer) placeHere(c *Committed) sharePlace {
+	return sharePlace{c.Group, place{i.here(c.Topic), c.Partition}}
+}
+
+// claimCopies lets the offsets of groups that were used here follow the source where they are still what the link has copied.
+func (i *Importer) claimCopies(ctx context.Context, all []Committed) error {
+	isStuck := func(c Committed) bool { return c.used && c.Here >= c.Source && !c.isEqual() }
 	if i.Link == nil || !slices.ContainsFunc(all, isStuck) {
 		return nil
 	}
 	copied, err := i.copiedOffsets(ctx)
 	for n, c := range all {
-		if isStuck(c) && slices.Contains(copied[sharePlace{c.Group, place{i.here(c.Topic), c.Partition}}], markOf(c.Here, c.metadataHere)) {
+		if isStuck(c) && slices.Contains(copied[i.placeHere(&c)], markOf(c.Here, c.metadataHere)) {
 			all[n].used = false
 		}
 	}
 	return err
+}
+
+// restoreOffsets commits again what was last copied in topics that a rewind has left without offsets. The records before that are here,
+// while newer offsets wait until the link has caught up. A failover meanwhile would otherwise reset the groups.
+func (i *Importer) restoreOffsets(ctx context.Context, s *snapshot, all []Committed) error {
+	if i.Link == nil {
+		return nil
+	}
+	ends := byPlace(i.Link.Rewound)
+	lost := slices.DeleteFunc(slices.Clone(all), func(c Committed) bool { return c.Here >= 0 || i.Link.Rewound[c.Topic] == nil })
+	if len(lost) == 0 {
+		return nil
+	}
+	copied, err := i.copiedOffsets(ctx)
+	earlier := &groupOffsets{groups: map[string][]Committed{}, isShare: s.offsets.isShare, listed: s.offsets.listed}
+	for _, c := range lost {
+		if last := lastCopied(copied[i.placeHere(&c)]); last >= 0 && last <= c.Source {
+			c.Source, c.metadata = last, ""
+			earlier.groups[c.Group] = append(earlier.groups[c.Group], c)
+		}
+	}
+	return errors.Join(err, i.commitOffsets(ctx, &snapshot{offsets: earlier, ends: ends, taken: s.taken}))
+}
+
+// warnOfAhead names the groups whose own offsets keep the link from copying lower ones.
+func (i *Importer) warnOfAhead(all []Committed) {
+	var groups, lines []string
+	for _, c := range all {
+		if c.used && c.Here > c.Source {
+			groups = append(groups, c.Group)
+		}
+	}
+	if groups != nil && i.Link != nil {
+		lines = append(lines, fmt.Sprintf("group %s has read further here than in the source, and would skip those records after a "+
+			"failover; unless it has moved here, delete it here, and it is copied anew", SomeOf(groups)))
+	}
+	i.warn("groups that are ahead", lines...)
 }
 
 // recordOffsets notes offsets as copied, and forgets those of groups that no longer exist here.

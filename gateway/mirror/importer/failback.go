@@ -59,14 +59,21 @@ func (i *Importer) PrepareFailback(ctx context.Context, topics func(string) bool
 	return notes, nil
 }
 
-// warnOfTrimmed names the copies that lack old records of their originals, as they may after a failback.
-func (i *Importer) warnOfTrimmed(ctx context.Context) {
-	var lines []string
-	if trimmed := i.trimmedHere(ctx, sortedKeys(byName(i.copied()))); trimmed != nil {
-		lines = append(lines, "the source has records that were deleted here, and loses them after a switchover, in "+SomeOf(trimmed)+
-			"; to keep them, delete the copy first")
+// DescribeTrimmed names the copies that lack old records of their originals, as they may after a drill or a failback.
+func (i *Importer) DescribeTrimmed(ctx context.Context, topics []string) []string {
+	trimmed := i.trimmedHere(ctx, topics)
+	if trimmed == nil {
+		return nil
 	}
+	return []string{"records were deleted here that the source still has: a failover lacks them, and the source loses them after a " +
+		"switchover, in " + SomeOf(trimmed) + "; to keep them, delete the copy, and it is copied anew"}
+}
+
+// warnOfTrimmed reports whether it has a warning.
+func (i *Importer) warnOfTrimmed(ctx context.Context) bool {
+	lines := i.DescribeTrimmed(ctx, sortedKeys(byName(i.copied())))
 	i.warn(kinds.LogStarts.Name, lines...)
+	return lines != nil
 }
 
 // trimmedHere returns the partitions whose logs are known to start later here than in the source.
@@ -74,11 +81,15 @@ func (i *Importer) trimmedHere(ctx context.Context, topics []string) (trimmed []
 	if len(topics) == 0 {
 		return nil
 	}
-	to, _ := i.target.ListStartOffsets(ctx, topics...) // first, since it follows the source
+	var copies []string
+	for _, topic := range topics {
+		copies = append(copies, i.here(topic))
+	}
+	to, _ := i.target.ListStartOffsets(ctx, copies...) // first, since it follows the source
 	from, _ := i.source.ListStartOffsets(ctx, topics...)
 	from.Each(func(o kadm.ListedOffset) {
-		if o.Err == nil && to[o.Topic][o.Partition].Offset > o.Offset {
-			trimmed = append(trimmed, place{o.Topic, o.Partition}.String())
+		if o.Err == nil && to[i.here(o.Topic)][o.Partition].Offset > o.Offset {
+			trimmed = append(trimmed, place{i.here(o.Topic), o.Partition}.String())
 		}
 	})
 	return trimmed

@@ -26,7 +26,7 @@ type Committed struct {
 
 	// For a share group, the metadata is its whole state. Both are "" if that is not copied.
 	metadata, metadataHere string
-	// used is set if the group has had members here.
+	// used is set if the group has had members here, unless the offset is still one that a link has copied.
 	used bool
 }
 
@@ -134,7 +134,7 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 			all = append(all, c)
 		}
 	}
-	return all, errors.Join(err, i.claimMetadata(ctx, all))
+	return all, errors.Join(err, i.claimCopies(ctx, all))
 }
 
 // offsetsHere returns the offsets that groups have in this cluster. It leaves out those that the error names.
@@ -179,6 +179,13 @@ type groupError struct {
 
 func (g groupErrors) add(group string, err error) {
 	g[err.Error()] = groupError{err, append(g[err.Error()].groups, group)}
+}
+
+func (g groupErrors) groups() (all []string) {
+	for _, failed := range g {
+		all = append(all, failed.groups...)
+	}
+	return all
 }
 
 func (g groupErrors) join(doing string) (all error) {

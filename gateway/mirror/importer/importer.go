@@ -98,6 +98,7 @@ type Importer struct {
 	deniedConfigs sync.Map
 
 	copyingRules kafkaclient.Mutex
+	untrimmedAt  time.Time // when sync has last found no copy that starts later than its original
 
 	mu       sync.Mutex
 	topics   map[string]*topic

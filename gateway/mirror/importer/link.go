@@ -27,6 +27,8 @@ type Link struct {
 	Copies func() []string
 	// Opened returns the topics for which IsOpened holds, whichever link or import has copied them.
 	Opened func() []string
+	// Rewound has the offsets to which topics were rewound, by their names in the source.
+	Rewound map[string][]int64
 	// Encrypted is set if the connections to the source use TLS.
 	Encrypted bool
 	Users     UserStore

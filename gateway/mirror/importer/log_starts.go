@@ -123,6 +123,17 @@ func (i *Importer) noteGap(ctx context.Context, p *partition, start int64) error
 	return nil
 }
 
+// trimmedEvery is how often a link looks for copies that start later than their originals, while it knows of none.
+const trimmedEvery = time.Minute
+
+// reportMissing warns of the old records that copies lack.
+func (i *Importer) reportMissing(ctx context.Context) error {
+	if now := i.Clock.Now(); i.Link != nil && now.Sub(i.untrimmedAt) >= trimmedEvery && !i.warnOfTrimmed(ctx) {
+		i.untrimmedAt = now
+	}
+	return i.reportGaps(ctx)
+}
+
 // reportGaps warns of the gaps that any node has recorded.
 func (i *Importer) reportGaps(ctx context.Context) error {
 	if i.Link == nil {

@@ -39,24 +39,24 @@ func (i *Importer) takeSnapshot(ctx context.Context) error {
 	var unread error
 	s.offsets, unread = i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] != nil })
 	i.noteGroups(s.offsets)
-	if all, err := i.compareOffsets(ctx, s.offsets); err == nil && !slices.ContainsFunc(all, func(c Committed) bool {
-		return c.moves(c.Source)
-	}) {
+	all, err := i.compareOffsets(ctx, s.offsets)
+	i.warnOfAhead(all)
+	if err == nil && !slices.ContainsFunc(all, func(c Committed) bool { return c.moves(c.Source) }) {
 		i.problem("committing offsets", nil)
 		i.warn(busyGroups)
 		return errors.Join(unread, i.recordOffsets(ctx, s.offsets, slices.DeleteFunc(all, func(c Committed) bool { return !c.isEqual() })))
 	}
+	unread = errors.Join(unread, i.restoreOffsets(ctx, s, all))
 	if err := i.refresh(ctx, false); err != nil { // the output may be in a new topic
 		return errors.Join(unread, err)
 	}
-	var err error
 	if s.ends, err = i.sourceEnds(ctx, i.copied()); err == nil {
 		i.pending.Store(s)
 	}
 	return errors.Join(unread, err)
 }
 
-// moves reports whether to commit an offset here. The offsets of a group that has been used here never go back.
+// moves reports whether to commit an offset here. What a group has committed here itself never goes back.
 func (c *Committed) moves(to int64) bool {
 	return to > c.Here || !c.used && (to < c.Here || to == c.Source && c.metadata != c.metadataHere)
 }
@@ -150,6 +150,7 @@ func (i *Importer) copyFinalOffsets(ctx context.Context, ends map[string][]int64
 		return err
 	}
 	i.noteGroups(s.offsets)
+	i.warnOfAhead(nil)
 	return i.commitOffsets(ctx, s)
 }
 
@@ -171,8 +172,8 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 		return err
 	}
 	all = slices.DeleteFunc(all, func(c Committed) bool { return i.hasMoved(c.Group) })
-	var equal []Committed
-	commits, starts, topics := map[string]kadm.Offsets{}, map[string]kadm.Offsets{}, byName(i.copied())
+	var equal, due []Committed
+	topics := byName(i.copied())
 	for _, c := range all {
 		end, exists := s.ends[place{c.Topic, c.Partition}]
 		at := min(c.Source, end)
@@ -183,35 +184,44 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 		if !exists || topics[c.Topic] == nil || !c.moves(at) {
 			continue
 		}
-		due := commits
-		if s.offsets.isShare[c.Group] {
-			due = starts
-			if at != c.Source { // the state belongs to its start offset
-				c.metadata = ""
-			}
+		if s.offsets.isShare[c.Group] && at != c.Source { // the state belongs to its start offset
+			c.metadata = ""
 		}
 		c.Source = at
-		equal = append(equal, c)
-		if due[c.Group] == nil {
-			due[c.Group] = kadm.Offsets{}
-		}
-		offsets := due[c.Group]
-		offsets.Add(kadm.Offset{Topic: i.here(c.Topic), Partition: c.Partition, At: at, LeaderEpoch: -1, Metadata: c.metadata})
+		due = append(due, c)
 	}
-	busy, err := i.commit(ctx, commits)
-	working, errShares := i.setStarts(ctx, starts)
-	busy = append(busy, working...)
+	done, busy, err := i.setOffsets(ctx, s.offsets, due)
 	var lines []string
 	if busy != nil {
 		lines = append(lines, fmt.Sprintf("group %s has members here, so its offsets stay as they are", SomeOf(busy)))
 	}
 	i.warn(busyGroups, lines...)
 	equal = slices.DeleteFunc(equal, func(c Committed) bool { return slices.Contains(busy, c.Group) })
-	return errors.Join(unread, err, errShares, i.recordOffsets(ctx, s.offsets, equal))
+	return errors.Join(unread, err, i.recordOffsets(ctx, s.offsets, append(equal, done...)))
+}
+
+// setOffsets gives groups here the offsets in Source, and returns those that were set. busy are the groups with members.
+func (i *Importer) setOffsets(ctx context.Context, found *groupOffsets, due []Committed) (done []Committed, busy []string, _ error) {
+	commits, starts := map[string]kadm.Offsets{}, map[string]kadm.Offsets{}
+	for _, c := range due {
+		byGroup := commits
+		if found.isShare[c.Group] {
+			byGroup = starts
+		}
+		offsets := byGroup[c.Group]
+		offsets.Add(kadm.Offset{Topic: i.here(c.Topic), Partition: c.Partition, At: c.Source, LeaderEpoch: -1, Metadata: c.metadata})
+		byGroup[c.Group] = offsets
+	}
+	busy, failed := i.commit(ctx, commits)
+	working, failedShares := i.setStarts(ctx, starts)
+	unchanged := slices.Concat(busy, working, failed.groups(), failedShares.groups())
+	done = slices.DeleteFunc(due, func(c Committed) bool { return slices.Contains(unchanged, c.Group) })
+	return done, append(busy, working...),
+		errors.Join(failed.join("committing offsets in "+i.to.name), failedShares.join("setting start offsets in "+i.to.name))
 }
 
 // commit commits the offsets of several groups. busy are those with members.
-func (i *Importer) commit(ctx context.Context, due map[string]kadm.Offsets) (busy []string, _ error) {
+func (i *Importer) commit(ctx context.Context, due map[string]kadm.Offsets) (busy []string, _ groupErrors) {
 	var mu sync.Mutex
 	failed := groupErrors{}
 	var commits sync.WaitGroup
@@ -234,5 +244,5 @@ func (i *Importer) commit(ctx context.Context, due map[string]kadm.Offsets) (bus
 		})
 	}
 	commits.Wait()
-	return busy, failed.join("committing offsets in " + i.to.name)
+	return busy, failed
 }

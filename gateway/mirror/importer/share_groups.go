@@ -84,7 +84,7 @@ func (i *Importer) fetchStarts(ctx context.Context, c *cluster, groups []string,
 }
 
 // setStarts sets the start offsets and states of share groups here. busy are those with members.
-func (i *Importer) setStarts(ctx context.Context, due map[string]kadm.Offsets) (busy []string, _ error) {
+func (i *Importer) setStarts(ctx context.Context, due map[string]kadm.Offsets) (busy []string, _ groupErrors) {
 	failed := groupErrors{}
 	var rejected []string
 	for _, group := range sortedKeys(due) {
@@ -113,7 +113,7 @@ func (i *Importer) setStarts(ctx context.Context, due map[string]kadm.Offsets) (
 		}
 	}
 	i.warn("rejected states of share groups", rejected...)
-	return busy, failed.join("setting start offsets in " + i.to.name)
+	return busy, failed
 }
 
 func describeRepeats(group string) string {

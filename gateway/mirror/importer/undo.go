@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -102,29 +103,64 @@ func (i *Importer) OwnGroups(ctx context.Context, topics []string) (all []OwnGro
 	return all, err
 }
 
-// RewindOffsets takes back what the source's groups have consumed of some topics only here, as in a drill. A link never lowers the offsets
-// of a group that was used here, so after the next failover it would skip those records. busy are the groups that have members here.
-func (i *Importer) RewindOffsets(ctx context.Context, topics func(string) bool) (busy []string, _ error) {
+// RewindOffsets takes back what the source's groups have consumed of some topics only here, as in a drill. A link never lowers what a group
+// has committed here, so after the next failover it would skip those records. busy are the groups that have members here, and notes name
+// the offsets that were deleted.
+func (i *Importer) RewindOffsets(ctx context.Context, topics func(string) bool) (busy, notes []string, _ error) {
 	if !i.Offsets {
-		return nil, nil
+		return nil, nil, nil
 	}
 	found, unread := i.sourceOffsets(ctx, topics)
+	copied, unmarked := i.copiedOffsets(ctx)
 	all, uncompared := i.compareOffsets(ctx, found)
-	commits, starts := map[string]kadm.Offsets{}, map[string]kadm.Offsets{}
-	var rewound []Committed
+	var due []Committed
 	for _, c := range all {
-		if c.Here < c.Source || c.isEqual() {
+		marks := copied[i.placeHere(&c)]
+		// The output for the source's newer offsets has not arrived yet.
+		if last := lastCopied(marks); last >= 0 && last < c.Source && !slices.Contains(marks, markOf(c.Here, c.metadataHere)) {
+			c.Source, c.metadata = last, ""
+		}
+		if c.Here >= c.Source && !c.isEqual() {
+			due = append(due, c)
+		}
+	}
+	done, busy, err := i.setOffsets(ctx, found, due)
+	err = errors.Join(unread, unmarked, uncompared, err, i.recordOffsets(ctx, found, done))
+	if unread != nil || unmarked != nil { // it is unknown which offsets only this cluster has
+		return busy, nil, err
+	}
+	notes, undeleted := i.deleteOwnOffsets(ctx, found, copied, topics)
+	return busy, notes, errors.Join(err, undeleted)
+}
+
+// deleteOwnOffsets deletes what the source's groups have committed here in partitions in which they have no offset there.
+func (i *Importer) deleteOwnOffsets(ctx context.Context, found *groupOffsets, copied map[sharePlace][]mark, topics func(string) bool) (
+	notes []string, _ error) {
+	groups := slices.DeleteFunc(sortedKeys(found.listed), func(group string) bool {
+		return !i.copiesGroup(group) || slices.Contains(found.share, group)
+	})
+	here, err := i.offsetsHere(ctx, groups, func(group string) bool { return found.isShare[group] })
+	for _, group := range sortedKeys(here) {
+		own, isShare := kadm.TopicsSet{}, found.isShare[group]
+		var lines []string
+		for _, o := range here[group].Sorted() {
+			topic, isCopy := strings.CutPrefix(o.Topic, i.here(""))
+			replaces := func(c Committed) bool { return c.Topic == topic && (isShare || c.Partition == o.Partition) }
+			if isCopy && topics(topic) && o.At >= 0 && !slices.ContainsFunc(found.groups[group], replaces) &&
+				!slices.Contains(copied[sharePlace{group, place{o.Topic, o.Partition}}], markOf(o.At, o.Metadata)) {
+				own.Add(o.Topic, o.Partition)
+				lines = append(lines, fmt.Sprintf("%s,%d,%d", o.Topic, o.Partition, o.At))
+			}
+		}
+		if lines == nil {
 			continue
 		}
-		due := commits
-		if found.isShare[c.Group] {
-			due = starts
+		if failed := i.deleteOffsetsOf(ctx, group, own, false, isShare); failed != nil {
+			err = errors.Join(err, failed)
+		} else {
+			notes = append(notes, fmt.Sprintf("group %q loses these offsets here, as the source has none for these partitions:\n%s", group,
+				strings.Join(lines, "\n")))
 		}
-		offsets := due[c.Group]
-		offsets.Add(kadm.Offset{Topic: i.here(c.Topic), Partition: c.Partition, At: c.Source, LeaderEpoch: -1, Metadata: c.metadata})
-		due[c.Group], rewound = offsets, append(rewound, c)
 	}
-	busy, err := i.commit(ctx, commits)
-	working, errShares := i.setStarts(ctx, starts)
-	return append(busy, working...), errors.Join(unread, uncompared, err, errShares, i.recordOffsets(ctx, found, rewound))
+	return notes, err
 }

@@ -80,6 +80,8 @@ func (i *Importer) comparison(source *kgo.Client, at *places, partition int32) *
 		here:   &remoteLog{cluster: i.to, client: i.Target, topic: at.to, partition: partition},
 		policy: at.policy,
 		memory: i.Memory,
+
+		mayStartLater: i.Link != nil && hasID(at.from),
 	}
 }
 

@@ -118,7 +118,7 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 	o.Say = func(text string) { log.Info().Msg(text) }
 	o.Link = &importer.Link{Name: link.Name, Prefix: s.Prefix, SourceCluster: link.SourceCluster, Node: int32(m.o.Node),
 		Coordinates: m.coordinates, Encrypted: link.Credentials.TLS, Users: userStore{m},
-		Filter: filterOf(&s), Level: func() int { return m.image().Level() },
+		Filter: filterOf(&s), Level: func() int { return m.image().Level() }, Rewound: map[string][]int64{},
 		Progress: func() []msg.CopyProgress {
 			return slices.Collect(maps.Values(m.gather(msg.AskLink{Name: link.Name}).progress()))
 		},
@@ -134,6 +134,9 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 			}
 			return names
 		}}
+	for _, f := range link.Forks {
+		o.Link.Rewound[strings.TrimPrefix(f.Topic, s.Prefix)] = f.From
+	}
 	if o.Target, err = m.o.Connect(); err != nil {
 		return nil, nil, err
 	}

@@ -112,6 +112,11 @@ func (c *change) reserveSchemaIDs(ctx context.Context, opening []linkapi.TopicSt
 	if exists {
 		last = c.m.lastSchemaID(ctx)
 	}
+	c.skipSchemaIDs(ctx, last, "the source may have used lower ones")
+}
+
+// skipSchemaIDs has the registry continue in a later block of ids.
+func (c *change) skipSchemaIDs(ctx context.Context, last int, reason string) {
 	first := firstIDAfterFailover(last, c.image.ClusterID(), c.link.SourceCluster)
 	if first <= configs.MinSchemaIDOf(c.m.o.Admin.Configs.Broker(c.image)) {
 		return
@@ -128,7 +133,7 @@ func (c *change) reserveSchemaIDs(ctx context.Context, opening []linkapi.TopicSt
 			"you register any: %v", configs.MinSchemaID, first, err))
 		return
 	}
-	c.say("give new schemas the ids from %d on, as the source may have used lower ones", first)
+	c.say("give new schemas the ids from %d on, as %s", first, reason)
 }
 
 func (m *Manager) lastSchemaID(ctx context.Context) int {

@@ -278,8 +278,12 @@ func (u *undo) describe(own map[string][]int64) {
 
 func (u *undo) followAgain(ctx context.Context, own map[string][]int64) error {
 	kept := map[string]bool{} // the others lose their groups' offsets with the rewind
+	var continued []string    // the others are copied anew
 	for _, t := range u.topics() {
 		shared, rewinds := own[t.Name]
+		if !rewinds || shared != nil {
+			continued = append(continued, u.originals[t.Name].Topic)
+		}
 		if !rewinds {
 			kept[u.originals[t.Name].Topic] = true
 			delete(u.link.Topics, t.Name)
@@ -292,12 +296,16 @@ func (u *undo) followAgain(ctx context.Context, own map[string][]int64) error {
 		u.out.Forks = append(u.out.Forks, msg.LinkFork{Topic: t.Name, Fork: entry.Fork, From: shared})
 	}
 	const remedy = "would skip records after the next failover; correct that with `troupe group reset`"
-	busy, err := u.importer.RewindOffsets(ctx, func(topic string) bool { return kept[topic] })
+	busy, deleted, err := u.importer.RewindOffsets(ctx, func(topic string) bool { return kept[topic] })
+	u.out.Warnings = slices.Concat(u.out.Warnings, deleted, u.importer.DescribeTrimmed(ctx, continued))
 	if busy != nil {
 		u.warn("group %s has members here, stays ahead of the source, and %s", someOf(busy), remedy)
 	}
 	if err != nil {
 		u.warn("groups that have advanced only here %s: %v", remedy, err)
+	}
+	if _, rewinds := own[msg.SchemasTopic]; rewinds {
+		u.skipSchemaIDs(ctx, u.m.lastSchemaID(ctx), "the records in forks may use lower ones")
 	}
 	u.link.Paused, u.link.FailedOver = false, false
 	u.describe(own)
