@@ -43,6 +43,13 @@ func (l *Limit) Set(rate int64) {
 	l.rate = float64(rate)
 }
 
+// Rate returns the bytes per second, or 0 without a limit.
+func (l *Limit) Rate() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return int64(l.rate)
+}
+
 // wait blocks until a request may begin.
 func (l *Limit) wait(ctx context.Context, bytes int) error {
 	in := &l.all
@@ -86,7 +93,7 @@ func (l *Limit) admit(in *lane, bytes int) time.Duration {
 	}
 	l.all.debt += float64(bytes)
 	if in == &l.small {
-		l.small.debt += float64(bytes)
+		l.small.debt += float64(bytes * (1 + len(l.all.head))) // half of the rate is for a large request that waits
 	}
 	return 0
 }

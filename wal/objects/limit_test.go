@@ -48,3 +48,23 @@ func TestWaitingUploadHoldsUpNoClaimAndFollowsChanges(t *testing.T) {
 		}
 	})
 }
+
+func TestSmallRequestsLeaveHalfOfTheRateToLargeOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rate = 100 << 10
+		l, large := newLimit(), 0
+		l.Set(rate)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+		defer cancel()
+		go func() {
+			for l.wait(ctx, smallRequest) == nil && ctx.Err() == nil {
+			}
+		}()
+		for l.wait(ctx, 10*rate) == nil {
+			large++
+		}
+		if large < 5 || large > 6 {
+			t.Errorf("got %d requests of ten seconds each within 100 s, want 5 or 6", large)
+		}
+	})
+}
