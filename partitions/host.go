@@ -72,6 +72,8 @@ type HostOptions struct {
 	UploadMemory int64
 	// CacheMemory limits the bytes that were read from Objects, or are being read; 0 means 256 MiB.
 	CacheMemory int64
+	// FetchRate returns the bytes per second to which reads from Objects are limited, or 0. nil is allowed.
+	FetchRate func() int64
 	// Health is that of the nodes. If it is nil, none is sick.
 	Health Health
 	// RetentionInterval is log.retention.check.interval.ms; 0 means that config's default, five minutes.

@@ -29,6 +29,7 @@ func (h *Host) newCache() *remote.Cache {
 	log := h.o.Log.Sample(&zerolog.BurstSampler{Burst: 5, Period: time.Minute})
 	return remote.NewCache(remote.CacheOptions{
 		Get: h.getObjects(context.Background()), Bytes: cmp.Or(h.o.CacheMemory, defaultCacheMemory), Go: h.o.Go,
+		Rate:  h.o.FetchRate,
 		Now:   func() time.Time { return h.o.System.Clock().Now() },
 		After: func(d time.Duration, f func()) { h.o.System.Clock().AfterFunc(d, f) },
 		Failed: func(err error) {

@@ -107,6 +107,7 @@ func (n *Node) newHost() *partitions.Host {
 		Degraded:          n.isDegraded,
 		Objects:           n.objects.bound,
 		UploadMemory:      tieringMemory(n.o.Memory),
+		FetchRate:         n.objects.bound.Fetches.Rate,
 		CacheMemory:       tieringMemory(n.o.Memory),
 		Go:                n.o.Go,
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,

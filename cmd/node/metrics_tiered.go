@@ -34,7 +34,7 @@ var tieredMetrics = metrics[tieredStats]{
 		func(s *tieredStats) float64 { return float64(s.UploadFailures) }},
 	{newDesc("tiered", "cache_bytes", "Memory of the cache through which objects are read."), gauge,
 		func(s *tieredStats) float64 { return float64(s.cache.Bytes) }},
-	{newDesc("tiered", "reads_waiting", "Reads of objects that wait for room in the cache."), gauge,
+	{newDesc("tiered", "reads_waiting", "Reads of objects that wait for room in the cache, or for the rate limit."), gauge,
 		func(s *tieredStats) float64 { return float64(s.cache.Queued) }},
 	{newDesc("tiered", "read_failures_total", "Reads of objects that failed."), counter,
 		func(s *tieredStats) float64 { return float64(s.cache.Failures) }},

@@ -21,6 +21,8 @@ type CacheOptions struct {
 	Get Get
 	// Bytes bounds the entries and the loads in flight. One entry may exceed it, so that a frame of any size can be read.
 	Bytes int64
+	// Rate returns the bytes per second to which Get is limited, or 0. It may be nil, and must not use the cache.
+	Rate func() int64
 	// Go runs a job that blocks in Get. After calls f after a delay, and not before it has returned.
 	Go    func(job func())
 	After func(d time.Duration, f func())
@@ -46,7 +48,9 @@ type Cache struct {
 	// shares are those that hold or await memory.
 	shares []*share
 	held   int64
-	stats  CacheStats
+	// loading is the size of the blocks in flight.
+	loading int64
+	stats   CacheStats
 	// deferred is what unlock has to call.
 	deferred []func()
 }
@@ -54,7 +58,7 @@ type Cache struct {
 // CacheStats are a cache's gauges and counters.
 type CacheStats struct {
 	Bytes  int64
-	Queued int // loads that wait for memory
+	Queued int // loads that wait for memory, or for the rate limit
 	// Failures counts the loads that failed, and Corrupt those of them that found an object corrupt or missing.
 	Failures, Corrupt uint64
 }
@@ -89,6 +93,8 @@ type entry struct {
 	// missedAt is when a reader last found it not loaded, or zero. window is the read-ahead that has reached it, in blocks.
 	missedAt time.Time
 	window   int
+	// download is the size of a block in the store, and 0 for other entries.
+	download int64
 }
 
 // unlock starts the loads that have room now. Jobs and waiters are called without the mutex, as they may take it.

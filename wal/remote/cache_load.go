@@ -17,6 +17,8 @@ const (
 	// queuedLoads bounds a principal's loads that wait for memory. One that nobody has wanted for abandonTime is dropped.
 	queuedLoads = 1024
 	abandonTime = time.Second
+	// flightSeconds is how long a rate limit may take for the blocks in flight.
+	flightSeconds = 2
 )
 
 // Waiter is a reader that waits for a load. Its methods must not block, nor use the cache.
@@ -104,10 +106,20 @@ func (c *Cache) use(e *entry) *Miss {
 	return nil
 }
 
+// isSaturated reports whether further blocks would only wait for the rate limit. That serves requests in their order, so searches,
+// uploads and all other readers would wait behind them.
+func (c *Cache) isSaturated() bool {
+	if c.o.Rate == nil || c.loading <= blockSize {
+		return false
+	}
+	rate := c.o.Rate()
+	return rate > 0 && c.loading/flightSeconds >= rate
+}
+
 // prefetch loads a new entry, if that leaves a quarter of the share to readers that wait.
 func (c *Cache) prefetch(principal string, e *entry) bool {
 	s := c.shareOf(principal)
-	if len(s.queue) > 0 || s.held+e.loadSize() > c.limitOf(s)*3/4 {
+	if len(s.queue) > 0 || s.held+e.loadSize() > c.limitOf(s)*3/4 || e.download > 0 && c.isSaturated() {
 		return false
 	}
 	c.add(e)
@@ -115,14 +127,27 @@ func (c *Cache) prefetch(principal string, e *entry) bool {
 	return true
 }
 
+// dequeue returns the next load of a share if it may start, or nil. Those that the rate limit holds back are overtaken.
+func (c *Cache) dequeue(s *share) *entry {
+	saturated := len(s.queue) > 0 && c.isSaturated()
+	i := slices.IndexFunc(s.queue, func(e *entry) bool { return !saturated || e.download == 0 })
+	if i < 0 {
+		return nil
+	}
+	e := s.queue[i]
+	if s.held+e.loadSize() > c.limitOf(s) && (s.held > 0 || c.held >= c.o.Bytes) {
+		return nil
+	}
+	s.queue = slices.Delete(s.queue, i, i+1)
+	c.stats.Queued--
+	return e
+}
+
 func (c *Cache) startQueued() {
 	var served []*share
 	c.shares = slices.DeleteFunc(c.shares, func(s *share) bool {
 		before := s.held
-		for len(s.queue) > 0 && (s.held+s.queue[0].loadSize() <= c.limitOf(s) || s.held == 0 && c.held < c.o.Bytes) {
-			e := s.queue[0]
-			s.queue = s.queue[1:]
-			c.stats.Queued--
+		for e := c.dequeue(s); e != nil; e = c.dequeue(s) {
 			e.waiters = slices.DeleteFunc(e.waiters, Waiter.Expired)
 			if len(e.waiters) == 0 && c.o.Now().Sub(e.missedAt) > abandonTime {
 				c.remove(e)
@@ -139,7 +164,7 @@ func (c *Cache) startQueued() {
 }
 
 func (c *Cache) start(s *share, e *entry) {
-	e.holder, e.size = s, e.loadSize()
+	e.holder, e.size, c.loading = s, e.loadSize(), c.loading+e.download
 	c.charge(s, e.size)
 	c.attempt(e, 1)
 }
@@ -166,7 +191,7 @@ func (c *Cache) attempt(e *entry, number int) {
 func (c *Cache) finish(e *entry, loaded content) {
 	loaded.size += entryOverhead
 	c.charge(e.holder, loaded.size-e.size)
-	e.content, e.load = loaded, nil
+	e.content, e.load, c.loading = loaded, nil, c.loading-e.download
 	c.wake(e)
 }
 

@@ -152,7 +152,7 @@ func (b *bucket) reader(memory int64) Reader {
 		time.Sleep(time.Minute)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.held != 0 || len(c.shares) > 0 || c.stats.Queued != 0 {
+		if c.held != 0 || c.loading != 0 || len(c.shares) > 0 || c.stats.Queued != 0 {
 			b.t.Errorf("without readers: got %d bytes held in %d shares, and %+v, want none", c.held, len(c.shares), c.stats)
 		}
 	})

@@ -178,7 +178,7 @@ func (r Reader) blockEntry(o *openObject, offset int64) *entry {
 		b = rest[0]
 		loaded.from, loaded.to, loaded.size = max(o.Start, min(offset, b.Start)), min(b.End, o.End), o.FooterSize+b.Size
 	}
-	return &entry{series: blockSeries{r.Log}, content: loaded, load: func() (_ content, err error) {
+	return &entry{series: blockSeries{r.Log}, content: loaded, download: b.Size, load: func() (_ content, err error) {
 		value := &openBlock{object: o}
 		if b.Size > 0 {
 			value.frames, err = readBlock(r.Cache.o.Get, o.Key, b)

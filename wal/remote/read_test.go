@@ -152,6 +152,42 @@ func TestHundredConsumersAdvanceInASmallCacheAndLeaveRoomForAnotherPrincipal(t *
 	})
 }
 
+func TestReplayUnderARateLimitLeavesNoBacklogInFrontOfOthers(t *testing.T) {
+	for _, partitions := range []int{1, 30} {
+		withBucket(t, func(t *testing.T, b *bucket) {
+			b.fill(1, 60/partitions, fullBlock)
+			r := b.reader(256 << 20)
+			b.rate, r.Cache.o.Rate = blockSize, func() int64 { return blockSize }
+			var consumers sync.WaitGroup
+			began := time.Now()
+			for i := range partitions {
+				own := r
+				own.Log = i
+				consumers.Go(func() { consume(t, own, 0, blockSize) })
+			}
+			time.Sleep(10 * time.Second)
+			other := r
+			other.Principal = "other"
+			for name, attempt := range map[string]func() (Found, *Miss){
+				"a search": func() (Found, *Miss) { return r.ForTime(1, 0, r.End) },
+				"a read of another principal": func() (Found, *Miss) {
+					_, miss := other.Read(0, r.End, 1, true)
+					return notFound, miss
+				},
+			} {
+				asked := time.Now()
+				if _, err := await(attempt); err != nil || time.Since(asked) > 8*time.Second {
+					t.Errorf("%s beside %d partitions: got %v after %v, want a result within 8s", name, partitions, err, time.Since(asked))
+				}
+			}
+			consumers.Wait()
+			if got := time.Since(began); got > 65*time.Second {
+				t.Errorf("%d partitions: got 62 blocks in %v, want about one each second", partitions, got)
+			}
+		})
+	}
+}
+
 func TestAbandonedLoadsAreBoundedAndDropped(t *testing.T) {
 	withBucket(t, func(t *testing.T, b *bucket) {
 		b.fill(1, 1, 1)
