@@ -105,6 +105,9 @@ func (a *actor) withholdUnlocked(c *call) {
 func (a *actor) giveUp(c *call, err error) {
 	for i := range c.unsaved {
 		c.response.Acked[i].Err = err
+		if p := a.partitions[c.Acks[i].Partition]; p != nil && p.restoreProblem() != "" {
+			c.response.Acked[i].Err = msg.Errorf(kerr.RequestTimedOut, "reading the group's unfinished records: %s", p.problem)
+		}
 	}
 	clear(c.unsaved)
 	for _, p := range c.from {

@@ -69,7 +69,9 @@ func (a *actor) partitionsOf(c *call) []msg.TopicPartition {
 // endLate ends the fetches whose wait is over, once they have had a look at each partition.
 func (a *actor) endLate() {
 	a.late = slices.DeleteFunc(a.late, func(c *call) bool {
-		if !slices.ContainsFunc(c.from, func(p *partition) bool { return !p.isReadyFor(c) || p.unread || p.rereading }) {
+		if !slices.ContainsFunc(c.from, func(p *partition) bool {
+			return !p.isReadyFor(c) && p.restoreProblem() == "" || p.unread || p.rereading
+		}) {
 			a.endFetch(c)
 		}
 		return !c.fetching

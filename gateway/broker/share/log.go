@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/queue"
@@ -20,6 +21,8 @@ const (
 	keptWindows = 6
 	// stepBytes is how much one request has read ahead, before others get their turn.
 	stepBytes = 4 * windowBytes
+	// loadWait is how long object storage may keep fetches beyond their wait, before it is reported as the partition's problem.
+	loadWait = 4 * time.Second
 )
 
 // cache is what a partition keeps of its log.
@@ -79,8 +82,8 @@ func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, er
 	w := &window{from: offset, to: offset}
 	for run, err := range walk.Runs(view) {
 		if errors.Is(err, msg.ErrNotReadable) {
-			if miss := msg.MissOf(err); miss != nil && miss.Failure != nil {
-				p.problem = err.Error()
+			if miss := msg.MissOf(err); miss != nil && p.isStalledBy(miss, a.now) {
+				p.problem, p.unread = err.Error(), false
 				a.wake(a.now.Add(10 * tickSpacing)) // not retrySoon, which keeps fetches beyond their wait
 				return nil, errLater
 			}
@@ -101,11 +104,19 @@ func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, er
 		}
 		return nil, errLater
 	}
-	if p.problem = ""; len(p.cache.windows) == keptWindows {
+	if p.problem, p.missedSince = "", (time.Time{}); len(p.cache.windows) == keptWindows {
 		p.cache.windows = slices.Delete(p.cache.windows, 0, 1)
 	}
 	p.cache.windows = append(p.cache.windows, w)
 	return w, nil
+}
+
+// isStalledBy notes a miss, and reports whether object storage fails, or has delivered nothing for loadWait.
+func (p *partition) isStalledBy(miss *msg.Miss, now time.Time) bool {
+	if p.missedSince.IsZero() {
+		p.missedSince = now
+	}
+	return miss.Failure != nil || now.Sub(p.missedSince) >= loadWait
 }
 
 // after returns the batches that end at or after an offset.

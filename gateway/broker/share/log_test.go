@@ -49,3 +49,39 @@ func TestQueueWaitsForUnreadableRecordsAndSkipsDeletedOnes(t *testing.T) {
 		t.Errorf("got %d records before offset %d, want 2 before 5", ready, q.Next())
 	}
 }
+
+func TestSlowObjectStoreIsReportedAndKeepsNoFetchWaiting(t *testing.T) {
+	for name, state := range map[string]queue.State{"serving": {}, "restoring": stateWithAnUnfinishedRecord(t)} {
+		q, err := queue.New(queue.Settings{MaxLocks: 10, DeliveryLimit: 3}, state, 5)
+		if err != nil || q.Restoring() != (name == "restoring") {
+			t.Fatalf("%s: got %v, want a queue in that state", name, err)
+		}
+		began := time.Unix(1, 0)
+		tick := clock.NewVirtual(began).AfterFunc(tickSpacing, func() {})
+		a, p := &actor{Shares: &Shares{o: Options{Memory: budget.New(1 << 20)}}, timer: tick}, &partition{queue: q}
+		c := &call{member: &member{}, fetching: true, from: []*partition{p}, done: func(*Response) {}}
+		a.late = []*call{c}
+		for _, waited := range []time.Duration{0, loadWait / 2, loadWait} {
+			a.now = began.Add(waited)
+			_, err := a.addBatch(p, scriptedLog{err: &msg.Miss{}})
+			a.endLate()
+			if want := waited == loadWait; !errors.Is(err, errLater) || c.responded != want || (p.explain() != "") != want {
+				t.Errorf("%s, after %v: got %v, a response %v and the problem %q, want both %v", name, waited, err, c.responded,
+					p.explain(), want)
+			}
+		}
+		if _, err := a.addBatch(p, scriptedLog{read: msg.ReadResult{GapEnd: 5}}); err != nil || p.isStalledBy(&msg.Miss{}, a.now) {
+			t.Errorf("%s: got %v, or a stall at the first miss after a read, want neither", name, err)
+		}
+	}
+}
+
+func stateWithAnUnfinishedRecord(t *testing.T) queue.State {
+	q, err := queue.New(queue.Settings{MaxLocks: 10, DeliveryLimit: 3, Lock: time.Minute}, queue.State{}, 5)
+	if err != nil {
+		t.Fatal(err)
+	}
+	q.Add(0, 0, true)
+	q.Acquire(queue.Demand{Member: "m", Max: 1, Waiting: 1}, time.Unix(1, 0), func(int64) queue.Verdict { return queue.Fits })
+	return q.Save()
+}

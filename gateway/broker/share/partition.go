@@ -42,7 +42,9 @@ type partition struct {
 	stateless bool
 	// problem is why records could not be read.
 	problem string
-	blocker blocker
+	// missedSince is since when each read has had to wait for object storage, or zero.
+	missedSince time.Time
+	blocker     blocker
 
 	// waiters has the requests that wait for records, of which there are waiting, and some that no longer do.
 	waiters []*call
@@ -81,6 +83,14 @@ type partition struct {
 func (p *partition) serves() bool { return !p.closed && p.queue != nil && !p.queue.Restoring() }
 
 func (p *partition) isReadyFor(c *call) bool { return p.serves() && p.confirmed >= c.member.since }
+
+// restoreProblem returns why the unfinished records of a loaded state can't be read, or "".
+func (p *partition) restoreProblem() string {
+	if p.queue == nil || !p.queue.Restoring() {
+		return ""
+	}
+	return p.problem
+}
 
 // leading returns a partition that this node leads, with its view.
 func (a *actor) leading(id msg.TopicPartition) (msg.Partition, msg.View, error) {
