@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"regexp"
 	"strings"
@@ -217,6 +218,29 @@ func TestHangingBucketDelaysOnlyReadersOfOldRecords(t *testing.T) {
 		t.Errorf("got %+v, want the first record", got)
 	}
 	c.wantOffsets(0, map[int64]int64{c.began.UnixMilli(): 0, c.began.UnixMilli() + 1: 1})
+}
+
+func TestNATSClientSearchesAllPartitionsAtOnce(t *testing.T) {
+	t.Parallel()
+	c := newColdTopic(t, startWithUnreliableStore(t))
+	c.check(c.kafka.ProduceSync(c.ctx, &kgo.Record{Topic: c.name, Partition: 1}).FirstErr())
+	second, _ := c.node.actors.host.Partition(msg.TopicPartition{Topic: msg.TopicID(c.id), Partition: 1})
+	poll.Until(c, "both partitions are only in the store", func() bool { return second.View().State().LocalStart() == 1 })
+	both, release := context.WithCancel(c.ctx)
+	defer release()
+	c.setFault(func([]byte) error { <-both.Done(); return nil })
+	var got map[int32]int64
+	var err error
+	var lookup sync.WaitGroup
+	admin := c.connect("nats").Admin()
+	lookup.Go(func() { got, err = admin.Offsets(c.ctx, c.name, sdk.AtTime(c.began.Add(time.Second))) })
+	const searchBytes = 1 << 20 // of the cache, while it runs
+	poll.Until(c, "two searches wait for the store", func() bool { return c.node.actors.host.CacheStats().Bytes >= 2*searchBytes })
+	release()
+	lookup.Wait()
+	if want := map[int32]int64{0: 1, 1: 0}; err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
+	}
 }
 
 func TestCorruptObjectIsReportedAndNotServed(t *testing.T) {

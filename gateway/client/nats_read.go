@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -303,6 +304,10 @@ type natsPosition struct {
 	offset, lastStable int64
 }
 
+// concurrentSearches is how many partitions are searched by time at once. Each may take several round trips to object storage, and all
+// share one timeout.
+const concurrentSearches = 64
+
 // lookUpPositions resolves at in the given partitions, or in all if there are none.
 func (a natsAdmin) lookUpPositions(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]natsPosition, error) {
 	ctx, cancel := a.backend.cfg.withTimeout(ctx)
@@ -314,16 +319,30 @@ func (a natsAdmin) lookUpPositions(ctx context.Context, topic string, partitions
 	if partitions, err = selectPartitions(info, partitions); err != nil {
 		return nil, err
 	}
-	requester, err := a.backend.newRequester()
-	if err != nil {
+	found, workers := make([]natsPosition, len(partitions)), 1
+	if at.kind == atTime {
+		workers = min(len(partitions), concurrentSearches)
+	}
+	lookups, ctx := errgroup.WithContext(ctx)
+	for first := range workers {
+		lookups.Go(func() error {
+			requester, err := a.backend.newRequester()
+			if err != nil {
+				return err
+			}
+			defer requester.close()
+			for i := first; i < len(partitions) && err == nil; i += workers {
+				found[i], err = a.lookUpPosition(ctx, requester, topic, partitions[i], at)
+			}
+			return err
+		})
+	}
+	if err := lookups.Wait(); err != nil {
 		return nil, err
 	}
-	defer requester.close()
 	positions := map[int32]natsPosition{}
-	for _, p := range partitions {
-		if positions[p], err = a.lookUpPosition(ctx, requester, topic, p, at); err != nil {
-			return nil, err
-		}
+	for i, p := range partitions {
+		positions[p] = found[i]
 	}
 	return positions, nil
 }
