@@ -127,7 +127,7 @@ func Commits(named []model.Position) []msg.CommittedOffset {
 func (m *Member) commitAcknowledged(reply string, epoch int32, named []model.Position) {
 	all := Commits(named)
 	for _, p := range m.partitions {
-		if p.done > p.committed || len(named) == 0 && p.done == p.committed && p.done != p.confirmed {
+		if p.done > p.committed || len(named) == 0 && p.done >= 0 && p.done == p.committed && p.done != p.confirmed {
 			all = append(all, msg.CommittedOffset{
 				Topic: p.place.Topic, TopicID: p.id.Topic, Partition: p.place.Partition, Offset: p.done, LeaderEpoch: p.epoch,
 			})
