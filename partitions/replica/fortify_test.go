@@ -31,7 +31,8 @@ func newTicklessGroup(t *testing.T) *group {
 
 func (g *group) wantWithoutTicks(want ...uint64) {
 	g.t.Helper()
-	if got := slices.DeleteFunc(slices.Clone(g.voters), func(id uint64) bool { return g.members[id].core.Ticking() }); !slices.Equal(got, want) {
+	got := slices.DeleteFunc(slices.Clone(g.voters), func(id uint64) bool { return g.members[id].core.Ticking() })
+	if !slices.Equal(got, want) {
 		g.t.Fatalf("members without ticks: got %v, want %v", got, want)
 	}
 }
