@@ -104,6 +104,17 @@ func TestIdlePartitionsHearNewsInGroups(t *testing.T) {
 	}
 }
 
+func TestPartitionHearsItsNewsBeforeARaftMessage(t *testing.T) {
+	a := newAudience(t, 2*newsGroup)
+	a.listeners[newsGroup-1].deaf = true
+	a.tell(peerDown{2}, nil, a.partitions)
+	a.catchUp(a.partitions[newsGroup])
+	a.steps.Run()
+	if got, want := a.informed(), newsGroup+1; got != want {
+		t.Errorf("%d partitions have heard the news, want %d: a group, and the one that gets a message", got, want)
+	}
+}
+
 func TestStoppedPartitionsDontDelayNews(t *testing.T) {
 	a := newAudience(t, 3*newsGroup)
 	for _, p := range a.partitions[:2*newsGroup] {

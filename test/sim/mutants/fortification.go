@@ -5,7 +5,6 @@ var lateNews = cut{"partitions/link_news.go", "if !p.lacksNews.Load() {\n\t\tret
 
 // fortificationMutants are the guards of groups without ticks.
 var fortificationMutants = []mutant{
-	{"news before later messages", []cut{lateNews}, "late-news isolate stall quiesce=true"},
 	{"session of a promise", []cut{lateNews, {"partitions/leadership/loss.go", "if c.Promised() { // the news",
 		"if GONE && c.Promises.given.node == node { c.Promises.given = promise{} }\nif c.Promised() { // the news"}},
 		"late-news isolate stall"},

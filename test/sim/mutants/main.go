@@ -18,6 +18,7 @@
 //
 //   - The term of an entry is checked again before its producer gets a success. A leader that steps down answers
 //     everything in flight before anything can replace it, so the check finds nothing.
+//   - News of a link precedes later raft messages. Only followers that have promised hear it late, and they go by their session.
 //   - Proposals are not forwarded. A replica that does not lead makes none, and has no replicas in sync.
 //   - The checksum of an entry is verified when a log is opened. Readers verify it too, and have the replica repaired.
 //   - A replica that has forgotten what it acknowledged is replaced as soon as a leader counts on that.
