@@ -103,4 +103,20 @@
 // Compaction removes records that newer ones with the same key have replaced. cleaner.go picks the log that has waited longest, and
 // cleaner_pass.go writes what remains into new files, as partitions/compaction decides. The partition's actor puts each file in place of
 // the old ones (wal/replace.go).
+//
+// # Reads and stops
+//
+// Only the leader decides that an offset is beyond the end of the log. A follower lets such a fetch wait, and then sends the consumer back
+// to the leader. If a consumer ignores the follower that it was sent to, as aiokafka does after that node's restart, the leader serves it.
+//
+// A node that is stopping acknowledges acks=1 only when a majority has the record. A leader that could not hand over its partition waits up
+// to 20 s for its followers before it closes the log, and until the stop's deadline while they still make progress.
+//
+// # Limits of the scrubber and of compaction
+//
+// The scrubber reads through the page cache, so it finds corruption beneath a cached page only after that page was evicted.
+//
+// On a nearly full disk, the cleaner lowers min.cleanable.dirty.ratio, and does not wait for log.cleaner.backoff.ms. On a full disk, active
+// segments of 1 MiB or more are rolled, also in idle partitions. Small segments are joined up to segment.bytes or half of the reserve,
+// whichever is less, so that they can be rewritten on a full disk.
 package partitions

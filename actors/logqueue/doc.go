@@ -9,4 +9,9 @@
 // counted, and a notice of them is tried until the log takes it. That also finds out when the log of a quiet node works again.
 //
 // Only a response (After) and the start or end of the process (Flush) wait for lines, and only for a bounded time.
+//
+// # Panics
+//
+// A node that panics loses the lines that still wait. During a stall, it exits without a stack trace, or hangs and fails its liveness
+// probe.
 package logqueue

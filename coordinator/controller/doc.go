@@ -65,4 +65,8 @@
 // a connection or with the controller, the node asks the next controller what became of its request (answers.go), and repeats it only if it
 // has changed nothing. Every node follows this log: cmd/node/metadata_log.go receives each new version of the metadata, and
 // cmd/node/replicas starts, stops and reconfigures partitions.
+//
+// # AlterConfigs and the mode of ACLs
+//
+// Kafka's non-incremental AlterConfigs request does not reset authorizer.mode, so it can't turn ACLs off by accident.
 package controller

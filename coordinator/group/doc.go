@@ -46,4 +46,11 @@
 //   - The log: record.go and record_*.go show the format of the records, and replay.go and replay_*.go read them.
 //     coordinators.go connects the core to package statelog. restored.go removes the members that a restore has brought.
 //     positions.go reads offsets from a copy of the log.
+//
+// # How streams groups differ from Kafka 4.4
+//
+//   - A member that waits for a task is told to send heartbeats every 100 ms, not at the normal interval.
+//   - A withdrawn Describe permission fails the next heartbeat, not only the next join.
+//   - A repartition topic with a fixed partition count decides only the partition count of the topics that it is joined with.
+//   - In __consumer_offsets, only the offsets of such a group have Kafka's format.
 package group

@@ -20,4 +20,10 @@
 // or busiest replicas, and the average size of the rest.
 //
 // Reading order: plan.go (input and output), model.go, then the files above.
+//
+// # Tolerances
+//
+// Bytes count as even within 10 % or 16 MiB of a node's share, traffic within 10 % or 1 MiB/s of the mean, and leaders and replicas within
+// 10 %. A node may exceed its share of a topic by 10 %, plus two partitions or 1 % of a node's load. Topics under 16 MiB and 1 MiB/s are
+// left out.
 package planner

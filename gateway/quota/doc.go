@@ -13,4 +13,10 @@
 // held back take turns (turns.go).
 //
 // While the cluster has no quota, a charge costs one atomic load.
+//
+// # Turns
+//
+// Readers that take turns divide the burst among them. A turn has at least one batch, so a round takes longer than ten seconds if the
+// batches are large for the quota. The NATS fetches and takes of one user count as one reader, and so do the HTTP requests of one host and
+// program for the same path.
 package quota

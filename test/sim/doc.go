@@ -142,4 +142,37 @@
 //
 // etcd's raft draws its election timeouts from crypto/rand.Reader. A simulation replaces that reader until it is
 // closed, so a process can run only one simulation at a time.
+//
+// # What a search checks and excuses
+//
+// For an application that never reports a record twice, the search does not check the order of the records that an instance had when it was
+// paused or disconnected.
+//
+// WriteFaults adds a kill, a stop and a pause during a slow write, and a call of Process that returns ErrWriteFailed. With Output, that
+// call is left out, and order is checked within each partition of that topic.
+//
+// Reads are not judged if several groups read a topic, and over NATS, a late commit is found only if it moves back.
+//
+// Strict excuses these commits, because client libraries cause them:
+//
+//   - those that move back after the owner was disconnected;
+//   - those for the partitions that an instance had when it was evicted from its group, during that fault and the next;
+//   - one that directly follows the instance's SyncGroup, as aiokafka sends it for the batch in hand;
+//   - one that repeats the offsets of a commit that has failed in an outage, as aiokafka retries it even after a handover;
+//   - those that move back after a lost response, or within 5 s of a later commit if the coordinator has rejected the instance's commits;
+//   - under KIP-848, those for the partitions that an instance had when it was paused or disconnected;
+//   - with real processes, those of kafka-go with its default client id, whose Reader has no rebalance callbacks.
+//
+// Late writes are allowed for an instance that was ever paused or disconnected, or has run in an outage. Faults of nodes are not shrunk.
+//
+// With Outages, a seed publishes about 10,000 records, and takes several seconds. Progress and membership are checked before more records
+// are published. After a fault, the application gets more records and the progress timeout to commit, but no shutdown. One that needed the
+// shutdown before the first fault is checked for lag only at the end. An owner that keeps a partition in a rebalance must not rewind
+// either.
+//
+// In an outage, a failing store responds to reports with 503, and to results with TOPIC_AUTHORIZATION_FAILED. An instance that commits past
+// a hanging write is killed. The coordinator rejects requests with COORDINATOR_LOAD_IN_PROGRESS, which is left out if the application never
+// sends them. A commit or EndTxn whose response is lost takes effect, and then its connection closes, except over NATS.
+//
+// With Command.Lookup, a search fails if none of the 20 sampled records is stored, and warns if some are missing.
 package sim

@@ -9,4 +9,9 @@
 // which is the URI NodeRole or NodeRoleWithHost among its names. `troupe cert` gives it to the certificates of nodes only, so
 // a client's certificate does not suffice to join a cluster. The names and addresses in a node's certificate are not compared
 // with the address that was dialed: the role proves as much, and nodes stay reachable at new addresses and through relays.
+//
+// # Host names
+//
+// The host that is compared with the certificate of a NATS, WebSocket or HTTP listener is its bound address, or on all interfaces the first
+// advertised Kafka host. A loopback address of these is not compared. The HTTP listener is not advertised, so it only reports a lost name.
 package certificates

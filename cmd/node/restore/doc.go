@@ -25,4 +25,9 @@
 //
 // point.go finds and reads points, also for commands without a cluster, and choice.go picks one. jobs.go restores topics for operators,
 // and groups.go finds their groups. remedies.go adds the topic to errors, and the flags that get past them.
+//
+// # Gaps
+//
+// Transactions that are open where a gap begins are aborted, unless the sequence numbers around a gap of several records prove that it had
+// only the records of one producer.
 package restore

@@ -9,4 +9,9 @@
 //
 // The image's files are in cmd/troupe/packaging/dropin, and Kafka's client scripts in cmd/troupe/kafkascripts. client.go finds
 // their credentials in the JAAS file.
+//
+// # Signals
+//
+// If the container's first process is a shell that has sourced bash-config, as in Testcontainers' Go module, it passes SIGTERM on and waits
+// for the node.
 package dropin

@@ -37,4 +37,11 @@
 //     one request in flight, and responds when that is committed. Locks are saved only when a partition is closed (handover.go), so a
 //     crash has their records delivered again.
 //  4. A record that is given up stays unfinished until its dead letter is committed (dead_letters.go).
+//
+// # Rare cases
+//
+// A node can't see that a plain NATS request has timed out, so of the waiting takes of one worker it serves the newest first.
+//
+// One coordinator saves all acknowledgements of a group, so they pause when its node fails. The pause grows with the part of
+// __consumer_offsets that is not compacted yet.
 package share

@@ -32,4 +32,14 @@
 //
 // The package must not import a broker or the library of any format. gateway/schema/schemaclient sends the requests, and internal/binding
 // has what the formats share: subjects, ids, caches and the wire format.
+//
+// # Requests
+//
+// Each serde caches the last 1,000 subjects that it wrote to and the last 1,000 schemas that it read with, and needs no registry for them.
+//
+// # Avro
+//
+// Values are resolved from the writer's schema to the serde's schema. A time with another unit, or a decimal with another scale, is an
+// error. When you encode a map, keys that the record lacks are left out, and a map without any known key is an error. In a union of
+// records, name the type: map[string]any{"shop.Card": card}.
 package serde

@@ -34,4 +34,29 @@
 //
 // Reading order: topology.go and stream.go; task.go and state.go; the steps in table.go, windows.go, window_sessions.go, join.go,
 // join_window.go and processor.go; then app.go, session.go, assignment.go, restore.go and commit.go.
+//
+// # Smaller differences from Kafka Streams
+//
+//   - A join waits for records that its instance has yet to repartition. Otherwise one side would run ahead on a backlog, and lose pairs.
+//   - A table from a topic has a changelog of its own, so that it is committed with the offsets.
+//   - Final results and records without a partner come as soon as stream time allows. Kafka Streams emits them at most once a second, and
+//     on a later record.
+//   - A record without a partner always waits for the grace period. Kafka Streams emits it at once if stream time has passed its window,
+//     and then again with a partner that comes within the grace period.
+//   - A join keeps a record until stream time has passed its time + Before + After + Grace, so each record that is not late finds all
+//     partners. Kafka's two stores expire records 1 ms earlier, each by a stream time of its own.
+//   - A session takes records until it closes, and never afterwards. In Kafka Streams, a long retention of the store reopens closed
+//     sessions.
+//   - Aggregator.Merge gets only results of sessions. Kafka Streams first merges with the initial value, which here may be a nil map.
+//   - A record that deletes a key in both sides of a table join deletes the result, which Kafka Streams keeps in an inner join. Such joins
+//     and chained ones may emit more tombstones here.
+//   - A late record counts once, also in joins, and null keys of a global table are not counted. Kafka Streams has one count of dropped
+//     records, to which each closed hopping window adds.
+//
+// # Rejected changes
+//
+// Run fails if a changelog has the state of another kind of step or of other windows, if a step's keys are encoded otherwise, if the inputs
+// have more partitions than the internal topics, if either a changelog or the group's offsets were deleted, if a removed step returns after
+// its inputs were processed, if a new table reads a topic for which the group has offsets, or if repartitioned records would be left
+// behind.
 package streams

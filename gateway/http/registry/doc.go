@@ -18,4 +18,11 @@
 //
 // Reading order: registry.go has the routes, change.go how changes are made, registration.go the rules for a new schema,
 // lookup.go when two schemas are the same, and contract.go how metadata and rules are handed on.
+//
+// # Rare cases of schemas
+//
+// Among a schema's direct and indirect references, each name stands for one schema. As in Confluent's serializers, the first occurrence
+// wins, depth first.
+//
+// The name of a reference is what $ref says, or the same address relative to the schema's $id, or an unambiguous end of that address.
 package registry

@@ -15,4 +15,14 @@
 // Reading order: session.go has the requests, sessions.go how they begin and end, cookie.go the cookie, and openid.go
 // the login with a provider. For that, provider.go discovers the endpoints, scopes.go chooses what to request, identity.go verifies
 // the tokens, and userinfo.go gets the claims that an ID token lacks.
+//
+// # Groups
+//
+// An access token adds its groups only if it is a JWT with the provider's signature, its issuer and no other user's sub. Its audience does
+// not matter. If the keys for it can't be fetched, the sign-in fails.
+//
+// # Scopes
+//
+// If the provider rejects the scopes that the node has chosen, the sign-in is retried once without the scope groups, or else without the
+// name of the claim for groups. A sign-in that lacks this claim after the retry fails.
 package session

@@ -8,4 +8,9 @@
 //	closed                  failed over      follow
 //	following or rewinding  failed over      release
 //	rewinding               no link          wait
+//
+// # Rare cases
+//
+// A failback copies a topic anew if compaction or retention has passed the offsets of the failover, if its number of partitions differs, if
+// it had failed, or if the former source has lost some of its records.
 package reversal

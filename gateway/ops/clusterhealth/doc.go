@@ -14,4 +14,17 @@
 //
 // The comparison is pure, and sends no request: leaders announce their ISRs (actors/network/leaders), and nodes the state of their disks,
 // routes and certificates (actors/nodehealth). It therefore works on every node, without a controller, and in every scrape.
+//
+// # Faults between two nodes
+//
+// A fault between two nodes, such as one of a link, a route or a CA, names the end that has it with more nodes. Its remedy names the other
+// ends. If both have it equally often, it names those that have noticed it.
+//
+// # What the in-sync probes count
+//
+//   - Replicas that a move adds don't count, unless they restore a partition that continued with one survivor, give a partition its second
+//     replica, or complete a fork or a restored topic that began with fewer than three.
+//   - A node's two probes ignore a partition that has lost all its replicas with their nodes' data directories, since nothing can be
+//     copied.
+//   - scope=node&replicas=in-sync also ignores partitions that have no leader 30 s after the start.
 package clusterhealth

@@ -9,4 +9,11 @@
 // group, with the history of its lag (group_trend.go) and without what its members are not going to read (group_aside.go).
 // group_failover.go keeps members from being blamed for a node's failure. attention.go looks for trouble in all groups and transactions.
 // queue.go and queue_verdict.go do for share groups what group.go and group_verdict.go do for the others.
+//
+// # What a verdict infers
+//
+//   - Members are matched with their fetches by client id and host. For members that read over NATS or HTTP, "not polling" is never found.
+//   - A member's isolation.level is inferred from its position. A read_uncommitted consumer that is stuck exactly at an open transaction
+//     seems to wait for that transaction.
+//   - The verdict ignores lag in topics that no member subscribes to, and in idle partitions whose member began at the end.
 package explain

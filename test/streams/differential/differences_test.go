@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// This file has all the results that the comparison leaves out. docs/reference/streams.md lists each with its reason.
+// This file has all the results that the comparison leaves out. gateway/client/streams/doc.go lists each with its reason.
 
 func (t topology) has(step string) bool {
 	return t.kind == step || t.kind == "chain" && t.variant == step

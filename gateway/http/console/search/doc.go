@@ -16,4 +16,12 @@
 //	window.go   reads a part of a partition, and keeps what the filter selects
 //	lane.go     searches one partition
 //	search.go   merges the partitions
+//
+// # Comparisons
+//
+// A download without readable=true also applies conditions to the stored form that its file has, so it can select more records than the
+// list.
+//
+// Many numbers begin like the id of a schema. So bytes with the size of the chosen number or UUID are read in that format, unless a header
+// names their schema.
 package search
