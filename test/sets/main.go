@@ -2,8 +2,8 @@
 // Makefile calls it from the repository's root.
 //
 // Tests say for themselves where they belong. A test is long if its file has the build tag e2e, or if it uses the package test/long,
-// directly or through a function of its package or of a package in test. A directive above the package clause of any test file describes
-// the whole package:
+// directly or through a function or variable of its package or of a package in test. A directive above the package clause of any test file
+// describes the whole package:
 //
 //	//troupe:slow       its long tests start first, since they would otherwise run alone at the end
 //	//troupe:simulated  it runs the simulator, so all its tests run in the set simulated, and none in the set long

@@ -18,6 +18,8 @@ type suite struct {
 	e2e   bool
 	marks map[string][]string // the package's directives, with their arguments
 	tests []test
+	// simulatedFile is a file that only the set simulated compiles, or "".
+	simulatedFile string
 }
 
 type test struct {
@@ -50,7 +52,11 @@ func (s *suite) races(t test) bool {
 	})
 }
 
-var testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
+var (
+	testName     = regexp.MustCompile(`^(Test|Fuzz|Example)`)
+	e2eTag       = regexp.MustCompile(`(?m)^//go:build.*[ (]e2e\b`)
+	simulatedTag = regexp.MustCompile(`(?m)^//go:build.*[ (](invariants|synctests)\b`)
+)
 
 // readSuites returns the suites of a module, in the order of `go list`.
 func readSuites(root fs.FS) ([]*suite, error) {
@@ -78,20 +84,33 @@ func readSuites(root fs.FS) ([]*suite, error) {
 		if !isTest {
 			return nil
 		}
+		head := text[:file.Package-file.FileStart]
 		if byDir[dir] == nil {
-			byDir[dir] = &suite{dir: "./" + dir, e2e: strings.HasPrefix(string(text), "//go:build e2e"), marks: map[string][]string{}}
+			byDir[dir] = &suite{dir: "./" + dir, e2e: e2eTag.Match(head), marks: map[string][]string{}}
 			suites = append(suites, byDir[dir])
+		}
+		if byDir[dir].e2e != e2eTag.Match(head) {
+			return fmt.Errorf("%s: the build tag e2e must be in all test files of a directory, or in none", name)
+		}
+		if simulatedTag.Match(head) {
+			byDir[dir].simulatedFile = name
 		}
 		return byDir[dir].add(name, file)
 	})
+	if err != nil {
+		return nil, err
+	}
 	slices.SortFunc(suites, func(a, b *suite) int { return strings.Compare(a.dir, b.dir) })
 	long := calls.callers("test/long")
 	for dir, s := range byDir {
+		if s.simulatedFile != "" && !s.has("simulated") {
+			return nil, fmt.Errorf("%s: no set has its build tags: add //troupe:simulated to the package", s.simulatedFile)
+		}
 		for i, t := range s.tests {
 			s.tests[i].long = s.e2e || long[dir+"."+t.name]
 		}
 	}
-	return suites, err
+	return suites, nil
 }
 
 // add adds a file's directives and tests to the suite.
