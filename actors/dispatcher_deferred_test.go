@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // weighted is a message that is handed back on a channel.
@@ -54,14 +55,12 @@ func (s *gatedSystem) spawn(name string, startsInBulk bool) Ref {
 }
 
 func (s *gatedSystem) awaitIdle(name string) {
-	for m := s.find(name).mailbox; ; time.Sleep(time.Millisecond) {
+	m := s.find(name).mailbox
+	poll.Until(s.t, name+" is idle", func() bool {
 		m.mu.Lock()
-		scheduled := m.scheduled
-		m.mu.Unlock()
-		if !scheduled {
-			return
-		}
-	}
+		defer m.mu.Unlock()
+		return !m.scheduled
+	})
 }
 
 func (s *gatedSystem) post(to Ref, weight msg.Weight, name string) {

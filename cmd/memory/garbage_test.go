@@ -10,6 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestGOGCFollowsHowFastGarbageIsMade(t *testing.T) {
@@ -71,13 +72,10 @@ func TestGOGCRisesUnderLoadAndFallsAfterIt(t *testing.T) {
 	if !allocateUntil(func() bool { return current() > leastPercent }) {
 		t.Fatalf("GOGC=%d while garbage is made as fast as possible, want more than %d", current(), leastPercent)
 	}
-	deadline := time.Now().Add(30 * time.Second)
-	for current() != leastPercent && time.Now().Before(deadline) {
-		time.Sleep(100 * time.Millisecond)
-	}
-	if got := current(); got != leastPercent {
-		t.Errorf("GOGC=%d after the load, want %d", got, leastPercent)
-	}
+	poll.Within(t, 30*time.Second, func() error {
+		got := current()
+		return poll.Want(got == leastPercent, "GOGC=%d after the load, want %d", got, leastPercent)
+	})
 }
 
 // allocateUntil makes garbage until it is so, or has had more than enough time.

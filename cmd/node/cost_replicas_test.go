@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // replicatedLimits holds the maximum cost of one Produce request for three replicas together, about 25 % above what was measured.
@@ -68,15 +69,18 @@ func awaitLeader(t *testing.T, cl *kgo.Client, id kadm.TopicID) int32 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	for ; ; time.Sleep(10 * time.Millisecond) {
+	var leader int32
+	poll.Until(t, "three replicas in sync", func() bool {
 		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, cl)
 		if err != nil {
 			t.Fatalf("waiting for three replicas in sync: %v", err)
 		}
 		for _, topic := range resp.Topics {
-			if p := topic.Partitions; topic.TopicID == id && len(p) == 1 && len(p[0].ISR) == 3 && p[0].Leader > 0 {
-				return p[0].Leader
+			if p := topic.Partitions; topic.TopicID == id && len(p) == 1 && len(p[0].ISR) == 3 {
+				leader = p[0].Leader
 			}
 		}
-	}
+		return leader > 0
+	})
+	return leader
 }

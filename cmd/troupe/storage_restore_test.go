@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/cmd/node/restore"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
 )
@@ -101,12 +102,10 @@ func (c *pointCluster) expect(line string, wanted ...string) {
 
 func (c *pointCluster) await(line, want string) {
 	c.Helper()
-	for late := time.Now().Add(hangAfter); time.Now().Before(late); time.Sleep(50 * time.Millisecond) {
-		if strings.Contains(c.run(line), want) {
-			return
-		}
-	}
-	c.expect(line, want)
+	poll.NoError(c, func() error {
+		got := c.run(line)
+		return poll.Want(strings.Contains(got, want), "troupe %s: got %s, want %q in it", line, got, want)
+	})
 }
 
 func (c *pointCluster) expectFailedStart(want string) {

@@ -23,6 +23,7 @@ import (
 
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
@@ -112,15 +113,13 @@ func (c *comparison) runStep(d *datadriven.TestData, idle time.Duration) {
 
 // awaitMarker waits until a topic has no open transaction.
 func (c *comparison) awaitMarker(ctx context.Context, topic string) {
-	for ; ; time.Sleep(10 * time.Millisecond) {
+	poll.Until(c, "the marker in "+topic, func() bool {
 		stable, err := c.admin.ListCommittedOffsets(ctx, topic)
 		c.check(err)
 		ends, err := c.admin.ListEndOffsets(ctx, topic)
 		c.check(err)
-		if stable[topic][0].Offset == ends[topic][0].Offset {
-			return
-		}
-	}
+		return stable[topic][0].Offset == ends[topic][0].Offset
+	})
 }
 
 func (c *comparison) runScript(ctx context.Context, d *datadriven.TestData, idle time.Duration) {

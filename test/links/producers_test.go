@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // linkedCluster has the copy "orders" of a cluster link, and the compacted topic "own". The user app may only write.
@@ -64,7 +65,7 @@ func (c *linkedCluster) await(user, request, body, want string) {
 	c.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: c.TLSConfig(), DisableKeepAlives: true}}
-	for got := []byte{}; ; time.Sleep(50 * time.Millisecond) {
+	poll.NoError(c.t, func() error {
 		q, err := http.NewRequestWithContext(c.ctx, method, "https://"+c.Node(1).HTTP+path, strings.NewReader(body))
 		if err != nil {
 			c.t.Fatal(err)
@@ -75,14 +76,13 @@ func (c *linkedCluster) await(user, request, body, want string) {
 		}
 		a, err := web.Do(q)
 		if err != nil {
-			c.t.Fatalf("%s: got %s and then %v, want %s", request, got, err, want)
+			c.t.Fatalf("%s: got %v, want %s", request, err, want)
 		}
-		got, _ = io.ReadAll(a.Body) // a response that is cut off is tried again
-		a.Body.Close()
-		if strings.Contains(strings.ReplaceAll(string(got), " ", ""), strings.ReplaceAll(want, " ", "")) {
-			return
-		}
-	}
+		defer a.Body.Close()
+		got, _ := io.ReadAll(a.Body) // a response that is cut off is tried again
+		return poll.Want(strings.Contains(strings.ReplaceAll(string(got), " ", ""), strings.ReplaceAll(want, " ", "")),
+			"%s: got %s, want %s", request, got, want)
+	})
 }
 
 func TestProducersLearnThatATopicIsTheCopyOfALink(t *testing.T) {

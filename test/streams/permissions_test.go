@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // permission is a part of the table in docs/reference/permissions.md. The resource is a topic unless it is one of the constants.
@@ -127,11 +128,10 @@ func runWithout(t *testing.T, missing permission, app string, admin, user client
 	err := results{app + ".out: one=1": 1}.await(ctx, admin, app+".out")
 	cancel()
 	must(t, errors.Join(err, <-ended))
-	err = client.ErrGroupNotEmpty // on a busy machine, the group may have a member that the instance has given up
-	for deadline := time.Now().Add(3 * time.Minute); errors.Is(err, client.ErrGroupNotEmpty) && time.Now().Before(deadline); {
-		time.Sleep(50 * time.Millisecond)
+	poll.Until(t, "an empty group", func() bool { // on a busy machine, it may have a member that the instance has given up
 		err = streams.Reset(t.Context(), user, translator(app))
-	}
+		return !errors.Is(err, client.ErrGroupNotEmpty)
+	})
 	if (err != nil) != (missing.operation == kadm.OpDelete) {
 		t.Errorf("resetting: got %v, want an error only without Delete", err)
 	}

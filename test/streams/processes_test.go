@@ -249,10 +249,11 @@ func alternateCommits(t *testing.T, c client.Client) {
 		want := map[client.TopicPartition]client.Offset{tp: {Offset: n, Metadata: fmt.Sprint("commit ", n)}}
 		must(t, m.CommitWith(t.Context(), tx, want))
 		var got map[client.TopicPartition]client.Offset
-		for deadline := time.Now().Add(2 * time.Minute); len(got) == 0 && time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		poll.Until(t, "committed offsets", func() bool {
 			got, err = m.Committed(t.Context(), tp)
 			must(t, err)
-		}
+			return len(got) > 0
+		})
 		if got[tp] != want[tp] {
 			t.Errorf("got offsets %v, want %v", got, want)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A refusal must not say whether the topic exists.
@@ -41,14 +42,10 @@ func TestMessagesNeedTheRightToReadTheirTopic(t *testing.T) {
 	if status, text := send("ops", "POST", "/secrets/messages", `{"value":{"text":"plan"}}`); status != http.StatusOK {
 		t.Fatalf("publishing: got status %d: %s", status, text)
 	}
-	status, text := send("ops", "GET", "/secrets/messages", "")
-	for late := time.Now().Add(2 * time.Minute); !strings.Contains(text, "plan") && time.Now().Before(late); {
-		time.Sleep(20 * time.Millisecond) // the leader may be changing
-		status, text = send("ops", "GET", "/secrets/messages", "")
-	}
-	if status != http.StatusOK || !strings.Contains(text, "plan") {
-		t.Errorf("reading as ops: got status %d: %s", status, text)
-	}
+	poll.NoError(t, func() error { // the leader may be changing
+		status, text := send("ops", "GET", "/secrets/messages", "")
+		return poll.Want(status == http.StatusOK && strings.Contains(text, "plan"), "reading as ops: got status %d: %s", status, text)
+	})
 	for _, path := range []string{"/messages", "/messages/0/0", "/messages/0/0/value", "/download", "/throughput", "/offsets?time=0"} {
 		status, text := send("eve", "GET", "/secrets"+path, "")
 		other, otherText := send("eve", "GET", "/missing"+path, "")
@@ -103,17 +100,15 @@ func TestPagesShowWhatTheirUserMaySee(t *testing.T) {
 		sizes   bool
 		partial bool
 	}{"ops": {sizes: true}, "eve": {partial: true}} {
-		got, status, err := show(user)
+		var got page
 		// A node that has just started may not know all others yet, or have no link to them.
-		for late := time.Now().Add(2 * time.Minute); time.Now().Before(late); got, status, err = show(user) {
-			if len(got.Nodes) == 3 && !slices.ContainsFunc(got.Nodes, func(n node) bool { return n.State != "alive" }) {
-				break
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
-		if err != nil || len(got.Nodes) != 3 {
-			t.Fatalf("%s: got status %d, %d nodes and error %v, want 3 nodes", user, status, len(got.Nodes), err)
-		}
+		poll.NoError(t, func() (err error) {
+			var status int
+			got, status, err = show(user)
+			alive := len(got.Nodes) == 3 && !slices.ContainsFunc(got.Nodes, func(n node) bool { return n.State != "alive" })
+			return poll.Want(err == nil && alive,
+				"%s: got status %d, the nodes %+v and error %v, want 3 that are alive", user, status, got.Nodes, err)
+		})
 		if got.Partial != sees.partial {
 			t.Errorf("%s: got partial %v, want %v", user, got.Partial, sees.partial)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A record that is larger than a NATS message is delivered in pieces, from any node, in both formats.
@@ -153,12 +154,10 @@ func TestInvalidRequestsAreRefused(t *testing.T) {
 	seek := model.SeekRequest{Positions: []model.SeekPosition{{Topic: "plain", Start: model.Start{From: model.FromLatest}},
 		{Topic: "none", Start: model.Start{From: model.FromLatest}}}}
 	var moved model.OffsetsAnswer
-	for late := time.Now().Add(patience); time.Now().Before(late); time.Sleep(20 * time.Millisecond) {
+	poll.Until(t, "a seek without a retriable error", func() bool {
 		_, moved = ask[model.OffsetsAnswer](t, conn, protocol.GroupSubject("idle", protocol.VerbSeek), seek)
-		if len(moved.Offsets) == 0 || moved.Offsets[0].Error == nil || !moved.Offsets[0].Error.Retriable {
-			break
-		}
-	}
+		return len(moved.Offsets) == 0 || moved.Offsets[0].Error == nil || !moved.Offsets[0].Error.Retriable
+	})
 	if len(moved.Offsets) != 2 || moved.Offsets[0].Offset != 1 || moved.Offsets[0].Error != nil || moved.Offsets[1].Error == nil {
 		t.Errorf("%+v", moved)
 	}

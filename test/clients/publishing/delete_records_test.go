@@ -5,7 +5,6 @@ package publishing
 import (
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +12,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/poll"
 )
 
 func TestDeleteRecordsReturnsEachLogStartOrError(t *testing.T) {
@@ -70,14 +70,15 @@ func TestRecordsAreDeletedThroughAnyNode(t *testing.T) {
 		defer client.Close()
 		want := insist(t, client, func() *nats.Msg { return message("troupe.t.p0", "x") }).Offset + 1
 		q := model.DeletedRecords{Offsets: []model.Position{{Topic: "t", Offset: want}}}
-		for late := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+		poll.NoError(t, func() error {
 			got, err := ask[model.OffsetsAnswer](&testNode{t: t, nats: client}, protocol.DeleteRecords, q)
-			if err == nil && got.Offsets[0].Error == nil && got.Offsets[0].Offset == want {
-				break
+			if err == nil && got.Offsets[0].Error != nil && got.Offsets[0].Error.Retriable {
+				return got.Offsets[0].Error
 			}
-			if err != nil || got.Offsets[0].Error == nil || !got.Offsets[0].Error.Retriable || time.Now().After(late) {
+			if err != nil || got.Offsets[0].Error != nil || got.Offsets[0].Offset != want {
 				t.Fatalf("through node %d: got %+v, %v, want the log start %d", node.ID, got, err, want)
 			}
-		}
+			return nil
+		})
 	}
 }

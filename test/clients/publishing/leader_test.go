@@ -19,22 +19,20 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // insist publishes a message with an id until it is acknowledged.
 func insist(t *testing.T, c *nats.Conn, m func() *nats.Msg) model.Ack {
 	t.Helper()
 	var ack model.Ack
-	var err error
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
-		if ack, err = publishWithin(c, m(), time.Second); err == nil {
-			return ack
-		}
+	poll.NoError(t, func() (err error) {
+		ack, err = publishWithin(c, m(), time.Second)
 		if said := (*model.Error)(nil); errors.As(err, &said) && !said.Retriable {
 			t.Fatalf("an error that is not to be retried: %v", err)
 		}
-	}
-	t.Fatalf("not acknowledged: %v", err)
+		return poll.Want(err == nil, "not acknowledged: %v", err)
+	})
 	return ack
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -60,16 +59,15 @@ func (h *testNode) awaitCommitted(topic string, want ...string) {
 
 func (h *testNode) initTransactions(id string) model.Transaction {
 	h.t.Helper()
-	for late := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		producer, err := ask[model.Producer](h, protocol.InitTransactions, model.TransactionalProducer{TransactionalID: id})
-		if err == nil {
-			return model.Transaction{TransactionalID: id, Producer: producer}
-		}
-		var failure *model.Error
-		if !errors.As(err, &failure) || !failure.Retriable || time.Now().After(late) {
+	tx := model.Transaction{TransactionalID: id}
+	poll.NoError(h.t, func() (err error) {
+		tx.Producer, err = ask[model.Producer](h, protocol.InitTransactions, model.TransactionalProducer{TransactionalID: id})
+		if failure := (*model.Error)(nil); err != nil && (!errors.As(err, &failure) || !failure.Retriable) {
 			h.t.Fatal(err)
 		}
-	}
+		return err
+	})
+	return tx
 }
 
 // Records of several topics and the offsets of a group become visible with the commit, and not after an abort.

@@ -43,15 +43,14 @@ func TestOffsetsWaitForLeaderUntilTimeout(t *testing.T) {
 	found := make(chan error, 1)
 	go func() { found <- lookUp(ctx) }() // while the client's metadata still names the dead leader
 	var led int32
-	for ; ; time.Sleep(50 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		info, err := cl.Admin().Topic(ctx, "orders")
-		if i := slices.IndexFunc(info.Partitions, func(p client.PartitionInfo) bool { return p.Leader < 0 }); i >= 0 {
+		i := slices.IndexFunc(info.Partitions, func(p client.PartitionInfo) bool { return p.Leader < 0 })
+		if i >= 0 {
 			led = (info.Partitions[i].Partition + 1) % 3
-			break
-		} else if ctx.Err() != nil {
-			t.Fatalf("got %+v, %v, want a partition without a leader", info, err)
 		}
-	}
+		return poll.Want(i >= 0, "got %+v, %v, want a partition without a leader", info, err)
+	})
 
 	short, stop := context.WithTimeout(ctx, time.Second)
 	defer stop()

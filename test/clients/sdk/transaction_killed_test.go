@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
@@ -108,11 +107,12 @@ func killNodesUnderTransactions(t *testing.T, url func(*cluster.Cluster) string)
 // checkCopies checks that each message was copied once, and that those of a partition are in order.
 func checkCopies(ctx context.Context, t *testing.T, c client.Client, published int) {
 	t.Helper()
-	copies := readCopies(ctx, t, c)
+	var copies map[string]int
 	// The markers of the last transactions may reach the group before they reach the topic.
-	for late := time.Now().Add(patience); len(copies) < published && time.Now().Before(late); time.Sleep(20 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		copies = readCopies(ctx, t, c)
-	}
+		return poll.Want(len(copies) >= published, "got copies of %d messages, want %d", len(copies), published)
+	})
 	for i := range published {
 		if n := copies[fmt.Sprintf("%06d", i)]; n != 1 {
 			t.Errorf("message %06d: got %d copies, want 1", i, n)

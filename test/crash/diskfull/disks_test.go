@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/volume"
 )
@@ -18,13 +19,13 @@ import (
 // awaitDirectory waits until DescribeLogDirs reports a directory in the wanted state.
 func awaitDirectory(ctx context.Context, t *testing.T, cl *kgo.Client, dir, want string, holds func(kadm.DescribedLogDir) bool) {
 	t.Helper()
-	for last := (kadm.DescribedLogDir{}); !holds(last); time.Sleep(100 * time.Millisecond) {
+	poll.NoError(t, func() error {
 		dirs, err := kadm.NewClient(cl).DescribeBrokerLogDirs(ctx, 1, nil)
 		if err != nil {
-			t.Fatalf("got the directory %+v, want it %s: %v", last, want, err)
+			t.Fatalf("waiting until %s is %s: %v", dir, want, err)
 		}
-		last = dirs[dir]
-	}
+		return poll.Want(holds(dirs[dir]), "got the directory %+v, want it %s", dirs[dir], want)
+	})
 }
 
 func TestReadOnlyDiskFailsWithoutTraffic(t *testing.T) {
