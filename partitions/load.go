@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/transfer"
 )
 
 const (
@@ -12,6 +13,8 @@ const (
 	listedBytes = 64 << 10
 	// maxListedReplicas keeps a report within the size that a message between nodes may always have.
 	maxListedReplicas = 8000
+	// maxListedWithoutRoom does so too. The next ones are listed when those have been moved elsewhere.
+	maxListedWithoutRoom = 100
 )
 
 // ReplicaLoads returns this node's report without its disks, and the size of the logs that it covers. It opens no idle partition.
@@ -44,5 +47,22 @@ func (h *Host) ReplicaLoads() (load msg.NodeLoad, bytes int64) {
 		others -= r.Size
 	}
 	load.OthersSize = others / int64(max(1, count-len(load.Replicas)))
+	load.NoRoomFor = h.withoutRoom()
 	return load, bytes
+}
+
+// withoutRoom lists the replicas that have no room for their leader's files. The holdup lasts until these are here, so it leaves out those
+// that are fetching them by now.
+func (h *Host) withoutRoom() (ids []msg.TopicPartition) {
+	held := h.Holdups(CopyLacksRoom)
+	if len(held) == 0 {
+		return nil
+	}
+	fetching := h.files.Fetching()
+	for _, p := range held {
+		if len(ids) < maxListedWithoutRoom && !slices.ContainsFunc(fetching, func(s transfer.Status) bool { return s.ID == p.ID }) {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
 }

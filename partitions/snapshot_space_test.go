@@ -23,6 +23,9 @@ func TestFollowerDropsExpiredFilesToMakeRoomForTheLeaders(t *testing.T) {
 		host := c.nodes[f].host
 
 		c.eventually("the follower to be listed", func() bool { return len(host.Holdups(CopyLacksRoom)) == 1 })
+		if load, _ := host.ReplicaLoads(); len(load.NoRoomFor) != 1 {
+			t.Errorf("got %v reported as without room, want the follower", load.NoRoomFor)
+		}
 		c.awaitSame(f)
 		if got := host.Holdups(CopyLacksRoom); len(got) > 0 {
 			t.Errorf("got %v listed after the follower has caught up, want none", got)

@@ -42,7 +42,7 @@ func (s *Store) Receive(name string, m Manifest) (*Incoming, error) {
 	if err != nil {
 		return nil, err
 	}
-	in.shrinks = 2*m.Bytes() < s.segmentBytes(name)
+	in.shrinks = 2*m.Bytes() < s.SegmentBytes(name)
 	if err := in.checkFits(m.Bytes() - in.Received()); err != nil {
 		in.Close()
 		return nil, fmt.Errorf("receiving the files of %s: %w", name, err)
@@ -74,8 +74,8 @@ func (in *Incoming) checkFits(bytes int64) error {
 	return in.store.checkFits(bytes, reserve)
 }
 
-// segmentBytes returns the size of a log's segments, as far as they can be listed. The log may be in use.
-func (s *Store) segmentBytes(name string) (n int64) {
+// SegmentBytes returns the size of a log's segments, as far as they can be listed. The log may be in use.
+func (s *Store) SegmentBytes(name string) (n int64) {
 	dir := filepath.Join(s.opts.Dir, partitionsDir, name)
 	files, _ := listLog(dir)
 	for _, number := range files.segments {

@@ -58,7 +58,7 @@ func (p *planning) measure(now time.Time, image *metadata.Image, arrived map[msg
 			p.reports[n.ID] = report
 		}
 	}
-	p.loads = p.meter.Measure(now, image.Topics(), p.reports)
+	p.loads = p.meter.Measure(now, image.Topics(), p.reports, p.answered)
 }
 
 // run sets the results of a job.
@@ -67,7 +67,7 @@ func (p *planning) run(j *job) {
 	c.Nodes, c.Loads, c.Left = slices.Clone(c.Nodes), p.loads, map[msg.TopicPartition][]msg.NodeID{}
 	for i, n := range c.Nodes {
 		report, known := p.reports[n.ID]
-		c.Nodes[i].Disk = report.Disk
+		c.Nodes[i].Disk, c.Nodes[i].NoRoomFor = report.Disk, report.NoRoomFor
 		c.Nodes[i].Unreported = p.reports != nil && (!known || !n.Fenced && !p.answered[n.ID])
 	}
 	for _, t := range j.image.Topics() {

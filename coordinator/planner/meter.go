@@ -26,8 +26,9 @@ type Meter struct {
 // rates are bytes per second, the latest first.
 type rates struct{ in, out [samples]float32 }
 
-// Measure returns the loads, given the reports that nodes have just made. It keeps the map.
-func (m *Meter) Measure(now time.Time, topics []*metadata.Topic, reports map[msg.NodeID]msg.NodeLoad) map[msg.TopicPartition]Load {
+// Measure returns the loads, given the last report of each node, and the nodes that have just made theirs. It keeps the reports.
+func (m *Meter) Measure(now time.Time, topics []*metadata.Topic, reports map[msg.NodeID]msg.NodeLoad,
+	answered map[msg.NodeID]bool) map[msg.TopicPartition]Load {
 	switch age := now.Sub(m.sampledAt); {
 	case m.rates == nil || age < 0 || age > samples*sampleInterval:
 		*m = Meter{reports, now, map[msg.TopicPartition]*rates{}}
@@ -35,27 +36,45 @@ func (m *Meter) Measure(now time.Time, topics []*metadata.Topic, reports map[msg
 		m.sample(reports, age)
 		m.sampled, m.sampledAt = reports, now
 	}
-	loads := map[msg.TopicPartition]Load{}
-	for _, report := range reports {
+	loads := sizes(topics, reports, answered)
+	for id, r := range m.rates {
+		loads[id] = Load{Size: loads[id].Size, Uploaded: loads[id].Uploaded, In: median(r.in), Out: median(r.out)}
+	}
+	return loads
+}
+
+// sizes goes by an old report only if no replica of a partition has a new one. Retention may have shrunk it since a node went down.
+func sizes(topics []*metadata.Topic, reports map[msg.NodeID]msg.NodeLoad, answered map[msg.NodeID]bool) map[msg.TopicPartition]Load {
+	loads, old := map[msg.TopicPartition]Load{}, map[msg.TopicPartition]Load{}
+	for node, report := range reports {
+		into := old
+		if answered[node] {
+			into = loads
+		}
 		for _, r := range report.Replicas {
-			// The largest counts, since a new replica is still growing.
-			l := loads[r.ID()]
-			size, copied := max(l.Size, float64(r.Size)), max(l.copied(), float64(r.Size-r.Uploaded))
-			loads[r.ID()] = Load{Size: size, Uploaded: size - copied}
+			into[r.ID()] = into[r.ID()].atLeast(Load{Size: float64(r.Size), Uploaded: float64(r.Uploaded)})
 		}
 	}
 	for _, t := range topics {
 		for i := range t.Partitions {
-			id, size := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}, reports[t.Partitions[i].Replicas[0].Node].OthersSize
+			id, replicas := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}, t.Partitions[i].Replicas
+			current := slices.IndexFunc(replicas, func(r metadata.Replica) bool { return answered[r.Node] })
+			if l, listed := old[id]; listed && current < 0 {
+				loads[id] = loads[id].atLeast(l)
+			}
+			size := reports[replicas[max(current, 0)].Node].OthersSize
 			if _, listed := loads[id]; !listed && size > 0 {
 				loads[id] = Load{Size: float64(size)}
 			}
 		}
 	}
-	for id, r := range m.rates {
-		loads[id] = Load{Size: loads[id].Size, Uploaded: loads[id].Uploaded, In: median(r.in), Out: median(r.out)}
-	}
 	return loads
+}
+
+// atLeast combines the sizes of two replicas. The largest counts, since a new replica is still growing.
+func (l Load) atLeast(o Load) Load {
+	size := max(l.Size, o.Size)
+	return Load{Size: size, Uploaded: size - max(l.copied(), o.copied())}
 }
 
 // sample adds up what all nodes have counted since the last sample, so a partition keeps its traffic when its leader changes.

@@ -126,6 +126,13 @@ func (n *node) serves(r metadata.Replica) bool { return !n.Fenced && n.Directory
 
 func (n *node) full() bool { return n.Sick&msg.FullDisk != 0 }
 
+// lacksRoomFor reports whether the copy of a partition to the node has stopped for lack of space, though the node need not be full. If
+// another of its disks has room, the node moves the copy there.
+func (n *node) lacksRoomFor(p *partition) bool {
+	return n.Disk.Total > 0 && p.copied() > float64(n.Disk.MaxFree) &&
+		slices.Contains(n.NoRoomFor, msg.TopicPartition{Topic: p.topic.ID, Partition: p.number})
+}
+
 // usable reports whether the node may get a replica that has to go somewhere, healthy whether it may get any.
 func (n *node) usable() bool  { return !n.Fenced && !n.Draining && !n.Leaving && !n.full() }
 func (n *node) healthy() bool { return n.usable() && n.Sick == 0 && !n.Unreported }

@@ -33,6 +33,8 @@ type Node struct {
 	Unreported bool
 	// Disk is zero if it is unknown. Then everything fits.
 	Disk msg.DiskSpace
+	// NoRoomFor is that of its report.
+	NoRoomFor []msg.TopicPartition
 }
 
 // Topic is a topic with its configs.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 const twelveOnThree = "123 231 312 123 231 312 123 231 312 123 231 312"
@@ -77,10 +78,26 @@ var examples = []struct {
 		c.add(Load{Size: gib}, "1").Partitions[0].Target = c.replicas(2)
 		c.node(2).Sick = msg.FullDisk
 	}, "[1 0] [copy for repair:1]"},
+	{"a move to a disk that turns out too small goes elsewhere", "---", func(c *testCluster) {
+		c.addMoveWithoutRoom(10 * gib)
+		c.node(1).Leaving = true
+	}, "[0 0 1] [copy for repair:1]"},
+	{"an operator's move to a disk that is too small is explained", "--", func(c *testCluster) {
+		c.addMoveWithoutRoom(10 * gib).Manual = true
+	}, "[1 0] [] t0: it is moving to node 2, which has no room for 20.0 GiB"},
+	{"a move stays with a node that has room on another disk", "--", func(c *testCluster) { c.addMoveWithoutRoom(30 * gib) }, "[1 0] []"},
 	{"a smaller new disk gets back what fits", "----", func(c *testCluster) {
 		c.add(Load{Size: 10 * gib}, "123 231 312")
 		c.node(3).Directory, c.node(3).Disk.Total, c.Paused = "new", 15*gib, true
 	}, "[3 3 1 2] [copy for repair:2 repair:1]"},
+}
+
+// addMoveWithoutRoom adds a partition of 20 GiB on its way from node 1 to node 2, which has that much space and reports too little.
+func (c *testCluster) addMoveWithoutRoom(space int64) *metadata.Partition {
+	t := c.add(Load{Size: 20 * gib}, "1")
+	t.Partitions[0].Target = c.replicas(2)
+	c.node(2).Disk.Total, c.node(2).NoRoomFor = space, []msg.TopicPartition{{Topic: t.ID}}
+	return &t.Partitions[0]
 }
 
 func TestTieredReplicasMoveFirst(t *testing.T) {

@@ -59,7 +59,8 @@ func (m *model) hasQuorum(p *partition) bool {
 // canFinish reports whether a running move can finish.
 func (m *model) canFinish(p *partition) bool {
 	return m.hasQuorum(p) && !slices.ContainsFunc(p.stored.Target, func(r metadata.Replica) bool {
-		return p.joins(r) && (!m.byID[r.Node].serves(r) || m.byID[r.Node].full())
+		n := m.byID[r.Node]
+		return p.joins(r) && (!n.serves(r) || n.full() || n.lacksRoomFor(p))
 	})
 }
 
@@ -122,10 +123,13 @@ func (m *model) replaceReplica(p *partition, r metadata.Replica) {
 		m.evict(p, n, "went down during a move")
 	case n.Fenced:
 		m.wait(n, p, "it is moving to node %d, which is down", n.ID)
-	case n.full() && !p.manual && !p.storedOn(n):
+	case (n.full() || n.lacksRoomFor(p)) && !p.manual && !p.storedOn(n):
 		m.evict(p, n, "ran out of space during a move")
 	case n.full():
 		m.wait(n, p, "it is moving to node %d, whose disk is full", n.ID)
+	case n.lacksRoomFor(p):
+		m.wait(n, p, "it is moving to node %d, which has no room for %s; free space there, or move it elsewhere", n.ID,
+			bytes.format(p.copied()))
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/troupe/troupe/wal"
 )
 
 // settleTime is how long Balance leaves a log alone after a move was requested. So it neither undoes an operator's move at once, nor
@@ -38,6 +40,30 @@ func (s *Set) Balance(ctx context.Context, sizes func() []LogSize) bool {
 		}
 	}
 	return true
+}
+
+// moveToRoom starts moving a log to the disk with the most room, if the files of another replica fit there beside it. A new replica gets
+// its disk before its size is known, and Balance would not help: that disk need not be short of space.
+func (s *Set) moveToRoom(log string, from *wal.Store, incoming int64) error {
+	if log == s.o.Pinned || s.isSettling(log) {
+		return nil
+	}
+	var to *directory
+	most := incoming + from.SegmentBytes(log)
+	for i, status := range s.Status() {
+		if d := s.dirs[i]; status.Total > 0 && d.store != from && d.spare(status) >= most {
+			to, most = d, d.spare(status)
+		}
+	}
+	if to == nil {
+		return nil
+	}
+	s.o.Log.Info().Str("log", log).Int64("bytes", incoming).Str("to", to.Path).
+		Msg("moving a log to a data directory with room for its leader's files")
+	if err := from.Discard(log); err != nil {
+		return err
+	}
+	return s.Move(log, to.Path)
 }
 
 // measure returns the usage of the directories that are online, or nothing if their free space alone rules out a move.

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/troupe/troupe/wal"
 )
 
 func diskWith(path string, free int64, logs ...int64) usage {
@@ -85,4 +87,29 @@ func TestBalanceEmptiesAFullDiskButForWhatWasJustPlacedThere(t *testing.T) {
 		t.Errorf("the logs are in %s, want %s", got, want)
 	}
 	m.check("other", 3)
+}
+
+func TestLogMovesToTheDiskOnWhichItsLeadersFilesFit(t *testing.T) {
+	m := boot(t, t.TempDir(), "a")
+	for _, log := range []string{"new", "huge", "placed", "pinned"} {
+		m.fill(log, 1)
+	}
+	m.disk.set(func() { m.disk.free = map[string]int{"c": 1000} })
+	m.restart("a", "b", "c")
+	defer m.Close()
+	m.move("placed", "a")
+	for _, c := range []struct {
+		log, want string
+		bytes     int64
+	}{{"new", "c", 50 << 20}, {"huge", "a", 950 << 20}, {"placed", "a", 50 << 20}, {"pinned", "a", 50 << 20}} {
+		files := wal.Manifest{Last: 1, Files: []wal.ManifestFile{{First: 1, Last: 1, Bytes: c.bytes}}}
+		if _, err := m.Receive(c.log, files); err == nil {
+			t.Fatalf("%s: got room on the disk a, want an error", c.log)
+		}
+		m.running.Wait()
+		if got := m.at(c.log); got != c.want {
+			t.Errorf("%s: got the disk %s, want %s", c.log, got, c.want)
+		}
+		m.check(c.log, 1)
+	}
 }

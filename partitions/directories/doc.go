@@ -9,7 +9,8 @@
 // created or removed (lock.go).
 //
 // A new log goes to the directory with the fewest logs that has room (choose.go). When a disk fills up, logs move to another:
-// relief.go chooses them, and balance.go measures the disks and starts the moves.
+// relief.go chooses them, and balance.go measures the disks and starts the moves. A log also moves if the files of its leader
+// only fit elsewhere.
 //
 // # When a directory is missing
 //

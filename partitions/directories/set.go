@@ -409,7 +409,8 @@ func (s *Set) storeOf(log string) (*wal.Store, error) {
 	return d.store, nil
 }
 
-// Receive starts collecting the files of a log that another replica sends, beside the log.
+// Receive starts collecting the files of a log that another replica sends, beside the log. If they only fit on another disk, it
+// fails, and the log moves there for the next attempt.
 func (s *Set) Receive(log string, m wal.Manifest) (*wal.Incoming, error) {
 	unlock := s.locks.lock(log)
 	store, err := s.storeOf(log)
@@ -417,7 +418,11 @@ func (s *Set) Receive(log string, m wal.Manifest) (*wal.Incoming, error) {
 	if err != nil {
 		return nil, err
 	}
-	return store.Receive(log, m)
+	in, err := store.Receive(log, m)
+	if _, short := errors.AsType[*wal.NoSpaceError](err); short {
+		err = errors.Join(err, s.moveToRoom(log, store, m.Bytes()))
+	}
+	return in, err
 }
 
 // Install replaces a log with the files that were received for it.
