@@ -58,6 +58,15 @@ func IsUndecided(err error) bool {
 	return false
 }
 
+// LateCode returns the error code for a producer whose registration the marker has overtaken. If the marker has fenced it, as after a
+// timeout, it gets the same code as a moment later: Kafka Streams recovers from that one, and stops after INVALID_TXN_STATE.
+func (m *Marker) LateCode(epoch int16) *kerr.Error {
+	if m.Epoch > epoch {
+		return kerr.InvalidProducerEpoch
+	}
+	return kerr.InvalidTxnState
+}
+
 // RefusalCode returns the error code that a producer gets for a RegistrationError. It knows a fenced epoch by another code
 // than the coordinator's clients do.
 func RefusalCode(err error) *kerr.Error {

@@ -103,6 +103,11 @@ type EndTransaction struct {
 	NewEpoch int16 `json:"-"`
 }
 
+// ErrAbortedBeforeCommit refuses a commit of TransactionV2 that comes after the transaction was aborted, usually for its timeout. The
+// producer can still abort, and go on. Other nodes get only its code and text.
+var ErrAbortedBeforeCommit = Errorf(kerr.InvalidTxnState,
+	"can't commit the transaction, as it was aborted, after its timeout or by its producer: abort it, and begin another one")
+
 // AbortTransaction aborts the open transaction of a transactional id, and fences its producer. An operator sends it.
 type AbortTransaction struct {
 	Completion

@@ -143,7 +143,7 @@ func (c *core) endRegistrations(m *msg.Marker) {
 			c.ask(r)
 		default:
 			c.endRegistration(r, func(*msg.CommitOffsets) error {
-				return msg.Errorf(kerr.InvalidTxnState,
+				return msg.Errorf(m.LateCode(r.producer.Epoch),
 					"committing offsets for producer %d: its transaction has ended; nothing was committed",
 					m.ProducerID)
 			})

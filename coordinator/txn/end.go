@@ -36,6 +36,8 @@ func (c *core) endTransaction(q *msg.EndTransaction) {
 			return
 		}
 		c.answerEnd(q, t, nil)
+	case repeats && claim == previous && q.Commit && (t.status == prepareAbort || t.status == completeAbort):
+		c.answer(q, msg.ErrAbortedBeforeCommit)
 	case repeats && t.status != ongoing && t.status != empty:
 		if t.status.commits() != q.Commit {
 			c.answerEnd(q, t, stateError(t, q))

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"errors"
 	"reflect"
 	"strings"
 	"testing"
@@ -18,6 +19,7 @@ import (
 //	same     answered again, and nothing changes
 //	fenced   PRODUCER_FENCED
 //	invalid  INVALID_TXN_STATE
+//	late     INVALID_TXN_STATE as msg.ErrAbortedBeforeCommit
 //	mapping  INVALID_PRODUCER_ID_MAPPING
 //	missing  partitions fail with TRANSACTION_ABORTABLE
 //
@@ -38,7 +40,7 @@ verify     5        missing  same     waits         waits        missing        
 verify     4        fenced   fenced   fenced        fenced       fenced         fenced
 verify     foreign  mapping  mapping  mapping       mapping      mapping        mapping
 commit     5        invalid  new      waits         waits        invalid        invalid
-commit     4        fenced   fenced   same          invalid      same           invalid
+commit     4        fenced   fenced   same          late         same           late
 commit     3        fenced   fenced   fenced        fenced       fenced         fenced
 commit     foreign  mapping  mapping  mapping       mapping      mapping        mapping
 abort      5        new      new      waits         waits        new            new
@@ -130,6 +132,9 @@ func describeOutcome(q request, err error) string {
 			return "missing"
 		}
 		return "ok"
+	}
+	if errors.Is(err, msg.ErrAbortedBeforeCommit) {
+		return "late"
 	}
 	switch c := code(err); c {
 	case "PRODUCER_FENCED":

@@ -1,6 +1,9 @@
 package kafka
 
 import (
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -28,7 +31,13 @@ func (s *Server) endTxn(c *conn.Call, req *kmsg.EndTxnRequest) {
 	if c.Version >= 5 {
 		q.Version = msg.TransactionV2
 	}
+	// A commit that comes after the timeout fails with INVALID_TXN_STATE, after which the Go SDK begins another transaction. The Java
+	// producer can't, and Kafka Streams replaces it only if it was fenced (KAFKA-20785).
+	java := c.Connection().Library() == "apache-kafka-java"
 	s.askTransactions(c, req.TransactionalID, q, func(err error) {
+		if java && errors.Is(err, msg.ErrAbortedBeforeCommit) {
+			err = kerr.ProducerFenced
+		}
 		resp := req.ResponseKind().(*kmsg.EndTxnResponse)
 		resp.ProducerID, resp.ProducerEpoch = -1, -1
 		if resp.ErrorCode = endErrors.code(err, c.Version); err == nil {

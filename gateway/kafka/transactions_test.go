@@ -151,6 +151,31 @@ func TestTransactionErrorsDependOnVersion(t *testing.T) {
 	}
 }
 
+func TestJavaProducerIsFencedIfItsCommitComesAfterTheTimeout(t *testing.T) {
+	var err error
+	_, c := startWithTransactions(t, func(m msg.Message) error {
+		m.(msg.Request).Refuse(err)
+		return nil
+	})
+	for _, tt := range []struct {
+		library string
+		err     error
+		want    *kerr.Error
+	}{
+		{"apache-kafka-java", msg.ErrAbortedBeforeCommit, kerr.ProducerFenced},
+		{"apache-kafka-java", kerr.InvalidTxnState, kerr.InvalidTxnState},
+		{"kgo", msg.ErrAbortedBeforeCommit, kerr.InvalidTxnState},
+	} {
+		hello := newAPIVersionsRequest(4)
+		hello.ClientSoftwareName, err = tt.library, tt.err
+		roundTrip[*kmsg.ApiVersionsResponse](c, hello)
+		got := roundTrip[*kmsg.EndTxnResponse](c, &kmsg.EndTxnRequest{Version: 5, TransactionalID: "x", Commit: true}).ErrorCode
+		if got != tt.want.Code {
+			t.Errorf("%s: %v became error %d, want %v", tt.library, tt.err, got, tt.want)
+		}
+	}
+}
+
 func TestAddPartitionsToTxnRegistersAllOrNone(t *testing.T) {
 	var asked []*msg.AddToTransaction
 	_, c := startWithTransactions(t, func(m msg.Message) error {

@@ -269,7 +269,7 @@ func (q *registrations) number(p *producer) int64 {
 func (c *Core) failLate(m *msg.Marker) {
 	c.registrations.setNumber(m.ProducerID, 0)
 	if r := c.registrations.byProducer[m.ProducerID]; r != nil && r.endedBy(m) {
-		c.endRegistration(r, errEnded(r.producer.ID))
+		c.endRegistration(r, errEnded(m, r.producer.Epoch))
 	}
 	if m.Version >= msg.TransactionV2 {
 		return // their epoch is too old now
@@ -278,7 +278,7 @@ func (c *Core) failLate(m *msg.Marker) {
 		return b.Transactional() && b.ProducerID() == m.ProducerID && b.ProducerEpoch() == m.Epoch
 	}
 	for _, a := range c.queue.takeIf(func(a *msg.Append) bool { return slices.ContainsFunc(a.Batches, late) }) {
-		c.refuse(a, errEnded(m.ProducerID))
+		c.refuse(a, errEnded(m, m.Epoch))
 	}
 }
 
@@ -304,8 +304,8 @@ func (c *Core) failRegistrations(err error) {
 	c.registrations = registrations{}
 }
 
-func errEnded(id int64) error {
-	return msg.Errorf(kerr.InvalidTxnState, "appending for producer %d: its transaction has ended; nothing was appended", id)
+func errEnded(m *msg.Marker, epoch int16) error {
+	return msg.Errorf(m.LateCode(epoch), "appending for producer %d: its transaction has ended; nothing was appended", m.ProducerID)
 }
 
 func errFenced(r *registration) error {
