@@ -81,8 +81,8 @@ func stepForBlocker(p *explain.GroupPartition) string {
 	switch t := p.Transaction; {
 	case t == nil:
 	case t.Hanging:
-		return fmt.Sprintf("`troupe txn abort --partition %s:%d --producer-id %d` ends the hanging transaction", p.Topic, p.Partition,
-			t.ProducerID)
+		return fmt.Sprintf("`troupe txn abort --partition %s --producer-id %d` ends the hanging transaction",
+			cmp.Or(t.HangsIn, fmt.Sprintf("%s:%d", p.Topic, p.Partition)), t.ProducerID)
 	case t.ID != "":
 		return fmt.Sprintf("`troupe txn why %s` shows what the transaction waits for", shellWord(t.ID))
 	}

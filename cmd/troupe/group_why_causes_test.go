@@ -113,6 +113,35 @@ func TestWhyNamesTheTransactionThatAGroupWaitsFor(t *testing.T) {
 		fmt.Sprintf("`troupe txn abort --partition orders:0 --producer-id %d`", producer))
 }
 
+func TestWhyFindsTheHangingTransactionThatHasOffsetsOfAGroup(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	test.fill("in", 3, 9)
+	producer := test.begin("mover")
+	got, err := (&kmsg.TxnOffsetCommitRequest{TransactionalID: "mover", Group: "g", ProducerID: producer, Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "in", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1}}}},
+	}).RequestWith(test.ctx, test.connect())
+	if err != nil || got.Topics[0].Partitions[0].ErrorCode != 0 {
+		t.Fatalf("committing an offset: %+v, %v", got, err)
+	}
+	member := test.member("g", "in", 0)
+	// The member waits for both partitions, and the one without a pending offset has more lag.
+	if b := test.awaitVerdict("g", "commit pending", nil).Verdict.Transaction; b.ID != "mover" || b.Hanging {
+		t.Errorf("got %+v, want the open transaction of mover", *b)
+	}
+
+	if _, err := test.admin.DeleteTopics(test.ctx, msg.TransactionsTopic); err != nil {
+		t.Fatal(err)
+	}
+	b := test.awaitVerdict("g", "commit pending", nil).Verdict.Transaction
+	abort := fmt.Sprintf("txn abort --partition %s --producer-id %d", b.HangsIn, producer)
+	test.want("", "group why g", "in a hanging transaction", "`troupe "+abort+"`")
+	test.want("", abort+" --yes", "aborted the transaction")
+	if n := member.PollRecords(test.ctx, 1).NumRecords(); n != 1 {
+		t.Errorf("after the abort the member got %d records, want 1", n)
+	}
+}
+
 // The rates follow from counts: commits are at least a millisecond apart, and within the test's minute.
 var memberCauses = map[string]func(test *txnTest, name string){
 	"catching up": func(test *txnTest, name string) {

@@ -29,6 +29,8 @@ type Blocker struct {
 	Hidden bool `json:"hidden,omitempty"`
 	// Hanging means that no coordinator knows the transaction, so that it never ends by itself.
 	Hanging bool `json:"hanging,omitempty"`
+	// HangsIn is the TOPIC:PARTITION in which to abort a hanging transaction that has offsets of a group.
+	HangsIn string `json:"hangs_in,omitempty"`
 }
 
 func unnamedBlocker() *Blocker { return &Blocker{ProducerID: -1, OpenMillis: -1, TimeoutMillis: -1} }
@@ -98,6 +100,60 @@ func (in inquiry) findBlockers(stable map[place]int64) map[place]*Blocker {
 		}
 	}
 	return blockers
+}
+
+// pendingBlockers returns the transactions that have offsets of a group, by the partitions of these offsets.
+func (in inquiry) pendingBlockers(g *msg.ExplainGroup) map[place]*Blocker {
+	blockers, hanging := map[place]*Blocker{}, in.hangingOffsets(g)
+	for _, o := range g.Pending {
+		at, b := place{o.Topic, o.Partition}, unnamedBlocker()
+		switch id := o.Producer.TransactionalID; {
+		case hanging[o.Producer.ID]:
+			offsets, _ := route.Groups.PartitionOf(in.Image(), g.Group)
+			b.ProducerID, b.Hanging, b.HangsIn = o.Producer.ID, true, fmt.Sprintf("%s:%d", msg.OffsetsTopic, offsets.Partition)
+		case blockers[at] != nil && blockers[at].Hanging:
+			continue
+		case id != "" && rights.ListedTransaction.Shows(in.authority, in.client, id):
+			b.ID, b.ProducerID = id, o.Producer.ID
+		default:
+			b.Hidden = id != ""
+		}
+		blockers[at] = b
+	}
+	return blockers
+}
+
+// hangingOffsets returns the producers whose pending offsets no coordinator knows. As in findBlockers, the offsets must be pending before
+// and after the coordinators are asked.
+func (in inquiry) hangingOffsets(g *msg.ExplainGroup) map[int64]bool {
+	if len(g.Pending) == 0 || !rights.ProducerDetails.Shows(in.authority, in.client, msg.OffsetsTopic) {
+		return nil
+	}
+	unknown := map[int64]msg.PendingOffset{}
+	for _, o := range g.Pending {
+		unknown[o.Producer.ID] = o
+	}
+	open, complete := in.openTransactions(func(t *msg.DescribedTransaction) bool {
+		_, wanted := unknown[t.ID]
+		return wanted
+	})
+	for _, t := range open {
+		delete(unknown, t.ID)
+	}
+	if !complete || len(unknown) == 0 {
+		return nil
+	}
+	later, err := report(in.Client, g.Group)
+	if err != nil {
+		return nil
+	}
+	hanging := map[int64]bool{}
+	for _, o := range later.Pending {
+		if before, found := unknown[o.Producer.ID]; found && before.At.Equal(o.At) {
+			hanging[o.Producer.ID] = true
+		}
+	}
+	return hanging
 }
 
 // openTransactions describes the unfinished transactions that are wanted, the oldest first. complete is false if some may be missing.

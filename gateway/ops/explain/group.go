@@ -113,7 +113,7 @@ func (in inquiry) explain(g *msg.ExplainGroup) *GroupStory {
 		s.Partitions = append(s.Partitions, one)
 	}
 	if s.measure(in, progress) {
-		s.findPending(in, g.Pending)
+		s.findPending(in, g)
 	}
 	read, arriving := sum(s.Partitions).CommittedRate, -1.0
 	t := trendOf(s.Lags, read, now)
@@ -211,20 +211,20 @@ func (s *GroupStory) measure(in inquiry, progress []msg.GroupProgress) (lags boo
 	return true
 }
 
-// findPending notes the transactions in which offsets of the group wait to be committed.
-func (s *GroupStory) findPending(in inquiry, pending []msg.PendingOffset) {
-	blockers := map[place]*Blocker{}
-	for _, o := range pending {
-		b := unnamedBlocker()
-		if id := o.Producer.TransactionalID; id != "" && rights.ListedTransaction.Shows(in.authority, in.client, id) {
-			b.ID, b.ProducerID = id, o.Producer.ID
-		} else {
-			b.Hidden = id != ""
+// findPending notes the transactions in which offsets of the group wait to be committed. A new member asks for all its offsets at once,
+// so one that is pending keeps it from fetching its other partitions, too.
+func (s *GroupStory) findPending(in inquiry, g *msg.ExplainGroup) {
+	blockers, waiting := in.pendingBlockers(g), map[string]*Blocker{}
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		if p.pending = blockers[place{p.Topic, p.Partition}]; p.pending != nil && p.silent() {
+			waiting[p.Member] = p.pending
 		}
-		blockers[place{o.Topic, o.Partition}] = b
 	}
 	for i := range s.Partitions {
-		s.Partitions[i].pending = blockers[place{s.Partitions[i].Topic, s.Partitions[i].Partition}]
+		if p := &s.Partitions[i]; p.pending == nil && p.watched && p.FetchedMillis < 0 {
+			p.pending = waiting[p.Member]
+		}
 	}
 }
 

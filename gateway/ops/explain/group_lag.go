@@ -52,7 +52,7 @@ type GroupPartition struct {
 	newCoordinator, fencedReplica bool
 	// aside reports that the members are not going to read the lag.
 	aside bool
-	// blocker is the transaction that begins at LastStable, and pending one with an offset of the group for this partition.
+	// blocker is the transaction that begins at LastStable, and pending one with an offset that the partition's member needs.
 	blocker, pending *Blocker
 }
 
@@ -142,7 +142,7 @@ func (p *GroupPartition) judge(s situation) {
 			p.Reason, p.Why = p.paced(s.trend)
 		} else if p.pending != nil {
 			p.Reason, p.Transaction = lagPending, p.pending
-			p.Why = fmt.Sprintf("the group's next offset is committed in %s, and counts when that ends; a new member waits for it",
+			p.Why = fmt.Sprintf("an offset of the group is committed in %s, and counts when that ends; a new member waits for it",
 				p.pending)
 			return
 		}
