@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
 // named checks that a broken link hides no leader. While all nodes run undisturbed and each pair is connected, if need
@@ -22,7 +24,7 @@ const namedWithin = 8 * time.Second
 func (k *named) look() {
 	c := k.cluster
 	c.clock.AfterFunc(lookEvery, k.look)
-	inTouch := k.inTouch()
+	inTouch := k.inTouch() && !k.dropsMetadata()
 	for _, t := range c.topics {
 		for _, id := range t.partitions {
 			leader := c.serving(id)
@@ -60,6 +62,15 @@ func (k *named) inTouch() bool {
 		}
 	}
 	return true
+}
+
+// dropsMetadata reports whether a link loses the entries of the metadata's leader. No third node relays a link that stays up.
+func (k *named) dropsMetadata() bool {
+	c := k.cluster
+	leader := c.serving(msg.TopicPartition{Topic: msg.MetadataTopicID})
+	return leader != nil && slices.ContainsFunc(c.nodes, func(n *node) bool {
+		return c.Now() < c.network.dropsUntil[dropped{way{leader.id, n.id}, peerlink.RaftEntries}]
+	})
 }
 
 func (k *named) reach(a, b *node) bool {
