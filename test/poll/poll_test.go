@@ -3,6 +3,7 @@ package poll
 import (
 	"fmt"
 	"runtime"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,9 +22,13 @@ func (f *failing) Fatalf(format string, args ...any) {
 func TestWaitFailsWithTheStateAfterItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, begun := &failing{TB: t}, time.Now()
-		go Within(f, time.Second, func() error { return Want(false, "got %v", time.Since(begun).Truncate(time.Second)) })
+		waitInVain := func() {
+			Within(f, time.Second, func() error { return Want(false, "got %v", time.Since(begun).Truncate(time.Second)) })
+		}
+		var waiter sync.WaitGroup
+		waiter.Go(waitInVain) // its failure ends only that goroutine
 		Until(t, "two seconds have passed", func() bool { return time.Since(begun) > 2*time.Second })
-		synctest.Wait()
+		waiter.Wait()
 		if want := "after 1s: got 1s"; f.message != want {
 			t.Errorf("got %q, want %q", f.message, want)
 		}
