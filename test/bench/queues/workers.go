@@ -18,6 +18,9 @@ const joinWait = 3 * time.Second
 // fetchWait is short, because franz-go fetches ahead, and an acknowledgement would wait behind a fetch that waits for locks.
 const fetchWait = 10 * time.Millisecond
 
+// fetchBytes has room for a worker's batch. With the default of 50 MiB, each of Kafka's fetches takes about 10 ms on a large backlog.
+const fetchBytes = 128 << 10
+
 // crew is the workers of a group.
 type crew struct {
 	load
@@ -73,7 +76,8 @@ func (c contender) startAtEarliest(ctx context.Context, group string) error {
 func (w *crew) run(ctx context.Context, address, group string) error {
 	var failed atomic.Bool
 	opts := []kgo.Opt{kgo.SeedBrokers(address), kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.ShareMaxRecords(int32(w.batch)),
-		kgo.FetchMaxWait(fetchWait), kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
+		kgo.FetchMaxWait(fetchWait), kgo.FetchMaxBytes(fetchBytes),
+		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			if results.Error() != nil {
 				failed.Store(true)
 			}
