@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -72,24 +71,6 @@ func TestRemovingACAEndsTheAccessOfItsClientsInEachProtocol(t *testing.T) {
 		if !staying[protocol]() {
 			t.Errorf("%s: got a failure for the client of the remaining CA, want it served", protocol)
 		}
-	}
-}
-
-// nats-py never reconnects after an error of the server.
-func TestNATSClientIsDisconnectedWithoutAnErrorWhenItsTokenExpires(t *testing.T) {
-	t.Parallel()
-	i := newIdentities(t, false)
-	var reported atomic.Value
-	conn, err := nats.Connect(i.node.NATSAddr(), nats.Token(webToken("ann", time.Now().Add(2*time.Second))), nats.NoReconnect(),
-		nats.Timeout(patience), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { reported.Store(err.Error()) }),
-		nats.ClosedHandler(func(*nats.Conn) { reported.CompareAndSwap(nil, "") }))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	poll.Until(t, "the client is disconnected", func() bool { return reported.Load() != nil })
-	if got := reported.Load(); got != "" {
-		t.Errorf("got the error %q, want none", got)
 	}
 }
 

@@ -57,17 +57,8 @@ func (a *API) admit(q *server.Login) (server.Admission, error) {
 		a.leave(acc, l)
 		return server.Admission{}, err
 	}
-	left := func() { a.leave(acc, l) }
-	if !session.Expires.IsZero() {
-		// The server's own deadline sends an error, after which nats-py closes for good instead of reconnecting with a new token.
-		expiry := a.o.Clock.AfterFunc(session.Expires.Sub(a.o.Clock.Now()), q.Disconnect)
-		left = func() {
-			expiry.Stop()
-			a.leave(acc, l)
-		}
-	}
-	return server.Admission{Account: acc.name, Limit: a.o.Quotas.Meter(acc.client, quota.Produced), User: session.Principal.Name,
-		Paused: acc.pauses.resumed, Left: left}, nil
+	return server.Admission{Account: acc.name, Expires: session.Expires, Limit: a.o.Quotas.Meter(acc.client, quota.Produced),
+		User: session.Principal.Name, Paused: acc.pauses.resumed, Left: func() { a.leave(acc, l) }}, nil
 }
 
 func (a *API) verify(ctx context.Context, q *server.Login) (auth.Session, error) {

@@ -86,6 +86,8 @@ type Admission struct {
 	Account string
 	// User is the name of its principal.
 	User string
+	// Expires is when the client is disconnected, zero for never.
+	Expires time.Time
 	// Limit is the client's quota, nil for none.
 	Limit Limit
 	// Paused may be nil.
@@ -195,7 +197,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	}
 	s.pace.usages.admit(c, admitted.User)
 	account, _ := s.server.LookupOrRegisterAccount(admitted.Account)
-	c.RegisterUser(&server.User{Account: account, Permissions: clientPermissions()})
+	c.RegisterUser(&server.User{Account: account, Permissions: clientPermissions(), ConnectionDeadline: admitted.Expires})
 	return true
 }
 
