@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { parallel.Main(m, 3) }
 
-// tinyRuns has a run of each benchmark, without the other brokers. want matches the page if the run writes it, and else its output.
+// tinyRuns has a run of each benchmark, without Kafka. want matches the page if the run writes it, and else its output.
 var tinyRuns = []struct {
 	name, command, flags, only string
 	writes                     bool
@@ -31,16 +31,13 @@ var tinyRuns = []struct {
 	{"matrix", "", "-kafka=false -partitions -defaults -scale 0.02", "deletion|transactions|crowd|lz4", true, `deletion: p99 ms \| \d`},
 	{"security", "", "-kafka=false -security -scale 0.002", "", false, `produce 1024 B, broker CPU s/GiB \|`},
 	{"cold", "", "-kafka=false -cold -scale 0.002", "", false, `resident at most, MiB \| \d`},
-	{"delays", "delays", "-nodes 1 -scale 0.002 -load 10s", "", false, `after the kill`},
 	{"failover", "failover", "-kafka=false -scale 0.004", "", true, `longest wait, ms \| \d`},
-	{"groups", "groups", "-kafka=false -scale 0.05", "one group", false, `\| \d`},
+	{"groups", "groups", "-kafka=false -scale 0.02", "", true, `64 groups, only Troupe syncs: commits/s \| \d`},
 	{"idle", "idle", "-kafka=false -partitions 5 -scale 0.002", "", false, `troupe, 5 partitions`},
-	{"links", "links", "-kafka=false -rtt 1ms -scale 0.002", "backlog", false, `backlog, MiB/s \|`},
-	{"nats", "nats", "-contenders sdk -scale 0.002", "consume 100 B", false, `\| \d`},
-	{"queues", "queues", "-contenders troupe -scale 0.02", "1 workers, single", false, `\| \d`},
-	{"record", "record", "-scale 0.01", "one partition", false, `\| one partition \|\n`},
-	{"rest", "rest", "-scale 0.02", "fetch 1 record", false, `fetch 1 record at the leader, requests/s \| \d`},
-	{"streams", "streams", "-contenders Go,.Kafka,.memory -scale 0.002", "count", false, `\| \d`},
+	{"links", "links", "-kafka=false -scale 0.01", "", true, `10000/s, only Troupe syncs: p99 ms \| \d`},
+	{"nats", "nats", "-scale 0.02", "", true, `read, each with its own client: records/s \| \d`},
+	{"queues", "queues", "-kafka=false -scale 0.02", "", true, `batches of 500, only Troupe syncs: records/s \| \d`},
+	{"streams", "streams", "-kafka=false -scale 0.01", "", true, `join: CPU µs per record \| \d`},
 }
 
 func TestBenchmarksRunAtATinyScale(t *testing.T) {

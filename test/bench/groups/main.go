@@ -8,6 +8,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"time"
 
@@ -28,8 +29,10 @@ const (
 func main() {
 	var o figures.Options
 	o.Flags(3, 15*time.Minute)
+	withKafka := flag.Bool("kafka", true, "compare with Apache Kafka")
 	o.Main("groups", func(ctx context.Context, dir string) error {
-		ours, theirs, err := trio.StartPair(ctx, dir, fmt.Sprint("group.consumer.min.heartbeat.interval.ms=", heartbeat.Milliseconds()),
+		ours, theirs, err := trio.StartPair(ctx, dir, *withKafka,
+			fmt.Sprint("group.consumer.min.heartbeat.interval.ms=", heartbeat.Milliseconds()),
 			fmt.Sprint("group.consumer.heartbeat.interval.ms=", heartbeat.Milliseconds()), "group.initial.rebalance.delay.ms=500")
 		defer ours.Kill()
 		defer theirs.Kill()
@@ -37,7 +40,11 @@ func main() {
 			return err
 		}
 		span := o.Scaled(3 * time.Second)
-		troupe, kafka := contender{"Troupe", ours.Kafka[0], span}, contender{"Kafka", theirs.Kafka[0], span}
+		troupe := contender{"Troupe", ours.Kafka[0], span}
+		if !*withKafka {
+			return o.Compare(ctx, "groups", troupe)
+		}
+		kafka := contender{"Kafka", theirs.Kafka[0], span}
 		if _, err := kafka.pauses(ctx); err != nil {
 			return fmt.Errorf("warming up: %w", err)
 		}

@@ -9,6 +9,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"time"
 
@@ -25,6 +26,7 @@ const (
 func main() {
 	var o figures.Options
 	o.Flags(3, 15*time.Minute)
+	withKafka := flag.Bool("kafka", true, "compare with MirrorMaker 2")
 	o.Main("links", func(ctx context.Context, dir string) (err error) {
 		w := &world{dir: dir}
 		defer w.end()
@@ -34,6 +36,9 @@ func main() {
 		ours, theirs := &copier{name: "Troupe", scale: o.Scale}, &copier{name: "MirrorMaker 2", scale: o.Scale}
 		if err := w.follow(ctx, ours, w.troupeNode, w.createLink); err != nil {
 			return err
+		}
+		if !*withKafka {
+			return o.Compare(ctx, "links", ours)
 		}
 		if err := w.follow(ctx, theirs, kafkaNode, w.mirror); err != nil {
 			return err

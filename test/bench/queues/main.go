@@ -8,6 +8,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"time"
 
@@ -35,8 +36,10 @@ var loads = []load{{"1 worker, single records", 1, 1}, {"20 workers, single reco
 func main() {
 	var o figures.Options
 	o.Flags(3, 15*time.Minute)
+	withKafka := flag.Bool("kafka", true, "compare with Apache Kafka")
 	o.Main("queues", func(ctx context.Context, dir string) error {
-		ours, theirs, err := trio.StartPair(ctx, dir, "offsets.topic.num.partitions=4", "share.coordinator.state.topic.num.partitions=4",
+		ours, theirs, err := trio.StartPair(ctx, dir, *withKafka, "offsets.topic.num.partitions=4",
+			"share.coordinator.state.topic.num.partitions=4",
 			"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
 			"group.share.min.heartbeat.interval.ms=500", "group.share.heartbeat.interval.ms=1000",
 			"group.share.partition.max.record.locks=4000") // enough for all workers, also for what they fetch ahead
@@ -46,11 +49,16 @@ func main() {
 			return err
 		}
 		backlog, span := int(3e6*o.Scale), o.Scaled(3*time.Second)
-		troupe, kafka := contender{"Troupe", ours.Kafka[0], backlog, span}, contender{"Kafka", theirs.Kafka[0], backlog, span}
-		for _, c := range []contender{troupe, kafka} {
-			if err := c.fill(ctx); err != nil {
-				return fmt.Errorf("filling the queue of %s: %w", c.name, err)
-			}
+		troupe := contender{"Troupe", ours.Kafka[0], backlog, span}
+		if err := troupe.fill(ctx); err != nil {
+			return fmt.Errorf("filling the queue of Troupe: %w", err)
+		}
+		if !*withKafka {
+			return o.Compare(ctx, "queues", troupe)
+		}
+		kafka := contender{"Kafka", theirs.Kafka[0], backlog, span}
+		if err := kafka.fill(ctx); err != nil {
+			return fmt.Errorf("filling the queue of Kafka: %w", err)
 		}
 		cold := kafka
 		cold.span = o.Scaled(warmUp)

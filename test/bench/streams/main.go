@@ -10,6 +10,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log"
 	"math/rand/v2"
@@ -37,10 +38,11 @@ func main() {
 	}
 	var o figures.Options
 	o.Flags(3, 15*time.Minute)
-	o.Main("streams", func(ctx context.Context, dir string) error { return run(ctx, o, dir) })
+	withKafka := flag.Bool("kafka", true, "compare with Kafka Streams")
+	o.Main("streams", func(ctx context.Context, dir string) error { return run(ctx, o, dir, *withKafka) })
 }
 
-func run(ctx context.Context, o figures.Options, dir string) error {
+func run(ctx context.Context, o figures.Options, dir string, withKafka bool) error {
 	binary, err := trio.Build(ctx, dir)
 	if err != nil {
 		return err
@@ -69,14 +71,17 @@ func run(ctx context.Context, o figures.Options, dir string) error {
 	if err != nil {
 		return err
 	}
-	java, err := compileJava(ctx, dir)
-	if err != nil {
-		return err
-	}
 	if err := ours.start(ctx, self, applicationArgument); err != nil {
 		return err
 	}
 	defer ours.kill()
+	if !withKafka {
+		return o.Compare(ctx, "streams", ours)
+	}
+	java, err := compileJava(ctx, dir)
+	if err != nil {
+		return err
+	}
 	if err := theirs.start(ctx, java...); err != nil {
 		return err
 	}

@@ -2,7 +2,6 @@ package trio
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -59,18 +58,22 @@ func LaunchKafka(ctx context.Context, dir string, n int, sets ...string) (*Clust
 	return c, nil
 }
 
-// StartPair starts one node of Troupe and one of Kafka, both with these settings. The caller kills both, also after an error.
-func StartPair(ctx context.Context, dir string, sets ...string) (ours, theirs *Cluster, err error) {
+// StartPair starts one node of Troupe, and one of Kafka with the same configs unless withKafka is false. Both results can be killed, also
+// after an error.
+func StartPair(ctx context.Context, dir string, withKafka bool, sets ...string) (ours, theirs *Cluster, err error) {
 	ours, theirs = &Cluster{}, &Cluster{}
 	binary, err := Build(ctx, dir)
 	if err == nil {
 		ours, err = Launch(dir, binary, 1, sets...)
 	}
 	if err == nil {
-		theirs, err = LaunchKafka(ctx, dir, 1, sets...)
+		err = ours.AwaitNodes(ctx)
 	}
-	if err == nil {
-		err = errors.Join(ours.AwaitNodes(ctx), theirs.AwaitNodes(ctx))
+	if err != nil || !withKafka {
+		return ours, theirs, err
+	}
+	if theirs, err = LaunchKafka(ctx, dir, 1, sets...); err == nil {
+		err = theirs.AwaitNodes(ctx)
 	}
 	return ours, theirs, err
 }
