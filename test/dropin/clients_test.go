@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/ports"
+	"github.com/troupe/troupe/test/process"
 )
 
 // typing returns a command whose input stays open after a text.
@@ -53,14 +54,14 @@ func TestProducersReportARejectionWhileTheirInputIsOpen(t *testing.T) {
 
 	script, in := typing(t, "kafka-console-producer --topic t --property parse.key=true --property ignore.error=true "+
 		"--bootstrap-server "+at, "no key\n")
-	await := background(t, script)
-	await("from line 1: org.apache.kafka.common.errors.InvalidRecordException")
+	running := process.Launch(t, script)
+	running.AwaitLog("from line 1: org.apache.kafka.common.errors.InvalidRecordException")
 	if _, err := io.WriteString(in, "k\tlater\n"); err != nil {
 		t.Fatal(err)
 	}
 	in.Close()
-	if err := script.Wait(); script.ProcessState.ExitCode() != 1 {
-		t.Errorf("the script: got %v, want exit code 1", err)
+	if got := running.ExitCode(); got != 1 {
+		t.Errorf("the script: got exit code %d, want 1", got)
 	}
 	expect(t, "troupe consume t --until-end -b "+at, 0, "later\n")
 
