@@ -35,7 +35,7 @@ func Within(t testing.TB, limit time.Duration, check func() error) {
 		if asked.Sub(begun) >= limit {
 			t.Fatalf("after %v: %v", limit, err)
 		}
-		time.Sleep(pause(time.Since(begun), time.Since(asked)))
+		time.Sleep(pause(time.Since(begun), time.Since(asked), limit))
 	}
 }
 
@@ -48,8 +48,9 @@ func Want(holds bool, format string, args ...any) error {
 }
 
 // pause returns the time between two checks. One that only reads memory is repeated soon. A request costs processor time in the test
-// and in the nodes, often more than what the test waits for, so its pause grows to a quarter of the time waited.
-func pause(waited, lastCheck time.Duration) time.Duration {
+// and in the nodes, often more than what the test waits for, so its pause grows to a quarter of the time waited. It always
+// leaves room for hundreds of checks before the limit, since some checks also advance a virtual clock.
+func pause(waited, lastCheck, limit time.Duration) time.Duration {
 	forCost := min(100*lastCheck, max(waited/4, 2*lastCheck, 20*time.Millisecond))
-	return min(max(forCost, waited/100, time.Millisecond), 500*time.Millisecond)
+	return max(min(max(forCost, waited/100), limit/500, 500*time.Millisecond), time.Millisecond)
 }

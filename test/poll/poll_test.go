@@ -34,3 +34,14 @@ func TestWaitFailsWithTheStateAfterItsDeadline(t *testing.T) {
 		}
 	})
 }
+
+func TestSlowCheckIsRepeatedHundredsOfTimesBeforeTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		checks := 0
+		Within(t, 10*time.Second, func() error {
+			time.Sleep(5 * time.Millisecond)
+			checks++
+			return Want(checks >= 300, "got %d checks, want 300", checks)
+		})
+	})
+}
