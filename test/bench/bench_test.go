@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { parallel.Main(m, 3) }
 
-// tinyRuns has a run of each benchmark, without Kafka. want matches the page if the run writes it, and else its output.
+// tinyRuns has a run of each benchmark, without its rivals. want matches the page if the run writes it, and else its output.
 var tinyRuns = []struct {
 	name, command, flags, only string
 	writes                     bool
@@ -35,7 +35,7 @@ var tinyRuns = []struct {
 	{"groups", "groups", "-kafka=false -scale 0.02", "", true, `64 groups, only Troupe syncs: commits/s \| \d`},
 	{"idle", "idle", "-kafka=false -partitions 5 -scale 0.002", "", false, `troupe, 5 partitions`},
 	{"links", "links", "-kafka=false -scale 0.01", "", true, `10000/s, only Troupe syncs: p99 ms \| \d`},
-	{"nats", "nats", "-scale 0.02", "", true, `read, each with its own client: records/s \| \d`},
+	{"nats", "nats", "-scale 0.02", "Troupe", true, `read, each with its own client: records/s \| \d`},
 	{"queues", "queues", "-kafka=false -scale 0.02", "", true, `batches of 500, only Troupe syncs: records/s \| \d`},
 	{"streams", "streams", "-kafka=false -scale 0.01", "", true, `join: CPU µs per record \| \d`},
 }

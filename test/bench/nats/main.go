@@ -101,7 +101,7 @@ func throughAll(c *trio.Cluster, load func(url string) (int, error)) (records in
 // publish returns the number of records, once all are acknowledged. Unless they are sent one by one, up to 4,000 are in flight.
 func (c contender) publish(ctx context.Context, url, subject string, oneByOne bool) (n int, _ error) {
 	var failed atomic.Pointer[error]
-	js, err := connect(url,
+	js, err := connect(url, jetstream.WithPublishAsyncTimeout(time.Minute),
 		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, _ *nats.Msg, err error) { failed.Store(&err) }))
 	if err != nil {
 		return 0, err
