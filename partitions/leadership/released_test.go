@@ -56,7 +56,8 @@ func TestRequestToQuiesceIsRefusedAndCountsAsHeartbeat(t *testing.T) {
 		Type: raftpb.MsgVote.Enum(), From: new(uint64(3)), To: new(uint64(2)), Term: new(term + 1), LogTerm: new(term),
 		Index: new(follower.Last()), Context: []byte(transferContext),
 	}, 3, g.now))
-	if g.ready(follower); follower.Term() != term {
+	g.ready(follower)
+	if follower.Term() != term {
 		t.Errorf("after a late candidate of the failed transfer: got term %d, want %d", follower.Term(), term)
 	}
 }

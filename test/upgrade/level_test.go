@@ -126,7 +126,8 @@ func quiesces(t *testing.T, n *process.Node) bool {
 	inARow := 0
 	for range 100 {
 		r := describeOrders(t, n).Replicas
-		if inARow++; r[0].HeardMillis != r[1].HeardMillis || r[0].HeardMillis != r[2].HeardMillis {
+		inARow++
+		if r[0].HeardMillis != r[1].HeardMillis || r[0].HeardMillis != r[2].HeardMillis {
 			inARow = 0
 		}
 		if inARow == 3 {

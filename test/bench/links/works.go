@@ -79,7 +79,8 @@ func (c *copier) lags(ctx context.Context) (none perf.Summary, _ error) {
 		}
 		now := time.Since(began)
 		for r := range fetches.RecordsAll() {
-			if got++; got > warmUp {
+			got++
+			if got > warmUp {
 				lags.Add(now - time.Duration(binary.BigEndian.Uint64(r.Value)))
 			}
 		}

@@ -40,7 +40,8 @@ func (topics) read(ctx context.Context, url, name string, n int) error {
 	}
 	defer c.Close()
 	for _, err := range c.Consumer(name).Messages(ctx) {
-		if n--; n == 0 || err != nil {
+		n--
+		if n == 0 || err != nil {
 			return err
 		}
 	}

@@ -73,7 +73,8 @@ func (c contender) Measure(ctx context.Context, add func(string, float64)) error
 		if err != nil {
 			return fmt.Errorf("%s: %w", load.row, err)
 		}
-		if add(load.row+": records/s", rate); load.syncs {
+		add(load.row+": records/s", rate)
+		if load.syncs {
 			continue
 		}
 		_, rate, err = throughAll(cluster, func(url string) (int, error) { return records, c.read(ctx, url, name, records) })

@@ -102,7 +102,8 @@ func (w *crew) run(ctx context.Context, address, group string) error {
 		if failed.Swap(false) || fetches.NumRecords() == 0 { // unconfirmed records are delivered again
 			continue
 		}
-		if w.done.Add(int64(fetches.NumRecords())); first {
+		w.done.Add(int64(fetches.NumRecords()))
+		if first {
 			first = false
 			w.joined.Add(1)
 			select {
