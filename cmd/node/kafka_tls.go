@@ -67,6 +67,7 @@ func (n *Node) secureListener(l *kafkaListener) (conn.Listener, error) {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
 	}
 	if wanted != tls.NoClientCert {
+		secured.Trusts = store.Trusts
 		secured.Certificate = func(chain []*x509.Certificate) (auth.Session, error) {
 			return n.authority.LoginWithCertificate(chain, store)
 		}

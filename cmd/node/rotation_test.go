@@ -22,7 +22,9 @@ import (
 func TestRemovingACAEndsTheAccessOfItsClientsInEachProtocol(t *testing.T) {
 	t.Parallel()
 	i := newIdentities(t, true, func(o *Options) {
-		o.Kafka = append(o.Kafka, Listener{Name: "SSL", Bind: "127.0.0.1:0", Protocol: auth.SSL})
+		o.Kafka = append(o.Kafka, Listener{Name: "SSL", Bind: "127.0.0.1:0", Protocol: auth.SSL},
+			Listener{Name: "SASL_SSL", Bind: "127.0.0.1:0", Protocol: auth.SASLSSL})
+		o.Static["listener.name.sasl_ssl.ssl.client.auth"] = "required"
 		o.HTTP, o.Static["ssl.client.auth"] = "127.0.0.1:0", "required"
 	})
 	old, _, err := certificates.NewAuthority("test", time.Now(), time.Hour)
@@ -39,6 +41,8 @@ func TestRemovingACAEndsTheAccessOfItsClientsInEachProtocol(t *testing.T) {
 	connect := func(ca *certificates.Authority) map[string]func() bool {
 		config := i.clientTLS(ca, "ann", time.Now())
 		kafka := client(t, i.node, kgo.SeedBrokers(i.node.KafkaAddrs()["SSL"]), kgo.DialTLSConfig(config), kgo.RequestRetries(0))
+		sasl := client(t, i.node, kgo.SeedBrokers(i.node.KafkaAddrs()["SASL_SSL"]), kgo.DialTLSConfig(config), kgo.RequestRetries(0),
+			kgo.SASL(oauth.Auth{Token: webToken("ann", time.Now().Add(time.Hour))}.AsMechanism()))
 		conn, err := nats.Connect(i.node.NATSAddr(), nats.Secure(config), nats.NoReconnect(), nats.Timeout(patience))
 		if err != nil {
 			t.Fatal(err)
@@ -48,6 +52,7 @@ func TestRemovingACAEndsTheAccessOfItsClientsInEachProtocol(t *testing.T) {
 		t.Cleanup(web.CloseIdleConnections)
 		return map[string]func() bool{
 			"Kafka": func() bool { return kafka.Ping(t.Context()) == nil },
+			"SASL":  func() bool { return sasl.Ping(t.Context()) == nil },
 			"NATS":  func() bool { return conn.FlushTimeout(patience) == nil },
 			"HTTP": func() bool {
 				resp, err := web.Get("https://" + i.node.HTTPAddr() + "/topics")

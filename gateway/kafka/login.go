@@ -212,8 +212,8 @@ func (s *Server) closeInvalid() {
 			c.Close(stale.Error())
 		} else if session := stateOf(c).login.session.Load(); session != nil && !s.Authority.Valid(*session) {
 			c.Close("the user " + session.Principal.Name + " was deleted or has a new password, or its token has expired")
-		} else if session := c.CertificateSession(); session != nil && !s.Authority.Valid(*session) {
-			c.Close("the CA of the certificate of " + session.Principal.Name + " was removed")
+		} else if c.LostCA() {
+			c.Close("the CA of the client's certificate was removed")
 		}
 	}
 }

@@ -2,6 +2,7 @@ package conn
 
 import (
 	"bufio"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net"
@@ -45,7 +46,7 @@ type Connection struct {
 
 	state        any // the caller's (Options.NewState)
 	client       atomic.Pointer[auth.Client]
-	certified    atomic.Pointer[auth.Session]
+	ca           atomic.Pointer[x509.Certificate]
 	pausedUntil  atomic.Int64 // until when a throttled client is not read, in nanoseconds of the clock
 	lastActivity atomic.Int64 // when a byte was last received or sent, in nanoseconds of the clock
 	readStall    stall

@@ -22,6 +22,8 @@ type Listener struct {
 	TLS *tls.Config
 	// Certificate logs in a client that sent a certificate. If nil, certificates are not logins.
 	Certificate func(chain []*x509.Certificate) (auth.Session, error)
+	// Trusts reports whether a CA is still trusted. It must be set if TLS verifies the certificates of clients.
+	Trusts func(ca *x509.Certificate) bool
 	// Login is set if clients have to log in with SASL. Until then (Connection.Verified) they are bounded as Logins says.
 	Login bool
 }
@@ -90,23 +92,32 @@ func (c *Connection) shakeHands() error {
 		return &frameError{"the TLS handshake failed: " + err.Error()}
 	}
 	c.recordActivity()
+	chains := socket.ConnectionState().VerifiedChains
+	if len(chains) > 0 {
+		c.ca.Store(chains[0][len(chains[0])-1])
+	}
+	if c.LostCA() {
+		return &frameError{"the CA of the client's certificate was removed during the TLS handshake"}
+	}
 	if c.listener.Login {
 		return nil
 	}
-	if chains := socket.ConnectionState().VerifiedChains; len(chains) > 0 && c.listener.Certificate != nil {
+	if len(chains) > 0 && c.listener.Certificate != nil {
 		session, err := c.listener.Certificate(chains[0])
 		if err != nil {
 			return &frameError{"the client's certificate does not authenticate it: " + err.Error()}
 		}
 		c.SetSession(session)
-		c.certified.Store(&session)
 	}
 	c.Verified()
 	return nil
 }
 
-// CertificateSession returns the session of a client that has authenticated with a certificate, or nil.
-func (c *Connection) CertificateSession() *auth.Session { return c.certified.Load() }
+// LostCA reports whether the CA of the client's certificate was removed. That also matters where SASL names the principal.
+func (c *Connection) LostCA() bool {
+	ca := c.ca.Load()
+	return ca != nil && !c.listener.Trusts(ca)
+}
 
 // encrypt returns the socket with the listener's TLS.
 func (l Listener) encrypt(socket net.Conn) net.Conn {
