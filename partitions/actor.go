@@ -433,7 +433,8 @@ func (r *replicaActor) publish(now time.Time) {
 	moved := s.HighWatermark != old.HighWatermark || s.LastStable != old.LastStable || s.LogEnd != old.LogEnd && r.core.HasAnswers()
 	changed := s.Role != old.Role || s.Leader != old.Leader || s.Epoch != old.Epoch || s.LogStart != old.LogStart || old.Err != nil ||
 		s.Lease == nil && old.Lease != nil || !slices.Equal(s.InSync, old.InSync) || !slices.Equal(s.Replicas, old.Replicas)
-	if !moved && !changed && s.Lease == old.Lease && s.Tier == old.Tier && !wasIdle { // during an election, waiters stay queued
+	sameDetails := s.Lease == old.Lease && s.Tier == old.Tier && s.TransactionWrittenAt == old.TransactionWrittenAt
+	if !moved && !changed && sameDetails && !wasIdle { // during an election, waiters stay queued
 		return
 	}
 	if changed {

@@ -53,6 +53,9 @@ type State struct {
 	LastStable    int64
 	HighWatermark int64
 	LogEnd        int64
+	// TransactionWrittenAt is when the oldest open transaction last wrote here, in milliseconds. It is 0 if there is none, and in a
+	// copy whose transactions another cluster ends.
+	TransactionWrittenAt int64
 	// Replicas holds the nodes with a replica of the partition, InSync those whose replica is in sync.
 	Replicas []NodeID
 	InSync   []NodeID

@@ -32,6 +32,8 @@ type partitionSums struct {
 	// records, because a transaction is open. heldBackRecords is the largest number of such records.
 	heldBack        int
 	heldBackRecords int64
+	// lateTransactions is the number of partitions led by this node whose oldest open transaction is late.
+	lateTransactions int
 	// offline is the number of partitions in the cluster without a leader that this node knows of, moving the number of
 	// those that are being reassigned.
 	offline, moving int
@@ -78,6 +80,9 @@ var partitionMetrics = metrics[partitionSums]{
 	{newDesc("partitions", "held_back_records",
 		"The largest number of records of a partition led by this node that an open transaction holds back."), gauge,
 		func(s *partitionSums) float64 { return float64(s.heldBackRecords) }},
+	{newDesc("partitions", "late_transactions",
+		"Partitions led by this node with a transaction that has outlasted transaction.max.timeout.ms by a third, and probably hangs."), gauge,
+		func(s *partitionSums) float64 { return float64(s.lateTransactions) }},
 	{newDesc("transfers", "running", "Logs whose files are being transferred to this node."), gauge,
 		func(s *partitionSums) float64 { return float64(s.fetching) }},
 	{newDesc("transfers", "in_bytes_total", "Bytes of log files received from other nodes."), counter,
@@ -150,6 +155,7 @@ func (n *Node) sumPartitions() partitionSums {
 	s.underReplicated, s.underMinISR = s.judged.LedUnderReplicated, s.judged.LedUnderMinISR
 	s.offline = s.judged.Count(clusterhealth.NoLeader) + s.judged.Count(clusterhealth.LostPartitions)
 	s.addIdle(n.actors.host)
+	lateBefore := n.lateBefore(now)
 	for _, id := range n.actors.host.Open() {
 		p, ok := n.actors.host.Partition(id)
 		if !ok {
@@ -163,6 +169,9 @@ func (n *Node) sumPartitions() partitionSums {
 		if state.ServesAsLeader(n.o.ID, now) {
 			s.addFollowers(view.Members(), state.LogEnd, now)
 			s.addHeldBack(state)
+			if hasLateTransaction(state, lateBefore) {
+				s.lateTransactions++
+			}
 		}
 	}
 	for _, t := range image.Topics() {

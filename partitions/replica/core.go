@@ -422,6 +422,9 @@ func (c *Core) State(now time.Time) msg.State {
 		LogStart: c.logStart, LastStable: c.lastStable(), HighWatermark: c.highWater, LogEnd: max(c.next, c.highWater),
 		LostEnd: c.lostEnd, Tier: c.tierState(),
 	}
+	if p := c.producers.open.oldest; p != nil && !c.TopicConfig.StoredBatches {
+		s.TransactionWrittenAt = p.settledAt
+	}
 	if c.settled {
 		s.Leader = c.NodeOf(c.lead)
 	}

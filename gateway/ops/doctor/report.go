@@ -49,6 +49,8 @@ type Report struct {
 	// ExpiringJobs counts the unfinished records that retention deletes soon, in the share groups that the node coordinates.
 	ExpiringJobs int64   `json:"expiring_jobs,omitempty"`
 	Holdups      Holdups `json:"holdups,omitzero"`
+	// LateTransactions names the partitions led by the node, as TOPIC:PARTITION, in which a transaction has outlasted every timeout.
+	LateTransactions []string `json:"late_transactions,omitempty"`
 	// ReceiveBuffers is zero in the reports of earlier releases.
 	ReceiveBuffers ReceiveBuffers `json:"receive_buffers,omitzero"`
 	// Files are for a bundle, by name. They are sent only on request.

@@ -207,6 +207,14 @@ groups:
           runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/troubleshooting.md#transactions-that-block-consumers
           summary: "{{ $value }} partitions have not confirmed the end of a transaction"
           description: Consumers with read_committed wait there. The partitions have no leader, or their nodes are cut off.
+      - alert: TroupeTransactionHangs
+        expr: troupe_partitions_late_transactions > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/troubleshooting.md#transactions-that-block-consumers
+          summary: "{{ $value }} partitions on {{ $labels.instance }} have a transaction that has outlasted every timeout"
+          description: Consumers with read_committed wait there. `troupe cluster doctor` names the partitions.
       - alert: TroupeQueueDropsRecords
         expr: increase(troupe_share_dropped_total[15m]) > 0
         labels: {severity: warning}
