@@ -61,13 +61,29 @@ func (s *Security) ACLs() []msg.ACL { return slices.SortedFunc(s.acls.Keys(), co
 // MatchingACLs lists the rules that a filter selects, sorted.
 func (s *Security) MatchingACLs(f *msg.ACLFilter) []msg.ACL {
 	var matching []msg.ACL
-	for a := range s.acls.Keys() {
+	for a := range s.candidateACLs(f) {
 		if f.Matches(a) {
 			matching = append(matching, a)
 		}
 	}
 	slices.SortFunc(matching, compareACLs)
 	return matching
+}
+
+// candidateACLs returns the ACLs that a filter may select. A filter that names one ACL needs no scan: tools send thousands of these in
+// one request, and a scan for each would block the controller.
+func (s *Security) candidateACLs(f *msg.ACLFilter) iter.Seq[msg.ACL] {
+	if f.Resource == msg.AnyACLResource || f.Pattern == msg.AnyACLPattern || f.Pattern == msg.MatchACLPattern || f.Name == nil ||
+		f.Principal == nil || f.Host == nil || f.Operation == msg.AnyOperation || f.Permission == msg.AnyPermission {
+		return s.acls.Keys()
+	}
+	named := msg.ACL{Resource: f.Resource, Pattern: f.Pattern, Name: *f.Name, Principal: *f.Principal, Host: *f.Host,
+		Operation: f.Operation, Permission: f.Permission}
+	return func(yield func(msg.ACL) bool) {
+		if s.HasACL(named) {
+			yield(named)
+		}
+	}
 }
 
 // equal reports whether both say the same.

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -47,5 +48,35 @@ func TestTokenIsFoundByItsSecretOnly(t *testing.T) {
 	}
 	if of("").TokenHMAC(id) != nil || image.TokenHMAC("x") != nil {
 		t.Error("a secret was computed without the cluster's, or for an id that is none")
+	}
+}
+
+// Tools delete ACLs with one filter for each, and the controller does nothing else meanwhile.
+func TestFilterForOneACLExaminesNoOthers(t *testing.T) {
+	a, other := exampleACL, exampleACL
+	other.Name += "-other"
+	s := apply(Empty(), []Record{ClusterFounded{ClusterID: "c", Level: SecurityLevel}, ACLCreated{a}, ACLCreated{other}}).Security()
+	for name, c := range map[string]struct {
+		change            func(*msg.ACLFilter)
+		examined, matched int
+	}{
+		"exact":          {func(*msg.ACLFilter) {}, 1, 1},
+		"missing":        {func(f *msg.ACLFilter) { f.Name = new("missing") }, 0, 0},
+		"any resource":   {func(f *msg.ACLFilter) { f.Resource = msg.AnyACLResource }, 2, 1},
+		"any pattern":    {func(f *msg.ACLFilter) { f.Pattern = msg.AnyACLPattern }, 2, 1},
+		"match":          {func(f *msg.ACLFilter) { f.Pattern = msg.MatchACLPattern }, 2, 1},
+		"any name":       {func(f *msg.ACLFilter) { f.Name = nil }, 2, 2},
+		"any principal":  {func(f *msg.ACLFilter) { f.Principal = nil }, 2, 1},
+		"any host":       {func(f *msg.ACLFilter) { f.Host = nil }, 2, 1},
+		"any operation":  {func(f *msg.ACLFilter) { f.Operation = msg.AnyOperation }, 2, 1},
+		"any permission": {func(f *msg.ACLFilter) { f.Permission = msg.AnyPermission }, 2, 1},
+	} {
+		f := &msg.ACLFilter{Resource: a.Resource, Pattern: a.Pattern, Name: &a.Name, Principal: &a.Principal, Host: &a.Host,
+			Operation: a.Operation, Permission: a.Permission}
+		c.change(f)
+		examined, matched := len(slices.Collect(s.candidateACLs(f))), len(s.MatchingACLs(f))
+		if examined != c.examined || matched != c.matched {
+			t.Errorf("%s: got %d ACLs examined and %d matched, want %d and %d", name, examined, matched, c.examined, c.matched)
+		}
 	}
 }
