@@ -225,7 +225,7 @@ func (a *Authority) may(p *policy, c *Client, t msg.ACLResource, name string) op
 func (a *Authority) refuse(p *policy, c *Client, op msg.ACLOperation, t msg.ACLResource, name string) {
 	e := a.o.Log.Debug()
 	if a.refused.add(c, op, t, name) && e == nil {
-		e = a.refused.log.Info()
+		e = a.o.Log.Info()
 	}
 	if e == nil {
 		return

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -21,12 +22,16 @@ type Refusal = msg.Refusal
 // refusals remembers what was refused, and logs it: each kind of refusal at most once in logInterval.
 type refusals struct {
 	clock clock.Clock
-	log   zerolog.Logger
+	// omitted counts the refusals beyond refusalsPerSecond.
+	omitted *loglimit.Limiter
 
 	mu   sync.Mutex
 	last map[refusalKey]*refusal
 	// held counts the keys of each principal.
 	held map[Principal]int
+	// lines counts what was logged for each principal in the second that began at linesSince.
+	lines      map[Principal]int
+	linesSince time.Time
 }
 
 type refusalKey struct {
@@ -46,7 +51,7 @@ type refusal struct {
 const (
 	maxRefusals = 1000
 	logInterval = time.Minute
-	// refusalsPerSecond limits the log when a client asks for many different things.
+	// refusalsPerSecond limits the lines of each principal, so that one can't flood the log or keep the others out of it.
 	refusalsPerSecond = 20
 	// maxNameBytes is how much is remembered of a name. Clients can send longer ones than any resource has.
 	maxNameBytes = 256
@@ -56,8 +61,8 @@ const (
 
 func newRefusals(k clock.Clock, log zerolog.Logger) *refusals {
 	return &refusals{
-		clock: k, log: log.Sample(&zerolog.BurstSampler{Burst: refusalsPerSecond, Period: time.Second}), last: map[refusalKey]*refusal{},
-		held: map[Principal]int{},
+		clock: k, omitted: loglimit.New(log, k), last: map[refusalKey]*refusal{},
+		held: map[Principal]int{}, lines: map[Principal]int{},
 	}
 }
 
@@ -79,10 +84,25 @@ func (r *refusals) add(c *Client, op msg.ACLOperation, t msg.ACLResource, name s
 	}
 	seen.host, seen.groups, seen.last = c.Address, c.Groups, now
 	seen.count++
-	if !seen.logged.IsZero() && now.Sub(seen.logged) < logInterval {
+	if !seen.logged.IsZero() && now.Sub(seen.logged) < logInterval || !r.admitLine(c.Principal, now) {
 		return false
 	}
 	seen.logged = now
+	return true
+}
+
+// admitLine reports whether a principal gets another line, and otherwise counts the omission. The caller holds mu.
+func (r *refusals) admitLine(p Principal, now time.Time) bool {
+	if now.Sub(r.linesSince).Abs() >= time.Second {
+		clear(r.lines)
+		r.linesSince = now
+	}
+	if r.lines[p] == refusalsPerSecond {
+		r.omitted.Line(zerolog.InfoLevel, "more denials than the log takes from one principal: see troupe acl refused", p.String(), "").
+			Stringer("principal", p).Send()
+		return false
+	}
+	r.lines[p]++
 	return true
 }
 
