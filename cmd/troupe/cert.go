@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -138,17 +137,18 @@ func (k *certificate) makeNode() error {
 	if filepath.Clean(k.out) == filepath.Clean(k.dir) {
 		return nil
 	}
-	return trustAuthority(filepath.Join(k.out, certificates.AuthorityFile), a.PEM)
+	return trustAuthority(filepath.Join(k.out, certificates.AuthorityFile), a)
 }
 
 // trustAuthority writes the authority's certificate to a node's file, unless the file has it already. While a cluster gets another
-// authority, the file also has the previous one, which the certificates of other nodes still need.
-func trustAuthority(path string, authority []byte) error {
+// authority, the file also has the previous one, which the certificates of other nodes still need. Afterwards, the CA's own file
+// may still have the previous one, which must not return to the node.
+func trustAuthority(path string, a *certificates.Authority) error {
 	trusted, err := os.ReadFile(path)
-	if err == nil && bytes.Contains(trusted, bytes.TrimSpace(authority)) {
+	if err == nil && a.IsIn(trusted) {
 		return nil
 	}
-	return os.WriteFile(path, authority, 0o644)
+	return os.WriteFile(path, a.PEM, 0o644)
 }
 
 func (s shell) certClient() *cobra.Command {

@@ -138,3 +138,25 @@ func TestCertNodeWorksUnderNameConstraints(t *testing.T) {
 		t.Errorf("checking the certificate as other nodes do: got %v, want no error", err)
 	}
 }
+
+func TestRenewalDoesNotBringBackARemovedCA(t *testing.T) {
+	removed, current, node := t.TempDir(), t.TempDir(), t.TempDir()
+	trusted := func(dir string) string {
+		text, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	runShell(t, nil, "", "cert", "ca", "--dir", removed)
+	runShell(t, nil, "", "cert", "ca", "--dir", current)
+	runShell(t, nil, "", "cert", "node", "--dir", current, "--out", node)
+	want := trusted(node)
+	if err := os.WriteFile(filepath.Join(current, "ca.pem"), []byte(trusted(removed)+want), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	runShell(t, nil, "", "cert", "node", "--dir", current, "--out", node, "--overwrite")
+	if got := trusted(node); got != want {
+		t.Errorf("the node's CAs: got\n%s\nwant only the current one:\n%s", got, want)
+	}
+}

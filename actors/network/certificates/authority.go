@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"bytes"
 	"cmp"
 	"crypto"
 	"crypto/ecdsa"
@@ -99,6 +100,16 @@ func parseAuthority(certificate, key []byte) (*Authority, error) {
 		return nil, errors.New("the certificate is not one of an authority")
 	}
 	return &Authority{certificate: both.Leaf, key: signer, PEM: certificate}, nil
+}
+
+// IsIn reports whether a PEM file has the certificate that signs. The field PEM may have other CAs, too.
+func (a *Authority) IsIn(file []byte) bool {
+	for block, rest := pem.Decode(file); block != nil; block, rest = pem.Decode(rest) {
+		if bytes.Equal(block.Bytes, a.certificate.Raw) {
+			return true
+		}
+	}
+	return false
 }
 
 // Issue creates a key and its certificate, both in PEM format.
