@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/aclcheck"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
@@ -188,6 +189,17 @@ func selectACLs(args []string, about *resources) (func(msg.ACL) bool, error) {
 	}, nil
 }
 
+// checkRemoval rejects a selector that is given but empty, as by an unset variable. It would select all ACLs, including the DENYs.
+func checkRemoval(args []string, about *resources) error {
+	if len(args) > 1 && len(input.Split(args[1], ",")) == 0 {
+		return misusef("invalid operations: got %q, want at least one; omit the argument to select all", args[1])
+	}
+	if about.given() && about.list() == nil {
+		return misusef("the flags name no resource: give a name, or omit them to select all resources")
+	}
+	return nil
+}
+
 func (s shell) aclRemove() *cobra.Command {
 	var r remote
 	var about resources
@@ -197,6 +209,9 @@ func (s shell) aclRemove() *cobra.Command {
 		Args:  arguments(cobra.RangeArgs(1, 2)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := checkRemoval(args, &about); err != nil {
+			return err
+		}
 		cl, all, err := r.findACLs(c.Context(), args, &about)
 		if err != nil {
 			return err

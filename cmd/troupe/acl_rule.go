@@ -79,6 +79,11 @@ func (r *resources) flags(c *cobra.Command) {
 	f.BoolVar(&r.prefix, "prefix", false, "the given names are prefixes (Kafka's pattern type PREFIXED)")
 }
 
+// given reports whether any of the flags was set. An empty value makes its list empty, but not nil.
+func (r *resources) given() bool {
+	return r.topics != nil || r.groups != nil || r.transactions != nil || r.tokens != nil || r.owners != nil || r.cluster || r.prefix
+}
+
 // resource is what a rule is about.
 type resource struct {
 	kind    msg.ACLResource

@@ -95,3 +95,14 @@ func TestWithdrawingAccessNamesTheQueuesAndDelaysThatDependOnIt(t *testing.T) {
 	s.want("admin", "cluster doctor", "-the dead letters of queue")
 	s.want("admin", "acl add ann write --deny --topic shop.pay", "can still write to shop.pay through its staging topic")
 }
+
+// An unset variable in a script must not turn the removal of one ACL into that of all.
+func TestEmptySelectorRemovesNoACLs(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	s.want("admin", "acl add ann read --deny --topic hr.pay", "-exit")
+	for selector := range strings.FieldsSeq("--topic= --group= --transactional-id= --delegation-token= --token-owner= --prefix ,") {
+		s.want("admin", "acl remove ann "+selector, "exit 2")
+	}
+	s.want("admin", "acl remove ann --topic hr.pay --group=", "hr.pay", "-exit")
+}
