@@ -97,6 +97,20 @@ func (v *verdict) print(c *cobra.Command) {
 	}
 }
 
+// explainOperations returns the decision about an ACL's operation. All operations are allowed only if none of them is denied.
+func explainOperations(asked msg.ACL, explain func(msg.ACLOperation) auth.Decision) auth.Decision {
+	whole := explain(asked.Operation)
+	if asked.Operation != msg.AllOperations || !whole.Allowed {
+		return whole
+	}
+	for op := msg.ReadOperation; op <= msg.TwoPhaseCommitOperation; op++ {
+		if d := explain(op); !d.Allowed && auth.HasOperation(asked.Resource, op) {
+			return d
+		}
+	}
+	return whole
+}
+
 // judge evaluates the cluster's rules as its nodes do.
 func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL) (*verdict, error) {
 	configs, err := brokerConfigs(ctx, cl)
@@ -114,14 +128,15 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 	}
 	everyone := configs["allow.everyone.if.no.acl.found"] == "true"
 	rules := auth.NewRules(acls, everyone)
-	d := rules.Explain(who, asked.Operation, asked.Resource, asked.Name)
+	explain := func(op msg.ACLOperation) auth.Decision { return rules.Explain(who, op, asked.Resource, asked.Name) }
 	if asked.Resource == msg.TopicACLResource && strings.HasSuffix(asked.Name, auth.RestoringSuffix) {
 		configs, err := kafkaclient.ConfigsOfTopic(ctx, kadm.NewClient(cl), asked.Name)
 		exists := auth.TakesBackup(func(name string) string { return new(configs[name]).MaybeValue() })
 		if exists || errors.Is(err, kerr.UnknownTopicOrPartition) {
-			d = rules.ExplainStaging(who, asked.Operation, asked.Name, exists)
+			explain = func(op msg.ACLOperation) auth.Decision { return rules.ExplainStaging(who, op, asked.Name, exists) }
 		}
 	}
+	d := explainOperations(asked, explain)
 	v.Allowed = d.Allowed
 	switch {
 	case d.ACL != nil:

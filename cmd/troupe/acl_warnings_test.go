@@ -106,3 +106,12 @@ func TestEmptySelectorRemovesNoACLs(t *testing.T) {
 	}
 	s.want("admin", "acl remove ann --topic hr.pay --group=", "hr.pay", "-exit")
 }
+
+func TestACLTestOfAllOperationsHeedsTheDenialOfOne(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	s.want("admin", "acl add ann all --topic hr. --prefix", "-exit")
+	s.want("admin", "acl add ann read --deny --topic hr.pay", "-exit")
+	s.want("admin", "acl test ann all --topic hr.pay", "refused: the rule `deny User:ann read", "exit 1")
+	s.want("admin", "acl test ann all --topic hr.news", "allowed", "-exit")
+}
