@@ -85,7 +85,11 @@ func (test *teamsTest) addACLs(b *kadm.ACLBuilder) {
 }
 
 func tokenIn(user string, groups ...string) string {
-	payload, _ := json.Marshal(map[string]any{"sub": user, "groups": groups, "exp": time.Now().Add(time.Hour).Unix()})
+	return tokenUntil(time.Now().Add(time.Hour), user, groups...)
+}
+
+func tokenUntil(expires time.Time, user string, groups ...string) string {
+	payload, _ := json.Marshal(map[string]any{"sub": user, "groups": groups, "exp": expires.Unix()})
 	return "eyJhbGciOiJub25lIn0." + base64.RawURLEncoding.EncodeToString(payload) + "."
 }
 
@@ -328,4 +332,50 @@ func accessToken(t *testing.T, issuer, application string) string {
 		t.Fatalf("a token for %s: got %v, %v, want one", application, got, err)
 	}
 	return fmt.Sprint(got["access_token"])
+}
+
+// restConsumer is the path of the consumer that startWithConsumer creates.
+const restConsumer = "/consumers/g/instances/c"
+
+// startWithConsumer starts a node on which a member of shop has subscribed to orders. It also returns an expired token of that member,
+// which the allowed clock skew turns into a session of one second for each request.
+func startWithConsumer(t *testing.T) (test *teamsTest, brief string) {
+	o := options(t, t.TempDir())
+	readGroups(&o)
+	o.Static["sasl.oauthbearer.clock.skew.seconds"] = "3600"
+	test = newTeamsTest(t, []*Node{start(t, o)}, withToken(tokenIn("admin")))
+	member := tokenIn("ann", "shop")
+	test.expectStatus(http.StatusOK, member, "POST", "/consumers/g", `{"name":"c","format":"json","auto.offset.reset":"earliest"}`)
+	test.expectStatus(http.StatusNoContent, member, "POST", restConsumer+"/subscription", `{"topics":["orders"]}`)
+	return test, tokenUntil(time.Now(), "ann", "shop")
+}
+
+func (test *teamsTest) expectStatus(want int, token, method, path, body string) {
+	test.Helper()
+	if status, response := test.send(nil, test.nodes[0], token, method, path, body); status != want {
+		test.Fatalf("%s %s: got %d %s, want %d", method, path, status, response, want)
+	}
+}
+
+// consumeOne publishes a record, and requests records until restConsumer has it.
+func (test *teamsTest) consumeOne(token string) {
+	test.publish(tokenIn("ann", "shop"), "orders", "apples")
+	poll.Until(test, "the record", func() bool {
+		_, body := test.send(nil, test.nodes[0], token, "GET", restConsumer+"/records", "")
+		return strings.Contains(body, "apples")
+	})
+}
+
+func TestRESTConsumerStaysInItsGroupBetweenTwoTokens(t *testing.T) {
+	t.Parallel()
+	test, brief := startWithConsumer(t)
+	test.consumeOne(brief)
+	authority := test.nodes[0].authority
+	later, err := authority.LoginWithToken(t.Context(), brief)
+	if err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the end of the session", func() bool { return !authority.Valid(later) })
+	test.grant("User:somebody-else")
+	test.expectStatus(http.StatusNoContent, tokenIn("ann", "shop"), "POST", restConsumer+"/offsets", "")
 }

@@ -64,6 +64,13 @@ func clientOf(q *http.Request) *auth.Client {
 	return &auth.Client{Principal: auth.Anonymous}
 }
 
+// restClientOf is clientOf for the REST API, whose consumers must keep their partitions between two tokens. So the ALLOWs of groups don't
+// lapse with the token. That is safe because records leave only in a request, which ends when its token expires, and because that API
+// issues no credentials.
+func restClientOf(q *http.Request) *auth.Client {
+	return clientOf(q).WithGroups(session.FromContext(q.Context()).ConnectionGroups())
+}
+
 // login answers requests with a valid login, or with none. Probes are answered whatever login they send, as a node must not be
 // restarted because of an expired password.
 func (a *access) login(answer http.Handler) http.Handler {

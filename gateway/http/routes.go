@@ -63,7 +63,7 @@ func (o *Options) makeAPIs() {
 		clk = clock.System()
 	}
 	o.redrive = &redrive.Sender{Broker: o.Broker, Authority: o.Authority}
-	o.rest = rest.New(rest.Options{Schemas: o.serde, Client: clientOf, Authority: o.Authority, Memory: o.Expansion,
+	o.rest = rest.New(rest.Options{Schemas: o.serde, Client: restClientOf, Authority: o.Authority, Memory: o.Expansion,
 		Broker: o.Broker, Clock: clk, Log: o.Log, Activity: o.Activity, Usage: usageOf})
 }
 
