@@ -379,3 +379,9 @@ func TestRESTConsumerStaysInItsGroupBetweenTwoTokens(t *testing.T) {
 	test.grant("User:somebody-else")
 	test.expectStatus(http.StatusNoContent, tokenIn("ann", "shop"), "POST", restConsumer+"/offsets", "")
 }
+
+func TestWaitingRESTRequestGets401WhenItsTokenExpires(t *testing.T) {
+	t.Parallel()
+	test, brief := startWithConsumer(t)
+	test.expectStatus(http.StatusUnauthorized, brief, "GET", "/events/quiet?wait=60", "")
+}

@@ -3,6 +3,7 @@ package guard
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"sync"
 	"time"
@@ -124,7 +125,10 @@ func (c *Call) RequireRead(topics ...string) error {
 	return c.Require(func() error { return c.CheckRead(topics...) })
 }
 
-// Cause returns the withdrawal that has ended the call, or else err.
+// ErrExpired is the Cause of a call that was still waiting when its token expired.
+var ErrExpired = msg.Errorf(kerr.SaslAuthenticationFailed, "the token has expired during the request: repeat it with a valid token")
+
+// Cause returns the withdrawal or expiry that has ended the call, or else err.
 func (c *Call) Cause(err error) error {
 	cause := context.Cause(c.Request.Context())
 	if w, ok := cause.(withdrawal); ok {
@@ -133,6 +137,10 @@ func (c *Call) Cause(err error) error {
 	if cause != nil {
 		if stale := c.authority.Stale(); stale != nil {
 			return msg.Errorf(kerr.BrokerNotAvailable, "%v", stale)
+		}
+		expires := session.FromContext(c.Request.Context()).Expires
+		if errors.Is(err, context.Canceled) && !expires.IsZero() && !c.guard.clock.Now().Before(expires) {
+			err = ErrExpired
 		}
 		return cmp.Or(c.CheckRead(), err) // the context also ends with its session
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 )
 
@@ -46,7 +47,9 @@ func (r *reader) stream() error {
 	for err == nil {
 		err = r.sendNext()
 	}
-	if err = r.q.call.Cause(err); !errors.Is(err, errStreamEnded) && !errors.Is(err, context.Canceled) {
+	// An expired token is no failure: the client resumes with its next one.
+	err = r.q.call.Cause(err)
+	if !errors.Is(err, errStreamEnded) && !errors.Is(err, context.Canceled) && !errors.Is(err, guard.ErrExpired) {
 		r.sendFailure(errorOf(err, r.q.client))
 	}
 	return nil
