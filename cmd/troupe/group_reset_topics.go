@@ -31,6 +31,9 @@ func (l *topicLists) Set(text string) error {
 
 // chosen returns the partitions of --topic by topic. No partitions for a topic mean all of them.
 func (q *resetting) chosen(ctx context.Context, admin *kadm.Client, warnings io.Writer) (map[string][]int32, error) {
+	if len(q.topics.lists) > 0 && len(q.topics.items) == 0 {
+		return nil, misusef(`invalid --topic: got "", want TOPIC or TOPIC:PARTITION; omit the flag to reset all topics`)
+	}
 	chosen := map[string][]int32{}
 	for _, list := range q.topics.lists {
 		items, err := qualifyPartitions(ctx, admin, list, warnings)
