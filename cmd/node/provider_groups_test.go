@@ -380,6 +380,19 @@ func TestRESTConsumerStaysInItsGroupBetweenTwoTokens(t *testing.T) {
 	test.expectStatus(http.StatusNoContent, tokenIn("ann", "shop"), "POST", restConsumer+"/offsets", "")
 }
 
+func TestRESTConsumerLeavesItsGroupWhenItsNewTokenLacksRead(t *testing.T) {
+	t.Parallel()
+	test, _ := startWithConsumer(t)
+	test.addACLs(kadm.NewACLs().Deny("Group:former").DenyHosts().Topics("orders").Operations(kadm.OpRead))
+	test.consumeOne(tokenIn("ann", "shop"))
+	moved := tokenIn("ann", "shop", "former")
+	test.expectStatus(http.StatusForbidden, moved, "GET", restConsumer+"/records", "")
+	status, body := test.send(nil, test.nodes[0], moved, "GET", restConsumer+"/assignments", "")
+	if status != http.StatusOK || strings.Contains(body, "orders") {
+		t.Errorf("the assignments: got %d %s, want none", status, body)
+	}
+}
+
 func TestWaitingRESTRequestGets401WhenItsTokenExpires(t *testing.T) {
 	t.Parallel()
 	test, brief := startWithConsumer(t)
