@@ -146,7 +146,9 @@ func (s *natsTransactions) end(ctx context.Context, commit bool) error {
 		return err
 	}
 	s.unfinished = true
-	unanswered := int64(0)
+	// undecided counts the requests that may have taken effect. That includes those with a retriable error: a coordinator that loses its
+	// leadership returns one for a commit that its successor may find in the log.
+	undecided := int64(0)
 	for n := 0; ; n++ {
 		var next model.Producer
 		err := s.backend.requestOnce(ctx, protocol.AdminSubject(protocol.EndTransaction), payload, &next)
@@ -155,16 +157,15 @@ func (s *natsTransactions) end(ctx context.Context, commit bool) error {
 			return nil
 		}
 		var response *model.Error
-		answered := errors.As(err, &response) && response.Code != kerr.RequestTimedOut.Code
-		if answered && !response.Retriable {
+		if errors.As(err, &response) && response.Code != kerr.RequestTimedOut.Code && !response.Retriable {
 			s.previous, s.producer, s.unfinished = s.producer, nil, false
-			return commitError(err, unanswered+1)
+			return commitError(err, undecided+1)
 		}
-		if !answered && !neverReceived(err) {
-			unanswered++
+		if !neverReceived(err) {
+			undecided++
 		}
 		if errors.Is(err, nats.ErrConnectionClosed) || s.backend.backOff(ctx, n) != nil {
-			return commitError(errors.Join(ctx.Err(), err), unanswered)
+			return commitError(errors.Join(ctx.Err(), err), undecided)
 		}
 	}
 }

@@ -1,11 +1,14 @@
 package client
 
 import (
+	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -37,5 +40,38 @@ func TestProducerDoesNotFenceItselfWhileANodeCreatesTheCoordinators(t *testing.T
 	})
 	if _, err := NewTransactionalPublisher(c, "id").Begin(t.Context()); err != nil || requests.Load() != 1 {
 		t.Errorf("got %v after %d requests, want a transaction after 1", err, requests.Load())
+	}
+}
+
+// A coordinator that loses its leadership returns a retriable error for a commit that its successor may find in the log.
+func TestCommitHasUnknownOutcomeAfterARetriableError(t *testing.T) {
+	t.Parallel()
+	for _, responses := range [][]*kerr.Error{
+		{kerr.NotCoordinator, kerr.ProducerFenced},
+		{kerr.CoordinatorNotAvailable, kerr.InvalidProducerIDMapping},
+		{kerr.CoordinatorLoadInProgress, kerr.ProducerFenced},
+	} {
+		n := newFakeNode(t, 1)
+		var requests atomic.Int32
+		n.subscribe(t, protocol.AdminSubject(protocol.EndTransaction), func(m *nats.Msg) {
+			respond(m, refusal(responses[min(int(requests.Add(1)), len(responses))-1]))
+		})
+		if err := n.nc.FlushTimeout(time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		c, err := Connect(t.Context(), n.url, WithTimeout(time.Minute))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := natsTransactions{backend: c.(*client).backend.(*natsBackend), id: "id", producer: &model.Producer{ID: 1}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		got := s.end(ctx, true)
+		cancel()
+		if !errors.Is(got, ErrOutcomeUnknown) {
+			t.Errorf("after %v: got %v, want %v", responses, got, ErrOutcomeUnknown)
+		}
+		if err := c.Close(); err != nil {
+			t.Error(err)
+		}
 	}
 }
