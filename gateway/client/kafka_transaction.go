@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // kafkaTransactions publishes in transactions, with a franz-go client of its own.
@@ -19,7 +20,8 @@ type kafkaTransactions struct {
 	// unfinished reports that the last transaction may still be open.
 	unfinished bool
 
-	id string
+	id      string
+	timeout time.Duration
 	// published reports that the current transaction has a message. franz-go ends no other, so endUnpublished does, if a Member has added
 	// offsets. It returns how many requests it has written.
 	published      atomic.Bool
@@ -32,7 +34,7 @@ type kafkaTransactions struct {
 }
 
 func (b *kafkaBackend) newTransactionalSender(id string, timeout time.Duration, c publisherConfig) (transactionalSender, error) {
-	s := &kafkaTransactions{kafkaSender: newKafkaSender(c), backend: b, id: id}
+	s := &kafkaTransactions{kafkaSender: newKafkaSender(c), backend: b, id: id, timeout: timeout}
 	s.opts = append(s.kafkaSender.options(b.cfg), kgo.TransactionalID(id), kgo.TransactionTimeout(timeout))
 	var err error
 	s.cl, err = b.newKafkaClient(s.opts...)
@@ -50,13 +52,16 @@ func (s *kafkaTransactions) begin(ctx context.Context) error {
 	}
 	s.published.Store(false)
 	s.endUnpublished, s.strayOffsets = nil, false
-	err := s.beginWith(ctx)
-	if err != nil && loseProducer(err) {
-		// The cluster has forgotten the producer, or has aborted its last transaction. Nobody else has taken over its id, so it
-		// can begin anew. franz-go can't do that.
-		s.cl.Close()
-		if s.cl, err = s.backend.newKafkaClient(s.opts...); err == nil {
-			err = s.beginWith(ctx)
+	// BeginTransaction would also get the producer id, but without ctx.
+	producer, epoch, failure := s.cl.ProducerID(ctx)
+	if failure != nil && ctx.Err() != nil {
+		return transactionError(failure)
+	}
+	err := s.cl.BeginTransaction()
+	if _, rejected := errors.AsType[*kerr.Error](failure); err != nil && rejected {
+		err = failure
+		if !isFenced(failure) {
+			err = s.beginWithNewClient(ctx, producer, epoch)
 		}
 	}
 	if err != nil {
@@ -66,23 +71,50 @@ func (s *kafkaTransactions) begin(ctx context.Context) error {
 	return nil
 }
 
-func (s *kafkaTransactions) beginWith(ctx context.Context) error {
-	// BeginTransaction would also do this, but without ctx.
-	if _, _, err := s.cl.ProducerID(ctx); err != nil && ctx.Err() != nil {
+// beginWithNewClient replaces a franz-go client whose producer the cluster has rejected, as after a timeout or the expiry of its
+// transactional id. franz-go would return that error forever.
+func (s *kafkaTransactions) beginWithNewClient(ctx context.Context, producer int64, epoch int16) error {
+	if err := s.reclaimID(ctx, producer, epoch); err != nil {
 		return err
 	}
-	return s.cl.BeginTransaction()
+	cl, err := s.backend.newKafkaClient(s.opts...)
+	if err != nil {
+		return err
+	}
+	s.cl.Close()
+	s.cl = cl
+	if _, _, err := cl.ProducerID(ctx); err != nil && ctx.Err() != nil {
+		return err
+	}
+	return cl.BeginTransaction()
 }
 
-// loseProducer reports whether err means that the producer's id or epoch is not valid any more, and that this is not
-// because another producer uses the transactional id.
+// reclaimID fails if another publisher has taken over the transactional id from this producer (KIP-360). A new client would fence it.
+func (s *kafkaTransactions) reclaimID(ctx context.Context, producer int64, epoch int16) error {
+	if producer < 0 {
+		return nil
+	}
+	q := &kmsg.InitProducerIDRequest{TransactionalID: &s.id, TransactionTimeoutMillis: int32(s.timeout.Milliseconds()),
+		ProducerID: producer, ProducerEpoch: epoch}
+	r, err := q.RequestWith(ctx, s.cl)
+	if err != nil || r.ErrorCode == kerr.ConcurrentTransactions.Code { // the new client waits for the last transaction to end
+		return err
+	}
+	return kerr.ErrorForCode(r.ErrorCode)
+}
+
+func isFenced(err error) bool {
+	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch)
+}
+
+// loseProducer reports whether err means that the producer's id or epoch is not valid any more, so that it has nothing to abort.
 func loseProducer(err error) bool {
 	return errors.Is(err, kerr.InvalidTxnState) || errors.Is(err, kerr.InvalidProducerIDMapping) || errors.Is(err, kerr.UnknownProducerID)
 }
 
 // transactionError converts an error of a request to the transaction coordinator.
 func transactionError(err error) error {
-	if errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) {
+	if isFenced(err) {
 		return fmt.Errorf("%w: %w", ErrFenced, err)
 	}
 	return wrapError("contacting the transaction's coordinator", err)
