@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 func (s shell) txn() *cobra.Command {
@@ -109,33 +110,24 @@ func (s shell) txnList() *cobra.Command {
 
 func localTime(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05.000") }
 
-// listTransactions sends the request to all nodes. If some don't respond, it returns the list of the others and a
+// listTransactions sends the request to all nodes. If some coordinators don't respond, it returns the list of the others and a
 // *kadm.ShardErrors.
 func listTransactions(ctx context.Context, client *kgo.Client, req *kmsg.ListTransactionsRequest) ([]listedTransaction, error) {
 	all := []listedTransaction{}
-	var failed []kadm.ShardError
-	for _, shard := range client.RequestSharded(ctx, req) {
-		err := shard.Err
-		if err == nil {
-			resp := shard.Resp.(*kmsg.ListTransactionsResponse)
-			if unknown := resp.UnknownStateFilters; len(unknown) > 0 {
-				return nil, misusef("there is no state %s; the states are Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and "+
-					"CompleteAbort", strings.Join(unknown, ", "))
-			}
-			for _, t := range resp.TransactionStates {
-				all = append(all, listedTransaction{ID: t.TransactionalID, State: t.TransactionState, ProducerID: t.ProducerID,
-					Coordinator: shard.Meta.NodeID})
-			}
-			err = kerr.ErrorForCode(resp.ErrorCode)
+	responses, err := kafkaclient.RequestTransactions(ctx, client, req)
+	for node, resp := range responses {
+		if unknown := resp.UnknownStateFilters; len(unknown) > 0 {
+			return nil, misusef("there is no state %s; the states are Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and "+
+				"CompleteAbort", strings.Join(unknown, ", "))
 		}
-		if err != nil {
-			failed = append(failed, kadm.ShardError{Req: shard.Req, Err: err, Broker: shard.Meta})
+		for _, t := range resp.TransactionStates {
+			all = append(all, listedTransaction{ID: t.TransactionalID, State: t.TransactionState, ProducerID: t.ProducerID,
+				Coordinator: node})
 		}
 	}
 	slices.SortFunc(all, func(a, b listedTransaction) int { return strings.Compare(a.ID, b.ID) })
-	if len(failed) > 0 {
-		return all, fmt.Errorf("the list of transactions is incomplete, as some nodes did not respond: %w",
-			&kadm.ShardErrors{Name: "ListTransactions", Errs: failed})
+	if err != nil {
+		return all, fmt.Errorf("the list of transactions is incomplete, as some nodes did not respond: %w", err)
 	}
 	return all, nil
 }

@@ -49,7 +49,7 @@ func openTransactions(ctx context.Context, client *kgo.Client, in []chosen) (map
 	if len(producers) == 0 {
 		return open, err
 	}
-	known, errKnown := coordinated(ctx, admin, producers)
+	known, errKnown := coordinated(ctx, allCoordinators{admin, client}, producers)
 	unlisted := slices.DeleteFunc(producers, func(id int64) bool {
 		return slices.ContainsFunc(known, func(d kadm.DescribedTransaction) bool { return d.ProducerID == id })
 	})
@@ -107,6 +107,16 @@ func writtenTransactions(ctx context.Context, admin *kadm.Client, in []chosen) (
 type coordinators interface {
 	ListTransactions(ctx context.Context, producers []int64, states []string) (kadm.ListedTransactions, error)
 	DescribeTransactions(ctx context.Context, ids ...string) (kadm.DescribedTransactions, error)
+}
+
+// allCoordinators reports an error if a coordinator has no leader. Its transactions don't hang, and may still be committed.
+type allCoordinators struct {
+	*kadm.Client
+	kafka *kgo.Client
+}
+
+func (a allCoordinators) ListTransactions(ctx context.Context, producers []int64, states []string) (kadm.ListedTransactions, error) {
+	return kafkaclient.AllTransactions(ctx, a.kafka, producers, states)
 }
 
 // coordinated returns the unfinished transactions of producers that the coordinators know. If some don't respond, it

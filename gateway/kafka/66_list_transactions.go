@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/pattern"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -20,7 +21,8 @@ import (
 //
 // A filter by states that do not exist matches nothing, and the response names them. While one of the node's coordinators is
 // loading, the list would be incomplete, and the request fails with COORDINATOR_LOAD_IN_PROGRESS. If one is moving, lacks its lease
-// or does not respond in time, it fails with COORDINATOR_NOT_AVAILABLE.
+// or does not respond in time, it fails with COORDINATOR_NOT_AVAILABLE. As in Kafka, no node lists the ids of a coordinator that has
+// no leader. A client can find that out with model.CoverageTag.
 func init() {
 	a := register(0, 2, (*Server).listTransactions)
 	a.level = metadata.TransactionsLevel
@@ -55,7 +57,11 @@ func (s *Server) listTransactions(c *conn.Call, req *kmsg.ListTransactionsReques
 			c.Drop()
 		}
 	})
-	s.Broker.LocalRouter().ListTransactions(groupTimeout, func(all []msg.DescribedTransaction, failures []error) {
+	router := s.Broker.LocalRouter()
+	router.ListTransactionsWithCoverage(groupTimeout, func(all []msg.DescribedTransaction, covered []byte, failures []error) {
+		if _, wanted := findTag(&req.UnknownTags, model.CoverageTag); wanted {
+			resp.UnknownTags.Set(model.CoverageTag, covered)
+		}
 		resp.ErrorCode = listErrorCode(failures)
 		// A pattern can take long, so it is matched on the connection's goroutine, and not on a coordinator's.
 		c.Resume(func() { replyWithTransactions(c, resp, all, matches) })

@@ -36,8 +36,8 @@ const (
 	// LookupTag in a ListOffsets request without topics has a KeyQuery as JSON, and in the response a KeyResult. Without a value, it only
 	// returns: that shows that all nodes know both tags.
 	LookupTag = 10_001
-	// CoverageTag in a ListGroups request has no value. In the response it has a byte for each group coordinator of the cluster: 1 if the
-	// response has its groups, otherwise 0.
+	// CoverageTag in a ListGroups or ListTransactions request has no value. In the response it has a byte for each coordinator of that kind
+	// in the cluster: 1 if the response has its groups or transactional ids, otherwise 0.
 	CoverageTag = 10_002
 	// IdentifiedTag in a Produce request has a batch of one record with a message id, and in the response an IdentifiedResult as JSON. The
 	// request's only partition has no records, so a broker that would ignore the id appends nothing.

@@ -31,10 +31,17 @@ func (r Router) ListGroupsWithCoverage(detailed bool, timeout time.Duration,
 
 // ListTransactions asks all transaction coordinators for their transactional ids, like list.
 func (r Router) ListTransactions(timeout time.Duration, done func(all []msg.DescribedTransaction, failures []error)) {
+	r.ListTransactionsWithCoverage(timeout, func(all []msg.DescribedTransaction, _ []byte, failures []error) { done(all, failures) })
+}
+
+// ListTransactionsWithCoverage is like ListTransactions. covered is as for ListGroupsWithCoverage.
+func (r Router) ListTransactionsWithCoverage(timeout time.Duration,
+	done func(all []msg.DescribedTransaction, covered []byte, failures []error),
+) {
 	list(r, Transactions, timeout, func() (Request, *[]msg.DescribedTransaction) {
 		q := &msg.ListTransactions{}
 		return q, &q.Transactions
-	}, func(all []msg.DescribedTransaction, _ []byte, failures []error) { done(all, failures) })
+	}, done)
 }
 
 // list sends a request to each coordinator of a kind. build returns a new request, and where its response will be. done gets all

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -65,11 +66,12 @@ type EndedTransaction struct {
 }
 
 func listTransactions(q *request) (any, error) {
-	admin, err := q.admin()
+	client, err := q.kafka()
 	if err != nil {
 		return nil, err
 	}
-	listed, err := admin.ListTransactions(q.Context(), nil, nil)
+	admin := kadm.NewClient(client)
+	listed, err := kafkaclient.AllTransactions(q.Context(), client, nil, nil)
 	if err != nil && len(listed) == 0 {
 		return nil, adminErr("listing the transactions", err, "")
 	}

@@ -104,7 +104,7 @@ func (i *Importer) sourceNames(ctx context.Context, resource kmsg.ACLResourceTyp
 		groups, err := kafkaclient.AllGroups(ctx, i.sourceClient)
 		return groups.Groups(), err
 	}
-	transactions, err := i.source.ListTransactions(ctx, nil, nil)
+	transactions, err := kafkaclient.AllTransactions(ctx, i.sourceClient, nil, nil)
 	return transactions.TransactionalIDs(), err
 }
 

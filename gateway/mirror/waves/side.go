@@ -207,7 +207,7 @@ type producer struct {
 // producers returns those of some topics, and other transactional ids without topics. Kafka tells neither before release 3.0.
 func (s side) producers(ctx context.Context, topics []string) ([]producer, error) {
 	byID, set := map[int64]producer{}, kadm.TopicsSet{}
-	transactions, err := s.admin.ListTransactions(ctx, nil, nil)
+	transactions, err := kafkaclient.AllTransactions(ctx, s.client, nil, nil)
 	for _, t := range transactions {
 		byID[t.ProducerID] = producer{transactionalID: t.TxnID}
 	}

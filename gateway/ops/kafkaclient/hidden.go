@@ -42,16 +42,12 @@ func CheckSeesTransactions(ctx context.Context, client *kgo.Client, producers []
 	q := kmsg.NewPtrListTransactionsRequest()
 	q.ProducerIDFilters, q.StateFilters = producers, states
 	q.UnknownTags.Set(model.HiddenTag, nil)
+	responses, err := RequestTransactions(ctx, client, q)
+	if err != nil {
+		return err
+	}
 	var hidden []byte
-	shards := client.RequestSharded(ctx, q)
-	for _, shard := range shards {
-		if shard.Err != nil {
-			return shard.Err
-		}
-		r := shard.Resp.(*kmsg.ListTransactionsResponse)
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return err
-		}
+	for _, r := range responses {
 		r.UnknownTags.Each(func(tag uint32, value []byte) {
 			if tag == model.HiddenTag {
 				hidden = append(hidden, value...)
@@ -61,7 +57,7 @@ func CheckSeesTransactions(ctx context.Context, client *kgo.Client, producers []
 	switch {
 	case slices.Contains(hidden, 1):
 		return errHiddenTransaction
-	case len(hidden) < len(shards):
+	case len(hidden) < len(responses):
 		return checkSeesAnyTransaction(ctx, client)
 	}
 	return nil
