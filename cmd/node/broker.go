@@ -20,7 +20,7 @@ func (n *Node) openBroker() error {
 		FallsBehind: n.fallsBehind, Reaches: n.network.announcer.Reaches,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas, AppendBytes: int(budgetsFor(n.o.Memory).publishers),
-		Audit: n.audit,
+		Audit: n.audit, Incarnation: n.member.incarnation,
 	}
 	if n.deps.nats != nil { // a simulation has no older nodes
 		var err error

@@ -103,6 +103,8 @@ type consumerMember struct {
 	lastSeen time.Time
 	deadline time.Time // by when the next heartbeat must arrive
 	revokeBy time.Time // by when the partitions in revoking must be revoked; zero if there are none
+	// checkNodeAt is zero unless the member reads over HTTP (consumer_http.go).
+	checkNodeAt time.Time
 
 	// classic is set if the member uses the classic protocol.
 	classic *classicMember
@@ -436,7 +438,7 @@ func pauseFor(n int) time.Duration {
 func (k *consumer) deadline() time.Time {
 	var first time.Time
 	for _, m := range k.members.list {
-		for _, t := range []time.Time{m.deadline, m.revokeBy} {
+		for _, t := range []time.Time{m.deadline, m.revokeBy, m.checkNodeAt} {
 			if !t.IsZero() && (first.IsZero() || t.Before(first)) {
 				first = t
 			}

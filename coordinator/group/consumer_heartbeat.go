@@ -117,4 +117,5 @@ func (c *core) renewConsumerSession(g *group, m *consumerMember, session time.Du
 	m.lastSeen, m.deadline = c.now, c.now.Add(session)
 	c.setAlarm(g, m.deadline)
 	c.setAlarm(g, m.revokeBy)
+	c.scheduleNodeCheck(g, m)
 }

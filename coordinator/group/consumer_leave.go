@@ -90,6 +90,12 @@ func (k *consumer) expire(c *core, g *group) {
 		case due(m.revokeBy):
 			c.addEvent(g, memberLate, m.id, m.rebalanceTimeout, "it did not give up its partitions in time")
 			why = m.id + " did not give up its partitions in time"
+		case due(m.checkNodeAt) && !c.hasLiveNode(m):
+			c.addEvent(g, memberExpired, m.id, c.now.Sub(m.lastSeen), "its node is down or has restarted")
+			why = "the node of " + m.id + " is down or has restarted"
+		case due(m.checkNodeAt):
+			m.checkNodeAt = c.now.Add(nodeCheckInterval)
+			continue
 		default:
 			continue
 		}

@@ -33,7 +33,7 @@
 //   - Classic groups: classic.go, classic_join.go, classic_rebalance.go, classic_sync.go, classic_leave.go.
 //   - Consumer groups: consumer.go, consumer_heartbeat.go, consumer_join.go, consumer_subscribe.go, consumer_reconcile.go,
 //     consumer_pace.go, consumer_leave.go, assign.go, assign_uniform.go, assign_range.go, assign_racks.go. patterns.go has the
-//     subscriptions by pattern.
+//     subscriptions by pattern, and consumer_http.go the members that die with a node.
 //   - Mixed groups and conversion: consumer_classic.go, migrate.go.
 //   - Streams groups, which are consumer groups with tasks for partitions (the interface reconciled): streams.go, streams_tasks.go,
 //     streams_heartbeat.go, streams_response.go, streams_topology.go, streams_layout.go, assign_tasks.go, streams_admin.go.

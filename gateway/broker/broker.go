@@ -30,6 +30,8 @@ import (
 // Options configure a Broker.
 type Options struct {
 	Node msg.NodeID
+	// Incarnation is that of this node's registration.
+	Incarnation string
 	// Image returns the cluster metadata as this node knows it.
 	Image func() *metadata.Image
 	// Directory has this node's partitions, and knows the leaders of all. Leaders waits for changes of those.

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/fetch"
@@ -21,6 +22,7 @@ func (b *Broker) openGroups() {
 	})
 	b.groupClient = groupclient.New(groupclient.Options{
 		Serve: b.groups.Serve, Closing: b.reader.Closing(), Memory: o.Memory, Clock: o.Clock, Random: o.Random,
+		Node: msg.Registration{ID: o.Node, Incarnation: o.Incarnation},
 	})
 }
 

@@ -22,6 +22,8 @@ import (
 
 // Options configure a Client.
 type Options struct {
+	// Node has the id and the incarnation of this node, which the ids of members name.
+	Node msg.Registration
 	// Serve is groups.Groups.Serve.
 	Serve func(*groups.Request)
 	// Closing is closed when the node stops. All requests end then.

@@ -2,13 +2,13 @@ package groupclient
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"math"
 	"sync"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/groups"
@@ -39,16 +39,13 @@ type place struct {
 	partition int32
 }
 
-// MemberPrefix begins the ids of all members that read over HTTP.
-const MemberPrefix = "http-"
-
 // NewMember returns a member that has not joined its group. Its id is unique.
 func (c *Client) NewMember(group string) (*Member, error) {
 	var id [16]byte
 	if _, err := io.ReadFull(c.o.Random, id[:]); err != nil {
 		return nil, fmt.Errorf("creating an id for a member of group %s: %w", group, err)
 	}
-	return &Member{client: c, group: group, id: MemberPrefix + hex.EncodeToString(id[:]), sought: map[place]bool{}}, nil
+	return &Member{client: c, group: group, id: msg.HTTPMemberID(id, &c.o.Node), sought: map[place]bool{}}, nil
 }
 
 // maxPulledBytes bounds what the batches of one Pull expand to. Beyond it, the next deliveries are left for the next Pull.

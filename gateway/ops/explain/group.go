@@ -13,7 +13,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
-	"github.com/troupe/troupe/gateway/broker/groupclient"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/broker/route"
 )
@@ -231,7 +230,7 @@ func (s *GroupStory) findPending(in inquiry, g *msg.ExplainGroup) {
 // fetches reports whether the member that has a partition fetches it with Kafka's protocol. Others read through the nodes, which
 // know no host of those that use NATS.
 func fetches(p msg.GroupProgress) bool {
-	return net.ParseIP(strings.TrimPrefix(p.ClientHost, "/")) != nil && !strings.HasPrefix(p.Member, groupclient.MemberPrefix)
+	return net.ParseIP(strings.TrimPrefix(p.ClientHost, "/")) != nil && !strings.HasPrefix(p.Member, msg.HTTPMemberPrefix)
 }
 
 // look asks all nodes what the group's members fetch with Kafka's protocol.

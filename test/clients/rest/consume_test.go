@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 )
 
@@ -114,6 +115,23 @@ func TestConsumersOfAStoppedNodeLeaveTheirGroup(t *testing.T) {
 		got := members(t, k, "g")
 		return poll.Want(len(got) == 0, "got members %v, want none", got)
 	})
+}
+
+// The session timeout is longer than the test waits.
+func TestPartitionsOfAKilledNodesConsumerAreReassigned(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := start(t, 3, cluster.Set("group.consumer.session.timeout.ms", "600000"),
+		cluster.Set("group.consumer.max.session.timeout.ms", "600000"))
+	create(t, connect(t, c), "t", 1)
+	awaitTopic(t, c, "t", 1)
+	h := call(t, c.Node(1))
+	h.publish("t", 1, "1")
+	h.consumer("g", "t").read(1)
+	c.Node(1).Kill()
+	if got := call(t, c.Node(2)).consumer("g", "t").read(1); !slices.Equal(got, []string{"1"}) {
+		t.Errorf("got %v, want the uncommitted 1", got)
+	}
 }
 
 func coordinatorOf(t *testing.T, c *cluster.Cluster, group string) int32 {
