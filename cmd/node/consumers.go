@@ -83,8 +83,13 @@ func (n *Node) repeatMembers(to msg.NodeID) {
 }
 
 func (n *Node) receiveMembers(_ msg.NodeID, data []byte) {
-	if b := n.gateways.broker.Load(); b != nil {
-		b.Groups().Hear(data)
+	b := n.gateways.broker.Load()
+	if b == nil {
+		return
+	}
+	b.Groups().Hear(data)
+	if n.gateways.http != nil {
+		n.gateways.http.HearMembers(data)
 	}
 }
 

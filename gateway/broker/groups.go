@@ -32,6 +32,9 @@ func (b *Broker) Groups() *groups.Groups { return b.groups }
 // GroupClient is Groups for callers that can wait.
 func (b *Broker) GroupClient() *groupclient.Client { return b.groupClient }
 
+// TellMembers is Options.TellMembers.
+func (b *Broker) TellMembers(hint []byte) { b.o.TellMembers(hint) }
+
 // Decoder returns the memory with which stored batches are decoded for clients.
 func (b *Broker) Decoder() *expand.Decoder { return b.decoder }
 

@@ -178,6 +178,13 @@ func (s *Server) CloseConsumers(ctx context.Context) {
 	}
 }
 
+// HearMembers passes another node's hint about group members to the REST API.
+func (s *Server) HearMembers(hint []byte) {
+	if s.rest != nil {
+		s.rest.Hear(hint)
+	}
+}
+
 // Shutdown waits for the requests in progress until ctx ends, and then closes the remaining connections.
 func (s *Server) Shutdown(ctx context.Context) error {
 	if err := s.http.Shutdown(ctx); err != nil {

@@ -65,7 +65,8 @@ const (
 	Health Kind = 24
 	// Notices carries commit indexes and releases of many fortified groups, or their acknowledgement.
 	Notices Kind = 25
-	// Members carries the news that a member of a group has its session on the sender (gateway/broker/groups).
+	// Members carries the news that a member of a group has its session on the sender (gateway/broker/groups), or that the sender
+	// got a request for a consumer that it does not have (gateway/http/rest).
 	Members Kind = 26
 )
 

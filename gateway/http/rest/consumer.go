@@ -37,6 +37,8 @@ type consumer struct {
 	slot, kept budget.Reservation
 	// joined is the last membership of the subscription, or nil. Only the holder of busy changes it.
 	joined atomic.Pointer[membership]
+	// misroutedAt is when another node first got a request for the consumer since its last one here, or nil.
+	misroutedAt atomic.Pointer[time.Time]
 
 	// busy is held by the consumer's request. It guards the fields below.
 	busy   chan struct{}
@@ -225,8 +227,8 @@ func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []mode
 	case m != nil && !m.excluded.Load():
 		answer, err = m.Commit(ctx, from, offsets)
 	case m != nil && len(offsets) == 0:
-		return fail(codeIllegal, "the consumer has left group %s, as its credentials or permissions were withdrawn; nothing was "+
-			"committed: request records to join again", c.id.group)
+		return fail(codeIllegal, "the consumer has left group %s, as its credentials or permissions were withdrawn or its "+
+			"requests went to another node; nothing was committed: request records to join again", c.id.group)
 	case len(offsets) == 0:
 		return c.commitRead(ctx, from)
 	default:

@@ -132,6 +132,7 @@ func (q *request) use() (c *consumer, done func(), err error) {
 		<-c.busy
 		return nil, nil, q.noConsumer()
 	}
+	c.misroutedAt.Store(nil)
 	return c, func() {
 		c.used = q.api.o.Clock.Now()
 		<-c.busy
@@ -178,7 +179,10 @@ func (a *API) watch(c *consumer) {
 			}
 			return
 		}
-		if m := c.member(); m != nil {
+		if m := c.member(); m != nil && c.isAbandoned(a.o.Clock.Now()) {
+			m.excluded.Store(true)
+			c.leave(m)
+		} else if m != nil {
 			a.touch(c, m)
 		}
 		a.watch(c)

@@ -11,6 +11,7 @@
 //	metadata.go, produce.go         the REST Proxy v2: topics, and publishing
 //	consumers.go, consumer.go       its consumers, which live on one node; consume.go, offsets.go and assign.go have their requests
 //	membership.go                   a consumer's place in its group, which ends when its client loses access
+//	misrouted.go                    frees the partitions of a consumer whose client a load balancer has moved to another node
 //	deleted.go                      keeps a consumer's offsets in a deleted topic from applying to a new one
 //	events.go, reader.go, stream.go plain JSON, and Server-Sent Events
 //	queues.go, queue_acks.go        workers of share groups take jobs, and acknowledge them

@@ -13,7 +13,8 @@ import (
 // membership is a consumer's member of its group, with the permissions that it depends on.
 type membership struct {
 	*groupclient.Member
-	// excluded is set when the client has lost access. It is final: the next permitted request for records gets a new membership.
+	// excluded is set when the client has lost access, or has moved to another node. It is final: the next permitted request for records
+	// gets a new membership.
 	excluded atomic.Bool
 
 	mu sync.Mutex
@@ -65,8 +66,8 @@ func (c *consumer) checkAccess(a guard.Access, topics []string) error {
 	return a.Recheck(rights.JoinGroup, c.id.group)
 }
 
-// member returns the consumer's membership. It is nil before the first request for the records of a subscription, and after access
-// was withdrawn.
+// member returns the consumer's membership. It is nil before the first request for the records of a subscription, and after the
+// member was excluded.
 func (c *consumer) member() *membership {
 	if m := c.joined.Load(); m != nil && !m.excluded.Load() {
 		return m

@@ -106,6 +106,9 @@ func (a *API) handle(r route) http.HandlerFunc {
 		}
 		v, err := r.answer(q)
 		q.countFailure(err)
+		if err != nil && errorOf(err, q.client).Code == codeNoConsumer {
+			q.reportMisrouted()
+		}
 		switch {
 		case err != nil && q.begun:
 			panic(http.ErrAbortHandler) // so that the client does not take the response for complete
