@@ -32,7 +32,7 @@ func (m *Member) heartbeat() {
 		Group: m.group, MemberID: m.settings.Member, Epoch: m.epoch, ClientID: m.settings.Client, ClientHost: m.host,
 		InstanceID: optional(m.settings.Instance), RebalanceTimeout: m.rebalanceTimeout(),
 		Topics: append([]string{}, m.settings.Topics...), Owned: []msg.AssignedTopic{}, Assignor: optional(m.settings.Assignor),
-		Regex: optional(m.settings.Pattern),
+		Regex: new(m.settings.Pattern), // nil would keep an earlier pattern
 	}
 	switch {
 	case m.phase == fenced:

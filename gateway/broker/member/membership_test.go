@@ -28,3 +28,12 @@ func TestLaterRequestDoesNotChangeAHeartbeatThatWasSent(t *testing.T) {
 	}
 	t.Fatal("got no heartbeat after the first pull, want one")
 }
+
+// To the coordinator, a heartbeat without a pattern means that the member keeps its previous one, also from a session on another node.
+func TestSubscriptionToTopicsClearsThePattern(t *testing.T) {
+	m := New(time.UnixMilli(0), "g", "m", "/10.0.0.1")
+	m.Pull(time.UnixMilli(0), &model.PullRequest{Membership: model.Membership{Member: "m", Topics: []string{"t"}}}, "reply")
+	if got := m.Effects()[0].(Heartbeat).Request.Regex; got == nil || *got != "" {
+		t.Errorf("got the pattern %v, want an empty one", got)
+	}
+}
