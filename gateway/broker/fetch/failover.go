@@ -29,7 +29,9 @@ func (q *Request) isRepeatable() bool {
 func (o *operation) beginPatiently(began time.Time, retries int) {
 	r := o.reader
 	attempt := &operation{reader: r, client: o.client, q: o.q, charged: o.charged, known: o.known, done: func(result Result) {
-		if !IsLeaderChange(result.Err) || retries == 0 || r.o.Clock.Now().Sub(began)+leaderRetryDelay > o.q.Patience {
+		// A read whose leader's node is lost times out, as does one that is cancelled.
+		leaderLost := IsLeaderChange(result.Err) || errors.Is(result.Err, kerr.RequestTimedOut) && o.cancelled() == nil
+		if !leaderLost || retries == 0 || r.o.Clock.Now().Sub(began)+leaderRetryDelay > o.q.Patience {
 			o.done(result)
 			return
 		}

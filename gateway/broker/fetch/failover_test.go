@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -43,6 +44,21 @@ func TestWaitFromLatestIsNotRepeatedAtALaterOffset(t *testing.T) {
 		c.change(func() { c.leader = 2 })
 		c.append(1, 0)
 		if got, want := describe(<-result), "NOT_LEADER_OR_FOLLOWER"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
+
+func TestPatientReadOutlastsTheLossOfItsLeadersNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		r := c.nodes[2]
+		result, _ := begin(r, ann, Request{Start: at(0), MaxBytes: 1, Wait: time.Minute, Patience: time.Minute})
+		r.o.Calls.PeerDown(1)
+		defer synctest.Wait() // node 1 responds before the links are closed
+		c.change(func() { c.leader = 2 })
+		c.append(1, 0)
+		if got, want := describe(<-result), "0 [0] 1"; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	})
