@@ -223,6 +223,8 @@ func readRecords(q *request) (any, error) {
 	}
 	q.answerType = typeOf(c.format)
 	switch wait := time.Duration(timeout) * time.Millisecond; {
+	case q.Method == http.MethodHead && (c.subscribed() || len(c.assigned) > 0):
+		return []ReadRecord{}, nil // the response has no body, so records that it took would be skipped
 	case c.subscribed():
 		err = c.pull(q, wait, max(size, 1))
 	case len(c.assigned) > 0:

@@ -214,3 +214,23 @@ func TestRecordsBetweenTwoConsumersAreNotSkipped(t *testing.T) {
 		}
 	}
 }
+
+func TestHEADConsumesNoRecords(t *testing.T) {
+	t.Parallel()
+	c := start(t, 1)
+	create(t, connect(t, c), "t", 1)
+	h := call(t, c.Node(1))
+	h.publish("t", 1, "1")
+	reader := h.consumer("g", "t")
+	reader.read(1)
+	h.publish("t", 1, "2")
+	a, err := http.Head(h.url + reader.path + "/records")
+	if err != nil || a.StatusCode != http.StatusOK {
+		t.Fatalf("got the response %v and error %v, want status 200", a, err)
+	}
+	a.Body.Close()
+	h.publish("t", 1, "3")
+	if got := reader.read(1); got[0] != "2" {
+		t.Errorf("got %v, want 2 first", got)
+	}
+}
