@@ -73,11 +73,17 @@ type Consumers struct {
 	rackReaders  map[msg.TopicPartition]*reader // of partitions that are led elsewhere (rack.go, failover.go)
 	checkTimer   clock.Timer                    // checks regularly for tail subscribers
 	checksToSkip int                            // how many checks to skip; only used by runChecks
+	// unusedEnds has the log ends of the open partitions that nobody writes to, from their last checks. Such a partition has no reader
+	// until the check after its next write, and a tail that has begun meanwhile must include that write.
+	unusedEnds map[msg.TopicPartition]int64
+	// image is that of the last forgetDeletedEnds.
+	image *metadata.Image
 }
 
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*Consumers, error) {
-	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}, rackReaders: map[msg.TopicPartition]*reader{}}
+	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}, rackReaders: map[msg.TopicPartition]*reader{},
+		unusedEnds: map[msg.TopicPartition]int64{}, image: o.Image()}
 	if err := c.connect(); err != nil {
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
@@ -169,4 +175,7 @@ func (c *Consumers) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
 
 // Changed must be called after every change of the cluster metadata. A new topic may have leaders before the metadata has
 // it.
-func (c *Consumers) Changed() { c.led.Changed() }
+func (c *Consumers) Changed() {
+	c.led.Changed()
+	c.forgetDeletedEnds()
+}

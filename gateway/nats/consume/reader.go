@@ -128,6 +128,9 @@ func (c *Consumers) startReader(id msg.TopicPartition, highWatermark int64) *rea
 	if c.readers[id] != nil || c.closed {
 		return c.readers[id]
 	}
+	if end, wasUnused := c.unusedEnds[id]; wasUnused {
+		highWatermark = end
+	}
 	return c.spawnReader(c.readers, topic.Name, &reader{id: id, lastCheck: tailCheck{highWatermark: highWatermark}})
 }
 
@@ -182,6 +185,7 @@ func (c *Consumers) refuseUnknown(m *wire.Message) {
 func (c *Consumers) stopUnusedReader(id msg.TopicPartition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	delete(c.unusedEnds, id)
 	if r := c.readers[id]; r != nil {
 		_ = r.ref.Post(partitionIdle{}) // an error means that the reader has stopped
 	}
@@ -202,6 +206,7 @@ func (c *Consumers) ReleaseMemory() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.readers = maps.Collect(maps.All(c.readers)) // a map doesn't become smaller when entries are deleted
+	c.unusedEnds = maps.Collect(maps.All(c.unusedEnds))
 }
 
 // stopReader stops the reader of a partition. It answers fetches until then.
@@ -209,6 +214,7 @@ func (c *Consumers) stopReader(id msg.TopicPartition) {
 	c.mu.Lock()
 	r := c.readers[id]
 	delete(c.readers, id)
+	delete(c.unusedEnds, id)
 	c.mu.Unlock()
 	if r == nil {
 		return

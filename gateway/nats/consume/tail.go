@@ -127,19 +127,40 @@ func (c *Consumers) checkTails(inUse map[msg.TopicPartition]bool) int {
 			on = c.isTailed(r.at.Topic)
 			subscribed[r.at.Topic] = on
 		}
-		highWatermark := p.View().State().HighWatermark
+		state := p.View().State()
+		highWatermark := state.HighWatermark
 		if on != r.lastCheck.on {
 			_ = r.ref.Post(switchTail{on, r.lastCheck.highWatermark}) // an error means that the reader has stopped
 		} else if on && highWatermark > r.lastCheck.highWatermark {
 			// If the leader could not serve reads yet when its reader last checked, nothing else wakes the reader.
 			_ = r.ref.Post(moreToRead{})
 		}
+		delete(c.unusedEnds, id)
 		if !on && !inUse[id] {
+			if !state.Idle { // LeadershipChanged reports an idle partition before its next write
+				c.unusedEnds[id] = state.LogEnd
+			}
 			_ = r.ref.Post(partitionIdle{})
 		}
 		r.lastCheck = tailCheck{on, highWatermark}
 	}
 	return len(c.readers)
+}
+
+// forgetDeletedEnds removes the partitions of deleted topics from unusedEnds, since no change of leadership reports them.
+func (c *Consumers) forgetDeletedEnds() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	image := c.o.Image()
+	for before, after := range image.ChangedTopics(c.image) {
+		if before == nil || after != nil && after.ID == before.ID {
+			continue
+		}
+		for p := range before.Partitions {
+			delete(c.unusedEnds, msg.TopicPartition{Topic: before.ID, Partition: int32(p)})
+		}
+	}
+	c.image = image
 }
 
 // switchTail starts or stops sending.

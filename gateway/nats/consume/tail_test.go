@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
 
 // A reader is restarted after a panic, and continues its tail.
@@ -63,5 +64,35 @@ func TestTailWaitsForRecordsThatAreNotReadableYet(t *testing.T) {
 		} else {
 			w.partition.lapses.Store(3)
 		}
+	}
+}
+
+func TestTailOfAnUnusedPartitionBeginsWithItsNextRecord(t *testing.T) {
+	w := newTestNode(t)
+	w.partition.put("before")
+	w.unused.Store(true)
+	poll.Until(t, "the reader has stopped", func() bool {
+		w.clock.Advance(tailCheckInterval)
+		w.api.mu.Lock()
+		defer w.api.mu.Unlock()
+		return len(w.api.readers) == 0
+	})
+	tail, err := w.conn.SubscribeSync(protocol.TailSubject("t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := w.conn.FlushTimeout(patience); err != nil {
+		t.Fatal(err)
+	}
+	w.partition.put("first")
+	w.unused.Store(false)
+	w.clock.Advance(tailCheckInterval)
+	w.partition.put("second")
+	m, err := tail.NextMsg(patience)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := string(m.Data); got != "first" {
+		t.Errorf("got %q, want %q", got, "first")
 	}
 }

@@ -44,6 +44,15 @@ type testNode struct {
 	assigned []msg.AssignedTopic
 	// writeDelay slows down what the API sends to the server, in nanoseconds.
 	writeDelay atomic.Int64
+	// unused means that no client has written to the partition lately.
+	unused atomic.Bool
+}
+
+func (w *testNode) inUse() []msg.TopicPartition {
+	if w.unused.Load() {
+		return nil
+	}
+	return []msg.TopicPartition{{Topic: testTopic}}
 }
 
 type slowConn struct {
@@ -85,7 +94,7 @@ func newTestNode(t *testing.T) *testNode {
 		Node: 1, Dial: dial, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers,
 		Image:     func() *metadata.Image { return image },
 		Directory: w.partition,
-		InUse:     func() []msg.TopicPartition { return []msg.TopicPartition{{Topic: testTopic}} }, System: system, Clock: w.clock,
+		InUse:     w.inUse, System: system, Clock: w.clock,
 		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory, Quotas: w.quotas,
 	})
 	if err != nil {
