@@ -45,6 +45,14 @@ var examples = []struct {
 		c.add(Load{Size: gib}, strings.Repeat("2 ", 8))
 	}, "[8 8] [copy for bytes of t0:4]"},
 	{"a nearly full disk sheds", "--", func(c *testCluster) { c.add(Load{Size: 45 * gib}, "1 1") }, "[1 1] [copy for free space:1]"},
+	{"a nearly full disk sheds while another rack is down", "abca", func(c *testCluster) {
+		c.add(Load{Size: 45 * gib}, "123 123")
+		c.node(2).Disk.Total, c.node(3).Fenced = 200*gib, true
+	}, "[1 2 2 1] [copy for free space:1]"},
+	{"a partition without a majority is not shed", "---", func(c *testCluster) {
+		c.add(Load{Size: 45 * gib}, "12 12")
+		c.node(2).Fenced = true
+	}, "[2 2 0] [] : node 1 has 90.0 GiB of logs, and space for 100.0 GiB, and no more of its replicas can move"},
 	{"full disks are named", "--", func(c *testCluster) { c.add(Load{Size: 45 * gib}, "1 1 2 2") },
 		"[2 2] [] : node 1 has 90.0 GiB of logs, and space for 100.0 GiB, and no more of its replicas can move"},
 	{"new racks get a replica each", "aaabc", func(c *testCluster) { c.add(Load{}, "123") }, "[1 0 0 1 1] [copy for racks:1]"},
@@ -144,5 +152,15 @@ func TestRepairsWaitOnlyForCopiesThatAreAsUrgent(t *testing.T) {
 	expect(c.add(Load{}, "126 126"))
 	if got := c.plan().Running; got != 3 {
 		t.Errorf("got %d copies at a time, want one of each urgency", got)
+	}
+}
+
+func TestPartitionsWithAllTheirReplicasAreShedFirst(t *testing.T) {
+	c := newTestCluster("----")
+	c.add(Load{Size: 10 * gib}, "123")
+	c.add(Load{Size: 40 * gib}, "1 1")
+	c.node(3).Fenced, c.MaxMoves = true, 1
+	if moves := c.plan().Moves; len(moves) != 1 || moves[0].Topic != "t1" {
+		t.Errorf("got %+v, want one move of t1", moves)
 	}
 }

@@ -73,9 +73,12 @@ func (n *node) overLimit() float64 {
 func (m *model) shed(n *node) {
 	state := fmt.Sprintf("node %d has %s of logs, and space for %s", n.ID, bytes.format(n.load[bytes]),
 		bytes.format(n.Disk.ForLogs()))
-	movable := slices.DeleteFunc(slices.Clone(n.held), func(p *partition) bool { return !p.settled || p.manual || p.Size < copyOverhead })
+	movable := slices.DeleteFunc(slices.Clone(n.held), func(p *partition) bool { return !m.canShed(p, n) })
 	want := n.load[bytes] - fillLimit*n.Disk.ForLogs()
-	slices.SortStableFunc(movable, func(a, b *partition) int { return cmp.Compare(math.Abs(a.Size-want), math.Abs(b.Size-want)) })
+	slices.SortStableFunc(movable, func(a, b *partition) int {
+		// A partition with a replica down comes last, since its move waits if the replica on the full disk has fallen behind.
+		return cmp.Or(cmp.Compare(unless(a.settled), unless(b.settled)), cmp.Compare(math.Abs(a.Size-want), math.Abs(b.Size-want)))
+	})
 	for _, p := range movable {
 		if n.overLimit() <= 0 || !m.hasSlot() {
 			return
@@ -87,4 +90,10 @@ func (m *model) shed(n *node) {
 	if n.overLimit() > 0 {
 		m.wait(n, nil, "%s, and no more of its replicas can move; add a node, lower retention, or release placed partitions", state)
 	}
+}
+
+// canShed reports whether a replica may leave a node to free space there. Unlike balancing, that does not wait for replicas that are
+// down: without them, a full disk stops the partition.
+func (m *model) canShed(p *partition, n *node) bool {
+	return !p.manual && p.Size >= copyOverhead && !p.stored.Moving() && p.storedOn(n) && m.hasQuorum(p)
 }
