@@ -6,7 +6,7 @@ import "time"
 const MetricsName = "metrics"
 
 // ReadMetrics asks a node for the metrics with these names, as /metrics has them. Those that differ only in their labels are added
-// up.
+// up, but the space of each file system counts once.
 type ReadMetrics struct {
 	Completion
 	Names   []string `json:"Names"`

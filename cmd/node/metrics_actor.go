@@ -72,7 +72,7 @@ func (m meter) read(q *msg.ReadMetrics) error {
 	values, err := m.last.renew(m.n.registry, m.n.o.Clock)
 	for _, name := range q.Names {
 		if value, known := values[name]; known { // with an error, there are the others
-			q.Metrics = append(q.Metrics, msg.Metric{Name: name, Value: value})
+			q.Metrics = append(q.Metrics, msg.Metric{Name: name, Value: m.n.countDisksOnce(name, value)})
 		}
 	}
 	if len(q.Metrics) > 0 {

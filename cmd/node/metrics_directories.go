@@ -30,3 +30,14 @@ func (c directoryCollector) Collect(to chan<- prometheus.Metric) {
 		directoryMetrics.collect(to, &d, d.Path)
 	}
 }
+
+// countDisksOnce corrects the sum of a metric over its labels, in which directories on one file system repeat its space.
+func (n *Node) countDisksOnce(name string, sum float64) float64 {
+	switch name {
+	case "troupe_directory_free_bytes":
+		return float64(n.directories.Space().Free)
+	case "troupe_directory_total_bytes":
+		return float64(n.directories.Space().Total)
+	}
+	return sum
+}

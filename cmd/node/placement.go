@@ -35,8 +35,8 @@ func (r loadReporter) Receive(_ *actors.Context, m msg.Message) {
 	}
 	load, bytes := r.n.actors.host.ReplicaLoads()
 	if r.n.directories != nil { // a simulated node has none
-		total, free, maxFree := r.n.directories.Space()
-		load.Disk = msg.DiskSpace{Total: total, Logs: bytes, Free: free, MaxFree: maxFree}
+		space := r.n.directories.Space()
+		load.Disk = msg.DiskSpace{Total: space.Total, Logs: bytes, Free: space.Spare, MaxFree: space.MaxSpare}
 	}
 	q.Load = load
 	q.Answer(nil)
