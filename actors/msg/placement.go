@@ -15,7 +15,8 @@ type NodeLoad struct {
 	// Replicas lists those that are large or busy. OthersSize is the average size of the rest.
 	Replicas   []ReplicaLoad `json:"replicas"`
 	OthersSize int64         `json:"othersSize"`
-	// NoRoomFor lists replicas that wait because their leader's files don't fit on their disk.
+	// NoRoomFor lists replicas that wait because their leader's files don't fit on their disk, and then the largest ones on a full
+	// disk that the node's other disks can't relieve.
 	NoRoomFor []TopicPartition `json:"noRoomFor,omitempty"`
 }
 

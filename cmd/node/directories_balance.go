@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,4 +44,19 @@ func (n *Node) logSizes() []directories.LogSize {
 		sizes[i] = directories.LogSize{Log: r.ID().String(), Bytes: r.Size}
 	}
 	return sizes
+}
+
+// maxListedStranded keeps a report of the node's load small. The controller moves only one of these replicas at a time.
+const maxListedStranded = 100
+
+// strandedReplicas returns the largest replicas on full disks that the node's other disks can't relieve.
+func (n *Node) strandedReplicas() (ids []msg.TopicPartition) {
+	logs := n.directories.Stranded(n.logSizes)
+	slices.SortStableFunc(logs, func(a, b directories.LogSize) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	for _, l := range logs[:min(len(logs), maxListedStranded)] {
+		if id, err := msg.ParseTopicPartition(l.Log); err == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }

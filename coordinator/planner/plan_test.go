@@ -53,6 +53,13 @@ var examples = []struct {
 		c.add(Load{Size: 45 * gib}, "12 12")
 		c.node(2).Fenced = true
 	}, "[2 2 0] [] : node 1 has 90.0 GiB of logs, and space for 100.0 GiB, and no more of its replicas can move"},
+	{"a replica leaves the one full disk of a node", "--", func(c *testCluster) { c.fillOneDisk() },
+		"[2 1] [copy for free space:1]"},
+	{"one full disk loses one replica at a time", "--", func(c *testCluster) { c.fillOneDisk().Target = c.replicas(2) }, "[3 0] []"},
+	{"one full disk is named", "--", func(c *testCluster) {
+		c.fillOneDisk()
+		c.node(2).Disk.Total = gib
+	}, "[3 0] [] : a disk of node 1 is full, its other disks can't relieve it, and no more of its replicas can move"},
 	{"full disks are named", "--", func(c *testCluster) { c.add(Load{Size: 45 * gib}, "1 1 2 2") },
 		"[2 2] [] : node 1 has 90.0 GiB of logs, and space for 100.0 GiB, and no more of its replicas can move"},
 	{"new racks get a replica each", "aaabc", func(c *testCluster) { c.add(Load{}, "123") }, "[1 0 0 1 1] [copy for racks:1]"},
@@ -105,6 +112,14 @@ func (c *testCluster) addMoveWithoutRoom(space int64) *metadata.Partition {
 	t := c.add(Load{Size: 20 * gib}, "1")
 	t.Partitions[0].Target = c.replicas(2)
 	c.node(2).Disk.Total, c.node(2).NoRoomFor = space, []msg.TopicPartition{{Topic: t.ID}}
+	return &t.Partitions[0]
+}
+
+// fillOneDisk gives node 1 three partitions, two of them on a full disk, and returns one of those. The node as a whole is half empty.
+func (c *testCluster) fillOneDisk() *metadata.Partition {
+	c.add(Load{Size: 30 * gib}, "1")
+	t := c.add(Load{Size: 10 * gib}, "1 1")
+	c.node(1).Sick, c.node(1).NoRoomFor = msg.FullDisk, []msg.TopicPartition{{Topic: t.ID}, {Topic: t.ID, Partition: 1}}
 	return &t.Partitions[0]
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // These are parts of the space that a node has for logs. Moves fill it up to fillLimit, and repairs up to repairLimit. Above shedLimit it
@@ -58,9 +60,14 @@ func (p *partition) canCopy(from, to *node) bool {
 // freeSpace moves replicas off disks that are nearly full.
 func (m *model) freeSpace() {
 	for _, n := range m.nodes {
-		// A copy that is arriving takes space before it counts as a log, so the node's space seems smaller than it is.
-		if n.Disk.Total > 0 && !n.Fenced && !n.Leaving && !n.Unreported && (!n.receiving || n.full()) && n.overLimit() > 0 {
+		switch {
+		case n.Disk.Total == 0 || n.Fenced || n.Leaving || n.Unreported:
+		case n.receiving && !n.full():
+			// A copy that is arriving takes space before it counts as a log, so the node's space seems smaller than it is.
+		case n.overLimit() > 0:
 			m.shed(n)
+		case n.full() && len(n.NoRoomFor) > 0:
+			m.relieveOneDisk(n)
 		}
 	}
 }
@@ -83,13 +90,43 @@ func (m *model) shed(n *node) {
 		if n.overLimit() <= 0 || !m.hasSlot() {
 			return
 		}
-		if to := m.pick(p, n, func(to *node) bool { return p.isOn(n) && to.healthy() && p.canCopy(n, to) }); to != nil {
-			m.require(p, n, to, "free space: "+state)
-		}
+		m.moveForSpace(p, n, state)
 	}
 	if n.overLimit() > 0 {
-		m.wait(n, nil, "%s, and no more of its replicas can move; add a node, lower retention, or release placed partitions", state)
+		m.waitForSpace(n, state)
 	}
+}
+
+// relieveOneDisk helps a node that has room as a whole, but a full disk whose replicas fit on none of its other disks. The plan does not
+// know the size of that disk, so one replica moves at a time.
+func (m *model) relieveOneDisk(n *node) {
+	staying := map[msg.TopicPartition]*partition{}
+	for _, p := range n.held {
+		if p.isOn(n) {
+			staying[msg.TopicPartition{Topic: p.topic.ID, Partition: p.number}] = p
+		}
+	}
+	leaves := func(id msg.TopicPartition) bool { return staying[id] == nil }
+	if !m.hasSlot() || slices.ContainsFunc(n.NoRoomFor, leaves) {
+		return
+	}
+	state := fmt.Sprintf("a disk of node %d is full, its other disks can't relieve it", n.ID)
+	for _, id := range n.NoRoomFor {
+		if m.canShed(staying[id], n) && m.moveForSpace(staying[id], n, state) {
+			return
+		}
+	}
+	m.waitForSpace(n, state)
+}
+
+// moveForSpace moves a replica off a node, and reports whether another node could take it.
+func (m *model) moveForSpace(p *partition, from *node, state string) bool {
+	to := m.pick(p, from, func(to *node) bool { return p.isOn(from) && to.healthy() && p.canCopy(from, to) })
+	return to != nil && m.require(p, from, to, "free space: "+state)
+}
+
+func (m *model) waitForSpace(n *node, state string) {
+	m.wait(n, nil, "%s, and no more of its replicas can move; add a node, lower retention, or release placed partitions", state)
 }
 
 // canShed reports whether a replica may leave a node to free space there. Unlike balancing, that does not wait for replicas that are

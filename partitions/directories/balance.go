@@ -42,6 +42,22 @@ func (s *Set) Balance(ctx context.Context, sizes func() []LogSize) bool {
 	return true
 }
 
+// Stranded returns the logs on full disks if Balance can do no more, so that only a move to another node makes room. A node with one
+// directory has none, since its Space shows the shortage.
+func (s *Set) Stranded(sizes func() []LogSize) []LogSize {
+	s.mu.Lock()
+	busy := len(s.moves) > 0
+	s.mu.Unlock()
+	full := s.OutOfSpace()
+	if len(s.dirs) == 1 || len(full) == 0 || busy {
+		return nil
+	}
+	if _, found := planRelief(s.measure(sizes)); found {
+		return nil
+	}
+	return slices.DeleteFunc(sizes(), func(l LogSize) bool { return !slices.Contains(full, s.Place(l.Log).Path) })
+}
+
 // moveToRoom starts moving a log to the disk with the most room, if the files of another replica fit there beside it. A new replica gets
 // its disk before its size is known, and Balance would not help: that disk need not be short of space.
 func (s *Set) moveToRoom(log string, from *wal.Store, incoming int64) error {

@@ -113,3 +113,22 @@ func TestLogMovesToTheDiskOnWhichItsLeadersFilesFit(t *testing.T) {
 		m.check(c.log, 1)
 	}
 }
+
+func TestLogsAreStrandedOnlyOnAFullDiskThatNoOtherCanRelieve(t *testing.T) {
+	m := boot(t, t.TempDir(), "a")
+	m.fill("large", 1)
+	m.restart("a", "b")
+	defer m.Close()
+	m.fill("elsewhere", 1)
+	large := LogSize{"large", 500 << 20}
+	sizes := func() []LogSize { return []LogSize{large, {"elsewhere", 1 << 20}} }
+	for _, c := range []struct {
+		a, b int
+		want []LogSize
+	}{{1, 500, []LogSize{large}}, {1, 1000, nil}, {110, 500, nil}} {
+		m.disk.set(func() { m.disk.free = map[string]int{"a": c.a, "b": c.b} })
+		if got := m.Stranded(sizes); !slices.Equal(got, c.want) {
+			t.Errorf("with %d and %d MiB free: got %v, want %v", c.a, c.b, got, c.want)
+		}
+	}
+}

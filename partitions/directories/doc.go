@@ -10,7 +10,7 @@
 //
 // A new log goes to the directory with the fewest logs that has room (choose.go). When a disk fills up, logs move to another:
 // relief.go chooses them, and balance.go measures the disks and starts the moves. A log also moves if the files of its leader
-// only fit elsewhere.
+// only fit elsewhere. If no other disk can relieve a full one, the node reports its logs, and the controller moves one to another node.
 //
 // # When a directory is missing
 //
