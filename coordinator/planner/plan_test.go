@@ -179,3 +179,14 @@ func TestPartitionsWithAllTheirReplicasAreShedFirst(t *testing.T) {
 		t.Errorf("got %+v, want one move of t1", moves)
 	}
 }
+
+func TestSmallReplicasAreShedOnlyIfTheyFillTheDisk(t *testing.T) {
+	for size, want := range map[int64]bool{500 << 10: true, 1 << 10: false} {
+		c := newTestCluster("--")
+		c.add(Load{Size: float64(size)}, strings.Repeat("1 2 ", 100))
+		c.node(1).Disk.Total, c.node(1).Sick = 100*size, msg.FullDisk
+		if got := len(c.plan().Moves) > 0; got != want {
+			t.Errorf("replicas of %d bytes: got moves = %v, want %v", size, got, want)
+		}
+	}
+}

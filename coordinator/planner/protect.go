@@ -132,5 +132,13 @@ func (m *model) waitForSpace(n *node, state string) {
 // canShed reports whether a replica may leave a node to free space there. Unlike balancing, that does not wait for replicas that are
 // down: without them, a full disk stops the partition.
 func (m *model) canShed(p *partition, n *node) bool {
-	return !p.manual && p.Size >= copyOverhead && !p.stored.Moving() && p.storedOn(n) && m.hasQuorum(p)
+	return !p.manual && p.Size >= n.leastShedSize() && !p.stored.Moving() && p.storedOn(n) && m.hasQuorum(p)
+}
+
+// leastShedSize returns the size from which a replica is worth moving for its space. Small ones are if the node's load consists of them.
+func (n *node) leastShedSize() float64 {
+	if n.load[bytes] <= negligible[bytes] {
+		return copyOverhead
+	}
+	return min(copyOverhead, n.load[bytes]/n.load[replicas]/2)
 }
