@@ -190,3 +190,16 @@ func TestSmallReplicasAreShedOnlyIfTheyFillTheDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestRemedyForAFullNodeNamesTheRackInWhichANewNodeHelps(t *testing.T) {
+	c := newTestCluster("abb")
+	c.add(Load{Size: 45 * gib}, "12 13")
+	const want = `add a node to rack "a"`
+	if got := c.plan().Waits; len(got) != 1 || !strings.Contains(got[0].Reason, want) {
+		t.Errorf("got the obstacles %v, want one with %s", got, want)
+	}
+	c.Nodes = newTestCluster("abba").Nodes
+	if got := c.plan().Waits; len(got) > 0 {
+		t.Errorf("got the obstacles %v with such a node, want none", got)
+	}
+}

@@ -126,7 +126,11 @@ func (m *model) moveForSpace(p *partition, from *node, state string) bool {
 }
 
 func (m *model) waitForSpace(n *node, state string) {
-	m.wait(n, nil, "%s, and no more of its replicas can move; add a node, lower retention, or release placed partitions", state)
+	where := ""
+	if n.Rack != "" { // the other racks may have their replica of each partition already
+		where = fmt.Sprintf(" to rack %.40q", n.Rack)
+	}
+	m.wait(n, nil, "%s, and no more of its replicas can move; add a node%s, lower retention, or release placed partitions", state, where)
 }
 
 // canShed reports whether a replica may leave a node to free space there. Unlike balancing, that does not wait for replicas that are
