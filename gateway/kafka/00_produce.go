@@ -91,6 +91,7 @@ type producedBatch struct {
 }
 
 func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
+	s.chargeProduce(c)
 	p := &produceRequest{server: s, call: c, frame: c.Frame(), acks: req.Acks, resp: req.ResponseKind().(*kmsg.ProduceResponse)}
 	if batch, identified := findTag(&req.UnknownTags, model.IdentifiedTag); identified {
 		p.appendIdentified(req, batch)

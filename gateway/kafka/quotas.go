@@ -18,20 +18,25 @@ const maxFetchPause = 10 * time.Second
 // meter charges calls to the quotas of their clients.
 type meter struct{ *quota.Quotas }
 
-// Pause implements conn.Meter. As in Kafka, a produce is charged the size of its request, a fetch that of its records, and
-// every call the time that it took, except for a produce with acks=0.
+// Pause implements conn.Meter. As in Kafka, a fetch is charged the size of its records, and every call the time that it took, except
+// for a produce with acks=0.
 func (m meter) Pause(c *conn.Call, a conn.Answer, took time.Duration) time.Duration {
 	client, pause := c.Client(), time.Duration(0)
 	if fetched, ok := a.(*fetchAnswer); ok {
 		pause = min(m.Charge(client, quota.Consumed, float64(fetched.bytes)), maxFetchPause)
 	}
-	if req, ok := c.Request.(*kmsg.ProduceRequest); ok {
-		pause = m.Charge(client, quota.Produced, float64(c.Size()))
-		if req.Acks == 0 {
-			return pause
-		}
+	if req, ok := c.Request.(*kmsg.ProduceRequest); ok && req.Acks == 0 {
+		return 0
 	}
 	return max(pause, m.Charge(client, quota.Processing, 100*took.Seconds()))
+}
+
+// chargeProduce charges the size of a Produce request when it arrives. If that waited for the response, all requests that are pipelined
+// behind it would get in first, and the client would then have one long pause for all of them.
+func (s *Server) chargeProduce(c *conn.Call) {
+	if s.Quotas.Active() {
+		c.Throttle(s.Quotas.Charge(c.Client(), quota.Produced, float64(c.Size())))
+	}
 }
 
 // chargeMutations charges a client for the partitions that the elements of a request create or delete (KIP-599). If its quota

@@ -82,6 +82,28 @@ func TestClientIsNotReadWhileThrottled(t *testing.T) {
 	}
 }
 
+// The second request succeeds only if it is handled after the pause, since its topic does not exist before.
+func TestPipelinedProduceWaitsForThePauseOfOneThatIsNotCommittedYet(t *testing.T) {
+	env, now, s, addr := startWithQuota(t, msg.ProducerByteRate, 1, false)
+	p := env.partitions[msg.TopicPartition{Topic: topicID("t")}]
+	p.update(func(p *fakePartition) { p.holdAppends = true })
+	greedy := dial(t, addr)
+	first, second := newProduceRequest(9, "t", 0, 1, newBatch("a")), newProduceRequest(9, "later", 0, 1, newBatch("b"))
+	greedy.send(first)
+	greedy.send(second)
+	poll.Until(t, "the append", func() bool { return p.heldAppend() != nil })
+	roundTrip[*kmsg.MetadataResponse](dial(t, addr), &kmsg.MetadataRequest{Version: 9})
+	p.answerHeld()
+	_, body := greedy.receive()
+	poll.Until(t, "the response is written", func() bool { return s.requestBudget.InUse() == 0 })
+	env.createTopic("later", 1)
+	now.skip(time.Duration(decodeReply[*kmsg.ProduceResponse](t, first, body).ThrottleMillis) * time.Millisecond)
+	_, body = greedy.receive()
+	if got := onlyProduced(t, decodeReply[*kmsg.ProduceResponse](t, second, body)).ErrorCode; got != 0 {
+		t.Errorf("the request was handled during the pause: got the code %d, want 0", got)
+	}
+}
+
 func TestFetchIsChargedAndBounded(t *testing.T) {
 	env, _, _, addr := startWithQuota(t, msg.ConsumerByteRate, 10, false)
 	for range 10 {

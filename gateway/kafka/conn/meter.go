@@ -16,8 +16,19 @@ type Meter interface {
 	Pause(c *Call, a Answer, took time.Duration) time.Duration
 }
 
-// Throttle makes the client pause after this call, in addition to what the Meter decides. It must be called before the answer.
-func (c *Call) Throttle(pause time.Duration) { c.pause = max(c.pause, pause) }
+// Throttle makes the client pause after this call, in addition to what the Meter decides. It must be called before the answer. It holds
+// back the next request at once, which may be pipelined.
+func (c *Call) Throttle(pause time.Duration) {
+	c.pause = max(c.pause, pause)
+	if c.pause <= 0 {
+		return
+	}
+	conn := c.conn
+	until := conn.server.Clock.Now().Add(c.pause).UnixNano()
+	for old := conn.pausedUntil.Load(); old < until && !conn.pausedUntil.CompareAndSwap(old, until); {
+		old = conn.pausedUntil.Load()
+	}
+}
 
 // Size is the size of the request's frame in bytes.
 func (c *Call) Size() int { return int(c.size) }
@@ -39,13 +50,9 @@ func (c *Call) measure(a Answer) {
 	if answered {
 		return
 	}
-	if c.Throttle(conn.server.Meter.Pause(c, a, took)); c.pause <= 0 {
-		return
-	}
-	c.Counters().Throttled(now, c.pause)
-	until := now.Add(c.pause).UnixNano()
-	for old := conn.pausedUntil.Load(); old < until && !conn.pausedUntil.CompareAndSwap(old, until); {
-		old = conn.pausedUntil.Load()
+	c.Throttle(conn.server.Meter.Pause(c, a, took))
+	if c.pause > 0 {
+		c.Counters().Throttled(now, c.pause)
 	}
 }
 
