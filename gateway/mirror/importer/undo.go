@@ -20,21 +20,33 @@ import (
 type Tail struct{ From, To []int64 }
 
 // CopiedTails returns the topics, by their names in the source, whose tails are known to have only the source's records. A link copies on
-// while a failover opens its topics, so a tail alone does not show that a producer has written here.
+// while a failover opens its topics, so a tail alone does not show that a producer has written here. A command waits for the result,
+// so a tail that is not compared within the timeout is not known to be copied.
 func (i *Importer) CopiedTails(ctx context.Context, tails map[string]Tail) (map[string]bool, error) {
 	plans, err := i.plans(ctx)
 	if err != nil {
 		return nil, err
 	}
+	comparing, cancel := context.WithTimeout(ctx, i.Timeout)
+	defer cancel()
+	ends := i.stableEndsOf(comparing, tails)
 	var differing sync.Map
 	var checks errgroup.Group
 	checks.SetLimit(verifiedAtOnce)
 	for _, p := range plans {
 		tail := tails[p.name]
 		for n := range tail.To {
+			// A fetch at the source's end would wait for records, and hold up the other fetches of its connection.
+			end, listed := ends.Lookup(p.name, int32(n))
+			if listed && end.Err == nil && tail.To[n] > max(tail.From[n], end.Offset) {
+				differing.Store(p.name, true)
+			}
+			if _, differs := differing.Load(p.name); differs {
+				break
+			}
 			checks.Go(func() error {
 				c := i.comparison(i.sourceClient, p.places(), int32(n))
-				if n >= len(p.from.Partitions) || !c.isEqual(ctx, tail.From[n], tail.To[n]) {
+				if n >= len(p.from.Partitions) || !c.isEqual(comparing, tail.From[n], tail.To[n]) {
 					differing.Store(p.name, true)
 				}
 				return nil
@@ -47,7 +59,17 @@ func (i *Importer) CopiedTails(ctx context.Context, tails map[string]Tail) (map[
 		_, differs := differing.Load(p.name)
 		copied[p.name] = tails[p.name].To != nil && !differs
 	}
-	return copied, cmp.Or(err, i.confirm(ctx))
+	return copied, cmp.Or(err, ctx.Err(), i.confirm(ctx))
+}
+
+// stableEndsOf returns the last stable offsets that the source tells for the topics whose tails are not empty.
+func (i *Importer) stableEndsOf(ctx context.Context, tails map[string]Tail) kadm.ListedOffsets {
+	topics := slices.DeleteFunc(sortedKeys(tails), func(name string) bool { return slices.Equal(tails[name].From, tails[name].To) })
+	if len(topics) == 0 {
+		return nil // An empty list would request all topics.
+	}
+	ends, _ := i.source.ListCommittedOffsets(ctx, topics...)
+	return ends
 }
 
 // isEqual reports whether both logs are known to have the same records between two offsets. Unlike findDivergence, it excuses nothing

@@ -205,8 +205,6 @@ func (u *undo) findOwn(ctx context.Context) (map[string][]int64, error) {
 			tails[u.originals[t.Name].Topic], confirmed[u.originals[t.Name].Topic] = tail, tail.From
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout) // a command waits for the step
-	defer cancel()
 	copied, err := u.importer.CopiedTails(ctx, tails)
 	if err != nil {
 		return nil, rejected("the topics can't be compared with the source; run the command again: %v", err)
