@@ -84,3 +84,22 @@ func TestDrillIsUndoneThatWroteToManyPartitionsWhoseOriginalsAreIdle(t *testing.
 		return nil
 	})
 }
+
+// The time between two refreshes grows with the topics, and may exceed the default pause.
+func TestSwitchoverDoesNotPauseProducersUntilTheNextRefreshFindsANewPartition(t *testing.T) {
+	withLink(t, func(ctx context.Context, s *switchovers) error {
+		if err := s.awaitPartitions(ctx, 1); err != nil {
+			return err
+		}
+		time.Sleep(time.Second) // A new copy causes a few early refreshes.
+		_, err := kadm.NewClient(s.clients[s.active]).UpdatePartitions(ctx, 2, "orders")
+		if err != nil {
+			return err
+		}
+		result, err := s.reversal().Switchover(ctx)
+		if err != nil || result.PausedSeconds > 2 {
+			return fmt.Errorf("switching over: got a pause of %.1fs, %v, want at most 2s", result.PausedSeconds, err)
+		}
+		return nil
+	})
+}

@@ -178,7 +178,7 @@ func (r reporter) Receive(c *actors.Context, m msg.Message) {
 func (m *Manager) report(q *msg.AskLink) error {
 	r := (*m.runners.Load())[q.Name]
 	if q.Trial {
-		return r.checkPermissions()
+		return r.prepareSwitchover()
 	}
 	if q.Ends != nil {
 		return r.copyOffsets(q.Ends)

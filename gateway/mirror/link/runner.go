@@ -229,8 +229,9 @@ func (r *runner) copyOffsets(ends map[string][]int64) error {
 	return i.Settle(ctx, ends)
 }
 
-// checkPermissions leaves other obstacles to the switchover itself. The runner may be nil.
-func (r *runner) checkPermissions() error {
+// prepareSwitchover checks the link's permissions, and leaves other obstacles to the switchover itself. It also starts a refresh, or the
+// producers would stay paused until the next one finds the source's new partitions. The runner may be nil.
+func (r *runner) prepareSwitchover() error {
 	if r == nil {
 		return nil
 	}
@@ -238,6 +239,7 @@ func (r *runner) checkPermissions() error {
 	if i == nil {
 		return nil
 	}
+	i.RefreshSoon()
 	ctx, cancel := context.WithTimeout(context.Background(), finalOffsetsTimeout)
 	defer cancel()
 	if err := i.CheckPermissions(ctx); err != nil {
