@@ -27,6 +27,7 @@ func ConnectKafka(ctx context.Context, url string, opts []Option, franz ...kgo.O
 	if scheme != "kafka" {
 		return nil, fmt.Errorf("%w: %s is no URL of Kafka's protocol, such as kafka://localhost:9092", ErrOption, redact.URLs(url))
 	}
+	franz = append([]kgo.Opt{kgo.WithHooks(&seedReplacement{})}, franz...)
 	return (&kafkaBackend{cfg: &cfg, seeds: seeds{all: hosts}}).connect(ctx, franz...)
 }
 

@@ -2,9 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net"
+	"os"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -26,16 +29,53 @@ func (f *seedFallback) OnBrokerConnect(failed kgo.BrokerMetadata, _ time.Duratio
 	if err == nil || f.cl.Context().Err() != nil || len(f.cl.DiscoveredBrokers()) > 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(f.cl.Context(), attemptTimeout)
-	defer cancel()
-	isFailed := func(address string) bool { return address == hostPort(failed.Host, failed.Port) }
-	others := slices.DeleteFunc(liveAddresses(ctx, f.backend.adminClient.franz), isFailed)
+	others := otherAddresses(f.cl.Context(), f.backend.adminClient.franz, failed)
 	if len(others) == 0 {
 		return
 	}
 	_ = f.cl.UpdateSeedBrokers(others...) // after an error, the old addresses stay
 	restore := time.AfterFunc(silentSeedPause, func() { _ = f.cl.UpdateSeedBrokers(f.backend.seeds.all...) })
 	context.AfterFunc(f.cl.Context(), func() { restore.Stop() })
+}
+
+// seedReplacement has the hooks with which a connected client stops using a bootstrap address that has become silent. franz-go sends every
+// few requests to such an address even if the cluster no longer lists its node, and each of them would time out.
+type seedReplacement struct {
+	bootstrap []string
+	cl        *kgo.Client
+	replaced  atomic.Bool
+}
+
+// OnNewClient implements kgo.HookNewClient. It ignores later clients that were made from the options of the first.
+func (r *seedReplacement) OnNewClient(cl *kgo.Client) {
+	if r.cl != nil {
+		return
+	}
+	r.cl = cl
+	r.bootstrap, _ = cl.OptValue(kgo.SeedBrokers).([]string)
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect. The live nodes replace the bootstrap addresses until none of them responds.
+func (r *seedReplacement) OnBrokerConnect(failed kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	isSeed := failed.NodeID < 0
+	isSilent := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	if err == nil || !isSeed || !isSilent && !r.replaced.Load() {
+		return
+	}
+	others := otherAddresses(r.cl.Context(), r.cl, failed)
+	wasReplaced := r.replaced.Swap(len(others) > 0)
+	if len(others) > 0 {
+		_ = r.cl.UpdateSeedBrokers(others...) // After an error, the old addresses stay.
+	} else if wasReplaced {
+		_ = r.cl.UpdateSeedBrokers(r.bootstrap...) // They were parsed before.
+	}
+}
+
+// otherAddresses returns the addresses of the live nodes, except for one that has failed.
+func otherAddresses(ctx context.Context, cl *kgo.Client, failed kgo.BrokerMetadata) []string {
+	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+	defer cancel()
+	return slices.DeleteFunc(liveAddresses(ctx, cl), func(address string) bool { return address == hostPort(failed.Host, failed.Port) })
 }
 
 // liveAddresses asks all nodes that cl knows, and returns the addresses in the first response. It does not cancel the other requests,

@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -26,6 +28,8 @@ type site struct {
 	ended bool
 	// connectDelay is how long a link takes to connect to its own cluster, and connecting how many do so.
 	connectDelay, connecting atomic.Int64
+	// unplugged has the addresses that neither accept nor refuse the connections of links.
+	unplugged sync.Map
 }
 
 // linksOfProcess are guests of both clusters, whose machines die with the process.
@@ -78,7 +82,7 @@ func (s *site) startLinks() {
 		l, life, as := &linksOfProcess{here: s.Machine(), there: s.other.Machine()}, n.life, auth.NewLinkClient()
 		l.here.session = &auth.Session{Principal: as.Principal, Mechanism: as.Mechanism}
 		var err error
-		l.Manager, err = n.inside.RunLinks(link.Options{Dial: l.there.Dial,
+		l.Manager, err = n.inside.RunLinks(link.Options{Dial: s.other.dialerOf(l.there),
 			Connect: func() (*kgo.Client, error) {
 				s.connecting.Add(1)
 				defer s.connecting.Add(-1)
@@ -91,6 +95,16 @@ func (s *site) startLinks() {
 			s.violated("start", "the links of node %d did not start: %v", n.id, err)
 		}
 		s.links[life] = l
+	}
+}
+
+func (s *site) dialerOf(from *Machine) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, host string) (net.Conn, error) {
+		if _, silent := s.unplugged.Load(host); silent {
+			<-ctx.Done()
+			return nil, &net.OpError{Op: "dial", Net: network, Err: ctx.Err()}
+		}
+		return from.Dial(ctx, network, host)
 	}
 }
 

@@ -23,8 +23,9 @@ import (
 type identity struct {
 	// connected has the ids of the nodes with a connection that is not checked yet, and heard those of them that have responded since the
 	// importer began. The client has tried all bootstrap addresses before that, dropped the slow ones, and given their ids to others.
-	connected, heard sync.Map
-	checking         kafkaclient.Mutex
+	// It also does so when one becomes silent. So heard holds the address that has responded, and addresses the latest one of each id.
+	connected, heard, addresses sync.Map
+	checking                    kafkaclient.Mutex
 	// mismatch is set for good once another cluster has responded.
 	mismatch atomic.Pointer[error]
 }
@@ -33,6 +34,7 @@ type identity struct {
 func (d *identity) OnBrokerConnect(node kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err == nil {
 		d.connected.Store(node.NodeID, true)
+		d.addresses.Store(node.NodeID, addressOf(node))
 	}
 }
 
@@ -40,8 +42,12 @@ func (d *identity) OnBrokerConnect(node kgo.BrokerMetadata, _ time.Duration, _ n
 func (d *identity) OnBrokerRead(node kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	handshake := slices.Contains([]kmsg.Key{kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate}, kmsg.Key(key))
 	if _, unchecked := d.connected.Load(node.NodeID); unchecked && err == nil && !handshake {
-		d.heard.Store(node.NodeID, true)
+		d.heard.LoadOrStore(node.NodeID, addressOf(node))
 	}
+}
+
+func addressOf(node kgo.BrokerMetadata) string {
+	return net.JoinHostPort(node.Host, fmt.Sprint(node.Port))
 }
 
 func otherCluster(got, want string) error {
@@ -53,16 +59,20 @@ func (i *Importer) confirm(ctx context.Context) (failed error) {
 	d := &i.identity
 	d.checking.Lock()
 	defer d.checking.Unlock()
-	d.heard.Range(func(node, _ any) bool {
+	d.heard.Range(func(node, address any) bool {
 		d.connected.Delete(node)
 		d.heard.Delete(node)
 		q := kmsg.NewPtrMetadataRequest()
 		q.Topics = []kmsg.MetadataRequestTopic{}
 		r, err := q.RequestWith(ctx, i.sourceClient.Broker(int(node.(int32))))
-		if err != nil {
+		checked, _ := d.addresses.Load(node)
+		switch {
+		case err != nil:
 			failed = fmt.Errorf("checking the id of the source: %w", err)
-		} else if r.ClusterID != nil && *r.ClusterID != i.sourceCluster {
+		case r.ClusterID != nil && *r.ClusterID != i.sourceCluster:
 			d.mismatch.Store(new(otherCluster(*r.ClusterID, i.sourceCluster)))
+		case checked != address:
+			failed = fmt.Errorf("checking the id of the source: %s has replaced the address %s; try again", checked, address)
 		}
 		return true
 	})
