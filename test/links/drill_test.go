@@ -125,8 +125,14 @@ func testResumeWithoutOriginal(t *testing.T, east, west *site) {
 	name := linkTopic("orphan", east, west)
 	west.link("failover", name, "--yes")
 	east.deleteTopic(name)
-	contains(t, west.link("resume", name, "--yes"), "orphan can't follow")
+	contains(t, west.link("resume", name, "--yes"), "orphan can't follow", "delete it here")
 	west.produce(name, "b")
+	contains(t, west.linkFails(reversing("switchover", name, east)...), "delete it here")
+	east.create(name, 1)
+	east.produce(name, "new")
+	west.deleteTopic(name)
+	west.awaitFollowing(name, name)
+	west.link(reversing("switchover", name, east)...)
 }
 
 // consume has a member of a group read and commit a number of records.

@@ -94,7 +94,8 @@ func (u *undo) choose(owners importer.Ownership) error {
 			orphans = append(orphans, name)
 		}
 	}
-	const noOriginal = "%s can't follow, and still takes producers: the original was deleted, or the link no longer selects it"
+	const noOriginal = "%s can't follow, and still takes producers: the original was deleted, or the link no longer selects it; " +
+		"before a switchover, fork it if you need its records, and delete it here"
 	switch {
 	case orphans != nil && u.Topics != nil:
 		return rejected(noOriginal+"; nothing was changed", someOf(orphans))

@@ -88,8 +88,8 @@ func (r *run) check() error {
 		switch {
 		case t.State == linkapi.FailedOver && begun:
 		case t.State == linkapi.FailedOver:
-			return fmt.Errorf("topic %s has failed over: run `troupe link failback` first, or undo that with `troupe link resume`",
-				t.Topic)
+			return fmt.Errorf("topic %s has failed over: run `troupe link failback` first, or undo that with `troupe link resume`; if it "+
+				"has no original to follow, fork it if you need its records, and delete it here", t.Topic)
 		case t.State != linkapi.Following:
 			return fmt.Errorf("topic %s is %s: see `troupe link status %s`", t.Topic, t.State, r.Link)
 		case r.here.State != linkapi.Following:
