@@ -10,6 +10,8 @@ import (
 const (
 	// holdTime is how long a loaded entry is safe from eviction if nobody reads it.
 	holdTime = 2 * time.Second
+	// pauseTime is the longest pause that is expected between a consumer's fetches. It is Kafka's default of max.poll.interval.ms.
+	pauseTime = 5 * time.Minute
 	// entryOverhead is what an entry costs beside its data.
 	entryOverhead = 1 << 10
 	// seriesEntries is the length from which on a series evicts its own entries, since lookups scan it.
@@ -33,7 +35,7 @@ type CacheOptions struct {
 
 // Cache holds what a node has read from object storage. It is safe for concurrent use, and never makes a reader block.
 //
-//	queued ──▶ loading ──▶ loaded ── first read, or holdTime ──▶ evictable, least recently used first
+//	queued ──▶ loading ──▶ loaded ── first read, or holdTime ──▶ evictable, in the order of chooseVictim
 //	           └─ held in a principal's share ─┘
 //
 // An entry needs no other one to be read, and is held until then. So readers advance however many compete for the memory.
@@ -45,6 +47,9 @@ type Cache struct {
 	mu        sync.Mutex
 	series    map[any][]*entry
 	evictable list.List
+	// consumed has those of the evictable blocks that were read to their end. Both lists begin with the least recently used entry.
+	consumed      list.List
+	consumedBytes int64
 	// shares are those that hold or await memory.
 	shares []*share
 	held   int64
@@ -90,6 +95,9 @@ type entry struct {
 	holder  *share
 	element *list.Element // in Cache.evictable
 	waiters []Waiter
+	// consumed is its element in Cache.consumed, or nil. usedAt is when it last moved to the back of Cache.evictable.
+	consumed *list.Element
+	usedAt   time.Time
 	// missedAt is when a reader last found it not loaded, or zero. window is the read-ahead that has reached it, in blocks.
 	missedAt time.Time
 	window   int
@@ -125,7 +133,11 @@ func (c *Cache) find(series any, offset int64) (found *entry) {
 		}
 	}
 	if found != nil && found.element != nil {
+		found.usedAt = c.o.Now()
 		c.evictable.MoveToBack(found.element)
+		if found.consumed != nil {
+			c.consumed.MoveToBack(found.consumed)
+		}
 	}
 	return found
 }
@@ -139,6 +151,14 @@ func (c *Cache) add(e *entry) {
 	c.series[e.series] = append(c.series[e.series], e)
 }
 
+// addEvictable adds an entry that needs no load.
+func (c *Cache) addEvictable(series any, loaded content) {
+	e := &entry{series: series, content: loaded, usedAt: c.o.Now()}
+	c.add(e)
+	e.element = c.evictable.PushBack(e)
+	c.charge(nil, e.size)
+}
+
 // remove drops an entry that is not held.
 func (c *Cache) remove(e *entry) {
 	if e.removed {
@@ -147,6 +167,10 @@ func (c *Cache) remove(e *entry) {
 	if e.element != nil {
 		c.evictable.Remove(e.element)
 		c.stats.Bytes -= e.size
+	}
+	if e.consumed != nil {
+		c.consumed.Remove(e.consumed)
+		c.consumedBytes -= e.size
 	}
 	c.series[e.series] = slices.DeleteFunc(c.series[e.series], func(other *entry) bool { return other == e })
 	if len(c.series[e.series]) == 0 {
@@ -163,7 +187,24 @@ func (c *Cache) charge(s *share, bytes int64) {
 	}
 	c.stats.Bytes += bytes
 	for c.stats.Bytes > c.o.Bytes && c.evictable.Len() > 0 {
-		c.remove(c.evictable.Front().Value.(*entry))
+		c.remove(c.chooseVictim())
+	}
+}
+
+// chooseVictim returns the least recently used entry, or the least recently used of the consumed blocks if these take most of the
+// evictable memory. Otherwise a fast replay would evict what was loaded for a slower consumer, each time before that consumer returns.
+func (c *Cache) chooseVictim() *entry {
+	oldest := c.evictable.Front().Value.(*entry)
+	if 2*c.consumedBytes > c.stats.Bytes-c.held && c.o.Now().Sub(oldest.usedAt) < pauseTime {
+		return c.consumed.Front().Value.(*entry)
+	}
+	return oldest
+}
+
+// markConsumed notes that a block was read to its end, unless it has been evicted since.
+func (c *Cache) markConsumed(e *entry) {
+	if e.element != nil && e.consumed == nil {
+		e.consumed, c.consumedBytes = c.consumed.PushBack(e), c.consumedBytes+e.size
 	}
 }
 
@@ -171,7 +212,7 @@ func (c *Cache) charge(s *share, bytes int64) {
 func (c *Cache) release(e *entry) {
 	if s := e.holder; s != nil {
 		s.held, c.held = s.held-e.size, c.held-e.size
-		e.holder, e.element = nil, c.evictable.PushBack(e)
+		e.holder, e.element, e.usedAt = nil, c.evictable.PushBack(e), c.o.Now()
 	}
 }
 
@@ -187,10 +228,7 @@ func getIndex[T any](c *Cache, key any, size int64, parse func(Get) (T, error)) 
 	c.mu.Lock()
 	defer c.unlock()
 	if err == nil && c.find(key, 0) == nil {
-		e := &entry{series: key, content: content{0, 1, size + entryOverhead, value}}
-		c.add(e)
-		e.element = c.evictable.PushBack(e)
-		c.charge(nil, e.size)
+		c.addEvictable(key, content{0, 1, size + entryOverhead, value})
 	}
 	return value, err
 }

@@ -133,12 +133,13 @@ func (r Reader) blockAt(offset int64) (*entry, content, *Miss) {
 	return nil, content{}, c.enqueue(r.Principal, r.blockEntry(e.value.(*openObject), offset))
 }
 
-// readAhead loads what follows a block that was read to its end. The window grows only while the consumer has to wait, so a slow one
+// readAhead marks a block as consumed, and loads what follows it. The window grows only while the consumer has to wait, so a slow one
 // takes little memory.
 func (r Reader) readAhead(read *entry, o *openObject) {
 	c := r.Cache
 	c.mu.Lock()
 	defer c.unlock()
+	c.markConsumed(read)
 	window := max(read.window, 1)
 	if !read.missedAt.IsZero() {
 		window = min(4*window, aheadBlocks)

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -186,6 +187,66 @@ func TestReplayUnderARateLimitLeavesNoBacklogInFrontOfOthers(t *testing.T) {
 			}
 		})
 	}
+}
+
+// replay reads that many logs at a time, without cache hits, until stop is called.
+func replay(t *testing.T, r Reader, logs int) (stop func()) {
+	var consumers sync.WaitGroup
+	var stopped atomic.Bool
+	for range logs {
+		consumers.Go(func() {
+			for own := r; !stopped.Load(); {
+				own.Log = new(int)
+				consume(t, own, 0, blockSize)
+			}
+		})
+	}
+	return func() {
+		stopped.Store(true)
+		consumers.Wait()
+	}
+}
+
+// poll returns the offset that a consumer reaches if it never waits for a load, as in fetches that other partitions fill.
+func poll(r Reader, fetches int, pause time.Duration) (offset int64) {
+	for range fetches {
+		time.Sleep(pause)
+		got, _ := r.Read(offset, r.End, blockSize, true)
+		offset = max(offset, got.Next)
+	}
+	return offset
+}
+
+func TestConsumerThatPausesAdvancesBesideAReplayThatFillsTheCache(t *testing.T) {
+	withBucket(t, func(t *testing.T, b *bucket) {
+		b.fill(1, 4, fullBlock)
+		r := b.reader(16 << 20)
+		b.rate = 8 * blockSize
+		defer replay(t, r, 1)()
+		if got := poll(r, 6, 3*holdTime); got != r.End {
+			t.Errorf("got offset %d after 6 fetches, want %d", got, r.End)
+		}
+	})
+}
+
+func TestBlocksOfDepartedConsumersLeaveTheCacheToOthers(t *testing.T) {
+	withBucket(t, func(t *testing.T, b *bucket) {
+		b.fill(1, 24, fullBlock/2)
+		r := b.reader(16 << 20)
+		for i := range 16 {
+			departed := r
+			departed.Log = i
+			_, err := readAt(departed, 0, 1)
+			b.check(err)
+		}
+		time.Sleep(10 * time.Minute)
+		consume(t, r, 0, blockSize)
+		before := b.requests()
+		consume(t, r, 0, blockSize)
+		if got := b.requests() - before; got != 0 {
+			t.Errorf("got %d requests for a second replay that fits into the cache, want 0", got)
+		}
+	})
 }
 
 func TestAbandonedLoadsAreBoundedAndDropped(t *testing.T) {
