@@ -103,6 +103,8 @@ type entry struct {
 	window   int
 	// download is the size of a block in the store, and 0 for other entries.
 	download int64
+	// requeued means that a reader has returned for it after its load was dropped.
+	requeued bool
 }
 
 // unlock starts the loads that have room now. Jobs and waiters are called without the mutex, as they may take it.

@@ -14,7 +14,8 @@ const (
 	loadAttempts = 3
 	retryDelay   = 100 * time.Millisecond
 	failureTime  = time.Second
-	// queuedLoads bounds a principal's loads that wait for memory. One that nobody has wanted for abandonTime is dropped.
+	// queuedLoads bounds a principal's loads that wait for memory. One that nobody has wanted for abandonTime is dropped, but
+	// only once: a consumer that pauses between its fetches would otherwise lose every turn.
 	queuedLoads = 1024
 	abandonTime = time.Second
 	// flightSeconds is how long a rate limit may take for the blocks in flight.
@@ -84,11 +85,18 @@ func (c *Cache) limitOf(s *share) int64 { return (c.o.Bytes - c.held + s.held) /
 // loadSize is what an entry holds while it is loaded. The minimum covers a job's buffers, and bounds the number of requests.
 func (e *entry) loadSize() int64 { return max(e.size, blockSize) }
 
+// droppedSeries has an entry without a value for each load of a series that was dropped from its queue.
+type droppedSeries struct{ series any }
+
 // enqueue has a new entry loaded for a reader that needs it now.
 func (c *Cache) enqueue(principal string, e *entry) *Miss {
 	s := c.shareOf(principal)
 	if len(s.queue) >= queuedLoads {
 		return &Miss{cache: c}
+	}
+	if dropped := c.find(droppedSeries{e.series}, e.from); dropped != nil {
+		c.remove(dropped)
+		e.requeued = true
 	}
 	c.add(e)
 	s.queue = append(s.queue, e)
@@ -149,8 +157,9 @@ func (c *Cache) startQueued() {
 		before := s.held
 		for e := c.dequeue(s); e != nil; e = c.dequeue(s) {
 			e.waiters = slices.DeleteFunc(e.waiters, Waiter.Expired)
-			if len(e.waiters) == 0 && c.o.Now().Sub(e.missedAt) > abandonTime {
+			if len(e.waiters) == 0 && !e.requeued && c.o.Now().Sub(e.missedAt) > abandonTime {
 				c.remove(e)
+				c.addEvictable(droppedSeries{e.series}, content{from: e.from, to: e.to, size: entryOverhead})
 			} else {
 				c.start(s, e)
 			}

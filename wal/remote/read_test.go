@@ -229,6 +229,18 @@ func TestConsumerThatPausesAdvancesBesideAReplayThatFillsTheCache(t *testing.T) 
 	})
 }
 
+func TestConsumerThatPausesAdvancesBesideAReplayUnderARateLimit(t *testing.T) {
+	withBucket(t, func(t *testing.T, b *bucket) {
+		b.fill(1, 3, fullBlock)
+		r := b.reader(256 << 20)
+		b.rate, r.Cache.o.Rate = blockSize, func() int64 { return blockSize }
+		defer replay(t, r, 8)()
+		if got := poll(r, 10, 15*time.Second); got != r.End {
+			t.Errorf("got offset %d after 10 fetches, want %d", got, r.End)
+		}
+	})
+}
+
 func TestBlocksOfDepartedConsumersLeaveTheCacheToOthers(t *testing.T) {
 	withBucket(t, func(t *testing.T, b *bucket) {
 		b.fill(1, 24, fullBlock/2)
