@@ -15,7 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
-// remoteSearchTimeout is how long ListOffsets waits for object storage at most, as Kafka's remote.list.offsets.request.timeout.ms.
+// remoteSearchTimeout is how long ListOffsets waits for object storage by default, as Kafka's remote.list.offsets.request.timeout.ms.
 const remoteSearchTimeout = 30 * time.Second
 
 // offsetListing is a ListOffsets request whose searches may wait for object storage. Except for those of msg.Waiter, its methods run on
@@ -58,14 +58,18 @@ func (l *offsetListing) proceed() {
 		return
 	}
 	if l.deadline == nil {
-		timeout := remoteSearchTimeout
-		if l.req.Version >= 10 && l.req.TimeoutMillis > 0 {
-			timeout = min(timeout, requestTimeout(l.req.TimeoutMillis))
-		}
-		l.deadline = l.server.Clock.AfterFunc(timeout, func() { l.call.Resume(l.respond) })
+		l.deadline = l.server.Clock.AfterFunc(l.timeout(), func() { l.call.Resume(l.respond) })
 		l.call.Interrupt(l.respond)
 	}
 	l.waiting[0].miss.Notify(l)
+}
+
+// timeout returns how long the request may wait. As in Kafka, its own timeout may be longer than the default.
+func (l *offsetListing) timeout() time.Duration {
+	if l.req.Version >= 10 && l.req.TimeoutMillis > 0 {
+		return requestTimeout(l.req.TimeoutMillis)
+	}
+	return remoteSearchTimeout
 }
 
 // Wake implements msg.Waiter.
