@@ -50,24 +50,33 @@ func (r *kafkaReader) checkRemaining(ctx context.Context) error {
 	return nil
 }
 
-// skipAborted ends the partitions in which only aborted messages and markers remain before the end. It returns the last
-// error.
-func (r *kafkaReader) skipAborted(ctx context.Context) (failed error) {
-	ctx, cancel := r.backend.cfg.withTimeout(ctx)
+// skipAborted ends the partitions in which only aborted messages and markers remain before the end.
+func (r *kafkaReader) skipAborted(ctx context.Context) error {
+	listCtx, cancel := r.backend.cfg.withTimeout(ctx)
 	defer cancel()
-	topics, err := r.backend.adminClient.cl.ListTopics(ctx, r.topic)
+	topics, err := r.backend.adminClient.cl.ListTopics(listCtx, r.topic)
 	if err != nil {
 		return wrapError("reading "+r.topic, err)
 	}
 	t := topics[r.topic]
+	return r.probePartitions(ctx, func(ctx context.Context, p int32) (int64, error) {
+		return r.fetchAborted(ctx, r.cl.Broker(int(t.Partitions[p].Leader)), t.ID, p)
+	}, func() bool { return r.cl.BufferedFetchRecords() > 0 })
+}
+
+// probePartitions advances each partition as far as fetch skips. A node delays a fetch whose records are in object storage, so each
+// fetch has its own timeout, and the remaining partitions are left for the next check once there are messages to deliver.
+func (r *kafkaReader) probePartitions(ctx context.Context, fetch func(context.Context, int32) (int64, error), hasMessages func() bool,
+) error {
 	for p, end := range r.endOffsets {
-		leader := r.cl.Broker(int(t.Partitions[p].Leader))
 		for r.nextOffsets[p] < end {
-			next, err := r.fetchAborted(ctx, leader, t.ID, p)
+			fetchCtx, cancel := r.backend.cfg.withTimeout(ctx)
+			next, err := fetch(fetchCtx, p)
+			cancel()
 			if err != nil {
-				failed = wrapError(fmt.Sprintf("reading partition %d of %s", p, r.topic), err)
+				return wrapError(fmt.Sprintf("reading partition %d of %s", p, r.topic), err)
 			}
-			if err != nil || next == r.nextOffsets[p] {
+			if next == r.nextOffsets[p] {
 				break
 			}
 			r.nextOffsets[p] = next
@@ -75,8 +84,11 @@ func (r *kafkaReader) skipAborted(ctx context.Context) (failed error) {
 		if r.nextOffsets[p] >= end {
 			delete(r.endOffsets, p)
 		}
+		if hasMessages() {
+			break
+		}
 	}
-	return failed
+	return nil
 }
 
 // fetchAborted fetches messages of a partition from its next offset on, and returns the offset behind those that are aborted.
