@@ -48,8 +48,8 @@ func From(s Start) ConsumerOption { return func(c *consumerConfig) { c.start = s
 func Partitions(p ...int32) ConsumerOption { return func(c *consumerConfig) { c.partitions = p } }
 
 // UntilEnd ends the loop after the messages that the topic has when reading begins. With ReadCommitted, these are the ones
-// before the first message of an open transaction. If a partition can't be read for longer than the client's timeout, the
-// loop ends with the error.
+// before the first message of an open transaction. If a partition can't be read for longer than the client's timeout, and no
+// other one advances, the loop ends with the error.
 func UntilEnd() ConsumerOption { return func(c *consumerConfig) { c.untilEnd = true } }
 
 // OnEndOffset sets a function that is called, before the first message, with the offset at which UntilEnd stops in each partition.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,6 +29,8 @@ type natsReader struct {
 	cancel         context.CancelFunc
 	running        sync.WaitGroup
 	openPartitions int // partitions that are not read to their end
+	// advances counts the fetches that have moved a partition forward.
+	advances atomic.Int64
 }
 
 // fetchResult is the result of a fetch. err says why a partition is no longer read; at its end it is io.EOF.
@@ -160,15 +163,19 @@ func (r *natsReader) deliver(f fetchResult) bool {
 	}
 }
 
-// fetch returns the next messages, and waits for them at the end of the log. It retries after errors that may pass, but not for
-// longer than the client's timeout if the reader has an end.
+// fetch returns the next messages, and waits for them at the end of the log. It retries after errors that may pass. A reader with an
+// end gives up when no partition has advanced for the client's timeout, since one may wait behind the others for object storage.
 func (f *natsFetcher) fetch() ([]Message, error) {
 	r := f.reader
 	operation := fmt.Sprintf("reading partition %d of %s", f.partition, r.topic)
 	failing := unreadable{cfg: r.backend.cfg}
 	outage := r.backend.cfg.newReadOutage("topic", r.topic, "partition", f.partition)
-	for n, began := 0, time.Now(); ; n++ {
+	clock, advances := r.backend.cfg.clock, r.advances.Load()
+	for n, began := 0, clock.Now(); ; n++ {
 		messages, err := f.fetchOnce()
+		if current := r.advances.Load(); current != advances {
+			began, advances = clock.Now(), current
+		}
 		var protocolErr *model.Error
 		switch {
 		case err == nil || r.ctx.Err() != nil:
@@ -177,7 +184,7 @@ func (f *natsFetcher) fetch() ([]Message, error) {
 			return nil, err
 		case errors.As(err, &protocolErr) && !protocolErr.Retriable && protocolErr.Code != kerr.OffsetOutOfRange.Code:
 			return nil, fromProtocolError(operation, protocolErr)
-		case f.endOffset >= 0 && time.Since(began) >= r.backend.cfg.timeout:
+		case f.endOffset >= 0 && clock.Now().Sub(began) >= r.backend.cfg.timeout:
 			if protocolErr != nil {
 				return nil, fromProtocolError(operation, protocolErr)
 			}
@@ -287,6 +294,9 @@ func (f *natsFetcher) decodeMessages(runs []batchRun, next int64) ([]Message, er
 				all = append(all, m)
 			}
 		}
+	}
+	if next > f.nextOffset {
+		f.reader.advances.Add(1)
 	}
 	f.nextOffset = next
 	return all, nil

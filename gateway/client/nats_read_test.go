@@ -1,8 +1,16 @@
 package client
 
 import (
+	"encoding/json"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // fastClock lets every timer expire after 10 ms at most.
@@ -32,4 +40,52 @@ func TestConsumerReadsAddedPartitions(t *testing.T) {
 		}
 	}
 	t.Errorf("%d messages were read, none of them in the partition that was added", read)
+}
+
+// steppedClock is a fastClock whose time only the test advances.
+type steppedClock struct {
+	fastClock
+	seconds atomic.Int64
+}
+
+func (c *steppedClock) Now() time.Time { return time.Unix(c.seconds.Load(), 0) }
+
+func TestReaderWithAnEndWaitsForAPartitionWhileOthersAdvance(t *testing.T) {
+	node, c, ctx := connectToFakeNode(t, 0)
+	clock := &steppedClock{}
+	c.(*client).backend.(*natsBackend).cfg.clock = clock
+	node.mu.Lock()
+	node.logs = []fakeLog{{end: 1 << 40}, {end: 1}}
+	node.mu.Unlock()
+	// Partition 1 always fails. Partition 0 advances for several timeouts, and meanwhile time passes only if the client has seen that.
+	const stalledAt = 60
+	var reached atomic.Int64
+	var seen int64
+	for p := range 2 {
+		node.subscribe(t, protocol.LeaderFetchSubject("orders", int32(p)), func(m *nats.Msg) {
+			var f model.FetchRequest
+			_ = json.Unmarshal(m.Data, &f)
+			switch stalled := clock.seconds.Load() >= stalledAt; {
+			case f.Offset == nil:
+				node.handleFetch(p, m)
+			case p == 0 && !stalled:
+				reached.Store(*f.Offset)
+				m.Data, _ = json.Marshal(model.FetchRequest{Start: model.Start{Offset: new(*f.Offset + 1)}})
+				node.handleFetch(p, m)
+			default:
+				if p == 1 && (stalled || reached.Load() > seen+1) {
+					seen = reached.Load()
+					clock.seconds.Add(6)
+				}
+				respond(m, refusal(kerr.KafkaStorageError))
+			}
+		})
+	}
+	var failure error
+	for _, err := range c.Consumer("orders", UntilEnd()).Messages(ctx) {
+		failure = err
+	}
+	if got := clock.seconds.Load(); failure == nil || ctx.Err() != nil || got < stalledAt {
+		t.Errorf("got %v at second %d, want the partition's error after second %d", failure, got, stalledAt)
+	}
 }
