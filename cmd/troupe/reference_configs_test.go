@@ -92,7 +92,7 @@ func configDefault(resource msg.ResourceType, k *configs.Key) string {
 
 func dynamicScope(k *configs.Key) string {
 	switch {
-	case k.ReadOnly:
+	case k.ReadOnly, k.IsStaticOnly():
 		return "no"
 	case k.PerNode:
 		return "node"

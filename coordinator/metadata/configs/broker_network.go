@@ -6,7 +6,7 @@ var networkKeys = []*Key{
 		Name: "advertised.listeners", Type: List, allowed: listenerAddresses, ReadOnly: true,
 		Doc: "The addresses that are advertised to clients, as NAME://host:port, if they differ from listeners, for example " +
 			"behind NAT, in containers and in clouds.",
-		Effect: "Means the same as --kafka-advertise. A dynamic change is stored, but not used.",
+		Effect: "Means the same as --kafka-advertise.",
 	},
 	{
 		Name: "connection.failed.authentication.delay.ms", Type: Int, Default: is("100"), allowed: atLeast(0), ReadOnly: true,
@@ -37,13 +37,13 @@ var networkKeys = []*Key{
 		Doc: "The security protocol of each listener, as NAME:PROTOCOL pairs. It lets two listeners with the same protocol " +
 			"differ, for example for an internal and an external network.",
 		Effect: "A listener that is not in it has the protocol that it is named after. Without this config, other names mean PLAINTEXT, " +
-			"or SSL if the node was started with --tls. " + fromStart,
+			"or SSL if the node was started with --tls. " + staticOnly,
 	},
 	{
 		Name: "listeners", Type: List, Default: is("PLAINTEXT://:9092"), allowed: listenerAddresses, PerNode: true,
 		Doc: "The addresses on which the broker listens for Kafka clients, as NAME://host:port. An empty host means all of the " +
 			"machine's addresses.",
-		Effect: "Means the same as --kafka. A dynamic change is stored, but not used.",
+		Effect: "Means the same as --kafka. " + staticOnly,
 	},
 	{
 		Name: "max.connection.creation.rate", Type: Int, Default: is("2147483647"), allowed: atLeast(0),

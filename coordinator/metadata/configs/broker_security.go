@@ -2,6 +2,8 @@ package configs
 
 import "math"
 
+const authorizerMode = "authorizer.mode"
+
 // securityKeys are the configs of authorization and delegation tokens.
 var securityKeys = []*Key{
 	{
@@ -20,7 +22,7 @@ var securityKeys = []*Key{
 			"controller. It also applies while the metadata has no quorum. 0 sets no limit.",
 	},
 	{
-		Name: "authorizer.mode", Type: String, allowed: oneOf("off", "record", "on"), whenSet: true,
+		Name: authorizerMode, Type: String, allowed: oneOf("off", "record", "on"), ClusterWide: true, whenSet: true,
 		Doc: "Whether ACLs are enforced: off allows everything, record too, but remembers what would be denied, and on denies it. " +
 			"If it is not set, ACLs are on if authorizer.class.name is set.",
 	},

@@ -150,6 +150,9 @@ func derivedKeysIn(layers []brokerLayer) []*Key {
 // HasNoEffect reports whether the config is only accepted.
 func (k *Key) HasNoEffect() bool { return strings.HasPrefix(k.Effect, "Accepted; has no effect") }
 
+// IsStaticOnly reports whether the config protects a listener and is read only at the start, although Kafka lists it as dynamic.
+func (k *Key) IsStaticOnly() bool { return strings.HasSuffix(k.Effect, staticOnly) }
+
 // Redact returns a value without the credentials that its URLs can contain. Other configs may have patterns that only look like URLs.
 func (k *Key) Redact(value string) string {
 	switch path.Ext(k.Name) {

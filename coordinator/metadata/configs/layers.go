@@ -114,7 +114,7 @@ func (k *Key) valuesIn(layers []brokerLayer) []layerValue {
 	chain := k.withFallbacks()
 	for _, p := range layers {
 		for _, c := range chain {
-			if text, ok := p.values[c.Name]; ok && c.Parse(text) == nil {
+			if text, ok := p.values[c.Name]; ok && c.Parse(text) == nil && !c.ignores(p.source) {
 				all = append(all, layerValue{c, text, p.source})
 			}
 		}
@@ -126,6 +126,11 @@ func (k *Key) valuesIn(layers []brokerLayer) []layerValue {
 		}
 	}
 	return all
+}
+
+// ignores reports whether a value from a source is never in force. Earlier releases have stored such overrides.
+func (k *Key) ignores(s Source) bool {
+	return s == DynamicBroker && (k.IsStaticOnly() || k.Name == authorizerMode)
 }
 
 // Describe resolves all keys of a resource type, and those configs of single listeners and of prefixes that are set. The

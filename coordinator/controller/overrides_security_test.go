@@ -1,0 +1,54 @@
+package controller
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
+)
+
+// unenforcedOverrides would protect a node if it applied them.
+var unenforcedOverrides = []struct{ key, value, remedy string }{
+	{"ssl.client.auth", "required", "where the node is started"},
+	{"ssl.truststore.location", "new-ca.pem", "where the node is started"},
+	{"sasl.enabled.mechanisms", "SCRAM-SHA-512", "where the node is started"},
+	{"sasl.jaas.config", `PlainLoginModule required user_ann="new";`, "where the node is started"},
+	{"listeners", "SASL_SSL://:9094", "where the node is started"},
+	{"listener.security.protocol.map", "PLAINTEXT:SASL_SSL", "where the node is started"},
+	{"authorizer.mode", "on", "for all nodes"},
+}
+
+func alterFirstNode(image *metadata.Image, op msg.ConfigOp) error {
+	a := &msg.AlteredResource{Type: msg.BrokerResource, Name: "1", Ops: []msg.ConfigOp{op}}
+	(&core{image: image}).newRound().decide(&msg.AlterConfigs{Resources: []*msg.AlteredResource{a}})
+	return a.Err
+}
+
+func TestUnenforcedOverrideIsRejected(t *testing.T) {
+	image := metadatatest.New(t).Nodes(1).Image()
+	for _, o := range unenforcedOverrides {
+		err := alterFirstNode(image, msg.ConfigOp{Name: o.key, Value: &o.value})
+		if msg.Code(err) != kerr.InvalidRequest.Code || !strings.Contains(err.Error(), o.remedy) {
+			t.Errorf("%s: got %v, want INVALID_REQUEST with %q", o.key, err, o.remedy)
+		}
+	}
+}
+
+func TestUnenforcedOverrideOfAnEarlierReleaseIsNotDescribedAndCanBeDeleted(t *testing.T) {
+	for _, o := range unenforcedOverrides {
+		image := metadatatest.New(t).Nodes(1).Apply(metadata.SetConfig(msg.BrokerResource, "1", o.key, o.value)).Image()
+		got := configs.Resolve(msg.BrokerResource, o.key, configs.Node{ID: 1}.Broker(image)).Source
+		if got != configs.Default {
+			t.Errorf("%s: got the source %v, want %v", o.key, got, configs.Default)
+		}
+		err := alterFirstNode(image, msg.ConfigOp{Name: o.key, Kind: msg.ConfigDelete})
+		if err != nil {
+			t.Errorf("deleting %s: got %v, want no error", o.key, err)
+		}
+	}
+}
