@@ -48,7 +48,8 @@ func (a *Authority) delegationToken(id string) (msg.DelegationToken, bool) {
 	return token, known && a.o.Clock.Now().Before(token.Expires) && !token.OfBrowser()
 }
 
-// loginWithDelegationToken logs in the owner of a delegation token, if there is one with this id and secret.
+// loginWithDelegationToken logs in the owner of a delegation token, if there is one with this id and secret. NATS connections and
+// HTTP streams can't re-authenticate, so the session lasts as long as the token is renewed, which Valid checks.
 func (a *Authority) loginWithDelegationToken(id, secret string) (Session, bool) {
 	token, known := a.delegationToken(id)
 	if !known {
@@ -60,5 +61,6 @@ func (a *Authority) loginWithDelegationToken(id, secret string) (Session, bool) 
 		return Session{}, false
 	}
 	owner, err := ParsePrincipal(token.Owner)
-	return Session{Principal: owner, Mechanism: Plain, Expires: token.Expires, TokenID: id, Groups: DecodeGroups(token.Groups)}, err == nil
+	return Session{Principal: owner, Mechanism: Plain, Expires: token.MaxExpires, TokenID: id,
+		Groups: DecodeGroups(token.Groups)}, err == nil
 }

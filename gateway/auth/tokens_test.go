@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"encoding/base64"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -51,5 +53,28 @@ func TestSessionsEndWhenTheirTokenExpires(t *testing.T) {
 		Expires: began.Add(time.Hour), MaxExpires: began.Add(time.Hour)}})
 	if reported != 2 {
 		t.Errorf("got %d reports, want 2: of the new token, and of its expiry", reported)
+	}
+}
+
+func TestRenewalOfATokenExtendsItsNATSAndHTTPSessions(t *testing.T) {
+	const id = "AAAAAAAAAAAAAAAAAAAAAQ"
+	began := time.Unix(1e9, 0)
+	now := clock.NewVirtual(began)
+	image := metadatatest.New(t).Apply(metadata.TokenIssued{DelegationToken: msg.DelegationToken{ID: id, Owner: "User:ann",
+		Requester: "User:ann", Issued: began, Expires: began.Add(time.Hour), MaxExpires: began.Add(7 * time.Hour)}}).Image()
+	a, err := New(Options{Image: func() *metadata.Image { return image }, Clock: now, Log: zerolog.Nop()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	session, err := a.LoginWithPassword(t.Context(), netip.Addr{}, id, base64.StdEncoding.EncodeToString(image.TokenHMAC(id)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	image = metadatatest.From(t, image).Apply(metadata.TokenRenewed{ID: id, Expires: began.Add(2 * time.Hour)}).Image()
+	for _, want := range []bool{true, false} {
+		now.Advance(time.Hour)
+		if got := a.Valid(session); got != want {
+			t.Errorf("after %v: got valid %v, want %v", now.Now().Sub(began), got, want)
+		}
 	}
 }
