@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -156,9 +157,13 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 	return p, nil
 }
 
+// certificateBoundary matches the first and the last line of a certificate, unless they are commented out.
+var certificateBoundary = regexp.MustCompile(`(?m)^[ \t]*-----(BEGIN|END) CERTIFICATE-----`)
+
 // parseCertificates returns all certificates in a file, at least one.
 func parseCertificates(text []byte, path string) ([]*x509.Certificate, error) {
 	var all []*x509.Certificate
+	boundaries := len(certificateBoundary.FindAllIndex(text, -1))
 	for {
 		var block *pem.Block
 		if block, text = pem.Decode(text); block == nil {
@@ -175,6 +180,9 @@ func parseCertificates(text []byte, path string) ([]*x509.Certificate, error) {
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("%s has no certificate in PEM format (-----BEGIN CERTIFICATE-----)", path)
+	}
+	if boundaries > 2*len(all) { // pem.Decode skips a corrupt block without an error.
+		return nil, fmt.Errorf("%s has a truncated or corrupt certificate: copy the file again, or remove that certificate", path)
 	}
 	return all, nil
 }

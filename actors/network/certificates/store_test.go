@@ -279,3 +279,34 @@ func TestAuthoritySignsWhereverItsCertificateIsInTheFile(t *testing.T) {
 		}
 	}
 }
+
+func TestCorruptCertificateDoesNotRemoveItsCA(t *testing.T) {
+	now := time.Now()
+	a := newAuthority(t, now)
+	own, other := string(a.PEM), string(newAuthority(t, now).PEM)
+	for name, test := range map[string]struct {
+		text    string
+		corrupt bool
+	}{
+		"truncated":      {own + other[:200], true},
+		"no last line":   {other[:200] + "\n" + own, true},
+		"no first line":  {own + other[200:], true},
+		"invalid base64": {own + other[:200] + "!" + other[200:], true},
+		"commented out":  {own + "# " + strings.ReplaceAll(other, "\n", "\n# "), false},
+	} {
+		f := issue(t, t.TempDir(), a, Subject{Name: "node", Valid: year}, now)
+		write := func(text string) {
+			if err := os.WriteFile(f.Authorities, []byte(text), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write(own + other)
+		s := open(t, f, clock.NewVirtual(now), &logtest.Buffer{})
+		ca := s.now.Load().roots[1]
+		write(test.text)
+		s.Reread()
+		if s.Trusts(ca) != test.corrupt || strings.Contains(s.Fault(), f.Authorities) != test.corrupt {
+			t.Errorf("%s: got trust %v and the fault %q, want trust and a fault: %v", name, s.Trusts(ca), s.Fault(), test.corrupt)
+		}
+	}
+}
