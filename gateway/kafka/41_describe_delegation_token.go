@@ -13,7 +13,7 @@ import (
 )
 
 // DescribeDelegationToken (41) lists the delegation tokens that the client may see, with their secrets: its own, those that it
-// may renew, and those that ACLs show it (KIP-48).
+// has requested or may renew, and those that ACLs show it (KIP-48).
 //
 //	v2    flexible
 //	v3    adds who requested a token (KIP-373)

@@ -66,9 +66,9 @@ var (
 	RevokeTokens = Filter{AdministerCluster}
 )
 
-// ShowsToken is the Filter for a list of delegation tokens. Their owners and renewers need no ACL. c must not be nil.
+// ShowsToken is the Filter for a list of delegation tokens. Their owners, requesters and renewers need no ACL. c must not be nil.
 func ShowsToken(a *auth.Authority, c *auth.Client, t *msg.DelegationToken) bool {
 	principal := c.Principal.String()
-	return t.Owner == principal || slices.Contains(t.Renewers, principal) || Filter{DescribeToken}.Shows(a, c, t.ID) ||
-		a.Shows(c, msg.DescribeTokensOperation, msg.UserACLResource, t.Owner)
+	return t.Owner == principal || t.Requester == principal || slices.Contains(t.Renewers, principal) ||
+		Filter{DescribeToken}.Shows(a, c, t.ID) || a.Shows(c, msg.DescribeTokensOperation, msg.UserACLResource, t.Owner)
 }
