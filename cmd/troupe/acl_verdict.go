@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -122,8 +123,12 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 		return nil, err
 	}
 	v := &verdict{Mode: string(auth.ModeIn(configs))}
-	if slices.Contains(input.Split(configs["super.users"], ";"), who.Principal.String()) {
+	superOn, nodes, unknown := findSuperUser(ctx, kadm.NewClient(cl), who.Principal)
+	if len(superOn) > 0 || isSuperUser(configs["super.users"], who.Principal) {
 		v.Allowed, v.Reason = true, fmt.Sprintf("%s is one of super.users", who.Principal)
+		if unknown == nil && len(superOn) < nodes {
+			v.Reason += fmt.Sprintf(", but only on the nodes %v", superOn)
+		}
 		return v, nil
 	}
 	everyone := configs["allow.everyone.if.no.acl.found"] == "true"
@@ -157,5 +162,31 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 	} else if !hasGroups && who.Principal.Type != auth.GroupType && rules.CoversGroups(asked.Resource, asked.Name) {
 		v.Note = "there are ACLs for groups on this resource: name the user's groups with --member-of"
 	}
+	if unknown != nil && !v.Allowed {
+		v.Note = strings.TrimSpace(v.Note + "\nthe super.users of some nodes are unknown: " + unknown.Error())
+	}
 	return v, nil
+}
+
+// findSuperUser returns the nodes on which a principal is a super user, and the number of running nodes. It waits only briefly for a
+// dead node. After an error, some nodes are missing.
+func findSuperUser(ctx context.Context, admin *kadm.Client, p auth.Principal) (on []int32, nodes int, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	brokers, err := admin.ListBrokers(ctx)
+	if err != nil {
+		return nil, 0, fmt.Errorf("listing the nodes: %w", err)
+	}
+	described, err := describeBrokers(ctx, admin, brokers.NodeIDs())
+	for _, c := range described {
+		if c.Name == "super.users" && isSuperUser(c.Value, p) {
+			on = append(on, c.Nodes...)
+		}
+	}
+	slices.Sort(on)
+	return on, len(brokers), err
+}
+
+func isSuperUser(list string, p auth.Principal) bool {
+	return slices.Contains(input.Split(list, ";"), p.String())
 }
