@@ -2,6 +2,7 @@ package certificates
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -141,7 +142,7 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 			strings.TrimPrefix(err.Error(), "tls: "))
 	}
 	own.Leaf = leaf // GODEBUG can turn that off in package tls
-	p := &pair{own: own, expires: leaf.NotAfter}
+	p := &pair{own: own, expires: leaf.NotAfter, skipped: checkComplete(c.certificate, len(certificates), f.Certificate)}
 	if f.Authorities == "" {
 		return p, nil
 	}
@@ -149,6 +150,7 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.skipped = cmp.Or(p.skipped, checkComplete(c.authorities, len(p.roots), f.Authorities))
 	p.authorities = x509.NewCertPool()
 	for _, a := range p.roots {
 		p.authorities.AddCert(a)
@@ -160,10 +162,17 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 // certificateBoundary matches the first and the last line of a certificate, unless they are commented out.
 var certificateBoundary = regexp.MustCompile(`(?m)^[ \t]*-----(BEGIN|END) CERTIFICATE-----`)
 
+// checkComplete returns an error if a file has more certificates than were parsed. pem.Decode skips a corrupt one without an error.
+func checkComplete(text []byte, parsed int, path string) error {
+	if len(certificateBoundary.FindAllIndex(text, -1)) > 2*parsed {
+		return fmt.Errorf("%s has a truncated or corrupt certificate: copy the file again, or remove that certificate", path)
+	}
+	return nil
+}
+
 // parseCertificates returns all certificates in a file, at least one.
 func parseCertificates(text []byte, path string) ([]*x509.Certificate, error) {
 	var all []*x509.Certificate
-	boundaries := len(certificateBoundary.FindAllIndex(text, -1))
 	for {
 		var block *pem.Block
 		if block, text = pem.Decode(text); block == nil {
@@ -180,9 +189,6 @@ func parseCertificates(text []byte, path string) ([]*x509.Certificate, error) {
 	}
 	if len(all) == 0 {
 		return nil, fmt.Errorf("%s has no certificate in PEM format (-----BEGIN CERTIFICATE-----)", path)
-	}
-	if boundaries > 2*len(all) { // pem.Decode skips a corrupt block without an error.
-		return nil, fmt.Errorf("%s has a truncated or corrupt certificate: copy the file again, or remove that certificate", path)
 	}
 	return all, nil
 }

@@ -33,6 +33,9 @@ type pair struct {
 	roots []*x509.Certificate
 	// expires is when the certificate, or one of those that it depends on, expires.
 	expires time.Time
+	// skipped names a file with a corrupt certificate beside the usable ones, or is nil. A node may have run with such a file for
+	// years, so only a reload that introduces the corruption is rejected.
+	skipped error
 }
 
 // limitExpiry considers the authorities of the certificate, as nobody accepts it after the first of them has expired.
@@ -97,6 +100,9 @@ func Open(f Files, c clock.Clock, log zerolog.Logger) (*Store, error) {
 	first, err := f.parse(read, c.Now())
 	if err != nil {
 		return nil, err
+	}
+	if first.skipped != nil {
+		log.Warn().Err(first.skipped).Msg("a certificate is ignored")
 	}
 	s := &Store{files: f, clock: c, log: log, read: read}
 	s.now.Store(first)
@@ -212,6 +218,9 @@ func (s *Store) reload() error {
 	next, err := s.files.parse(read, s.clock.Now())
 	if err != nil {
 		return err
+	}
+	if next.skipped != nil && s.now.Load().skipped == nil {
+		return next.skipped
 	}
 	if s.ofNode.Load() {
 		if err := s.checkOwn(next); err != nil {

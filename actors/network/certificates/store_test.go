@@ -308,5 +308,10 @@ func TestCorruptCertificateDoesNotRemoveItsCA(t *testing.T) {
 		if s.Trusts(ca) != test.corrupt || strings.Contains(s.Fault(), f.Authorities) != test.corrupt {
 			t.Errorf("%s: got trust %v and the fault %q, want trust and a fault: %v", name, s.Trusts(ca), s.Fault(), test.corrupt)
 		}
+		log := &logtest.Buffer{}
+		open(t, f, clock.NewVirtual(now), log)
+		if strings.Contains(log.String(), "truncated or corrupt") != test.corrupt {
+			t.Errorf("%s: a start logs %q, want a warning: %v", name, log, test.corrupt)
+		}
 	}
 }
