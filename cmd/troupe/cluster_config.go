@@ -136,6 +136,11 @@ func (o *clusterConfigs) alter(c *cobra.Command, admin *kadm.Client, only, runni
 				printable(b.Name, ""))
 		}
 	}
+	for _, key := range done.Set {
+		if k, known := configs.Lookup(msg.BrokerResource, key); known && k.IsStaticOnly() {
+			fmt.Fprintf(c.ErrOrStderr(), "warning: %s is stored, but has no effect; set it where the node is started\n", printable(key, ""))
+		}
+	}
 	if o.asJSON {
 		return printJSON(c.OutOrStdout(), done)
 	}

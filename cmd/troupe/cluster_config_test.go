@@ -18,6 +18,8 @@ func TestBrokerConfigsAreSetShownAndUnset(t *testing.T) {
 		{"--node 1 --unset log.retention.ms", "altered"},
 		{"", "log.retention.ms 6000 cluster 1"},
 		{"--all", "min.insync.replicas 1 default 1"},
+		{"--node 1 --set ssl.client.auth=required", "ssl.client.auth is stored, but has no effect"},
+		{"--all", "ssl.client.auth none default 1"},
 		{"--set log.retention.ms=soon", "exit 1"},
 		{"--set log.retension.ms=1", "not a broker config"},
 		{"--unset log.retension.ms", "not a broker config"},

@@ -92,7 +92,7 @@ func configDefault(resource msg.ResourceType, k *configs.Key) string {
 
 func dynamicScope(k *configs.Key) string {
 	switch {
-	case k.ReadOnly, k.IsStaticOnly():
+	case k.ReadOnly:
 		return "no"
 	case k.PerNode:
 		return "node"

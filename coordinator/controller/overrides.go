@@ -90,8 +90,6 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 		case name == "" && k.PerNode:
 			return msg.Errorf(configError(t), "Cannot update these configs at default cluster level, broker id must be specified: Set(%s)",
 				key)
-		case k.IsStaticOnly():
-			return notDynamic(t, key)
 		}
 	}
 	if err := r.checkConditions(t, name, changed); err != nil {
@@ -171,7 +169,7 @@ func checkOverride(t msg.ResourceType, name, value string) error {
 	}
 	code := configError(t)
 	if key.ReadOnly {
-		return notDynamic(t, name)
+		return msg.Errorf(code, "Cannot update these configs dynamically: Set(%s). Set it where the node is started.", name)
 	}
 	if !utf8.ValidString(value) {
 		return msg.Errorf(code, "Invalid value %q for configuration %s: it is not UTF-8.", value, name)
@@ -180,10 +178,6 @@ func checkOverride(t msg.ResourceType, name, value string) error {
 		return msg.Errorf(code, "%v", err)
 	}
 	return nil
-}
-
-func notDynamic(t msg.ResourceType, name string) error {
-	return msg.Errorf(configError(t), "Cannot update these configs dynamically: Set(%s). Set it where the node is started.", name)
 }
 
 func unknownConfig(t msg.ResourceType, name string) error {

@@ -13,14 +13,14 @@ import (
 )
 
 // unenforcedOverrides would protect a node if it applied them.
-var unenforcedOverrides = []struct{ key, value, remedy string }{
-	{"ssl.client.auth", "required", "where the node is started"},
-	{"ssl.truststore.location", "new-ca.pem", "where the node is started"},
-	{"sasl.enabled.mechanisms", "SCRAM-SHA-512", "where the node is started"},
-	{"sasl.jaas.config", `PlainLoginModule required user_ann="new";`, "where the node is started"},
-	{"listeners", "SASL_SSL://:9094", "where the node is started"},
-	{"listener.security.protocol.map", "PLAINTEXT:SASL_SSL", "where the node is started"},
-	{"authorizer.mode", "on", "for all nodes"},
+var unenforcedOverrides = []struct{ key, value string }{
+	{"ssl.client.auth", "required"},
+	{"ssl.truststore.location", "new-ca.pem"},
+	{"sasl.enabled.mechanisms", "SCRAM-SHA-512"},
+	{"sasl.jaas.config", `PlainLoginModule required user_ann="new";`},
+	{"listeners", "SASL_SSL://:9094"},
+	{"listener.security.protocol.map", "PLAINTEXT:SASL_SSL"},
+	{"authorizer.mode", "on"},
 }
 
 func alterFirstNode(image *metadata.Image, op msg.ConfigOp) error {
@@ -29,17 +29,14 @@ func alterFirstNode(image *metadata.Image, op msg.ConfigOp) error {
 	return a.Err
 }
 
-func TestUnenforcedOverrideIsRejected(t *testing.T) {
-	image := metadatatest.New(t).Nodes(1).Image()
-	for _, o := range unenforcedOverrides {
-		err := alterFirstNode(image, msg.ConfigOp{Name: o.key, Value: &o.value})
-		if msg.Code(err) != kerr.InvalidRequest.Code || !strings.Contains(err.Error(), o.remedy) {
-			t.Errorf("%s: got %v, want INVALID_REQUEST with %q", o.key, err, o.remedy)
-		}
+func TestAuthorizerModeIsRejectedForOneNode(t *testing.T) {
+	err := alterFirstNode(metadatatest.New(t).Nodes(1).Image(), msg.ConfigOp{Name: "authorizer.mode", Value: new("on")})
+	if want := "for all nodes"; msg.Code(err) != kerr.InvalidRequest.Code || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want INVALID_REQUEST with %q", err, want)
 	}
 }
 
-func TestUnenforcedOverrideOfAnEarlierReleaseIsNotDescribedAndCanBeDeleted(t *testing.T) {
+func TestUnenforcedOverrideIsNotDescribedAndCanBeDeleted(t *testing.T) {
 	for _, o := range unenforcedOverrides {
 		image := metadatatest.New(t).Nodes(1).Apply(metadata.SetConfig(msg.BrokerResource, "1", o.key, o.value)).Image()
 		got := configs.Resolve(msg.BrokerResource, o.key, configs.Node{ID: 1}.Broker(image)).Source

@@ -301,13 +301,13 @@ func TestDeletionCanBeDisabled(t *testing.T) {
 }
 
 func TestPerNodeConfigsNeedBrokerID(t *testing.T) {
-	value := "TLSv1.2"
+	value := "PLAINTEXT://:9999"
 	for name, want := range map[string]int16{"": kerr.InvalidRequest.Code, "1": 0} {
 		s := newLeadingCore("d")
-		a := &msg.AlteredResource{Type: msg.BrokerResource, Name: name, Ops: []msg.ConfigOp{{Name: "ssl.protocol", Value: &value}}}
+		a := &msg.AlteredResource{Type: msg.BrokerResource, Name: name, Ops: []msg.ConfigOp{{Name: "listeners", Value: &value}}}
 		s.core.newRound().decide(&msg.AlterConfigs{Resources: []*msg.AlteredResource{a}})
 		if got := msg.Code(a.Err); got != want {
-			t.Errorf("ssl.protocol of broker %q: answered %d (%v), want %d", name, got, a.Err, want)
+			t.Errorf("listeners of broker %q: answered %d (%v), want %d", name, got, a.Err, want)
 		}
 	}
 }

@@ -37,13 +37,13 @@ var networkKeys = []*Key{
 		Doc: "The security protocol of each listener, as NAME:PROTOCOL pairs. It lets two listeners with the same protocol " +
 			"differ, for example for an internal and an external network.",
 		Effect: "A listener that is not in it has the protocol that it is named after. Without this config, other names mean PLAINTEXT, " +
-			"or SSL if the node was started with --tls. " + staticOnly,
+			"or SSL if the node was started with --tls. " + fromStart,
 	},
 	{
 		Name: "listeners", Type: List, Default: is("PLAINTEXT://:9092"), allowed: listenerAddresses, PerNode: true,
 		Doc: "The addresses on which the broker listens for Kafka clients, as NAME://host:port. An empty host means all of the " +
 			"machine's addresses.",
-		Effect: "Means the same as --kafka. " + staticOnly,
+		Effect: "Means the same as --kafka. " + fromStart,
 	},
 	{
 		Name: "max.connection.creation.rate", Type: Int, Default: is("2147483647"), allowed: atLeast(0),

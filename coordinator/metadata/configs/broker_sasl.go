@@ -11,14 +11,14 @@ var saslKeys = []*Key{
 		Name: "sasl.enabled.mechanisms", Type: List, Default: is("GSSAPI"), allowed: anyElements, PerNode: true,
 		Doc: "The SASL mechanisms that clients may use.",
 		Effect: "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER are supported, and others are ignored. If none of these is named, " +
-			"all are enabled. " + staticOnly,
+			"all are enabled. " + fromStart,
 	},
 	{
 		Name: "sasl.jaas.config", Type: Password, Sensitive: true, PerNode: true,
 		Doc: "The login module and its options, including users and passwords, in the format of a JAAS file. It is usually set " +
 			"per listener and mechanism.",
 		Effect: "Only the users of PlainLoginModule are used (user_NAME=\"PASSWORD\"), for SASL/PLAIN. Other users are stored in " +
-			"the cluster. " + staticOnly,
+			"the cluster. " + fromStart,
 	},
 	{
 		Name: "sasl.kerberos.kinit.cmd", Type: String, Default: is("/usr/bin/kinit"), PerNode: true,

@@ -15,17 +15,17 @@ var tlsKeys = []*Key{
 	{
 		Name: "ssl.cipher.suites", Type: List, Default: is(""), allowed: anyElements, PerNode: true,
 		Doc:    "The allowed cipher suites. An empty list leaves it to the TLS library.",
-		Effect: "The suites of TLS 1.3 can't be chosen. " + staticOnly,
+		Effect: "The suites of TLS 1.3 can't be chosen. " + fromStart,
 	},
 	{
 		Name: "ssl.client.auth", Type: String, Default: is("none"), allowed: oneOf("required", "requested", "none"), PerNode: true,
 		Doc:    "Whether clients must send a certificate: required, requested, or none.",
-		Effect: staticOnly,
+		Effect: fromStart,
 	},
 	{
 		Name: "ssl.enabled.protocols", Type: List, Default: is("TLSv1.2,TLSv1.3"), allowed: anyElements, PerNode: true,
 		Doc:    "The allowed versions of TLS.",
-		Effect: staticOnly,
+		Effect: fromStart,
 	},
 	{
 		Name: "ssl.endpoint.identification.algorithm", Type: String, Default: is("https"), PerNode: true,
@@ -41,7 +41,7 @@ var tlsKeys = []*Key{
 	{
 		Name: "ssl.key.password", Type: Password, Sensitive: true, PerNode: true,
 		Doc:    "The password of the private key.",
-		Effect: "Only for a JKS store. " + staticOnly,
+		Effect: "Only for a JKS store. " + fromStart,
 	},
 	{
 		Name: "ssl.keymanager.algorithm", Type: String, Default: is("SunX509"), PerNode: true,
@@ -51,22 +51,22 @@ var tlsKeys = []*Key{
 	{
 		Name: "ssl.keystore.certificate.chain", Type: Password, Sensitive: true, PerNode: true,
 		Doc:    "The broker's certificate chain, as PEM text instead of a file.",
-		Effect: staticOnly,
+		Effect: fromStart,
 	},
 	{
 		Name: "ssl.keystore.key", Type: Password, Sensitive: true, PerNode: true,
 		Doc:    "The broker's private key, as PEM text instead of a file.",
-		Effect: staticOnly,
+		Effect: fromStart,
 	},
 	{
 		Name: "ssl.keystore.location", Type: String, PerNode: true,
 		Doc:    "The file with the broker's private key and certificate.",
-		Effect: "A PEM, PKCS #12 or JKS file, which is read again when it changes. " + staticOnly,
+		Effect: "A PEM, PKCS #12 or JKS file, which is read again when it changes. " + fromStart,
 	},
 	{
 		Name: "ssl.keystore.password", Type: Password, Sensitive: true, PerNode: true,
 		Doc:    "The password of the file with the broker's key.",
-		Effect: staticOnly,
+		Effect: fromStart,
 	},
 	{
 		Name: "ssl.keystore.type", Type: String, Default: is("JKS"), PerNode: true,
@@ -96,17 +96,17 @@ var tlsKeys = []*Key{
 	{
 		Name: "ssl.truststore.certificates", Type: Password, Sensitive: true, PerNode: true,
 		Doc:    "The trusted certificates, as PEM text instead of a file.",
-		Effect: staticOnly,
+		Effect: fromStart,
 	},
 	{
 		Name: "ssl.truststore.location", Type: String, PerNode: true,
 		Doc:    "The file with the certificates that are trusted.",
-		Effect: "A PEM, PKCS #12 or JKS file, which is read again when it changes. " + staticOnly,
+		Effect: "A PEM, PKCS #12 or JKS file, which is read again when it changes. " + fromStart,
 	},
 	{
 		Name: "ssl.truststore.password", Type: Password, Sensitive: true, PerNode: true,
 		Doc:    "The password of the file with trusted certificates.",
-		Effect: staticOnly,
+		Effect: fromStart,
 	},
 	{
 		Name: "ssl.truststore.type", Type: String, Default: is("JKS"), PerNode: true,

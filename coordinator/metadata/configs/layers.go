@@ -128,9 +128,9 @@ func (k *Key) valuesIn(layers []brokerLayer) []layerValue {
 	return all
 }
 
-// ignores reports whether a value from a source is never in force. Earlier releases have stored such overrides.
+// ignores reports whether a value from a source is never in force. Only earlier releases have stored authorizer.mode for one node.
 func (k *Key) ignores(s Source) bool {
-	return s == DynamicBroker && (k.IsStaticOnly() || k.Name == authorizerMode)
+	return s == DynamicBroker && (k.PerNode && k.IsStaticOnly() || k.Name == authorizerMode)
 }
 
 // Describe resolves all keys of a resource type, and those configs of single listeners and of prefixes that are set. The
