@@ -55,6 +55,9 @@ type classic struct {
 	topics map[string]bool
 	// written is set if the log has a record of the group.
 	written bool
+	// unstored is set if members were removed or replaced since that record, and storeAt is when the next one may be written.
+	unstored bool
+	storeAt  time.Time
 	// assignmentVoid is set if another rebalance started before the leader had sent its assignment. The members' stored
 	// assignments are void then.
 	assignmentVoid bool
@@ -236,6 +239,9 @@ func (k *classic) deadline() time.Time {
 	}
 	consider(k.joinBy)
 	consider(k.syncBy)
+	if k.unstored {
+		consider(k.storeAt)
+	}
 	for _, m := range k.members.list {
 		if m.firstJoin || !m.isParked() {
 			consider(m.deadline)

@@ -217,6 +217,7 @@ func (c *core) replaceStatic(g *group, oldID, id string, q *msg.JoinGroup) error
 		}
 		return nil
 	}
+	k.unstored = true
 	c.rebalance(g, id+" replaced "+oldID)
 	return nil
 }

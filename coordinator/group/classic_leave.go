@@ -46,6 +46,7 @@ func (k *classic) leave(c *core, g *group, l *msg.LeavingMember) error {
 	}
 	c.addEvent(g, memberLeft, m.id, 0, l.Reason)
 	c.remove(g, m, m.id+" left"+formatReason(l.Reason))
+	c.storeMembersWhenDue(g)
 	return nil
 }
 
@@ -67,6 +68,7 @@ func (c *core) dropMember(g *group, m *member) {
 	c.unpark(g, m, kerr.UnknownMemberID)
 	k.count(m.protocols, -1)
 	k.members.remove(m.id)
+	k.unstored = k.unstored || !m.firstJoin
 	if m.instance != nil {
 		delete(k.statics, *m.instance)
 	}

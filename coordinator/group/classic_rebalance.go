@@ -125,6 +125,7 @@ func (c *core) startGeneration(g *group) {
 		}
 		c.renewSession(g, m)
 	}
+	c.storeMembers(g)
 }
 
 // electLeader keeps the leader if it has joined, and otherwise chooses the first member that has. It returns false if
@@ -150,7 +151,7 @@ func (c *core) becomeEmpty(g *group) {
 	c.setState(g, empty)
 	c.addEvent(g, groupEmpty, "", 0, "")
 	c.write(classicRecord(g))
-	k.written = true
+	k.written, k.unstored = true, false
 }
 
 // subscribedTopics returns the topics of all members' subscriptions, or nil if they can't be read or are too many.
@@ -191,6 +192,7 @@ func (k *classic) expire(c *core, g *group) {
 	if due(k.syncBy) {
 		c.handleSyncTimeout(g)
 	}
+	c.storeMembersWhenDue(g)
 }
 
 // duePending returns the handed-out member ids that have expired, sorted.

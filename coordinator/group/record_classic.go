@@ -30,15 +30,19 @@ import (
 
 func classicRecord(g *group) record.Record {
 	k := g.classic()
+	return k.record(g.id, k.leader, k.members.list)
+}
+
+func (k *classic) record(group, leader string, members []*member) record.Record {
 	w := make(writer, 0, 64)
 	w.int16(3)
 	w.string(k.protocolType)
 	w.int32(k.generation)
 	w.optional(k.protocol)
-	w.optional(k.leader)
+	w.optional(leader)
 	w.int64(k.since.UnixMilli())
-	w.int32(int32(len(k.members.list)))
-	for _, m := range k.members.list {
+	w.int32(int32(len(members)))
+	for _, m := range members {
 		w.string(m.id)
 		w.nullable(m.instance)
 		w.string(m.clientID)
@@ -48,7 +52,7 @@ func classicRecord(g *group) record.Record {
 		w.bytes(m.metadata(k.protocol))
 		w.bytes(m.assignment)
 	}
-	return record.Record{Key: keyOf(classicKey, g.id), Value: w}
+	return record.Record{Key: keyOf(classicKey, group), Value: w}
 }
 
 func classicTombstone(group string) record.Record { return tombstone(keyOf(classicKey, group)) }

@@ -29,7 +29,7 @@ func (k *classic) resume(c *core, g *group) {
 	case n > c.settings.maxSize:
 		c.startRebalance(g, "the group has more members than group.max.size")
 	case n > 0 && k.leader == "":
-		c.startRebalance(g, "nobody has led the group since its members all speak the classic protocol")
+		c.startRebalance(g, "the coordinator changed during a rebalance")
 	}
 }
 
