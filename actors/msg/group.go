@@ -398,7 +398,7 @@ type GroupProgress struct {
 	At        time.Time `json:"At"`
 	Rate      float64   `json:"Rate"`
 	// Member is the member that the partition is assigned to, "" for none. Heard is when the coordinator last heard
-	// from it.
+	// from it. It is zero while the member waits for the others in a rebalance, since no heartbeat is due then.
 	Member     string    `json:"Member"`
 	ClientID   string    `json:"ClientID"`
 	ClientHost string    `json:"ClientHost"`

@@ -1,6 +1,10 @@
 package group
 
-import "github.com/troupe/troupe/actors/msg"
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
 
 func (*classic) typeName() string           { return typeClassic }
 func (k *classic) stateName() string        { return k.state.String() }
@@ -36,6 +40,9 @@ func (k *classic) assignments(*core) []memberPartitions {
 	for i, m := range k.members.list {
 		topics, _ := parseAssignment(m.assignment) // a member without a readable one has no partitions
 		all[i] = memberPartitions{m.id, m.clientID, m.clientHost, m.lastSeen, topics}
+		if m.isParked() {
+			all[i].lastSeen = time.Time{}
+		}
 	}
 	return all
 }

@@ -63,3 +63,16 @@ func TestVerdictMentionsAFailoverWhileTheMemberStillFetches(t *testing.T) {
 		t.Errorf("got %q, want %q", s.Verdict.Why, want)
 	}
 }
+
+func TestVerdictBlamesTheMemberThatDelaysARebalance(t *testing.T) {
+	waiting, stuck := lagging(paused, 900, 0), lagging(paused, 200, 0)
+	waiting.watched, waiting.HeardMillis = true, -1
+	stuck.watched, stuck.Partition = true, 1
+	for want, partitions := range map[string][]GroupPartition{"not polling": {waiting, stuck}, "rebalancing": {waiting}} {
+		s := &GroupStory{State: "PreparingRebalance", Partitions: partitions}
+		s.judge(trend{}, -1)
+		if v, p := s.Verdict, s.Partitions[0]; v.Reason != want || !v.Problem || p.Reason != "rebalancing" {
+			t.Errorf("got %+v and %q for the waiting member, want the problem %q and rebalancing", *v, p.Reason, want)
+		}
+	}
+}

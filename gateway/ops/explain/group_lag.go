@@ -65,6 +65,7 @@ const (
 	lagNotCommitting = "not committing"
 	lagNoHeartbeat   = "no heartbeat"
 	lagFailover      = "failover"
+	lagRebalancing   = "rebalancing"
 	lagBusy          = "busy"
 	lagTooSlow       = "too slow"
 	lagCatchingUp    = "catching up"
@@ -216,6 +217,8 @@ func (p *GroupPartition) stalled(s situation) (reason, why string) {
 			"commit past those", p.owner())
 	}
 	switch reason, why = p.cutOff(); {
+	case p.HeardMillis < 0 && strings.HasSuffix(s.state, "Rebalance"):
+		return lagRebalancing, p.owner() + " has joined the rebalance, and waits for other members"
 	case reason != "":
 		return reason, p.owner() + " makes no progress: " + why
 	case s.working[p.Member]:

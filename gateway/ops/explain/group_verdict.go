@@ -120,8 +120,8 @@ func sum(partitions []GroupPartition) *Verdict {
 	return v
 }
 
-// stalls are the reasons for which a partition makes no progress.
-var stalls = []string{lagTransaction, lagPending, lagNoOwner, lagFailover, lagNoHeartbeat, lagNotPolling, lagNotCommitting}
+// stalls are the reasons for which a partition makes no progress. The last one is a consequence of the others.
+var stalls = []string{lagTransaction, lagPending, lagNoOwner, lagFailover, lagNoHeartbeat, lagNotPolling, lagNotCommitting, lagRebalancing}
 
 // cause is the partitions that make no progress for the same reason.
 type cause struct {
@@ -143,7 +143,8 @@ func mainCause(partitions []GroupPartition) cause {
 			}
 		}
 	}
-	return slices.MaxFunc(causes, func(a, b cause) int { return cmp.Compare(a.lag, b.lag) })
+	last := len(causes) - 1
+	return cmp.Or(slices.MaxFunc(causes[:last], func(a, b cause) int { return cmp.Compare(a.lag, b.lag) }), causes[last])
 }
 
 // conclude gives the verdict on the lag that is not set aside. A partition that stands still comes first, unless the group is too slow
@@ -173,6 +174,8 @@ func (s *GroupStory) conclude(lag int64, t trend) {
 	case lagFailover, lagNoHeartbeat:
 		_, why := p.cutOff()
 		v.Why = fmt.Sprintf("makes no progress in %s: %s", where, why)
+	case lagRebalancing:
+		v.Why = fmt.Sprintf("makes no progress in %s: a rebalance waits for a member to join again, or for the leader's assignment", where)
 	case lagNotPolling:
 		v.Why = fmt.Sprintf("does not poll %s: a member sends heartbeats, and is busy, stuck or paused", where)
 	case lagNotCommitting:
