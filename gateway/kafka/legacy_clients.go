@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,9 +35,21 @@ func noteLegacyClient(c *conn.Call) {
 	}
 }
 
+// noteCachedCoordinator marks the connection of a TxnOffsetCommit if its client is built on librdkafka. That caches the group's
+// coordinator, and hangs if the node vanishes from Metadata before it has responded with NOT_COORDINATOR.
+func noteCachedCoordinator(c *conn.Call) {
+	library := c.Connection().Library()
+	if strings.Contains(library, "rdkafka") || strings.HasPrefix(library, "confluent-kafka") {
+		stateOf(c.Connection()).cachesCoordinator.Store(true)
+	}
+}
+
 // HasLegacyClients reports whether a legacy client is connected that gets its metadata from this node, or uses a coordinator on it.
+// The clients of noteCachedCoordinator count, too.
 func (s *Server) HasLegacyClients() bool {
-	return slices.ContainsFunc(s.connections.Connections(), func(c *conn.Connection) bool { return stateOf(c).legacy.Load() })
+	return slices.ContainsFunc(s.connections.Connections(), func(c *conn.Connection) bool {
+		return stateOf(c).legacy.Load() || stateOf(c).cachesCoordinator.Load()
+	})
 }
 
 // awaitLeadersForLegacyClient runs f when all partitions of these topics have a leader, or after electionsTimeout. In a transfer, this

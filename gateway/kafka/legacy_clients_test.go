@@ -116,3 +116,18 @@ func TestMetadataWaitsOnlyOnceForAPartitionThatStaysOffline(t *testing.T) {
 		}
 	}
 }
+
+func TestStopWaitsForLibrdkafkaOnceItCommitsOffsetsInATransaction(t *testing.T) {
+	for library, want := range map[string]bool{"librdkafka": true, "confluent-kafka-python": true, "apache-kafka-java": false} {
+		s, addr := newTestEnv(t).startServer()
+		c := dial(t, addr)
+		c.send(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: library, ClientSoftwareVersion: "1"})
+		c.receive()
+		before := s.HasLegacyClients()
+		c.send(&kmsg.TxnOffsetCommitRequest{Version: 3, TransactionalID: "x", Group: "g"})
+		c.receive()
+		if after := s.HasLegacyClients(); before || after != want {
+			t.Errorf("%s: got %t before the commit and %t after it, want false and %t", library, before, after, want)
+		}
+	}
+}

@@ -53,6 +53,8 @@ type connectionState struct {
 	shareSessions []*shareSession
 	// namedLibrary is set when the client has sent its library's name, and legacy when it is a legacy client (legacy_clients.go).
 	namedLibrary, legacy atomic.Bool
+	// cachesCoordinator is set by noteCachedCoordinator.
+	cachesCoordinator atomic.Bool
 }
 
 func stateOf(c *conn.Connection) *connectionState { return c.State().(*connectionState) }
