@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/schemas"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -100,12 +101,16 @@ func checkOvertakenChangeDecidesAgain(s *site) {
 }
 
 func TestFailoverBeforeTheFirstSchemaIsCopiedReusesNoID(t *testing.T) {
-	p := startPair(t, 1)
-	east, west := visit(t, p.East), visit(t, p.West)
-	west.link("create", "dr", "--from", east.kafka)
-	west.link("failover", "dr", "--yes")
-	west.link("delete", "dr")
-	if lost, got := east.register("a", "int"), west.register("a", "long"); got < lost+100_000 {
-		t.Errorf("got the id %d, want one far above %d", got, lost)
+	for _, minID := range []string{"1", "500000"} {
+		t.Run("both clusters begin at "+minID, func(t *testing.T) {
+			p := startPair(t, 1, cluster.Set("schema.registry.min.id", minID))
+			east, west := visit(t, p.East), visit(t, p.West)
+			west.link("create", "dr", "--from", east.kafka)
+			west.link("failover", "dr", "--yes")
+			west.link("delete", "dr")
+			if lost, got := east.register("a", "int"), west.register("a", "long"); got < lost+100_000 {
+				t.Errorf("got the id %d, want one far above %d", got, lost)
+			}
+		})
 	}
 }

@@ -115,12 +115,10 @@ func (c *change) reserveSchemaIDs(ctx context.Context, opening []linkapi.TopicSt
 	c.skipSchemaIDs(ctx, last, "the source may have used lower ones")
 }
 
-// skipSchemaIDs has the registry continue in a later block of ids.
+// skipSchemaIDs has the registry continue in a later block of ids. The present minimum counts as used, since the source may have the same.
 func (c *change) skipSchemaIDs(ctx context.Context, last int, reason string) {
+	last = max(last, configs.MinSchemaIDOf(c.m.o.Admin.Configs.Broker(c.image)))
 	first := firstIDAfterFailover(last, c.image.ClusterID(), c.link.SourceCluster)
-	if first <= configs.MinSchemaIDOf(c.m.o.Admin.Configs.Broker(c.image)) {
-		return
-	}
 	q, err := admin.Await(c.m.o.Admin, decisionTimeout, func() *msg.AlterConfigs {
 		return &msg.AlterConfigs{ValidateOnly: c.DryRun, Resources: []*msg.AlteredResource{{Type: msg.BrokerResource,
 			Ops: []msg.ConfigOp{{Kind: msg.ConfigSet, Name: configs.MinSchemaID, Value: new(strconv.Itoa(first))}}}}}
