@@ -28,6 +28,7 @@ func TestResumeAfterAFailover(t *testing.T) {
 		"returns to the copied offsets":        testOffsetsWhileCatchingUp,
 		"names the records that were deleted":  testRecordsDeletedInTheDrill,
 		"gives no schema id twice":             testSchemasOfTheDrill,
+		"copies a compacted copy anew":         testCompactionInTheDrill,
 	})
 }
 
@@ -235,4 +236,22 @@ func testSchemasOfTheDrill(t *testing.T, east, west *site) {
 	if got := west.register("later", "float"); got <= used {
 		t.Errorf("got the id %d, want one above the drill's %d", got, used)
 	}
+}
+
+func testCompactionInTheDrill(t *testing.T, east, west *site) {
+	const name, table = "history", "history-table"
+	east.create(name, 1)
+	east.create(table, 1, "cleanup.policy=compact")
+	east.produce(name, "a")
+	west.link("create", name, "--from", east.kafka, "--topic", name+"*")
+	west.awaitFollowing(name, name, table)
+	west.awaitValues(name, "a")
+	west.link("failover", name, "--yes")
+	contains(t, west.troupe("topic", "alter", name, "--set", "cleanup.policy=compact"), "altered")
+	contains(t, west.linkFails("resume", name), "history is compacted only here", "--yes")
+	contains(t, west.link("resume", name, "--yes"), "history is compacted only here")
+	if forks := west.status(name).Forks; len(forks) != 1 || forks[0].Topic != name || forks[0].From != nil {
+		t.Errorf("got the forks %+v, want one of %s without shared offsets", forks, name)
+	}
+	west.awaitValues(name, "a")
 }

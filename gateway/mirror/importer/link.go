@@ -147,11 +147,17 @@ type Planned struct {
 	Owner     string
 	// Closed is set if a switchover has closed the original of a copy.
 	Closed bool
+	// CompactedOnlyHere is set if the copy's cleanup.policy removes records that the original keeps.
+	CompactedOnlyHere bool
 	// Origin and Path are the import.source and the link.path of its copy.
 	Origin string
 	Path   []string
 	// Unreadable is why the source does not describe it, and Obstacle why it can't be copied, for any reason.
 	Unreadable, Obstacle error
+}
+
+func compactsOnlyHere(d ConfigDifference) bool {
+	return d.Config == cleanupPolicy && strings.Contains(d.Here, "compact") && !strings.Contains(d.Source, "compact")
 }
 
 // Plan returns what a link would copy, and notes on what it may miss. It changes nothing.
@@ -163,7 +169,8 @@ func (i *Importer) Plan(ctx context.Context) (all []Planned, notes []string, err
 	plans, notes = i.withoutMoved(ctx, plans)
 	for _, p := range plans {
 		all = append(all, Planned{Topic: p.name, Partitions: len(p.from.Partitions), Returning: p.state == returning, Owner: p.owner,
-			Closed: p.closed, Origin: p.origin, Path: p.path, Unreadable: p.err, Obstacle: p.obstacle()})
+			Closed: p.closed, Origin: p.origin, Path: p.path, Unreadable: p.err, Obstacle: p.obstacle(),
+			CompactedOnlyHere: slices.ContainsFunc(p.differ, compactsOnlyHere)})
 		for _, lost := range p.lost {
 			notes = append(notes, fmt.Sprintf("the config %s of %s", lost, p.name))
 		}

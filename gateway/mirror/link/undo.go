@@ -130,7 +130,7 @@ func (u *undo) run(ctx context.Context) (err error) {
 			u.describe(own)
 			return u.checkOwnGroups(ctx, own)
 		case len(own) > 0:
-			return u.refuse(ctx, errOwnRecords(own))
+			return u.refuse(ctx, u.errOwnRecords(own))
 		}
 	}
 	if err := u.alterTopics(ctx, open, u.closeTopic); err != nil {
@@ -148,7 +148,7 @@ func (u *undo) run(ctx context.Context) (err error) {
 		return err
 	}
 	if len(own) > 0 && !u.Confirmed {
-		return u.refuse(ctx, errOwnRecords(own))
+		return u.refuse(ctx, u.errOwnRecords(own))
 	}
 	if err := u.checkOwnGroups(ctx, own); err != nil {
 		return u.refuse(ctx, err)
@@ -194,6 +194,7 @@ func (u *undo) closeTopic(name string) msg.LinkedConfigs {
 }
 
 // findOwn returns the topics that may have records which the source lacks, with the offsets before which they have none, if known.
+// It also returns those that are compacted only here, without offsets, since the link would never fill their holes.
 func (u *undo) findOwn(ctx context.Context) (map[string][]int64, error) {
 	topics := u.topics()
 	positions, err := u.m.positions(topics)
@@ -216,7 +217,8 @@ func (u *undo) findOwn(ctx context.Context) (map[string][]int64, error) {
 	}
 	own := map[string][]int64{}
 	for _, t := range topics {
-		if source := u.originals[t.Name].Topic; !slices.Equal(confirmed[source], tails[source].From) {
+		source := u.originals[t.Name].Topic
+		if u.originals[t.Name].CompactedOnlyHere || !slices.Equal(confirmed[source], tails[source].From) {
 			own[t.Name] = nil
 		} else if !copied[source] {
 			own[t.Name] = tails[source].From
@@ -259,15 +261,31 @@ func (u *undo) refuse(ctx context.Context, reason error) error {
 	return reason
 }
 
-func errOwnRecords(own map[string][]int64) error {
+// describeCompacted names the chosen topics that are compacted only here, or returns "".
+func (u *undo) describeCompacted() string {
+	names := slices.DeleteFunc(slices.Clone(u.names), func(name string) bool { return !u.originals[name].CompactedOnlyHere })
+	if len(names) == 0 {
+		return ""
+	}
+	return someOf(names) + " is compacted only here, so it may lack records of the source, and has to be copied anew"
+}
+
+func (u *undo) errOwnRecords(own map[string][]int64) error {
+	compacted := u.describeCompacted()
+	if compacted != "" {
+		compacted = "; " + compacted
+	}
 	return rejected("the failover is not undone, as this cluster has records that the source may lack, in %s: if the clients stay in the "+
-		"source, add --yes, which moves these records to forks; if they have moved here, run `troupe link failback`",
-		someOf(slices.Sorted(maps.Keys(own))))
+		"source, add --yes, which moves these records to forks; if they have moved here, run `troupe link failback`%s",
+		someOf(slices.Sorted(maps.Keys(own))), compacted)
 }
 
 func (u *undo) describe(own map[string][]int64) {
 	if len(own) > 0 {
 		u.say("move this cluster's own records to forks, and rewind: %s", someOf(slices.Sorted(maps.Keys(own))))
+	}
+	if compacted := u.describeCompacted(); compacted != "" {
+		u.warn("%s", compacted)
 	}
 	if len(own) > 0 && !u.Confirmed {
 		u.warn("moving records to forks needs --yes")
