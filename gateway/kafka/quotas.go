@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 	"github.com/troupe/troupe/gateway/quota"
@@ -14,6 +15,10 @@ import (
 
 // maxFetchPause keeps a consumer's pause below its request timeout. One that comes back too early gets no records, and pauses again.
 const maxFetchPause = 10 * time.Second
+
+// lowProducerRate is the quota that drains Linux's largest default socket buffers, 32 MiB and the sender's 4 MiB, just within librdkafka's
+// request timeout of 60 s.
+const lowProducerRate = 640 << 10
 
 // meter charges calls to the quotas of their clients.
 type meter struct{ *quota.Quotas }
@@ -30,6 +35,9 @@ func (m meter) Pause(c *conn.Call, a conn.Answer, took time.Duration) time.Durat
 	}
 	return max(pause, m.Charge(client, quota.Processing, 100*took.Seconds()))
 }
+
+// HasLowQuota implements conn.Meter.
+func (m meter) HasLowQuota(c *auth.Client) bool { return m.IsBelow(c, quota.Produced, lowProducerRate) }
 
 // chargeProduce charges the size of a Produce request when it arrives. If that waited for the response, all requests that are pipelined
 // behind it would get in first, and the client would then have one long pause for all of them.

@@ -128,6 +128,19 @@ func (q *Quotas) charge(c *auth.Client, kind Kind, amount float64, strict bool) 
 	return q.accounts.charge(of, ifReading(c, kind), amount, rate, q.windows[kind], q.clock.Now(), strict)
 }
 
+// IsBelow reports whether a client has a quota that is lower than a rate.
+func (q *Quotas) IsBelow(c *auth.Client, kind Kind, rate float64) bool {
+	if q == nil || c == nil {
+		return false
+	}
+	l := q.limits.Load()
+	if l == nil {
+		return false
+	}
+	limit, _, ok := l.find(kind, c)
+	return ok && limit < rate
+}
+
 // AtOnce returns how much of a quota a client can use at once, or otherwise if it has none. Readers that take turns share that.
 func (q *Quotas) AtOnce(c *auth.Client, kind Kind, otherwise int) int {
 	if !q.Active() || c == nil {

@@ -59,6 +59,8 @@ type Connection struct {
 	requests, expansion *budget.Budget
 	// hasShare is set once the connection counts for its principal (shares.go). Only the connection's goroutine uses it.
 	hasShare bool
+	// bufferLocked is set while the socket's receive buffer must not grow (meter.go). Only the connection's goroutine uses it.
+	bufferLocked bool
 	// usage counts for the client, which has named its library and version (activity.go).
 	usage            activity.Connection
 	library, version string

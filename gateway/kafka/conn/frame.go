@@ -72,6 +72,7 @@ func (c *Connection) readFrame() (*Frame, error) {
 	if err := c.server.checkSize(size, head); err != nil {
 		return nil, err
 	}
+	c.fitReceiveBuffer(head)
 	// The frame is charged as its bytes arrive: one that was only announced holds at most maxInitialBuffer.
 	f := &Frame{memory: c.requests.For(c.client.Load().Principal)}
 	if !f.memory.Grow(c.done, min(max(size, reuse.MinSize), maxInitialBuffer)) {

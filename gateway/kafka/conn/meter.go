@@ -1,10 +1,13 @@
 package conn
 
 import (
+	"encoding/binary"
 	"io"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/auth"
 )
 
 // Meter limits what clients use. A client that uses too much gets its answer at once, with the throttle time, and then its
@@ -14,6 +17,21 @@ type Meter interface {
 	Active() bool
 	// Pause returns for how long a client must pause after a call. took is how long the call's handlers ran.
 	Pause(c *Call, a Answer, took time.Duration) time.Duration
+	// HasLowQuota reports whether a client's Produce requests could time out while they wait in an autotuned receive buffer.
+	HasLowQuota(c *auth.Client) bool
+}
+
+// fitReceiveBuffer keeps the backlog of a producer with a low quota in the client, where no request timeout runs yet. It is called with
+// the first bytes of a request. The first pause would be too late, since reading one large request can grow the buffer to its maximum.
+func (c *Connection) fitReceiveBuffer(head []byte) {
+	if kmsg.Key(binary.BigEndian.Uint16(head)) != kmsg.Produce {
+		return
+	}
+	low := c.server.metered() && c.server.Meter.HasLowQuota(c.client.Load())
+	if low != c.bufferLocked {
+		c.bufferLocked = low
+		c.lockReceiveBuffer(low)
+	}
 }
 
 // Throttle makes the client pause after this call, in addition to what the Meter decides. It must be called before the answer. It holds

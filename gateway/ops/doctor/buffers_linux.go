@@ -13,7 +13,7 @@ import (
 
 // MeasureReceiveBuffers measures the connections that this process has accepted at these addresses.
 //
-// A node does not bound the buffers itself. Only SO_RCVBUF can, and it makes the kernel drop packets for which it has already offered a
+// A node does not shrink the buffers itself. Only SO_RCVBUF can, and it makes the kernel drop packets for which it has already offered a
 // window, so the sender's backoff prolongs a stall by up to its own length. Autotuning then does not enlarge the buffer again, even after
 // SO_BUF_LOCK, which leaves a distant client slow.
 func MeasureReceiveBuffers(listeners []string) (b ReceiveBuffers) {
