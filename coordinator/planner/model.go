@@ -39,6 +39,8 @@ type node struct {
 	// peak is the bytes that it holds if all its new replicas arrive before any old one is deleted.
 	peak      float64
 	receiving bool
+	// giving means that a copy that can finish takes a replica away from it.
+	giving bool
 	// held lists its partitions, and those that this plan takes away.
 	held  []*partition
 	waits int
@@ -109,13 +111,15 @@ func (m *model) addPartition(t *topic, number int32) {
 		n.peak += p.Size
 		n.receiving = n.receiving || p.joins(r)
 	}
-	for _, r := range stored.Replicas {
-		if stored.Target != nil && !p.isOn(m.byID[r.Node]) {
-			m.byID[r.Node].peak += p.Size
-		}
-	}
 	if stored.Target != nil && m.canFinish(p) {
 		m.countCopy(p)
+	}
+	for _, r := range stored.Replicas {
+		if stored.Target != nil && !p.isOn(m.byID[r.Node]) {
+			n := m.byID[r.Node]
+			n.peak += p.Size
+			n.giving = n.giving || p.copying
+		}
 	}
 	p.count(1)
 	m.partitions = append(m.partitions, p)
@@ -209,7 +213,7 @@ func (t *topic) loadOn(n *node, d dimension) (load float64) {
 	return load
 }
 
-// hasSlot reports whether another partition may be copied. Repairs ask hasSlotFor.
+// hasSlot reports whether another partition may be copied. Repairs ask hasSlotFor, and moves for free space hasSlotToShed.
 func (m *model) hasSlot() bool { return m.plan.Running < m.MaxMoves }
 
 func (m *model) countCopy(p *partition) {
@@ -237,7 +241,7 @@ func (m *model) change(p *partition, from, to *node, reason string) {
 	case other >= 0:
 		p.on[at], p.on[other] = to, from
 	default:
-		p.on[at] = to
+		p.on[at], from.giving = to, true
 	}
 	p.count(1)
 	if other < 0 {

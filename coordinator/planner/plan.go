@@ -16,7 +16,7 @@ type Cluster struct {
 	// Left has the nodes that partitions have left lately. Balancing does not take them back there.
 	Left map[msg.TopicPartition][]msg.NodeID
 	// MaxMoves limits the partitions that are copied at a time, including those that are moving already. An exchange may exceed it by one.
-	// A repair counts only the copies that are at least as urgent.
+	// A repair counts only the copies that are at least as urgent, and a node that is short of space can always give one replica away.
 	MaxMoves int
 	// Paused leaves out everything but repairs.
 	Paused bool

@@ -203,3 +203,24 @@ func TestRemedyForAFullNodeNamesTheRackInWhichANewNodeHelps(t *testing.T) {
 		t.Errorf("got the obstacles %v with such a node, want none", got)
 	}
 }
+
+func TestNodeThatIsShortOfSpaceGetsOneMoveWhileOthersTakeAllSlots(t *testing.T) {
+	for name, fill := range map[string]func(*testCluster){
+		"the node": func(c *testCluster) { c.add(Load{Size: 5 * gib}, strings.Repeat("1 ", 19)) },
+		"one disk": func(c *testCluster) { c.fillOneDisk() },
+	} {
+		c := newTestCluster("----")
+		c.MaxMoves = 1
+		c.add(Load{Size: gib}, "2").Partitions[0].Target = c.replicas(3)
+		fill(c)
+		moves := c.plan().Moves
+		if len(moves) != 1 || !strings.HasPrefix(moves[0].Reason, "free space") {
+			t.Errorf("%s: got %+v, want one move for free space", name, moves)
+			continue
+		}
+		c.Topics[len(c.Topics)-1].Partitions[moves[0].Partition].Target = c.replicas(moves[0].To...)
+		if got := c.plan().Moves; len(got) > 0 {
+			t.Errorf("%s: got %+v while that move runs, want none", name, got)
+		}
+	}
+}

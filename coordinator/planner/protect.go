@@ -77,6 +77,9 @@ func (n *node) overLimit() float64 {
 	return min(n.load[bytes], float64(n.Disk.Logs)) - shedLimit*n.Disk.ForLogs()
 }
 
+// hasSlotToShed grants each node one move beyond MaxMoves. The other moves may take hours, in which its disk would fill up.
+func (m *model) hasSlotToShed(n *node) bool { return m.hasSlot() || !n.giving }
+
 func (m *model) shed(n *node) {
 	state := fmt.Sprintf("node %d has %s of logs, and space for %s", n.ID, bytes.format(n.load[bytes]),
 		bytes.format(n.Disk.ForLogs()))
@@ -87,7 +90,7 @@ func (m *model) shed(n *node) {
 		return cmp.Or(cmp.Compare(unless(a.settled), unless(b.settled)), cmp.Compare(math.Abs(a.Size-want), math.Abs(b.Size-want)))
 	})
 	for _, p := range movable {
-		if n.overLimit() <= 0 || !m.hasSlot() {
+		if n.overLimit() <= 0 || !m.hasSlotToShed(n) {
 			return
 		}
 		m.moveForSpace(p, n, state)
@@ -107,7 +110,7 @@ func (m *model) relieveOneDisk(n *node) {
 		}
 	}
 	leaves := func(id msg.TopicPartition) bool { return staying[id] == nil }
-	if !m.hasSlot() || slices.ContainsFunc(n.NoRoomFor, leaves) {
+	if !m.hasSlotToShed(n) || slices.ContainsFunc(n.NoRoomFor, leaves) {
 		return
 	}
 	state := fmt.Sprintf("a disk of node %d is full, its other disks can't relieve it", n.ID)
@@ -122,7 +125,12 @@ func (m *model) relieveOneDisk(n *node) {
 // moveForSpace moves a replica off a node, and reports whether another node could take it.
 func (m *model) moveForSpace(p *partition, from *node, state string) bool {
 	to := m.pick(p, from, func(to *node) bool { return p.isOn(from) && to.healthy() && p.canCopy(from, to) })
-	return to != nil && m.require(p, from, to, "free space: "+state)
+	if to == nil {
+		return false
+	}
+	m.change(p, from, to, "free space: "+state)
+	p.required = true
+	return true
 }
 
 func (m *model) waitForSpace(n *node, state string) {
