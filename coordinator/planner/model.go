@@ -37,8 +37,9 @@ type node struct {
 	// fraction is the part of the cluster's load that the node should have.
 	fraction vector
 	// peak is the bytes that it holds if all its new replicas arrive before any old one is deleted.
-	peak      float64
-	receiving bool
+	peak float64
+	// incoming is the size of the replicas that running moves copy to it.
+	incoming float64
 	// giving means that a copy that can finish takes a replica away from it.
 	giving bool
 	// held lists its partitions, and those that this plan takes away.
@@ -109,7 +110,9 @@ func (m *model) addPartition(t *topic, number int32) {
 		p.on, n.held = append(p.on, n), append(n.held, p)
 		p.settled = p.settled && n.serves(r) && !n.Leaving
 		n.peak += p.Size
-		n.receiving = n.receiving || p.joins(r)
+		if p.joins(r) {
+			n.incoming += p.Size
+		}
 	}
 	if stored.Target != nil && m.canFinish(p) {
 		m.countCopy(p)

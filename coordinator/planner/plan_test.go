@@ -224,3 +224,15 @@ func TestNodeThatIsShortOfSpaceGetsOneMoveWhileOthersTakeAllSlots(t *testing.T) 
 		}
 	}
 }
+
+func TestNodeThatReceivesACopyShedsUnlessTheCopyExplainsItsShortage(t *testing.T) {
+	for incoming, want := range map[float64]bool{gib: true, 20 * gib: false} {
+		c := newTestCluster("--")
+		c.MaxMoves = 1
+		c.add(Load{Size: incoming}, "2").Partitions[0].Target = c.replicas(1)
+		c.add(Load{Size: 5 * gib}, strings.Repeat("1 ", 19))
+		if got := len(c.plan().Moves) > 0; got != want {
+			t.Errorf("with a copy of %s: got moves = %v, want %v", bytes.format(incoming), got, want)
+		}
+	}
+}

@@ -62,7 +62,7 @@ func (m *model) freeSpace() {
 	for _, n := range m.nodes {
 		switch {
 		case n.Disk.Total == 0 || n.Fenced || n.Leaving || n.Unreported:
-		case n.receiving && !n.full():
+		case !n.full() && n.overLimit() <= shedLimit*n.incoming:
 			// A copy that is arriving takes space before it counts as a log, so the node's space seems smaller than it is.
 		case n.overLimit() > 0:
 			m.shed(n)
