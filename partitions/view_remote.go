@@ -60,9 +60,32 @@ func (v *view) localStart() int64 {
 	return start
 }
 
+// cachedLog identifies a partition's objects in the cache. An upload can replace them by compacted ones, which lack the tombstones for the
+// values in cached blocks. So the identity changes with what precedes such an upload: another leader, a compaction here, or a period
+// without tiering, in which only other replicas may have compacted.
+type cachedLog struct {
+	partition     *hosted
+	epoch         int32
+	compactedTo   int64
+	reattachments int
+}
+
+func (v *view) isDetached() bool { return v.state.Tier != nil && v.state.Tier.Remote.Detached }
+
+// countReattachments continues the count of the previous view, which may be nil.
+func (v *view) countReattachments(previous *view) {
+	if previous == nil {
+		return
+	}
+	v.reattachments = previous.reattachments
+	if previous.isDetached() && !v.isDetached() {
+		v.reattachments++
+	}
+}
+
 func (v *view) remoteReader(principal string) remote.Reader {
-	l := &v.state.Tier.Remote
-	return remote.Reader{Cache: v.hosted.host.cache, Log: v.hosted, Manifest: upload.ManifestOf(l), End: l.End, Principal: principal}
+	l, id := &v.state.Tier.Remote, cachedLog{v.hosted, v.state.Epoch, v.compactedTo, v.reattachments}
+	return remote.Reader{Cache: v.hosted.host.cache, Log: id, Manifest: upload.ManifestOf(l), End: l.End, Principal: principal}
 }
 
 // SearchAs implements msg.SearchAs.

@@ -183,3 +183,35 @@ func TestKeyStaysDeletedIfTheUploaderHasNotCompacted(t *testing.T) {
 	}
 	e.offload()
 }
+
+func TestErasedValueDoesNotReturnFromTheCacheOfObjects(t *testing.T) {
+	long.Test(t)
+	e := newErasure(t)
+	tier := func() *msg.TierState { return e.state(e.node(1), erasureTopic, 0).Tier }
+	e.configure(enableTiering + "local.retention.bytes=0")
+	e.write("bob", []byte("0"))
+	e.await("a record that is only in the store", func() bool { return tier().LocalStart == 1 })
+	e.configure("local.retention.bytes=-2")
+	e.write("ann", []byte("address"))
+	e.await("the upload", func() bool { return tier().Remote.End == 2 })
+	for range 2 { // the read-ahead loads the footer of ann's object, and then its block
+		e.read(1)
+		e.Run(time.Second)
+	}
+	e.erase()
+	e.offload()
+}
+
+func TestErasedValueDoesNotReturnFromTheCacheOfAFollowerThatHasNotCompacted(t *testing.T) {
+	long.Test(t)
+	e := newErasure(t)
+	e.configure(enableTiering)
+	e.write("ann", []byte("address"))
+	e.await("the upload", func() bool { return e.state(e.node(1), erasureTopic, 0).Tier.Remote.Exists() })
+	e.dropFiles(3)
+	e.read(3)
+	e.erase()
+	e.configure(enableTiering + "local.retention.bytes=0")
+	e.await("a follower without files", func() bool { return e.state(e.node(3), erasureTopic, 0).LocalStart() == e.endOf(e.id) })
+	e.wantDeleted(3)
+}

@@ -14,8 +14,8 @@ const aheadBlocks = 32
 // Reader reads a partition's objects through the cache. Its methods don't block.
 type Reader struct {
 	Cache *Cache
-	// Log is a comparable value that identifies the log. Entries are found by it and their offsets, whose content never changes. So
-	// they stay valid when an upload replaces the manifest.
+	// Log is a comparable value that identifies the log. Entries are found by it and their offsets, so they stay valid when an
+	// upload extends the manifest. It must change when objects are replaced by compacted ones.
 	Log      any
 	Manifest Ref
 	// End is the offset from which on the manifest is ignored.
