@@ -69,6 +69,24 @@ func TestUntieredForkRejectsConfigsThatNeedLocalHistory(t *testing.T) {
 	}
 }
 
+func TestForkOfAnUntieredForkRejectsAConfigThatWouldDropItsHistory(t *testing.T) {
+	t.Parallel()
+	c := newColdTopic(t, startWithUnreliableStore(t))
+	_, err := c.node.adminClient().Fork(c.ctx, admin.ForkTopic{Source: c.name, Name: "first",
+		Configs: map[string]string{"remote.storage.enable": "false"}})
+	c.check(err)
+	for drops, want := range map[string]error{"true": kerr.InvalidConfig, "false": nil} {
+		poll.Until(c, "the first fork to have leaders", func() bool {
+			_, err = c.node.adminClient().Fork(c.ctx, admin.ForkTopic{Source: "first", Name: "second-" + drops,
+				Configs: map[string]string{"remote.log.delete.on.disable": drops}})
+			return !kerr.IsRetriable(err)
+		})
+		if !errors.Is(err, want) {
+			t.Errorf("a fork with remote.log.delete.on.disable=%s: got %v, want %v", drops, err, want)
+		}
+	}
+}
+
 func TestStoreIsNotReplacedWhileAnUntieredForkHasObjects(t *testing.T) {
 	t.Parallel()
 	c := newColdTopic(t, startWithUnreliableStore(t))

@@ -89,8 +89,8 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 		return nil, err
 	}
 	topic := describeFork(image, source, &q)
-	if err := checkUntieredFork(image, &q); err != nil {
-		return nil, err
+	if err := checkUntieredFork(image, &q, false); err != nil {
+		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
 	}
 	warnings := append(c.warnOfCopiedSource(image, source, &q), warnOfDelays(image, &q)...)
 	tooLarge, err := c.create(topic, true)
@@ -241,7 +241,7 @@ func (c *Client) prepareFork(q *ForkTopic, source *metadata.Topic, t *msg.NewTop
 			Copying: slices.DeleteFunc(slices.Clone(f.nodes), func(n msg.NodeID) bool {
 				return slices.Contains(t.Prepared.Partitions[p].Founders, n)
 			})}
-		return nil
+		return checkUntieredFork(c.Image(), q, f.request.Point.Remote != nil)
 	})
 }
 

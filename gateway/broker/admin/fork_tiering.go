@@ -10,9 +10,12 @@ import (
 
 // checkUntieredFork rejects the configs that a fork can't have because its history stays in the objects of its source. The controller
 // checks only topics that are tiered themselves. OnlyConfigs is exempt, since a failback that has deleted its topic must get it back.
-func checkUntieredFork(image *metadata.Image, q *ForkTopic) error {
+// hasObjects is what a leader has reported: a source that is not tiered can have objects too, for example if it is a fork.
+func checkUntieredFork(image *metadata.Image, q *ForkTopic, hasObjects bool) error {
 	_, replaced := q.Configs[configs.RemoteStorage]
-	if q.OnlyConfigs || !configs.Tiered(image.Overrides(msg.TopicResource, q.Source)) || !replaced || configs.Tiered(q.Configs) {
+	sourceTiered := configs.Tiered(image.Overrides(msg.TopicResource, q.Source))
+	forkTiered := configs.Tiered(q.Configs) || sourceTiered && !replaced
+	if q.OnlyConfigs || forkTiered || !sourceTiered && !hasObjects {
 		return nil
 	}
 	var effect string
@@ -27,6 +30,5 @@ func checkUntieredFork(image *metadata.Image, q *ForkTopic) error {
 		return nil
 	}
 	return msg.Errorf(kerr.InvalidConfig,
-		"forking topic %s: its old records stay in the object store, so %s; leave that config out, or restore a backup with it",
-		q.Source, effect)
+		"its old records stay in the object store, so %s; leave that config out, or restore a backup with it", effect)
 }
