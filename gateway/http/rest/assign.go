@@ -50,7 +50,7 @@ func assign(q *request) (any, error) {
 		return nil, err
 	}
 	next := slices.Repeat([]int64{-1}, len(given.Partitions))
-	size := 0
+	size, lastCommitted := 0, map[Place]int64{}
 	for i, at := range given.Partitions {
 		size += nameBytes + len(at.Topic)
 		if slices.Contains(given.Partitions[:i], at) {
@@ -59,10 +59,12 @@ func assign(q *request) (any, error) {
 		if o, ok := committed[at]; ok {
 			next[i] = o.Offset
 		}
+		lastCommitted[at] = next[i]
 	}
 	if err := c.keep(size); err != nil {
 		return nil, err
 	}
+	c.lastCommitted = lastCommitted
 	c.assigned, c.next, c.moved, c.topicIDs, c.deleted = slices.Clone(given.Partitions), next, nil, ids, ""
 	return nil, nil
 }

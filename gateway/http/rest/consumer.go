@@ -54,6 +54,8 @@ type consumer struct {
 	assigned []Place
 	next     []int64
 	read     map[Place]int64
+	// lastCommitted has the group's offsets in the assigned partitions as the consumer last saw or set them, -1 for none.
+	lastCommitted map[Place]int64
 	// moved are the positions that the client has set, and from which it has neither read nor committed since.
 	moved map[Place]int64
 	// topicIDs are those of the topics to which these offsets belong. readFrom are those from which the client has last got records, and
@@ -233,8 +235,19 @@ func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []mode
 		return c.commitRead(ctx, from)
 	default:
 		answer, err = c.broker.GroupClient().Commit(ctx, from, c.id.group, offsets)
+		c.noteCommitted(answer.Offsets)
 	}
 	return c.firstError(answer, err)
+}
+
+// noteCommitted updates lastCommitted with the response to a commit.
+func (c *consumer) noteCommitted(offsets []model.Position) {
+	for _, o := range offsets {
+		at := Place{o.Topic, o.Partition}
+		if _, assigned := c.lastCommitted[at]; assigned && o.Error == nil {
+			c.lastCommitted[at] = o.Offset
+		}
+	}
 }
 
 func (c *consumer) firstError(answer model.OffsetsAnswer, err error) error {
@@ -275,8 +288,23 @@ func (c *consumer) unsubscribe(ctx context.Context) error {
 	}
 	c.joined.Store(nil)
 	c.topics, c.pattern, c.assigned, c.next, c.read, c.moved = nil, "", nil, nil, map[Place]int64{}, nil
-	c.topicIDs, c.readFrom, c.deleted = nil, nil, ""
+	c.topicIDs, c.readFrom, c.lastCommitted, c.deleted = nil, nil, nil, ""
 	return cmp.Or(err, c.keep(0))
+}
+
+// evict closes a consumer that its client has not deleted. The client may have been replaced minutes ago, and no member epoch fences
+// the commits of assigned partitions. So it leaves out those for which somebody else has committed since, or all if that is unknown.
+func (c *consumer) evict(ctx context.Context) error {
+	if !c.autoCommit || len(c.read) == 0 {
+		return c.close(ctx)
+	}
+	committed, err := c.committed(ctx, c.acting())
+	maps.DeleteFunc(c.read, func(at Place, _ int64) bool {
+		now, exists := committed[at]
+		last, known := c.lastCommitted[at]
+		return err != nil || exists && (!known || now.Offset != last)
+	})
+	return errors.Join(err, c.close(ctx))
 }
 
 func (c *consumer) close(ctx context.Context) error {

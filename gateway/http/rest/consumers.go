@@ -174,7 +174,7 @@ func (a *API) watch(c *consumer) {
 		defer cancel()
 		if a.o.Clock.Now().Sub(c.used) >= idleTimeout {
 			a.consumers.remove(c)
-			if err := c.close(ctx); err != nil {
+			if err := c.evict(ctx); err != nil {
 				a.o.Log.Info().Err(err).Str("group", c.id.group).Msg("a consumer without requests could not leave its group")
 			}
 			return
@@ -209,7 +209,7 @@ func (all *consumers) closeAll(ctx context.Context) {
 		closing.Go(func() {
 			select {
 			case c.busy <- struct{}{}:
-				_ = c.close(ctx) // if it fails, the group removes the member later
+				_ = c.evict(ctx) // if it fails, the group removes the member later
 				<-c.busy
 			default: // a request waits for records, and ends when the member leaves
 				if m := c.member(); m != nil {
