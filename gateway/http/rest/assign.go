@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -60,10 +61,18 @@ func assign(q *request) (any, error) {
 			next[i] = o.Offset
 		}
 		lastCommitted[at] = next[i]
+		if before := slices.Index(c.assigned, at); before >= 0 && next[i] < 0 && c.reset == model.FromLatest {
+			next[i] = c.next[before] // a later end would skip the records in between
+		}
 	}
 	if err := c.keep(size); err != nil {
 		return nil, err
 	}
+	// Committing what the group has already reached could only rewind the partition's next consumer.
+	maps.DeleteFunc(c.read, func(at Place, offset int64) bool {
+		o, exists := committed[at]
+		return exists && o.Offset >= offset
+	})
 	c.lastCommitted = lastCommitted
 	c.assigned, c.next, c.moved, c.topicIDs, c.deleted = slices.Clone(given.Partitions), next, nil, ids, ""
 	return nil, nil
