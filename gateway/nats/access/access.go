@@ -113,8 +113,8 @@ type API struct {
 
 	byInbox sync.Map // the token of an account's inbox → *account
 
-	checksToSkip int   // only check uses it
-	tails        tails // of check, except for its topics
+	checksToSkip int // only check uses it
+	tails        tails
 }
 
 // Open opens the listeners and begins to serve clients.

@@ -58,7 +58,8 @@ func (a *API) admit(q *server.Login) (server.Admission, error) {
 		return server.Admission{}, err
 	}
 	return server.Admission{Account: acc.name, Expires: session.Expires, Limit: a.o.Quotas.Meter(acc.client, quota.Produced),
-		User: session.Principal.Name, Paused: acc.pauses.resumed, Left: func() { a.leave(acc, l) }}, nil
+		User: session.Principal.Name, Paused: acc.pauses.resumed, Left: func() { a.leave(acc, l) },
+		Tailed: func(subjects []string) { a.beginTails(acc, subjects) }}, nil
 }
 
 func (a *API) verify(ctx context.Context, q *server.Login) (auth.Session, error) {

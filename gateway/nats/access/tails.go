@@ -3,6 +3,7 @@ package access
 import (
 	"maps"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -17,16 +18,22 @@ import (
 const maxIdleTails = 10_000
 
 // tails are the tails that clients subscribe to. The node's own server has a subscription for each of their topics, so that
-// the leaders send the records.
+// the leaders send the records. A tail begins when the server reports its subscription. A regular check ends tails, applies changed
+// permissions, and finds the subscriptions that were not reported.
 type tails struct {
 	// changes, image and generation are those of the last check.
 	changes    uint64
 	image      *metadata.Image
 	generation uint64
-	topics     map[tailName]*tail
+
+	// mu guards the fields below. A check does not hold it while it lists the subscriptions, so that new tails don't wait for that.
+	mu     sync.Mutex
+	topics map[tailName]*tail
+	// recent has the tails that have begun since the last check did, whose list may therefore lack them.
+	recent *interest
 }
 
-func newTails() tails { return tails{topics: map[tailName]*tail{}} }
+func newTails() tails { return tails{topics: map[tailName]*tail{}, recent: newInterest()} }
 
 // tailName is a topic, and which of its two tails is meant.
 type tailName struct {
@@ -51,82 +58,161 @@ type tail struct {
 // checkTails looks for new and ended subscriptions, and returns the number of accounts.
 func (a *API) checkTails() (accounts int) {
 	t := &a.tails
+	begun := t.forgetRecent() // first, so that the image and the list account for these
 	changes, image, generation := a.server.SubscriptionChanges(), a.o.Image(), a.generation.Load()
-	if changes == t.changes && image == t.image && generation == t.generation {
+	if !begun && changes == t.changes && image == t.image && generation == t.generation {
 		return a.Stats().Accounts
 	}
-	wanted, accounts, err := a.tailSubscribers(image, a.server.Subscriptions)
+	listed, accounts, err := a.tailSubscribers(image, a.server.Subscriptions)
 	if err != nil {
 		a.limited.Warn("new tails of NATS clients are not served at the moment", "", err.Error()).Err(err).Send()
 		return accounts
 	}
 	t.changes, t.image, t.generation = changes, image, generation
-	for name, subscribers := range wanted {
+	a.replaceTails(listed)
+	return accounts
+}
+
+// forgetRecent empties recent, and reports whether it had tails.
+func (t *tails) forgetRecent() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	begun := len(t.recent.wanted) > 0
+	t.recent = newInterest()
+	return begun
+}
+
+// replaceTails serves the listed tails and those that have begun since the listing did, and ends all others.
+func (a *API) replaceTails(listed *interest) {
+	t := &a.tails
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for name, subscribers := range t.recent.wanted {
+		for acc, may := range subscribers {
+			listed.set(name, acc, may)
+		}
+	}
+	for name, subscribers := range listed.wanted {
 		a.serveTail(name, subscribers)
 	}
 	for name, old := range t.topics {
-		if wanted[name] == nil {
+		if listed.wanted[name] == nil {
 			old.subscribe(a, name, false)
 			delete(t.topics, name)
 		}
 	}
-	return accounts
+}
+
+// beginTails serves new subscriptions of an account, which would miss records if they waited for the next check.
+func (a *API) beginTails(acc *account, subjects []string) {
+	t := &a.tails
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, subject := range subjects {
+		for _, name := range t.recent.add(a.o.Image(), acc, subject) {
+			a.serveRecent(name)
+		}
+	}
+}
+
+// serveRecent adds a tail's recent subscribers to those that it has. The caller holds tails.mu.
+func (a *API) serveRecent(name tailName) {
+	subscribers := map[*account]bool{}
+	if served := a.tails.topics[name]; served != nil {
+		subscribers = maps.Clone(*served.accounts.Load())
+	}
+	maps.Copy(subscribers, a.tails.recent.wanted[name])
+	a.serveTail(name, subscribers)
 }
 
 // tailSubscribers returns the accounts that subscribe to each topic's tail. list is server.LoginServer.Subscriptions.
 func (a *API) tailSubscribers(image *metadata.Image, list func(func(account, subject string)) error) (
-	wanted map[tailName]map[*account]bool, accounts int, err error) {
+	listed *interest, accounts int, err error) {
 	a.mu.Lock()
 	byName := maps.Clone(a.byName) // names stay valid, as only this goroutine frees them; newer accounts cause another check
 	a.mu.Unlock()
-	wanted = map[tailName]map[*account]bool{}
-	add := func(acc *account, name tailName, may bool) {
-		if wanted[name] == nil {
-			wanted[name] = map[*account]bool{}
-		}
-		wanted[name][acc] = may
-	}
-	type wildcard struct {
-		acc   *account
-		ascii bool
-	}
-	wildcards, idle := map[wildcard]bool{}, budget.New(2*maxIdleTails)
+	listed = newInterest()
 	err = list(func(name, subject string) {
-		token, ascii := strings.CutPrefix(subject, asciiTailPrefix)
-		if !ascii {
-			token = strings.TrimPrefix(subject, tailPrefix)
-		}
-		acc := byName[name]
-		if acc == nil || token == subject {
-			return
-		}
-		if topic, ok := protocol.Topic(token); ok {
-			if _, known := wanted[tailName{topic, ascii}][acc]; known {
-				return
-			}
-			_, exists := image.Topic(topic)
-			may := rights.Consume.Allows(a.o.Authority, acc.client, topic)
-			if slot := idle.For(acc.client.Principal); may && exists || slot.TryGrow(1) {
-				add(acc, tailName{topic, ascii}, may)
-			}
-			return
-		}
-		if wildcards[wildcard{acc, ascii}] {
-			return
-		}
-		wildcards[wildcard{acc, ascii}] = true
-		for _, topic := range image.Topics() { // the subscription has a wildcard
-			if rights.ListedRecords.Shows(a.o.Authority, acc.client, topic.Name) {
-				add(acc, tailName{topic.Name, ascii}, true)
-			}
+		if acc := byName[name]; acc != nil {
+			listed.add(image, acc, subject)
 		}
 	})
-	return wanted, len(byName), err
+	return listed, len(byName), err
+}
+
+// interest resolves subscriptions to the tails of topics.
+type interest struct {
+	// wanted has the subscribers of each tail, with false for one that may not read the topic.
+	wanted    map[tailName]map[*account]bool
+	wildcards map[wildcard]bool
+	// idle is the budget for maxIdleTails.
+	idle *budget.Budget
+}
+
+// wildcard is an account's subscription to the tails of all topics.
+type wildcard struct {
+	acc   *account
+	ascii bool
+}
+
+func (w wildcard) covers(topic string) bool {
+	return rights.ListedRecords.Shows(w.acc.api.o.Authority, w.acc.client, topic)
+}
+
+func newInterest() *interest {
+	return &interest{wanted: map[tailName]map[*account]bool{}, wildcards: map[wildcard]bool{}, idle: budget.New(2 * maxIdleTails)}
+}
+
+func (in *interest) set(name tailName, acc *account, may bool) {
+	if in.wanted[name] == nil {
+		in.wanted[name] = map[*account]bool{}
+	}
+	in.wanted[name][acc] = may
+}
+
+// add adds a subscription, and returns the tails that it has set. It ignores a subject that is not a tail.
+func (in *interest) add(image *metadata.Image, acc *account, subject string) []tailName {
+	token, ascii := strings.CutPrefix(subject, asciiTailPrefix)
+	if !ascii {
+		token = strings.TrimPrefix(subject, tailPrefix)
+	}
+	if token == subject {
+		return nil
+	}
+	topic, ok := protocol.Topic(token)
+	if !ok {
+		return in.addWildcard(image, wildcard{acc, ascii})
+	}
+	name := tailName{topic, ascii}
+	if _, known := in.wanted[name][acc]; known {
+		return nil
+	}
+	_, exists := image.Topic(topic)
+	may := rights.Consume.Allows(acc.api.o.Authority, acc.client, topic)
+	if slot := in.idle.For(acc.client.Principal); may && exists || slot.TryGrow(1) {
+		in.set(name, acc, may)
+		return []tailName{name}
+	}
+	return nil
+}
+
+func (in *interest) addWildcard(image *metadata.Image, w wildcard) (names []tailName) {
+	if in.wildcards[w] {
+		return nil
+	}
+	in.wildcards[w] = true
+	for _, topic := range image.Topics() {
+		if name := (tailName{topic.Name, w.ascii}); w.covers(topic.Name) {
+			in.set(name, w.acc, true)
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 var tailPrefix, asciiTailPrefix = protocol.TailSubject(""), protocol.ASCIITailSubject("")
 
-// serveTail sends a topic's tail to these accounts. Those that may not read it get an error once.
+// serveTail sends a topic's tail to these accounts. Those that may not read it get an error once. The caller holds tails.mu.
 func (a *API) serveTail(name tailName, subscribers map[*account]bool) {
 	t, before := a.tails.topics[name], map[*account]bool{}
 	if t != nil {

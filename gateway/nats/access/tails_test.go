@@ -11,7 +11,7 @@ import (
 // The server lists the subscriptions of a client with its lock, and holds that lock while the client leaves.
 func TestClientsCanLeaveWhileSubscriptionsAreListed(t *testing.T) {
 	acc := annsAccount(t)
-	wanted, _, err := acc.api.tailSubscribers(metadatatest.New(t).Image(), func(f func(account, subject string)) error {
+	listed, _, err := acc.api.tailSubscribers(metadatatest.New(t).Image(), func(f func(account, subject string)) error {
 		if !acc.api.mu.TryLock() {
 			t.Fatal("got the lock that leave needs held, want it free")
 		}
@@ -19,8 +19,8 @@ func TestClientsCanLeaveWhileSubscriptionsAreListed(t *testing.T) {
 		f(acc.name, protocol.TailSubject("t"))
 		return nil
 	})
-	if err != nil || !wanted[tailName{topic: "t"}][acc] {
-		t.Errorf("got %v, %v, want ann's tail of t", wanted, err)
+	if err != nil || !listed.wanted[tailName{topic: "t"}][acc] {
+		t.Errorf("got %v, %v, want ann's tail of t", listed.wanted, err)
 	}
 }
 

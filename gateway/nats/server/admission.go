@@ -53,6 +53,8 @@ type clientConn struct {
 	// authenticated is set when the login has succeeded. Until then, Read counts anonymousBytes.
 	authenticated  atomic.Bool
 	anonymousBytes int
+	// tails is nil unless they are watched.
+	tails atomic.Pointer[tailWatch]
 
 	// The other fields are guarded by the admission's mu.
 	loginBegun bool
@@ -63,6 +65,9 @@ type clientConn struct {
 
 // Read implements net.Conn.
 func (c *clientConn) Read(b []byte) (int, error) {
+	if tails := c.tails.Load(); tails != nil {
+		tails.check()
+	}
 	if c.authenticated.Load() {
 		return c.pacedConn.Read(b)
 	}

@@ -92,6 +92,9 @@ type Admission struct {
 	Limit Limit
 	// Paused may be nil.
 	Paused Paused
+	// Tailed is called with the subjects of the client's new tails, before more is read from it. It may be nil. Only
+	// LoginServer.Subscriptions is sure to list all.
+	Tailed func(subjects []string)
 	// Left is called once when the connection has been closed.
 	Left func()
 }
@@ -198,6 +201,9 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	s.pace.usages.admit(c, admitted.User)
 	account, _ := s.server.LookupOrRegisterAccount(admitted.Account)
 	c.RegisterUser(&server.User{Account: account, Permissions: clientPermissions(), ConnectionDeadline: admitted.Expires})
+	if conn := s.admission.find(from); conn != nil {
+		conn.tails.Store(newTailWatch(c, account, admitted.Tailed))
+	}
 	return true
 }
 
