@@ -184,6 +184,9 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 		n.image.Store(i)
 		n.authority.Apply(i)
 		n.quotas.Apply(i)
+		if logins := n.gateways.logins.Load(); logins != nil {
+			logins.TopicsCreated(c.Created)
+		}
 		if d := n.gateways.publishers.Load(); d != nil {
 			d.Changed()
 		}

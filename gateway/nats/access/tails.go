@@ -31,9 +31,13 @@ type tails struct {
 	topics map[tailName]*tail
 	// recent has the tails that have begun since the last check did, whose list may therefore lack them.
 	recent *interest
+	// wildcards are those of the last check, and those that have begun since.
+	wildcards map[wildcard]bool
 }
 
-func newTails() tails { return tails{topics: map[tailName]*tail{}, recent: newInterest()} }
+func newTails() tails {
+	return tails{topics: map[tailName]*tail{}, recent: newInterest(), wildcards: map[wildcard]bool{}}
+}
 
 // tailName is a topic, and which of its two tails is meant.
 type tailName struct {
@@ -87,6 +91,8 @@ func (a *API) replaceTails(listed *interest) {
 	t := &a.tails
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.wildcards = listed.wildcards
+	maps.Copy(t.wildcards, t.recent.wildcards)
 	for name, subscribers := range t.recent.wanted {
 		for acc, may := range subscribers {
 			listed.set(name, acc, may)
@@ -112,6 +118,36 @@ func (a *API) beginTails(acc *account, subjects []string) {
 		for _, name := range t.recent.add(a.o.Image(), acc, subject) {
 			a.serveRecent(name)
 		}
+	}
+	maps.Copy(t.wildcards, t.recent.wildcards)
+}
+
+// TopicsCreated adds new topics to the tails with a wildcard, which would otherwise miss their first records. Call it once
+// Options.Image has the topics. It does not block.
+func (a *API) TopicsCreated(topics []*metadata.Topic) {
+	if len(topics) == 0 {
+		return
+	}
+	a.o.Clock.AfterFunc(0, func() {
+		for _, topic := range topics {
+			a.extendWildcards(topic.Name)
+		}
+	})
+}
+
+func (a *API) extendWildcards(topic string) {
+	t := &a.tails
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	names := map[tailName]bool{}
+	for w := range t.wildcards {
+		if name := (tailName{topic, w.ascii}); w.covers(topic) {
+			t.recent.set(name, w.acc, true)
+			names[name] = true
+		}
+	}
+	for name := range names {
+		a.serveRecent(name)
 	}
 }
 

@@ -102,3 +102,17 @@ func TestCheckKeepsATailThatBeganWhileItListedSubscriptions(t *testing.T) {
 	w.api.replaceTails(listed)
 	w.wantTail(sub.Subject, true)
 }
+
+func TestWildcardTailBeginsWhenATopicIsCreated(t *testing.T) {
+	w := newTailing(t)
+	w.subscribe(tailPrefix + "*")
+	w.wantTail(protocol.TailSubject("t"), true)
+	for i, name := range []string{"before-a-check", "after-a-check"} {
+		w.image.Store(metadatatest.From(t, w.image.Load()).Topic(name, msg.TopicID{2, byte(i)}, 1).Image())
+		topic, _ := w.image.Load().Topic(name)
+		w.api.TopicsCreated([]*metadata.Topic{topic})
+		w.clock.Advance(0)
+		w.wantTail(protocol.TailSubject(name), true)
+		w.clock.Advance(checkInterval)
+	}
+}
