@@ -155,7 +155,14 @@ func (c *Consumers) Close(ctx context.Context) {
 }
 
 // Lead subscribes for partitions that this node already leads.
-func (c *Consumers) Lead(all ...msg.TopicPartition) { c.led.Lead(all...) }
+func (c *Consumers) Lead(all ...msg.TopicPartition) {
+	for _, id := range all {
+		if p, here := c.o.Directory.Partition(id); here {
+			c.noteUnusedEnd(id, p.View().State())
+		}
+	}
+	c.led.Lead(all...)
+}
 
 // LeadershipChanged is called on the partition's actor whenever the leadership of a local partition changes, or the
 // partition becomes idle or is used again.
@@ -170,6 +177,7 @@ func (c *Consumers) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
 	default:
 		c.led.Lead(id)
 		c.startReader(id, s.HighWatermark)
+		c.noteUnusedEnd(id, s) // a new topic gets no reader until the metadata has it
 	}
 }
 

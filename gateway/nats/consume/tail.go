@@ -147,6 +147,15 @@ func (c *Consumers) checkTails(inUse map[msg.TopicPartition]bool) int {
 	return len(c.readers)
 }
 
+// noteUnusedEnd adds a partition that this node leads to unusedEnds if it has no reader, since checks see only those with one.
+func (c *Consumers) noteUnusedEnd(id msg.TopicPartition, s *msg.State) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, noted := c.unusedEnds[id]; !noted && c.readers[id] == nil && !s.Idle && s.Leads(c.o.Node) {
+		c.unusedEnds[id] = s.LogEnd
+	}
+}
+
 // forgetDeletedEnds removes the partitions of deleted topics from unusedEnds, since no change of leadership reports them.
 func (c *Consumers) forgetDeletedEnds() {
 	c.mu.Lock()

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -77,12 +79,18 @@ func TestTailOfAnUnusedPartitionBeginsWithItsNextRecord(t *testing.T) {
 		defer w.api.mu.Unlock()
 		return len(w.api.readers) == 0
 	})
+	w.wantTailFromNextRecord()
+}
+
+// wantTailFromNextRecord subscribes, and writes to the unused partition before the next check.
+func (w *testNode) wantTailFromNextRecord() {
+	w.Helper()
 	tail, err := w.conn.SubscribeSync(protocol.TailSubject("t"))
 	if err != nil {
-		t.Fatal(err)
+		w.Fatal(err)
 	}
 	if err := w.conn.FlushTimeout(patience); err != nil {
-		t.Fatal(err)
+		w.Fatal(err)
 	}
 	w.partition.put("first")
 	w.unused.Store(false)
@@ -90,9 +98,30 @@ func TestTailOfAnUnusedPartitionBeginsWithItsNextRecord(t *testing.T) {
 	w.partition.put("second")
 	m, err := tail.NextMsg(patience)
 	if err != nil {
-		t.Fatal(err)
+		w.Fatal(err)
 	}
 	if got := string(m.Data); got != "first" {
-		t.Errorf("got %q, want %q", got, "first")
+		w.Errorf("got %q, want %q", got, "first")
+	}
+}
+
+func TestTailOfAPartitionThatNeverHadAReaderBeginsWithItsNextRecord(t *testing.T) {
+	id := msg.TopicPartition{Topic: testTopic}
+	for name, lead := range map[string]func(*testNode){
+		"elected before the API was opened": func(w *testNode) { w.api.Lead(id) },
+		"elected before the topic was known": func(w *testNode) {
+			image := w.image.Swap(metadata.Empty())
+			w.api.LeadershipChanged(id, w.partition.View().State())
+			w.image.Store(image)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTestNode(t)
+			w.unused.Store(true)
+			w.api.stopReader(id)
+			w.partition.put("before")
+			lead(w)
+			w.wantTailFromNextRecord()
+		})
 	}
 }

@@ -46,6 +46,8 @@ type testNode struct {
 	writeDelay atomic.Int64
 	// unused means that no client has written to the partition lately.
 	unused atomic.Bool
+	// image is the metadata of the API.
+	image atomic.Pointer[metadata.Image]
 }
 
 func (w *testNode) inUse() []msg.TopicPartition {
@@ -79,6 +81,7 @@ func newTestNode(t *testing.T) *testNode {
 	}
 	image := metadatatest.New(t).Topic(msg.OffsetsTopic, msg.TopicID{1}, 1).Topic("t", testTopic, 1).
 		Topic("wide", msg.TopicID{0xff}, 3).Image()
+	w.image.Store(image)
 	memory := budget.New(256 << 20)
 	w.quotas = quota.New(w.clock, nil)
 	calls := remote.NewCalls(w.elsewhere, w.clock)
@@ -92,7 +95,7 @@ func newTestNode(t *testing.T) *testNode {
 	}
 	w.api, err = Open(Options{
 		Node: 1, Dial: dial, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers,
-		Image:     func() *metadata.Image { return image },
+		Image:     w.image.Load,
 		Directory: w.partition,
 		InUse:     w.inUse, System: system, Clock: w.clock,
 		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory, Quotas: w.quotas,
