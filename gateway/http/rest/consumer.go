@@ -126,7 +126,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	c.forgetDeleted()
 	c.warnOfDeleted(q)
 	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: model.Start{From: c.reset}, reset: c.fallback,
-		isolation: c.isolation, topicIDs: c.topicIDs}
+		isolation: c.isolation, topicIDs: c.topicIDs, partial: true}
 	defer r.close()
 	records, err := r.collect(wait, model.MaxBatch, maxBytes)
 	c.keepStarts(r.next)

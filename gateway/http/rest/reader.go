@@ -47,6 +47,8 @@ type reader struct {
 	reset string
 	// patient means that the reader goes on after errors that may pass.
 	patient bool
+	// partial means that a response may leave out unavailable partitions, as it promises no order between partitions.
+	partial bool
 	// wait is how long a long poll may take. A change of leader does not end it.
 	wait time.Duration
 	// failures has, for each partition of a patient reader, why its last fetch has failed, or nil.
@@ -309,19 +311,32 @@ func (r *reader) begin(wait time.Duration) {
 	}
 }
 
-// gather receives what each partition has now.
+// gather receives what each partition has now. An unavailable partition fails a partial reader only if no other one has records.
 func (r *reader) gather() error {
 	r.begin(0)
+	var unavailable *fetched
 	for range r.places {
 		select {
 		case f := <-r.results:
-			if err := r.receive(f); err != nil {
+			err := r.receive(f)
+			if err != nil && r.partial && errorOf(err, r.q.client).Code == codeRetriable {
+				unavailable = f
+			} else if err != nil {
 				return err
 			}
 		case <-r.ctx.Done():
 			return r.ctx.Err()
 		}
 	}
+	if unavailable == nil {
+		return nil
+	}
+	if len(r.pending) == 0 {
+		return unavailable.err
+	}
+	at := r.places[unavailable.index]
+	r.warn("partition %d of %s is unavailable, so its records come later: %s", at.Partition, at.Topic,
+		errorOf(unavailable.err, r.q.client).Message)
 	return nil
 }
 

@@ -5,7 +5,13 @@ package rest
 import (
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 )
 
 const firstPartition = `{"partitions":[{"topic":"t","partition":0}]}`
@@ -47,5 +53,33 @@ func TestRemovalOfAnAbandonedConsumerKeepsLaterCommits(t *testing.T) {
 			next := call(t, c.Node(1)).reading(group, "t", "assignments", "")
 			next.want(http.StatusOK, fmt.Sprintf(`"offset":%d,`, offset), "GET", next.path+"/offsets", firstPartition)
 		})
+	}
+}
+
+func TestOfflinePartitionDoesNotStallOtherAssignedPartitions(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	c := start(t, 3)
+	if err := connect(t, c).Admin().CreateTopic(t.Context(), "t", client.TopicConfig{Partitions: 3, Replicas: 1}); err != nil {
+		t.Fatal(err)
+	}
+	awaitTopic(t, c, "t", 3)
+	leader := decode[struct{ Leader int32 }](t, call(t, c.Node(1)).want(http.StatusOK, "", "GET", "/topics/t/partitions/0", "")).Leader
+	h := call(t, c.Node(leader%3+1))
+	h.publish("t", 3, "0", "1", "2")
+	one := h.reading("g", "t", "assignments", `,"auto.commit.enable":false`)
+	h.want(http.StatusNoContent, "", "POST", one.path+"/assignments",
+		`{"partitions":[{"topic":"t","partition":0},{"topic":"t","partition":1}]}`)
+	c.Node(leader).Kill()
+	poll.NoError(t, func() error {
+		a := h.send("GET", one.path+"/records", "")
+		warning := a.header.Get("Warning")
+		return poll.Want(strings.Contains(a.body, `"value":1`) && strings.Contains(warning, "partition 0 of t"),
+			"got %s with the warning %q, want the record of partition 1 and a warning about partition 0", a.body, warning)
+	})
+	h.want(http.StatusServiceUnavailable, "50003", "GET", one.path+"/records", "")
+	c.Node(leader).Start()
+	if got := one.read(1); !slices.Equal(got, []string{"0"}) {
+		t.Errorf("after the partition is back: got %v, want 0", got)
 	}
 }
