@@ -30,7 +30,7 @@
 // # Reading order
 //
 //   - core.go (requests and the time in, records and answers out), group.go and kind.go.
-//   - Classic groups: classic.go, classic_join.go, classic_rebalance.go, classic_sync.go, classic_leave.go.
+//   - Classic groups: classic.go, classic_join.go, classic_rebalance.go, classic_sync.go, classic_leave.go, classic_store.go.
 //   - Consumer groups: consumer.go, consumer_heartbeat.go, consumer_join.go, consumer_subscribe.go, consumer_reconcile.go,
 //     consumer_pace.go, consumer_leave.go, assign.go, assign_uniform.go, assign_range.go, assign_racks.go. patterns.go has the
 //     subscriptions by pattern, and consumer_http.go the members that die with a node.
