@@ -21,7 +21,8 @@ func withLink(t *testing.T, steps func(ctx context.Context, s *switchovers) erro
 		s := &switchovers{active: east, clients: map[*site]*kgo.Client{}}
 		err := east.During(func() (err error) {
 			for _, c := range []*site{east, west} {
-				s.clients[c], err = c.connect(c.guests.machine, kgo.DisableIdempotentWrite(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+				s.clients[c], err = c.connect(c.guests.machine, kgo.DisableIdempotentWrite(),
+					kgo.RecordPartitioner(kgo.ManualPartitioner()))
 				if err != nil {
 					return err
 				}
