@@ -143,7 +143,7 @@ func inputOf(u importer.Usage, groups map[string]group) (topics []string) {
 }
 
 func (m *Migration) watchWrites(ctx context.Context, e *evidence) ([]Written, error) {
-	before, err := m.source.ends(ctx, e.topics)
+	before, err := m.source.endsUnlessDeleted(ctx, e.topics)
 	if err == nil {
 		err = m.pause(ctx)
 	}
@@ -155,7 +155,7 @@ func (m *Migration) watchWrites(ctx context.Context, e *evidence) ([]Written, er
 			before[name] = t.Shared
 		}
 	}
-	now, err := m.source.ends(ctx, e.topics)
+	now, err := m.source.endsUnlessDeleted(ctx, e.topics)
 	all := []Written{}
 	for _, topic := range e.topics {
 		w := Written{Topic: topic, Moved: m.owners.Topic(topic).Open && m.topics[topic].Link == "" || m.wasReset(topic)}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/mirror/importer"
@@ -49,6 +50,29 @@ func (s side) stableEnds(ctx context.Context, topics []string) (offsets, error) 
 
 func (s side) ends(ctx context.Context, topics []string) (offsets, error) {
 	return s.list(ctx, s.admin.ListEndOffsets, topics)
+}
+
+// endsUnlessDeleted is ends for a survey of the cluster, which must not fail because somebody deletes a topic meanwhile.
+func (s side) endsUnlessDeleted(ctx context.Context, topics []string) (offsets, error) {
+	for {
+		ends, err := s.ends(ctx, topics)
+		if err == nil {
+			return ends, nil
+		}
+		current, errListing := kmsg.NewPtrMetadataRequest().RequestWith(ctx, s.client) // kadm would use its cache
+		if errListing != nil {
+			return nil, err
+		}
+		exists := map[string]bool{}
+		for _, t := range current.Topics {
+			exists[*t.Topic] = true
+		}
+		remaining := those(topics, func(name string) bool { return exists[name] })
+		if len(remaining) == len(topics) {
+			return nil, err
+		}
+		topics = remaining
+	}
 }
 
 func (s side) list(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics []string) (offsets,
