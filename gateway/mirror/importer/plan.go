@@ -88,6 +88,8 @@ func (i *Importer) planAll(ctx context.Context) ([]plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("checking this cluster for tiered storage: %w", err)
 	}
+	// A way back may have closed a topic since it was selected. It then looks like a copy here, but still has records of its own.
+	names = slices.DeleteFunc(names, func(name string) bool { return !i.Selected(name) })
 	all := make([]plan, 0, len(names))
 	for _, name := range names {
 		here := i.here(name)
