@@ -55,6 +55,8 @@ type reader struct {
 	failures []atomic.Pointer[model.Error]
 	// open means that the headers of a stream were sent.
 	open bool
+	// turns are those of a stream.
+	turns turns
 	// slots is a request's part of maxFollowing.
 	slots budget.Reservation
 

@@ -36,12 +36,16 @@ func (r *reader) stream() error {
 	if err == nil {
 		err = r.write("id: " + r.position() + "\n\n") // from where to resume if there is no event
 	}
+	ends := make([]int64, len(r.places))
+	for _, f := range r.pending {
+		ends[f.index] = f.Status.End
+	}
 	if err == nil {
 		err = r.sendPending()
 	}
 	if err == nil {
-		for i := range r.places {
-			r.follow(i, fetchWait)
+		for i, end := range ends {
+			r.finishTurn(i, end)
 		}
 	}
 	for err == nil {
@@ -85,6 +89,7 @@ func (r *reader) followAdded() error {
 		return err
 	}
 	r.next = append(r.next, make([]int64, partitions-len(r.next))...)
+	r.turns = turns{}
 	r.begin(fetchWait)
 	return nil
 }
@@ -94,6 +99,9 @@ func (r *reader) sendNext() error {
 	if err := r.followAdded(); err != nil {
 		return err
 	}
+	for _, index := range r.turns.due(r.q.api.o.Clock.Now()) {
+		r.follow(index, fetchWait)
+	}
 	if len(r.results) == 0 {
 		r.q.call.Idle()
 	}
@@ -101,18 +109,32 @@ func (r *reader) sendNext() error {
 	if f == nil || err != nil {
 		return err
 	}
+	end := f.Status.End
 	if err := r.sendPending(); err != nil {
 		return err
 	}
-	r.follow(f.index, fetchWait)
+	r.finishTurn(f.index, end)
 	return nil
 }
 
-// await receives the next result. If none comes for a while, it sends a ping and returns nil.
+// finishTurn has a partition fetch again: at once if the stream has reached its end offset, and otherwise in the next round.
+func (r *reader) finishTurn(index int, end int64) {
+	hasBacklog := r.next[index] < end
+	r.turns.finish(index, hasBacklog)
+	if !hasBacklog {
+		r.follow(index, fetchWait)
+	}
+}
+
+// await receives the next result. It returns nil when a round ends, or after a ping if no result comes for a while.
 func (r *reader) await() (*fetched, error) {
 	silent, limit := make(chan struct{}), pingInterval
 	if !r.open {
 		limit = openTimeout
+	}
+	awaitsRound := len(r.turns.waiting) > 0
+	if awaitsRound {
+		limit = min(max(r.turns.end.Sub(r.q.api.o.Clock.Now()), 0), longestRound)
 	}
 	defer r.q.api.o.Clock.AfterFunc(limit, func() { close(silent) }).Stop()
 	select {
@@ -122,6 +144,9 @@ func (r *reader) await() (*fetched, error) {
 		}
 		return f, nil
 	case <-silent:
+		if awaitsRound {
+			return nil, nil
+		}
 		return nil, r.ping()
 	case <-r.q.reader().Closing():
 		return nil, errStreamEnded
