@@ -60,6 +60,9 @@ func (l *timeline) wrote(b record.Batch) {
 			}
 			continue
 		case classicKey:
+			if len(g.classic) > 0 && isRebalancing(r.Value) {
+				continue
+			}
 			l.setClassicOwners(g, readClassicOwners(r.Value))
 		case memberKey:
 			g.readMember(key.String(), r.Value)
@@ -128,6 +131,12 @@ func (l *timeline) setClassicOwners(g *ownedGroup, members map[string]*owner) {
 		}
 	}
 	g.classic = members
+}
+
+// isRebalancing reports whether a classic group's record was written before the end of a rebalance, so that it hands no partition over.
+func isRebalancing(value []byte) bool {
+	v := kmsg.NewGroupMetadataValue()
+	return v.ReadFrom(value) == nil && v.Protocol != nil && v.Leader == nil
 }
 
 // readClassicOwners reads the members of a group with the classic protocol.
