@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -189,14 +190,24 @@ func selectACLs(args []string, about *resources) (func(msg.ACL) bool, error) {
 	}, nil
 }
 
-// checkRemoval rejects a selector that is given but empty, as by an unset variable. It would select all ACLs, including the DENYs.
-func checkRemoval(args []string, about *resources) error {
-	if len(args) > 1 && len(input.Split(args[1], ",")) == 0 {
-		return misusef("invalid operations: got %q, want at least one; omit the argument to select all", args[1])
+// checkRemoval looks for a selector that is given but empty, as by an unset variable, and so selects all. Scripts may rely on that, so it
+// is an error only if it would grant access by removing a DENY.
+func checkRemoval(warnings io.Writer, args []string, about *resources, selected []msg.ACL) error {
+	var empty string
+	switch {
+	case len(args) > 1 && len(input.Split(args[1], ",")) == 0:
+		empty = "the list of operations is empty, which selects all of them"
+	case about.given() && about.list() == nil:
+		empty = "the flags name no resource, which selects all resources"
+	default:
+		return nil
 	}
-	if about.given() && about.list() == nil {
-		return misusef("the flags name no resource: give a name, or omit them to select all resources")
+	for _, a := range selected {
+		if a.Permission == msg.DenyPermission {
+			return misusef("%s and would remove `%s`: give a name, or omit the selector to remove all", empty, showACL(a))
+		}
 	}
+	fmt.Fprintln(warnings, "warning:", empty)
 	return nil
 }
 
@@ -209,9 +220,6 @@ func (s shell) aclRemove() *cobra.Command {
 		Args:  arguments(cobra.RangeArgs(1, 2)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := checkRemoval(args, &about); err != nil {
-			return err
-		}
 		cl, all, err := r.findACLs(c.Context(), args, &about)
 		if err != nil {
 			return err
@@ -219,6 +227,9 @@ func (s shell) aclRemove() *cobra.Command {
 		defer cl.Close()
 		if len(all) == 0 {
 			return fmt.Errorf("there is no such ACL; `troupe acl list %s` shows those of this principal", shellWord(args[0]))
+		}
+		if err := checkRemoval(c.ErrOrStderr(), args, &about, all); err != nil {
+			return err
 		}
 		warnings := aclcheck.Load(c.Context(), cl).Changing(nil, all)
 		req := kmsg.NewPtrDeleteACLsRequest()

@@ -96,8 +96,8 @@ func TestWithdrawingAccessNamesTheQueuesAndDelaysThatDependOnIt(t *testing.T) {
 	s.want("admin", "acl add ann write --deny --topic shop.pay", "can still write to shop.pay through its staging topic")
 }
 
-// An unset variable in a script must not turn the removal of one ACL into that of all.
-func TestEmptySelectorRemovesNoACLs(t *testing.T) {
+// An unset variable in a script must not grant access, but a script that means all ALLOWs by it must still work.
+func TestEmptySelectorRemovesNoDENY(t *testing.T) {
 	t.Parallel()
 	s := newACLShell(t)
 	s.want("admin", "acl add ann read --deny --topic hr.pay", "-exit")
@@ -105,6 +105,8 @@ func TestEmptySelectorRemovesNoACLs(t *testing.T) {
 		s.want("admin", "acl remove ann "+selector, "exit 2")
 	}
 	s.want("admin", "acl remove ann --topic hr.pay --group=", "hr.pay", "-exit")
+	s.want("admin", "acl add ann read --topic shop.pay", "-exit")
+	s.want("admin", "acl remove ann --topic=", "shop.pay", "warning: the flags name no resource", "-exit")
 }
 
 func TestACLTestOfAllOperationsHeedsTheDenialOfOne(t *testing.T) {

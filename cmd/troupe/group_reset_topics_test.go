@@ -7,7 +7,7 @@ import (
 	"github.com/troupe/troupe/cmd/node"
 )
 
-func TestGroupResetDoesNotTakeAnEmptyTopicForAll(t *testing.T) {
+func TestGroupResetWarnsThatAnEmptyTopicSelectsAll(t *testing.T) {
 	t.Parallel()
 	kafka, _, _ := serveNodeWith(t, func(*node.Options) {})
 	run := func(command string) string {
@@ -15,7 +15,10 @@ func TestGroupResetDoesNotTakeAnEmptyTopicForAll(t *testing.T) {
 	}
 	run("topic create orders")
 	run("group reset billing --topic orders --to start --execute")
-	if got, want := run("group reset billing --topic= --to end --execute"), "invalid --topic"; !strings.Contains(got, want) {
-		t.Errorf("got %s, want %q", got, want)
+	got := run("group reset billing --topic= --to end --execute")
+	for _, want := range []string{"warning: --topic is empty", "orders"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
+		}
 	}
 }
