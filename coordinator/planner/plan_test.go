@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -234,5 +235,20 @@ func TestNodeThatReceivesACopyShedsUnlessTheCopyExplainsItsShortage(t *testing.T
 		if got := len(c.plan().Moves) > 0; got != want {
 			t.Errorf("with a copy of %s: got moves = %v, want %v", bytes.format(incoming), got, want)
 		}
+	}
+}
+
+// A move takes effect only when all its new replicas have caught up.
+func TestRepairDoesNotWaitForACopyThatFreesSpace(t *testing.T) {
+	c := newTestCluster("-----")
+	c.add(Load{Size: 30 * gib}, "123")
+	c.node(1).Disk.Total = 32 * gib
+	c.node(3).Fenced, c.node(3).Dead = true, true
+	for _, want := range [][]msg.NodeID{{1, 2, 4}, {5, 2, 4}} {
+		plan := c.plan()
+		if len(plan.Moves) != 1 || !slices.Equal(plan.Moves[0].To, want) {
+			t.Fatalf("got %+v, want one move to %v", plan.Moves, want)
+		}
+		c.apply(plan)
 	}
 }

@@ -142,9 +142,11 @@ func (m *model) waitForSpace(n *node, state string) {
 }
 
 // canShed reports whether a replica may leave a node to free space there. Unlike balancing, that does not wait for replicas that are
-// down: without them, a full disk stops the partition.
+// down: without them, a full disk stops the partition. It does wait for a repair in the same plan, which would otherwise take effect only
+// after both copies.
 func (m *model) canShed(p *partition, n *node) bool {
-	return !p.manual && p.Size >= n.leastShedSize() && !p.stored.Moving() && p.storedOn(n) && m.hasQuorum(p)
+	free := p.settled || !p.stored.Moving() && !p.copying
+	return free && !p.manual && p.Size >= n.leastShedSize() && p.storedOn(n) && m.hasQuorum(p)
 }
 
 // leastShedSize returns the size from which a replica is worth moving for its space. Small ones are if the node's load consists of them.
