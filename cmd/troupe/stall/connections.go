@@ -76,6 +76,9 @@ func (a attempt) explainSilence() string {
 	case kmsg.JoinGroup, kmsg.SyncGroup:
 		return fmt.Sprintf("%s to %s from %s; a rebalance waits for all members, and for one that was killed until its session times out",
 			silence, a.key.Name(), a.broker)
+	case kmsg.ListOffsets:
+		return fmt.Sprintf("%s to %s from %s; it may be overloaded, paused or cut off, or a search by time waits for the object store",
+			silence, a.key.Name(), a.broker)
 	}
 	return fmt.Sprintf("%s to %s from %s; it may be overloaded, paused or cut off", silence, a.key.Name(), a.broker)
 }

@@ -164,6 +164,7 @@ func TestEachCauseIsReportedOnceWithinSeconds(t *testing.T) {
 		"frozen":           {broken("inner", "freeze"), all, inner + "no response for 5s"},
 		"no bootstrap":     {broken("outer", "refuse"), all, "can't connect to the bootstrap address outer:9092"},
 		"unanswered fetch": {fake{ignored: kmsg.Fetch}, "consumer", "no response for 10s to Fetch from broker 1 at inner:9092"},
+		"slow search":      {fake{ignored: kmsg.ListOffsets}, "consumer", "waits for the object store"},
 		"rebalance":        {fake{ignored: kmsg.JoinGroup}, "member", "a rebalance waits"},
 		"quota":            {fake{throttle: 8000}, "producer", "throttles this client for 8s"},
 		"no topic":         {failing(kmsg.Metadata, kerr.UnknownTopicOrPartition), all, "topic t keep failing with UNKNOWN_TOPIC"},
