@@ -24,7 +24,7 @@ func convertUnits(w io.Writer, configs map[string]string) error {
 		parse := parseSize
 		if strings.HasSuffix(key, ".ms") {
 			parse = parseMillis
-		} else if !strings.HasSuffix(key, ".bytes") {
+		} else if !strings.HasSuffix(key, ".bytes") && !isRateWithUnit(key, text) {
 			continue
 		}
 		if !numberWithUnit.MatchString(text) {
@@ -38,6 +38,12 @@ func convertUnits(w io.Writer, configs map[string]string) error {
 		fmt.Fprintf(w, "%s=%s is sent as %d\n", printable(key, ""), text, n)
 	}
 	return nil
+}
+
+// isRateWithUnit reports whether a config is in bytes per second and has a unit. Other letters may belong to a double, as in 1e7.
+func isRateWithUnit(key, text string) bool {
+	isRate := strings.HasSuffix(key, ".throttled.rate") || strings.HasSuffix(key, ".bytes.per.second")
+	return isRate && strings.HasSuffix(text, "B")
 }
 
 func parseMillis(text string) (int64, error) {
