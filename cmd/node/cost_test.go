@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -51,12 +53,12 @@ var costLimits = []struct {
 	produce, fetch cost
 }{
 	{"batches of 100 records", 100,
-		cost{allocations: 25, allocatedBytes: 2150, logWrites: 1.25, logBytes: 13800, otherWrites: 0.25, syncs: 1.25, fileSyncs: 0.25,
+		cost{allocations: 25, allocatedBytes: 2086, logWrites: 1.25, logBytes: 13800, otherWrites: 0.25, syncs: 1.25, fileSyncs: 0.25,
 			reads: 0.25},
 		cost{allocations: 12.5, allocatedBytes: 1400, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, fileSyncs: 0.25,
 			reads: 1.25}},
 	{"single records", 1,
-		cost{allocations: 25, allocatedBytes: 2150, logWrites: 1.25, logBytes: 265, otherWrites: 0.25, syncs: 1.25, fileSyncs: 0.25,
+		cost{allocations: 25, allocatedBytes: 2086, logWrites: 1.25, logBytes: 265, otherWrites: 0.25, syncs: 1.25, fileSyncs: 0.25,
 			reads: 0.25},
 		cost{allocations: 12.5, allocatedBytes: 1400, logWrites: 0.25, logBytes: 25, otherWrites: 0.25, syncs: 0.25, fileSyncs: 0.25,
 			reads: 1.25}},
@@ -68,15 +70,51 @@ const (
 	requestsPerRound = 100
 )
 
+// costPerSecond is no cost of requests: nats-server's package pse reads /proc once a second, from its init on and by the real clock.
+var costPerSecond = cost{allocations: 6, allocatedBytes: 2900}
+
+// timePerRequest is about what a request takes on an idle machine.
+const timePerRequest = time.Millisecond
+
+// pacedClock follows real time unless a test takes it over. A node's periodic work allocates too, so with a real clock a request would
+// seem to cost more the longer it takes.
+type pacedClock struct {
+	*clock.Virtual
+	advancing sync.Mutex
+}
+
+func newPacedClock(t *testing.T) *pacedClock {
+	c, ticker, stopped := &pacedClock{Virtual: clock.NewVirtual(time.Now())}, time.NewTicker(time.Millisecond), make(chan struct{})
+	t.Cleanup(func() { close(stopped) })
+	go func() {
+		for {
+			select {
+			case <-stopped:
+				return
+			case <-ticker.C:
+				c.advancing.Lock()
+				c.Advance(time.Since(c.Now()))
+				c.advancing.Unlock()
+			}
+		}
+	}()
+	return c
+}
+
 func TestCostOfRequestsIsLimited(t *testing.T) {
 	for _, c := range costLimits {
 		t.Run(c.name, func(t *testing.T) {
 			// A collection would empty the pools, and filling them again allocates.
 			defer debug.SetGCPercent(debug.SetGCPercent(-1))
 			m := newCostMeter()
-			node := m.start(t, options(t, t.TempDir()))
+			o, paced := options(t, t.TempDir()), newPacedClock(t)
+			o.Clock = paced
+			node := m.start(t, o)
 			topic := createTopic(t, node, "orders", 1)
 			m.connect(t, node)
+			paced.advancing.Lock()
+			defer paced.advancing.Unlock()
+			m.afterRequest = func() { paced.Advance(timePerRequest) }
 
 			var produced kmsg.ProduceResponse
 			produceCost := m.measure(t, newProduceRequest(topic, c.records), &produced)
@@ -156,10 +194,12 @@ type costMeter struct {
 	memory runtime.MemStats
 	conn   net.Conn
 	reply  []byte // the last reply, without the length before it
+
+	afterRequest func()
 }
 
 func newCostMeter() *costMeter {
-	return &costMeter{disk: &countingDisk{Disk: wal.RealDisk()}, reply: make([]byte, 64<<10)}
+	return &costMeter{disk: &countingDisk{Disk: wal.RealDisk()}, reply: make([]byte, 64<<10), afterRequest: func() {}}
 }
 
 // start starts a node whose costs count.
@@ -178,9 +218,6 @@ func (m *costMeter) connect(t *testing.T, to *Node) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(2 * time.Minute)); err != nil {
-		t.Fatal(err)
-	}
 	m.conn = conn
 }
 
@@ -191,15 +228,17 @@ func (m *costMeter) measure(t *testing.T, req kmsg.Request, resp kmsg.Response) 
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("cost")).AppendRequest(nil, req, 1)
 	size := 0
 	for round := range costRounds {
-		before := m.total()
+		before, began := m.total(), time.Now()
 		for range requestsPerRound {
 			var err error
 			if size, err = m.exchange(frame); err != nil {
 				t.Fatal(err)
 			}
+			m.afterRequest()
 		}
+		seconds := float64(time.Since(began) / time.Second)
 		for i, after := range m.total() {
-			if spent := (after - before[i]) / requestsPerRound; round == 0 || spent < lowest[i] {
+			if spent := (after - before[i] - seconds*costPerSecond[i]) / requestsPerRound; round == 0 || spent < lowest[i] {
 				lowest[i] = spent
 			}
 		}
@@ -213,6 +252,10 @@ func (m *costMeter) measure(t *testing.T, req kmsg.Request, resp kmsg.Response) 
 
 // exchange sends a frame, reads the reply into m.reply, and returns its size. It allocates nothing.
 func (m *costMeter) exchange(frame []byte) (size int, err error) {
+	err = m.conn.SetDeadline(time.Now().Add(2 * time.Minute))
+	if err != nil {
+		return 0, err
+	}
 	if _, err := m.conn.Write(frame); err != nil {
 		return 0, err
 	}
