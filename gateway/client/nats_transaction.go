@@ -159,6 +159,9 @@ func (s *natsTransactions) end(ctx context.Context, commit bool) error {
 		var response *model.Error
 		if errors.As(err, &response) && response.Code != kerr.RequestTimedOut.Code && !response.Retriable {
 			s.previous, s.producer, s.unfinished = s.producer, nil, false
+			if !commit { // it does not matter whether an earlier request has aborted the transaction
+				undecided = 0
+			}
 			return commitError(err, undecided+1)
 		}
 		if !neverReceived(err) {

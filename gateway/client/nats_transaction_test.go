@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -51,27 +50,42 @@ func TestCommitHasUnknownOutcomeAfterARetriableError(t *testing.T) {
 		{kerr.CoordinatorNotAvailable, kerr.InvalidProducerIDMapping},
 		{kerr.CoordinatorLoadInProgress, kerr.ProducerFenced},
 	} {
-		n := newFakeNode(t, 1)
-		var requests atomic.Int32
-		n.subscribe(t, protocol.AdminSubject(protocol.EndTransaction), func(m *nats.Msg) {
-			respond(m, refusal(responses[min(int(requests.Add(1)), len(responses))-1]))
-		})
-		if err := n.nc.FlushTimeout(time.Minute); err != nil {
-			t.Fatal(err)
-		}
-		c, err := Connect(t.Context(), n.url, WithTimeout(time.Minute))
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := natsTransactions{backend: c.(*client).backend.(*natsBackend), id: "id", producer: &model.Producer{ID: 1}}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		got := s.end(ctx, true)
-		cancel()
+		got := rejectedTransaction(t, responses).end(t.Context(), true)
 		if !errors.Is(got, ErrOutcomeUnknown) {
 			t.Errorf("after %v: got %v, want %v", responses, got, ErrOutcomeUnknown)
 		}
+	}
+}
+
+// Begin aborts a transaction whose commit had an unknown outcome, often while its coordinator is still being elected.
+func TestRetriableErrorDoesNotChangeTheResultOfAnAbort(t *testing.T) {
+	t.Parallel()
+	for last, want := range map[*kerr.Error]error{kerr.InvalidTxnState: nil, kerr.ProducerFenced: ErrFenced} {
+		got := rejectedTransaction(t, []*kerr.Error{kerr.NotCoordinator, last}).abort(t.Context())
+		if !errors.Is(got, want) {
+			t.Errorf("after %v: got %v, want %v", last, got, want)
+		}
+	}
+}
+
+// rejectedTransaction returns an open transaction. The requests to end it get these responses, of which the last one is repeated.
+func rejectedTransaction(t *testing.T, responses []*kerr.Error) *natsTransactions {
+	n := newFakeNode(t, 1)
+	var requests atomic.Int32
+	n.subscribe(t, protocol.AdminSubject(protocol.EndTransaction), func(m *nats.Msg) {
+		respond(m, refusal(responses[min(int(requests.Add(1)), len(responses))-1]))
+	})
+	if err := n.nc.FlushTimeout(time.Minute); err != nil {
+		t.Fatal(err)
+	}
+	c, err := Connect(t.Context(), n.url, WithTimeout(time.Minute))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
-	}
+	})
+	return &natsTransactions{backend: c.(*client).backend.(*natsBackend), id: "id", producer: &model.Producer{ID: 1}}
 }
