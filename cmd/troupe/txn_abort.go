@@ -56,10 +56,8 @@ func (o *abortion) abort(c *cobra.Command, id string) error {
 	if err != nil {
 		return err
 	}
-	if t.State == "Ongoing" {
-		what := fmt.Sprintf("The transaction of %s, open in %s since %s, will be aborted, and its producer\nwill be fenced",
-			printable(id, ""), counted(int64(len(t.Partitions)), "partition"), localTime(*t.Started))
-		if err := o.confirm(c, what, "the transactional id", id); err != nil {
+	if !o.yes && t.State != "PrepareAbort" {
+		if err := o.confirmOpen(c, t); err != nil {
 			return err
 		}
 	}
@@ -85,6 +83,27 @@ func (o *abortion) abort(c *cobra.Command, id string) error {
 		return printJSON(c.OutOrStdout(), t)
 	}
 	fmt.Fprintf(c.OutOrStdout(), "aborted the transaction of %s\n", printable(id, ""))
+	return nil
+}
+
+// confirmOpen fails unless the operator confirms the abort of a transaction that is still open afterwards. The coordinator aborts
+// whichever is open, and the producer may have begun another one meanwhile.
+func (o *abortion) confirmOpen(c *cobra.Command, shown explain.Transaction) error {
+	if shown.State != "Ongoing" {
+		return fmt.Errorf("transactional id %q has no open transaction: it is in state %s", shown.ID, shown.State)
+	}
+	what := fmt.Sprintf("The transaction of %s, open in %s since %s, will be aborted, and its producer\nwill be fenced",
+		printable(shown.ID, ""), counted(int64(len(shown.Partitions)), "partition"), localTime(*shown.Started))
+	if err := o.confirm(c, what, "the transactional id", shown.ID); err != nil {
+		return err
+	}
+	t, err := o.transaction(c.Context(), shown.ID)
+	if err != nil {
+		return err
+	}
+	if t.State != "Ongoing" && t.State != "PrepareAbort" || !t.Started.Equal(*shown.Started) {
+		return fmt.Errorf("that transaction of %s has ended meanwhile: nothing was changed", printable(shown.ID, ""))
+	}
 	return nil
 }
 

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -100,6 +102,32 @@ func TestOpenTransactionIsShownAndAborted(t *testing.T) {
 	test.wantReadable(2)
 	test.want("", "txn why mover", "an operator aborted the transaction", "waits for nothing: its state is CompleteAbort")
 	test.want("", "txn abort mover --yes", "has no open transaction", "exit 1")
+	test.want("", "txn abort mover", "has no open transaction", "exit 1")
+}
+
+// slowAnswer is an operator's input, before which something else happens.
+type slowAnswer struct {
+	io.Reader
+	meanwhile func()
+}
+
+func (a slowAnswer) Read(p []byte) (int, error) {
+	a.meanwhile()
+	return a.Reader.Read(p)
+}
+
+func TestAbortSparesATransactionThatBeganDuringThePrompt(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	test.begin("mover")
+	var out strings.Builder
+	in := slowAnswer{strings.NewReader("mover\n"), sync.OnceFunc(func() { test.begin("mover") })}
+	s := shell{in: in, out: &out, err: &out, lookup: func(name string) (string, bool) { return test.env[name], test.env[name] != "" }}
+	code := s.run(test.ctx, []string{"txn", "abort", "mover"})
+	if want := "nothing was changed"; code != 1 || !strings.Contains(out.String(), want) {
+		t.Errorf("got exit code %d and %q, want 1 and %q", code, &out, want)
+	}
+	test.want("", "txn describe mover", "mover: Ongoing")
 }
 
 // A transaction hangs if its coordinator has lost its state. An operator can end it.
