@@ -2,6 +2,7 @@ package access
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -55,8 +56,10 @@ func (n tailName) subject() string {
 // tail is the tail of one topic.
 type tail struct {
 	subscription *wire.Subscription
-	// accounts have clients that subscribe to the tail, with false for one that may not read the topic.
-	accounts atomic.Pointer[map[*account]bool]
+	// subscribers have clients that subscribe to the tail, with false for one that may not read the topic. tails.mu guards it.
+	subscribers map[*account]bool
+	// accounts are the keys of subscribers, for receive. It is only appended to or replaced.
+	accounts atomic.Pointer[[]*account]
 }
 
 // checkTails looks for new and ended subscriptions, and returns the number of accounts.
@@ -116,7 +119,7 @@ func (a *API) beginTails(acc *account, subjects []string) {
 	defer t.mu.Unlock()
 	for _, subject := range subjects {
 		for _, name := range t.recent.add(a.o.Image(), acc, subject) {
-			a.serveRecent(name)
+			a.addSubscriber(name, acc, t.recent.wanted[name][acc])
 		}
 	}
 	maps.Copy(t.wildcards, t.recent.wildcards)
@@ -139,26 +142,12 @@ func (a *API) extendWildcards(topic string) {
 	t := &a.tails
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	names := map[tailName]bool{}
 	for w := range t.wildcards {
 		if name := (tailName{topic, w.ascii}); w.covers(topic) {
 			t.recent.set(name, w.acc, true)
-			names[name] = true
+			a.addSubscriber(name, w.acc, true)
 		}
 	}
-	for name := range names {
-		a.serveRecent(name)
-	}
-}
-
-// serveRecent adds a tail's recent subscribers to those that it has. The caller holds tails.mu.
-func (a *API) serveRecent(name tailName) {
-	subscribers := map[*account]bool{}
-	if served := a.tails.topics[name]; served != nil {
-		subscribers = maps.Clone(*served.accounts.Load())
-	}
-	maps.Copy(subscribers, a.tails.recent.wanted[name])
-	a.serveTail(name, subscribers)
 }
 
 // tailSubscribers returns the accounts that subscribe to each topic's tail. list is server.LoginServer.Subscriptions.
@@ -248,24 +237,47 @@ func (in *interest) addWildcard(image *metadata.Image, w wildcard) (names []tail
 
 var tailPrefix, asciiTailPrefix = protocol.TailSubject(""), protocol.ASCIITailSubject("")
 
-// serveTail sends a topic's tail to these accounts. Those that may not read it get an error once. The caller holds tails.mu.
-func (a *API) serveTail(name tailName, subscribers map[*account]bool) {
-	t, before := a.tails.topics[name], map[*account]bool{}
-	if t != nil {
-		before = *t.accounts.Load()
-	} else {
-		t = &tail{}
+// tailOf returns a tail, and creates it if there is none. The caller holds tails.mu.
+func (a *API) tailOf(name tailName) *tail {
+	t := a.tails.topics[name]
+	if t == nil {
+		t = &tail{subscribers: map[*account]bool{}}
+		t.accounts.Store(new([]*account))
 		a.tails.topics[name] = t
 	}
-	t.accounts.Store(&subscribers)
-	some := false
+	return t
+}
+
+// serveTail sends a topic's tail to these accounts only. The caller holds tails.mu.
+func (a *API) serveTail(name tailName, subscribers map[*account]bool) {
+	t, some := a.tailOf(name), false
+	t.accounts.Store(new(slices.Collect(maps.Keys(subscribers))))
 	for acc, may := range subscribers {
 		some = some || may
-		if could, known := before[acc]; !may && (!known || could) {
-			acc.sendError([]byte(name.subject()), "", rights.Consume.Denied(acc.client, name.topic))
-		}
+		t.reportDenial(name, acc, may)
 	}
+	t.subscribers = subscribers
 	t.subscribe(a, name, some)
+}
+
+// addSubscriber sends a topic's tail to one more account, at a cost that does not depend on the others. The caller holds tails.mu.
+func (a *API) addSubscriber(name tailName, acc *account, may bool) {
+	t := a.tailOf(name)
+	if _, known := t.subscribers[acc]; !known {
+		t.accounts.Store(new(append(*t.accounts.Load(), acc)))
+	}
+	t.reportDenial(name, acc, may)
+	t.subscribers[acc] = may
+	if may {
+		t.subscribe(a, name, true)
+	}
+}
+
+// reportDenial sends an error to an account that may not read the topic, unless subscribers says that it has had one.
+func (t *tail) reportDenial(name tailName, acc *account, may bool) {
+	if could, known := t.subscribers[acc]; !may && (!known || could) {
+		acc.sendError([]byte(name.subject()), "", rights.Consume.Denied(acc.client, name.topic))
+	}
 }
 
 // subscribe starts or ends the subscription at the node's own server.
@@ -281,7 +293,7 @@ func (t *tail) subscribe(a *API, name tailName, on bool) {
 
 // receive passes a record on, on the reading goroutine of the relay.
 func (t *tail) receive(subject []byte, topic string, m *wire.Message) {
-	for acc := range *t.accounts.Load() {
+	for _, acc := range *t.accounts.Load() {
 		if acc.reads([]byte(topic)) && acc.affords(m) {
 			acc.deliver(subject, m)
 		}

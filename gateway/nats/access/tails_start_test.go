@@ -2,6 +2,7 @@ package access
 
 import (
 	"crypto/rand"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -114,5 +115,25 @@ func TestWildcardTailBeginsWhenATopicIsCreated(t *testing.T) {
 		w.clock.Advance(0)
 		w.wantTail(protocol.TailSubject(name), true)
 		w.clock.Advance(checkInterval)
+	}
+}
+
+// All clients subscribe again when a node returns, and each waits for those before it.
+func TestBeginningATailCostsNoMoreBesideOtherSubscribers(t *testing.T) {
+	const accounts, maxBytesEach = 2000, 4 << 10
+	w := newTailing(t)
+	all := make([]account, accounts)
+	for i := range all {
+		all[i].api, all[i].client = w.api, &auth.Client{Principal: auth.User("ann")}
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for i := range all {
+		w.api.beginTails(&all[i], []string{protocol.TailSubject("t")})
+	}
+	runtime.ReadMemStats(&after)
+	w.wantTail(protocol.TailSubject("t"), true)
+	if got := (after.TotalAlloc - before.TotalAlloc) / accounts; got > maxBytesEach {
+		t.Errorf("got %d bytes allocated for each of %d subscribers, want at most %d", got, accounts, maxBytesEach)
 	}
 }
