@@ -398,3 +398,14 @@ func TestWaitingRESTRequestGets401WhenItsTokenExpires(t *testing.T) {
 	test, brief := startWithConsumer(t)
 	test.expectStatus(http.StatusUnauthorized, brief, "GET", "/events/quiet?wait=60", "")
 }
+
+func TestLongPollOfARESTConsumerEndsWhenItsTokenExpires(t *testing.T) {
+	t.Parallel()
+	test, brief := startWithConsumer(t)
+	test.consumeOne(tokenIn("ann", "shop"))
+	began := time.Now()
+	test.expectStatus(http.StatusUnauthorized, brief, "GET", restConsumer+"/records?timeout=60000", "")
+	if took := time.Since(began); took > 30*time.Second {
+		t.Errorf("got the response after %v, want it when the token expires, after a second", took)
+	}
+}

@@ -74,7 +74,8 @@ func ask[Body any](ctx context.Context, c *Client, q *groups.Request) (body Body
 	return r.body.(Body), nil
 }
 
-// exchange sends a request, and returns after its response, its timeout or the end of ctx. Nothing is added to got after that.
+// exchange sends a request, and returns after its response, its timeout or the end of ctx. Nothing is added to got after that. A pull is
+// only cut short by the end of ctx, since nothing but its response says which deliveries there were.
 func (c *Client) exchange(ctx context.Context, q *groups.Request, timeout time.Duration, got *deliveries) response {
 	x, reply := &call{got: got, done: make(chan response, 1)}, strconv.FormatInt(c.lastCall.Add(1), 10)
 	c.calls.Store(reply, x)
@@ -82,15 +83,22 @@ func (c *Client) exchange(ctx context.Context, q *groups.Request, timeout time.D
 	defer late.Stop()
 	q.Out, q.Reply = &c.calls, reply
 	c.o.Serve(q)
-	select {
-	case r := <-x.done:
-		return r
-	case <-ctx.Done():
-		c.calls.end(reply, response{err: errTimeout})
-	case <-c.o.Closing:
-		c.calls.end(reply, response{err: errStopping})
+	for ended := ctx.Done(); ; ended = nil {
+		select {
+		case r := <-x.done:
+			return r
+		case <-ended:
+			if q.Verb == model.VerbPull {
+				c.o.Serve(&groups.Request{From: q.From, Group: q.Group, Verb: model.VerbCredit, Out: q.Out, EndsPull: true,
+					Body: &model.CreditRequest{Member: q.From.ID}})
+				continue
+			}
+			c.calls.end(reply, response{err: errTimeout})
+		case <-c.o.Closing:
+			c.calls.end(reply, response{err: errStopping})
+		}
+		return <-x.done
 	}
-	return <-x.done
 }
 
 // call is a request that waits for its response.

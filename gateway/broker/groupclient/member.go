@@ -82,7 +82,7 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q model.PullRequest, 
 	}()
 	for {
 		got := &deliveries{memory: m.client.o.Memory.For(c.Principal), credit: credit}
-		status, err := m.request(c, q, got, reserved)
+		status, err := m.request(ctx, c, q, got)
 		if err == nil && (!got.starved() || status.Error != nil) {
 			defer got.memory.Release()
 			return m.deliver(ctx, got.all, &status, send)
@@ -100,18 +100,17 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q model.PullRequest, 
 
 // request sends a pull request, and collects the response. A reservation that has credit may be the overdraft, which the session would
 // wait for in vain. So it is lent.
-func (m *Member) request(c *auth.Client, q model.PullRequest, got *deliveries, reserved *budget.Reservation) (model.Status, error) {
+func (m *Member) request(ctx context.Context, c *auth.Client, q model.PullRequest, got *deliveries) (model.Status, error) {
 	m.mu.Lock()
 	q.Member, q.Format, q.After = m.id, model.FormatBatches, m.after
 	m.mu.Unlock()
 	r := m.newRequest(c, model.VerbPull, &q)
 	if got.credit > 0 {
-		loan := fetch.Lend(reserved, 0)
+		loan := fetch.Lend(budget.FromContext(ctx), 0)
 		defer loan.End()
 		r.Lent = loan
 	}
-	// The request goes on when the client does not: only its response says which deliveries there were.
-	reply := m.client.exchange(context.Background(), r, time.Duration(q.WaitMillis)*time.Millisecond+pullGrace, got)
+	reply := m.client.exchange(ctx, r, time.Duration(q.WaitMillis)*time.Millisecond+pullGrace, got)
 	status, served := reply.body.(model.Status)
 	if !served { // the request was refused, and changed nothing
 		return status, reply.err

@@ -22,6 +22,8 @@ type Request struct {
 	Reply string
 	// Lent is the memory for the large frames that a pull reads on this node, or nil for the principal's share.
 	Lent msg.FrameMemory
+	// EndsPull makes a credit request end the member's pull, for a caller inside the node whose client no longer waits.
+	EndsPull bool
 	// Memory is what the caller has reserved for the request, if anything. It is released when the request is handled.
 	Memory budget.Reservation
 

@@ -217,6 +217,9 @@ func (s *session) request(now time.Time, r *Request) {
 			s.member.Push(now, q, r.Reply)
 		}
 	case *model.CreditRequest:
+		if r.EndsPull {
+			s.member.EndPull(now)
+		}
 		s.member.Credit(now, q, r.Reply)
 	case *model.CommitRequest:
 		s.member.Commit(now, q, r.Reply)

@@ -184,6 +184,13 @@ func (m *Member) Credit(now time.Time, q *model.CreditRequest, reply string) {
 	m.settle()
 }
 
+// EndPull ends the current pull as if its wait were over.
+func (m *Member) EndPull(now time.Time) {
+	m.now = now
+	m.endDemand()
+	m.settle()
+}
+
 // Leave ends the membership.
 func (m *Member) Leave(now time.Time, q *model.LeaveRequest, reply string) {
 	m.now = now

@@ -234,3 +234,32 @@ func TestHEADConsumesNoRecords(t *testing.T) {
 		t.Errorf("got %v, want 2 first", got)
 	}
 }
+
+func TestAbandonedLongPollDelaysNoOtherRequest(t *testing.T) {
+	t.Parallel()
+	c := start(t, 1)
+	create(t, connect(t, c), "t", 1)
+	h := call(t, c.Node(1))
+	h.publish("t", 1, "1")
+	reader := h.consumer("g", "t")
+	reader.read(1)
+	abandonBefore := func(method, path string, status int) {
+		impatient := http.Client{Timeout: time.Second}
+		a, err := impatient.Get(h.url + reader.path + "/records?timeout=60000")
+		if err == nil {
+			a.Body.Close()
+			t.Fatalf("got status %d, want the long poll to wait", a.StatusCode)
+		}
+		began := time.Now()
+		h.want(status, "", method, reader.path+path, "")
+		if took := time.Since(began); took > 30*time.Second {
+			t.Fatalf("%s: got the response after %v, want it at once", method, took)
+		}
+	}
+	abandonBefore("GET", "/subscription", http.StatusOK)
+	h.publish("t", 1, "2")
+	if got := reader.read(1); !slices.Equal(got, []string{"2"}) {
+		t.Errorf("got %v, want 2", got)
+	}
+	abandonBefore("DELETE", "", http.StatusNoContent)
+}
