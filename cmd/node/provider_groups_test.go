@@ -409,3 +409,17 @@ func TestLongPollOfARESTConsumerEndsWhenItsTokenExpires(t *testing.T) {
 		t.Errorf("got the response after %v, want it when the token expires, after a second", took)
 	}
 }
+
+func TestRESTConsumerWithAPatternContinuesWhenItsNewTokenLacksReadOnOneTopic(t *testing.T) {
+	t.Parallel()
+	test, _ := startWithConsumer(t)
+	member, intern := tokenIn("ann", "shop"), tokenIn("ann", "shop", "interns")
+	test.expectStatus(http.StatusNoContent, member, "POST", restConsumer+"/subscription", `{"topic_pattern":"orders|pay"}`)
+	poll.Until(t, "the assignment of pay", func() bool {
+		test.send(nil, test.nodes[0], member, "GET", restConsumer+"/records", "")
+		_, body := test.send(nil, test.nodes[0], member, "GET", restConsumer+"/assignments", "")
+		return strings.Contains(body, "pay")
+	})
+	test.expectStatus(http.StatusForbidden, intern, "GET", restConsumer+"/records", "")
+	test.consumeOne(intern)
+}

@@ -77,11 +77,17 @@ func (c *consumer) member() *membership {
 
 // join returns the membership for a request for records, which ends if its client loses access.
 func (c *consumer) join(q *request) (*membership, error) {
+	joined, err := c.renewMembership(q)
+	// A new token may have other groups. No ACL has changed then, so excludeDenied does not free the partitions.
+	if m := c.member(); err != nil && m != nil && m.excluded.CompareAndSwap(false, true) {
+		c.leave(m)
+	}
+	return joined, err
+}
+
+// renewMembership makes the membership depend on the access of a request, and creates it if there is none.
+func (c *consumer) renewMembership(q *request) (*membership, error) {
 	if err := c.checkAccess(q.call.Access, c.topics); err != nil {
-		// A new token may have other groups. No ACL has changed then, so excludeDenied does not free the partitions.
-		if m := c.member(); m != nil && m.excluded.CompareAndSwap(false, true) {
-			c.leave(m)
-		}
 		return nil, err
 	}
 	m := c.member()
