@@ -103,7 +103,6 @@ var _ msg.Partition = (*hosted)(nil)
 func (h *hosted) View() msg.View { return h.view.Load() }
 
 func (h *hosted) setView(v *view) {
-	v.countReattachments(h.view.Load())
 	h.view.Store(v)
 	if f := h.host.o.Published; f != nil {
 		f(v.id)

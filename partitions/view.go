@@ -33,8 +33,6 @@ type view struct {
 	hosted *hosted
 	// compactedTo is the end of the compacted part of the files, if the partition has objects.
 	compactedTo int64
-	// reattachments counts how often the partition's objects have ceased to be detached.
-	reattachments int
 	// searcher is the principal of SearchAs.
 	searcher string
 }

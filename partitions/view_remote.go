@@ -64,27 +64,14 @@ func (v *view) localStart() int64 {
 // values in cached blocks. So the identity changes with what precedes such an upload: another leader, a compaction here, or a period
 // without tiering, in which only other replicas may have compacted.
 type cachedLog struct {
-	partition     *hosted
-	epoch         int32
-	compactedTo   int64
-	reattachments int
-}
-
-func (v *view) isDetached() bool { return v.state.Tier != nil && v.state.Tier.Remote.Detached }
-
-// countReattachments continues the count of the previous view, which may be nil.
-func (v *view) countReattachments(previous *view) {
-	if previous == nil {
-		return
-	}
-	v.reattachments = previous.reattachments
-	if previous.isDetached() && !v.isDetached() {
-		v.reattachments++
-	}
+	partition   *hosted
+	epoch       int32
+	compactedTo int64
+	attachedAt  uint64
 }
 
 func (v *view) remoteReader(principal string) remote.Reader {
-	l, id := &v.state.Tier.Remote, cachedLog{v.hosted, v.state.Epoch, v.compactedTo, v.reattachments}
+	l, id := &v.state.Tier.Remote, cachedLog{v.hosted, v.state.Epoch, v.compactedTo, v.state.Tier.AttachedAt}
 	return remote.Reader{Cache: v.hosted.host.cache, Log: id, Manifest: upload.ManifestOf(l), End: l.End, Principal: principal}
 }
 

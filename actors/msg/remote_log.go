@@ -54,6 +54,9 @@ func (r *RemoteLog) EpochAt(offset int64) int32 {
 // TierState is where the records of a tiered partition are, as one replica sees it.
 type TierState struct {
 	Remote RemoteLog
+	// AttachedAt is the index of the entry since which this replica has seen all manifests, and none that followed a detached one. What
+	// was cached before may be from objects that were replaced by compacted ones.
+	AttachedAt uint64
 	// LocalStart is the first offset in this replica's files, or the log start if that is greater. Records before it are in Remote.
 	LocalStart int64
 	// Backlog estimates the bytes of the records that are not uploaded yet. A new replica copies about as many.

@@ -25,6 +25,8 @@ type tiering struct {
 	remote msg.RemoteLog
 	// index is that of the entry which set remote. It is 0 in a fork, until its first leader has committed one.
 	index uint64
+	// attachedAt is msg.TierState.AttachedAt.
+	attachedAt uint64
 	// stored is the newest manifest that a saved state includes, and unstored are the later ones.
 	stored   remoteMark
 	unstored []remoteMark
@@ -77,6 +79,9 @@ func (c *Core) applyRemote(f wal.Frame, index uint64) error {
 	if index < t.index { // findManifest is ahead of the replay
 		return nil
 	}
+	if t.remote.Detached || !t.remote.Exists() {
+		t.attachedAt = index
+	}
 	t.remote, t.index, t.unstored = remote, index, append(t.unstored, remoteMark{index, remote.End})
 	c.logStart, c.maintenance.saveNow = max(c.logStart, logStart), true
 	t.suspicious = t.suspicious || t.lost.Manifest != nil && t.gap == nil // this may be the rebuilt one
@@ -108,7 +113,8 @@ func (c *Core) recoverLogStart(saved *savedState) {
 	defer c.forgetExpiredObjects()
 	c.logStart = saved.logStart
 	if saved.remote.Exists() {
-		c.tier = &tiering{remote: saved.remote, index: saved.remoteIndex, stored: remoteMark{saved.remoteIndex, saved.remote.End}}
+		c.tier = &tiering{remote: saved.remote, index: saved.remoteIndex, attachedAt: saved.remoteIndex,
+			stored: remoteMark{saved.remoteIndex, saved.remote.End}}
 	}
 	segments, first := c.Log.Segments(), c.Log.FirstIndex()
 	if len(segments) == 0 || first <= 1 {
@@ -135,7 +141,7 @@ func (c *Core) findManifest(base int64) bool {
 		for _, f := range frames {
 			if f.Kind() == wal.KindRemote {
 				if logStart, remote, err := decodeRemoteEntry(f.Payload()); err == nil && logStart < base && base <= remote.End {
-					c.logStart, c.tier = max(c.logStart, logStart), &tiering{remote: remote, index: i}
+					c.logStart, c.tier = max(c.logStart, logStart), &tiering{remote: remote, index: i, attachedAt: i}
 					return true
 				}
 			}
@@ -162,8 +168,9 @@ func (c *Core) tierState() *msg.TierState {
 	}
 	start := max(t.localStart, c.logStart)
 	if s := t.shown; s == nil || s.LocalStart != start || s.Backlog != t.backlog || s.Upload != prefix || s.DueSince != t.dueSince ||
-		s.Remote.Manifest != t.remote.Manifest {
-		t.shown = &msg.TierState{Remote: t.remote, LocalStart: start, Backlog: t.backlog, Upload: prefix, DueSince: t.dueSince}
+		s.Remote.Manifest != t.remote.Manifest || s.AttachedAt != t.attachedAt {
+		t.shown = &msg.TierState{Remote: t.remote, AttachedAt: t.attachedAt, LocalStart: start, Backlog: t.backlog, Upload: prefix,
+			DueSince: t.dueSince}
 	}
 	return t.shown
 }

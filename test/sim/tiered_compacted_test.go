@@ -215,3 +215,21 @@ func TestErasedValueDoesNotReturnFromTheCacheOfAFollowerThatHasNotCompacted(t *t
 	e.await("a follower without files", func() bool { return e.state(e.node(3), erasureTopic, 0).LocalStart() == e.endOf(e.id) })
 	e.wantDeleted(3)
 }
+
+func TestErasedValueDoesNotReturnFromTheCacheOfAFollowerThatWasCutOff(t *testing.T) {
+	long.Test(t)
+	e := newErasure(t)
+	e.alter(msg.BrokerResource, "", "log.cleaner.absent.replica.wait.ms=1000")
+	e.configure(enableTiering)
+	e.write("ann", []byte("address"))
+	e.await("the upload", func() bool { return e.state(e.node(1), erasureTopic, 0).Tier.Remote.Exists() })
+	e.dropFiles(3)
+	e.read(3)
+	e.Isolate(3)
+	e.erase()
+	e.configure(enableTiering + "local.retention.bytes=0")
+	e.await("a leader without files", func() bool { return e.state(e.node(1), erasureTopic, 0).LocalStart() == e.endOf(e.id) })
+	e.Heal()
+	e.await("a follower without files", func() bool { return e.state(e.node(3), erasureTopic, 0).LocalStart() == e.endOf(e.id) })
+	e.wantDeleted(3)
+}
