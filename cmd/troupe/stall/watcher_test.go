@@ -63,6 +63,7 @@ func (f *fake) serve(conn net.Conn, fault string) {
 		}
 		key, version, id := kmsg.Key(r.Int16()), r.Int16(), r.Int32()
 		if fault == "freeze" || f.ignored != 0 && key == f.ignored {
+			fault = "freeze" // responses keep their order, so none can overtake the missing one
 			continue
 		}
 		response := f.respond(key)
