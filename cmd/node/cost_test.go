@@ -70,9 +70,6 @@ const (
 	requestsPerRound = 100
 )
 
-// costPerSecond is no cost of requests: nats-server's package pse reads /proc once a second, from its init on and by the real clock.
-var costPerSecond = cost{allocations: 6, allocatedBytes: 2900}
-
 // timePerRequest is about what a request takes on an idle machine.
 const timePerRequest = time.Millisecond
 
@@ -228,7 +225,7 @@ func (m *costMeter) measure(t *testing.T, req kmsg.Request, resp kmsg.Response) 
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("cost")).AppendRequest(nil, req, 1)
 	size := 0
 	for round := range costRounds {
-		before, began := m.total(), time.Now()
+		before := m.total()
 		for range requestsPerRound {
 			var err error
 			if size, err = m.exchange(frame); err != nil {
@@ -236,9 +233,8 @@ func (m *costMeter) measure(t *testing.T, req kmsg.Request, resp kmsg.Response) 
 			}
 			m.afterRequest()
 		}
-		seconds := float64(time.Since(began) / time.Second)
 		for i, after := range m.total() {
-			if spent := (after - before[i] - seconds*costPerSecond[i]) / requestsPerRound; round == 0 || spent < lowest[i] {
+			if spent := (after - before[i]) / requestsPerRound; round == 0 || spent < lowest[i] {
 				lowest[i] = spent
 			}
 		}

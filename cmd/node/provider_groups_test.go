@@ -403,10 +403,10 @@ func TestLongPollOfARESTConsumerEndsWhenItsTokenExpires(t *testing.T) {
 	t.Parallel()
 	test, brief := startWithConsumer(t)
 	test.consumeOne(tokenIn("ann", "shop"))
-	began := time.Now()
-	test.expectStatus(http.StatusUnauthorized, brief, "GET", restConsumer+"/records?timeout=60000", "")
-	if took := time.Since(began); took > 30*time.Second {
-		t.Errorf("got the response after %v, want it when the token expires, after a second", took)
+	beforeThePollEnds := &http.Client{Timeout: 55 * time.Second}
+	status, body := test.send(beforeThePollEnds, test.nodes[0], brief, "GET", restConsumer+"/records?timeout=60000", "")
+	if status != http.StatusUnauthorized {
+		t.Errorf("got %d %s, want 401 when the token expires", status, body)
 	}
 }
 

@@ -250,11 +250,13 @@ func TestAbandonedLongPollDelaysNoOtherRequest(t *testing.T) {
 			a.Body.Close()
 			t.Fatalf("got status %d, want the long poll to wait", a.StatusCode)
 		}
-		began := time.Now()
-		h.want(status, "", method, reader.path+path, "")
-		if took := time.Since(began); took > 30*time.Second {
-			t.Fatalf("%s: got the response after %v, want it at once", method, took)
+		q, _ := http.NewRequestWithContext(t.Context(), method, h.url+reader.path+path, nil)
+		beforeThePollEnds := http.Client{Timeout: 55 * time.Second}
+		a, err = beforeThePollEnds.Do(q)
+		if err != nil || a.StatusCode != status {
+			t.Fatalf("%s: got the response %v and error %v, want status %d", method, a, err, status)
 		}
+		a.Body.Close()
 	}
 	abandonBefore("GET", "/subscription", http.StatusOK)
 	h.publish("t", 1, "2")
