@@ -403,7 +403,7 @@ func TestLongPollOfARESTConsumerEndsWhenItsTokenExpires(t *testing.T) {
 	t.Parallel()
 	test, brief := startWithConsumer(t)
 	test.consumeOne(tokenIn("ann", "shop"))
-	beforeThePollEnds := &http.Client{Timeout: 55 * time.Second}
+	beforeThePollEnds := &http.Client{Timeout: 30 * time.Second}
 	status, body := test.send(beforeThePollEnds, test.nodes[0], brief, "GET", restConsumer+"/records?timeout=60000", "")
 	if status != http.StatusUnauthorized {
 		t.Errorf("got %d %s, want 401 when the token expires", status, body)

@@ -251,7 +251,7 @@ func TestAbandonedLongPollDelaysNoOtherRequest(t *testing.T) {
 			t.Fatalf("got status %d, want the long poll to wait", a.StatusCode)
 		}
 		q, _ := http.NewRequestWithContext(t.Context(), method, h.url+reader.path+path, nil)
-		beforeThePollEnds := http.Client{Timeout: 55 * time.Second}
+		beforeThePollEnds := http.Client{Timeout: 30 * time.Second}
 		a, err = beforeThePollEnds.Do(q)
 		if err != nil || a.StatusCode != status {
 			t.Fatalf("%s: got the response %v and error %v, want status %d", method, a, err, status)
