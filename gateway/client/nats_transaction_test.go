@@ -25,18 +25,7 @@ func TestProducerDoesNotFenceItselfWhileANodeCreatesTheCoordinators(t *testing.T
 		respond(m, model.Producer{ID: 1, Epoch: 1})
 	})
 	n.subscribe(t, protocol.AdminSubject(protocol.EndTransaction), func(m *nats.Msg) { respond(m, model.Producer{ID: 1, Epoch: 2}) })
-	if err := n.nc.FlushTimeout(time.Minute); err != nil {
-		t.Fatal(err)
-	}
-	c, err := Connect(t.Context(), n.url, WithTimeout(time.Minute))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	c := n.connectPatiently(t)
 	if _, err := NewTransactionalPublisher(c, "id").Begin(t.Context()); err != nil || requests.Load() != 1 {
 		t.Errorf("got %v after %d requests, want a transaction after 1", err, requests.Load())
 	}
@@ -75,6 +64,13 @@ func rejectedTransaction(t *testing.T, responses []*kerr.Error) *natsTransaction
 	n.subscribe(t, protocol.AdminSubject(protocol.EndTransaction), func(m *nats.Msg) {
 		respond(m, refusal(responses[min(int(requests.Add(1)), len(responses))-1]))
 	})
+	c := n.connectPatiently(t)
+	return &natsTransactions{backend: c.(*client).backend.(*natsBackend), id: "id", producer: &model.Producer{ID: 1}}
+}
+
+// connectPatiently returns a client once the subscriptions of the node are in place.
+func (n *fakeNode) connectPatiently(t *testing.T) Client {
+	t.Helper()
 	if err := n.nc.FlushTimeout(time.Minute); err != nil {
 		t.Fatal(err)
 	}
@@ -87,5 +83,5 @@ func rejectedTransaction(t *testing.T, responses []*kerr.Error) *natsTransaction
 			t.Error(err)
 		}
 	})
-	return &natsTransactions{backend: c.(*client).backend.(*natsBackend), id: "id", producer: &model.Producer{ID: 1}}
+	return c
 }

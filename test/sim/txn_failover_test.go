@@ -35,7 +35,8 @@ func TestListOfAllTransactionsIsCompleteWhileCoordinatorsAreElected(t *testing.T
 					return err
 				}
 				_, _, err = producer.ProducerID(t.Context())
-				if producer.Close(); err != nil {
+				producer.Close()
+				if err != nil {
 					return err
 				}
 			}
