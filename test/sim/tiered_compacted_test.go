@@ -224,6 +224,9 @@ func TestErasedValueDoesNotReturnFromTheCacheOfAFollowerThatWasCutOff(t *testing
 	e.write("ann", []byte("address"))
 	e.await("the upload", func() bool { return e.state(e.node(1), erasureTopic, 0).Tier.Remote.Exists() })
 	e.dropFiles(3)
+	e.Kill(3) // so that both the cached objects and their replacements are first seen in a saved state
+	e.Restart(3)
+	e.Run(5 * time.Second)
 	e.read(3)
 	e.Isolate(3)
 	e.erase()
