@@ -52,6 +52,16 @@ func (h *Host) Open() []msg.TopicPartition {
 	return ids
 }
 
+// InTransaction lists those of Open whose state has a TransactionWrittenAt. The other partitions cost no allocation.
+func (h *Host) InTransaction() (ids []msg.TopicPartition) {
+	for _, p := range h.open() {
+		if p.View().State().TransactionWrittenAt != 0 {
+			ids = append(ids, p.spec.ID)
+		}
+	}
+	return ids
+}
+
 // InUse lists the partitions to which clients have written lately, ordered by topic id and number. Those that were opened for
 // another reason, or have other replicas, are in Open and may not be in use.
 func (h *Host) InUse() []msg.TopicPartition {

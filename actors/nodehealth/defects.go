@@ -2,14 +2,23 @@ package nodehealth
 
 import (
 	"math/bits"
+	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 )
 
 // Defects are faults that only the node itself can see. Unlike a sickness, they move no leaders. They are reported so that any node can
-// judge the whole cluster. A report has room for 15 bits, whose meanings are in gateway/ops/clusterhealth. A release ignores those that it
-// does not know.
+// judge the whole cluster. A report has room for 15 bits, whose meanings are in gateway/ops/clusterhealth. All are taken.
 type Defects uint16
+
+// NamedDefects are the defects that have no bit. Each name is followed by a space. Releases up to 0.7.0 neither send nor read them.
+type NamedDefects string
+
+// With returns d with one more defect, whose name has no space.
+func (d NamedDefects) With(name string) NamedDefects { return d + NamedDefects(name) + " " }
+
+// Names may include those of a later release.
+func (d NamedDefects) Names() []string { return strings.Fields(string(d)) }
 
 // DefectPeers has the other ends of defects that are between two nodes. Either end may be the cause, which only a comparison of all reports
 // can tell. It is a nodeTable of the numbers of bits.

@@ -31,7 +31,7 @@ type Hooks struct {
 	// Corrupt returns Status.Corrupt. It must not block, and may be nil.
 	Corrupt func() bool
 	// Defects returns those fields of Status. It may wait for locks, and may be nil.
-	Defects func() (Defects, DefectPeers)
+	Defects func() (Defects, DefectPeers, NamedDefects)
 	// Overloaded reports whether the work of clients queues for the processors. It must not block, and may be nil.
 	Overloaded func() bool
 	// Act is called again and again while this node has to hand over its leaderships or is strained, or another one has a slow disk.
@@ -128,11 +128,11 @@ func (m *Monitor) checkDefects(h Hooks) {
 	if h.Defects == nil {
 		return
 	}
-	defects, peers := h.Defects()
+	defects, peers, named := h.Defects()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if defects != m.status.Defects || peers != m.status.DefectPeers {
-		m.status.Defects, m.status.DefectPeers = defects, peers
+	if defects != m.status.Defects || peers != m.status.DefectPeers || named != m.status.NamedDefects {
+		m.status.Defects, m.status.DefectPeers, m.status.NamedDefects = defects, peers, named
 		m.report(m.clocks.Clock.Now())
 	}
 }

@@ -53,3 +53,19 @@ func TestPeersOfDefectsFollowWhatTheReleaseReads(t *testing.T) {
 		t.Errorf("got %x, decoded as %+v, want the end %s and %+v", data, got.Status, end, want)
 	}
 }
+
+// Release 052baf3f reads nothing behind DefectPeers.
+func TestNamedDefectsFollowWhatTheReleaseReads(t *testing.T) {
+	named := NamedDefects("").With("a").With("bc")
+	const names = "0005" + "6120626320"
+	for end, want := range map[string]Status{
+		"00" + "0000" + "00" + "00" + "0000" + names: {NamedDefects: named},
+		"10" + "0000" + "00" + "01" + "0005" + "0000000304" + names: {
+			Defects: 1 << 4, DefectPeers: DefectPeers("").With(1<<4, []msg.NodeID{3}), NamedDefects: named, Stopping: true},
+	} {
+		data := report{Status: want}.encode()
+		if got, _ := decodeReport(data); got.Status != want || hex.EncodeToString(data[reportBytes:]) != end {
+			t.Errorf("got %x, decoded as %+v, want the end %s and %+v", data, got.Status, end, want)
+		}
+	}
+}

@@ -25,7 +25,8 @@ type Status struct {
 	Overloaded bool
 	Defects    Defects
 	// DefectPeers is empty in the reports of releases before 0.7.0.
-	DefectPeers DefectPeers
+	DefectPeers  DefectPeers
+	NamedDefects NamedDefects
 	// Stopping means that the node has begun a clean stop, and must not be given leaderships. That is no fault.
 	Stopping bool
 }
@@ -43,6 +44,8 @@ type Status struct {
 //	    1  flags: 1 Stopping
 //	    2  the length of DefectPeers
 //	       DefectPeers
+//	    2  the length of NamedDefects
+//	       NamedDefects
 //
 // Fields at the end are left out if they are zero, from Defects on.
 type report struct {
@@ -71,13 +74,14 @@ func (r report) encode() []byte {
 	if r.Overloaded {
 		flags |= 1
 	}
-	hasStopping := r.Stopping || r.DefectPeers != ""
+	hasPeers := r.DefectPeers != "" || r.NamedDefects != ""
+	hasStopping := r.Stopping || hasPeers
 	hasPaths := r.paths != "" || flags != 0 || hasStopping
 	if r.Defects != 0 || hasPaths {
 		p = append(p, byte(r.Defects))
 	}
 	if hasPaths {
-		p = r.paths.encode(p)
+		p = appendField(p, r.paths)
 	}
 	if flags != 0 || hasStopping {
 		p = append(p, flags)
@@ -87,8 +91,11 @@ func (r report) encode() []byte {
 	} else if hasStopping {
 		p = append(p, 0)
 	}
-	if r.DefectPeers != "" {
-		p = nodeTable[uint8](r.DefectPeers).encode(p)
+	if hasPeers {
+		p = appendField(p, r.DefectPeers)
+	}
+	if r.NamedDefects != "" {
+		p = appendField(p, r.NamedDefects)
 	}
 	return p
 }
@@ -101,18 +108,32 @@ func decodeReport(p []byte) (r report, ok bool) {
 	r.Corrupt = p[0]&8 != 0
 	r.Stalled, r.StoreFails, r.StoreWorks, r.resuming = p[0]&16 != 0, p[0]&32 != 0, p[0]&64 != 0, p[0]&128 != 0
 	var rest []byte
-	r.paths, rest = decodeNodeTable[msg.PathState](p[min(len(p), reportBytes+1):])
+	r.paths, rest = cutField[pathStates](p[min(len(p), reportBytes+1):])
 	if len(rest) > 0 {
 		r.Overloaded, r.Defects = rest[0]&1 != 0, Defects(rest[0]>>1)<<8
 	}
 	r.Stopping = len(rest) > 1 && rest[1]&1 != 0
-	peers, _ := decodeNodeTable[uint8](rest[min(len(rest), 2):])
-	r.DefectPeers = DefectPeers(peers)
+	r.DefectPeers, rest = cutField[DefectPeers](rest[min(len(rest), 2):])
+	r.NamedDefects, _ = cutField[NamedDefects](rest)
 	r.asked, r.wall = time.Duration(binary.BigEndian.Uint64(p[2:])), time.UnixMilli(int64(binary.BigEndian.Uint64(p[10:])))
 	if len(p) > reportBytes {
 		r.Defects |= Defects(p[reportBytes])
 	}
 	return r, true
+}
+
+// appendField appends s behind its length.
+func appendField[S ~string](p []byte, s S) []byte {
+	return append(binary.BigEndian.AppendUint16(p, uint16(len(s))), s...)
+}
+
+// cutField returns nothing if p ends before the field does.
+func cutField[S ~string](p []byte) (s S, rest []byte) {
+	if len(p) < 2 || len(p)-2 < int(binary.BigEndian.Uint16(p)) {
+		return "", nil
+	}
+	end := 2 + int(binary.BigEndian.Uint16(p))
+	return S(p[2:end]), p[end:]
 }
 
 // largeProbe is a frame of zeros, which is ignored. It needs packets of the full size, also with jumbo frames.
@@ -128,18 +149,6 @@ const rowBytes = 5
 
 func appendRow[V ~uint8](p []byte, node msg.NodeID, value V) []byte {
 	return append(binary.BigEndian.AppendUint32(p, uint32(node)), byte(value))
-}
-
-func (s nodeTable[V]) encode(p []byte) []byte {
-	return append(binary.BigEndian.AppendUint16(p, uint16(len(s))), s...)
-}
-
-func decodeNodeTable[V ~uint8](p []byte) (s nodeTable[V], rest []byte) {
-	if len(p) < 2 || len(p)-2 < int(binary.BigEndian.Uint16(p)) {
-		return "", nil
-	}
-	end := 2 + int(binary.BigEndian.Uint16(p))
-	return nodeTable[V](p[2:end]), p[end:]
 }
 
 func (s nodeTable[V]) all(yield func(msg.NodeID, V) bool) {

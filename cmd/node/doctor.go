@@ -32,7 +32,7 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		Faults:      n.faults(sees), Details: n.faultDetails(sees), ObjectStoreMissing: n.lacksStore(),
 		DeletionSuspended: n.Image().Collector().Suspended != "", RestorePoints: n.restorePoints(),
 		AwaitsAdoption: n.Image().Collector().RestoredFrom != "", UnseenGroupsClaims: n.authority.UnseenGroupsClaims(),
-		ExpiringJobs: n.actors.coordinators.Losses.Expiring.Load(), LateTransactions: n.lateTransactions(sees),
+		ExpiringJobs: n.actors.coordinators.Losses.Expiring.Load(), LateTransactions: n.nameLateTransactions(sees),
 	}
 	r.RestorePoints.Leaderless = n.topicsThatPreventPoints(sees)
 	r.Holdups = doctor.Holdups{

@@ -25,15 +25,13 @@ type faultProbes struct {
 }
 
 // defects returns what the node tells the others about its faults.
-func (n *Node) defects() (nodehealth.Defects, nodehealth.DefectPeers) {
-	all, peers, _ := clusterhealth.Probe(faultProbes{n, func(string) bool { return false }})
-	return all, peers
+func (n *Node) defects() (nodehealth.Defects, nodehealth.DefectPeers, nodehealth.NamedDefects) {
+	return clusterhealth.Probe(faultProbes{n, func(string) bool { return false }})
 }
 
 // faultDetails returns what the other nodes don't know about the faults of this one.
 func (n *Node) faultDetails(sees func(topic string) bool) map[clusterhealth.Cause]string {
-	_, _, details := clusterhealth.Probe(faultProbes{n, sees})
-	return details
+	return clusterhealth.Details(faultProbes{n, sees})
 }
 
 // foundIf returns a finding whose detail has these parts, or nil unless the node has the fault.
@@ -131,6 +129,11 @@ func (p faultProbes) RepeatedPauses() *clusterhealth.Finding {
 
 func (p faultProbes) StalledLeaders() *clusterhealth.Finding {
 	return foundIf(p.n.monitor.LeadersStall())
+}
+
+// HangingTransaction has no detail: the doctor takes the partitions from Report.LateTransactions, which release 0.7.0 has too.
+func (p faultProbes) HangingTransaction() *clusterhealth.Finding {
+	return foundIf(len(p.n.lateTransactions()) > 0)
 }
 
 func (p faultProbes) WrongClock() *clusterhealth.Finding {

@@ -156,7 +156,7 @@ func (n *Node) sumPartitions() partitionSums {
 	s.underReplicated, s.underMinISR = s.judged.LedUnderReplicated, s.judged.LedUnderMinISR
 	s.offline = s.judged.Count(clusterhealth.NoLeader) + s.judged.Count(clusterhealth.LostPartitions)
 	s.addIdle(n.actors.host)
-	lateBefore := n.lateBefore(now)
+	s.lateTransactions = len(n.lateTransactions())
 	for _, id := range n.actors.host.Open() {
 		p, ok := n.actors.host.Partition(id)
 		if !ok {
@@ -170,9 +170,6 @@ func (n *Node) sumPartitions() partitionSums {
 		if state.ServesAsLeader(n.o.ID, now) {
 			s.addFollowers(view.Members(), state.LogEnd, now)
 			s.addHeldBack(state)
-			if hasLateTransaction(state, lateBefore) {
-				s.lateTransactions++
-			}
 		}
 	}
 	for _, t := range image.Topics() {

@@ -9,10 +9,11 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/test/poll"
 )
 
-func TestDoctorAndMetricsReportAHangingTransactionUntilItIsAborted(t *testing.T) {
+func TestHangingTransactionIsAFaultUntilItIsAborted(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	start := func(t *testing.T, maxTimeout string) *txnTest {
@@ -24,6 +25,9 @@ func TestDoctorAndMetricsReportAHangingTransactionUntilItIsAborted(t *testing.T)
 	awaitLate := func(test *txnTest, want int) {
 		poll.Until(test.T, fmt.Sprintf("the metric counts %d late transactions", want), func() bool {
 			return strings.Contains(test.wantHTTP("GET /metrics", ""), fmt.Sprintf("troupe_partitions_late_transactions %d\n", want))
+		})
+		poll.Until(test.T, fmt.Sprintf("there are %d faults about transactions", want), func() bool {
+			return strings.Count(test.wantHTTP("GET /admin/faults", ""), string(clusterhealth.HangingTransaction)) == want
 		})
 		if got := runShell(test.T, test.env, "", "cluster", "doctor"); strings.Count(got, "consumers in orders:0") != want {
 			test.Errorf("the doctor: got\n%s\nwant %d findings about orders:0", got, want)
@@ -43,6 +47,7 @@ func TestDoctorAndMetricsReportAHangingTransactionUntilItIsAborted(t *testing.T)
 	test := start(t, "1")
 	awaitLate(test, 1)
 	test.want("", "cluster doctor", "`troupe partition describe orders:0`")
+	test.want("", "cluster check "+test.env["TROUPE_OPERATOR"])
 	abort := fmt.Sprint("txn abort --partition orders:0 --producer-id ", producer)
 	test.want("", "partition describe orders:0", "`troupe "+abort+"`")
 	test.want("", abort+" --yes", "aborted the transaction")

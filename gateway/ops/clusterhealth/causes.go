@@ -30,6 +30,8 @@ const (
 	UnderMinISR       Cause = "under_min_isr"
 	OutOfSync         Cause = "out_of_sync"
 	MetadataOutOfSync Cause = "metadata_out_of_sync"
+	// HangingTransaction has a name that the TroupeClusterFault of release 0.7.0 excludes, so that it fires one alert under those rules too.
+	HangingTransaction Cause = "transaction_out_of_sync"
 )
 
 // The severities. A problem endangers records or availability. With a warning, clients are served.
@@ -44,10 +46,12 @@ type kind struct {
 	severity, check string
 	// blocks is Fault.BlocksRestart. For the causes about partitions and for FaultyLink, it depends on the layout.
 	blocks bool
-	// bit is set for a defect, a fault that only its node can see. The node reports the bit while probe finds the fault. A bit is sent
-	// between releases, so it never gets another meaning. Without a bit, a probe only gives the doctor its detail.
-	bit   nodehealth.Defects
+	// probe is set for a defect, a fault that only its node can see. While the probe finds the fault, the node reports its bit, or else its
+	// cause. Only the defects of release 0.7.0 have bits. Both are sent between releases, so they never get another meaning.
 	probe func(Node) *Finding
+	bit   nodehealth.Defects
+	// detail is a probe that only gives the doctor its detail, for a fault that is reported in another way.
+	detail func(Node) *Finding
 	// onlyIf can dismiss a node's defect by what is known of the cluster.
 	onlyIf       func(*Observer, msg.NodeID) bool
 	text, remedy string
@@ -99,7 +103,7 @@ var kinds = []kind{
 	{cause: NoResponse, severity: Problem, check: "nodes",
 		text:   "node {node} does not respond to this client",
 		remedy: "if it runs, check the network and --kafka-advertise"},
-	{cause: WrongClock, severity: Problem, check: "clocks", probe: Node.WrongClock,
+	{cause: WrongClock, severity: Problem, check: "clocks", detail: Node.WrongClock,
 		text:   sickNode + "its clock is far from the majority's",
 		remedy: "synchronize it"},
 	{cause: "full_disk", severity: Problem, check: "disks", blocks: true,
@@ -167,6 +171,9 @@ var kinds = []kind{
 	{cause: MetadataOutOfSync, severity: Warning, check: "replication",
 		text:   "the replica of the metadata log on node {node} is not in sync",
 		remedy: "it catches up once the node is healthy"},
+	{cause: HangingTransaction, severity: Problem, check: "transactions", probe: Node.HangingTransaction,
+		text:   "node {node} leads partitions with a hanging transaction, which blocks read_committed consumers",
+		remedy: "`troupe cluster doctor` names them; see docs/operate/troubleshooting.md#transactions-that-block-consumers"},
 }
 
 // Causes returns those that Observer.Compare can find. NoResponse is not one of them, as only a client sees it.
@@ -187,6 +194,12 @@ func (c Cause) kind() kind {
 		return kinds[i]
 	}
 	return kind{cause: c, severity: Problem, check: "nodes", text: sickNode + strconv.Quote(string(c)), remedy: "see its log"}
+}
+
+// laterDefect is the kind of a defect that only a later release knows. It is a warning, since nothing says that it is worse.
+func laterDefect(c Cause) kind {
+	return kind{cause: c, severity: Warning, text: "node {node} reports the fault " + strconv.Quote(string(c)) + " of a later release",
+		remedy: "GET /admin/faults of that node has its meaning and remedy"}
 }
 
 // Check returns the name of the doctor's check that reports the cause.

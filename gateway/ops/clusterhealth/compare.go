@@ -57,8 +57,15 @@ func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 // compareDefects adds the defects of a node, except that it returns those with other nodes.
 func (o *Observer) compareDefects(j *Judgement, node msg.NodeID) (pairs []pair) {
 	status, _ := o.Status(node)
+	named := status.NamedDefects.Names()
+	for _, name := range named {
+		if cause := Cause(name); cause.rank() < 0 {
+			j.entry(cause, node).kind = laterDefect(cause)
+		}
+	}
 	for _, k := range kinds {
-		if status.Defects&k.bit == 0 || k.onlyIf != nil && !k.onlyIf(o, node) {
+		reported := status.Defects&k.bit != 0 || slices.Contains(named, string(k.cause))
+		if !reported || k.onlyIf != nil && !k.onlyIf(o, node) {
 			continue
 		}
 		peers := status.DefectPeers.Of(k.bit)

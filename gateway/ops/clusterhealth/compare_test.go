@@ -81,7 +81,11 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 	has := func(causes ...Cause) func(*world) {
 		var s nodehealth.Status
 		for _, c := range causes {
-			s.Defects |= c.kind().bit
+			if bit := c.kind().bit; bit != 0 {
+				s.Defects |= bit
+			} else {
+				s.NamedDefects = s.NamedDefects.With(string(c))
+			}
 		}
 		return reports(s)
 	}
@@ -122,6 +126,7 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 		"identity provider":            {has("unusable_provider"), "unusable_provider@3"},
 		"routes":                       {has("missing_route", "blocked_route"), "missing_route@3 blocked_route@3"},
 		"a certificate":                {has("unusable_certificate"), "unusable_certificate@3!"},
+		"a bit and a name":             {has(HangingTransaction, "lost_object"), "lost_object@3 transaction_out_of_sync@3"},
 		"no store, and no need for it": {has("missing_store"), ""},
 		"a slow link":                  {func(w *world) { w.paths = slowLink }, "faulty_link@2! faulty_link@3!"},
 		"a relayed link":               {func(w *world) { w.unlinked = [2]msg.NodeID{3, 2} }, "relayed_link@2!"},
@@ -181,6 +186,16 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+	}
+}
+
+func TestDefectOfALaterReleaseIsAWarningThatBlocksNoRestart(t *testing.T) {
+	w := newWorld(t)
+	w.status[3] = nodehealth.Status{NamedDefects: nodehealth.NamedDefects("").With("bad_fan")}
+	want := Fault{Cause: "bad_fan", Severity: Warning, Node: 3, Text: `node 3 reports the fault "bad_fan" of a later release`,
+		Remedy: "GET /admin/faults of that node has its meaning and remedy"}
+	if got := w.Compare().Faults(seesAll); len(got) != 1 || got[0] != want {
+		t.Errorf("got %#v, want %#v", got, want)
 	}
 }
 

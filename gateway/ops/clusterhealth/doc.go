@@ -1,7 +1,7 @@
 // Package clusterhealth compares what should exist, according to the metadata, with what a node has heard. The differences are the
 // cluster's faults. `troupe cluster status`, `check` and `doctor`, the console, the in-sync probes and the metrics all present them.
 //
-//	causes.go     the table of faults: a row has a cause's severity, text and remedy, and for a defect its bit and its probe
+//	causes.go     the table of faults: a row has a cause's severity, text and remedy, and for a defect its probe
 //	probes.go     what a node finds out about itself
 //	observer.go   what a node knows, and when it counts a partition as led and a replica as in sync
 //	compare.go    the walk over all nodes and replicas
@@ -14,6 +14,12 @@
 //
 // The comparison is pure, and sends no request: leaders announce their ISRs (actors/network/leaders), and nodes the state of their disks,
 // routes and certificates (actors/nodehealth). It therefore works on every node, without a controller, and in every scrape.
+//
+// # A new fault
+//
+// A fault that only its node can see needs a row with a probe, that method in Node and in cmd/node/fault_probes.go, and a row in
+// docs/reference/diagnostics.md. Nodes report it by its name. Status, check, doctor, console, metrics, TroupeClusterFault and the dashboard
+// then show it.
 //
 // # Faults between two nodes
 //

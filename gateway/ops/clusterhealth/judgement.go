@@ -54,6 +54,7 @@ type subject struct {
 }
 
 type entry struct {
+	kind       kind
 	blocks     bool
 	partitions int
 	// examples has the first affected partition of each topic.
@@ -73,7 +74,8 @@ func (j *Judgement) entry(cause Cause, node msg.NodeID) *entry {
 	}
 	at := subject{cause, node}
 	if j.entries[at] == nil {
-		j.entries[at] = &entry{blocks: cause.kind().blocks}
+		k := cause.kind()
+		j.entries[at] = &entry{kind: k, blocks: k.blocks}
 	}
 	return j.entries[at]
 }
@@ -118,7 +120,7 @@ func (j *Judgement) Count(cause Cause) (n int) {
 func (j *Judgement) Faults(sees func(topic string) bool) []Fault {
 	all := []Fault{}
 	for at, e := range j.entries {
-		k, words := at.cause.kind(), e.placeholders(at.node, sees)
+		k, words := e.kind, e.placeholders(at.node, sees)
 		all = append(all, Fault{at.cause, k.severity, at.node, e.partitions, e.blocks, words.Replace(k.text), words.Replace(k.remedy)})
 	}
 	Sort(all)

@@ -12,6 +12,7 @@ type Node interface {
 	FailingLogOutput() *Finding
 	FailingStore() *Finding
 	ForeignSeed() *Finding
+	HangingTransaction() *Finding
 	LostHostName() *Finding
 	LostObject() *Finding
 	MissingHostName() *Finding
@@ -30,25 +31,39 @@ type Node interface {
 type Finding struct {
 	// Detail is what the other nodes don't learn. The doctor adds it to the fault's text. It may be empty.
 	Detail string
-	// Peers are set if the node has the fault only with these nodes, so that one of them may be the cause.
+	// Peers are set if the node has the fault only with these nodes, so that one of them may be the cause. Only a bit carries them.
 	Peers []msg.NodeID
 }
 
-// Probe runs all probes. It returns what the node reports to the others, and the details of its faults.
-func Probe(n Node) (defects nodehealth.Defects, peers nodehealth.DefectPeers, details map[Cause]string) {
-	details = map[Cause]string{}
+// Probe runs all probes, and returns what the node reports to the others.
+func Probe(n Node) (defects nodehealth.Defects, peers nodehealth.DefectPeers, named nodehealth.NamedDefects) {
 	for _, k := range kinds {
 		if k.probe == nil {
 			continue
 		}
-		found := k.probe(n)
-		if found == nil {
-			continue
-		}
-		defects, peers = defects|k.bit, peers.With(k.bit, found.Peers)
-		if found.Detail != "" {
-			details[k.cause] = found.Detail
+		switch found := k.probe(n); {
+		case found == nil:
+		case k.bit == 0:
+			named = named.With(string(k.cause))
+		default:
+			defects, peers = defects|k.bit, peers.With(k.bit, found.Peers)
 		}
 	}
-	return defects, peers, details
+	return defects, peers, named
+}
+
+// Details returns those of the node's faults.
+func Details(n Node) map[Cause]string {
+	details := map[Cause]string{}
+	for _, k := range kinds {
+		for _, probe := range []func(Node) *Finding{k.probe, k.detail} {
+			if probe == nil {
+				continue
+			}
+			if found := probe(n); found != nil && found.Detail != "" {
+				details[k.cause] = found.Detail
+			}
+		}
+	}
+	return details
 }

@@ -17,7 +17,7 @@ func TestReleasedDefectsKeepTheirBits(t *testing.T) {
 	}
 }
 
-func TestEachDefectHasAProbeAndABitOfItsOwn(t *testing.T) {
+func TestEachBitHasOneDefectWithAProbe(t *testing.T) {
 	free := []nodehealth.Defects{}
 	for i := range 15 {
 		free = append(free, 1<<i)

@@ -43,6 +43,21 @@ func (all *findings) checkFaults(e *Examination) {
 		}
 		*all = append(*all, found)
 	}
+	for _, n := range e.nodes {
+		if n.report != nil && len(n.report.LateTransactions) > 0 {
+			all.nameHangingTransactions(n.id, n.report.LateTransactions)
+		}
+	}
+}
+
+// nameHangingTransactions replaces a node's fault with a finding that names the partitions. The fault is missing if that node, or the one
+// that judges, runs release 0.7.0.
+func (all *findings) nameHangingTransactions(node int32, partitions []string) {
+	const cause = clusterhealth.HangingTransaction
+	*all = slices.DeleteFunc(*all, func(f Finding) bool { return f.Cause == cause && slices.Contains(f.Nodes, node) })
+	*all = append(*all, Finding{Severity: Problem, Check: cause.Check(), Nodes: []int32{node}, Cause: cause,
+		Text:   "a transaction has outlasted transaction.max.timeout.ms, and blocks consumers in " + listed(partitions),
+		Remedy: "`troupe partition describe " + partitions[0] + "` names the transaction, and the command that aborts it if it hangs"})
 }
 
 // checkMaintenance warns of what an operator begins for a while, and may forget to end.

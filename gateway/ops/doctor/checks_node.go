@@ -151,13 +151,6 @@ func (all *findings) checkHoldups(n *node) {
 			"docs/build/topics.md#records-that-are-kept-too-long")
 }
 
-func (all *findings) checkTransactions(n *node) {
-	if late := n.report.LateTransactions; len(late) > 0 {
-		all.add(Problem, "transactions", "a transaction has outlasted transaction.max.timeout.ms, and blocks consumers in "+listed(late),
-			"`troupe partition describe "+late[0]+"` names the transaction, and the command that aborts it if it hangs", n.id)
-	}
-}
-
 func (all *findings) checkLimits(n *node) {
 	r := n.report
 	if want := uint64(filesPerPartition*r.ActivePartitions + filesForClients); r.OpenFiles > 0 && r.OpenFiles < want {

@@ -72,7 +72,6 @@ func (e *Examination) Findings() []Finding {
 			f.checkClock(n)
 			f.checkDisks(n)
 			f.checkHoldups(n)
-			f.checkTransactions(n)
 			f.checkLimits(n)
 			f.checkCertificate(n, e.at)
 		}
