@@ -20,9 +20,12 @@ import (
 // owners, where a member owns what it is assigned and what it has not revoked yet; owners lists exactly that.
 type consumer struct {
 	committing
-	epoch   int32
-	members memberList[consumerMember]
-	statics map[string]string // instance id to member id
+	epoch int32
+	// epochBegan is when epoch last rose, which in a group without members is when the last one left. In the log it is the timestamp of
+	// the epoch's record, which every release has written.
+	epochBegan time.Time
+	members    memberList[consumerMember]
+	statics    map[string]string // instance id to member id
 	// pending maps member ids that were handed out to classic clients, and not yet used to join, to the times at which
 	// they expire.
 	pending map[string]time.Time

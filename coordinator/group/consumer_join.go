@@ -1,6 +1,8 @@
 package group
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -22,10 +24,10 @@ func (c *core) consumerGroup(id string, joins bool) (*group, error) {
 		if g, err = c.createForClient(id); err != nil {
 			return nil, err
 		}
-		g.beginConsumer()
+		g.beginConsumer(c.now)
 	case isClassic && joins && old.empty():
 		old.writeTombstones(c, g)
-		g.beginConsumer()
+		g.beginConsumer(c.now)
 		c.addEvent(g, protocolChanged, "", 0, "the group was empty, and continues with the consumer protocol")
 	case isClassic && joins && c.mayUpgrade(g):
 		c.upgrade(g)
@@ -36,9 +38,9 @@ func (c *core) consumerGroup(id string, joins bool) (*group, error) {
 }
 
 // beginConsumer makes a group a consumer group without members.
-func (g *group) beginConsumer() {
+func (g *group) beginConsumer(now time.Time) {
 	k := newConsumer()
-	k.epoch, g.kind = firstEpoch, k
+	k.epoch, k.epochBegan, g.kind = firstEpoch, now, k
 }
 
 // dropUnjoined removes a group that was created only for a member which was then refused.

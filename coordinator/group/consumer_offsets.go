@@ -96,9 +96,17 @@ func (k *consumer) checkFetch(q *msg.FetchOffsets) error {
 
 func (*consumer) checkDeleteOffsets() error { return nil }
 
-// expiryBase counts from the commit, once no member reads the topic.
+// expiryBase follows the rules of classic groups (classic.expiryBase).
 func (k *consumer) expiryBase(c *core, topic string, committed time.Time) (time.Time, bool) {
-	return committed, !k.reads(c, topic)
+	return k.unusedSince(committed), !k.reads(c, topic)
+}
+
+// unusedSince returns the time of a commit, or when the group became empty if that was later.
+func (k *consumer) unusedSince(committed time.Time) time.Time {
+	if k.empty() && k.epochBegan.After(committed) {
+		return k.epochBegan
+	}
+	return committed
 }
 
 func (k *consumer) mayExpire() bool { return k.empty() }

@@ -113,6 +113,7 @@ func (c *core) raiseEpoch(g *group, why string) {
 	k.hash = g.reconciled().inputHash(c, g)
 	k.seen = c.image
 	k.epoch++
+	k.epochBegan = c.now
 	k.onlyLost = false
 	c.write(consumerRecord(g))
 	c.addEvent(g, rebalanceBegan, "", 0, why)

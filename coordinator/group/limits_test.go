@@ -26,7 +26,7 @@ func (s *coreTest) handle(q request) (answered string, also map[request]string) 
 // collectAnswers takes what the core wants done.
 func (s *coreTest) collectAnswers(q request) (answered string, also map[request]string) {
 	out := s.core.TakeEffects()
-	s.log.add(out)
+	s.log.add(out, s.now)
 	also = map[request]string{}
 	for _, a := range out.Answers {
 		if a.Request == q {

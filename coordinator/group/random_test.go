@@ -82,7 +82,7 @@ func (c *randomClients) compactedLog() writtenLog {
 // collectAnswers takes what the core wants done.
 func (c *randomClients) collectAnswers() {
 	out := c.core.TakeEffects()
-	c.log.add(out)
+	c.log.add(out, c.now)
 	for _, a := range out.Answers {
 		if _, waits := c.requestNames[a.Request]; !waits {
 			c.t.Fatalf("%T was answered twice, or never asked", a.Request)

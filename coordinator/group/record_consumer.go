@@ -10,7 +10,8 @@ import (
 // The records of a consumer group, in Kafka's flexible formats. Keys are an int16, the group's id, and the member id
 // for records about one member. Values start with an int16, 0.
 //
-//	key 3, group            group epoch int32; tag 0: hash of the subscribed topics, int64
+//	key 3, group            group epoch int32; tag 0: hash of the subscribed topics, int64. The retention of an empty group's
+//	                        offsets counts from this record's timestamp
 //	key 5, group, member    subscription:
 //	                          instance id, rack       compact strings, null: none
 //	                          client id, client host  compact strings

@@ -40,7 +40,7 @@ func (c *core) replay(r record.Record) error {
 	case classicKey:
 		err = c.replayClassic(id, r.Value)
 	case consumerKey, targetKey:
-		err = c.replayEpoch(version, id, r.Value)
+		err = c.replayEpoch(version, id, r.Value, time.UnixMilli(r.Timestamp))
 	case memberKey, targetMemberKey, currentKey:
 		err = c.replayMember(version, id, &k, r.Value)
 	case shareGroupKey, shareMemberKey, shareStateKey, sharePartKey:

@@ -1,7 +1,9 @@
 package group
 
+import "time"
+
 // replayEpoch applies the epoch of a group or of its target. A tombstone for the group's epoch deletes the group.
-func (c *core) replayEpoch(version int16, id string, value []byte) error {
+func (c *core) replayEpoch(version int16, id string, value []byte, written time.Time) error {
 	if value == nil {
 		g := c.groups[id]
 		if _, is := kindAs[reconciled](g); is && version == consumerKey {
@@ -19,7 +21,7 @@ func (c *core) replayEpoch(version int16, id string, value []byte) error {
 		k.targetEpoch = epoch
 		return nil
 	}
-	k.epoch, k.hash = epoch, hash
+	k.epoch, k.epochBegan, k.hash = epoch, written, hash
 	return nil
 }
 

@@ -185,7 +185,7 @@ func (s *coreTest) apply(records ...metadata.Record) {
 func (s *coreTest) print() {
 	out := s.core.TakeEffects()
 	before := len(s.log)
-	s.log.add(out)
+	s.log.add(out, s.now)
 	for _, b := range s.log[before:] {
 		s.out.WriteString(describeBatch(b))
 	}

@@ -22,7 +22,7 @@ func newShareTest(t *testing.T, partitions int) shareTest {
 func (s shareTest) ask(q request) error {
 	s.core.Handle(q, s.now)
 	out := s.core.TakeEffects()
-	s.log.add(out)
+	s.log.add(out, s.now)
 	return out.Answers[0].Err
 }
 

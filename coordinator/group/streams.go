@@ -131,7 +131,7 @@ func (k *streams) join(c *core, g *group, q *msg.JoinGroup) error {
 func (*streams) leave(*core, *group, *msg.LeavingMember) error { return kerr.UnknownMemberID }
 
 func (k *streams) expiryBase(c *core, topic string, committed time.Time) (time.Time, bool) {
-	return committed, !k.reads(c, topic)
+	return k.unusedSince(committed), !k.reads(c, topic)
 }
 
 func (k *streams) measure(c *core) int {

@@ -156,6 +156,7 @@ func (c *core) beginStreams(g *group, id string, t *topology) (_ *group, err err
 	}
 	k := &streams{consumer: newConsumer(), topology: t}
 	k.epoch, k.targetEpoch, g.kind = firstEpoch, firstEpoch, k // members are in the target's epoch during the initial delay
+	k.epochBegan = c.now
 	c.write(record.Record{Key: keyOf(topologyKey, id), Value: t.encoded})
 	c.write(consumerRecord(g))
 	c.write(targetRecord(g))

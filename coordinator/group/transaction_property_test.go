@@ -144,7 +144,7 @@ func (s *transactionTest) end(p *modelProducer) {
 // carryOut executes the core's effects, and applies the answers to the model.
 func (s *transactionTest) carryOut() {
 	out := s.core.TakeEffects()
-	s.log.add(out)
+	s.log.add(out, s.now)
 	for _, m := range out.Sends {
 		s.questions = append(s.questions, m.(*msg.AddToTransaction))
 	}

@@ -3,6 +3,7 @@ package group
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,11 +17,11 @@ import (
 type writtenLog []record.Batch
 
 // add appends what a core has written.
-func (l *writtenLog) add(out statelog.Effects) {
+func (l *writtenLog) add(out statelog.Effects, now time.Time) {
 	from := 0
 	plain := func(to int) {
 		for _, r := range out.Records[from:to] {
-			*l = append(*l, record.Build([]record.Record{r}, startTime))
+			*l = append(*l, record.Build([]record.Record{r}, now))
 		}
 		from = to
 	}
