@@ -29,7 +29,7 @@ func newMetrics(apis *Table, registerer prometheus.Registerer) *metrics {
 	refused := counter("connections_refused_total", "Connections closed at once, as there were too many.")
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Namespace: "troupe", Subsystem: "kafka", Name: "request_seconds", Help: "Time from a request's last byte to its written response.",
-		Buckets: prometheus.ExponentialBuckets(0.0001, 2, 16),
+		Buckets: prometheus.ExponentialBuckets(0.0001, 2, 20), // up to 52 s, as clients wait for 30 s by default
 	}, []string{"api"})
 	m := &metrics{refused: refused.WithLabelValues()}
 	m.connections = prometheus.NewGaugeVec(prometheus.GaugeOpts{
