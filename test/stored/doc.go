@@ -18,6 +18,7 @@
 // parts, the backlog of a key, and a lost job. One of its backups has a schema.
 // 9957b8f6 adds bounds, an application that has moved from the link's source, and two restore points, which have a deleted topic.
 // 64298db6 adds a log with manifest.more, and a result of the garbage collector below garbage/.
+// 052baf3f has feature level 12, and adds a queue with finished.retention.ms.
 //
 // The release's own binary writes them, driven by the function write:
 //

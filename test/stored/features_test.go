@@ -34,6 +34,7 @@ const (
 	thirdRelease  = "5b429363"
 	fourthRelease = "9afeb794"
 	fifthRelease  = "9957b8f6"
+	sixthRelease  = "64298db6"
 )
 
 // hasQueues reports whether the directory of a release has a share group, delays, conditional writes, a link and a commit log.
@@ -54,6 +55,11 @@ func hasPoints(release string) bool {
 // hasHandover reports whether the directory of a release has a result of the collector, and a log with manifest.more.
 func hasHandover(release string) bool {
 	return hasPoints(release) && filepath.Base(release) != fifthRelease
+}
+
+// hasKeptJobs reports whether the directory of a release has feature level 12, and a queue that keeps its unfinished jobs.
+func hasKeptJobs(release string) bool {
+	return hasHandover(release) && filepath.Base(release) != sixthRelease
 }
 
 // dirsWith returns the data directories that match a name, of the releases that have a feature.

@@ -73,6 +73,9 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 			if hasPoints(release) {
 				continuePoints(t, n, stored)
 			}
+			if hasKeptJobs(release) {
+				continueKeptJobs(t, n)
+			}
 			produce(t, n, 2)
 			n.Kill()
 			n.Restart()
@@ -102,6 +105,7 @@ func write(t *testing.T) {
 	writeDelays(t, n)
 	writePoints(t, n)
 	writeLongLog(t, n)
+	writeKeptJobs(t, n)
 	writeGarbage(t, n, store)
 	killWithUnsyncedRecord(t, n)
 	keep(t, n, "killed")
