@@ -37,20 +37,6 @@ func (n *Node) openBroker() error {
 	return nil
 }
 
-// closeBroker ends the broker's requests. The protocols have responded to theirs, as far as they wait for that.
-func (n *Node) closeBroker() {
-	if n.actors.jobRetention != nil {
-		n.actors.jobRetention.Close()
-	}
-	if b := n.gateways.broker.Load(); b != nil {
-		b.CloseAppends()
-		b.Reader().Close()
-	}
-	if n.gateways.previous != nil {
-		n.gateways.previous.Close()
-	}
-}
-
 // newJobRetention returns what deletes finished jobs. Like other retention, it waits for a restored cluster to adopt its store.
 func (n *Node) newJobRetention() *share.Retention {
 	return share.NewRetention(share.RetentionOptions{Node: n.o.ID, Directory: n.actors.host, Router: n.router(),

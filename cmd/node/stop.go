@@ -28,77 +28,130 @@ func (n *Node) Stop(ctx context.Context) error {
 	if n.lifetime.stopping.Swap(true) {
 		return nil
 	}
-	var errs []error
-	note := func(what string, err error) {
-		if err != nil {
-			errs = append(errs, fmt.Errorf("stopping the node: %s: %w", what, err))
-		}
-	}
-	if n.actors.host != nil {
-		n.actors.host.BeginStop()
-	}
-	if links := n.gateways.clusterLinks.Load(); links != nil {
-		links.Close(ctx)
-	}
-	n.monitor.Close()
-	n.transferLeaderships(ctx)
-	kafkaGrace := requestGrace
-	if n.lingerForLegacyClients(ctx) {
-		kafkaGrace = responseGrace // the requests to former leaders have had that time
-	}
-	n.fenceSelf(ctx)
-	if client := n.gateways.admin.Load(); client != nil {
-		client.Stop() // not earlier: requests outlast the handover of the metadata log
-	}
-	if server := n.gateways.kafka.Load(); server != nil {
-		n.closeWithin(ctx, kafkaGrace, "Kafka", server.Shutdown)
-	}
-	n.closeConsumers(ctx)
-	n.closeWithin(ctx, requestGrace, "NATS", n.closePublishers)
-	n.closeBroker()
-	if logins := n.gateways.logins.Load(); logins != nil {
-		logins.Close()
-	}
-	for _, l := range n.listeners.kafka {
-		for _, s := range l.sockets {
-			s.Close() // already closed if it was served
-		}
-	}
-	for _, store := range n.listeners.ownCertificates() {
-		store.Close()
-	}
-	n.lifetime.cancelRunning()
-	if n.actors.system != nil {
-		note("closing the partitions", n.stopActors(ctx))
-	}
-	if n.actors.restorer != nil {
-		n.actors.restorer.Wait()
-	}
-	n.closeLinks()
-	if n.directories != nil {
-		note("closing the other data directories", n.directories.Close())
-	}
-	if n.store != nil {
-		note("closing the store", n.store.Close())
-	}
-	if n.gateways.http != nil {
-		n.closeWithin(ctx, responseGrace, "HTTP", n.gateways.http.Shutdown)
-	}
-	if n.listeners.http != nil {
-		n.listeners.http.Close()
+	s := &shutdown{n: n, kafkaGrace: requestGrace}
+	for _, step := range []func(context.Context){
+		s.announce,
+		s.closeClusterLinks,
+		s.transferLeaderships,
+		s.lingerForLegacyClients,
+		s.fenceSelf,
+		s.closeAdmin, // not earlier: its requests outlast the handover of the metadata log
+		s.closeKafka,
+		n.closeConsumers,
+		s.closePublishers,
+		s.closeBroker,
+		s.closeListeners,
+		s.stopActors,
+		s.closeLinks,
+		s.closeDirectories,
+		s.closeHTTP, // last, so that probes are answered throughout
+	} {
+		step(ctx)
 	}
 	n.lifetime.served.Wait()
-	n.log.Info().Err(errors.Join(errs...)).Msg("stopped")
-	return errors.Join(errs...)
+	n.log.Info().Err(errors.Join(s.errs...)).Msg("stopped")
+	return errors.Join(s.errs...)
+}
+
+// shutdown has the steps of Stop. Each must cope with a node whose start has failed at any point.
+type shutdown struct {
+	n *Node
+	// kafkaGrace is how long the requests of Kafka clients may still take.
+	kafkaGrace time.Duration
+	errs       []error
+}
+
+func (s *shutdown) note(what string, err error) {
+	if err != nil {
+		s.errs = append(s.errs, fmt.Errorf("stopping the node: %s: %w", what, err))
+	}
+}
+
+// announce tells this node's partitions that the node is stopping.
+func (s *shutdown) announce(context.Context) {
+	if host := s.n.actors.host; host != nil {
+		host.BeginStop()
+	}
+}
+
+func (s *shutdown) closeClusterLinks(ctx context.Context) {
+	if links := s.n.gateways.clusterLinks.Load(); links != nil {
+		links.Close(ctx)
+	}
+	s.n.monitor.Close()
+}
+
+func (s *shutdown) closeAdmin(context.Context) {
+	if client := s.n.gateways.admin.Load(); client != nil {
+		client.Stop()
+	}
+}
+
+func (s *shutdown) closeKafka(ctx context.Context) {
+	if server := s.n.gateways.kafka.Load(); server != nil {
+		s.closeWithin(ctx, s.kafkaGrace, "Kafka", server.Shutdown)
+	}
+}
+
+func (s *shutdown) closePublishers(ctx context.Context) {
+	s.closeWithin(ctx, requestGrace, "NATS", s.n.closePublishers)
+}
+
+// closeBroker ends the broker's requests. The protocols have responded to theirs, as far as they wait for that.
+func (s *shutdown) closeBroker(context.Context) {
+	n := s.n
+	if n.actors.jobRetention != nil {
+		n.actors.jobRetention.Close()
+	}
+	if b := n.gateways.broker.Load(); b != nil {
+		b.CloseAppends()
+		b.Reader().Close()
+	}
+	if n.gateways.previous != nil {
+		n.gateways.previous.Close()
+	}
+}
+
+// closeListeners ends the logins of NATS clients, the sockets for Kafka clients, and the reloading of their certificates.
+func (s *shutdown) closeListeners(context.Context) {
+	if logins := s.n.gateways.logins.Load(); logins != nil {
+		logins.Close()
+	}
+	for _, l := range s.n.listeners.kafka {
+		for _, socket := range l.sockets {
+			socket.Close() // already closed if it was served
+		}
+	}
+	for _, store := range s.n.listeners.ownCertificates() {
+		store.Close()
+	}
+}
+
+func (s *shutdown) closeDirectories(context.Context) {
+	if s.n.directories != nil {
+		s.note("closing the other data directories", s.n.directories.Close())
+	}
+	if s.n.store != nil {
+		s.note("closing the store", s.n.store.Close())
+	}
+}
+
+func (s *shutdown) closeHTTP(ctx context.Context) {
+	if server := s.n.gateways.http; server != nil {
+		s.closeWithin(ctx, responseGrace, "HTTP", server.Shutdown)
+	}
+	if l := s.n.listeners.http; l != nil {
+		l.Close()
+	}
 }
 
 // closeWithin calls shutDown, which disconnects the remaining clients of a protocol when its context ends. They retry at another node,
 // and the data is not affected, so the stop is still clean.
-func (n *Node) closeWithin(ctx context.Context, grace time.Duration, protocol string, shutDown func(context.Context) error) {
+func (s *shutdown) closeWithin(ctx context.Context, grace time.Duration, protocol string, shutDown func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	if err := shutDown(ctx); err != nil {
-		n.log.Info().Err(err).Str("protocol", protocol).Dur("after", grace).Msg("disconnected clients that had requests in flight")
+		s.n.log.Info().Err(err).Str("protocol", protocol).Dur("after", grace).Msg("disconnected clients that had requests in flight")
 	}
 }
 
@@ -109,7 +162,8 @@ func (n *Node) ClosingTime() time.Duration {
 
 // transferLeaderships transfers the leadership of this node's partitions to other nodes. The listeners are still open
 // then, so that clients learn from this node who the new leaders are.
-func (n *Node) transferLeaderships(ctx context.Context) {
+func (s *shutdown) transferLeaderships(ctx context.Context) {
+	n := s.n
 	if n.actors.host == nil {
 		return
 	}
@@ -133,21 +187,24 @@ const (
 
 // lingerForLegacyClients keeps serving until legacy Kafka clients have learned where their leaders and coordinators went. They fail if
 // their connections close before that (gateway/kafka/legacy_clients.go). It comes before fenceSelf, since kafkajs can hang for good if a
-// node that it fetches from is missing from Metadata. It reports whether it has waited for all of lingerTime.
-func (n *Node) lingerForLegacyClients(ctx context.Context) bool {
-	server := n.gateways.kafka.Load()
-	needed := func() bool { return server != nil && n.hasSuccessors() && server.HasLegacyClients() }
+// node that it fetches from is missing from Metadata.
+func (s *shutdown) lingerForLegacyClients(ctx context.Context) {
+	server := s.n.gateways.kafka.Load()
+	needed := func() bool { return server != nil && s.hasSuccessors() && server.HasLegacyClients() }
 	if !needed() {
-		return false
+		return
 	}
-	n.log.Info().Dur("at_most_ms", lingerTime).Msg("waiting for legacy Kafka clients to find the new leaders and coordinators")
-	n.lingerWhile(ctx, needed)
-	n.transferLeaderships(ctx) // this node may have been elected meanwhile
-	return needed()
+	s.n.log.Info().Dur("at_most_ms", lingerTime).Msg("waiting for legacy Kafka clients to find the new leaders and coordinators")
+	s.lingerWhile(ctx, needed)
+	s.transferLeaderships(ctx) // this node may have been elected meanwhile
+	if needed() {
+		s.kafkaGrace = responseGrace // the requests to former leaders have had all of lingerTime
+	}
 }
 
 // lingerWhile returns when needed is false, after lingerTime, or when ctx ends.
-func (n *Node) lingerWhile(ctx context.Context, needed func() bool) {
+func (s *shutdown) lingerWhile(ctx context.Context, needed func() bool) {
+	n := s.n
 	for end := n.o.Clock.Now().Add(lingerTime); n.o.Clock.Now().Before(end) && needed(); {
 		if n.sleep(ctx, lingerInterval) != nil {
 			return
@@ -165,14 +222,14 @@ const (
 // fenceSelf makes the cluster fence this node, so that clients are not directed to it any more and nobody waits for its
 // lease to end. It comes after transferLeaderships, which may change the controller, and while the listeners are still
 // open.
-func (n *Node) fenceSelf(ctx context.Context) {
-	if !n.hasLivePeers() {
+func (s *shutdown) fenceSelf(ctx context.Context) {
+	if !s.hasLivePeers() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, fenceTimeout)
 	defer cancel()
-	if err := n.requestFencing(ctx, n.actors.controller); err != nil {
-		n.log.Info().Err(err).
+	if err := s.requestFencing(ctx, s.n.actors.controller); err != nil {
+		s.n.log.Info().Err(err).
 			Msg("can't notify the cluster that this node is stopping; clients learn of it when the node's lease expires")
 	}
 }
@@ -181,7 +238,7 @@ var errFenced = errors.New("the cluster has fenced this node")
 
 // requestFencing asks this node's controller to have the node fenced, and repeats that until it has succeeded or ctx
 // ends. The controller may just have moved to another node, and a request is lost if the link to that node breaks.
-func (n *Node) requestFencing(ctx context.Context, controller msg.Target) error {
+func (s *shutdown) requestFencing(ctx context.Context, controller msg.Target) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	var refusal atomic.Pointer[error]
@@ -196,7 +253,7 @@ func (n *Node) requestFencing(ctx context.Context, controller msg.Target) error 
 		if errors.Is(err, msg.ErrStopped) {
 			return err
 		}
-		ended := n.sleep(ctx, fenceInterval)
+		ended := s.n.sleep(ctx, fenceInterval)
 		switch last := refusal.Load(); {
 		case ended == nil:
 		case errors.Is(ended, errFenced):
@@ -210,14 +267,16 @@ func (n *Node) requestFencing(ctx context.Context, controller msg.Target) error 
 }
 
 // hasLivePeers reports whether this node's image is up to date and has another node that is alive.
-func (n *Node) hasLivePeers() bool {
+func (s *shutdown) hasLivePeers() bool {
+	n := s.n
 	return n.startup.isUpToDate() && slices.ContainsFunc(n.image.Load().Nodes(), func(other *metadata.Node) bool {
 		return other.ID != n.o.ID && !other.Fenced
 	})
 }
 
 // hasSuccessors is hasLivePeers without the nodes that are stopping too.
-func (n *Node) hasSuccessors() bool {
+func (s *shutdown) hasSuccessors() bool {
+	n := s.n
 	return n.startup.isUpToDate() && slices.ContainsFunc(n.image.Load().Nodes(), func(other *metadata.Node) bool {
 		return other.ID != n.o.ID && !other.Fenced && !n.monitor.Stopping(other.ID)
 	})
@@ -225,13 +284,16 @@ func (n *Node) hasSuccessors() bool {
 
 // closeLinks closes the connections to other nodes. The actors must have stopped before, as they hand over their
 // leaderships.
-func (n *Node) closeLinks() {
+func (s *shutdown) closeLinks(context.Context) {
+	n := s.n
 	if n.network.messenger != nil {
 		n.network.messenger.Close()
 	}
-	if n.network.links != nil {
+	if n.network.calls != nil {
 		n.network.announcer.Close()
 		n.network.calls.Close()
+	}
+	if n.network.links != nil { // a simulation has links of its own
 		n.network.relay.Close()
 		n.network.detours.Close()
 		n.network.links.Close()
@@ -244,9 +306,21 @@ func (n *Node) closeLinks() {
 	}
 }
 
-// stopActors stops the controller, which starts and stops partitions, then the partitions, and then all remaining
+// stopActors ends the node's background work, and its actors.
+func (s *shutdown) stopActors(ctx context.Context) {
+	s.n.lifetime.cancelRunning()
+	if s.n.actors.system != nil {
+		s.note("closing the partitions", s.stopSystem(ctx))
+	}
+	if restorer := s.n.actors.restorer; restorer != nil {
+		restorer.Wait()
+	}
+}
+
+// stopSystem stops the controller, which starts and stops partitions, then the partitions, and then all remaining
 // actors.
-func (n *Node) stopActors(ctx context.Context) error {
+func (s *shutdown) stopSystem(ctx context.Context) error {
+	n := s.n
 	stopped := make(chan struct{})
 	n.actors.system.Stop(n.actors.controller, func() { n.actors.host.Close(func() { close(stopped) }) })
 	var late error

@@ -35,8 +35,8 @@ func TestStoppingNodeAsksToBeFencedUntilItIs(t *testing.T) {
 		asked++
 		return outcomes[asked-1](m.(*msg.StopNode))
 	})
-	n := unstarted(t)
-	if err := n.requestFencing(t.Context(), controller); err != nil || asked != len(outcomes) {
+	s := &shutdown{n: unstarted(t)}
+	if err := s.requestFencing(t.Context(), controller); err != nil || asked != len(outcomes) {
 		t.Errorf("asked %d times, then %v; want %d times and no error", asked, err, len(outcomes))
 	}
 }
@@ -51,8 +51,8 @@ func TestStoppingNodeAcceptsLateAnswer(t *testing.T) {
 		}
 		return nil
 	})
-	n := unstarted(t)
-	if err := n.requestFencing(t.Context(), controller); err != nil {
+	s := &shutdown{n: unstarted(t)}
+	if err := s.requestFencing(t.Context(), controller); err != nil {
 		t.Errorf("after a late answer: %v", err)
 	}
 }
@@ -64,12 +64,12 @@ func TestStoppingNodeReportsWhyItIsNotFenced(t *testing.T) {
 		cancel()
 		return nil
 	})
-	n := unstarted(t)
-	if err := n.requestFencing(ctx, controller); !errors.Is(err, context.Canceled) || !errors.Is(err, kerr.NotController) {
+	s := &shutdown{n: unstarted(t)}
+	if err := s.requestFencing(ctx, controller); !errors.Is(err, context.Canceled) || !errors.Is(err, kerr.NotController) {
 		t.Errorf("got %v, want both the end of the wait and the last answer", err)
 	}
 	stopped := postFunc(func(msg.Message) error { return msg.ErrStopped })
-	if err := n.requestFencing(t.Context(), stopped); !errors.Is(err, msg.ErrStopped) {
+	if err := s.requestFencing(t.Context(), stopped); !errors.Is(err, msg.ErrStopped) {
 		t.Errorf("without a controller: got %v, want %v", err, msg.ErrStopped)
 	}
 }
@@ -84,8 +84,8 @@ func TestStopLingersOnlyWhileNeededAndWithinItsLimits(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 			defer cancel()
-			n, began := &Node{o: Options{Clock: clock.System()}}, time.Now()
-			n.lingerWhile(ctx, func() bool { return time.Since(began) < tt.neededFor })
+			s, began := &shutdown{n: &Node{o: Options{Clock: clock.System()}}}, time.Now()
+			s.lingerWhile(ctx, func() bool { return time.Since(began) < tt.neededFor })
 			if got := time.Since(began); got != tt.want {
 				t.Errorf("%s: lingered for %v, want %v", name, got, tt.want)
 			}
