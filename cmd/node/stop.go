@@ -67,8 +67,9 @@ func (s *shutdown) note(what string, err error) {
 	}
 }
 
-// announce tells this node's partitions that the node is stopping.
+// announce tells the other nodes and this node's partitions that the node is stopping. It comes before any step that can wait.
 func (s *shutdown) announce(context.Context) {
+	s.n.monitor.Close()
 	if host := s.n.actors.host; host != nil {
 		host.BeginStop()
 	}
@@ -78,7 +79,6 @@ func (s *shutdown) closeClusterLinks(ctx context.Context) {
 	if links := s.n.gateways.clusterLinks.Load(); links != nil {
 		links.Close(ctx)
 	}
-	s.n.monitor.Close()
 }
 
 func (s *shutdown) closeAdmin(context.Context) {
