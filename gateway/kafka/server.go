@@ -91,6 +91,9 @@ func (s *Server) Converse(o conn.ConversationOptions) *conn.Conversation {
 	return s.connections.Converse(o)
 }
 
+// Draining reports whether Shutdown has been called.
+func (s *Server) Draining() bool { return s.connections.Draining() }
+
 // Shutdown stops accepting connections and requests, waits until requests in flight are answered, and closes each
 // connection after that. When ctx ends, it closes the remaining connections at once, and returns the context's error.
 func (s *Server) Shutdown(ctx context.Context) error {

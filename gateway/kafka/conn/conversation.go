@@ -2,6 +2,7 @@ package conn
 
 import (
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe/troupe/gateway/auth"
@@ -18,7 +19,9 @@ type Conversation struct {
 	requests [][]byte
 	nextCall *Call
 	// scheduled is set while a step is scheduled and has not begun.
-	scheduled bool
+	scheduled atomic.Bool
+	// awaited is true if the conversation began before Shutdown, which then waits for its end.
+	awaited bool
 }
 
 // ConversationOptions describe the client, and how the conversation interacts with its simulation.
@@ -26,8 +29,8 @@ type ConversationOptions struct {
 	// Listener is the name of the listener that the client connects to, Client its address.
 	Listener string
 	Client   net.Addr
-	// Schedule must run the step soon, and the steps one after the other. All other uses of the server must happen on
-	// the goroutine that runs the steps.
+	// Schedule must run the step soon, and the steps one after the other. Send and Close must be called on the goroutine
+	// that runs the steps. If other goroutines use the server, as for Shutdown, they may call Schedule, Reply and Closed.
 	Schedule func(step func())
 	// Reply receives the stream of replies in pieces, in order, and may keep the bytes. Closed is called once, after
 	// the last piece.
@@ -36,14 +39,21 @@ type ConversationOptions struct {
 }
 
 // Converse begins a conversation. It counts as a connection, but is never refused because of the limits on their
-// number, and a server without listeners does not close it when it is idle.
+// number, and a server without listeners does not close it when it is idle. Shutdown ends it like any other connection.
 func (s *Server) Converse(o ConversationOptions) *Conversation {
 	v := &Conversation{options: o}
 	v.conn = newConnection(s, &conversationConn{v}, Listener{Name: o.Listener})
 	v.conn.notify, v.conn.spawn = v.wake, o.Schedule
 	s.mu.Lock()
 	s.addConnectionLocked(v.conn)
+	v.awaited = !s.draining
+	if v.awaited {
+		s.running.Add(1)
+	}
 	s.mu.Unlock()
+	if !v.awaited {
+		v.Close()
+	}
 	return v
 }
 
@@ -61,35 +71,47 @@ func (v *Conversation) Close() { v.conn.abandon() }
 
 // wake schedules a step, unless one is scheduled already.
 func (v *Conversation) wake() {
-	if !v.scheduled {
-		v.scheduled = true
+	if !v.scheduled.Swap(true) {
 		v.options.Schedule(v.step)
 	}
 }
 
 // step does as much as is possible without waiting for an actor. It corresponds to connection.serve.
 func (v *Conversation) step() {
-	v.scheduled = false
+	v.scheduled.Store(false)
 	c := v.conn
 	defer c.recoverPanic(handlingRequest)
-	for !c.isClosed() {
-		steps, ready := c.takeSteps(c.current)
-		for _, step := range steps {
-			c.run(step)
+	for v.catchUp(c.current) {
+		if v.nextCall == nil && c.Draining() {
+			if v.catchUp(nil) {
+				c.abandon()
+			}
+			return
 		}
-		if len(steps) > 0 {
-			continue
-		}
-		if !ready || !v.decodeNext() {
+		if !v.decodeNext() {
 			return
 		}
 		call := v.nextCall
-		if _, ready := c.takeSteps(nil); !call.api.Pipelined && !ready {
+		if !v.catchUp(nil) && !call.api.Pipelined || c.isClosed() {
 			return
 		}
 		v.nextCall = nil
 		c.startCall(call)
 	}
+}
+
+// catchUp is Connection.await without the wait: it returns false where that would block.
+func (v *Conversation) catchUp(call *Call) bool {
+	for !v.conn.isClosed() {
+		steps, ready := v.conn.takeSteps(call)
+		if len(steps) == 0 {
+			return ready
+		}
+		for _, step := range steps {
+			v.conn.run(step)
+		}
+	}
+	return false
 }
 
 // decodeNext decodes the next frame into v.nextCall, unless that is set already. It reports whether v.nextCall is
@@ -145,6 +167,9 @@ func (m *conversationConn) Write(p []byte) (int, error) {
 // Close implements net.Conn.
 func (m *conversationConn) Close() error {
 	m.conversation.options.Closed()
+	if m.conversation.awaited {
+		m.conversation.conn.server.running.Done()
+	}
 	return nil
 }
 

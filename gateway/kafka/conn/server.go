@@ -111,7 +111,7 @@ func (s *Server) Serve(l net.Listener, of Listener) error {
 			backoff = 5 * time.Millisecond
 			s.admit(socket, of)
 		case errors.Is(err, net.ErrClosed):
-			if s.isDraining() {
+			if s.Draining() {
 				return nil
 			}
 			return err
@@ -143,7 +143,8 @@ func (s *Server) sleep(d time.Duration) {
 	<-done
 }
 
-func (s *Server) isDraining() bool {
+// Draining reports whether Shutdown has been called.
+func (s *Server) Draining() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.draining
