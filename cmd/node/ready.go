@@ -176,7 +176,7 @@ func (n *Node) healthAfterElections() health {
 
 // metadataWaitReason returns the reason why the image is not up to date yet.
 func (n *Node) metadataWaitReason() error {
-	if n.stage() < actorsStarted {
+	if n.stage() < actorsStarted || n.network.links == nil { // a simulation has links of its own
 		return errors.New("the node is starting")
 	}
 	leader, known := n.actors.host.Leadership(metadataPartition)

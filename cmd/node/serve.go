@@ -27,7 +27,13 @@ func (n *Node) serveHTTP(context.Context) error {
 	if n.listeners.http == nil {
 		return nil
 	}
-	n.gateways.http = http.New(http.Options{
+	n.gateways.http = http.New(n.httpOptions())
+	n.serve(n.listeners.http, n.gateways.http.Serve)
+	return nil
+}
+
+func (n *Node) httpOptions() http.Options {
+	return http.Options{
 		Ready: n.Ready, InSync: n.InSync, Serves: n.Serves, CaughtUp: n.CaughtUp, ClusterInSync: n.ClusterInSync, Linked: n.Linked,
 		Limitations: n.Limitations, Metrics: n.registry, NamedMetrics: n.gatherNamed, Admin: n.gateways.admin.Load,
 		StopWarnings:    n.stopWarnings,
@@ -39,9 +45,7 @@ func (n *Node) serveHTTP(context.Context) error {
 		Hosts: n.names(), Origins: n.sites(), OpenID: n.o.OpenID, RequireTLS: n.o.HTTPTLS == HTTPTLSRequire,
 		Log: n.log, Clock: n.o.Clock, Activity: n.activity, Faults: n.faults, Audit: n.audit, SchemaShares: n.stateShares,
 		Starting: func() bool { return n.gateways.admin.Load() == nil }, // it is set after a restore, and after the first users were added
-	})
-	n.serve(n.listeners.http, func(l net.Listener) error { return n.gateways.http.Serve(l) })
-	return nil
+	}
 }
 
 func (n *Node) schemaLimits() (subjects, versions, memory int) {

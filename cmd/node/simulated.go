@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/actors/network/peerlink"
@@ -17,6 +19,7 @@ import (
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker"
+	"github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/partitions/replica"
@@ -122,8 +125,8 @@ type Environment struct {
 }
 
 // Simulated is a node without its listeners: the actors, and the partitions that follow the metadata image. It uses the
-// dispatcher, the clock and the random source of its Options, and starts no goroutines, except for ServeNATS and RunLinks. It needs
-// no Close: a simulation simply drops it.
+// dispatcher, the clock and the random source of its Options, and starts no goroutines, except for ServeNATS, RunLinks, ListenHTTP
+// and Stop. It needs no Close: a simulation simply drops it.
 type Simulated struct{ n *Node }
 
 // NewSimulated starts a node without listeners.
@@ -173,19 +176,23 @@ func NewSimulated(o Options, s Environment) (*Simulated, error) {
 const KafkaListener = "kafka"
 
 // Kafka returns the server for Kafka clients; connect them with kafka.Server.Converse. It returns false while the
-// node's image is not up to date and clients would not be accepted.
+// node's image is not up to date and clients would not be accepted, and once a stop has closed the server.
 func (i *Simulated) Kafka() (*kafka.Server, bool) {
 	if !i.n.startup.isUpToDate() {
 		return nil, false
 	}
 	if i.n.gateways.kafka.Load() == nil {
+		if i.n.lifetime.stopping.Load() {
+			return nil, false
+		}
 		if err := i.n.openBroker(); err != nil {
 			i.n.endProcess(err)
 			return nil, false
 		}
 		i.n.gateways.kafka.Store(i.n.newKafka(simulatedDir{absolute(i.n.o.Dir)}))
 	}
-	return i.n.gateways.kafka.Load(), true
+	server := i.n.gateways.kafka.Load()
+	return server, !server.Draining()
 }
 
 // ServeNATS starts the gateway for NATS clients. Call it after Kafka has returned a server. The gateway runs goroutines
@@ -200,12 +207,41 @@ func (i *Simulated) ServeNATS(on NATS) error {
 
 // CloseNATS ends what ServeNATS has started. It does not wait for actors, which may have ended before.
 func (i *Simulated) CloseNATS() {
+	if i.n.lifetime.stopping.Swap(true) {
+		return // Stop does it
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	i.n.closeConsumers(ctx)
 	_ = i.n.closePublishers(ctx) // the error only reports that it did not wait
 	i.n.gateways.broker.Load().CloseAppends()
 }
+
+// ListenHTTP serves the node's HTTP endpoint on l, without metrics. Its handlers run on goroutines of their own, so the dispatcher, the
+// links and the random source must be safe for concurrent use. CloseHTTP or Stop ends it.
+func (i *Simulated) ListenHTTP(l net.Listener) {
+	o := i.n.httpOptions()
+	o.Clock = concurrentClock{o.Clock}
+	o.Limitations, o.NamedMetrics = nil, nil // they need data directories
+	i.n.listeners.http, i.n.gateways.http = l, http.New(o)
+	i.n.serve(l, i.n.gateways.http.Serve)
+}
+
+// CloseHTTP ends the requests and connections of a process that was killed.
+func (i *Simulated) CloseHTTP() {
+	i.n.lifetime.cancelRunning()
+	_ = i.n.gateways.http.Shutdown(i.n.lifetime.running) // the error only reports that it did not wait
+}
+
+// concurrentClock runs each timer's function on a goroutine of its own, as the machine's clock does, so that it may wait for actors.
+type concurrentClock struct{ clock.Clock }
+
+func (c concurrentClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return c.Clock.AfterFunc(d, func() { go f() })
+}
+
+// Stop is Node.Stop. It waits for actors, so it needs a goroutine of its own, and the same of the simulation as ListenHTTP.
+func (i *Simulated) Stop(ctx context.Context) error { return i.n.Stop(ctx) }
 
 // Host returns the node's partitions.
 func (i *Simulated) Host() *partitions.Host { return i.n.actors.host }

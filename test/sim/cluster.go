@@ -46,6 +46,7 @@ type Cluster struct {
 	watched map[msg.TopicPartition]bool // the partitions of topics
 	clients *clients
 	guests  *guests // nil if there are none
+	inbox   *inbox  // nil unless nodes have goroutines
 	groups  []*Group
 	scripts []*script
 	txns    *transactions // nil if there are none
@@ -77,6 +78,8 @@ type Cluster struct {
 	stepped    int
 	coroutines coroutines
 
+	// atStart, if it is set, is called for each new process.
+	atStart func(*node)
 	// timeline is nil outside of Test.
 	timeline *timeline
 
@@ -308,10 +311,16 @@ func (c *Cluster) Run(d time.Duration) {
 
 // settle runs actors until all of them wait for time to pass.
 func (c *Cluster) settle() {
-	for n := 0; c.broken == nil && c.steps.Step(); n++ {
+	for n := 0; c.broken == nil && c.step(); n++ {
 		c.stepped++
 		if n == stepsAtOnce {
 			c.violated("progress", "actors made %d steps while no time passed", n)
 		}
 	}
+}
+
+// step runs one step of an actor, and reports whether there was one.
+func (c *Cluster) step() bool {
+	c.inbox.drain()
+	return c.steps.Step()
 }

@@ -68,7 +68,7 @@ var errReadOnly = fmt.Errorf("%w after an %w", syscall.EROFS, errIO)
 func newDisk(c *Cluster, of msg.NodeID) *disk {
 	stream := streamDisks + uint64(of) - 1
 	return &disk{
-		cluster: c, directory: directory(of, 0), raftID: uint64(of), random: c.stream(stream), bytes: c.bytes(stream),
+		cluster: c, directory: directory(of, 0), raftID: uint64(of), random: c.stream(stream), bytes: &lockedReader{from: c.bytes(stream)},
 		logs: map[string]*memLog{}, promised: map[string]uint64{},
 	}
 }

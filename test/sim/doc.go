@@ -55,6 +55,7 @@
 //	lone_store.go    a work that uses such files without a node, and crashes all the time; only plans have it
 //	wire.go          clients of the product's Kafka API (conn.Conversation)
 //	guests.go        clients with their own goroutines, in an application's test; machine.go their machines
+//	inbox.go         lets nodes have goroutines: those of a clean stop (stop_test.go) and of the HTTP endpoint (http_test.go)
 //	pair_test.go     two clusters whose nodes run cluster links, as guests of both
 //	nats.go          the nodes' NATS servers and their routes; nats_conn.go the protocol, nats_gateway.go the connections
 //	                 of the product's own gateway, nats_guests.go those of clients

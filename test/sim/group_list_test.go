@@ -33,7 +33,7 @@ func TestListOfAllGroupsIsCompleteWhileCoordinatorsAreElected(t *testing.T) {
 				}
 			}
 			for id := 1; id <= 3; id++ {
-				east.inside(func() {
+				east.onSimulation(func() {
 					east.Isolate(id)
 					east.clock.AfterFunc(5*time.Second, east.Heal)
 				})

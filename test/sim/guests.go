@@ -173,7 +173,7 @@ func (g *guests) serve() bool {
 func (c *Cluster) host(end time.Duration, done func() bool) {
 	for c.settle(); c.broken == nil; c.settle() {
 		c.guests.awaitIdle()
-		if c.guests.serve() || c.guests.others != nil && c.guests.others.serve() {
+		if c.inbox.drain() || c.guests.serve() || c.guests.others != nil && c.guests.others.serve() {
 			continue
 		}
 		if done() {

@@ -13,6 +13,10 @@ type life struct {
 	held   []func()
 	// runsAt is when the process next gets a processor, or last got one.
 	runsAt time.Duration
+	// stopping is true while Node.Stop runs. It must return even if the process is killed, so the timers outlast the process then.
+	stopping bool
+	// atEnd are called when the process ends.
+	atEnd []func()
 }
 
 // do calls f on the process, now or when it continues.
@@ -41,6 +45,14 @@ const starvedDelay = 120 * time.Millisecond
 // Schedule implements actors.Dispatcher. The cluster chooses randomly among the steps of all processes. With a delay, a process runs
 // in bursts, as under a CPU quota, so that its actors find ticks and messages together.
 func (l *life) Schedule(step func()) {
+	if in := l.node.cluster.inbox; in != nil {
+		in.add(func() { l.schedule(step) })
+		return
+	}
+	l.schedule(step)
+}
+
+func (l *life) schedule(step func()) {
 	c, run := l.node.cluster, func() { l.do(func() { l.step(step) }) }
 	now, delay := c.Now(), c.knobs.stepDelay
 	if now < l.node.starvedUntil {
@@ -98,4 +110,8 @@ func (l *life) resume() {
 func (l *life) end() {
 	l.dead = true
 	l.held = nil
+	for _, f := range l.atEnd {
+		f()
+	}
+	l.atEnd = nil
 }

@@ -28,7 +28,7 @@ func TestLinkKeepsCopyingOffsetsWhileANodeAtItsBootstrapAddressIsUnplugged(t *te
 			return err
 		}
 		east.unplugged.Store(east.guests.kafkaAddresses[0], true)
-		east.inside(func() { east.PowerLoss(1) })
+		east.onSimulation(func() { east.PowerLoss(1) })
 		time.Sleep(time.Minute) // The first requests to the node have to time out.
 		source, err := east.connect(east.guests.machine, kgo.SeedBrokers(east.guests.kafkaAddresses[1:]...))
 		if err != nil {
@@ -67,7 +67,7 @@ func TestClientReturnsToItsSilentBootstrapAddressOnceNoKnownNodeResponds(t *test
 		const bootstrap = "alias:9092"
 		var silent atomic.Bool
 		var toNodes *Machine
-		s.active.inside(func() { toNodes = s.active.Machine() })
+		s.active.onSimulation(func() { toNodes = s.active.Machine() })
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 			if host != bootstrap {
 				return toNodes.Dial(ctx, network, host)

@@ -51,7 +51,7 @@ func (s *natsServer) listen(on bool) {
 func (s *natsServer) open() {
 	s.node.cluster.clients.in(gatewayPoll, func() {
 		s.life.do(func() {
-			if _, open := s.node.inside.Kafka(); !open {
+			if _, open := s.node.inside.Kafka(); !open || s.life.stopping {
 				s.open()
 				return
 			}

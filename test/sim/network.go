@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -165,6 +166,7 @@ func (n *network) dial(p *pair) {
 		e.state.SetEcho(e.node.now())
 		n.ping(p, side, e.session)
 		e.node.life.do(func() {
+			e.node.port.linked.Store(other, true)
 			e.node.relay.LinkUp(other)
 			e.node.inside.Linked(other)
 		})
@@ -183,6 +185,7 @@ func (n *network) down(p *pair, side int, gone bool) {
 	n.cluster.sometimes(linkBroken)
 	n.cluster.trace.line(n.cluster.Now(), "node %d: the link to node %d is down", self.id, other.id)
 	self.life.do(func() {
+		self.port.linked.Delete(other.id)
 		self.inside.Unlinked(other.id)
 		if gone {
 			self.inside.Gone(other.id)
@@ -281,6 +284,8 @@ func (n *network) carryReport(p *pair, side int, lane peerlink.Lane, frame []byt
 type port struct {
 	life     *life
 	handlers map[peerlink.Kind]func(from msg.NodeID, payload []byte)
+	// linked has the ids of the nodes to which the process knows of a link, for senders on other goroutines.
+	linked sync.Map
 }
 
 var _ partitions.PeerLinks = (*port)(nil)
@@ -289,8 +294,21 @@ var _ partitions.PeerLinks = (*port)(nil)
 func (t *port) Handle(k peerlink.Kind, f func(from msg.NodeID, payload []byte)) { t.handlers[k] = f }
 
 // Send implements partitions.PeerLinks. A link may read the payload until it arrives, so the sender must not reuse its memory
-// before that.
+// before that. With an inbox, the sender does not learn of a frame that a full queue or the weather loses.
 func (t *port) Send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool {
+	in := t.life.node.cluster.inbox
+	if in == nil {
+		return t.send(to, lane, k, payload)
+	}
+	_, linked := t.linked.Load(to)
+	if linked {
+		payload := slices.Clone(payload)
+		in.add(func() { t.life.do(func() { t.send(to, lane, k, payload) }) })
+	}
+	return linked
+}
+
+func (t *port) send(to msg.NodeID, lane peerlink.Lane, k peerlink.Kind, payload [][]byte) bool {
 	n, self := t.life.node.cluster.network, t.life.node
 	p, side := n.pairOf(self.id, to)
 	if p == nil || t.life.dead || !p.ends[side].up {

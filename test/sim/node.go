@@ -120,6 +120,9 @@ func (n *node) start() {
 	if c.guests != nil && c.guests.nats {
 		n.serveNATS()
 	}
+	if c.atStart != nil {
+		c.atStart(n)
+	}
 	n.looksAround(p)
 }
 

@@ -119,19 +119,9 @@ func (s *site) connect(from *Machine, opts ...kgo.Opt) (*kgo.Client, error) {
 		kgo.MetadataMinAge(50 * time.Millisecond), kgo.DisableClientMetrics()}, opts...)...)
 }
 
-// inside runs f on the simulation's goroutine, for a guest.
-func (s *site) inside(f func()) {
-	done := make(chan struct{})
-	s.guests.ask(0, func() {
-		defer close(done)
-		f()
-	})
-	<-done
-}
-
 // crash cuts the power of a random node, which starts again after a second.
 func (s *site) crash() {
-	s.inside(func() {
+	s.onSimulation(func() {
 		n := s.nodes[s.random.IntN(len(s.nodes))]
 		if l := s.links[n.life]; l != nil && n.running() {
 			l.end()
@@ -144,7 +134,7 @@ func (s *site) crash() {
 // operate is an adminapi.Client for the routes of links. Each request goes to a random node.
 func (s *site) operate(ctx context.Context, _, path string, request, response any) (err error) {
 	var to *linksOfProcess
-	s.inside(func() {
+	s.onSimulation(func() {
 		if n := s.nodes[s.random.IntN(len(s.nodes))]; n.running() {
 			to = s.links[n.life]
 		}

@@ -45,7 +45,7 @@ func TestListOfAllTransactionsIsCompleteWhileCoordinatorsAreElected(t *testing.T
 				return err
 			}
 			defer admin.Close()
-			c.inside(func() {
+			c.onSimulation(func() {
 				c.Isolate(c.transactionCoordinator("0"))
 				c.clock.AfterFunc(5*time.Second, c.Heal)
 			})
@@ -87,7 +87,7 @@ func TestCommitThatTheNextCoordinatorCompletesIsNotReportedAsAborted(t *testing.
 			}
 			first.Close()
 			var coordinator int
-			c.inside(func() { coordinator = c.transactionCoordinator("mover") })
+			c.onSimulation(func() { coordinator = c.transactionCoordinator("mover") })
 			app, tx, err := begin(coordinator)
 			if err != nil {
 				return err
@@ -96,7 +96,7 @@ func TestCommitThatTheNextCoordinatorCompletesIsNotReportedAsAborted(t *testing.
 			if _, err := tx.Publish(t.Context(), client.Message{Topic: "orders"}); err != nil {
 				return err
 			}
-			c.inside(func() {
+			c.onSimulation(func() {
 				for id := 1; id <= 3; id++ {
 					c.CutOneWay(id, coordinator)
 				}

@@ -44,12 +44,13 @@ func (c *Cluster) dial(n *node, client net.Addr, take func([]byte), end func()) 
 	}
 	server, open := n.inside.Kafka()
 	if !open {
-		return nil, fmt.Errorf("dialing node %d, which is not up to date: %w", n.id, errRefused)
+		return nil, fmt.Errorf("dialing node %d, which is not up to date or is stopping: %w", n.id, errRefused)
 	}
 	w := &wire{cluster: c, life: n.life, take: take, end: end}
 	w.with = server.Converse(conn.ConversationOptions{
-		Listener: inside.KafkaListener, Client: client, Schedule: n.life.Schedule, Reply: w.reply,
-		Closed: func() { w.over(c.clients.travel()) },
+		Listener: inside.KafkaListener, Client: client, Schedule: n.life.Schedule,
+		Reply:  func(bytes []byte) { c.inbox.add(func() { w.reply(bytes) }) },
+		Closed: func() { c.inbox.add(func() { w.over(c.clients.travel()) }) },
 	})
 	n.wires = append(n.wires, w)
 	return w, nil
