@@ -207,7 +207,9 @@ type CommittedOffset struct {
 	Offset      int64  `json:"Offset"`
 	LeaderEpoch int32  `json:"LeaderEpoch"`
 	Metadata    string `json:"Metadata"`
-	Err         error  `json:"-"`
+	// Loss is set by FetchOffsets.
+	Loss Loss  `json:"Loss,omitzero"`
+	Err  error `json:"-"`
 }
 
 // FetchOffsets returns a group's committed offsets.
@@ -377,6 +379,21 @@ type GroupLag struct {
 // them do not count. committed is negative if the group has committed nothing.
 func Lag(committed, start, end int64) int64 { return max(0, end-max(committed, start)) }
 
+// Loss counts the offsets of a partition that were deleted before a group had committed them. It covers the log up to the offset To.
+type Loss struct {
+	Offsets int64 `json:"Offsets"`
+	To      int64 `json:"To"`
+}
+
+// Total adds the offsets between committed and the start of the log that the coordinator has not counted. A single one is left out, as
+// many clients don't commit past a transaction marker.
+func (l Loss) Total(committed, start int64) int64 {
+	if more := start - max(committed, l.To); committed >= 0 && more > 1 {
+		return l.Offsets + more
+	}
+	return l.Offsets
+}
+
 // PendingOffset is an offset that was committed in a transaction which is still open.
 type PendingOffset struct {
 	Topic     string `json:"topic"`
@@ -397,6 +414,7 @@ type GroupProgress struct {
 	Committed int64     `json:"Committed"`
 	At        time.Time `json:"At"`
 	Rate      float64   `json:"Rate"`
+	Loss      Loss      `json:"Loss,omitzero"`
 	// Member is the member that the partition is assigned to, "" for none. Heard is when the coordinator last heard
 	// from it. It is zero while the member waits for the others in a rebalance, since no heartbeat is due then.
 	Member     string    `json:"Member"`

@@ -36,6 +36,11 @@ func insideRequests() []codec {
 				q.Starts, q.Ends = offsets[0], offsets[1]
 				return nil
 			}),
+		newCodec("ReadDeletions", 1, toActor(msg.DeletionsName), func(q *msg.ReadDeletions) []int64 { return q.Before },
+			func(q *msg.ReadDeletions, before []int64) error {
+				q.Before = before
+				return nil
+			}),
 		newCodec("ReadTimestamps", 1, toActor(msg.TimestampsName), func(q *msg.ReadTimestamps) []int64 { return q.Timestamps },
 			func(q *msg.ReadTimestamps, all []int64) error {
 				q.Timestamps = all

@@ -18,14 +18,14 @@ import (
 var release = flag.String("release", "", "record a request of each type, as release `COMMIT`")
 
 // unreleased are the requests that no release knows yet. Empty it when you record a release.
-var unreleased []string
+var unreleased = []string{"ReadDeletions"}
 
 // actorNames has a name of each kind of actor that accepts requests from other nodes.
 var actorNames = []string{
 	msg.ActivityName, msg.FounderName,
 	msg.ControllerName, msg.PartitionName(msg.TopicPartition{Topic: msg.TopicID{1}, Partition: 7}), msg.GroupCoordinator(7),
 	msg.TransactionCoordinator(7), msg.ReadersName, msg.SchemasName, msg.KafkaName, msg.MetricsName, msg.LogsName, msg.LinksName,
-	msg.TimestampsName, msg.LoadName, msg.CollectorName,
+	msg.TimestampsName, msg.LoadName, msg.CollectorName, msg.DeletionsName,
 }
 
 func TestReleasedRequestsAreAllRecorded(t *testing.T) {

@@ -57,6 +57,10 @@ var membershipMetrics = metrics[group.Backlog]{
 		func(b *group.Backlog) float64 { return float64(b.Epoch) }},
 }
 
+var groupLostDesc = newDesc("group", "lost_records",
+	"Offsets that retention deleted before a consumer or streams group had committed them, until an hour after the last loss.",
+	"group", "topic")
+
 type namedBacklog struct {
 	*group.Backlog
 	topic string
@@ -76,6 +80,7 @@ func (s *namedScrape) shareSeries(all []namedBacklog) {
 
 func (s *namedScrape) collectBacklogs(to chan<- prometheus.Metric, all []group.Backlog) {
 	shown := map[*backlogMetrics][]namedBacklog{groupMetrics: nil, queueMetrics: nil}
+	var hiddenLost int64
 	for i := range all {
 		b, kind := &all[i], groupMetrics
 		if b.Share {
@@ -87,13 +92,32 @@ func (s *namedScrape) collectBacklogs(to chan<- prometheus.Metric, all []group.B
 		case s.SeesGroup(b.Group) && s.SeesTopic(t.Name):
 			shown[kind] = append(shown[kind], namedBacklog{b, t.Name})
 		default:
-			s.hidden += kind.series()
+			s.hidden, hiddenLost = s.hidden+kind.series(), hiddenLost+b.Lost
 		}
 	}
 	for kind, list := range shown {
 		s.collectKind(to, kind, list)
 	}
 	s.collectMemberships(to, shown[groupMetrics], shown[queueMetrics])
+	s.collectLosses(to, shown[groupMetrics], hiddenLost)
+}
+
+// collectLosses names only groups with a loss. The overflow series also has those that the scraper may not see, so that the alert fires
+// whatever its permissions are, as that of share groups does.
+func (s *namedScrape) collectLosses(to chan<- prometheus.Metric, all []namedBacklog, rest int64) {
+	named := 0
+	for _, b := range all {
+		switch {
+		case b.Lost == 0:
+		case named < s.limit:
+			to <- prometheus.MustNewConstMetric(groupLostDesc, gauge, float64(b.Lost), groupLabel(b.Group), b.topic)
+			named++
+		default:
+			rest += b.Lost
+			s.overflow++
+		}
+	}
+	to <- prometheus.MustNewConstMetric(groupLostDesc, gauge, float64(rest), overflowLabel, overflowLabel)
 }
 
 // collectMemberships names the groups whose backlogs come first. The overflow series has the sums of the others.

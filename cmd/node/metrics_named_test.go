@@ -12,11 +12,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/group"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
+	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -224,5 +228,31 @@ func BenchmarkScrape(b *testing.B) {
 			b.ReportMetric(float64(strings.Count(text, "\ntroupe_")), "series")
 			b.ReportMetric(float64(len(text))/1e6, "MB")
 		})
+	}
+}
+
+func TestLossesWithoutASeriesOfTheirOwnStillCount(t *testing.T) {
+	id := msg.TopicID{1}
+	s := &namedScrape{image: metadatatest.New(t).Topic("t", id, 1).Image(), limit: 1, Scraper: httpapi.Scraper{
+		SeesTopic: func(string) bool { return true }, SeesGroup: func(name string) bool { return name != "hidden" }}}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
+		s.collectBacklogs(to, []group.Backlog{{Group: "lags", Topic: id, Records: 1000}, {Group: "a", Topic: id, Lost: 1},
+			{Group: "b", Topic: id, Lost: 20}, {Group: "hidden", Topic: id, Lost: 300}})
+	}))
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := map[string]float64{}
+	for _, family := range families {
+		for _, m := range family.Metric {
+			if family.GetName() == "troupe_group_lost_records" {
+				got[m.Label[0].GetValue()] = m.Gauge.GetValue()
+			}
+		}
+	}
+	if want := (map[string]float64{"a": 1, overflowLabel: 320}); !maps.Equal(got, want) {
+		t.Errorf("got the losses %v, want %v", got, want)
 	}
 }

@@ -70,7 +70,7 @@ func (n *Node) serveKafka(context.Context) error {
 	inside := []actors.Spec{
 		server.Readers(), server.Relay(), n.meter(), partitions.LogReporter(n.o.ID, n.actors.host),
 		previous.Keeper(n.gateways.broker.Load()), n.activityReporter(),
-		partitions.TimestampReader(n.o.ID, n.actors.host),
+		partitions.TimestampReader(n.o.ID, n.actors.host), n.gateways.broker.Load().DeletionReporter(),
 	}
 	for _, actor := range inside {
 		if _, err := n.actors.system.Spawn(actor); err != nil {

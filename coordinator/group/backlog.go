@@ -18,6 +18,8 @@ type Backlog struct {
 	// Records is the lag. Age is that of the oldest of these records, or UnknownAge.
 	Records int64
 	Age     time.Duration
+	// Lost is what retention has recently deleted before the group had committed it. Share groups count that in Losses.
+	Lost int64
 	// Share is set for a share group. Waiting and Locked are parts of its Records, and Dead counts those that it has ever given up.
 	Share                 bool
 	Waiting, Locked, Dead int64
@@ -96,6 +98,7 @@ func (c *core) measureBacklog(g *group, t *metadata.Topic, logs topicLogs) {
 		if n < 0 || int(n) >= len(logs.ends) {
 			continue
 		}
+		b.Lost += positions[n].lost().recentAt(c.now)
 		first := positions[n].offset
 		lag := msg.Lag(first, logs.starts[n], logs.ends[n])
 		if isShare {

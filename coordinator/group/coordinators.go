@@ -108,6 +108,8 @@ func (o Options) send(m msg.Message, results msg.Target) {
 		o.readHorizons(q, results)
 	case *msg.ReadLogs:
 		o.readLogs(q, results)
+	case *msg.ReadDeletions:
+		o.readDeletions(q, results)
 	case *msg.ReadTimestamps:
 		o.readTimestamps(q, results)
 	}

@@ -46,6 +46,7 @@ type core struct {
 	patterns   patterns
 	lags       lags
 	retention  retention
+	gaps       gaps
 	// describing has the requests that wait for the ends of logs.
 	describing []shareQuestion
 	usage      usage
@@ -56,7 +57,8 @@ type core struct {
 
 func newCore(random randomness) *core {
 	return &core{random: random, image: metadata.Empty(), groups: map[string]*group{}, producers: map[int64]*producer{},
-		retention: retention{horizons: map[msg.TopicPartition]*horizon{}}, memberRecords: memberRecords{}}
+		retention: retention{horizons: map[msg.TopicPartition]*horizon{}}, memberRecords: memberRecords{},
+		gaps: gaps{jumps: map[groupPartition]gap{}, awaitStarts: map[*msg.ReadLogs][]gap{}, awaitCauses: map[*msg.ReadDeletions][]gap{}}}
 }
 
 // TakeEffects returns the effects since the previous call.
@@ -174,6 +176,7 @@ func (c *core) Tick(now time.Time) {
 		c.setAlarm(g, g.kind.deadline())
 	}
 	c.tickRegistrations()
+	c.askAboutJumps()
 	c.tickLags()
 	if !now.Before(c.nextExpiry) {
 		c.expireOffsets()
@@ -189,6 +192,9 @@ func (c *core) NextDeadline() time.Time {
 		next = at
 	}
 	if at := c.registrations.wakeAt; !at.IsZero() && at.Before(next) {
+		next = at
+	}
+	if at := c.gaps.deadline(c.now); !at.IsZero() && at.Before(next) {
 		next = at
 	}
 	if at := c.lags.deadline(); !at.IsZero() && at.Before(next) {

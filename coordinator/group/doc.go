@@ -42,6 +42,7 @@
 //     consumer_offsets.go. Offsets in transactions: transactions.go, registrations.go, pending.go.
 //   - Administration: admin.go, classic_admin.go, consumer_admin.go. lags.go measures periodically how far each group is behind,
 //     and lag_history.go remembers that for an hour. backlog.go and backlog_reports.go make the metrics per group from it.
+//     losses.go counts the records that were deleted before a group had committed them.
 //   - Limits: limits.go, memory.go, classic_memory.go, consumer_memory.go.
 //   - The log: record.go and record_*.go show the format of the records, and replay.go and replay_*.go read them.
 //     coordinators.go connects the core to package statelog. restored.go removes the members that a restore has brought.

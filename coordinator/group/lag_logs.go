@@ -56,12 +56,16 @@ func (o Options) readLogs(q *msg.ReadLogs, results msg.Target) {
 }
 
 func (n *nodeLogs) add(topic msg.TopicID, partition int32, place int) {
-	if last := len(n.Logs) - 1; last < 0 || n.Logs[last].Topic != topic {
-		n.Logs = append(n.Logs, msg.TopicPartitions{Topic: topic})
+	n.Logs, n.places = appendLog(n.Logs, topic, partition), append(n.places, place)
+}
+
+func appendLog(logs []msg.TopicPartitions, topic msg.TopicID, partition int32) []msg.TopicPartitions {
+	if len(logs) == 0 || logs[len(logs)-1].Topic != topic {
+		logs = append(logs, msg.TopicPartitions{Topic: topic})
 	}
-	t := &n.Logs[len(n.Logs)-1]
+	t := &logs[len(logs)-1]
 	t.Partitions = append(t.Partitions, partition)
-	n.places = append(n.places, place)
+	return logs
 }
 
 // answered adds the answer of a node.
@@ -99,6 +103,34 @@ func (o Options) readHorizons(q *msg.ReadHorizons, results msg.Target) {
 			}
 		}
 		if err := o.At(node, msg.LogsName).Post(part); err != nil {
+			part.Refuse(err)
+		}
+	}
+}
+
+// readDeletions asks all nodes, and posts a deletionsRead with the highest offsets to results when all have answered.
+func (o Options) readDeletions(q *msg.ReadDeletions, results msg.Target) {
+	var mu sync.Mutex
+	nodes := o.Image().Nodes()
+	waiting := len(nodes)
+	q.Before = make([]int64, len(q.Logs))
+	for _, node := range nodes {
+		part := &msg.ReadDeletions{Logs: q.Logs}
+		part.Done = func(err error) {
+			mu.Lock()
+			if err == nil && len(part.Before) == len(q.Before) {
+				for i, before := range part.Before {
+					q.Before[i] = max(q.Before[i], before)
+				}
+			}
+			waiting--
+			complete := waiting == 0
+			mu.Unlock()
+			if complete {
+				_ = results.Post(deletionsRead{q}) // a coordinator that has stopped measures nothing
+			}
+		}
+		if err := o.At(node.ID, msg.DeletionsName).Post(part); err != nil {
 			part.Refuse(err)
 		}
 	}

@@ -155,6 +155,7 @@ func (c *core) receiveLogs(q *msg.ReadLogs) {
 		}
 		from = to
 	}
+	var overtaken []gap
 	for _, g := range l.groups[l.next:l.end] {
 		lag, known := int64(0), true
 		read, _ := c.existingTopicsRead(g)
@@ -163,11 +164,13 @@ func (c *core) receiveLogs(q *msg.ReadLogs) {
 			known = known && found
 			lag += logs.lag(g.kind.positions(g)[t.Name])
 			c.measureBacklog(g, t, logs)
+			overtaken = append(overtaken, c.standingGaps(g, t, logs.starts)...)
 		}
 		if known {
 			g.lags.add(c.now, lag)
 		}
 	}
+	c.examineGaps(overtaken)
 	c.watchRetention(l.groups[l.next:l.end], topics)
 	c.measureLags()
 }

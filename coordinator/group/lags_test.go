@@ -30,6 +30,7 @@ func (s *lagTest) commit(group string, offsets ...int64) {
 		q.Offsets = append(q.Offsets, msg.CommittedOffset{Topic: "t", Partition: int32(p), Offset: at, LeaderEpoch: -1})
 	}
 	s.core.Handle(q, s.now)
+	clear(s.core.gaps.jumps) // these tests count the questions of the rounds
 	s.core.TakeEffects()
 }
 

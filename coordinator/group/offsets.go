@@ -25,6 +25,8 @@ type offset struct {
 	// on the group's state. Both are in milliseconds.
 	committed int64
 	expires   int64
+	// loss is nil until the start of the log has passed the group. Each commit takes it over from the previous one.
+	loss *loss
 }
 
 // namedPartition is a partition, identified by its topic's name.
@@ -91,6 +93,7 @@ func (c *core) commit(q *msg.CommitOffsets) error {
 			continue
 		}
 		at := namedPartition{o.Topic, o.Partition}
+		c.noteJump(g, at, v)
 		g.offsets.set(at, v)
 		g.measureCommit(at, v)
 		c.write(offsetRecord(g.id, at, v))
@@ -121,6 +124,9 @@ func (c *core) acceptOffset(q *msg.CommitOffsets, o *msg.CommittedOffset) (v off
 		o.Err = msg.Errorf(kerr.UnknownTopicID, "committing for partition %d of %s: the topic of that name is another one", o.Partition,
 			o.Topic)
 		return offset{}, false
+	}
+	if g, exists := c.find(q.Group); exists && g.offsets[o.Topic][o.Partition].topic == v.topic {
+		v.loss = g.offsets[o.Topic][o.Partition].loss
 	}
 	v.position = c.nextPosition()
 	return v, true
@@ -203,7 +209,7 @@ func (c *core) fetch(q *msg.FetchOffsets) error {
 		if !committed || o.TopicID != (msg.TopicID{}) && v.topic != (msg.TopicID{}) && v.topic != o.TopicID {
 			v = offset{offset: c.startInFork(g, at, reads), epoch: -1}
 		}
-		o.Offset, o.LeaderEpoch, o.Metadata = v.offset, v.epoch, v.metadata
+		o.Offset, o.LeaderEpoch, o.Metadata, o.Loss = v.offset, v.epoch, v.metadata, v.lost().Loss
 	}
 	return nil
 }

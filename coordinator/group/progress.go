@@ -43,6 +43,16 @@ func (p commitRate) rate(v offset) float64 {
 	return float64(v.offset-p.offset) / (float64(v.committed-p.at) / 1000)
 }
 
+// expected returns how many records the group has read since its commit v, if it has kept its pace. The time since then counts towards
+// that pace, so a burst before a long pause explains no jump.
+func (p commitRate) expected(v offset, now time.Time) int64 {
+	span := now.UnixMilli() - p.at
+	if span <= 0 || p.at == 0 {
+		return 0
+	}
+	return int64(float64(v.offset-p.offset) * float64(now.UnixMilli()-v.committed) / float64(span))
+}
+
 // progress describes every partition that the group has committed or that is assigned to a member, sorted.
 func (c *core) progress(g *group) []msg.GroupProgress {
 	all := map[namedPartition]msg.GroupProgress{}
@@ -50,7 +60,7 @@ func (c *core) progress(g *group) []msg.GroupProgress {
 	for _, at := range positions.partitions(nil) {
 		v, _ := positions.get(at)
 		all[at] = msg.GroupProgress{Topic: at.topic, Partition: at.partition, Committed: v.offset, At: time.UnixMilli(v.committed),
-			Rate: g.commitRates[at].rate(v)}
+			Rate: g.commitRates[at].rate(v), Loss: v.lost().Loss}
 	}
 	for _, m := range g.kind.assignments(c) {
 		for _, t := range m.topics {

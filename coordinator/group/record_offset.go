@@ -19,9 +19,10 @@ import (
 //	       int64   commit time, ms
 //	       int64   expiry time, ms               (version 1)
 //	       tags    0: the topic's id             (version 4)
+//	               10000: the four int64 of a loss (version 4, only if there is one)
 
-// topicTag is the tag of a committed offset's topic id.
-const topicTag = 0
+// The tags of a committed offset. Kafka counts its own from 0. Its tools and earlier releases skip those that they don't know.
+const topicTag, lossTag = 0, 10000
 
 func offsetRecord(group string, at namedPartition, v offset) record.Record {
 	w := make(writer, 0, 48+len(v.metadata))
@@ -38,10 +39,17 @@ func offsetRecord(group string, at namedPartition, v offset) record.Record {
 		w.int32(v.epoch)
 		w.compact(v.metadata)
 		w.int64(v.committed)
-		w.uvarint(1)
-		w.uvarint(topicTag)
-		w.uvarint(len(v.topic))
-		w.raw(v.topic[:])
+		if v.loss == nil {
+			w.oneTag(topicTag, v.topic[:])
+			break
+		}
+		var tag writer
+		for _, n := range [...]int64{v.loss.Offsets, v.loss.To, v.loss.recent, v.loss.at} {
+			tag.int64(n)
+		}
+		w.uvarint(2)
+		w.tag(topicTag, v.topic[:])
+		w.tag(lossTag, tag)
 	default:
 		w.int16(3)
 		w.int64(v.offset)
@@ -87,6 +95,9 @@ func readOffset(value []byte) (offset, error) {
 		r.tags(func(tag int, b []byte) {
 			if tag == topicTag && len(b) == len(v.topic) {
 				v.topic = msg.TopicID(b)
+			}
+			if t := newReader(b); tag == lossTag {
+				v.loss = &loss{Loss: msg.Loss{Offsets: t.Int64(), To: t.Int64()}, recent: t.Int64(), at: t.Int64()}
 			}
 		})
 	}

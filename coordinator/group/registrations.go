@@ -101,6 +101,9 @@ func (c *core) Receive(m msg.Message, now time.Time) {
 	case logsRead:
 		c.receiveLogs(m.question)
 		c.receiveShareLogs(m.question)
+		c.receiveJumpLogs(m.question)
+	case deletionsRead:
+		c.receiveDeletions(m.question)
 	}
 }
 

@@ -41,6 +41,7 @@ type coreTest struct {
 	now          time.Time
 	log          writtenLog
 	questions    []*msg.AddToTransaction // to transaction coordinators, not answered yet
+	unanswered   []msg.Message           // the questions about logs
 	requestNames map[request]string      // what the script calls a request that is not answered
 	image        *metadata.Image
 	set          settings
@@ -190,7 +191,11 @@ func (s *coreTest) print() {
 		s.out.WriteString(describeBatch(b))
 	}
 	for _, m := range out.Sends {
-		q := m.(*msg.AddToTransaction)
+		q, is := m.(*msg.AddToTransaction)
+		if !is {
+			s.unanswered = append(s.unanswered, m)
+			continue
+		}
 		s.questions = append(s.questions, q)
 		s.out.WriteString(describeQuestion(q))
 	}

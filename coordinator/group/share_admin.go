@@ -28,17 +28,13 @@ func (c *core) describeShares(q *msg.DescribeShares) {
 	}
 	question := shareQuestion{request: q, logs: &msg.ReadLogs{}}
 	for _, at := range k.progress.partitions(nil) {
-		s, topic, logs := k.states[at], k.progress[at.topic][at.partition].topic, &question.logs.Logs
+		s, topic := k.states[at], k.progress[at.topic][at.partition].topic
 		d := msg.DescribedShare{Topic: at.topic, TopicID: topic, Partition: at.partition, Start: s.Start, Lag: -1,
 			DeadLettered: s.DeadLettered, Dropped: s.Dropped, Lost: s.lost(), State: new(s.ShareState), Partitions: s.partitions}
 		if c.now.Sub(s.reported) < msg.ShareReportLife {
 			d.ShareActivity = s.activity
 		}
-		if len(*logs) == 0 || (*logs)[len(*logs)-1].Topic != topic {
-			*logs = append(*logs, msg.TopicPartitions{Topic: topic})
-		}
-		last := &(*logs)[len(*logs)-1]
-		last.Partitions = append(last.Partitions, at.partition)
+		question.logs.Logs = appendLog(question.logs.Logs, topic, at.partition)
 		q.Partitions, question.finished = append(q.Partitions, d), append(question.finished, s.Finished)
 	}
 	if !c.lags.enabled {

@@ -137,6 +137,9 @@ func (c *core) writeMarkers(q *msg.WriteMarkers) {
 		}
 		marker := record.Marker{ProducerID: m.ProducerID, ProducerEpoch: m.Epoch, Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
 		c.out.WriteBatch(record.BuildMarker(marker, c.now))
+		if m.Commit {
+			c.notePendingJumps(m.ProducerID)
+		}
 		c.endTransaction(marker, c.now.UnixMilli())
 	}
 	c.answer(q, nil)

@@ -86,11 +86,13 @@ type Broker struct {
 	groups        *groups.Groups
 	groupClient   *groupclient.Client
 	shares        *share.Shares
+	deletions     deletions
 }
 
 // New creates a broker.
 func New(o Options) *Broker {
 	b := &Broker{o: o, administering: budget.New(2 * maxAdministering), reader: newReader(&o)}
+	b.deletions.logs = map[msg.TopicPartition]deletion{}
 	b.openAppends()
 	b.openGroups()
 	b.openShares()

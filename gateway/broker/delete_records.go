@@ -39,7 +39,7 @@ func (b *Broker) DeleteRecords(client *auth.Client, q model.DeletedRecords, done
 		} else if id, err := b.findDeletable(client, at); err != nil {
 			finish(-1, err)
 		} else {
-			b.deleteAtLeader(id, at.Offset, b.auditDeletion(client, at, finish))
+			b.deleteAtLeader(id, at.Offset, b.deletions.track(id, at.Offset, b.o.Clock.Now(), b.auditDeletion(client, at, finish)))
 		}
 	}
 	g.Seal()
@@ -53,7 +53,7 @@ func (b *Broker) DeleteRecordsHere(client *auth.Client, topic string, partition 
 		done(-1, err)
 		return
 	}
-	b.deleteHere(id, offset, b.auditDeletion(client, at, done))
+	b.deleteHere(id, offset, b.deletions.track(id, offset, b.o.Clock.Now(), b.auditDeletion(client, at, done)))
 }
 
 // auditDeletion returns done, preceded by the line in the audit log.

@@ -27,6 +27,7 @@ tests:
       - {series: 'troupe_memory_short{job="MemoryShort"}', values: 0x54 1x10 0x60}
       - {series: 'troupe_transactions_missing_markers{job="TransactionsNotEnding"}', values: 0x59 1x5 0x60}
       - {series: 'troupe_partitions_late_transactions{job="TransactionHangs"}', values: 0x59 1x5 0x60}
+      - {series: 'troupe_group_lost_records{job="GroupLosesRecords"}', values: 0x64 900x0 0x60}
       - {series: 'troupe_share_dropped_total{job="QueueDropsRecords"}', values: 0x64 1+1x0 1x60}
       - {series: 'troupe_share_expiring_records{job="QueueRecordsExpireSoon"}', values: 0x64 1x0 0x60}
       - {series: 'troupe_share_lost_total{job="QueueLosesRecords"}', values: 0x64 1+1x0 1x60}
@@ -65,6 +66,7 @@ tests:
           - {labels: '{job="MemoryShort", alertname="TroupeMemoryShort"}', value: 1}
           - {labels: '{job="TransactionsNotEnding", alertname="TroupeTransactionsNotEnding"}', value: 1}
           - {labels: '{job="TransactionHangs", alertname="TroupeTransactionHangs"}', value: 1}
+          - {labels: '{job="GroupLosesRecords", alertname="TroupeGroupLosesRecords"}', value: 1}
           - {labels: '{job="QueueDropsRecords", alertname="TroupeQueueDropsRecords"}', value: 1}
           - {labels: '{job="QueueRecordsExpireSoon", alertname="TroupeQueueRecordsExpireSoon"}', value: 1}
           - {labels: '{job="QueueLosesRecords", alertname="TroupeQueueLosesRecords"}', value: 1}

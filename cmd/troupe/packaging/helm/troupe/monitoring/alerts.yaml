@@ -215,6 +215,13 @@ groups:
           runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/troubleshooting.md#transactions-that-block-consumers
           summary: "{{ $value }} partitions on {{ $labels.instance }} have a transaction that has outlasted every timeout"
           description: Consumers with read_committed wait there. `troupe cluster doctor` names the partitions.
+      - alert: TroupeGroupLosesRecords
+        expr: max by (job, namespace, group, topic) (max_over_time(troupe_group_lost_records[5m])) > 0
+        labels: {severity: critical}
+        annotations:
+          runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/monitoring.md#lost-records
+          summary: "Retention has deleted {{ $value | humanize }} records of {{ $labels.topic }} before group {{ $labels.group }} read them"
+          description: Its lag no longer includes them. Raise the topic's retention. `troupe group why` tells why the group is behind.
       - alert: TroupeQueueDropsRecords
         expr: increase(troupe_share_dropped_total[15m]) > 0
         labels: {severity: warning}
