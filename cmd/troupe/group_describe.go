@@ -48,6 +48,8 @@ type groupPartition struct {
 	End       int64  `json:"end"`
 	Lag       int64  `json:"lag"`
 	Member    string `json:"member,omitempty"`
+	// Lost counts the offsets that were deleted before a group that is not a share group had committed them.
+	Lost int64 `json:"lost,omitempty"`
 }
 
 func (s shell) groupDescribe() *cobra.Command {
@@ -130,6 +132,10 @@ func viewGroup(ctx context.Context, cl *kgo.Client, name string) (*groupView, er
 	if err != nil {
 		return nil, fmt.Errorf("requesting the committed offsets of group %s: %w", name, err)
 	}
+	losses, err := kafkaclient.Losses(ctx, cl, name)
+	if err != nil {
+		return nil, fmt.Errorf("requesting the losses of group %s: %w", name, err)
+	}
 	v.addPartitions(committed)
 	ranges, err := listLogRanges(ctx, admin, v.topics())
 	if lacksRight(err) { // a member may read topics that the user may not describe
@@ -142,6 +148,10 @@ func viewGroup(ctx context.Context, cl *kgo.Client, name string) (*groupView, er
 		return nil, fmt.Errorf("requesting the start and end offsets of the logs that group %s reads: %w", v.Group, err)
 	}
 	v.measure(ranges)
+	for i := range v.Partitions {
+		p := &v.Partitions[i]
+		p.Lost = losses[p.Topic][p.Partition].Total(p.Committed, overview.OffsetIn(ranges.starts, p.Topic, p.Partition))
+	}
 	return v, err
 }
 
@@ -232,8 +242,12 @@ func (v *groupView) print(out io.Writer) error {
 	if v.Type == overview.ShareType {
 		return v.printShares(out)
 	}
-	fmt.Fprintf(out, "%s: %s, %s, %s, lag %s, coordinated by node %d\n", printable(v.Group, ""), v.Type, v.State,
-		counted(int64(len(v.Members)), "member"), known(v.totalLag()), v.Coordinator)
+	var lost int64
+	for _, p := range v.Partitions {
+		lost += p.Lost
+	}
+	fmt.Fprintf(out, "%s: %s, %s, %s, lag %s, coordinated by node %d%s\n", printable(v.Group, ""), v.Type, v.State,
+		counted(int64(len(v.Members)), "member"), known(v.totalLag()), v.Coordinator, explain.LossClause(lost))
 	hosts := map[string]string{}
 	for _, m := range v.Members {
 		hosts[m.ID] = m.Host

@@ -55,6 +55,9 @@ func explainGroup(w io.Writer, group string, story *explain.GroupStory) {
 		case p.Why != "":
 			fmt.Fprintf(w, "%s:%d lags by %d: %s\n", p.Topic, p.Partition, p.Lag, printable(p.Why, ""))
 		}
+		if p.Lost > 0 {
+			fmt.Fprintf(w, "%s:%d has lost %s that the group had not committed\n", p.Topic, p.Partition, counted(p.Lost, "record"))
+		}
 		if step := stepForBlocker(&p); step != "" && !slices.Contains(steps, step) {
 			steps = append(steps, step)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -73,11 +74,12 @@ func (s *Server) offsetFetch(c *conn.Call, req *kmsg.OffsetFetchRequest) {
 		}
 		seen[requested.Group] = true
 		q, missing := s.offsetsToFetch(c, requested, req.RequireStable)
+		_, withLosses := findTag(&requested.UnknownTags, model.LossTag)
 		deliver := g.Expect()
 		s.postGroup(requested.Group, q, func(err error) {
 			deliver(func() {
 				if out.ErrorCode = msg.Code(err); err == nil {
-					out.Topics = s.fetchedTopics(q, missing)
+					out.Topics = s.fetchedTopics(q, missing, withLosses)
 				}
 				if c.Version >= 10 && q.All {
 					out.Topics = slices.DeleteFunc(out.Topics,
@@ -140,7 +142,8 @@ func partitionOf(o msg.CommittedOffset) namedPartition { return namedPartition{o
 
 // fetchedTopics converts fetched offsets, which are ordered by topic, to an answer, and adds the missing topics with
 // an error.
-func (s *Server) fetchedTopics(q *msg.FetchOffsets, missing []kmsg.OffsetFetchRequestGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
+func (s *Server) fetchedTopics(q *msg.FetchOffsets, missing []kmsg.OffsetFetchRequestGroupTopic,
+	withLosses bool) []kmsg.OffsetFetchResponseGroupTopic {
 	image := s.Image()
 	var topics []kmsg.OffsetFetchResponseGroupTopic
 	for i := range q.Offsets {
@@ -152,6 +155,9 @@ func (s *Server) fetchedTopics(q *msg.FetchOffsets, missing []kmsg.OffsetFetchRe
 		p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 		p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = o.Partition, o.Offset, o.LeaderEpoch, &o.Metadata
 		p.ErrorCode = msg.Code(o.Err)
+		if withLosses && o.Loss != (msg.Loss{}) {
+			p.UnknownTags.Set(model.LossTag, model.EncodeLoss(o.Loss))
+		}
 		t.Partitions = append(t.Partitions, p)
 	}
 	return append(topics, failedOffsets(missing, kerr.UnknownTopicID.Code)...)
@@ -189,7 +195,7 @@ func (s *Server) offsetFetchSingleGroup(c *conn.Call, req *kmsg.OffsetFetchReque
 			// The coordinator may still be using the request.
 			q = &msg.FetchOffsets{Offsets: unknownOffsets(req)}
 		}
-		for _, t := range s.fetchedTopics(q, nil) {
+		for _, t := range s.fetchedTopics(q, nil, false) {
 			topic := kmsg.NewOffsetFetchResponseTopic()
 			topic.Topic = t.Topic
 			for _, p := range t.Partitions {

@@ -85,7 +85,7 @@ func VisibleGroup(c *admin.Client, authority *auth.Authority, client *auth.Clien
 	}
 	s.Verdict = sum(s.Partitions)
 	s.Verdict.Reason, s.Verdict.Why = lagUnknown, "has topics that you have no permission to describe: the figures leave them out, and "+
-		"the cause of its lag is not known"
+		"the cause of its lag is not known"+LossClause(s.Verdict.Lost)
 	return s, nil
 }
 

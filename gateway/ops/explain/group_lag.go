@@ -15,6 +15,8 @@ type GroupPartition struct {
 	Committed int64  `json:"committed"`
 	End       int64  `json:"end"`
 	Lag       int64  `json:"lag"`
+	// Lost counts the offsets that were deleted before the group had committed them.
+	Lost int64 `json:"lost,omitempty"`
 	// Member is the member to which the partition is assigned, or "" if there is none.
 	Member string `json:"member,omitempty"`
 	Client string `json:"client,omitempty"`
@@ -38,6 +40,7 @@ type GroupPartition struct {
 
 	// start is that of the log.
 	start int64
+	loss  msg.Loss
 	// watched reports that all nodes have answered what the member fetches.
 	watched bool
 	// advances reports that the committed offset has advanced within pollSpan, as far as the coordinator can tell.
@@ -85,7 +88,7 @@ func newGroupPartition(p msg.GroupProgress, now time.Time) GroupPartition {
 	one := GroupPartition{
 		Topic: p.Topic, Partition: p.Partition, Committed: p.Committed, End: -1, Lag: -1, Member: p.Member, Client: p.ClientID,
 		Host: p.ClientHost, CommittedMillis: Ago(now, p.At), HeardMillis: Ago(now, p.Heard), FetchedMillis: -1, Position: -1,
-		CommittedRate: p.Rate, ProducedRate: -1, LastStable: -1, pastRate: p.Rate,
+		CommittedRate: p.Rate, ProducedRate: -1, LastStable: -1, pastRate: p.Rate, loss: p.Loss,
 	}
 	one.advances = one.committedWithin(pollSpan) && p.Rate != 0
 	// The coordinator's rate is that between past commits, however long ago they were.
@@ -102,8 +105,9 @@ func (p *GroupPartition) committedWithin(d time.Duration) bool {
 	return p.CommittedMillis >= 0 && p.CommittedMillis <= d.Milliseconds()
 }
 
-// reach sets the end of the log and the lag.
+// reach sets the end of the log, the lag and the loss.
 func (p *GroupPartition) reach(log logSpan) {
+	p.Lost = p.loss.Total(p.Committed, log.start)
 	if p.start, p.End = log.start, log.end; log.end >= 0 {
 		p.Lag = msg.Lag(p.Committed, log.start, log.end)
 	}

@@ -16,6 +16,8 @@ type Verdict struct {
 	// Lag is the sum over the partitions whose lag is known. Unknown counts the others.
 	Lag     int64 `json:"lag"`
 	Unknown int   `json:"unknown_partitions"`
+	// Lost is the sum of the offsets that were deleted before the group had committed or finished them.
+	Lost int64 `json:"lost,omitempty"`
 	// UncommittedLag is the part of Lag in the Uncommitted partitions: those with records and without a committed offset. Whether
 	// consumers read these records depends on their auto.offset.reset.
 	UncommittedLag int64 `json:"uncommitted_lag"`
@@ -76,10 +78,18 @@ func (s *GroupStory) judge(t trend, arriving float64) {
 		p := &s.Partitions[i]
 		p.Reason, p.Why = s.fullDisk.ofPartition(p.Reason, p.Why)
 	}
-	v.Why += a.String() + s.disturbance()
+	v.Why += a.String() + s.disturbance() + LossClause(v.Lost)
 	if v.Unknown > 0 {
 		v.Why += fmt.Sprintf("; no leader responded for %s", counted(v.Unknown, "partition"))
 	}
+}
+
+// LossClause continues a sentence about a group of any kind that has lost records. It is "" if there are none.
+func LossClause(lost int64) string {
+	if lost == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; it has lost %s to retention or DeleteRecords", counted(int(lost), "record"))
 }
 
 // follow replaces the rates by two whose difference is the slope of the lag. rateSpan is too short for producers that send in bursts,
@@ -101,6 +111,7 @@ func sum(partitions []GroupPartition) *Verdict {
 		if v.Lag += max(p.Lag, 0); p.Lag < 0 {
 			v.Unknown++
 		}
+		v.Lost += p.Lost
 		if p.Committed < 0 && p.Lag > 0 {
 			v.Uncommitted, v.UncommittedLag = v.Uncommitted+1, v.UncommittedLag+p.Lag
 		}

@@ -87,9 +87,8 @@ func (q *Queue) warnOfRetention() {
 		v.Why += fmt.Sprintf("; retention will soon delete about %s: raise that of %s", counted(int(q.Total.Expiring), "unfinished record"),
 			q.Partitions[at].Topic)
 	}
-	if q.Total.Lost > 0 {
-		v.Why += fmt.Sprintf("; it has lost %s to retention or DeleteRecords", counted(int(q.Total.Lost), "record"))
-	}
+	v.Lost = q.Total.Lost
+	v.Why += LossClause(v.Lost)
 }
 
 // isWorseThan puts what the leader has reported before transactions, which end by themselves. other may be nil.

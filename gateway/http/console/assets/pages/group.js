@@ -76,7 +76,7 @@ export default class Group extends Page {
   }
 
   verdict(v) {
-    const kind = v.problem ? 'warn' : ['no lag', 'keeping up', 'catching up'].includes(v.reason) && !v.unknown_partitions ? 'good' : '';
+    const kind = v.problem || v.lost ? 'warn' : ['no lag', 'keeping up', 'catching up'].includes(v.reason) && !v.unknown_partitions ? 'good' : '';
     return html`<div class="notice ${kind}" role="status">The group ${withTransaction(v.why, v.transaction)}.
       ${v.uncommitted_partitions
         ? html`<div class="quiet">The lag includes ${plural(v.uncommitted_lag, 'record')} in ${plural(v.uncommitted_partitions, 'partition')}
@@ -93,6 +93,7 @@ const partitionColumns = [
   { title: 'Committed', value: (p) => p.committed, cell: (p) => (p.committed < 0 ? html`<span class="quiet">none</span>` : count(p.committed)), number: true },
   { title: 'End', value: (p) => p.end, cell: (p) => count(p.end), number: true },
   { title: 'Lag', value: (p) => p.lag, cell: (p) => count(p.lag), number: true },
+  { title: 'Lost', value: (p) => p.lost ?? '', cell: (p) => count(p.lost ?? 0), number: true, rare: true },
   { title: 'Reads', value: (p) => p.committed_per_s, cell: (p) => perSecond(p.committed_per_s), number: true },
   { title: 'Why it lags', value: (p) => p.why ?? '', cell: (p) => html`<div class="sentence">${p.why ? reason(p) : html`<span class="quiet">No lag.</span>`}</div>` },
 ];

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
+)
+
+// Retention overtakes a group that stands still, and one whose consumer then skips the gap. DeleteRecords overtakes a third one.
+func TestRecordsThatAGroupHasLostAreShown(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	kafka, operator, _ := serveNodeWith(t, func(o *node.Options) { o.Static["log.retention.check.interval.ms"] = "200" })
+	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
+	test.admin = kadm.NewClient(test.connect())
+	for _, topic := range []string{"logs", "purged"} {
+		test.want("", "topic create "+topic, "created")
+		test.want(strings.Repeat("x\n", 1000), "produce "+topic)
+	}
+	for _, line := range []string{"stands --topic logs", "skips --topic logs", "purge --topic purged"} {
+		test.want("", "group reset --to 100 --execute "+line, "100")
+	}
+	test.eventuallyScrapes(`troupe_group_lag_records{group="purge",topic="purged"} 900`)
+	deleted, err := test.admin.DeleteRecords(test.ctx, kadm.OffsetsList{{Topic: "purged", At: -1}}.Offsets())
+	if err != nil || deleted.Error() != nil {
+		t.Fatal(err, deleted)
+	}
+	test.want("", "topic alter logs --set retention.ms=1", "altered")
+	test.eventuallyScrapes("troupe_retention_deleted_offsets_total 1000")
+	test.want("", "topic alter logs --unset retention.ms", "altered")
+	test.want("x\n", "produce logs")
+	consumer := test.connect(kgo.ConsumerGroup("skips"), kgo.ConsumeTopics("logs"), kgo.DisableAutoCommit())
+	poll.Until(t, "the record after the gap", func() bool { return consumer.PollFetches(test.ctx).NumRecords() > 0 })
+	if err := consumer.CommitUncommittedOffsets(test.ctx); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, group := range []string{"stands", "skips", "purge"} {
+		test.eventually("group why "+group, "; it has lost 900 records to retention or DeleteRecords")
+		test.want("", "group describe "+group, "; it has lost 900 records to retention or DeleteRecords")
+	}
+	test.eventuallyScrapes(`troupe_group_lost_records{group="skips",topic="logs"} 900`)
+	got := test.eventuallyScrapes(`troupe_group_lost_records{group="stands",topic="logs"} 900`)
+	if strings.Contains(got, `troupe_group_lost_records{group="purge"`) {
+		t.Errorf("got %s, want no loss of the group that DeleteRecords has overtaken", got)
+	}
+}
+
+// eventuallyScrapes returns the first metrics that have a line.
+func (test *txnTest) eventuallyScrapes(line string) (metrics string) {
+	test.Helper()
+	poll.Until(test, line, func() bool {
+		metrics = test.wantHTTP("GET /metrics", "")
+		return strings.Contains(metrics, line+"\n")
+	})
+	return metrics
+}
