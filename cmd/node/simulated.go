@@ -227,10 +227,14 @@ func (i *Simulated) ListenHTTP(l net.Listener) {
 	i.n.serve(l, i.n.gateways.http.Serve)
 }
 
-// CloseHTTP ends the requests and connections of a process that was killed.
+// CloseHTTP ends the requests and connections of a process that was killed. Its timers must go on until the handlers have returned.
 func (i *Simulated) CloseHTTP() {
 	i.n.lifetime.cancelRunning()
 	_ = i.n.gateways.http.Shutdown(i.n.lifetime.running) // the error only reports that it did not wait
+	if b := i.n.gateways.broker.Load(); b != nil {
+		b.Reader().Close()
+	}
+	i.n.network.calls.Close()
 }
 
 // concurrentClock runs each timer's function on a goroutine of its own, as the machine's clock does, so that it may wait for actors.

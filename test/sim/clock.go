@@ -50,7 +50,7 @@ func monotonic(day time.Time, reading time.Duration) (t time.Time) {
 func (c nodeClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 	mine := time.Duration(math.Ceil(float64(d) / (1 + c.drift)))
 	return c.life.node.cluster.clock.AfterFunc(mine, func() {
-		if c.life.dead && c.life.stopping {
+		if c.life.dead && c.life.node.cluster.Now() < c.life.timersUntil {
 			f()
 			return
 		}

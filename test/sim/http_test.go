@@ -51,7 +51,10 @@ func (n *node) serveHTTP() {
 
 // openBroker opens the broker as soon as the process is up to date. Otherwise only a Kafka client would.
 func (p *process) openBroker() {
-	if _, open := p.inside.Kafka(); !open && !p.life.stopping {
+	if p.life.stopping || p.life.dead {
+		return
+	}
+	if _, open := p.inside.Kafka(); !open {
 		p.clock.AfterFunc(gatewayPoll, p.openBroker)
 	}
 }

@@ -13,8 +13,10 @@ type life struct {
 	held   []func()
 	// runsAt is when the process next gets a processor, or last got one.
 	runsAt time.Duration
-	// stopping is true while Node.Stop runs. It must return even if the process is killed, so the timers outlast the process then.
+	// stopping is true from the beginning of a clean stop on.
 	stopping bool
+	// timersUntil is until when timers outlast the process, so that its goroutines can end. What they ask of the simulation is dropped.
+	timersUntil time.Duration
 	// atEnd are called when the process ends.
 	atEnd []func()
 }
@@ -106,9 +108,15 @@ func (l *life) resume() {
 	}
 }
 
+// unwindTime is longer than any timeout for which a goroutine of a node waits.
+const unwindTime = time.Minute
+
 // end kills the process.
 func (l *life) end() {
 	l.dead = true
+	if c := l.node.cluster; c.inbox != nil {
+		l.timersUntil = c.Now() + unwindTime
+	}
 	l.held = nil
 	for _, f := range l.atEnd {
 		f()

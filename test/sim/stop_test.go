@@ -39,7 +39,7 @@ func (c *Cluster) endGoroutines() {
 	for _, n := range c.nodes {
 		c.Kill(int(n.id))
 	}
-	for range 2 * stopWithin / time.Second {
+	for range unwindTime / time.Second {
 		synctest.Wait()
 		c.inbox.drain()
 		c.guests.serve()
@@ -68,7 +68,7 @@ func (c *Cluster) stopNode(id int) {
 			return
 		}
 		if s := p.nats; s != nil && s.gateway.opened && !s.gateway.started.Load() { // a stop never runs beside a step of the start
-			p.clock.AfterFunc(gatewayPoll, func() { c.stopNode(id) })
+			c.clock.AfterFunc(gatewayPoll, func() { p.life.do(func() { c.stopNode(id) }) })
 			return
 		}
 		p.inside.Kafka() // opens the server, as a real start would have
@@ -85,7 +85,6 @@ func (c *Cluster) stopNode(id int) {
 
 // stopped ends a process whose stop has returned, unless it was killed meanwhile.
 func (n *node) stopped(l *life, err error) {
-	l.stopping = false
 	l.do(func() {
 		if err != nil && !l.slept { // a pause can outlast the stop's deadline
 			n.cluster.violated("stop", "node %d did not stop cleanly: %v", n.id, err)
