@@ -4,6 +4,7 @@ import (
 	cryptorand "crypto/rand"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"sync"
@@ -111,6 +112,8 @@ type options struct {
 	beside *Cluster
 	// tiered gives the nodes a bucket, and points has them take restore points.
 	tiered, points bool
+	// configs replace static broker configs.
+	configs map[string]string
 }
 
 // Option configures a Cluster.
@@ -178,6 +181,7 @@ func open(opts ...Option) (*Cluster, error) {
 	c.static = groupConfigs(c.stream(streamGroups - 1))
 	c.static["log.cleaner.backoff.ms"] = "1000"
 	c.static["clock.max.offset.ms"] = fmt.Sprint(clockTolerance.Milliseconds())
+	maps.Copy(c.static, o.configs)
 	c.steps = actors.NewDeterministic(o.seed)
 	if o.beside != nil {
 		c.clock, c.steps = o.beside.clock, o.beside.steps

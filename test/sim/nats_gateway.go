@@ -77,8 +77,13 @@ func (s *natsServer) live() {
 	behind.CloseNATS()
 }
 
-// hangUp closes the process's server, its connections and its gateway.
+// hangUp closes the process's server, its connections and its gateway. It may be called twice.
 func (s *natsServer) hangUp(after time.Duration) {
+	select {
+	case <-s.gateway.ended:
+		return
+	default:
+	}
 	s.listen(false)
 	for _, n := range s.conns {
 		n.end(after)
@@ -89,11 +94,7 @@ func (s *natsServer) hangUp(after time.Duration) {
 
 // leave waits until the gateway has ended, even if it was just being started.
 func (s *natsServer) leave() {
-	select {
-	case <-s.gateway.ended:
-	default:
-		s.hangUp(0)
-	}
+	s.hangUp(0)
 	for s.gateway.opened {
 		select {
 		case <-s.gateway.over:

@@ -1,0 +1,136 @@
+package sim
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// This file gives the ordinary day (day_test.go) what no client can do. It writes and reads partitions at their leaders, so that the load
+// and the oracle depend on none of the gateways that are under test.
+
+// RunOnce runs a scenario on three nodes with these broker configs. It returns what Test would report, and does not fail t for that.
+func RunOnce(t *testing.T, seed uint64, configs map[string]string, scenario func(*Scenario)) (problems []string) {
+	o := configure([]Option{Seed(seed)})
+	o.configs = configs
+	return runScenario(t, t, o, func(_ *testing.T, s *Scenario) {
+		s.Cluster((*Cluster).allowGoroutines)
+		scenario(s)
+	}).problems
+}
+
+// Committed returns the offsets that the offsets topic has for a group. It may be called from any goroutine.
+func (s *Scenario) Committed(group string) map[client.TopicPartition]int64 {
+	s.timeline.mu.Lock()
+	defer s.timeline.mu.Unlock()
+	if g := s.timeline.groups[group]; g != nil {
+		return maps.Clone(g.committed)
+	}
+	return nil
+}
+
+// PartitionProbe is a partition as it is now.
+type PartitionProbe struct {
+	Replicas []int
+	// Leader and State are those of the replica that serves, or 0 and nil.
+	Leader int
+	State  *msg.State
+
+	replica msg.Partition
+}
+
+// Probe returns the id and the partitions of a topic, or none if it does not exist.
+func (c *Cluster) Probe(topic string) (msg.TopicID, []PartitionProbe) {
+	t, exists := c.latestImage().Topic(topic)
+	if !exists {
+		return msg.TopicID{}, nil
+	}
+	all := make([]PartitionProbe, len(t.Partitions))
+	for i := range all {
+		p, id := &all[i], msg.TopicPartition{Topic: t.ID, Partition: int32(i)}
+		for _, r := range t.Partitions[i].Replicas {
+			p.Replicas = append(p.Replicas, int(r.Node))
+		}
+		if n := c.serving(id); n != nil {
+			p.replica, _ = n.partition(id)
+			p.Leader, p.State = int(n.id), p.replica.View().State()
+		}
+	}
+	return t.ID, all
+}
+
+// Append offers a record to the leader, if there is one. Only Read tells whether it was stored.
+func (p PartitionProbe) Append(r record.Record) {
+	if p.replica != nil {
+		batch := record.BuildTimed([]record.Record{r})
+		_ = p.replica.Post(&msg.Append{Batches: []record.Batch{batch}, Acks: -1, LeaderEpoch: -1, Sink: ignoredAppend{}})
+	}
+}
+
+type ignoredAppend struct{}
+
+func (ignoredAppend) Appended(*msg.Append) {}
+
+// Read passes each committed record from an offset on to each, and returns the offset at which to continue.
+func (p PartitionProbe) Read(from int64, each func(record.Record)) int64 {
+	for p.replica != nil && from < p.State.HighWatermark {
+		got, err := p.replica.View().Read(msg.ReadRequest{Offset: from, MaxBytes: comparedAtOnce, AtLeastOne: true})
+		if err != nil || got.Bytes == 0 {
+			break
+		}
+		for rest := slices.Concat(got.Chunks...); len(rest) > 0; {
+			var b record.Batch
+			if b, rest, err = record.Next(rest); err != nil {
+				panic(err)
+			}
+			for r, err := range b.Records() {
+				if err == nil && !b.Control() {
+					each(r)
+				}
+			}
+			from = b.LastOffset() + 1
+		}
+		got.Release()
+	}
+	return from
+}
+
+// Transfer asks the leader to hand over to any other replica.
+func (p PartitionProbe) Transfer() {
+	if p.replica != nil {
+		q := &msg.Transfer{To: msg.NoNode}
+		q.Done = func(error) {}
+		_ = p.replica.Post(q) // a stopped replica does not lead
+	}
+}
+
+// Administer sends a request to the controller, and calls done with its result.
+func (c *Cluster) Administer(request interface {
+	msg.Request
+	Slot() *msg.Completion
+}, done func(error)) {
+	c.ask(request, done)
+}
+
+// LiveNodes returns how many nodes are registered and not fenced.
+func (c *Cluster) LiveNodes() (count int) {
+	for _, n := range c.nodes {
+		if c.latestImage().Alive(n.id) {
+			count++
+		}
+	}
+	return count
+}
+
+// StopNode begins a clean stop.
+func (c *Cluster) StopNode(id int) { c.stopNode(id) }
+
+// IsDown reports whether a node's process has ended.
+func (c *Cluster) IsDown(id int) bool { return c.node(id).life.dead }
+
+// Rejoin ends Isolate.
+func (c *Cluster) Rejoin(id int) { kindOf("isolate").end(c, Fault{A: id}) }

@@ -1,0 +1,194 @@
+package sim_test
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+)
+
+// history is all that the oracle knows of a day: what the partitions stored, what the operator did, and what the clients saw.
+// Times count from the start of the day.
+type history struct {
+	plan dayPlan
+	// logs has the partitions of the topic, also those from before it was created again.
+	logs    []*partitionLog
+	clients []*clientHistory
+	// periods are the morning, each operation with the recovery from it, and the evening. They leave no gaps.
+	periods      []*period
+	disturbances []disturbance
+	// excused are the times in which no consumer can ask for records, or the manual says that it waits.
+	excused spans
+	// aborted has the ids of the records of aborted transactions.
+	aborted map[int]bool
+	events  []dayEvent
+	// problems are those of the simulation, such as a failed checker of the broker.
+	problems []string
+	ended    time.Duration
+}
+
+// never is the time of what has not happened.
+const never = time.Duration(math.MaxInt64 / 2)
+
+type span struct{ from, to time.Duration }
+
+func (s span) overlaps(o span) bool { return s.from <= o.to && o.from <= s.to }
+
+// widened returns the span with a margin at both ends.
+func (s span) widened(by time.Duration) span { return span{s.from - by, s.to + by} }
+
+func instant(at time.Duration) span { return span{at, at} }
+
+type spans []span
+
+func (all spans) overlap(s span) bool { return slices.ContainsFunc(all, s.overlaps) }
+
+// extend adds a span, as a part of the last one if they touch.
+func (all *spans) extend(s span) {
+	if n := len(*all); n > 0 && (*all)[n-1].overlaps(s) {
+		(*all)[n-1].to = max((*all)[n-1].to, s.to)
+		return
+	}
+	*all = append(*all, s)
+}
+
+// outside returns how much of s is in none of the spans.
+func (all spans) outside(s span) (left time.Duration) {
+	at := s.from
+	for _, o := range slices.SortedFunc(slices.Values(all), func(a, b span) int { return cmp.Compare(a.from, b.from) }) {
+		if o.overlaps(s) {
+			left += max(o.from-at, 0)
+			at = max(at, o.to)
+		}
+	}
+	return left + max(s.to-at, 0)
+}
+
+// period is a part of the day. Whatever goes wrong in it is put down to its operation.
+type period struct {
+	*operation
+	span
+}
+
+// disturbance is a moment from which an operation may cost what its row says.
+type disturbance struct {
+	at time.Duration
+	cost
+}
+
+type dayEvent struct {
+	at   time.Duration
+	text string
+}
+
+// partitionLog is a partition, as its leaders showed it at each tick.
+type partitionLog struct {
+	number  int32
+	records []*storedRecord
+	// exists ends when the topic is deleted. isAdded is false for the partitions with which the day began.
+	exists  span
+	isAdded bool
+	// offline are the times in which its only replica was on a node that was away. handovers are those around a change of its leader.
+	offline, handovers spans
+	// commits are the group's offsets, each from when it was first seen.
+	commits []seenOffset
+
+	// next is the offset to read at the next tick, and stable the number of records before the last stable offset.
+	next   int64
+	stable int
+	epoch  int32
+}
+
+type seenOffset struct {
+	at     time.Duration
+	offset int64
+}
+
+// committedAt returns the group's offset at a time, or 0.
+func (l *partitionLog) committedAt(at time.Duration) (offset int64) {
+	for _, c := range l.commits {
+		if c.at <= at {
+			offset = c.offset
+		}
+	}
+	return offset
+}
+
+// storedRecord is a committed record. Its times are up to a tick late.
+type storedRecord struct {
+	id     int
+	offset int64
+	// readableAt is later than storedAt if an open transaction holds the day's clients back.
+	storedAt, readableAt, deletedAt time.Duration
+	// receipts are in the order of their beginnings.
+	receipts []*receipt
+}
+
+// receipt is a record that a handler has finished.
+type receipt struct {
+	client    *clientHistory
+	partition int32
+	offset    int64
+	id        int
+	// attempt is the delivery count of a job, and otherwise 0.
+	attempt int
+	span
+}
+
+// clientHistory is what one client has reported.
+type clientHistory struct {
+	name, way string
+	// runs ends when the client is told to stop, or is killed.
+	runs     span
+	receipts []*receipt
+	// busy are the times in which a handler ran.
+	busy spans
+	// timers are the waits for its own timers, and failures the errors that looked final.
+	timers, failures []report
+	// notices say that records are left out, ends that a bounded read is complete, and falseCommits that a commit has not been stored.
+	notices, ends, falseCommits []report
+	acknowledged                []acknowledgement
+}
+
+type report struct {
+	span
+	partition int32
+	text      string
+}
+
+// anyPartition is the partition of what concerns all of them, or an unknown one.
+const anyPartition = -1
+
+type acknowledgement struct {
+	id        int
+	partition int32
+	// span begins with the first attempt.
+	span
+}
+
+func spansOf(reports []report) (all spans) {
+	for _, r := range reports {
+		all = append(all, r.span)
+	}
+	return all
+}
+
+// periodsIn returns the periods that overlap a span.
+func (h *history) periodsIn(s span) []*period {
+	return slices.DeleteFunc(slices.Clone(h.periods), func(p *period) bool { return !p.overlaps(s) })
+}
+
+// isDuring reports whether a span overlaps the period of an operation.
+func (h *history) isDuring(s span, operation string) bool {
+	return slices.ContainsFunc(h.periodsIn(s), func(p *period) bool { return p.name == operation })
+}
+
+// isPlanned reports whether nothing but planned operations happened in a span.
+func (h *history) isPlanned(s span) bool {
+	return !slices.ContainsFunc(h.periodsIn(s), func(p *period) bool { return !p.planned })
+}
+
+// consumers returns the clients other than the publisher.
+func (h *history) consumers() []*clientHistory {
+	return slices.DeleteFunc(slices.Clone(h.clients), func(c *clientHistory) bool { return c.way != h.plan.way.name })
+}

@@ -1,0 +1,150 @@
+package sim_test
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/internal/franz"
+)
+
+const (
+	// kafkaTurn is the size of a response, so that its first partition fills it.
+	kafkaTurn = 32 * kilobyte
+	// kafkaHeartbeat is franz-go's default interval, twice: a cooperative rebalance has two rounds.
+	kafkaHeartbeat = 2 * 3 * time.Second
+	// kafkaDiscovery is how often the client asks for metadata.
+	kafkaDiscovery = 30 * time.Second
+)
+
+// newFranz returns a client of the topic. It resets by itself to the start of a log, as Kafka's clients do without a word.
+func newFranz(c *dayClient, opts ...kgo.Opt) (*kgo.Client, error) {
+	all := []kgo.Opt{kgo.SeedBrokers(c.Brokers...), kgo.Dialer(c.Dial), kgo.ClientID(c.Name), kgo.MetadataMaxAge(kafkaDiscovery),
+		kgo.FetchMaxBytes(kafkaTurn), kgo.FetchMaxPartitionBytes(kafkaTurn)}
+	if c.plan.readCommitted {
+		all = append(all, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	}
+	return franz.NewClient(append(all, opts...)...)
+}
+
+// poll handles one poll's records. franz-go keeps a topic's id, so a topic that is created again ends the program.
+func poll(ctx context.Context, c *dayClient, cl *kgo.Client) ([]*kgo.Record, error) {
+	fetches := cl.PollRecords(ctx, 100)
+	records := fetches.Records()
+	for _, r := range records {
+		if err := c.handleJob(ctx, r.Partition, r.Offset, r.Value, int(r.DeliveryCount())); err != nil {
+			return nil, err
+		}
+	}
+	for _, failed := range fetches.Errors() {
+		_, isSession := errors.AsType[*kgo.ErrGroupSession](failed.Err) // the member joins again by itself
+		if errors.Is(failed.Err, kerr.UnknownTopicID) || !isSession && !kerr.IsRetriable(failed.Err) {
+			return records, failed.Err
+		}
+	}
+	return records, nil
+}
+
+// kafkaFetch reads from the application's checkpoint. With a fetch session the node decides which partition is first in a response, and
+// without one the client.
+func kafkaFetch(ctx context.Context, c *dayClient) error {
+	starts := map[int32]kgo.Offset{}
+	for p := range int32(dayPartitions + addedPartitions) {
+		starts[p] = kgo.NewOffset().AtStart()
+	}
+	for p, next := range c.checkpoint() {
+		starts[p] = kgo.NewOffset().At(next)
+	}
+	opts := []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{dayTopic: starts})}
+	if c.plan.oneIn(2, "no fetch session") {
+		opts = append(opts, kgo.DisableFetchSessions())
+	}
+	cl, err := newFranz(c, opts...)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	for err == nil {
+		_, err = poll(ctx, c, cl)
+	}
+	return err
+}
+
+// kafkaGroup is a member of a classic group, or of one with KIP-848, that lets no rebalance happen while it has records in hand.
+func kafkaGroup(serverSide bool) program {
+	return func(ctx context.Context, c *dayClient) error {
+		opts := []kgo.Opt{kgo.ConsumerGroup(dayGroup), kgo.ConsumeTopics(dayTopic), kgo.BlockRebalanceOnPoll()}
+		if serverSide {
+			opts = append(opts, kgo.ServerSideBalancer())
+		}
+		if c.plan.latest {
+			opts = append(opts, kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+		}
+		if c.plan.autoCommit {
+			opts = append(opts, kgo.AutoCommitMarks())
+		} else {
+			opts = append(opts, kgo.DisableAutoCommit())
+		}
+		cl, err := newFranz(c, opts...)
+		if err != nil {
+			return err
+		}
+		defer cl.CloseAllowingRebalance()
+		for err == nil {
+			var records []*kgo.Record
+			records, err = poll(ctx, c, cl)
+			commitRecords(ctx, c, cl, records)
+			cl.AllowRebalance()
+		}
+		return err
+	}
+}
+
+func commitRecords(ctx context.Context, c *dayClient, cl *kgo.Client, records []*kgo.Record) {
+	if c.plan.autoCommit {
+		cl.MarkCommitRecords(records...)
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), daySession)
+	defer cancel()
+	if err := cl.CommitRecords(ctx, records...); err != nil {
+		c.day.note("%s fails to commit: %v", c.Name, err)
+		return
+	}
+	for _, r := range records {
+		c.committed(r.Partition, r.Offset+1)
+	}
+}
+
+// kafkaShareFetch accepts each job when it is handled.
+func kafkaShareFetch(ctx context.Context, c *dayClient) error {
+	cl, err := newFranz(c, kgo.ShareGroup(dayGroup), kgo.ConsumeTopics(dayTopic), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(),
+		kgo.FetchMaxWait(500*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	for err == nil {
+		var jobs []*kgo.Record
+		jobs, err = poll(ctx, c, cl)
+		for _, job := range jobs {
+			job.Ack(kgo.AckAccept)
+		}
+	}
+	return err
+}
+
+func kafkaProduce(ctx context.Context, c *dayClient) error {
+	cl, err := newFranz(c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	defer context.AfterFunc(ctx, cl.Close)() // an idempotent producer waits for a response whatever its context says
+	return c.publishEach(ctx, func(o order) error {
+		return cl.ProduceSync(ctx, &kgo.Record{Topic: dayTopic, Partition: o.partition, Key: o.key, Value: o.value}).FirstErr()
+	})
+}

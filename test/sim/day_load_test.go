@@ -1,0 +1,162 @@
+package sim_test
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/sim"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// The first partitions are busy, and may have a backlog. The next one is quiet. The others are unused until some moment of an operation,
+// and quiet from then on, like those that are added.
+const (
+	dayPartitions, busyPartitions, firstUnused, addedPartitions = 8, 3, 4, 2
+
+	dayTick               = 100 * time.Millisecond
+	busyTicks, quietTicks = 3, 15
+	// A backlog has backlogTurns turns of turnRecords records in each busy partition.
+	backlogTurns, turnRecords = 12, 8
+)
+
+// load is the state of the goroutine that writes to the topic and watches it.
+type load struct {
+	ticks   int
+	topicID msg.TopicID
+	// current are the partitions of the topic that exists now.
+	current []*partitionLog
+	// firstWrites says from when each unused partition is written to.
+	firstWrites map[int32]time.Duration
+	// away is the node that is down, frozen or cut off, or 0.
+	away int
+}
+
+func (d *day) newOrder(partition int32, size int) order {
+	id := int(d.lastID.Add(1))
+	value := fmt.Appendf(nil, `"%d %s"`, id, bytes.Repeat([]byte("x"), size))
+	return order{id: id, partition: partition, key: fmt.Append(nil, partition), value: value, madeAt: time.Now()}
+}
+
+func (d *day) write(to sim.PartitionProbe, partition int32, size int) {
+	o := d.newOrder(partition, size)
+	to.Append(record.Record{Key: o.key, Value: o.value, Timestamp: o.madeAt.UnixMilli()})
+}
+
+// eachPartition calls f for the partitions of the topic, while the simulation waits.
+func (d *day) eachPartition(f func(c *sim.Cluster, partition int32, p sim.PartitionProbe)) {
+	d.Cluster(func(c *sim.Cluster) {
+		_, partitions := c.Probe(dayTopic)
+		for i, p := range partitions {
+			f(c, int32(i), p)
+		}
+	})
+}
+
+// fill writes the backlog, if the day has one, once the partitions have leaders.
+func (d *day) fill() {
+	d.isPaused.Store(true)
+	defer d.isPaused.Store(false)
+	time.Sleep(time.Second)
+	for n := 0; d.plan.hasBacklog && n < backlogTurns*turnRecords; n++ {
+		d.eachPartition(func(_ *sim.Cluster, partition int32, p sim.PartitionProbe) {
+			if partition < busyPartitions {
+				d.write(p, partition, d.plan.way.turnBytes/turnRecords)
+			}
+		})
+		time.Sleep(5 * time.Millisecond)
+	}
+}
+
+// planFirstWrites picks the moments in an operation at which unused partitions get their first records. It needs the lock.
+func (d *day) planFirstWrites(o *operation) {
+	const within = 8000 // milliseconds
+	if o == morning {
+		d.firstWrites = map[int32]time.Duration{}
+	}
+	for p := int32(firstUnused); p < dayPartitions; p++ {
+		name := fmt.Sprint("first write to ", p)
+		switch _, isPlanned := d.firstWrites[p]; {
+		case o == evening && !isPlanned:
+			d.firstWrites[p] = d.now()
+		case o == d.plan.drawn[int(p)%len(d.plan.drawn)]:
+			d.firstWrites[p] = d.now() + time.Duration(d.plan.draw(within, name))*time.Millisecond
+		}
+	}
+}
+
+func (d *day) tickUntilEvening() {
+	for ; d.ctx.Err() == nil; time.Sleep(dayTick) {
+		d.Cluster(d.tick)
+	}
+}
+
+// tick adds what the partitions show to the history, and writes the records that are due.
+func (d *day) tick(c *sim.Cluster) {
+	id, partitions := c.Probe(dayTopic)
+	committed := d.Committed(dayGroup)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.ticks++
+	d.followTopic(id, len(partitions))
+	for i, p := range partitions {
+		l := d.current[i]
+		d.watch(l, p)
+		if offset := committed[client.TopicPartition{Topic: dayTopic, Partition: l.number}]; offset != l.committedAt(never) {
+			l.commits = append(l.commits, seenOffset{d.now(), offset})
+		}
+		if d.isDue(l.number) {
+			d.write(p, l.number, 0)
+		}
+	}
+}
+
+// followTopic notices a deleted topic and added partitions.
+func (d *day) followTopic(id msg.TopicID, partitions int) {
+	if id != d.topicID {
+		for _, l := range d.current {
+			l.exists.to = d.now()
+		}
+		d.topicID, d.current = id, nil
+	}
+	for len(d.current) < partitions {
+		l := &partitionLog{number: int32(len(d.current)), exists: span{d.now(), never}, isAdded: len(d.logs) >= dayPartitions}
+		d.current, d.logs = append(d.current, l), append(d.logs, l)
+	}
+}
+
+func (d *day) watch(l *partitionLog, p sim.PartitionProbe) {
+	now := d.now()
+	sinceLastTick := span{now - dayTick, now}
+	if len(p.Replicas) == 1 && p.Replicas[0] == d.away {
+		l.offline.extend(sinceLastTick)
+	}
+	if p.State == nil || p.State.Epoch != l.epoch {
+		l.handovers.extend(sinceLastTick)
+	}
+	if p.State == nil {
+		return
+	}
+	l.epoch = p.State.Epoch
+	l.next = p.Read(l.next, func(r record.Record) {
+		l.records = append(l.records, &storedRecord{id: idOf(r.Value), offset: r.Offset, storedAt: now, readableAt: never, deletedAt: never})
+	})
+	for ; l.stable < len(l.records) && (!d.plan.readCommitted || l.records[l.stable].offset < p.State.LastStable); l.stable++ {
+		l.records[l.stable].readableAt = now
+	}
+}
+
+func (d *day) isDue(partition int32) bool {
+	tick := d.ticks + int(partition)
+	switch first, isPlanned := d.firstWrites[partition]; {
+	case d.isPaused.Load():
+		return false
+	case partition < busyPartitions:
+		return tick%busyTicks == 0
+	case partition >= firstUnused && partition < dayPartitions && (!isPlanned || d.now() < first):
+		return false
+	}
+	return tick%quietTicks == 0 || len(d.current[partition].records) == 0
+}

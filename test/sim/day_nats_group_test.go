@@ -1,0 +1,159 @@
+package sim_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+)
+
+func groupSubject(verb string) string { return protocol.GroupSubject(dayGroup, verb) }
+
+// natsMember is an unmanaged member of the group.
+type natsMember struct {
+	natsClient
+	// after is the last delivery that was handled. uncommitted has the next offsets of what was handled since the last commit.
+	after       *int64
+	uncommitted map[int32]int64
+}
+
+func (m *natsMember) membership() model.Membership {
+	return model.Membership{Member: m.Name, Topics: []string{dayTopic}, Reset: m.plan.reset(), Isolation: m.isolation(),
+		AutoCommit: m.plan.autoCommit}
+}
+
+func (m *natsMember) process(ctx context.Context, records ...*nats.Msg) error {
+	for _, r := range records {
+		if err := m.handleAll(ctx, r); err != nil {
+			return err
+		}
+		m.after, m.uncommitted[partitionOf(r)] = new(number(r, protocol.DeliveryHeader)), number(r, protocol.NextHeader)
+	}
+	return nil
+}
+
+// commit names the offsets of what was handled, unless the node commits them.
+func (m *natsMember) commit(ctx context.Context) {
+	defer clear(m.uncommitted)
+	if m.plan.autoCommit || len(m.uncommitted) == 0 {
+		return
+	}
+	q := model.CommitRequest{Member: m.Name}
+	for partition, next := range m.uncommitted {
+		q.Offsets = append(q.Offsets, model.Position{Topic: dayTopic, Partition: partition, Offset: next})
+	}
+	var response model.OffsetsAnswer
+	if err := m.call(ctx, groupSubject(protocol.VerbCommit), q, &response); err != nil {
+		m.backOff(ctx, err)
+		return
+	}
+	for _, asked := range q.Offsets {
+		m.committed(asked.Partition, asked.Offset)
+	}
+}
+
+func (m *natsMember) leave(ctx context.Context) error {
+	var err error
+	if m.commit(ctx); m.plan.autoCommit && m.after != nil {
+		err = m.call(ctx, groupSubject(protocol.VerbCommit), model.CommitRequest{Member: m.Name, After: m.after}, nil)
+	}
+	return errors.Join(err, m.call(ctx, groupSubject(protocol.VerbLeave), model.LeaveRequest{Member: m.Name}, nil))
+}
+
+// pull has one inbox for all its pulls, as the manual's programs have.
+func (n natsClient) pull(ctx context.Context) error {
+	m := &natsMember{natsClient: n, uncommitted: map[int32]int64{}}
+	inbox, err := n.conn.SubscribeSync(n.conn.NewInbox())
+	if err != nil {
+		return err
+	}
+	for ctx.Err() == nil {
+		q := model.PullRequest{Membership: m.membership(), MaxBytes: natsTurn, WaitMillis: int(n.wait.Milliseconds())}
+		if n.plan.autoCommit {
+			q.After = m.after
+		}
+		var status model.Status
+		records, err := n.read(ctx, inbox, groupSubject(protocol.VerbPull), q, &status)
+		if len(records) == status.Messages {
+			if err := m.process(ctx, records...); err != nil {
+				return err
+			}
+			m.commit(ctx)
+		}
+		n.backOff(ctx, err)
+	}
+	return m.leave(ctx)
+}
+
+const (
+	pushCredit = 40
+	// pushSilence is the time without a message after which the manual says to push again.
+	pushSilence = 5*time.Second + 500*time.Millisecond
+)
+
+// push has a new subject for each push, so that it can drop what an earlier one still delivers.
+func (n natsClient) push(ctx context.Context) error {
+	m := &natsMember{natsClient: n, uncommitted: map[int32]int64{}}
+	for ctx.Err() == nil {
+		deliveries, err := n.conn.SubscribeSync(n.conn.NewInbox())
+		if err != nil {
+			return err
+		}
+		n.backOff(ctx, m.receive(ctx, deliveries))
+		if err := deliveries.Unsubscribe(); err != nil {
+			return err
+		}
+	}
+	return m.leave(ctx)
+}
+
+// receive starts a push, and handles its records until the client has to push again.
+func (m *natsMember) receive(ctx context.Context, deliveries *nats.Subscription) error {
+	m.commit(ctx)
+	connected, cancel := context.WithCancel(ctx)
+	defer cancel()
+	statuses := m.conn.StatusChanged(nats.RECONNECTING)
+	defer m.conn.RemoveStatusListener(statuses)
+	go func() {
+		select {
+		case <-statuses:
+			cancel()
+		case <-connected.Done():
+		}
+	}()
+	q := model.PushRequest{Membership: m.membership(), Deliver: deliveries.Subject, Credit: pushCredit, MaxBytes: natsTurn}
+	q.After = m.after
+	if err := m.call(ctx, groupSubject(protocol.VerbPush), q, nil); err != nil {
+		return err
+	}
+	for handled := 0; connected.Err() == nil; {
+		r, err := m.next(connected, deliveries, pushSilence, protocol.VerbPush)
+		switch {
+		case connected.Err() != nil:
+			return nil
+		case r == nil || err != nil && !mayRetry(err):
+			return err
+		case err != nil || r.Header.Get(protocol.StatusHeader) != "":
+		case handled > 0 && number(r, protocol.DeliveryHeader) != *m.after+1:
+			return fmt.Errorf("a delivery is missing: %w", errNoResponse)
+		default:
+			if err := m.process(ctx, r); err != nil {
+				return err
+			}
+			handled++
+		}
+		if waiting, _, _ := deliveries.Pending(); waiting == 0 || handled%(pushCredit/4) == 0 {
+			m.commit(ctx)
+			credit := model.CreditRequest{Member: m.Name, Receipt: model.Receipt{After: m.after}}
+			if err := m.send(groupSubject(protocol.VerbCredit), "", credit); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,358 @@
+package sim_test
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/sim"
+)
+
+// operation is something that happens to a cluster or its clients on an ordinary day.
+type operation struct {
+	name string
+	// run returns when the operation is over, and all nodes run again. It calls disturb at each moment that may cost something.
+	run func(*day)
+	cost
+	// appliesTo is nil if that is every way.
+	appliesTo func(*way) bool
+}
+
+// cost is what an operation may cost a consumer.
+type cost struct {
+	// silence is how long a partition with records may deliver none. day_silence_test.go says what does not count.
+	silence time.Duration
+	// repeats allows records to come again that the group had not committed when the operation began.
+	repeats bool
+	// planned means that no client has to wait for a long timer of its own, and that no job loses an attempt.
+	planned bool
+}
+
+var (
+	routine     = cost{silence: 3 * time.Second, planned: true}
+	cleanStop   = cost{silence: 5 * time.Second, repeats: true, planned: true}
+	failure     = cost{silence: 15 * time.Second, repeats: true}
+	lostSession = cost{silence: daySession + 5*time.Second, repeats: true}
+)
+
+// The names of operations, for the oracle and the exceptions.
+const (
+	opRestart, opKill, opFreeze, opCutOff = "restart", "kill", "freeze", "cut-off"
+	opDrain, opMove, opOffline            = "drain", "leader move", "offline partition"
+	opDeploy, opKillClient, opReassign    = "deployment", "killed client", "changed assignments"
+	opGrow, opRecreate, opRetention       = "added partitions", "re-created topic", "retention"
+	opTransaction, opQuota, opLate        = "open transaction", "quota", "late response"
+	opBalance, opHide                     = "balancer move", "hidden disconnect"
+)
+
+var operations = []*operation{
+	{name: opRestart, run: (*day).restartNodes, cost: cleanStop},
+	{name: opKill, run: (*day).killNode, cost: failure},
+	{name: opFreeze, run: (*day).freezeNode, cost: failure},
+	{name: opCutOff, run: (*day).cutOffNode, cost: failure},
+	{name: opDrain, run: (*day).drainNode, cost: cleanStop},
+	{name: opMove, run: (*day).moveLeaders, cost: routine},
+	{name: opOffline, run: (*day).takePartitionOffline, cost: failure},
+	{name: opDeploy, run: (*day).deploy, cost: routine},
+	{name: opKillClient, run: (*day).killClient, cost: lostSession},
+	{name: opReassign, run: (*day).reassign, cost: routine, appliesTo: func(w *way) bool { return w.position == assignedPosition }},
+	{name: opGrow, run: (*day).addPartitions, cost: routine},
+	{name: opRecreate, run: (*day).recreateTopic, cost: failure},
+	{name: opRetention, run: (*day).overtake, cost: failure, appliesTo: func(w *way) bool { return w.position != noPosition }},
+	{name: opTransaction, run: (*day).holdTransaction, cost: routine},
+	{name: opQuota, run: (*day).limitConsumers, cost: cost{silence: failure.silence, planned: true}},
+	{name: opLate, run: (*day).delayResponses, cost: failure},
+	{name: opBalance, run: (*day).moveClients, cost: failure},
+	{name: opHide, run: (*day).deployBehindBalancer, cost: routine},
+}
+
+// outage is how long a fault lasts. It exceeds the silence that the fault may cost, so a client must recover while it lasts.
+const outage = 25 * time.Second
+
+// disturb notes a step of the current operation, from which its cost counts.
+func (d *day) disturb(format string, args ...any) {
+	d.note(format, args...)
+	d.locked(func() {
+		d.disturbances = append(d.disturbances, disturbance{d.now(), d.periods[len(d.periods)-1].cost})
+	})
+}
+
+// excuse calls f. Meanwhile no consumer is expected to get records.
+func (d *day) excuse(f func()) {
+	since := time.Now()
+	f()
+	d.locked(func() { d.excused = append(d.excused, d.spanSince(since)) })
+}
+
+func (d *day) drawNode(name string) int { return 1 + d.plan.draw(dayNodes, "node for "+name) }
+
+// without takes a node away and brings it back. Partitions that have no other replica are offline in between.
+func (d *day) without(node int, what string, leave func(), length time.Duration, comeBack func(*sim.Cluster)) {
+	d.locked(func() { d.away = node })
+	d.disturb("node %d %s", node, what)
+	leave()
+	time.Sleep(length)
+	d.Cluster(comeBack)
+	d.disturb("node %d is back", node)
+	d.locked(func() { d.away = 0 })
+}
+
+func (d *day) restartNodes() {
+	for i := range dayNodes {
+		node := 1 + (d.drawNode(opRestart)+i)%dayNodes
+		d.without(node, "is told to stop", func() { d.stopNode(node) }, time.Second, func(c *sim.Cluster) { c.Restart(node) })
+		time.Sleep(cleanStop.silence)
+	}
+}
+
+func (d *day) stopNode(node int) {
+	d.Cluster(func(c *sim.Cluster) { c.StopNode(node) })
+	for isDown := false; !isDown; time.Sleep(dayTick) {
+		d.Cluster(func(c *sim.Cluster) { isDown = c.IsDown(node) })
+	}
+	d.disturb("node %d has stopped", node)
+}
+
+func (d *day) killNode() { d.kill(d.drawNode(opKill), 5*time.Second) }
+
+func (d *day) kill(node int, length time.Duration) {
+	kill := func() { d.Cluster(func(c *sim.Cluster) { c.Kill(node) }) }
+	d.without(node, "is killed", kill, length, func(c *sim.Cluster) { c.Restart(node) })
+}
+
+func (d *day) freezeNode() {
+	node := d.drawNode(opFreeze)
+	freeze := func() { d.Cluster(func(c *sim.Cluster) { c.Pause(node, outage) }) }
+	d.without(node, "is frozen", freeze, outage, func(*sim.Cluster) {})
+}
+
+func (d *day) cutOffNode() {
+	node := d.drawNode(opCutOff)
+	isolate := func() { d.Cluster(func(c *sim.Cluster) { c.Isolate(node) }) }
+	d.without(node, "is cut off from the others", isolate, outage, func(c *sim.Cluster) { c.Rejoin(node) })
+}
+
+// administer sends a request to the controller, and waits for its success.
+func (d *day) administer(request interface {
+	msg.Request
+	Slot() *msg.Completion
+}) {
+	result := make(chan error, 1)
+	d.Cluster(func(c *sim.Cluster) { c.Administer(request, func(err error) { result <- err }) })
+	d.must(fmt.Sprintf("sending %T", request), func() error { return <-result })
+}
+
+func (d *day) drainNode() {
+	node := msg.NodeID(d.drawNode(opDrain))
+	d.disturb("node %d is drained", node)
+	d.administer(&msg.ChangeNode{Node: node, Change: msg.DrainNode})
+	time.Sleep(2 * cleanStop.silence)
+	d.disturb("node %d is undrained", node)
+	d.administer(&msg.ChangeNode{Node: node, Change: msg.UndrainNode})
+}
+
+// moveLeaders moves each leader twice, with a record in flight. A single replica moves as a whole.
+func (d *day) moveLeaders() {
+	for range 2 {
+		d.disturb("the leaders move")
+		d.eachPartition(func(c *sim.Cluster, partition int32, p sim.PartitionProbe) {
+			if partition < busyPartitions {
+				d.write(p, partition, 0)
+			}
+			if len(p.Replicas) == 1 {
+				c.Move(dayTopic, int(partition), 1+p.Replicas[0]%dayNodes)
+			} else {
+				p.Transfer()
+			}
+		})
+		time.Sleep(routine.silence)
+	}
+}
+
+// takePartitionOffline leaves a busy partition with one replica, and kills its node.
+func (d *day) takePartitionOffline() {
+	node := d.drawNode(opOffline)
+	d.disturb("partition 1 moves to node %d alone", node)
+	d.Cluster(func(c *sim.Cluster) { c.Move(dayTopic, 1, node) })
+	time.Sleep(restTime)
+	d.kill(node, outage)
+}
+
+// deploy replaces each client. A member's successor starts first, as in a rolling deployment.
+func (d *day) deploy() {
+	for slot, old := range d.running {
+		d.disturb("%s is replaced", old.seen.name)
+		if p := d.plan.way.position; p == groupPosition || p == queuePosition {
+			d.startConsumer(slot)
+			time.Sleep(restTime)
+			d.stop(old)
+		} else {
+			d.excuse(func() { d.stop(old) })
+			d.startConsumer(slot)
+		}
+		time.Sleep(restTime)
+	}
+}
+
+func (d *day) deployBehindBalancer() {
+	for _, c := range d.running {
+		d.locked(func() { c.balancer.hidesDisconnects = true })
+	}
+	d.deploy()
+}
+
+func (d *day) killClient() {
+	c := d.running[0]
+	d.disturb("%s is killed", c.seen.name)
+	d.locked(func() { c.seen.runs.to = d.now() })
+	c.instance.Kill()
+	d.startConsumer(0)
+	if d.plan.way.position.clients() > 1 {
+		time.Sleep(daySession) // until its partitions and jobs are free
+	}
+}
+
+// reassign moves a busy partition to the other client, and back. The next owner gets it when the last one has given it up.
+func (d *day) reassign() {
+	const partition, nobody = 0, -1
+	for _, slot := range []int{nobody, 1, nobody, 0} {
+		d.disturb("partition %d is assigned to slot %d", partition, slot)
+		d.locked(func() { d.slots[partition] = slot })
+		d.excuse(func() {
+			d.awaitUpTo(recoveryLimit, func() bool {
+				return !slices.ContainsFunc(d.running, func(c *dayClient) bool { return !slices.Equal(c.applied, d.assignmentOf(c.slot)) })
+			})
+		})
+		if slot != nobody {
+			time.Sleep(restTime)
+		}
+	}
+}
+
+func (d *day) addPartitions() {
+	d.disturb("the topic gets %d more partitions", addedPartitions)
+	d.must("adding partitions", func() error { return d.Client().Admin().AddPartitions(d.ctx, dayTopic, dayPartitions+addedPartitions) })
+}
+
+// recreateTopic is done as an operator would: the publishers pause, and the application forgets its own positions.
+func (d *day) recreateTopic() {
+	d.isPaused.Store(true)
+	defer d.isPaused.Store(false)
+	time.Sleep(time.Second)
+	d.disturb("the topic is deleted")
+	d.must("deleting the topic", func() error { return d.Client().Admin().DeleteTopic(d.ctx, dayTopic) })
+	time.Sleep(time.Duration(d.plan.draw(3, "seconds without the topic")) * time.Second)
+	d.locked(func() { d.checkpoint, d.cursor, d.firstID = map[int32]int64{}, "", int(d.lastID.Load())+1 })
+	d.createTopic()
+	d.disturb("the topic is created again")
+}
+
+// overtake deletes records that the clients have not read, while these are stalled or stopped. It moves the start of the log as retention
+// does, which only deletes whole segments.
+func (d *day) overtake() {
+	stops := d.plan.oneIn(2, "clients stop for retention")
+	d.excuse(func() {
+		for _, c := range d.running {
+			if stops {
+				d.stop(c)
+			} else {
+				c.instance.Pause()
+			}
+		}
+		time.Sleep(2 * time.Second)
+		d.deleteRecords(0)
+		for slot, c := range d.running {
+			if stops {
+				d.startConsumer(slot)
+			} else {
+				c.instance.Resume()
+			}
+		}
+	})
+	d.disturb("the clients go on")
+}
+
+func (d *day) deleteRecords(partition int32) {
+	var end int64
+	d.locked(func() {
+		l := d.current[partition]
+		end = l.next
+		for _, r := range l.records {
+			r.deletedAt = d.now()
+		}
+	})
+	d.disturb("partition %d now starts at offset %d", partition, end)
+	d.must("deleting records", func() error {
+		return client.DeleteMessages(d.ctx, d.Client(), map[client.TopicPartition]int64{{Topic: dayTopic, Partition: partition}: end})
+	})
+}
+
+// holdTransaction keeps a transaction open in a busy partition for longer than any silence.
+func (d *day) holdTransaction() {
+	publisher := client.NewTransactionalPublisher(d.Client(), "held", client.PublishWith(client.PartitionBy(client.ByPartition)))
+	defer publisher.Close(d.ctx)
+	o, aborts := d.newOrder(0, 0), d.plan.oneIn(2, "abort")
+	d.locked(func() { d.aborted[o.id] = aborts })
+	d.must("holding a transaction", func() error {
+		tx, err := publisher.Begin(d.ctx)
+		if err != nil {
+			return err
+		}
+		if _, err := tx.Publish(d.ctx, client.Message{Topic: dayTopic, Partition: o.partition, Key: o.key, Value: o.value}); err != nil {
+			return err
+		}
+		d.disturb("a transaction is open in partition %d", o.partition)
+		time.Sleep(3 * routine.silence)
+		d.disturb("the transaction ends, aborted: %t", aborts)
+		if aborts {
+			return tx.Abort(d.ctx)
+		}
+		return tx.Commit(d.ctx)
+	})
+}
+
+// limitConsumers sets a quota far below the load, for longer than its burst lasts.
+func (d *day) limitConsumers() {
+	set := func(rate *float64) {
+		d.administer(&msg.AlterQuotas{Entities: []*msg.AlteredQuotas{
+			{Entity: msg.QuotaEntity{ClientID: new("")}, Ops: []msg.QuotaOp{{Key: "consumer_byte_rate", Value: rate}}},
+		}})
+	}
+	d.disturb("consumers get a quota")
+	d.excuse(func() {
+		set(new(100.0))
+		time.Sleep(12 * time.Second)
+		set(nil)
+	})
+	d.disturb("the quota is removed")
+}
+
+// delayResponses holds back the traffic of the consumers for longer than an impatient one waits.
+func (d *day) delayResponses() {
+	d.disturb("the network holds back the consumers' traffic")
+	d.excuse(func() {
+		for _, c := range d.running {
+			c.instance.Pause()
+		}
+		time.Sleep(impatientTimeout + time.Second)
+		for _, c := range d.running {
+			c.instance.Resume()
+		}
+	})
+	d.disturb("the traffic arrives")
+}
+
+// impatientTimeout is how long an impatient client waits for a response, and impatientWait how long it lets a node wait for records.
+const impatientTimeout, impatientWait = 4 * time.Second, time.Second
+
+func (d *day) moveClients() {
+	for _, c := range d.running {
+		d.disturb("the balancer closes the connections of %s", c.seen.name)
+		d.locked(func() { c.balancer.moves++ })
+		c.instance.Disconnect()
+		c.instance.Reconnect()
+		time.Sleep(restTime)
+	}
+}

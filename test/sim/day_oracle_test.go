@@ -1,0 +1,395 @@
+package sim_test
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// dayRules are what every client gets. Rule 0 is what any simulation checks.
+var dayRules = []string{
+	0: "the broker keeps its own promises",
+	1: "no silent skip",
+	2: "order, and no more repeats than the operation may cost",
+	3: "a commit is true",
+	4: "one owner",
+	5: "no partition waits for another, or for longer than the operation may cost",
+	6: "a passing error does not look final, and a late response spoils no later one",
+	7: "a clean stop, like any planned operation, finishes what it began",
+	8: "a bounded read reaches its end, or says that it did not",
+	9: "what is acknowledged is stored, and a retry with the same id once",
+}
+
+// symptom is one way to break a rule. The finer they are, the less an exception hides.
+type symptom struct {
+	rule int
+	text string
+}
+
+var (
+	breaksSimulation = symptom{0, "ends the simulation"}
+
+	skips          = symptom{1, "skips records"}
+	skipsFirst     = symptom{1, "skips the first records of an unused partition"}
+	skipsAdded     = symptom{1, "skips the first records of a new partition"}
+	skipsDeleted   = symptom{1, "is not told of deleted records"}
+	skipsWhileAway = symptom{1, "skips records while it reconnects"}
+	getsWrong      = symptom{1, "gets a record that it may not read"}
+
+	reorders         = symptom{2, "gets records out of order"}
+	repeatsHandled   = symptom{2, "gets records again"}
+	repeatsCommitted = symptom{2, "gets committed records again"}
+
+	commitsNothing = symptom{3, "has a commit succeed that is not stored"}
+	sharesOwner    = symptom{4, "has two members work on a partition"}
+
+	starves  = symptom{5, "gives a partition too small a share"}
+	isSilent = symptom{5, "is silent for too long"}
+	stalls   = symptom{5, "never gets the last records"}
+
+	givesUp        = symptom{6, "gets an error that looks final"}
+	repeatsForEver = symptom{6, "gets records again and again"}
+
+	waitsForTimer = symptom{7, "waits for a long timer of its own"}
+	losesAttempt  = symptom{7, "loses an attempt of a job"}
+
+	endsEarly = symptom{8, "ends a bounded read early"}
+
+	losesConfirmed  = symptom{9, "loses a confirmed record"}
+	losesInHandover = symptom{9, "loses a confirmed record while its partition changes its leader"}
+	storesTwice     = symptom{9, "stores a record twice"}
+)
+
+// finding is a broken rule.
+type finding struct {
+	symptom
+	way       string
+	partition int32
+	span
+	detail string
+	// during are the operations whose periods overlap the span, and after those that began before its end.
+	during, after []string
+}
+
+func (f finding) String() string {
+	where := ""
+	if f.partition != anyPartition {
+		where = fmt.Sprint(" in partition ", f.partition)
+	}
+	return fmt.Sprintf("rule %d: %s %s%s, during %s: %s", f.rule, f.way, f.text, where, strings.Join(f.during, " and "), f.detail)
+}
+
+// oracle judges a history.
+type oracle struct {
+	*history
+	findings []finding
+}
+
+// judge returns the findings of a day in the order of time. Of those that differ only in their partitions and times, it keeps the first.
+func judge(h *history) []finding {
+	o := &oracle{history: h}
+	for _, problem := range h.problems {
+		o.find(breaksSimulation, anyPartition, span{0, never}, "%s", problem)
+	}
+	if len(h.problems) > 0 {
+		return o.findings // the day was cut short
+	}
+	o.matchReceipts()
+	for _, l := range h.logs {
+		o.checkSkips(l)
+		o.checkOrder(l)
+		o.checkRepeats(l)
+		o.checkOwners(l)
+		o.checkSilence(l)
+		o.checkAttempts(l)
+		o.checkBoundedReads(l)
+	}
+	o.checkShares()
+	for _, c := range h.clients {
+		o.checkReports(c)
+		o.checkAcknowledged(c)
+	}
+	slices.SortStableFunc(o.findings, func(a, b finding) int { return cmp.Compare(a.to, b.to) })
+	return o.findings
+}
+
+func (o *oracle) find(s symptom, partition int32, at span, format string, args ...any) {
+	o.findIn(o.plan.way.name, s, partition, at, format, args...)
+}
+
+func (o *oracle) findIn(way string, s symptom, partition int32, at span, format string, args ...any) {
+	f := finding{symptom: s, way: way, partition: partition, span: at, detail: fmt.Sprintf(format, args...)}
+	for _, p := range o.periodsIn(span{0, at.to}) {
+		f.after = append(f.after, p.name)
+		if p.overlaps(at) {
+			f.during = append(f.during, p.name)
+		}
+	}
+	isLike := func(other finding) bool {
+		return other.symptom == s && other.way == way && slices.Equal(other.during, f.during) &&
+			exceptionFor(other, o.plan) == exceptionFor(f, o.plan)
+	}
+	if !slices.ContainsFunc(o.findings, isLike) {
+		o.findings = append(o.findings, f)
+	}
+}
+
+// matchReceipts gives each stored record its receipts.
+func (o *oracle) matchReceipts() {
+	type place struct {
+		partition int32
+		offset    int64
+		id        int
+	}
+	stored := map[place]*storedRecord{}
+	for _, l := range o.logs {
+		for _, r := range l.records {
+			stored[place{l.number, r.offset, r.id}] = r
+		}
+	}
+	var all []*receipt
+	for _, c := range o.clients {
+		all = append(all, c.receipts...)
+	}
+	slices.SortStableFunc(all, func(a, b *receipt) int { return cmp.Compare(a.from, b.from) })
+	for _, got := range all {
+		switch r := stored[place{got.partition, got.offset, got.id}]; {
+		case r == nil:
+			o.find(getsWrong, got.partition, got.span, "no log has record %d at offset %d", got.id, got.offset)
+		case o.plan.readCommitted && o.aborted[r.id]:
+			o.find(getsWrong, got.partition, got.span, "offset %d is aborted", got.offset)
+		default:
+			r.receipts = append(r.receipts, got)
+		}
+	}
+}
+
+// isOwed reports whether the day's consumers must get a record, unless it is deleted first.
+func (h *history) isOwed(r *storedRecord) bool {
+	const margin = time.Second
+	switch consumers := h.consumers(); {
+	case h.aborted[r.id]:
+		return false
+	case h.plan.way.position == noPosition:
+		return slices.ContainsFunc(consumers, func(c *clientHistory) bool {
+			return r.storedAt > c.runs.from+margin && r.storedAt < c.runs.to-margin && h.hadTimeFor(c, r)
+		})
+	default:
+		return !h.plan.latest || r.storedAt > consumers[0].runs.from+startTime
+	}
+}
+
+// hadTimeFor reports whether a client was idle between the storing of a record and its own end, so that it did not leave it in a buffer.
+func (*history) hadTimeFor(c *clientHistory, r *storedRecord) bool {
+	return c.runs.to == never || c.busy.outside(span{r.storedAt, c.runs.to}) > time.Second
+}
+
+// checkSkips finds each run of records that the consumers were owed, and never got.
+func (o *oracle) checkSkips(l *partitionLog) {
+	var before *storedRecord
+	var missed []*storedRecord
+	for _, r := range l.records {
+		switch {
+		case len(r.receipts) > 0:
+			if len(missed) > 0 {
+				o.judgeSkip(l, before, missed, r)
+			}
+			before, missed = r, nil
+		case o.isOwed(r) || before != nil && !o.aborted[r.id] && o.plan.way.position != noPosition:
+			missed = append(missed, r)
+		}
+	}
+	if len(missed) > 0 && l.exists.to == never {
+		o.find(stalls, l.number, span{missed[0].storedAt, o.ended}, "%d records from offset %d on", len(missed), missed[0].offset)
+	}
+}
+
+// judgeSkip names the symptom of missed records. before and after are the received records around them, and before may be nil.
+func (o *oracle) judgeSkip(l *partitionLog, before *storedRecord, missed []*storedRecord, after *storedRecord) {
+	first, last := missed[0], missed[len(missed)-1]
+	stored, at := span{first.storedAt, last.storedAt}, span{first.storedAt - dayTick, after.receipts[0].from}
+	if before != nil {
+		at.from = min(max(at.from, before.receipts[0].from), at.to)
+	}
+	if o.plan.way.position == queuePosition && l.exists.to != never {
+		return // jobs have no order, so these may have waited until the topic was deleted
+	}
+	s := skips
+	switch {
+	case o.wasTold(l.number, span{at.from, at.to + time.Second}):
+		return
+	case last.deletedAt <= at.to || o.plan.way.position == queuePosition && last.deletedAt != never:
+		s = skipsDeleted
+	case o.plan.way.position == noPosition && spansOf(after.receipts[0].client.timers).overlap(stored.widened(time.Second)):
+		s = skipsWhileAway
+	case before == nil && l.isAdded:
+		s = skipsAdded
+	case before == nil:
+		s = skipsFirst
+	}
+	o.find(s, l.number, at, "offsets %d to %d", first.offset, last.offset)
+}
+
+func (o *oracle) wasTold(partition int32, in span) bool {
+	return slices.ContainsFunc(o.clients, func(c *clientHistory) bool {
+		return slices.ContainsFunc(c.notices, func(n report) bool {
+			return (n.partition == partition || n.partition == anyPartition) && n.overlaps(in)
+		})
+	})
+}
+
+// checkOrder compares the first receipts. A repeat may begin anywhere before, and jobs have no order.
+func (o *oracle) checkOrder(l *partitionLog) {
+	var before *receipt
+	for _, r := range l.records {
+		if len(r.receipts) == 0 || o.plan.way.position == queuePosition {
+			continue
+		}
+		got := r.receipts[0]
+		if before != nil && got.from < before.from {
+			o.find(reorders, l.number, span{got.from, before.from}, "%s got offset %d before %s got %d", got.client.name, got.offset,
+				before.client.name, before.offset)
+		}
+		before = got
+	}
+}
+
+// mostReceipts is how often a record may come in all: once, and again for each node of a rolling restart and for each other operation.
+const mostReceipts = dayNodes + operationsPerDay
+
+func (o *oracle) checkRepeats(l *partitionLog) {
+	for _, r := range l.records {
+		if n := len(r.receipts); n > mostReceipts {
+			o.find(repeatsForEver, l.number, span{r.receipts[0].from, r.receipts[n-1].from}, "offset %d came %d times", r.offset, n)
+			continue
+		}
+		for i := 1; i < len(r.receipts); i++ {
+			o.judgeRepeat(l, r.receipts[i-1], r.receipts[i])
+		}
+	}
+}
+
+func (o *oracle) judgeRepeat(l *partitionLog, before, again *receipt) {
+	between := span{before.from, again.from}
+	periods := o.periodsIn(between)
+	cause := slices.IndexFunc(periods, func(p *period) bool { return p.repeats })
+	detail := fmt.Sprintf("%s got offset %d after %s", again.client.name, again.offset, before.client.name)
+	switch position := o.plan.way.position; {
+	case spansOf(before.client.failures).overlap(between): // which is a finding already
+	case cause < 0 || position == ownPosition || position == noPosition:
+		o.find(repeatsHandled, l.number, between, "%s", detail)
+	case again.offset < l.committedAt(periods[cause].from):
+		o.find(repeatsCommitted, l.number, between, "%s", detail)
+	}
+}
+
+// checkOwners finds a handler that begins while that of another member works on the same partition.
+func (o *oracle) checkOwners(l *partitionLog) {
+	if o.plan.way.position == queuePosition {
+		return
+	}
+	var all []*receipt
+	for _, r := range l.records {
+		all = append(all, r.receipts...)
+	}
+	slices.SortStableFunc(all, func(a, b *receipt) int { return cmp.Compare(a.from, b.from) })
+	var last *receipt // the one that ends last
+	for _, got := range all {
+		if last != nil && got.client != last.client && got.from < last.to && !o.hadTimeToFinish(last.client, got.from) &&
+			!o.hadTimeToFinish(got.client, got.from) {
+			o.find(sharesOwner, l.number, instant(got.from), "%s began offset %d while %s worked on %d", got.client.name, got.offset,
+				last.client.name, last.offset)
+		}
+		if last == nil || got.to > last.to {
+			last = got
+		}
+	}
+}
+
+// hadTimeToFinish reports whether a client has by then been working without a break for as long as the manual allows.
+func (o *oracle) hadTimeToFinish(c *clientHistory, at time.Duration) bool {
+	limit := o.plan.way.timeToFinish
+	return limit > 0 && c.busy.outside(span{at - limit, at}) < dayTick
+}
+
+// checkAttempts finds jobs whose delivery count is higher than the number of times that a handler got them.
+func (o *oracle) checkAttempts(l *partitionLog) {
+	const lock = 30 * time.Second
+	for _, r := range l.records {
+		if len(r.receipts) == 0 {
+			continue
+		}
+		got := r.receipts[0]
+		if got.attempt > 1 && o.isPlanned(span{r.storedAt - dayTick, got.from}) {
+			o.find(losesAttempt, l.number, span{max(r.storedAt-dayTick, got.from-lock-restTime), got.from},
+				"the first handler of offset %d got attempt %d", r.offset, got.attempt)
+		}
+	}
+}
+
+// checkBoundedReads finds a read that has ended without a record that was stored before it began.
+func (o *oracle) checkBoundedReads(l *partitionLog) {
+	for _, c := range o.clients {
+		for _, read := range c.ends {
+			i := slices.IndexFunc(l.records, func(r *storedRecord) bool {
+				isMissing := len(r.receipts) == 0 || r.receipts[0].from > read.to
+				return isMissing && r.storedAt < read.from && r.deletedAt > read.to && o.isOwed(r)
+			})
+			if i < 0 || l.exists.to < read.to+time.Second || o.wasTold(l.number, read.span) {
+				continue
+			}
+			why := ""
+			if l.records[i].readableAt > read.from {
+				why = ", at an open transaction"
+			}
+			o.find(endsEarly, l.number, read.span, "after %v, before offset %d%s", read.to-read.from, l.records[i].offset, why)
+		}
+	}
+}
+
+// longTimer is the shortest wait that a planned operation must not cause.
+const longTimer = 3 * time.Second
+
+// checkReports judges what a client has noticed itself. A topic that is deleted takes its offsets with it, and that error is final.
+func (o *oracle) checkReports(c *clientHistory) {
+	for _, r := range c.failures {
+		if !o.isDuring(r.span, opRecreate) {
+			o.findIn(c.way, givesUp, r.partition, r.span, "%s %s", c.name, r.text)
+		}
+	}
+	for _, r := range c.falseCommits {
+		if !o.isDuring(r.span, opRecreate) {
+			o.findIn(c.way, commitsNothing, r.partition, r.span, "%s %s", c.name, r.text)
+		}
+	}
+	for _, r := range c.timers {
+		if r.to-r.from >= longTimer && o.isPlanned(r.span) {
+			o.findIn(c.way, waitsForTimer, r.partition, r.span, "%s %s", c.name, r.text)
+		}
+	}
+}
+
+func (o *oracle) checkAcknowledged(c *clientHistory) {
+	copies := map[int]int{}
+	for _, l := range o.logs {
+		for _, r := range l.records {
+			copies[r.id]++
+		}
+	}
+	for _, a := range c.acknowledged {
+		inHandover := func(l *partitionLog) bool {
+			return l.number == a.partition && (l.handovers.overlap(a.widened(dayTick)) || l.offline.overlap(a.widened(dayTick)))
+		}
+		switch n := copies[a.id]; {
+		case o.isDuring(a.span, opRecreate):
+		case n == 0 && slices.ContainsFunc(o.logs, inHandover):
+			o.findIn(c.way, losesInHandover, a.partition, a.span, "record %d", a.id)
+		case n == 0:
+			o.findIn(c.way, losesConfirmed, a.partition, a.span, "record %d", a.id)
+		case n > 1 && o.plan.publisher.storesOnce:
+			o.findIn(c.way, storesTwice, a.partition, a.span, "record %d is stored %d times", a.id, n)
+		}
+	}
+}

@@ -1,0 +1,269 @@
+package sim_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/sim"
+)
+
+const (
+	dayTopic, dayGroup = "orders", "billing"
+	dayNodes           = 3
+	// daySession and dayHeartbeat are those of all groups whose timers the broker sets.
+	daySession, dayHeartbeat = 45 * time.Second, time.Second
+	// startTime is how long the first clients get to find their start. At latest, they are owed what is stored after it.
+	startTime = 6 * time.Second
+	// restTime is the least time between two operations, and recoveryLimit the most that the day waits for its clients.
+	restTime, recoveryLimit = 3 * time.Second, 80 * time.Second
+)
+
+var dayConfigs = map[string]string{
+	"auto.create.topics.enable":             "false",
+	"group.consumer.session.timeout.ms":     fmt.Sprint(daySession.Milliseconds()),
+	"group.consumer.heartbeat.interval.ms":  fmt.Sprint(dayHeartbeat.Milliseconds()),
+	"group.share.heartbeat.interval.ms":     fmt.Sprint(dayHeartbeat.Milliseconds()),
+	"group.share.min.heartbeat.interval.ms": fmt.Sprint(dayHeartbeat.Milliseconds()),
+}
+
+// day is one run of a plan. The scenario's goroutine is the operator.
+type day struct {
+	*sim.Scenario
+	ctx   context.Context
+	plan  dayPlan
+	began time.Time
+	// running has the consumer of each slot.
+	running []*dayClient
+	lastID  atomic.Int64
+	// isPaused stops the load and the publisher.
+	isPaused atomic.Bool
+
+	mu sync.Mutex // guards the fields below, and is never held while time passes
+	*history
+	load
+	// handled has the ids of the records that a handler has finished.
+	handled map[int]bool
+	// checkpoint and cursor are the application's database. firstID is the first id since the topic was created.
+	checkpoint map[int32]int64
+	cursor     string
+	firstID    int
+	// slots has the partitions that the operator has moved to another slot, for assignedPosition.
+	slots map[int32]int
+	// nextSlowAt is when a handler is slow again.
+	nextSlowAt time.Duration
+}
+
+// runDay returns the history of a day.
+func runDay(t *testing.T, plan dayPlan) *history {
+	h := &history{plan: plan, aborted: map[int]bool{}}
+	h.problems = sim.RunOnce(t, plan.hash("cluster"), dayConfigs, func(s *sim.Scenario) {
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		d := &day{Scenario: s, ctx: ctx, plan: plan, began: time.Now(), history: h, handled: map[int]bool{}, nextSlowAt: never,
+			checkpoint: map[int32]int64{}, slots: map[int32]int{}, running: make([]*dayClient, plan.way.position.clients())}
+		d.run()
+	})
+	return h
+}
+
+// morning and evening are the periods without an operation.
+var morning, evening = &operation{name: "morning", cost: routine}, &operation{name: "evening", cost: routine}
+
+func (d *day) run() {
+	d.begin(morning)
+	d.setUp()
+	d.startConsumers()
+	publisher := d.start("publisher", d.plan.publisher.name, 0, d.plan.publisher.publish)
+	for _, o := range d.plan.operations {
+		d.begin(o)
+		o.run(d)
+		d.awaitRecovery()
+	}
+	d.begin(evening)
+	time.Sleep(restTime)
+	d.stop(publisher)
+	d.isPaused.Store(true)
+	time.Sleep(time.Second)
+	d.awaitUpTo(recoveryLimit, d.hasCaughtUp)
+	d.locked(func() { d.ended = d.now() })
+}
+
+// begin ends the current period, and begins the next.
+func (d *day) begin(o *operation) {
+	d.note("--- %s", o.name)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.periods) > 0 {
+		d.periods[len(d.periods)-1].to = d.now() - 1
+	}
+	d.periods = append(d.periods, &period{o, span{d.now(), never}})
+	d.planFirstWrites(o)
+}
+
+func (d *day) setUp() {
+	for nodes := 0; nodes < dayNodes; time.Sleep(dayTick) {
+		d.Cluster(func(c *sim.Cluster) { nodes = c.LiveNodes() })
+	}
+	if d.plan.way.position == queuePosition {
+		d.must("configuring the queue", func() error {
+			return client.SetGroupConfigs(d.ctx, d.Client(), dayGroup, map[string]string{"share.auto.offset.reset": d.plan.reset()})
+		})
+	}
+	d.createTopic()
+	go d.tickUntilEvening()
+	d.fill()
+}
+
+func (d *day) createTopic() {
+	config := client.TopicConfig{Partitions: dayPartitions, Replicas: int16(d.plan.replicas)}
+	d.must("creating the topic", func() error { return d.Client().Admin().CreateTopic(d.ctx, dayTopic, config) })
+}
+
+// startConsumers lets the first client read a backlog alone, so that the shares of the partitions are all its own doing.
+func (d *day) startConsumers() {
+	for slot := range d.running {
+		d.startConsumer(slot)
+		if slot == 0 && d.plan.hasBacklog {
+			d.awaitUpTo(recoveryLimit, func() bool { return sharesOf(d.history) != nil })
+		}
+	}
+	time.Sleep(startTime)
+	d.awaitRecovery()
+	if d.plan.slowHandler {
+		d.locked(func() { d.nextSlowAt = d.now() - time.Second })
+		time.Sleep(time.Second)
+	}
+}
+
+func (d *day) startConsumer(slot int) {
+	d.running[slot] = d.start(fmt.Sprint("c", len(d.clients)+1), d.plan.way.name, slot, d.plan.way.consume)
+}
+
+// start runs a program, and starts it again after each error, as a supervisor does.
+func (d *day) start(name, way string, slot int, run program) *dayClient {
+	c := &dayClient{plan: d.plan, day: d, slot: slot, seen: &clientHistory{name: name, way: way, runs: span{d.now(), never}}}
+	d.locked(func() { d.clients = append(d.clients, c.seen) })
+	d.note("%s starts", name)
+	c.instance = d.StartRaw(name, func(ctx context.Context, e sim.Endpoint) error {
+		c.Endpoint = e
+		c.Dial = c.throughBalancer(e.Dial)
+		for ctx.Err() == nil {
+			if err := run(ctx, c); ctx.Err() == nil {
+				c.gaveUp(err)
+				since := time.Now()
+				if sim.Work(ctx, time.Second) == nil {
+					c.waited("its restart", since)
+				}
+			}
+		}
+		return nil
+	})
+	return c
+}
+
+// stop ends a client as SIGTERM does, and waits for it.
+func (d *day) stop(c *dayClient) {
+	d.note("%s is told to stop", c.seen.name)
+	d.locked(func() { c.seen.runs.to = d.now() })
+	_ = c.instance.Stop() // start returns no error
+	d.note("%s has stopped", c.seen.name)
+}
+
+// awaitRecovery waits until each partition in use has delivered again, so that what follows is not put down to the wrong operation.
+func (d *day) awaitRecovery() {
+	since := d.now()
+	time.Sleep(restTime)
+	d.awaitUpTo(recoveryLimit, func() bool {
+		return !slices.ContainsFunc(d.current, func(l *partitionLog) bool { return len(l.records) > 0 && !d.hasDelivered(l, since) })
+	})
+}
+
+// hasDelivered reports whether the last record of a partition is handled, or any since a time. It needs the lock.
+func (d *day) hasDelivered(l *partitionLog, since time.Duration) bool {
+	for _, c := range d.clients {
+		if slices.ContainsFunc(c.receipts, func(r *receipt) bool { return r.partition == l.number && r.from > since }) {
+			return true
+		}
+	}
+	return d.handled[l.records[len(l.records)-1].id]
+}
+
+// hasCaughtUp reports whether the last record of each partition is handled, and in a queue all others. It needs the lock.
+func (d *day) hasCaughtUp() bool {
+	for _, l := range d.current {
+		for i, r := range l.records {
+			counts := i == len(l.records)-1 || d.plan.way.position == queuePosition && r.deletedAt == never
+			if counts && d.isOwed(r) && !d.handled[r.id] {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// awaitUpTo waits until done, which is called with the lock, returns true. The oracle judges what has not happened by the limit.
+func (d *day) awaitUpTo(limit time.Duration, done func() bool) {
+	for end, isDone := d.now()+limit, false; d.now() < end; time.Sleep(250 * time.Millisecond) {
+		d.locked(func() { isDone = done() })
+		if isDone {
+			return
+		}
+	}
+}
+
+// must makes a change to a cluster that has recovered. If that fails, the day ends with a problem.
+func (d *day) must(what string, change func() error) {
+	if err := change(); err != nil {
+		panic(fmt.Sprintf("%s: %v", what, err))
+	}
+}
+
+func (d *day) nextHandlingTime() time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case d.periods[len(d.periods)-1].operation == evening:
+		return quickRecord
+	case d.now() >= d.nextSlowAt:
+		d.nextSlowAt = d.now() + slowEvery
+		return slowRecord
+	case d.plan.hasBacklog:
+		return backlogRecord
+	}
+	return quickRecord
+}
+
+// assignmentOf returns the partitions of a slot. Those of the backlog begin in the first. It needs the lock.
+func (d *day) assignmentOf(slot int) (partitions []int32) {
+	for p := range int32(len(d.current)) {
+		owner, wasMoved := d.slots[p]
+		if !wasMoved && p >= busyPartitions {
+			owner = int(p) % len(d.running)
+		}
+		if owner == slot {
+			partitions = append(partitions, p)
+		}
+	}
+	return partitions
+}
+
+func (d *day) now() time.Duration { return time.Since(d.began) }
+
+func (d *day) spanSince(since time.Time) span { return span{since.Sub(d.began), d.now()} }
+
+// note adds a line to the story.
+func (d *day) note(format string, args ...any) {
+	d.locked(func() { d.events = append(d.events, dayEvent{d.now(), fmt.Sprintf(format, args...)}) })
+}
+
+func (d *day) locked(f func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	f()
+}

@@ -1,0 +1,138 @@
+package sim_test
+
+import (
+	"flag"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/troupe/troupe/test/sim"
+)
+
+// An ordinary day crosses each way to consume and to publish with the operations that every cluster goes through. A way and a seed
+// determine the day: the topic, the clients' options, a way to publish, and a few operations. The clients only report what they see, and
+// one oracle judges that afterwards. In reading order:
+//
+//	day_ways_test.go        the table of ways; day_nats_test.go, day_kafka_test.go, day_sdk_test.go and so on have their clients
+//	day_operations_test.go  the table of operations, and what each may cost
+//	day_oracle_test.go      the rules; day_silence_test.go has those about time
+//	day_exceptions_test.go  the table of findings that don't fail the test, and why
+//	day_plan_test.go        what a seed draws
+//	day_run_test.go         the course of a day; day_load_test.go writes and watches the topic
+//	day_client_test.go      what a client is given, and how it reports; day_balancer_test.go is in front of it
+//	day_history_test.go     what the oracle knows; day_story_test.go tells it
+//
+// Clients have goroutines, so a seed repeats the operations and their targets, but not each interleaving.
+
+var (
+	daySeeds      = flag.Int("day.seeds", 0, "ordinary days for each way; if it is set, known faults that no day shows fail the test")
+	daySeed       = flag.Uint64("day.seed", 0, "run only the ordinary day with this seed, and log its story")
+	dayOperations = flag.String("day.operations", "", "keep only these operations of an ordinary day, with commas between them")
+	dayShrinks    = flag.Bool("day.shrink", true, "leave out the operations that a failure of an ordinary day does not need")
+)
+
+func TestOrdinaryDay(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the goroutines take turns anyway, and waking a second thread costs a fifth more
+	shownBy := map[*exception]string{}
+	var days int
+	var simulated time.Duration
+	for _, w := range ways {
+		t.Run(w.name, func(t *testing.T) {
+			if w.usesFranz && !sim.FranzLocksAreVirtual {
+				t.Skip("franz-go needs -tags synctests")
+			}
+			for _, seed := range seedsOf(w) {
+				t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+					h := checkDay(t, drawDay(w, seed), shownBy)
+					days, simulated = days+1, simulated+h.ended
+				})
+			}
+		})
+	}
+	t.Logf("%d days, %.1f simulated hours", days, simulated.Hours())
+	if *daySeeds > 0 {
+		checkKnownFaultsShow(t, shownBy)
+	}
+}
+
+// seedsOf returns the days of a way in this run.
+func seedsOf(w *way) (seeds []uint64) {
+	if *daySeed != 0 {
+		return []uint64{*daySeed}
+	}
+	count := *daySeeds
+	if count == 0 {
+		count = w.defaultDays
+	}
+	for i := range count {
+		seeds = append(seeds, uint64(i+1))
+	}
+	return seeds
+}
+
+// checkDay runs a day, and fails for the first finding that has no exception.
+func checkDay(t *testing.T, plan dayPlan, shownBy map[*exception]string) *history {
+	if *dayOperations != "" {
+		kept := strings.Split(*dayOperations, ",")
+		plan.operations = slices.DeleteFunc(plan.operations, func(o *operation) bool { return !slices.Contains(kept, o.name) })
+	}
+	h := runDay(t, plan)
+	var failures []finding
+	for _, f := range judge(h) {
+		e := exceptionFor(f, plan)
+		if e == nil {
+			failures = append(failures, f)
+			t.Errorf("%v", f)
+			continue
+		}
+		t.Logf("excepted: %v", f)
+		if shownBy[e] == "" {
+			shownBy[e] = plan.name()
+		}
+	}
+	switch {
+	case len(failures) > 0:
+		shrunk, f := shrinkDay(t, h, failures[0])
+		t.Errorf("%s\nRepeat it with:\n    %s", shrunk.story(&f), shrunk.plan.command())
+	case *daySeed != 0:
+		t.Log(h.story(nil))
+	}
+	return h
+}
+
+// shrinkDay leaves out one operation after the other, as long as the day still has a finding like f.
+func shrinkDay(t *testing.T, h *history, f finding) (*history, finding) {
+	if !*dayShrinks {
+		return h, f
+	}
+	for _, o := range slices.Backward(slices.Clone(h.plan.operations)) {
+		plan := h.plan.without(o)
+		shorter := runDay(t, plan)
+		for _, again := range judge(shorter) {
+			if again.symptom == f.symptom && again.way == f.way && exceptionFor(again, plan) == nil {
+				h, f = shorter, again
+				break
+			}
+		}
+	}
+	return h, f
+}
+
+// checkKnownFaultsShow fails for each known fault that no day has shown, since its row would hide the fault's return.
+func checkKnownFaultsShow(t *testing.T, shownBy map[*exception]string) {
+	if strings.Contains(flag.Lookup("test.run").Value.String(), "/") || !sim.FranzLocksAreVirtual {
+		return // some ways have not run
+	}
+	for _, e := range exceptions {
+		switch {
+		case e.known == "":
+		case shownBy[e] == "":
+			t.Errorf("no day shows this known fault, as %s did; if it is fixed, delete its row: %s", e.known, e.reason)
+		default:
+			t.Logf("%s shows the known fault: %s", shownBy[e], e.reason)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package sim_test
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// program is what a client runs until ctx ends.
+type program = func(ctx context.Context, c *dayClient) error
+
+// way is a way to consume. Its client behaves as the manual's example does, with the standard library of its protocol.
+type way struct {
+	name string
+	// consume is the program of a client. It reads dayTopic, and reports to c. When ctx ends, it finishes the records in hand, commits,
+	// leaves and returns. An error before that is a finding, and the program is started again.
+	consume  program
+	position position
+	// turnBytes is the most that the client gets of one partition before it is another one's turn. It sets the size of a backlog.
+	turnBytes int
+	// heartbeat is how long a member may take to learn of a rebalance. discovery is the same for an added partition or a new topic.
+	heartbeat, discovery time.Duration
+	// timeToFinish is how long the manual lets an owner work before its partition may go to another member, or 0 for no limit.
+	timeToFinish time.Duration
+	// hasIsolation is true if the client follows dayPlan.readCommitted.
+	hasIsolation bool
+	// usesFranz is true if the client needs -tags synctests.
+	usesFranz bool
+	// defaultDays is the number of its days in the default set.
+	defaultDays int
+}
+
+// position says who remembers how far the clients of a way have come.
+type position int
+
+const (
+	// groupPosition is the committed offsets of dayGroup. Two members run at a time.
+	groupPosition position = iota
+	// assignedPosition is the same for two clients that read the partitions of dayClient.assignment.
+	assignedPosition
+	// ownPosition is dayClient.checkpoint or dayClient.cursor. One client runs at a time.
+	ownPosition
+	// noPosition is that of a single client that gets what is published while it runs.
+	noPosition
+	// queuePosition is the state of the share group dayGroup. Two workers run at a time.
+	queuePosition
+)
+
+// clients returns how many clients run at a time.
+func (p position) clients() int {
+	if p == ownPosition || p == noPosition {
+		return 1
+	}
+	return 2
+}
+
+const kilobyte, megabyte = 1 << 10, 1 << 20
+
+var ways = slices.Concat([]*way{
+	{name: "Kafka fetch", consume: kafkaFetch, position: ownPosition, turnBytes: kafkaTurn, discovery: kafkaDiscovery,
+		hasIsolation: true, usesFranz: true},
+	{name: "Kafka classic group", consume: kafkaGroup(false), turnBytes: kafkaTurn, heartbeat: kafkaHeartbeat, discovery: kafkaDiscovery,
+		hasIsolation: true, usesFranz: true},
+	{name: "Kafka consumer group", consume: kafkaGroup(true), turnBytes: kafkaTurn, heartbeat: 2 * dayHeartbeat, discovery: kafkaDiscovery,
+		hasIsolation: true, usesFranz: true},
+	{name: "Kafka share group", consume: kafkaShareFetch, position: queuePosition, heartbeat: dayHeartbeat, discovery: kafkaDiscovery,
+		usesFranz: true},
+
+	{name: "NATS fetch", consume: withNATS(natsClient.fetch), position: ownPosition, turnBytes: natsTurn, discovery: natsDiscovery,
+		hasIsolation: true},
+	{name: "NATS tail", consume: withNATS(natsClient.tail), position: noPosition, defaultDays: 1},
+	{name: "NATS pull", consume: withNATS(natsClient.pull), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true},
+	{name: "NATS push", consume: withNATS(natsClient.push), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true},
+	{name: "NATS take", consume: withNATS(natsClient.take), position: queuePosition},
+},
+	sdkWays("NATS", overNATS, dayHeartbeat),
+	sdkWays("Kafka", overKafka, kafkaHeartbeat),
+)
+
+func sdkWays(transport string, over func(sdkProgram) program, heartbeat time.Duration) []*way {
+	all := []*way{
+		{name: "SDK consumer", consume: over(sdkClient.consume), position: ownPosition},
+		{name: "SDK bounded read", consume: over(sdkClient.load), position: ownPosition},
+		{name: "SDK member", consume: over(sdkMember(sdkClient.runHandler)), heartbeat: heartbeat},
+		{name: "SDK concurrent member", consume: over(sdkMember(sdkClient.runHandler, client.Concurrency(2))), heartbeat: heartbeat},
+		{name: "SDK batches", consume: over(sdkMember(sdkClient.runBatches)), heartbeat: heartbeat},
+		{name: "SDK worker", consume: over(sdkClient.work), position: queuePosition, heartbeat: dayHeartbeat},
+	}
+	for _, w := range all {
+		w.name, w.usesFranz, w.discovery = w.name+" over "+transport, transport == "Kafka", sdkDiscovery
+		if w.position != queuePosition {
+			w.turnBytes, w.hasIsolation = megabyte, true
+		}
+	}
+	return all
+}
+
+// publishingWay is a way to publish. One of them runs beside the consumers of each day.
+type publishingWay struct {
+	name string
+	// publish is the program of a client. It publishes c.orders, and reports to c.
+	publish program
+	// storesOnce is true if its retries have an id or a sequence number.
+	storesOnce bool
+	usesFranz  bool
+}
+
+var publishingWays = []*publishingWay{
+	{name: "Kafka producer", publish: kafkaProduce, storesOnce: true, usesFranz: true},
+	{name: "NATS request", publish: withNATS(natsClient.publishWithID), storesOnce: true},
+	{name: "NATS plain publish", publish: withNATS(natsClient.publishPlain), storesOnce: true},
+	{name: "SDK publisher over NATS", publish: overNATS(sdkClient.publish), storesOnce: true},
+	{name: "SDK publisher over Kafka", publish: overKafka(sdkClient.publish), storesOnce: true, usesFranz: true},
+	{name: "SDK PublishOnce over NATS", publish: overNATS(sdkClient.publishOnce), storesOnce: true},
+	{name: "SDK PublishOnce over Kafka", publish: overKafka(sdkClient.publishOnce), storesOnce: true, usesFranz: true},
+}
