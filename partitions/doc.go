@@ -34,7 +34,7 @@
 //	hosted.go      is a partition's address and latest view, and starts its actor when it is needed
 //	idle.go        answers for partitions that nobody writes to; idle_actor.go closes them, idle_host.go counts them, and
 //	               idle_memory.go gives their memory back
-//	retention.go   has partitions apply retention; retention_early.go does so at once when it is shortened
+//	retention.go   has partitions apply retention; retention_early.go does so at once when it is shortened on a full disk
 //	removals.go    removes the logs of deleted partitions
 //	host_peers.go  notifies them of broken and restored links to other nodes
 //	sweep.go       watches leaders without ticks; sweep_notices.go sends their commit indexes and releases, and fortify.go is

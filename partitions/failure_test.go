@@ -51,8 +51,9 @@ func (s *faultyStore) Open(string) (Log, error) {
 	return &faultyLog{s.log, s}, nil
 }
 
-func (s *faultyStore) Files() StoreFiles   { return nil }
-func (s *faultyStore) Remove(string) error { return nil }
+func (s *faultyStore) Files() StoreFiles         { return nil }
+func (s *faultyStore) OutOfSpaceFor(string) bool { return false }
+func (s *faultyStore) Remove(string) error       { return nil }
 
 func (s *faultyStore) Room(int) error {
 	s.mu.Lock()

@@ -104,6 +104,8 @@ type Store interface {
 	Open(name string) (Log, error)
 	Remove(name string) error
 	Room(n int) error
+	// OutOfSpaceFor reports whether the disk of a log is full for producers.
+	OutOfSpaceFor(log string) bool
 	// Files returns nil if the logs are in memory.
 	Files() StoreFiles
 }
@@ -122,6 +124,9 @@ type DiskStore struct{ *wal.Store }
 
 // OnDisk returns a store as partitions use it.
 func OnDisk(s *wal.Store) DiskStore { return DiskStore{s} }
+
+// OutOfSpaceFor implements Store.
+func (s DiskStore) OutOfSpaceFor(string) bool { return s.OutOfSpace() }
 
 // Open implements Store.
 func (s DiskStore) Open(name string) (Log, error) {

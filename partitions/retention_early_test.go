@@ -91,46 +91,114 @@ func (c *cluster) wantRecovery() {
 
 func expireByTime(config *msg.TopicConfig) { config.RetentionTime = time.Hour }
 
-func TestFilesAreDeletedWithoutARegularRound(t *testing.T) {
-	remedies := map[string]struct {
-		before func(*msg.TopicConfig)
-		apply  func(*cluster)
-	}{
-		"retention.ms": {
-			func(config *msg.TopicConfig) { config.RetentionTime = 100 * 365 * 24 * time.Hour },
-			func(c *cluster) { c.alter(expireByTime) },
-		},
-		"retention.ms in one segment": {
-			func(config *msg.TopicConfig) { config.SegmentBytes = 1 << 30 },
-			func(c *cluster) { c.alter(expireByTime) },
-		},
-		"retention.bytes": {
-			func(config *msg.TopicConfig) { config.RetentionBytes = 1 << 30 },
-			func(c *cluster) { c.alter(func(config *msg.TopicConfig) { config.RetentionBytes = 64 << 10 }) },
-		},
-		"cleanup.policy": {
-			func(config *msg.TopicConfig) { config.Delete, config.RetentionTime = false, time.Hour },
-			func(c *cluster) { c.alter(func(config *msg.TopicConfig) { config.Delete = true }) },
-		},
-		"DeleteRecords in one segment": {
-			func(config *msg.TopicConfig) { config.SegmentBytes = 1 << 30 },
-			func(c *cluster) { c.deleteRecords(-1) },
-		},
+func (c *cluster) fillDisks() {
+	for _, h := range c.nodes {
+		h.disk.spare.Store(1)
 	}
+}
+
+const deleteRecordsRemedy = "DeleteRecords in one segment"
+
+// remedies are the ways to free a full disk.
+var remedies = map[string]struct {
+	before func(*msg.TopicConfig)
+	apply  func(*cluster)
+}{
+	"retention.ms": {
+		func(config *msg.TopicConfig) { config.RetentionTime = 100 * 365 * 24 * time.Hour },
+		func(c *cluster) { c.alter(expireByTime) },
+	},
+	"retention.ms in one segment": {
+		func(config *msg.TopicConfig) { config.SegmentBytes = 1 << 30 },
+		func(c *cluster) { c.alter(expireByTime) },
+	},
+	"retention.bytes": {
+		func(config *msg.TopicConfig) { config.RetentionBytes = 1 << 30 },
+		func(c *cluster) { c.alter(func(config *msg.TopicConfig) { config.RetentionBytes = 64 << 10 }) },
+	},
+	"cleanup.policy": {
+		func(config *msg.TopicConfig) { config.Delete, config.RetentionTime = false, time.Hour },
+		func(c *cluster) { c.alter(func(config *msg.TopicConfig) { config.Delete = true }) },
+	},
+	deleteRecordsRemedy: {
+		func(config *msg.TopicConfig) { config.SegmentBytes = 1 << 30 },
+		func(c *cluster) { c.deleteRecords(-1) },
+	},
+}
+
+var retainedGroups = []struct {
+	voters    msg.NodeID
+	idleAfter time.Duration
+}{{3, 0}, {1, 0}, {1, 100 * time.Millisecond}}
+
+func TestShorterRetentionWaitsForTheRegularRoundWhileDisksHaveRoom(t *testing.T) {
 	for name, remedy := range remedies {
-		for _, group := range []struct {
-			voters    msg.NodeID
-			idleAfter time.Duration
-		}{{3, 0}, {1, 0}, {1, 100 * time.Millisecond}} {
+		if name == deleteRecordsRemedy {
+			continue
+		}
+		for _, group := range retainedGroups {
+			t.Run(fmt.Sprintf("%s/%d replicas/idle %v", name, group.voters, group.idleAfter > 0), func(t *testing.T) {
+				inVirtualTime(t, group.voters, func(_ *testing.T, c *cluster) {
+					c.idleAfter = group.idleAfter
+					remedy.before(c.config)
+					c.upFilled()
+					for _, h := range c.nodes {
+						h.disk.spare.Store(diskReserve) // low on space, but not full
+					}
+					remedy.apply(c)
+					time.Sleep(10 * time.Second)
+					c.wantFirstFile(true)
+				})
+			})
+		}
+	}
+}
+
+// fullNode is the Health of a cluster in which one node reports a full disk.
+type fullNode struct {
+	unmonitored
+	node atomic.Int32
+}
+
+func (h *fullNode) Sickness(node msg.NodeID) (msg.Sickness, bool) {
+	if node == msg.NodeID(h.node.Load()) {
+		return msg.FullDisk, true
+	}
+	return 0, true
+}
+
+func TestShorterRetentionAppliesEarlyOnlyIfTheFullDiskHasAReplica(t *testing.T) {
+	for name, c := range map[string]struct {
+		node  func(leader msg.NodeID) msg.NodeID
+		stays bool
+	}{
+		"a follower's disk":                 {func(leader msg.NodeID) msg.NodeID { return leader%3 + 1 }, false},
+		"a node without a replica":          {func(msg.NodeID) msg.NodeID { return 4 }, true},
+		"another disk of the leader's node": {func(leader msg.NodeID) msg.NodeID { return leader }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, 3, func(_ *testing.T, cl *cluster) {
+				health := &fullNode{}
+				cl.health = health
+				cl.upFilled()
+				health.node.Store(int32(c.node(cl.leader())))
+				cl.alter(expireByTime)
+				cl.wantFirstFile(c.stays)
+			})
+		})
+	}
+}
+
+func TestFilesOnAFullDiskAreDeletedWithoutARegularRound(t *testing.T) {
+	for name, remedy := range remedies {
+		for _, group := range retainedGroups {
 			for _, saves := range []bool{true, false} {
 				t.Run(fmt.Sprintf("%s/%d replicas/idle %v/saves %v", name, group.voters, group.idleAfter > 0, saves), func(t *testing.T) {
 					inVirtualTime(t, group.voters, func(t *testing.T, c *cluster) {
 						c.idleAfter = group.idleAfter
 						remedy.before(c.config)
 						c.upFilled()
-						for _, h := range c.nodes {
-							h.disk.spare.Store(1)
-						}
+						c.fillDisks()
 						c.rejectStates(func(string) bool { return !saves })
 						remedy.apply(c)
 						c.wantFirstFile(false)
@@ -145,6 +213,7 @@ func TestFilesAreDeletedWithoutARegularRound(t *testing.T) {
 func TestStateIsSavedOnceThereIsRoomAgain(t *testing.T) {
 	inVirtualTime(t, 1, func(t *testing.T, c *cluster) {
 		c.upFilled()
+		c.fillDisks()
 		c.rejectStates(func(string) bool {
 			_, err := os.Stat(c.path(1, 1))
 			return err == nil
@@ -164,6 +233,7 @@ func TestOtherChangesOfTheConfigLeaveRetentionToItsRounds(t *testing.T) {
 	inVirtualTime(t, 1, func(t *testing.T, c *cluster) {
 		expireByTime(c.config)
 		c.upFilled()
+		c.fillDisks()
 		c.alter(func(config *msg.TopicConfig) {
 			config.RetentionTime, config.MaxMessageBytes = 2*time.Hour, 1<<20
 			config.Tiering.LocalRetention = 0 // tiering is off
@@ -176,6 +246,7 @@ func TestShorterRetentionOpensNoIdlePartitionWithoutExpiredRecords(t *testing.T)
 	inVirtualTime(t, 1, func(t *testing.T, c *cluster) {
 		c.idleAfter = time.Minute / 4
 		c.upFilled()
+		c.fillDisks()
 		c.alter(func(config *msg.TopicConfig) { config.RetentionBytes = 1 << 30 })
 		c.wantFirstFile(true)
 		if !c.state(1).Idle {
@@ -198,6 +269,7 @@ func TestShorterRetentionWaitsForAConfirmedClock(t *testing.T) {
 				health := &doubtedClock{}
 				c.health, c.idleAfter = health, idleAfter
 				c.upFilled()
+				c.fillDisks()
 				c.alter(expireByTime)
 				c.wantFirstFile(true)
 				health.confirmed.Store(true)
@@ -210,6 +282,7 @@ func TestShorterRetentionWaitsForAConfirmedClock(t *testing.T) {
 func TestShorterRetentionOutlastsAnElection(t *testing.T) {
 	inVirtualTime(t, 3, func(_ *testing.T, c *cluster) {
 		c.upFilled()
+		c.fillDisks()
 		c.alter(expireByTime)
 		time.Sleep(firstEarlyPause - time.Millisecond)
 		c.kill(c.leader())
@@ -221,6 +294,7 @@ func TestShorterRetentionOutlastsAnElection(t *testing.T) {
 func TestRetentionThatIsRaisedAgainAtOnceDeletesNothing(t *testing.T) {
 	inVirtualTime(t, 1, func(_ *testing.T, c *cluster) {
 		c.upFilled()
+		c.fillDisks()
 		c.alter(expireByTime)
 		time.Sleep(100 * time.Millisecond)
 		c.alter(func(config *msg.TopicConfig) { config.RetentionTime = -1 })
@@ -248,6 +322,7 @@ func TestShorterLocalRetentionUsesTheBallastForItsState(t *testing.T) {
 		c.rejectStates(hasBallast)
 		b.stalls.Store(false)
 		c.wantFirstFile(true)
+		c.fillDisks()
 		c.alter(func(config *msg.TopicConfig) { config.Tiering.LocalRetentionBytes = 0 })
 		c.wantFirstFile(false)
 		c.wantHistory(c.leader(), 0)

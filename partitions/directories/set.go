@@ -378,6 +378,12 @@ func (s *Set) RoomFor(log string, n int) error {
 	return err
 }
 
+// OutOfSpaceFor reports whether the directory of a log is online and full.
+func (s *Set) OutOfSpaceFor(log string) bool {
+	d, _, err := s.locate(log)
+	return err == nil && d != nil && d.store.OutOfSpace()
+}
+
 // Logs lists the logs in all directories that can be used.
 func (s *Set) Logs() ([]string, error) {
 	var all []string

@@ -103,6 +103,9 @@ func (d *disk) Room(int) error {
 	return nil
 }
 
+// OutOfSpaceFor implements partitions.Store.
+func (d *disk) OutOfSpaceFor(string) bool { return d.full }
+
 // Files implements partitions.Store.
 func (d *disk) Files() partitions.StoreFiles { return nil }
 

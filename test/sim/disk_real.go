@@ -137,6 +137,9 @@ func (s *realStore) Open(name string) (partitions.Log, error) {
 // Files implements partitions.Store.
 func (s *realStore) Files() partitions.StoreFiles { return s }
 
+// OutOfSpaceFor implements partitions.Store.
+func (s *realStore) OutOfSpaceFor(string) bool { return s.OutOfSpace() }
+
 // ClosedLog implements partitions.StoreFiles.
 func (s *realStore) ClosedLog(name string, replica uint64) (*wal.ClosedLog, bool) {
 	l, exists := s.Store.ClosedLog(name, replica)
