@@ -2,7 +2,6 @@ package node
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"strings"
 
@@ -68,8 +67,8 @@ func (n *Node) secureListener(l *kafkaListener) (conn.Listener, error) {
 	}
 	if wanted != tls.NoClientCert {
 		secured.Trusts = store.Trusts
-		secured.Certificate = func(chain []*x509.Certificate) (auth.Session, error) {
-			return n.authority.LoginWithCertificate(chain, store)
+		secured.Certificate = func(chains certificates.Chains) (auth.Session, error) {
+			return n.authority.LoginWithCertificate(chains, store)
 		}
 	}
 	return secured, nil

@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"crypto/x509"
 	"fmt"
 	"regexp"
 	"strings"
@@ -9,15 +8,15 @@ import (
 	"github.com/troupe/troupe/actors/network/certificates"
 )
 
-// LoginWithCertificate logs in the client whose certificate a TLS handshake has verified. chain leads from that certificate to a
+// LoginWithCertificate logs in the client whose certificate a TLS handshake has verified. One of its chains must lead to a
 // CA of the listener's store. The name is its distinguished name, which ssl.principal.mapping.rules can shorten.
-func (a *Authority) LoginWithCertificate(chain []*x509.Certificate, store *certificates.Store) (Session, error) {
-	if len(chain) == 0 {
+func (a *Authority) LoginWithCertificate(chains certificates.Chains, store *certificates.Store) (Session, error) {
+	if len(chains) == 0 {
 		return Session{}, &LoginError{"a client certificate is required"}
 	}
-	ca := chain[len(chain)-1]
-	if !store.Trusts(ca) { // not a LoginError: another handshake may find a chain to another CA
-		return Session{}, fmt.Errorf("the CA %s was removed after the TLS handshake", certificates.Name(ca))
+	chain := chains[0]
+	if !store.Trusts(chains) { // not a LoginError: another handshake may find a chain to another CA
+		return Session{}, fmt.Errorf("the CA %s was removed after the TLS handshake", certificates.Name(chain[len(chain)-1]))
 	}
 	dn, err := distinguishedName(chain[0].RawSubject)
 	if err != nil {
@@ -27,7 +26,7 @@ func (a *Authority) LoginWithCertificate(chain []*x509.Certificate, store *certi
 	if !ok || name == "" {
 		return Session{}, &LoginError{fmt.Sprintf("no rule of ssl.principal.mapping.rules gives %.200q a user name", dn)}
 	}
-	return Session{Principal: User(name), Mechanism: "SSL", ca: ca, store: store}, nil
+	return Session{Principal: User(name), Mechanism: "SSL", chains: &chains, store: store}, nil
 }
 
 // mappingRules are Kafka's ssl.principal.mapping.rules. The first one that matches a distinguished name counts.

@@ -2,7 +2,6 @@ package auth
 
 import (
 	"crypto/sha256"
-	"crypto/x509"
 	"slices"
 	"strings"
 	"time"
@@ -24,9 +23,9 @@ type Session struct {
 	Groups Groups
 	// credential is the fingerprint of the credential that the client proved to know, or zero.
 	credential [sha256.Size]byte
-	// ca has verified the client's certificate, and must stay in store. Both are nil for other credentials.
-	ca    *x509.Certificate
-	store *certificates.Store
+	// chains are those of the client's certificate, of which store must keep trusting one. Both are nil for other credentials.
+	chains *certificates.Chains
+	store  *certificates.Store
 }
 
 // LoginError is why a login was refused. Its text may be sent to the client: it doesn't say whether the user exists.
@@ -38,10 +37,10 @@ func (e *LoginError) Error() string { return e.reason }
 func Refuse(reason string) error { return &LoginError{reason} }
 
 // Valid reports whether a session may continue. It is false once the user was deleted, the password changed, the token
-// expired, or the certificate's CA was removed.
+// expired, or the certificate's last CA was removed.
 func (a *Authority) Valid(s Session) bool {
-	if s.ca != nil {
-		return s.store.Trusts(s.ca)
+	if s.chains != nil {
+		return s.store.Trusts(*s.chains)
 	}
 	if !s.Expires.IsZero() && !a.o.Clock.Now().Before(s.Expires) {
 		return false

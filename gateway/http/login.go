@@ -154,7 +154,7 @@ func (a *access) identify(q *http.Request, from netip.Addr) (auth.Session, error
 	case header != "":
 		return nobody, errors.New("this authentication scheme is not supported; use Basic or Bearer")
 	case q.TLS != nil && len(q.TLS.VerifiedChains) > 0:
-		login, err = a.authority.LoginWithCertificate(q.TLS.VerifiedChains[0], a.certificates)
+		login, err = a.authority.LoginWithCertificate(q.TLS.VerifiedChains, a.certificates)
 	default:
 		return nobody, nil
 	}

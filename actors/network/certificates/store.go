@@ -137,10 +137,18 @@ func (s *Store) CheckServer(host string) error {
 	return nil
 }
 
-// Trusts reports whether the CA of a chain that a handshake has verified is still trusted, perhaps with a renewed certificate.
-func (s *Store) Trusts(ca *x509.Certificate) bool {
-	return slices.ContainsFunc(s.now.Load().roots, func(c *x509.Certificate) bool {
-		return bytes.Equal(c.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo) && bytes.Equal(c.RawSubject, ca.RawSubject)
+// Chains are those that a TLS handshake has verified. Each leads from the peer's certificate to a CA.
+type Chains [][]*x509.Certificate
+
+// Trusts reports whether the CA of any chain is still trusted, perhaps with a renewed certificate. All chains count, since a resumed
+// session keeps those of its first handshake, including the ones whose CA has been removed since.
+func (s *Store) Trusts(chains Chains) bool {
+	roots := s.now.Load().roots
+	return slices.ContainsFunc(chains, func(chain []*x509.Certificate) bool {
+		ca := chain[len(chain)-1]
+		return slices.ContainsFunc(roots, func(c *x509.Certificate) bool {
+			return bytes.Equal(c.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo) && bytes.Equal(c.RawSubject, ca.RawSubject)
+		})
 	})
 }
 

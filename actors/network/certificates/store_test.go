@@ -305,8 +305,8 @@ func TestCorruptCertificateDoesNotRemoveItsCA(t *testing.T) {
 		ca := s.now.Load().roots[1]
 		write(test.text)
 		s.Reread()
-		if s.Trusts(ca) != test.corrupt || strings.Contains(s.Fault(), f.Authorities) != test.corrupt {
-			t.Errorf("%s: got trust %v and the fault %q, want trust and a fault: %v", name, s.Trusts(ca), s.Fault(), test.corrupt)
+		if s.Trusts(Chains{{ca}}) != test.corrupt || strings.Contains(s.Fault(), f.Authorities) != test.corrupt {
+			t.Errorf("%s: got trust %v and the fault %q, want trust and a fault: %v", name, s.Trusts(Chains{{ca}}), s.Fault(), test.corrupt)
 		}
 		log := &logtest.Buffer{}
 		open(t, f, clock.NewVirtual(now), log)

@@ -2,7 +2,6 @@ package conn
 
 import (
 	"bufio"
-	"crypto/x509"
 	"errors"
 	"io"
 	"net"
@@ -16,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"
@@ -46,7 +46,7 @@ type Connection struct {
 
 	state        any // the caller's (Options.NewState)
 	client       atomic.Pointer[auth.Client]
-	ca           atomic.Pointer[x509.Certificate]
+	chains       atomic.Pointer[certificates.Chains]
 	pausedUntil  atomic.Int64 // until when a throttled client is not read, in nanoseconds of the clock
 	lastActivity atomic.Int64 // when a byte was last received or sent, in nanoseconds of the clock
 	readStall    stall

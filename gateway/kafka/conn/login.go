@@ -2,13 +2,13 @@ package conn
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/binary"
 	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/actors/network/tlswrite"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
@@ -21,9 +21,9 @@ type Listener struct {
 	// TLS encrypts the connections; nil for none.
 	TLS *tls.Config
 	// Certificate logs in a client that sent a certificate. If nil, certificates are not logins.
-	Certificate func(chain []*x509.Certificate) (auth.Session, error)
-	// Trusts reports whether a CA is still trusted. It must be set if TLS verifies the certificates of clients.
-	Trusts func(ca *x509.Certificate) bool
+	Certificate func(certificates.Chains) (auth.Session, error)
+	// Trusts reports whether a client's certificate still has a trusted CA. It must be set if TLS verifies the certificates of clients.
+	Trusts func(certificates.Chains) bool
 	// Login is set if clients have to log in with SASL. Until then (Connection.Verified) they are bounded as Logins says.
 	Login bool
 }
@@ -92,9 +92,9 @@ func (c *Connection) shakeHands() error {
 		return &frameError{"the TLS handshake failed: " + err.Error()}
 	}
 	c.recordActivity()
-	chains := socket.ConnectionState().VerifiedChains
+	chains := certificates.Chains(socket.ConnectionState().VerifiedChains)
 	if len(chains) > 0 {
-		c.ca.Store(chains[0][len(chains[0])-1])
+		c.chains.Store(&chains)
 	}
 	if c.LostCA() {
 		return &frameError{"the CA of the client's certificate was removed during the TLS handshake"}
@@ -103,7 +103,7 @@ func (c *Connection) shakeHands() error {
 		return nil
 	}
 	if len(chains) > 0 && c.listener.Certificate != nil {
-		session, err := c.listener.Certificate(chains[0])
+		session, err := c.listener.Certificate(chains)
 		if err != nil {
 			return &frameError{"the client's certificate does not authenticate it: " + err.Error()}
 		}
@@ -113,10 +113,10 @@ func (c *Connection) shakeHands() error {
 	return nil
 }
 
-// LostCA reports whether the CA of the client's certificate was removed. That also matters where SASL names the principal.
+// LostCA reports whether all CAs of the client's certificate were removed. That also matters where SASL names the principal.
 func (c *Connection) LostCA() bool {
-	ca := c.ca.Load()
-	return ca != nil && !c.listener.Trusts(ca)
+	chains := c.chains.Load()
+	return chains != nil && !c.listener.Trusts(*chains)
 }
 
 // encrypt returns the socket with the listener's TLS.

@@ -69,8 +69,8 @@ type Login struct {
 	// Context ends when the connection is closed to make room for another one.
 	Context               context.Context
 	User, Password, Token string
-	// Certificates is the verified chain from the client's certificate to its CA.
-	Certificates []*x509.Certificate
+	// Certificates are the verified chains of the client's certificate.
+	Certificates [][]*x509.Certificate
 	Address      netip.Addr
 	// Name is what the client calls itself.
 	Name string
@@ -227,8 +227,8 @@ func (s *LoginServer) login(c server.ClientAuthentication, from net.Addr) (Admis
 	o, id := c.GetOpts(), c.GetID()
 	q := &Login{Context: conn.ctx, User: o.Username, Password: o.Password, Token: o.Token, Address: conn.address, Name: o.Name,
 		Dial: s.InProcessConn, Disconnect: func() { _ = s.server.DisconnectClientByID(id) }} // an error means that it has gone
-	if state := c.GetTLSConnectionState(); state != nil && len(state.VerifiedChains) > 0 {
-		q.Certificates = state.VerifiedChains[0]
+	if state := c.GetTLSConnectionState(); state != nil {
+		q.Certificates = state.VerifiedChains
 	}
 	admitted, err := s.o.Login(q)
 	if err != nil {
