@@ -28,7 +28,7 @@ func (n *Node) servePublishers(context.Context) error {
 	n.gateways.publishers.Store(d)
 	if n.gateways.operators, err = operate.Open(operate.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, Broker: n.gateways.broker.Load(), WhenOpen: d.WhenOpen,
-		Listeners: n.knownListeners, Expansion: n.expansion, Clock: n.o.Clock, Log: n.log,
+		HasSubscribers: n.deps.nats.HasClientSubscribers, Listeners: n.knownListeners, Expansion: n.expansion, Clock: n.o.Clock, Log: n.log,
 	}); err != nil {
 		return err
 	}

@@ -46,12 +46,9 @@ type Client struct {
 	Groups Groups
 	// Reader tells apart the consumers that take turns at a quota, where the connection does not. It is 0 unless AsReader has set it.
 	Reader uint64
-	// Connection is that of a Kafka client, and nil for other clients.
+	// Connection is how the client waits for the response to a change. If it is nil, the client counts as waiting.
 	Connection Connection `json:"-"`
 }
-
-// Connection tells whether a client still waits for its responses.
-type Connection interface{ HungUp() bool }
 
 var readerSeed = maphash.MakeSeed()
 

@@ -25,7 +25,7 @@ func (b *Broker) DescribeGroupConfigs(client *auth.Client, q model.NamedGroup, d
 }
 
 // AlterGroupConfigs changes the configs of a group, which need not exist yet.
-func (b *Broker) AlterGroupConfigs(client *auth.Client, q model.AlteredGroup, done func(struct{}, error)) {
+func (b *Broker) AlterGroupConfigs(client *auth.Client, from auth.Connection, q model.AlteredGroup, done func(struct{}, error)) {
 	err := rights.AlterGroupConfigs.Check(b.o.Authority, client, q.Group)
 	if err == nil {
 		err = rights.CheckConfigs(b.o.Authority, client, b.o.Admin.Image(), msg.GroupResource, q.Group, q.Set)
@@ -47,7 +47,7 @@ func (b *Broker) AlterGroupConfigs(client *auth.Client, q model.AlteredGroup, do
 		}
 		return &msg.AlterConfigs{Resources: []*msg.AlteredResource{one}, By: rights.DeadLetterPrincipal(b.o.Authority, client)}
 	}
-	decide(b, client, 0, build, func(c *msg.AlterConfigs, err error) {
+	decide(b, author(client, from), 0, build, func(c *msg.AlterConfigs, err error) {
 		if err == nil {
 			err = c.Resources[0].Err
 		}

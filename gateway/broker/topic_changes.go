@@ -21,7 +21,7 @@ import (
 
 // CreateTopics creates topics, and waits for their leaders. done gets the outcome for each topic and the ids of the new ones, or an
 // error for the whole request.
-func (b *Broker) CreateTopics(client *auth.Client, q model.NewTopics, done func(_ model.TopicResults, created []msg.TopicID, _ error)) {
+func (b *Broker) CreateTopics(client *auth.Client, from auth.Connection, q model.NewTopics, done func(_ model.TopicResults, created []msg.TopicID, _ error)) {
 	o := permit(q.Topics, func(t model.NewTopic) (string, error) {
 		err := b.authorize(rights.CreateTopic, client, "create-topics", t.Name)
 		if err == nil {
@@ -44,7 +44,7 @@ func (b *Broker) CreateTopics(client *auth.Client, q model.NewTopics, done func(
 		}
 		return c
 	}
-	b.DecideNewTopics(audit.Author(client), changeTimeoutOrDefault(q.TimeoutMillis), build, func(c *msg.CreateTopics, err error) {
+	b.DecideNewTopics(author(client, from), changeTimeoutOrDefault(q.TimeoutMillis), build, func(c *msg.CreateTopics, err error) {
 		if err != nil {
 			done(model.TopicResults{}, nil, err)
 			return
@@ -100,7 +100,7 @@ func (b *Broker) AwaitFork(ctx context.Context, client *auth.Client, q admin.For
 }
 
 // DeleteTopics deletes topics. done gets the outcome for each, or an error for the whole request.
-func (b *Broker) DeleteTopics(client *auth.Client, q model.Names, done func(model.TopicResults, error)) {
+func (b *Broker) DeleteTopics(client *auth.Client, from auth.Connection, q model.Names, done func(model.TopicResults, error)) {
 	image := b.o.Image()
 	o := permit(q.Names, func(name string) (string, error) {
 		if err := b.authorize(rights.DeleteTopic, client, "delete-topics", name); err != nil {
@@ -118,13 +118,13 @@ func (b *Broker) DeleteTopics(client *auth.Client, q model.Names, done func(mode
 		}
 		return c
 	}
-	decide(b, client, q.TimeoutMillis, build, func(c *msg.DeleteTopics, err error) {
+	decide(b, author(client, from), q.TimeoutMillis, build, func(c *msg.DeleteTopics, err error) {
 		done(o.complete(err, func(i int) error { return c.Topics[i].Err }))
 	})
 }
 
 // CreatePartitions raises the number of partitions of topics, and waits for the new leaders. done is that of DeleteTopics.
-func (b *Broker) CreatePartitions(client *auth.Client, q model.NewTopics, done func(model.TopicResults, error)) {
+func (b *Broker) CreatePartitions(client *auth.Client, from auth.Connection, q model.NewTopics, done func(model.TopicResults, error)) {
 	image := b.o.Image()
 	o := permit(q.Topics, func(t model.NewTopic) (string, error) {
 		err := b.authorize(rights.AddPartitions, client, "create-partitions", t.Name)
@@ -141,7 +141,7 @@ func (b *Broker) CreatePartitions(client *auth.Client, q model.NewTopics, done f
 		return c
 	}
 	timeout := changeTimeoutOrDefault(q.TimeoutMillis)
-	b.DecideNewPartitions(audit.Author(client), timeout, build, func(c *msg.CreatePartitions, err error) {
+	b.DecideNewPartitions(author(client, from), timeout, build, func(c *msg.CreatePartitions, err error) {
 		results, err := o.complete(err, func(i int) error { return c.Topics[i].Err })
 		if err == nil {
 			results.Warning = c.Warning
@@ -179,7 +179,7 @@ func AddedPartitions(image *metadata.Image, topic string, count int32) int {
 }
 
 // AlterConfigs changes the configs of topics. done is that of DeleteTopics.
-func (b *Broker) AlterConfigs(client *auth.Client, q model.AlteredTopics, done func(model.TopicResults, error)) {
+func (b *Broker) AlterConfigs(client *auth.Client, from auth.Connection, q model.AlteredTopics, done func(model.TopicResults, error)) {
 	o := permit(q.Topics, func(t model.AlteredTopic) (string, error) {
 		if err := b.authorize(rights.AlterTopicConfigs, client, "alter-configs", t.Name); err != nil {
 			return t.Name, err
@@ -201,14 +201,19 @@ func (b *Broker) AlterConfigs(client *auth.Client, q model.AlteredTopics, done f
 		}
 		return c
 	}
-	decide(b, client, q.TimeoutMillis, build, func(c *msg.AlterConfigs, err error) {
+	decide(b, author(client, from), q.TimeoutMillis, build, func(c *msg.AlterConfigs, err error) {
 		done(o.complete(err, func(i int) error { return c.Resources[i].Err }))
 	})
 }
 
 // decide has the controller decide an authorized request of package model.
-func decide[Q admin.Request](b *Broker, client *auth.Client, timeoutMillis int64, build func() Q, answer func(Q, error)) {
-	admin.DecideFor(b.o.Admin, audit.Author(client), changeTimeoutOrDefault(timeoutMillis), build, answer)
+func decide[Q admin.Request](b *Broker, author *auth.Client, timeoutMillis int64, build func() Q, answer func(Q, error)) {
+	admin.DecideFor(b.o.Admin, author, changeTimeoutOrDefault(timeoutMillis), build, answer)
+}
+
+// author returns who makes a change, and waits for it. The connection comes beside the client, which is nil without authentication.
+func author(client *auth.Client, from auth.Connection) *auth.Client {
+	return audit.Author(client).WithConnection(from)
 }
 
 // chargePartitions charges partitions that are created or deleted to the client's quota. It returns an error if that is used up.

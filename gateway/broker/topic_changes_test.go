@@ -50,7 +50,7 @@ func TestNewTopicsAreChargedToTheMutationQuota(t *testing.T) {
 	var got []model.TopicResult
 	q := model.NewTopics{Topics: []model.NewTopic{{Name: "first", Partitions: 100}, {Name: "second"}}}
 	ann := &auth.Client{Principal: auth.User("ann")}
-	b.CreateTopics(ann, q, func(r model.TopicResults, _ []msg.TopicID, _ error) { got = r.Topics })
+	b.CreateTopics(ann, nil, q, func(r model.TopicResults, _ []msg.TopicID, _ error) { got = r.Topics })
 	sent := controller.requests[0].(*msg.CreateTopics)
 	sent.Answer(nil)
 	if len(sent.Topics) != 1 || len(got) != 2 || got[0].Error != nil || got[1].Error == nil ||
@@ -67,14 +67,14 @@ func TestChangedPartitionsAreChargedToTheMutationQuota(t *testing.T) {
 	done := func(r model.TopicResults, _ error) { got = r.Topics }
 	grow := func(validateOnly bool) func(*auth.Client) {
 		q := model.NewTopics{Topics: []model.NewTopic{{Name: "t", Partitions: 2 * partitions}}, ValidateOnly: validateOnly}
-		return func(c *auth.Client) { b.CreatePartitions(c, q, done) }
+		return func(c *auth.Client) { b.CreatePartitions(c, nil, q, done) }
 	}
 	for _, test := range []struct {
 		name    string
 		send    func(*auth.Client)
 		charged bool
 	}{
-		{"deleting", func(c *auth.Client) { b.DeleteTopics(c, model.Names{Names: []string{"t"}}, done) }, true},
+		{"deleting", func(c *auth.Client) { b.DeleteTopics(c, nil, model.Names{Names: []string{"t"}}, done) }, true},
 		{"adding", grow(false), true},
 		{"validating", grow(true), false},
 	} {

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -28,7 +29,7 @@ func describeBalance(dryRun bool) func(*admin.Client, *http.Request) (any, error
 }
 
 func releaseTopic(c *admin.Client, q *http.Request) (any, error) {
-	return release(c, q.PathValue("topic"), -1)
+	return release(q.Context(), c, q.PathValue("topic"), -1)
 }
 
 func releasePartition(c *admin.Client, q *http.Request) (any, error) {
@@ -36,12 +37,12 @@ func releasePartition(c *admin.Client, q *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return release(c, topic.Name, id.Partition)
+	return release(q.Context(), c, topic.Name, id.Partition)
 }
 
-func release(c *admin.Client, topic string, partition int32) (any, error) {
+func release(ctx context.Context, c *admin.Client, topic string, partition int32) (any, error) {
 	build := func() *msg.ReleasePartitions { return &msg.ReleasePartitions{Topic: topic, Partition: partition} }
-	q, err := admin.Await(c, adminTimeout, build)
+	q, err := admin.AwaitDuring(ctx, c, adminTimeout, build)
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,8 @@ func (s ObjectStore) adopt(c *admin.Client, q *http.Request) (any, error) {
 			return nil, msg.Errorf(kerr.InvalidRequest, "nothing was changed, since the reason is not the one that was confirmed; "+
 				"check it and try again: deletion is suspended because %s", state.Suspended)
 		}
-		_, err = admin.Await(c, adminTimeout, func() *msg.AlterCollector { return &msg.AlterCollector{State: state.Adopted()} })
+		adopt := func() *msg.AlterCollector { return &msg.AlterCollector{State: state.Adopted()} }
+		_, err = admin.AwaitDuring(q.Context(), c, adminTimeout, adopt)
 		if attempt == adoptAttempts || !errors.Is(err, kerr.InvalidUpdateVersion) {
 			return adminapi.Deletion{Suspended: state.Suspended}, err
 		}

@@ -66,16 +66,16 @@ func clientOf(q *http.Request) *auth.Client {
 
 // restClientOf is clientOf for the REST API, whose consumers must keep their partitions between two tokens. So the ALLOWs of groups don't
 // lapse with the token. That is safe because records leave only in a request, which ends when its token expires, and because that API
-// issues no credentials.
+// issues no credentials. The client has no Connection, as a consumer outlives the request that has created it.
 func restClientOf(q *http.Request) *auth.Client {
-	return clientOf(q).WithGroups(session.FromContext(q.Context()).ConnectionGroups())
+	return clientOf(q).WithGroups(session.FromContext(q.Context()).ConnectionGroups()).WithConnection(nil)
 }
 
 // login answers requests with a valid login, or with none. Probes are answered whatever login they send, as a node must not be
 // restarted because of an expired password.
 func (a *access) login(answer http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		c, ctx := &auth.Client{Principal: auth.Anonymous, ID: activity.HTTP}, q.Context()
+		c, ctx := &auth.Client{Principal: auth.Anonymous, ID: activity.HTTP, Connection: auth.During(q.Context())}, q.Context()
 		if at, err := netip.ParseAddrPort(q.RemoteAddr); err == nil {
 			c.Address = auth.Address(at.Addr())
 		}
@@ -112,7 +112,7 @@ func (a *access) login(answer http.Handler) http.Handler {
 			}
 		}
 		if err != nil || c.Principal == auth.Anonymous {
-			c = a.authority.AnonymousHTTP(c.Address, c.ID)
+			c = a.authority.AnonymousHTTP(c.Address, c.ID).WithConnection(c.Connection)
 		}
 		c.UserAgent = userAgent(q)
 		c = c.AsReader(c.UserAgent+q.Header.Get("Accept"), q.URL.Path)

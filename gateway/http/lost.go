@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -97,11 +98,11 @@ func recoverLost(c *admin.Client, q *http.Request) (any, error) {
 		return nil, msg.Errorf(kerr.ElectionNotNeeded, "starting partition %d of %s empty: it is not lost, as the nodes %v have replicas; "+
 			"nothing was changed", id.Partition, topic.Name, i.image.Survivors(&topic.Partitions[id.Partition]))
 	}
-	return i.recover(topic, id)
+	return i.recover(q.Context(), topic, id)
 }
 
 // recover continues a lost partition with the most complete replica that a move has added, or starts it empty if there is none.
-func (i inspection) recover(t *metadata.Topic, id msg.TopicPartition) (adminapi.Recovered, error) {
+func (i inspection) recover(ctx context.Context, t *metadata.Topic, id msg.TopicPartition) (adminapi.Recovered, error) {
 	p := &t.Partitions[id.Partition]
 	r := adminapi.Recovered{Topic: t.Name, Partition: id.Partition, Left: replicaNodes(p)}
 	var best msg.Remains
@@ -123,7 +124,7 @@ func (i inspection) recover(t *metadata.Topic, id msg.TopicPartition) (adminapi.
 		return r, askPartition(i.client, r.Node, id, &msg.RecoverUnsafe{})
 	}
 	restart := func() *msg.RestartPartition { return &msg.RestartPartition{Partition: id, Empty: empty} }
-	if _, err := admin.Await(i.client, adminTimeout, restart); err != nil {
+	if _, err := admin.AwaitDuring(ctx, i.client, adminTimeout, restart); err != nil {
 		return r, err
 	}
 	if restarted, exists := i.client.Image().TopicByID(id.Topic); exists {

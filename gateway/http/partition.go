@@ -87,7 +87,7 @@ func (a *administration) recoverUnsafe(c *admin.Client, q *http.Request) (any, e
 	}
 	i := newInspection(c)
 	if _, lost := i.lost(topic, id.Partition); lost { // continuing with a placeholder would leave groups at the offsets of the lost log
-		done, err := i.recover(topic, id)
+		done, err := i.recover(q.Context(), topic, id)
 		if done.Node != r.Node {
 			r = done
 		}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,16 +32,32 @@ func (s *Server) Attach(client *auth.Client) net.Conn {
 	if client.Address.IsValid() {
 		from.IP = client.Address.AsSlice()
 	}
-	s.connections.Attach(attached{far, from}, conn.Listener{Name: attachedListener},
+	caller := &callerEnd{Conn: near}
+	s.connections.Attach(attached{far, from, caller}, conn.Listener{Name: attachedListener},
 		auth.Session{Principal: client.Principal, Mechanism: client.Mechanism, TokenID: client.TokenID, Groups: client.Groups})
-	return near
+	return caller
+}
+
+// callerEnd notes its Close, which the other end of a pipe would learn only from a read.
+type callerEnd struct {
+	net.Conn
+	closed atomic.Bool
+}
+
+func (c *callerEnd) Close() error {
+	c.closed.Store(true)
+	return c.Conn.Close()
 }
 
 // attached is a connection with the address of the client in whose name it is used.
 type attached struct {
 	net.Conn
 	client net.Addr
+	caller *callerEnd
 }
+
+// HungUp implements auth.Connection.
+func (a attached) HungUp() bool { return a.caller.closed.Load() }
 
 func (a attached) RemoteAddr() net.Addr { return a.client }
 

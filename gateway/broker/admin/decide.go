@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -159,10 +160,19 @@ func Await[Q Request](c *Client, timeout time.Duration, build func() Q) (Q, erro
 	return AwaitFor(c, nil, timeout, build)
 }
 
+// AwaitDuring is Await for the change of a client that waits until ctx is cancelled. The caller writes the audit log.
+func AwaitDuring[Q Request](ctx context.Context, c *Client, timeout time.Duration, build func() Q) (Q, error) {
+	return await(func(answer func(Q, error)) { decide(c, auth.During(ctx), timeout, build, answer) })
+}
+
 // AwaitFor is DecideFor for callers that may block.
-func AwaitFor[Q Request](c *Client, client *auth.Client, timeout time.Duration, build func() Q) (decided Q, err error) {
+func AwaitFor[Q Request](c *Client, client *auth.Client, timeout time.Duration, build func() Q) (Q, error) {
+	return await(func(answer func(Q, error)) { DecideFor(c, client, timeout, build, answer) })
+}
+
+func await[Q Request](send func(answer func(Q, error))) (decided Q, err error) {
 	done := make(chan struct{})
-	DecideFor(c, client, timeout, build, func(q Q, failure error) {
+	send(func(q Q, failure error) {
 		decided, err = q, failure
 		close(done)
 	})

@@ -93,7 +93,7 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
 	}
 	warnings := append(c.warnOfCopiedSource(image, source, &q), warnOfDelays(image, &q)...)
-	tooLarge, err := c.create(topic, true)
+	tooLarge, err := c.create(ctx, topic, true)
 	if tooLarge != "" {
 		warnings = append(warnings, tooLarge)
 	}
@@ -131,7 +131,7 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 		err = msg.Errorf(kerr.InvalidPartitions, "it got more partitions meanwhile; nothing was created, try again")
 	}
 	if err == nil {
-		_, err = c.create(topic, false)
+		_, err = c.create(ctx, topic, false)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
@@ -205,21 +205,17 @@ func NewTopicID() (id msg.TopicID, err error) {
 }
 
 // create has the controller create a topic.
-func (c *Client) create(t *msg.NewTopic, validateOnly bool) (warning string, _ error) {
-	answered := make(chan error, 1)
+func (c *Client) create(ctx context.Context, t *msg.NewTopic, validateOnly bool) (warning string, _ error) {
 	build := func() *msg.CreateTopics {
 		own := *t
 		own.Configs = maps.Clone(t.Configs)
 		return &msg.CreateTopics{Topics: []*msg.NewTopic{&own}, ValidateOnly: validateOnly}
 	}
-	Decide(c, forkTimeout, build, func(q *msg.CreateTopics, err error) {
-		if err == nil {
-			warning, err = q.Warning, q.Topics[0].Err
-		}
-		answered <- err
-	})
-	err := <-answered
-	return warning, err
+	q, err := AwaitDuring(ctx, c, forkTimeout, build)
+	if err != nil {
+		return "", err
+	}
+	return q.Warning, q.Topics[0].Err
 }
 
 // prepareFork has the replicas of all partitions make the logs of the new ones, at the points if there are any.

@@ -8,8 +8,12 @@ func (c *Call) Client() *auth.Client { return c.conn.clientWithID(c.ClientID) }
 
 // SetSession sets who the client is, for all requests that are decoded afterwards.
 func (c *Connection) SetSession(s auth.Session) {
+	waiter, isPipe := c.socket.(auth.Connection) // the kernel knows nothing of one that was attached
+	if !isPipe {
+		waiter = c
+	}
 	c.client.Store(&auth.Client{Principal: s.Principal, Address: remoteIP(c.socket), Mechanism: s.Mechanism, TokenID: s.TokenID,
-		Groups: s.Groups, Connection: c})
+		Groups: s.Groups, Connection: waiter})
 }
 
 func (c *Connection) clientWithID(id string) *auth.Client {

@@ -158,7 +158,7 @@ func (c *change) decide(ctx context.Context, q msg.AlterLink) error {
 	if c.DryRun {
 		return nil
 	}
-	if err := c.m.alter(q); err != nil {
+	if err := c.m.alter(ctx, q); err != nil {
 		return err
 	}
 	c.partial = &c.out
@@ -185,8 +185,8 @@ func (c *change) awaitNodes(ctx context.Context, suffices func(version int64) bo
 	return waitsFor
 }
 
-func (m *Manager) alter(q msg.AlterLink) error {
-	_, err := admin.Await(m.o.Admin, decisionTimeout, func() *msg.AlterLink { return new(q) })
+func (m *Manager) alter(ctx context.Context, q msg.AlterLink) error {
+	_, err := admin.AwaitDuring(ctx, m.o.Admin, decisionTimeout, func() *msg.AlterLink { return new(q) })
 	return err
 }
 

@@ -46,7 +46,7 @@ func (r *runner) rewindAll(ctx context.Context, link *msg.ClusterLink) {
 		}
 		late := r.manager.clock.Now().Sub(began) > requestTimeout
 		if failed == nil || late && len(next.Topics) < len(link.Topics) {
-			failed = errors.Join(failed, r.manager.alter(msg.AlterLink{Link: next}))
+			failed = errors.Join(failed, r.manager.alter(ctx, msg.AlterLink{Link: next}))
 		}
 		if late && ctx.Err() == nil {
 			r.setProblem("rewind", failed)

@@ -63,7 +63,7 @@ type Options struct {
 	// Group, Fetch and Admin handle requests. They neither block nor keep the message.
 	Group func(*groups.Caller, *wire.Message)
 	Fetch func(*wire.Message)
-	Admin func(*auth.Client, *wire.Message)
+	Admin func(from *auth.Client, listens func(reply string) bool, m *wire.Message)
 	// Revoked is called when groups.Caller.Revoked has become true as a client left. It must not block.
 	Revoked func(*groups.Caller)
 	// Discards reports whether a plain publish to a partition's subject would reach no node, and then counts it as lost.

@@ -100,6 +100,11 @@ func (acc *account) replySubject(reply []byte, named bool) []byte {
 	return acc.reply
 }
 
+// listens reports whether a client of the account subscribes to a subject from replySubject.
+func (acc *account) listens(reply string) bool {
+	return acc.caller.Listens(strings.TrimPrefix(reply, acc.caller.ID))
+}
+
 // activate adds the account to those that flush waits for.
 func (acc *account) activate() {
 	acc.api.mu.Lock()
@@ -139,7 +144,7 @@ func (acc *account) decide(subject string) *grant {
 	case protocol.GroupRequest:
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Group(acc.caller, m) }}
 	case protocol.AdminRequest:
-		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Admin(acc.client, m) }}
+		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Admin(acc.client, acc.listens, m) }}
 	}
 	return &grant{err: msg.Errorf(kerr.InvalidTopicException, "publishing to %.300q: no topic, or no partition, can have this name",
 		subject)}

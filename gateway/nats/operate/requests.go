@@ -34,6 +34,8 @@ type Options struct {
 	Broker *broker.Broker
 	// Listeners returns the addresses for NATS clients, as far as they are known. It must not block.
 	Listeners func() map[msg.NodeID]*model.Listeners
+	// HasSubscribers reports whether any client in the cluster subscribes to a subject.
+	HasSubscribers func(subject string) bool
 	// WhenOpen calls its argument when new topics can be published to, or after a timeout.
 	WhenOpen func([]msg.TopicID, func())
 	// Expansion is the node's memory for what requests expand to. If nil, it has no limit.
@@ -59,7 +61,7 @@ func Open(o Options) (*API, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening the NATS API for administration: %w", err)
 	}
-	api.conn.Subscribe(protocol.AdminAny, wire.QueueGroup, func(m *wire.Message) { api.Receive(nil, m) })
+	api.conn.Subscribe(protocol.AdminAny, wire.QueueGroup, func(m *wire.Message) { api.Receive(nil, o.HasSubscribers, m) })
 	api.conn.Sync()
 	return api, nil
 }
@@ -69,25 +71,37 @@ func (api *API) Close() { api.conn.Close() }
 
 // request is a request that has not been answered yet.
 type request struct {
-	api   *API
-	from  *auth.Client // nil for a client that did not have to log in
-	verb  string
-	reply []byte
-	body  []byte
-	once  sync.Once
+	api    *API
+	from   *auth.Client // nil for a client that did not have to log in
+	verb   string
+	reply  []byte
+	body   []byte
+	once   sync.Once
+	waiter *inbox
 	// slot and memory are held until the response is sent. slot is nil for a request that has got none.
 	slot         *budget.Reservation
 	memory, turn budget.Reservation
 }
 
-// Receive handles a request of a client, which is nil if it did not have to log in. Without a reply subject it does nothing,
-// so that no change is made without a result. It does not block, and does not keep the message.
-func (api *API) Receive(from *auth.Client, m *wire.Message) {
+// inbox is the auth.Connection of a request. NATS does not say which connection has sent a message, but a client that disconnects no longer
+// subscribes to its reply subject.
+type inbox struct {
+	subject []byte
+	listens func(subject string) bool
+}
+
+func (i *inbox) HungUp() bool { return !i.listens(string(i.subject)) }
+
+// Receive handles a request of a client, which is nil if it did not have to log in. listens reports whether the client still subscribes to
+// a reply subject. Without one, Receive does nothing, so that no change is made without a result. It does not block, and does not keep
+// the message.
+func (api *API) Receive(from *auth.Client, listens func(reply string) bool, m *wire.Message) {
 	if len(m.Reply) == 0 {
 		return
 	}
 	r := &request{api: api, from: from, verb: protocol.Parse(string(m.Subject)).Verb, reply: bytes.Clone(m.Reply),
 		body: bytes.Clone(m.Payload)}
+	r.waiter = &inbox{r.reply, listens}
 	principal := auth.PrincipalOf(from)
 	r.memory, r.turn = api.o.Expansion.For(principal), api.turns.For(principal)
 	answer := verbs[r.verb]

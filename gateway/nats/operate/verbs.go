@@ -16,18 +16,18 @@ var verbs = map[string]func(*request){
 	protocol.ListTopics:       func(r *request) { r.respond(r.api.o.Broker.ListTopics(r.from)) },
 	protocol.DescribeTopics:   describeTopics,
 	protocol.CreateTopics:     createTopics,
-	protocol.DeleteTopics:     call((*broker.Broker).DeleteTopics),
+	protocol.DeleteTopics:     change((*broker.Broker).DeleteTopics),
 	protocol.DeleteRecords:    call((*broker.Broker).DeleteRecords),
 	protocol.Lookup:           call((*broker.Broker).Lookup),
-	protocol.CreatePartitions: call((*broker.Broker).CreatePartitions),
-	protocol.AlterConfigs:     call((*broker.Broker).AlterConfigs),
+	protocol.CreatePartitions: change((*broker.Broker).CreatePartitions),
+	protocol.AlterConfigs:     change((*broker.Broker).AlterConfigs),
 	protocol.InitProducerID:   func(r *request) { r.api.o.Broker.InitProducerID(r.from, finish[model.Producer](r)) },
 	protocol.InitTransactions: call((*broker.Broker).InitTransactions),
 	protocol.EndTransaction:   call((*broker.Broker).EndTransaction),
 	protocol.ListGroups:       func(r *request) { r.api.o.Broker.ListGroups(r.from, finish[model.Groups](r)) },
 	protocol.DeleteGroups:     call((*broker.Broker).DeleteGroups),
 
-	protocol.AlterGroupConfigs:    call((*broker.Broker).AlterGroupConfigs),
+	protocol.AlterGroupConfigs:    change((*broker.Broker).AlterGroupConfigs),
 	protocol.DescribeGroupConfigs: call((*broker.Broker).DescribeGroupConfigs),
 }
 
@@ -37,6 +37,16 @@ func call[Q, R any](method func(*broker.Broker, *auth.Client, Q, func(R, error))
 		var q Q
 		if r.read(&q) {
 			method(r.api.o.Broker, r.from, q, finish[R](r))
+		}
+	}
+}
+
+// change is call for a method that retries its change for as long as the client waits.
+func change[Q, R any](method func(*broker.Broker, *auth.Client, auth.Connection, Q, func(R, error))) func(*request) {
+	return func(r *request) {
+		var q Q
+		if r.read(&q) {
+			method(r.api.o.Broker, r.from, r.waiter, q, finish[R](r))
 		}
 	}
 }
@@ -59,7 +69,7 @@ func describeTopics(r *request) {
 func createTopics(r *request) {
 	var q model.NewTopics
 	if r.read(&q) {
-		r.api.o.Broker.CreateTopics(r.from, q, finishWhenOpen[model.TopicResults](r))
+		r.api.o.Broker.CreateTopics(r.from, r.waiter, q, finishWhenOpen[model.TopicResults](r))
 	}
 }
 
