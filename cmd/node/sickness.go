@@ -50,10 +50,10 @@ func (n *Node) diskFull() bool {
 	return n.directories.Full()
 }
 
-// fallsBehind reports whether a node's followers may stand still.
+// fallsBehind reports whether a node's followers may stand still, now or when its stop ends.
 func (n *Node) fallsBehind(node msg.NodeID) bool {
-	sick, _ := n.monitor.Sickness(node)
-	return sick&(msg.FullDisk|msg.SlowDisk|msg.BrokenNetwork) != 0
+	s, _ := n.monitor.Status(node)
+	return s.Stopping || s.Sick&(msg.FullDisk|msg.SlowDisk|msg.BrokenNetwork) != 0
 }
 
 // leaveSickNodes also disconnects Kafka clients from leaders that are stuck, as the end of the process would. They would wait for

@@ -37,11 +37,11 @@ func (r *round) assign(manual [][]msg.NodeID, partitions, replicas int, racks co
 	return placed, nil
 }
 
-// rank orders nodes by their fitness for new replicas: live nodes first, then draining, sick and fenced ones. As in
+// rank orders nodes by their fitness for new replicas: live nodes first, then draining, sick, and fenced or stopping ones. As in
 // Kafka, fenced nodes are allowed: a partition can be created if most of its replicas can start.
 func (r *round) rank(id msg.NodeID) int {
 	switch n, _ := r.image().Node(id); {
-	case n.Fenced:
+	case n.Fenced || r.core.isStopping(id):
 		return 3
 	case n.Sick != 0:
 		return 2

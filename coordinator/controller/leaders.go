@@ -163,7 +163,7 @@ func (c *core) transfer(image *metadata.Image, tp msg.TopicPartition, l msg.Lead
 		return
 	}
 	for _, r := range order {
-		if r.Node != l.Leader && mayLead(image, tp, l, r.Node) {
+		if r.Node != l.Leader && c.mayLead(image, tp, l, r.Node) {
 			if c.leaders.requested == nil {
 				c.leaders.requested = map[msg.TopicPartition]requestedTransfer{}
 			}
@@ -174,10 +174,11 @@ func (c *core) transfer(image *metadata.Image, tp msg.TopicPartition, l msg.Lead
 	}
 }
 
-// mayLead reports whether a node may take over a partition: it is alive, healthy, in sync, and neither draining nor leaving.
-func mayLead(image *metadata.Image, tp msg.TopicPartition, l msg.Leadership, node msg.NodeID) bool {
+// mayLead reports whether a node may take over a partition: it is alive, healthy, in sync, and not stopping, draining or leaving.
+func (c *core) mayLead(image *metadata.Image, tp msg.TopicPartition, l msg.Leadership, node msg.NodeID) bool {
 	n, ok := image.Node(node)
-	return ok && !n.Fenced && !n.Draining && !n.Leaving && !isSickFor(image, n, tp) && slices.Contains(l.InSync, node)
+	return ok && !n.Fenced && !n.Draining && !n.Leaving && !isSickFor(image, n, tp) && slices.Contains(l.InSync, node) &&
+		!c.isStopping(node)
 }
 
 // preferLeaders requests transfers to the preferred leaders of partitions that other nodes lead.
@@ -191,7 +192,7 @@ func (c *core) preferLeaders(r *round, atOnce bool) {
 			l, ok := c.leadership(tp)
 			to := image.LeaderOrder(p.Replicas, racks)[0]
 			switch {
-			case !ok || l.Leader == msg.NoNode || l.Leader == to.Node || !mayLead(image, tp, l, to.Node) ||
+			case !ok || l.Leader == msg.NoNode || l.Leader == to.Node || !c.mayLead(image, tp, l, to.Node) ||
 				!slices.Contains(p.Members(), to):
 			case atOnce:
 				c.transfer(image, tp, l, []metadata.Replica{to})

@@ -111,7 +111,7 @@ func (c *core) newJob(r *round) *job {
 	for _, n := range c.image.Nodes() {
 		silence := c.leases.silence(n.ID, c.now)
 		j.cluster.Nodes = append(j.cluster.Nodes, planner.Node{
-			Node: n, Away: n.Fenced && silence >= c.settings.ReplaceAfter,
+			Node: n, Stopping: c.isStopping(n.ID), Away: n.Fenced && silence >= c.settings.ReplaceAfter,
 			Dead: n.Fenced && err == nil && timeout >= 0 && silence.Milliseconds() >= timeout,
 		})
 	}

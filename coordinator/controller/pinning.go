@@ -96,7 +96,7 @@ func (c *core) pinLeaders(r *round) {
 	before := p.misplaced
 	p.misplaced = map[msg.TopicPartition]time.Time{}
 	check := func(tp msg.TopicPartition, l msg.Leadership, replicas []metadata.Replica, racks configs.Racks) {
-		if better := betterLeaders(image, tp, l, replicas, racks); len(better) > 0 {
+		if better := c.betterLeaders(image, tp, l, replicas, racks); len(better) > 0 {
 			since, known := before[tp]
 			if !known || c.pinLeader(image, tp, l, better[0], since, pinDelay) {
 				since = c.now
@@ -140,11 +140,11 @@ func (c *core) pinLeader(image *metadata.Image, tp msg.TopicPartition, l msg.Lea
 }
 
 // betterLeaders returns the replicas that may lead and are in a better rack than the leader, the best first.
-func betterLeaders(image *metadata.Image, tp msg.TopicPartition, l msg.Leadership, replicas []metadata.Replica,
+func (c *core) betterLeaders(image *metadata.Image, tp msg.TopicPartition, l msg.Leadership, replicas []metadata.Replica,
 	racks configs.Racks) (better []metadata.Replica) {
 	own := image.RackRank(l.Leader, racks)
 	for _, r := range replicas {
-		if image.RackRank(r.Node, racks) < own && mayLead(image, tp, l, r.Node) {
+		if image.RackRank(r.Node, racks) < own && c.mayLead(image, tp, l, r.Node) {
 			better = append(better, r)
 		}
 	}

@@ -135,11 +135,16 @@ func (s *voterSelection) count(quorum []metadata.Quorum) (voters, alive int) {
 		if q.Voter {
 			voters++
 		}
-		if q.Voter && s.image.Alive(q.Node) {
+		if q.Voter && s.runs(q) {
 			alive++
 		}
 	}
 	return voters, alive
+}
+
+// runs reports whether a member's node is alive, and has not begun to stop.
+func (s *voterSelection) runs(q metadata.Quorum) bool {
+	return s.image.Alive(q.Node) && !s.core.isStopping(q.Node)
 }
 
 func (s *voterSelection) leaving(q metadata.Quorum) bool {
@@ -166,7 +171,7 @@ func (s *voterSelection) candidates(quorum []metadata.Quorum) []metadata.Quorum 
 		switch {
 		case ok && q.Voter:
 			perRack[n.Rack]++
-		case ok && !q.Voter && !n.Fenced && !n.Leaving && n.Sick.For(false) == 0 && n.Directory == q.Directory:
+		case ok && !q.Voter && s.runs(q) && !n.Leaving && n.Sick.For(false) == 0 && n.Directory == q.Directory:
 			out = append(out, q)
 		}
 	}
@@ -209,7 +214,7 @@ func (s *voterSelection) removeVoters() []metadata.Quorum {
 	}
 	drop(s.leaving)
 	if voters, _ := s.count(quorum); voters%2 == 0 {
-		_ = drop(s.leaving) || drop(func(q metadata.Quorum) bool { return !s.image.Alive(q.Node) }) ||
+		_ = drop(s.leaving) || drop(func(q metadata.Quorum) bool { return !s.runs(q) }) ||
 			drop(func(q metadata.Quorum) bool { return q.Node != s.core.node.ID })
 	}
 	return quorum

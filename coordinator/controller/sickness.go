@@ -11,8 +11,12 @@ import (
 // Health is the part of nodehealth.Monitor that the controller uses.
 type Health interface {
 	Sickness(node msg.NodeID) (sick msg.Sickness, known bool)
+	Stopping(node msg.NodeID) bool
 	TrustsClock() bool
 }
+
+// isStopping reports whether a node has begun a clean stop. The metadata has that only once the node is fenced, which may be seconds later.
+func (c *core) isStopping(node msg.NodeID) bool { return c.health != nil && c.health.Stopping(node) }
 
 // recordSickness writes what a node reports of its health, if that is news. A silent node keeps its last report.
 func (c *core) recordSickness(r *round, n *metadata.Node) {

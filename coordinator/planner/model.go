@@ -141,7 +141,9 @@ func (n *node) lacksRoomFor(p *partition) bool {
 }
 
 // usable reports whether the node may get a replica that has to go somewhere, healthy whether it may get any.
-func (n *node) usable() bool  { return !n.Fenced && !n.Draining && !n.Leaving && !n.full() }
+func (n *node) usable() bool {
+	return !n.Fenced && !n.Stopping && !n.Draining && !n.Leaving && !n.full()
+}
 func (n *node) healthy() bool { return n.usable() && n.Sick == 0 && !n.Unreported }
 
 // fits reports whether the node's logs stay within a part of their space if it gets a replica.

@@ -29,6 +29,8 @@ type Node struct {
 	*metadata.Node
 	// Away means that the node has been down for longer than a restart takes, Dead that its replicas are to be re-created elsewhere.
 	Away, Dead bool
+	// Stopping means that the node has begun a clean stop, and is about to be fenced.
+	Stopping bool
 	// Unreported means that the node should have reported its load and has not. It takes no part in balancing.
 	Unreported bool
 	// Disk is zero if it is unknown. Then everything fits.

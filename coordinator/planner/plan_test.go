@@ -90,6 +90,10 @@ var examples = []struct {
 		c.add(Load{Size: gib}, twelveOnThree)
 		c.node(4).Sick, c.node(5).Unreported = msg.SlowDisk, true
 	}, "[12 12 12 0 0] [] : node 5 has not reported its load, and is left out of balancing"},
+	{"a stopping node gets nothing", "----", func(c *testCluster) {
+		c.add(Load{}, twelveOnThree)
+		c.node(4).Stopping = true
+	}, "[12 12 12 0] []"},
 	{"a move to a disk that fills up is taken back", "--", func(c *testCluster) {
 		c.add(Load{Size: gib}, "1").Partitions[0].Target = c.replicas(2)
 		c.node(2).Sick = msg.FullDisk

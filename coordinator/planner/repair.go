@@ -210,8 +210,8 @@ func (m *model) removeReplicas() {
 
 // worth ranks the replica on a node by the reasons to keep it, the strongest first.
 func (p *partition) worth(n *node) []float64 {
-	return []float64{-unless(!n.Fenced && !n.Leaving), -unless(p.storedOn(n)), -unless(n.Sick == 0), -unless(n == p.leader()),
-		-float64(p.inRack(n, n)), -n.load[replicas]}
+	return []float64{-unless(!n.Fenced && !n.Stopping && !n.Leaving), -unless(p.storedOn(n)), -unless(n.Sick == 0),
+		-unless(n == p.leader()), -float64(p.inRack(n, n)), -n.load[replicas]}
 }
 
 func (m *model) pickForRepair(p *partition, from *node) *node {

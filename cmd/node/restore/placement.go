@@ -41,7 +41,8 @@ func (p *placement) place(ctx context.Context, t *topicRestore, proposed [][]msg
 	image := t.o.Admin.Image()
 	var nodes []disk
 	for _, n := range image.Nodes() {
-		if !n.Fenced && !n.Draining && !n.Leaving && (n.Sick == 0 || t.ofCluster) { // the downloads themselves may slow a disk down
+		goes := n.Fenced || n.Draining || n.Leaving || t.o.Admin.IsStopping(n.ID)
+		if !goes && (n.Sick == 0 || t.ofCluster) { // the downloads themselves may slow a disk down
 			nodes = append(nodes, disk{node: n.ID, rack: n.Rack})
 		}
 	}

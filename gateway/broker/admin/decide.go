@@ -70,6 +70,15 @@ func (c *Client) Router() route.Router {
 	return route.Router{Image: c.Image, Leaders: c.Directory, At: c.At, Clock: c.Clock}
 }
 
+// IsStopping reports whether a node has begun a clean stop.
+func (c *Client) IsStopping(node msg.NodeID) bool {
+	if c.Health == nil {
+		return false
+	}
+	status, _ := c.Health(node)
+	return status.Stopping
+}
+
 // nameAttempt returns a name that no other request to the controller has (msg.Completion.Attempt).
 func (c *Client) nameAttempt() string {
 	return fmt.Sprintf("%s-%x-%x", c.Name, c.created, c.attempts.Add(1))

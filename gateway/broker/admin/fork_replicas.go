@@ -19,7 +19,7 @@ const (
 // MissingReplicasWarning is the warning of a fork that is complete except for ForkedPartition.Copying.
 const MissingReplicasWarning = "the new topic still lacks replicas: stop no node until `troupe cluster check` passes"
 
-// lags reports whether a replica of the source is out of sync, or its node is sick or silent.
+// lags reports whether a replica of the source is out of sync, or its node is sick, stopping or silent.
 func (f *partitionFork) lags(node msg.NodeID) bool {
 	led, _ := f.client.Directory.Leadership(f.of)
 	return !slices.Contains(led.InSync, node) || !f.client.isHealthy(node)
@@ -30,7 +30,7 @@ func (c *Client) isHealthy(node msg.NodeID) bool {
 		return false
 	}
 	status, heard := c.Health(node)
-	return heard && status.Sick&(msg.FullDisk|msg.SlowDisk|msg.BrokenNetwork) == 0
+	return heard && !status.Stopping && status.Sick&(msg.FullDisk|msg.SlowDisk|msg.BrokenNetwork) == 0
 }
 
 // awaitCopies waits for the replicas that healthy nodes are copying, and returns a warning if any replica is still missing.

@@ -43,6 +43,8 @@ func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 	switch {
 	case n.Fenced || !o.reaches(n.ID):
 		j.AddNode(NodeDown, n.ID)
+	case status.Stopping: // it may serve clients for seconds more, but can't stand in for another node
+		j.entry(NodeDown, n.ID).stopping = true
 	case !heard && o.Image.Level() >= metadata.HealthLevel:
 		j.AddNode(NodeUnheard, n.ID)
 	}

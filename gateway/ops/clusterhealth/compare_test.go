@@ -103,6 +103,7 @@ func TestEachDifferenceFromTheMetadataIsAFault(t *testing.T) {
 	}{
 		"nothing":                    {func(*world) {}, ""},
 		"a silent node":              {func(w *world) { delete(w.status, 3) }, "node_unheard@3!"},
+		"a stopping node":            {reports(nodehealth.Status{Stopping: true}), "node_down@3!"},
 		"a dead node in the ISR":     {func(w *world) { w.Reached = []msg.NodeID{2, 4} }, "node_down@3! out_of_sync@3!"},
 		"a fenced leader":            {func(w *world) { w.apply(metadata.NodeFenced{Node: 4}) }, "node_down@4! no_leader@-1"},
 		"a replaced disk in the ISR": {func(w *world) { w.apply(newDisk(3)) }, "out_of_sync@3!"},

@@ -57,6 +57,8 @@ type entry struct {
 	kind       kind
 	blocks     bool
 	partitions int
+	// stopping is set if the node of a NodeDown still runs.
+	stopping bool
 	// examples has the first affected partition of each topic.
 	examples []example
 	// peers are the other ends of a fault between nodes. Those of a defect are unknown if an earlier release reports it.
@@ -121,6 +123,9 @@ func (j *Judgement) Faults(sees func(topic string) bool) []Fault {
 	all := []Fault{}
 	for at, e := range j.entries {
 		k, words := e.kind, e.placeholders(at.node, sees)
+		if e.stopping {
+			k.text, k.remedy = "node {node} is stopping", "start it again, and stop no other node until it is back"
+		}
 		all = append(all, Fault{at.cause, k.severity, at.node, e.partitions, e.blocks, words.Replace(k.text), words.Replace(k.remedy)})
 	}
 	Sort(all)
