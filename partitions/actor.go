@@ -149,6 +149,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		StoreVerified:  r.host.storeVerified,
 		LowOnSpace:     r.lowOnSpace,
 		Stopping:       r.host.stopping.Load,
+		Draining:       r.host.draining.Load,
 	}, c.Now())
 	if err == nil && r.log.Owner().Forgot && !core.Quarantined() {
 		r.reportRollback()

@@ -143,6 +143,7 @@ type Host struct {
 	patches    atomic.Bool
 	tierHints  atomic.Bool
 	stopping   atomic.Bool
+	draining   atomic.Bool
 	losses     losses
 	scrubbing  atomic.Pointer[ScrubberOptions]
 

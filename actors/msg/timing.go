@@ -101,6 +101,9 @@ const (
 	AbstainTicks = 4 * ElectionTicks
 	// TransferTicks is how long a leadership transfer may take. Raft gives it up after an election timeout.
 	TransferTicks = ElectionTicks + 2
+	// DrainHold is how long producers may wait for a transfer from a draining node, whose successor has to catch up first. After that,
+	// they are not held for DrainPause.
+	DrainHold, DrainPause = 10 * time.Second, time.Minute
 )
 
 // longestElection is raft's longest randomized timeout.

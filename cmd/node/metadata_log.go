@@ -174,6 +174,9 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.enableFeatures(i)
 	n.monitorNodes(i)
 	n.applyStoreConfigs(i)
+	if self, registered := i.Node(n.o.ID); registered {
+		n.actors.host.SetDraining(self.Draining || self.Leaving)
+	}
 	if n.startup.isUpToDate() {
 		n.actors.replicas.ApplyChanges(i, c)
 		n.adaptRoutePatience()

@@ -133,10 +133,21 @@ func (c *core) drainLeaders(r *round) {
 			tp := msg.TopicPartition{Topic: t.ID, Partition: int32(i)}
 			l, ok := c.leadership(tp)
 			if n, known := image.Node(l.Leader); ok && known && (n.Draining || n.Leaving) {
-				c.transfer(image, tp, l, image.LeaderOrder(t.Partitions[i].Replicas, r.leaderRacks(t)))
+				c.transfer(image, tp, l, c.untriedFirst(tp, image.LeaderOrder(t.Partitions[i].Replicas, r.leaderRacks(t))))
 			}
 		}
 	}
+}
+
+// untriedFirst rotates an order of successors past the one to which a transfer has just failed. A member of the ISR can be too far
+// behind to lead, while another one is not.
+func (c *core) untriedFirst(tp msg.TopicPartition, order []metadata.Replica) []metadata.Replica {
+	last := c.leaders.requested[tp]
+	if c.now.Sub(last.at) >= 2*transferRetryDelay {
+		return order
+	}
+	next := slices.IndexFunc(order, func(r metadata.Replica) bool { return r.Node == last.to }) + 1
+	return slices.Concat(order[next:], order[:next])
 }
 
 // transferLogLeadership transfers leadership of the metadata log to another voter.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/datadriven"
 
@@ -73,6 +74,29 @@ func TestStoppingNodeRanksLastForNewReplicas(t *testing.T) {
 			if at := slices.IndexFunc(p.Replicas, func(r metadata.Replica) bool { return r.Node == 2 }); at == 0 || at == 1 {
 				t.Errorf("partition %d: got the replicas %v, want node 2 only as the third", number, p.Replicas)
 			}
+		}
+	}
+}
+
+func TestDrainTriesEachSuccessorThatIsNotStopping(t *testing.T) {
+	for stopping, want := range map[msg.NodeID]string{msg.NoNode: "[3 1 3]", 3: "[1 1 1]"} {
+		s := newThreeNodes(t, stopping)
+		s.core.settings.SessionTimeout = time.Hour
+		s.run(t, &datadriven.TestData{Cmd: "create-topics", Input: "t assign=2,3,1"})
+		s.round()
+		s.run(t, &datadriven.TestData{Cmd: "committed", Input: `NodeDraining {"node":2,"draining":true}`})
+		topic, _ := s.core.image.Topic("t")
+		s.core.leadership = func(msg.TopicPartition) (msg.Leadership, bool) {
+			return msg.Leadership{Leader: 2, InSync: []msg.NodeID{1, 2, 3}}, true
+		}
+		var got []msg.NodeID
+		for range 3 {
+			s.core.now = s.core.now.Add(transferRetryDelay)
+			s.round()
+			got = append(got, s.core.leaders.requested[msg.TopicPartition{Topic: topic.ID}].to)
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("while node %d is stopping: got transfers to %v, want %s", stopping, got, want)
 		}
 	}
 }

@@ -8,7 +8,8 @@ import (
 )
 
 // A leader that gets a little more than it can send keeps committing, later and later. That is no stall, and the same producers might
-// swamp the next leader too. A resignation would also drop its queued records with acks=0 or 1. So it only tells the operator.
+// swamp the next leader too. A resignation would also drop its queued records with acks=0 or 1. So it only tells the operator,
+// who can drain the node (partitions/replica/drain.go).
 
 // longBacklog is the time for a commit from which on a leader is behind.
 const longBacklog = msg.ResignTicks * msg.Tick

@@ -198,6 +198,7 @@ func (d *draft) add(a *msg.Append) {
 	case 1:
 		d.addAcksOne(a)
 	default:
+		c.pauseHolds(time.UnixMilli(d.now))
 		c.succeed(a)
 	}
 }

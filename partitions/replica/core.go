@@ -57,6 +57,8 @@ type Config struct {
 	LowOnSpace func() bool
 	// Stopping reports whether the node has begun to stop. nil means never.
 	Stopping func() bool
+	// Draining reports whether the node is drained or decommissioned, so that its leaders have to leave. nil means never.
+	Draining func() bool
 	// Logger may be nil.
 	Logger *zerolog.Logger
 }
@@ -114,6 +116,7 @@ type Core struct {
 	unknownSenders []msg.Placed // replicas that have sent a message and are not known as members, the latest last
 	move           move
 	transfer       transfer
+	holdsFrom      time.Time // no transfer holds the proposals before (drain.go)
 	leadership     leadership.Core
 
 	queue             queue

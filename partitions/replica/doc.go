@@ -125,7 +125,7 @@
 //	leadership.go  calls package leadership, which owns the lease, promises, ticking and resigning
 //	peers.go       the ISR, and the progress of members as clients see it
 //	joining.go     keeps a new voter out of the ISR until the others know of its vote
-//	transfer.go    leadership transfer, also before a node stops
+//	transfer.go    leadership transfer, also before a node stops; drain.go lets the successor catch up first in a drain
 //	health.go      leaders on sick nodes step aside
 //	space.go       what a follower does while its disk is full
 //	elect.go       who campaigns when a leader's node is lost

@@ -377,6 +377,9 @@ func (c *Core) stepRaft(m *raftpb.Message, from msg.NodeID, now time.Time) error
 	}
 	c.noteRefusal(m)
 	c.noteAcknowledged(m)
+	if c.holds() && m.GetType() == raftpb.MsgAppResp && m.GetTerm() == c.term {
+		c.beginTransfer(now) // raft has no Ready if another follower's response has committed the entries
+	}
 	return nil
 }
 

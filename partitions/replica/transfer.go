@@ -17,6 +17,7 @@ type transfer struct {
 	to       uint64 // raft id, 0 if there is no transfer
 	waits    bool   // for that commit; neither raft nor the leadership knows of the transfer yet
 	ticks    int    // since the wait or the transfer itself began
+	hold     hold   // on a draining node, it also waits for the successor (drain.go)
 	requests []*msg.Transfer
 	// heldRefusals are refusals of requests that were pending when this replica stepped down. They are held back until
 	// a new leader is known.
@@ -25,13 +26,15 @@ type transfer struct {
 
 // Transfer handles a request to transfer leadership.
 func (c *Core) Transfer(t *msg.Transfer, now time.Time) {
+	c.checkHold(now) // the request may be that of a stop
 	to, err := c.successor(t.To, now)
 	if err != nil {
 		c.answers = append(c.answers, answer{transfer: t, err: err})
 		return
 	}
 	if c.transfer.to == 0 {
-		c.transferLeadership(to, now)
+		c.transfer = transfer{to: to, waits: true, hold: c.newHold(now)}
+		c.beginTransfer(now)
 	}
 	c.transfer.requests = append(c.transfer.requests, t)
 }
@@ -72,9 +75,10 @@ func (c *Core) transferLeadership(to uint64, now time.Time) {
 	c.beginTransfer(now)
 }
 
-// beginTransfer begins a transfer that waits, if all records with acks=1 are committed.
+// beginTransfer begins a transfer that waits, if all records with acks=1 are committed, and a hold is over.
 func (c *Core) beginTransfer(now time.Time) {
-	if !c.transfer.waits || c.role != msg.Leader || c.proposals.hasAcksOne() {
+	c.checkHold(now)
+	if !c.transfer.waits || c.role != msg.Leader || c.proposals.hasAcksOne() || c.holds() && c.successorMatch() < c.last {
 		return
 	}
 	c.transfer.waits, c.transfer.ticks = false, 0
@@ -85,6 +89,10 @@ func (c *Core) beginTransfer(now time.Time) {
 // tickTransfer gives up a leadership transfer that takes too long.
 func (c *Core) tickTransfer(now time.Time) {
 	if c.transfer.to == 0 {
+		return
+	}
+	if c.holds() {
+		c.checkHold(now)
 		return
 	}
 	c.transfer.ticks++
@@ -118,6 +126,7 @@ func (c *Core) endTransfer(now time.Time) {
 	if !c.transfer.waits {
 		c.leadership.EndTransfer(now)
 	}
+	c.endHold(now)
 	c.transfer = transfer{}
 }
 

@@ -108,6 +108,7 @@
 //	lose-disk A                        the disk is replaced, even if it has the majority of a partition of the works rf1 and rf2
 //	starve A                           actors wait for a processor
 //	bursts                             every 3 s, the actors and entries of all nodes wait for up to 1.5 s, while pings pass
+//	drain A                            the node is drained, and must lead no replicated partition at the end; no seed draws it
 //	lull                               the clients stop writing, so that logs are closed
 //	heal                               the faults so far end, and nodes that are down start
 //

@@ -40,7 +40,7 @@ type faultKind struct {
 // kindOf finds a kind by its name. The name of the result is "" if there is none.
 func kindOf(kind string) (found faultKind) {
 	for _, k := range slices.Concat(faults, groupFaults, sickFaults, rotFaults, replicationFaults, bucketFaults, networkFaults,
-		productionFaults, overloadFaults) {
+		productionFaults, overloadFaults, drainFaults) {
 		if k.kind == kind {
 			found = k
 		}

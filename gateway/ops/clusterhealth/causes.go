@@ -88,8 +88,8 @@ var kinds = []kind{
 		remedy: "check its machine for swapping, CPU steal and a CPU limit; meanwhile, `troupe cluster drain {node}` moves its leaders"},
 	{cause: "stalled_leaders", severity: Warning, check: "nodes", bit: 1 << 11, probe: Node.StalledLeaders,
 		text: "leaders on node {node} have resigned or fallen behind, as their followers took seconds to acknowledge records",
-		remedy: "check its bandwidth, and that of its followers; to move its leaders, pause the busiest producers of `troupe top --once`, " +
-			"and drain it; the fault ends two minutes after the last symptom, or ten after a relapse"},
+		remedy: "check its bandwidth, and that of its followers; to move its leaders, drain it, and if that does not end, pause the " +
+			"busiest producers of `troupe top --once`; the fault ends two minutes after the last symptom, or ten after a relapse"},
 	{cause: FaultyLink, severity: Warning, check: "nodes",
 		text:   "node {node} has a link to another node that is slow or keeps breaking",
 		remedy: "check the latency, packet loss and MTU between it and {peers}"},

@@ -1,0 +1,78 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
+// A transfer fails unless the successor gets all entries within msg.TransferTicks. A leader that is further behind than that would never
+// leave a draining node while its producers run. So there, a transfer first holds the proposals until the successor has caught up:
+//
+//   - It gives up when the successor stops advancing, and in any case before producers have waited for msg.DrainHold.
+//   - After a long hold in vain, the producers get msg.DrainPause, in which transfers keep their usual limit.
+//   - Held requests are rejected once the successor leads, and nobody would repeat those with acks=0. So a partition is not held within
+//     msg.DrainPause of such a request, and one that arrives ends the hold.
+//
+// A stop does not hold, since its time is limited, and neither does a leader whose node stays in service.
+
+// hold is the part of a transfer in which the successor catches up. It is zero if the transfer has none.
+type hold struct {
+	began time.Time
+	// match is what the successor has had since advanced.
+	match    uint64
+	advanced time.Time
+}
+
+const (
+	transferTime = msg.TransferTicks * msg.Tick
+	holdSilence  = msg.StalledTicks * msg.Tick
+)
+
+// newHold returns the hold of a transfer that begins now.
+func (c *Core) newHold(now time.Time) hold {
+	if now.Before(c.holdsFrom) || !c.mayHold() {
+		return hold{}
+	}
+	return hold{began: now, advanced: now}
+}
+
+func (c *Core) mayHold() bool {
+	return c.Draining != nil && c.Draining() && (c.Stopping == nil || !c.Stopping()) &&
+		!slices.ContainsFunc(c.queue.waiting(), func(a *msg.Append) bool { return a.Acks == 0 })
+}
+
+// holds reports whether a transfer waits for its successor to catch up.
+func (c *Core) holds() bool { return c.transfer.waits && !c.transfer.hold.began.IsZero() }
+
+// successorMatch returns the last entry that the successor of a transfer is known to have.
+func (c *Core) successorMatch() uint64 {
+	if p := c.peers.find(c.transfer.to); p != nil {
+		return p.Match()
+	}
+	return 0
+}
+
+// checkHold gives up a transfer whose hold must not continue.
+func (c *Core) checkHold(now time.Time) {
+	if !c.holds() {
+		return
+	}
+	h := &c.transfer.hold
+	if match := c.successorMatch(); match > h.match {
+		h.match, h.advanced = match, now
+	}
+	if !c.mayHold() || now.Sub(h.advanced) >= holdSilence || now.Sub(h.began) >= msg.DrainHold-transferTime-2*msg.Tick {
+		c.endTransfer(now)
+	}
+}
+
+// endHold is called when a transfer ends.
+func (c *Core) endHold(now time.Time) {
+	if began := c.transfer.hold.began; !began.IsZero() && now.Sub(began) > transferTime {
+		c.pauseHolds(now)
+	}
+}
+
+func (c *Core) pauseHolds(now time.Time) { c.holdsFrom = now.Add(msg.DrainPause) }
