@@ -40,19 +40,27 @@ func metricsOfDashboard(file string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var dashboard struct {
-		Panels []struct{ Targets []struct{ Expr string } }
-	}
+	var dashboard panel
 	if err := json.Unmarshal(text, &dashboard); err != nil {
 		return nil, err
 	}
-	var expressions []string
-	for _, panel := range dashboard.Panels {
-		for _, target := range panel.Targets {
-			expressions = append(expressions, strings.ReplaceAll(target.Expr, "$__rate_interval", "5m"))
-		}
+	return metricsOf(dashboard.expressions())
+}
+
+// panel is also the whole dashboard, or a collapsed row.
+type panel struct {
+	Panels  []panel
+	Targets []struct{ Expr string }
+}
+
+func (p panel) expressions() (all []string) {
+	for _, target := range p.Targets {
+		all = append(all, strings.ReplaceAll(target.Expr, "$__rate_interval", "5m"))
 	}
-	return metricsOf(expressions)
+	for _, inner := range p.Panels {
+		all = append(all, inner.expressions()...)
+	}
+	return all
 }
 
 func metricsOf(expressions []string) ([]string, error) {
