@@ -30,7 +30,7 @@ const (
 	UnderMinISR       Cause = "under_min_isr"
 	OutOfSync         Cause = "out_of_sync"
 	MetadataOutOfSync Cause = "metadata_out_of_sync"
-	// HangingTransaction has a name that the TroupeClusterFault of release 0.7.0 excludes, so that it fires one alert under those rules too.
+	// HangingTransaction has a name that the TroupeClusterFault of release 0.7.0 excludes, so it fires one alert under those rules too.
 	HangingTransaction Cause = "transaction_out_of_sync"
 )
 
