@@ -80,8 +80,7 @@ func (f *fetch) preferredReplica(image *metadata.Image, view msg.View, offset in
 }
 
 // sendsElsewhere reports whether a part's response names a preferred replica instead of having records. A client that repeats its
-// request has not followed that hint, and is served here: aiokafka ignores a node that is missing from its metadata, as after a restart,
-// and would spin for minutes. Clients with sessions refresh their metadata.
+// request has not followed that hint, and is served here (ignoresPreferredReplica). Clients with sessions refresh their metadata.
 func (f *fetch) sendsElsewhere(image *metadata.Image, topic *metadata.Topic, p *fetchPart, view msg.View) bool {
 	p.preferred, p.hasPreferred = f.preferredReplica(image, view, p.request.offset)
 	if !p.hasPreferred || f.session != nil || f.full {
@@ -89,8 +88,9 @@ func (f *fetch) sendsElsewhere(image *metadata.Image, topic *metadata.Topic, p *
 	}
 	state, id := stateOf(f.call.Connection()), msg.TopicPartition{Topic: topic.ID, Partition: p.partition}
 	if offset, found := state.sentElsewhere[id]; found && offset == p.request.offset {
-		p.hasPreferred = false
-		return false
+		state.traits.add(repeatsRedirectedFetch)
+		p.hasPreferred = !f.server.hasQuirk(f.call.Connection(), ignoresPreferredReplica)
+		return p.hasPreferred
 	}
 	if state.sentElsewhere == nil || len(state.sentElsewhere) > image.Partitions() { // then some are of deleted topics
 		state.sentElsewhere = map[msg.TopicPartition]int64{}

@@ -34,7 +34,7 @@ func init() {
 const topicCreationTimeout = time.Second
 
 func (s *Server) metadata(c *conn.Call, req *kmsg.MetadataRequest) {
-	noteLegacyClient(c)
+	observeClient(c)
 	if !identifiesTopics(req) {
 		c.Failed(kerr.InvalidRequest.Code)
 		c.Reply(metadataErrorResponse(req, kerr.InvalidRequest))

@@ -37,7 +37,7 @@ func (s *Server) apiVersions(c *conn.Call, req *kmsg.ApiVersionsRequest) {
 		return
 	}
 	c.Connection().SetLibrary(req.ClientSoftwareName, req.ClientSoftwareVersion)
-	stateOf(c.Connection()).namedLibrary.Store(req.ClientSoftwareName != "")
+	observeClient(c)
 	resp.ApiKeys = advertisedAPIs(image.Level())
 	resp.FinalizedFeaturesEpoch = featuresEpoch(image)
 	for _, f := range s.features(image) {

@@ -31,11 +31,8 @@ func (s *Server) endTxn(c *conn.Call, req *kmsg.EndTxnRequest) {
 	if c.Version >= 5 {
 		q.Version = msg.TransactionV2
 	}
-	// A commit that comes after the timeout fails with INVALID_TXN_STATE, after which the Go SDK begins another transaction. The Java
-	// producer can't, and Kafka Streams replaces it only if it was fenced (KAFKA-20785).
-	java := c.Connection().Library() == "apache-kafka-java"
 	s.askTransactions(c, req.TransactionalID, q, func(err error) {
-		if java && errors.Is(err, msg.ErrAbortedBeforeCommit) {
+		if errors.Is(err, msg.ErrAbortedBeforeCommit) && s.hasQuirk(c.Connection(), needsFencingAfterTimeout) {
 			err = kerr.ProducerFenced
 		}
 		resp := req.ResponseKind().(*kmsg.EndTxnResponse)

@@ -24,7 +24,7 @@ func init() {
 var offsetCommitErrors = transactionErrors{fenced: never, abortable: 4}
 
 func (s *Server) txnOffsetCommit(c *conn.Call, req *kmsg.TxnOffsetCommitRequest) {
-	noteCachedCoordinator(c)
+	observeClient(c)
 	q := &msg.CommitOffsets{
 		Group: req.Group, Epoch: msg.Unassigned, Retention: -1,
 		Transaction: &msg.OffsetsTransaction{Version: msg.TransactionV1,

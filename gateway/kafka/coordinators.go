@@ -27,7 +27,7 @@ func (s *Server) askCoordinator(c *conn.Call, kind *route.Kind, key string, q ro
 		}
 		s.awaitSuccessor(kind, key, func() { finish(err) })
 	}
-	noteLegacyClient(c)
+	observeClient(c)
 	if s.shouldForward(c, q) {
 		s.forward(key, q, done)
 	} else {

@@ -3,7 +3,8 @@
 //
 // The package conn accepts connections, reads frames, and writes replies in order. It calls the handlers of this
 // package, which are in one file per API, numbered by its API key (NN_name.go): behaviour and version notes first. Each
-// file registers its API and versions (apis.go). server.go connects the two.
+// file registers its API and versions (apis.go). server.go connects the two. quirks.go has the table of all that depends on which
+// library a client uses.
 //
 // Guarantees:
 //

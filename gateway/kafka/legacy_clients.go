@@ -3,7 +3,6 @@ package kafka
 import (
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,47 +14,21 @@ import (
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
-// Most clients look up a leader or a coordinator as soon as a request or a connection fails. Two widely used ones don't:
-//
-//   - kafkajs looks up its coordinator after NOT_COORDINATOR, but not after a connection error. It then retries the old address for 10 s,
-//     crashes, and restarts after another 10 s.
-//   - kafka-go looks up its coordinator only after a failed heartbeat, up to 3 s later. Until then its commits fail in the application.
-//     It refreshes metadata only on a timer of up to 6 s. If a broken connection makes it miss one refresh, writes run out of attempts.
-//     If the metadata has no leader for a partition, its writes fail until the next refresh.
-//
-// So a former coordinator forwards their commits, Metadata waits for missing leaders, and a stopping node keeps their connections open for
-// a while. Neither client identifies itself. They are recognized by the protocol before Kafka 2.4, which has neither flexible versions nor
-// the library's name (KIP-511).
+// Most clients look up a leader or a coordinator as soon as a request or a connection fails. The legacy clients, kafkajs and kafka-go,
+// don't. This file has the workarounds for their rows in quirks.go.
 
-// noteLegacyClient marks the connection of a call if its client is a legacy client.
-func noteLegacyClient(c *conn.Call) {
-	state := stateOf(c.Connection())
-	if !state.namedLibrary.Load() && !c.Request.IsFlexible() {
-		state.legacy.Store(true)
-	}
-}
-
-// noteCachedCoordinator marks the connection of a TxnOffsetCommit if its client is built on librdkafka. That caches the group's
-// coordinator, and hangs if the node vanishes from Metadata before it has responded with NOT_COORDINATOR.
-func noteCachedCoordinator(c *conn.Call) {
-	library := c.Connection().Library()
-	if strings.Contains(library, "rdkafka") || strings.HasPrefix(library, "confluent-kafka") {
-		stateOf(c.Connection()).cachesCoordinator.Store(true)
-	}
-}
-
-// HasLegacyClients reports whether a legacy client is connected that gets its metadata from this node, or uses a coordinator on it.
-// The clients of noteCachedCoordinator count, too.
+// HasLegacyClients reports whether a client is connected that would fail if this node stopped now. It gets its metadata from this node,
+// or uses a coordinator on it.
 func (s *Server) HasLegacyClients() bool {
 	return slices.ContainsFunc(s.connections.Connections(), func(c *conn.Connection) bool {
-		return stateOf(c).legacy.Load() || stateOf(c).cachesCoordinator.Load()
+		return s.hasQuirk(c, failsOnClosedConnection) || s.hasQuirk(c, needsNotCoordinator)
 	})
 }
 
 // awaitLeadersForLegacyClient runs f when all partitions of these topics have a leader, or after electionsTimeout. In a transfer, this
 // node may hear that the old leader has stepped down before it hears of the new one. Other clients don't wait, as they soon ask again.
 func (s *Server) awaitLeadersForLegacyClient(c *conn.Call, topics []*metadata.Topic, f func()) {
-	if !stateOf(c.Connection()).legacy.Load() {
+	if !s.hasQuirk(c.Connection(), failsWithoutLeader) {
 		f()
 		return
 	}
@@ -111,7 +84,7 @@ func (o *offlinePartitions) add(id msg.TopicPartition, epoch int32, existing int
 // node. That coordinator checks the member and its generation, and the member learns of it by its next heartbeat.
 func (s *Server) shouldForward(c *conn.Call, q route.Request) bool {
 	commit, isCommit := q.(*msg.CommitOffsets)
-	if !isCommit || commit.MemberID == "" || commit.Transaction != nil || !stateOf(c.Connection()).legacy.Load() {
+	if !isCommit || commit.MemberID == "" || commit.Transaction != nil || !s.hasQuirk(c.Connection(), failsCommitsAtOldCoordinator) {
 		return false
 	}
 	id, exists := route.Groups.PartitionOf(s.Image(), commit.Group)

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -118,10 +119,13 @@ func TestMetadataWaitsOnlyOnceForAPartitionThatStaysOffline(t *testing.T) {
 }
 
 func TestStopWaitsForLibrdkafkaOnceItCommitsOffsetsInATransaction(t *testing.T) {
-	for library, want := range map[string]bool{"librdkafka": true, "confluent-kafka-python": true, "apache-kafka-java": false} {
+	for library, want := range map[string]bool{
+		"librdkafka 1": true, "confluent-kafka-python 1": true, "wrapper 1-librdkafka-2": true, "apache-kafka-java 1": false,
+	} {
+		name, version, _ := strings.Cut(library, " ")
 		s, addr := newTestEnv(t).startServer()
 		c := dial(t, addr)
-		c.send(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: library, ClientSoftwareVersion: "1"})
+		c.send(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: name, ClientSoftwareVersion: version})
 		c.receive()
 		before := s.HasLegacyClients()
 		c.send(&kmsg.TxnOffsetCommitRequest{Version: 3, TransactionalID: "x", Group: "g"})

@@ -51,10 +51,7 @@ type connectionState struct {
 	rejected rejectedBatches
 	// shareSessions has those that it has opened. The mutex of Server.shareSessions guards it.
 	shareSessions []*shareSession
-	// namedLibrary is set when the client has sent its library's name, and legacy when it is a legacy client (legacy_clients.go).
-	namedLibrary, legacy atomic.Bool
-	// cachesCoordinator is set by noteCachedCoordinator.
-	cachesCoordinator atomic.Bool
+	traits        clientTraits
 }
 
 func stateOf(c *conn.Connection) *connectionState { return c.State().(*connectionState) }

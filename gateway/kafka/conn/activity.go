@@ -14,9 +14,6 @@ func (c *Connection) SetLibrary(name, version string) {
 	c.library, c.version = activity.Clip(name), activity.Clip(version)
 }
 
-// Library returns the name of the client's software, or "". It must be called on the connection's goroutine.
-func (c *Connection) Library() string { return c.library }
-
 // countRequest counts a call for its client, unless it is one of those that establish who that is.
 func (c *Connection) countRequest(call *Call) {
 	switch kmsg.Key(call.api.Key) {
