@@ -110,6 +110,9 @@ func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 		p.answer()
 		return
 	}
+	if req.Acks == 0 {
+		noteUnacknowledgedRecords(c)
+	}
 	timeout := time.Duration(math.MaxInt64)
 	p.mu.Lock()
 	if req.Acks == -1 {

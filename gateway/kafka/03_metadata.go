@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -41,7 +42,13 @@ func (s *Server) metadata(c *conn.Call, req *kmsg.MetadataRequest) {
 		return
 	}
 	s.Broker.AutoCreate(c.Client(), topicsToCreate(req), topicCreationTimeout, func(created broker.AutoCreation) {
-		reply := func() { c.Reply(s.describeMetadata(c, req, created.Failed)) }
+		reply := func() {
+			resp := s.describeMetadata(c, req, created.Failed)
+			if slices.ContainsFunc(resp.Topics, lacksLeader) {
+				s.noteNoLeader(c)
+			}
+			c.Reply(resp)
+		}
 		if created.Requested {
 			reply()
 			return

@@ -47,8 +47,14 @@ func (s *Server) answerCoordinators(c *conn.Call, req *kmsg.FindCoordinatorReque
 		k := s.coordinatorOf(c, req.CoordinatorKey, topic, err)
 		resp.ErrorCode, resp.ErrorMessage, resp.NodeID, resp.Host, resp.Port = k.ErrorCode, k.ErrorMessage, k.NodeID, k.Host, k.Port
 	}
+	missing := resp.ErrorCode == kerr.CoordinatorNotAvailable.Code
 	for _, key := range req.CoordinatorKeys {
-		resp.Coordinators = append(resp.Coordinators, s.coordinatorOf(c, key, topic, err))
+		k := s.coordinatorOf(c, key, topic, err)
+		missing = missing || k.ErrorCode == kerr.CoordinatorNotAvailable.Code
+		resp.Coordinators = append(resp.Coordinators, k)
+	}
+	if missing {
+		s.noteNoLeader(c)
 	}
 	c.Reply(resp)
 }

@@ -52,6 +52,7 @@ type connectionState struct {
 	// shareSessions has those that it has opened. The mutex of Server.shareSessions guards it.
 	shareSessions []*shareSession
 	traits        clientTraits
+	noLeader      noLeaderSeries
 }
 
 func stateOf(c *conn.Connection) *connectionState { return c.State().(*connectionState) }

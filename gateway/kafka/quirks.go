@@ -21,6 +21,7 @@ const (
 	needsNotCoordinator
 	needsFencingAfterTimeout
 	ignoresPreferredReplica
+	sticksToOneNode
 )
 
 // quirks has, for each quirk, how it is detected, what we do, and the upstream report if one is known.
@@ -65,6 +66,12 @@ var quirks = [...]struct {
 		detect:     with(repeatsRedirectedFetch),
 		workaround: "the leader serves a fetch that is repeated after it has named a preferred replica", // 01_fetch_follower.go
 	},
+	// librdkafka asks the node that it has used last for leaders and coordinators, also if that is cut off and never knows any. franz-go
+	// may ask often too, but asks all nodes in turn, and operators' commands must keep their connection to such a node.
+	sticksToOneNode: {
+		detect:     func(t traits) bool { return t&keepsAskingForLeader != 0 && t&franzGo == 0 },
+		workaround: `a node that is cut off closes a connection that it keeps telling "no leader"`, // cut_off.go
+	},
 }
 
 // traits are what a connection has shown of its client. Prefer behaviour to names: wrappers such as Karafka rename their library.
@@ -77,12 +84,15 @@ const (
 	oldProtocol
 	// librdkafka: its name or version says so.
 	librdkafka
-	// java: its name says so.
+	// java and franzGo: its name says so. Troupe's commands and SDK use franz-go.
 	java
+	franzGo
 	// commitsInTransactions: it has sent TxnOffsetCommit.
 	commitsInTransactions
 	// repeatsRedirectedFetch: it has repeated a fetch without a session, instead of turning to the preferred replica.
 	repeatsRedirectedFetch
+	// keepsAskingForLeader: it has asked a node that is cut off for a missing leader or coordinator, for seconds.
+	keepsAskingForLeader
 )
 
 // with detects the clients that have all of these traits.
@@ -114,7 +124,7 @@ func observeClient(c *conn.Call) {
 }
 
 // namedTraits are those that each ApiVersions replaces.
-const namedTraits = namesLibrary | librdkafka | java
+const namedTraits = namesLibrary | librdkafka | java | franzGo
 
 func traitsOfLibrary(name, version string) traits {
 	switch {
@@ -122,6 +132,8 @@ func traitsOfLibrary(name, version string) traits {
 		return 0
 	case name == "apache-kafka-java":
 		return namesLibrary | java
+	case name == "kgo", name == "troupe", name == "troupe-go":
+		return namesLibrary | franzGo
 	case strings.Contains(name, "rdkafka"), strings.Contains(version, "rdkafka"), strings.HasPrefix(name, "confluent-kafka"):
 		return namesLibrary | librdkafka
 	}

@@ -86,6 +86,13 @@ func (c *Call) Hangup(reason string) { c.Finish(closeConnection{reason}) }
 // ReplyAndClose answers with a response, and closes the connection when it is written.
 func (c *Call) ReplyAndClose(r kmsg.Response) { c.Finish(lastAnswer{response{r}}) }
 
+// CloseAfterReply makes this the connection's last call, and logs the reason. It must be called before the answer, and not for a pipelined
+// API. Requests that the client has sent meanwhile don't begin, so it can repeat them safely.
+func (c *Call) CloseAfterReply(reason string) {
+	c.conn.logClose(&frameError{reason})
+	c.conn.closing.Store(true)
+}
+
 // Started allows the connection to handle its next request before this one is answered.
 func (c *Call) Started() {
 	c.conn.mu.Lock()

@@ -49,6 +49,7 @@ type Connection struct {
 	chains       atomic.Pointer[certificates.Chains]
 	pausedUntil  atomic.Int64 // until when a throttled client is not read, in nanoseconds of the clock
 	lastActivity atomic.Int64 // when a byte was last received or sent, in nanoseconds of the clock
+	closing      atomic.Bool  // the current call is the last (Call.CloseAfterReply)
 	readStall    stall
 	writeStall   stall
 	// bufferFill measures how long it takes to fill the current size of a frame's buffer.
@@ -134,7 +135,7 @@ func (c *Connection) serve() {
 		c.logClose(err)
 		return
 	}
-	for !c.Draining() {
+	for !c.isEnding() {
 		f, err := c.readFrame()
 		if err != nil {
 			c.logClose(err)
@@ -150,10 +151,13 @@ func (c *Connection) serve() {
 			return
 		}
 	}
-	if c.await(nil) && c.Draining() {
+	if c.await(nil) && c.isEnding() {
 		c.linger()
 	}
 }
+
+// isEnding reports whether the server reads no more requests, and closes the connection when all are answered.
+func (c *Connection) isEnding() bool { return c.closing.Load() || c.Draining() }
 
 // A drained connection waits for its client to read the answers and to disconnect. It waits while bytes still arrive,
 // each within lingerReadTimeout of the previous ones, and for at most maxLinger.

@@ -82,7 +82,7 @@ func (v *Conversation) step() {
 	c := v.conn
 	defer c.recoverPanic(handlingRequest)
 	for v.catchUp(c.current) {
-		if v.nextCall == nil && c.Draining() {
+		if v.nextCall == nil && c.isEnding() {
 			if v.catchUp(nil) {
 				c.abandon()
 			}

@@ -1,0 +1,61 @@
+package kafka
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/kafka/conn"
+)
+
+// A node that is cut off from its peers knows no leaders, while the others may have elected new ones. A client that keeps asking this node
+// stalls until its connection closes (sticksToOneNode). The node can't tell its cut from a cluster without a majority, and may still lead
+// partitions with one replica. So it closes only the connections that it keeps telling "no leader", after the response.
+
+const (
+	// noLeaderPatience is for how long a connection is told "no leader" before it is closed. The next connection of its client gets as
+	// long, which bounds how often a client is disconnected.
+	noLeaderPatience = 2 * time.Second
+	// noLeaderGap is the longest pause of a client that waits for a leader. librdkafka retries every second.
+	noLeaderGap = 10 * time.Second
+)
+
+// noLeaderSeries is when a connection was first and last told "no leader". Only the connection's current call uses it.
+type noLeaderSeries struct{ first, last time.Time }
+
+// isCutOff reports whether this node has peers, and no active controller within its reach.
+func (s *Server) isCutOff() bool {
+	controller := s.Broker.Controller()
+	return controller != s.Node && !s.canReach(controller) && len(s.Image().Nodes()) > 1
+}
+
+// noteNoLeader must be called before a response that lacks a leader or a coordinator.
+func (s *Server) noteNoLeader(c *conn.Call) {
+	state, now := stateOf(c.Connection()), s.Clock.Now()
+	series := &state.noLeader
+	switch {
+	case !s.isCutOff():
+		*series = noLeaderSeries{}
+		return
+	case now.Sub(series.last) > noLeaderGap:
+		series.first = now
+	}
+	series.last = now
+	if now.Sub(series.first) < noLeaderPatience {
+		return
+	}
+	state.traits.add(keepsAskingForLeader)
+	if s.hasQuirk(c.Connection(), sticksToOneNode) {
+		c.CloseAfterReply("this node reaches no controller and knows no leader for its client, which should ask another node")
+	}
+}
+
+// noteUnacknowledgedRecords keeps a connection open while it brings records with acks=0: a close would lose those that are under way.
+func noteUnacknowledgedRecords(c *conn.Call) { stateOf(c.Connection()).noLeader = noLeaderSeries{} }
+
+// lacksLeader reports whether a topic has a partition without a leader.
+func lacksLeader(t kmsg.MetadataResponseTopic) bool {
+	return slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader == msg.NoNode })
+}

@@ -1,0 +1,116 @@
+package kafka
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/kafka/conn"
+)
+
+// talk is a client's connection in virtual time.
+type talk struct {
+	*conn.Conversation
+	clock     *clock.Virtual
+	responses int
+	closed    bool
+}
+
+func newTalk(t *testing.T, s *Server, virtual *clock.Virtual, library string) *talk {
+	c := &talk{clock: virtual}
+	c.Conversation = s.Converse(conn.ConversationOptions{
+		Listener: "kafka", Client: &net.TCPAddr{}, Schedule: func(step func()) { virtual.AfterFunc(0, step) },
+		Reply: func([]byte) { c.responses++ }, Closed: func() { c.closed = true },
+	})
+	t.Cleanup(c.Close)
+	c.ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: library, ClientSoftwareVersion: "1"})
+	return c
+}
+
+// ask sends a request, and reports whether it got a response.
+func (c *talk) ask(req kmsg.Request) bool {
+	before := c.responses
+	c.Send(kmsg.NewRequestFormatter().AppendRequest(nil, req, 1)[4:])
+	c.clock.Advance(2 * lossNoticeDelay)
+	return c.responses > before
+}
+
+// startCutOff starts node 1, which leads the topic "own", reaches no other node, and knows no leader of "far" and of the group "g".
+func startCutOff(t *testing.T) (*testEnv, *Server, *clock.Virtual, string) {
+	env, virtual := newFiveNodeEnv(t), clock.NewVirtual(time.Now())
+	env.createTopic("own", 1)
+	env.setLeader(msg.NoNode, 7, env.createRemoteTopic("far", 2, 3))
+	env.setLeader(msg.NoNode, 7, env.createRemoteTopic(msg.OffsetsTopic, 2, 3))
+	env.setLeader(2, 7, metadataLog)
+	s, addr := env.startServer(func(o *Options) { o.Clock, o.Reaches = virtual, func(node msg.NodeID) bool { return node == 3 } })
+	return env, s, virtual, addr
+}
+
+func TestCutOffNodeClosesOnlyConnectionsThatKeepAskingForALeader(t *testing.T) {
+	far, coordinator := newMetadataRequest(12, "own", "far"), &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g"}
+	for name, tt := range map[string]struct {
+		library    string
+		request    kmsg.Request
+		between    kmsg.Request
+		every      time.Duration
+		controller msg.NodeID
+		closedAt   int // the number of the last request, or 0
+	}{
+		"a leader":                    {"wrapper", far, nil, time.Second, 2, 3},
+		"a leader, and no controller": {"wrapper", far, nil, time.Second, msg.NoNode, 3},
+		"a coordinator":               {"wrapper", coordinator, nil, time.Second, 2, 3},
+		"a leader among others":       {"wrapper", far, newMetadataRequest(12, "own"), time.Second, 2, 3},
+		"a producer with acks=all":    {"wrapper", far, ownRecord(-1), time.Second, 2, 3},
+		"a producer with acks=0":      {"wrapper", far, ownRecord(0), time.Second, 2, 0},
+		"only what the node leads":    {"wrapper", newMetadataRequest(12, "own"), nil, time.Second, 2, 0},
+		"a periodic refresh":          {"wrapper", far, nil, time.Minute, 2, 0},
+		"a controller within reach":   {"wrapper", far, nil, time.Second, 3, 0},
+		"the controller":              {"wrapper", far, nil, time.Second, 1, 0},
+		"an operator's command":       {"troupe", far, nil, time.Second, 2, 0},
+		"the Go SDK":                  {"kgo", far, nil, time.Second, 2, 0},
+	} {
+		env, s, virtual, _ := startCutOff(t)
+		env.setLeader(tt.controller, 8, metadataLog)
+		c, closedAt := newTalk(t, s, virtual, tt.library), 0
+		for i := 1; i <= 8 && closedAt == 0; i++ {
+			if !c.ask(tt.request) {
+				t.Errorf("%s: got no response to request %d", name, i)
+			}
+			if c.closed {
+				closedAt = i
+			} else if tt.between != nil {
+				c.ask(tt.between)
+			}
+			virtual.Advance(tt.every)
+		}
+		if closedAt != tt.closedAt {
+			t.Errorf("%s: got a close after request %d, want %d (0: none)", name, closedAt, tt.closedAt)
+		}
+	}
+}
+
+func ownRecord(acks int16) *kmsg.ProduceRequest {
+	return &kmsg.ProduceRequest{Version: 9, Acks: acks, TimeoutMillis: 1000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: "own", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: newBatch("v")}}}}}
+}
+
+// A record that is stored without its response would be stored again by a producer that is not idempotent.
+func TestCutOffNodeBeginsNoRequestAfterTheLastResponse(t *testing.T) {
+	env, _, virtual, addr := startCutOff(t)
+	c, lookup := dial(t, addr), &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "g"}
+	roundTrip[*kmsg.FindCoordinatorResponse](c, lookup)
+	virtual.Advance(noLeaderPatience)
+	formatter := kmsg.NewRequestFormatter()
+	if _, err := c.Write(append(formatter.AppendRequest(nil, lookup, 2), formatter.AppendRequest(nil, ownRecord(1), 3)...)); err != nil {
+		t.Fatal(err)
+	}
+	c.receive()
+	c.expectClosed()
+	if got := env.partitions[msg.TopicPartition{Topic: topicID("own")}].receivedAppends(); got != 0 {
+		t.Errorf("got %d appends, want none", got)
+	}
+}
