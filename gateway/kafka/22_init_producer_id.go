@@ -61,6 +61,7 @@ func (s *Server) initTransactions(c *conn.Call, req *kmsg.InitProducerIDRequest,
 		Producer: msg.Producer{TransactionalID: *req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch},
 		Timeout:  time.Duration(req.TransactionTimeoutMillis) * time.Millisecond,
 	}
+	stateOf(c.Connection()).offsets.restart(req.ProducerID == -1)
 	s.askTransactions(c, *req.TransactionalID, q, func(err error) {
 		if resp.ErrorCode = initErrors.code(err, c.Version); err == nil {
 			resp.ProducerID, resp.ProducerEpoch = q.NewID, q.NewEpoch

@@ -35,6 +35,11 @@ func (s *Server) addOffsetsToTxn(c *conn.Call, req *kmsg.AddOffsetsToTxnRequest)
 			Producer:   msg.Producer{TransactionalID: req.TransactionalID, ID: req.ProducerID, Epoch: req.ProducerEpoch},
 			Version:    msg.TransactionV1,
 			Partitions: []msg.TransactionPartitionID{{TopicPartition: partition, Name: topic.Name}},
-		}, answer)
+		}, func(err error) {
+			if err == nil {
+				s.beginOffsetsWatch(c.Connection(), producerGroup{req.ProducerID, partition})
+			}
+			answer(err)
+		})
 	})
 }

@@ -31,6 +31,7 @@ func (s *Server) endTxn(c *conn.Call, req *kmsg.EndTxnRequest) {
 	if c.Version >= 5 {
 		q.Version = msg.TransactionV2
 	}
+	s.endOffsetsWatch(c.Connection(), req.Commit)
 	s.askTransactions(c, req.TransactionalID, q, func(err error) {
 		if errors.Is(err, msg.ErrAbortedBeforeCommit) && s.hasQuirk(c.Connection(), needsFencingAfterTimeout) {
 			err = kerr.ProducerFenced

@@ -53,6 +53,7 @@ type connectionState struct {
 	shareSessions []*shareSession
 	traits        clientTraits
 	noLeader      noLeaderSeries
+	offsets       offsetsWatch
 }
 
 func stateOf(c *conn.Connection) *connectionState { return c.State().(*connectionState) }

@@ -22,6 +22,7 @@ const (
 	needsFencingAfterTimeout
 	ignoresPreferredReplica
 	sticksToOneNode
+	waitsForDroppedCoordinator
 )
 
 // quirks has, for each quirk, how it is detected, what we do, and the upstream report if one is known.
@@ -72,6 +73,13 @@ var quirks = [...]struct {
 		detect:     func(t traits) bool { return t&keepsAskingForLeader != 0 && t&franzGo == 0 },
 		workaround: `a node that is cut off closes a connection that it keeps telling "no leader"`, // cut_off.go
 	},
+	// Once librdkafka has dropped its cached coordinator's node (needsNotCoordinator), it waits for that until any connection opens or
+	// closes. A stop's wait helps no producer that is quiet meanwhile, and a crash has none.
+	waitsForDroppedCoordinator: {
+		detect:     with(librdkafka),
+		workaround: "a connection that is silent after AddOffsetsToTxn is closed once for each coordinator", // stale_coordinator.go
+		report:     "https://github.com/confluentinc/librdkafka/issues/5511",
+	},
 }
 
 // traits are what a connection has shown of its client. Prefer behaviour to names: wrappers such as Karafka rename their library.
@@ -82,7 +90,7 @@ const (
 	namesLibrary traits = 1 << iota
 	// oldProtocol: it speaks the protocol before Kafka 2.4, which has neither that name nor flexible versions, as kafkajs and kafka-go do.
 	oldProtocol
-	// librdkafka: its name or version says so.
+	// librdkafka: its name or version says so, or it names some library and still sends AddOffsetsToTxn v0, as no other does.
 	librdkafka
 	// java and franzGo: its name says so. Troupe's commands and SDK use franz-go.
 	java
@@ -117,6 +125,10 @@ func observeClient(c *conn.Call) {
 		return
 	case *kmsg.TxnOffsetCommitRequest:
 		client.add(commitsInTransactions)
+	case *kmsg.AddOffsetsToTxnRequest:
+		if req.Version == 0 && client.load()&namedTraits == namesLibrary {
+			client.add(librdkafka)
+		}
 	}
 	if client.load()&namesLibrary == 0 && !c.Request.IsFlexible() {
 		client.add(oldProtocol)

@@ -16,15 +16,16 @@ import (
 // Server serves Kafka clients. Create it with New, add listeners with Serve, and stop it with Shutdown.
 type Server struct {
 	Options
-	connections    *conn.Server
-	requestBudget  *budget.Budget
-	fetchBudget    *budget.Budget
-	waitingFetches *budget.Budget
-	configs        *validate.Configs
-	sessions       *sessionCache
-	shareSessions  shareSessions
-	rackBytes      rackBytes
-	offline        offlinePartitions
+	connections       *conn.Server
+	requestBudget     *budget.Budget
+	fetchBudget       *budget.Budget
+	waitingFetches    *budget.Budget
+	configs           *validate.Configs
+	sessions          *sessionCache
+	shareSessions     shareSessions
+	rackBytes         rackBytes
+	offline           offlinePartitions
+	foundCoordinators foundCoordinators
 	// rightsVersion counts the changes of clients' rights.
 	rightsVersion atomic.Uint64
 

@@ -378,6 +378,16 @@ func (c *Connection) Close(reason string) {
 	c.close()
 }
 
+// Silence returns for how long the connection has had no request, and whether it is open.
+func (c *Connection) Silence() (d time.Duration, open bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.queue) == 0 {
+		d = time.Duration(c.server.Clock.Now().UnixNano() - c.lastActivity.Load())
+	}
+	return d, !c.closed
+}
+
 func (c *Connection) isClosed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
