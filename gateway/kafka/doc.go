@@ -46,6 +46,8 @@
 //   - The assignment of a consumer group is updated immediately after a change, unless the group is large. Kafka
 //     collects the changes of one second (group.consumer.assignment.interval.ms), and members keep their epoch
 //     meanwhile.
+//   - A node that reaches no controller closes a connection after it has lacked a leader or a coordinator for it for 2 s, since
+//     librdkafka would ask no other node. Connections of franz-go, and those that bring records with acks=0, stay open.
 //   - A broker config that does not exist is rejected with INVALID_CONFIG. Kafka stores any name, misspelt ones
 //     included.
 //   - An OffsetFetch with an unknown member id and no member epoch is handled like one from a client that is not a
@@ -68,6 +70,8 @@
 //     between them and the next entry of its sparse index. Clients have no use for these, as the next response lists them again.
 //   - ListTransactions with a minimum duration leaves out transactional ids without a transaction. Kafka lists those that
 //     never had one.
+//   - If a librdkafka producer is silent for 2 s after AddOffsetsToTxn, and may have cached a former coordinator of its group, its
+//     connection is closed once. With Kafka it can wait for that coordinator for ever.
 //
 // # Differences in records and invalid input
 //
