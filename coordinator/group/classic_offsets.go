@@ -56,9 +56,11 @@ func (k *classic) checkDeleteOffsets() error {
 // commit.
 func (k *classic) expiryBase(_ *core, topic string, committed time.Time) (time.Time, bool) {
 	switch {
+	case k.protocolType == "":
+		return committed, true
 	case k.state == empty && k.since.After(committed):
 		return k.since, true
-	case k.state == empty, k.protocolType == "":
+	case k.state == empty:
 		return committed, true
 	case k.state == stable && k.topics != nil:
 		return committed, !k.topics[topic]

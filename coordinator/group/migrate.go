@@ -122,6 +122,6 @@ func (c *core) downgrade(g *group, why string) {
 // makeClassic converts a consumer group without members to a classic group.
 func (c *core) makeClassic(g *group) {
 	g.kind.writeTombstones(c, g)
-	g.kind = &classic{state: empty, since: c.now}
+	g.kind = &classic{state: empty, since: c.now, protocolType: consumerType} // without a type, retention would count from the commits
 	c.addEvent(g, protocolChanged, "", 0, "the group was empty, and continues with the classic protocol")
 }
