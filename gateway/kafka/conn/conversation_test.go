@@ -88,7 +88,7 @@ func TestOldestConnectionComesFirst(t *testing.T) {
 	env := startServer(t)
 	var before []*Connection
 	for range 20 {
-		newConversationDriver(env.Server)
+		t.Cleanup(newConversationDriver(env.Server).Close)
 		got := env.Connections()
 		if !slices.Equal(got[:len(got)-1], before) {
 			t.Fatalf("got %v, want %v and then the new one", got, before)
