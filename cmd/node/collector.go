@@ -54,8 +54,6 @@ type garbageStats struct {
 }
 
 var garbageMetrics = metrics[garbageStats]{
-	{newDesc("tiered", "gc_suspended", "1 while no object is deleted until an operator runs `troupe storage adopt`."),
-		gauge, func(s *garbageStats) float64 { return s.suspended }},
 	{newDesc("tiered", "gc_overdue_seconds", "How long the controller has been trying to complete a search for garbage."),
 		gauge, func(s *garbageStats) float64 { return s.Overdue.Seconds() }},
 	{newDesc("tiered", "gc_garbage_objects", "Objects that the controller has found to be garbage, and not deleted yet."),
@@ -64,21 +62,30 @@ var garbageMetrics = metrics[garbageStats]{
 		counter, func(s *garbageStats) float64 { return float64(s.Deleted) }},
 	{newDesc("tiered", "gc_failures_total", "Failed steps of the garbage collector. The log has the reason."),
 		counter, func(s *garbageStats) float64 { return float64(s.Failures) }},
-	{newDesc("restore_point", "age_seconds", "The age of the cluster's newest restore point, or -1 if it has taken none."),
-		gauge, func(s *garbageStats) float64 { return s.pointAge }},
-	{newDesc("restore_point", "interval_seconds", "The configured time between two restore points, or 0 if they are not enabled."),
-		gauge, func(s *garbageStats) float64 { return s.pointInterval }},
 	{newDesc("restore_point", "failures_total", "This node's failed attempts to take a restore point. The log has the reason."),
 		counter, func(s *garbageStats) float64 { return float64(s.PointFailures) }},
 	{newDesc("restore_point", "losses_total", "Partitions whose restore points lack an object, counted in each search for garbage."),
 		counter, func(s *garbageStats) float64 { return float64(s.PointLosses) }},
 }
 
-// garbageMeter collects garbageMetrics.
+// storedGarbageMetrics come from the metadata.
+var storedGarbageMetrics = metrics[garbageStats]{
+	{newDesc("tiered", "gc_suspended", "1 while no object is deleted until an operator runs `troupe storage adopt`."),
+		gauge, func(s *garbageStats) float64 { return s.suspended }},
+	{newDesc("restore_point", "age_seconds", "The age of the cluster's newest restore point, or -1 if it has taken none."),
+		gauge, func(s *garbageStats) float64 { return s.pointAge }},
+	{newDesc("restore_point", "interval_seconds", "The configured time between two restore points, or 0 if they are not enabled."),
+		gauge, func(s *garbageStats) float64 { return s.pointInterval }},
+}
+
+// garbageMeter collects garbageMetrics and storedGarbageMetrics.
 type garbageMeter struct{ n *Node }
 
 // Describe implements prometheus.Collector.
-func (garbageMeter) Describe(to chan<- *prometheus.Desc) { garbageMetrics.describe(to) }
+func (garbageMeter) Describe(to chan<- *prometheus.Desc) {
+	garbageMetrics.describe(to)
+	storedGarbageMetrics.describe(to)
+}
 
 // Collect implements prometheus.Collector.
 func (m garbageMeter) Collect(to chan<- prometheus.Metric) {
@@ -86,12 +93,16 @@ func (m garbageMeter) Collect(to chan<- prometheus.Metric) {
 	if published := m.n.actors.collector.stats.Load(); published != nil {
 		s.Stats = *published
 	}
+	garbageMetrics.collect(to, &s)
+	if !m.n.startup.isUpToDate() {
+		return
+	}
 	if m.n.Image().Collector().Suspended != "" {
 		s.suspended = 1
 	}
 	points := m.n.restorePoints()
 	s.pointAge, s.pointInterval = points.AgeSeconds, points.IntervalSeconds
-	garbageMetrics.collect(to, &s)
+	storedGarbageMetrics.collect(to, &s)
 }
 
 // restorePoints reads the metadata, so all nodes report the same, except for what only the controller knows.

@@ -80,6 +80,16 @@ func (s collector[T]) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
+// metadataCollector is a collector of what comes from the metadata.
+type metadataCollector[T any] struct{ collector[T] }
+
+// Collect implements prometheus.Collector. It collects nothing while the node does not know the metadata, as zeros would look like health.
+func (s metadataCollector[T]) Collect(to chan<- prometheus.Metric) {
+	if s.node.startup.isUpToDate() {
+		s.collector.Collect(to)
+	}
+}
+
 // schedulerLatencies matches Go's metric of how long goroutines that could run have waited. It also tells how many did.
 var schedulerLatencies = regexp.MustCompile("^/sched/latencies:seconds$")
 
@@ -95,7 +105,8 @@ func (n *Node) registerMetrics() {
 		collector[keyindex.Stats]{n, keyMetrics, (*Node).keyStats},
 		collector[tieredStats]{n, tieredMetrics, (*Node).tieredStats}, storeCollector{n},
 		collector[transactionStats]{n, transactionMetrics, (*Node).transactionStats},
-		collector[clusterStatus]{n, clusterMetrics, (*Node).clusterStatus},
+		collector[clusterStatus]{n, controllerMetrics, (*Node).clusterStatus},
+		metadataCollector[clusterStatus]{collector[clusterStatus]{n, clusterMetrics, (*Node).clusterStatus}},
 		collector[bus.Stats]{n, busMetrics, func(n *Node) bus.Stats { return n.network.bus.Stats() }},
 		collector[publish.Stats]{n, publisherMetrics, func(n *Node) publish.Stats { return n.publisherStats() }},
 		collector[remote.Stats]{n, messengerMetrics, func(n *Node) remote.Stats { return n.network.messenger.Stats() }},

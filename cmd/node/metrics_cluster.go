@@ -29,9 +29,13 @@ type clusterStatus struct {
 	leaseAge time.Duration
 }
 
-var clusterMetrics = metrics[clusterStatus]{
+// controllerMetrics need no metadata. An alert tells from them that a cluster whose nodes all wait for it has no controller.
+var controllerMetrics = metrics[clusterStatus]{
 	{newDesc("controller", "leads", "1 on the node with the active controller, 0 on the others."), gauge,
 		func(s *clusterStatus) float64 { return boolValue(s.isController) }},
+}
+
+var clusterMetrics = metrics[clusterStatus]{
 	{newDesc("controller", "image_offset", "Offset of the last metadata record that this node has applied."), gauge,
 		func(s *clusterStatus) float64 { return float64(s.offset) }},
 	{newDesc("controller", "image_lag_records", "Committed metadata records that this node has not applied yet."), gauge,

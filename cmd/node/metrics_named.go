@@ -13,8 +13,8 @@ import (
 	"github.com/troupe/troupe/gateway/http"
 )
 
-// overflowLabel names the series that combines those beyond metrics.max.series. No topic can have this name. The series always
-// exists, so that a query can tell a missing group from a missing node.
+// overflowLabel names the series that combines those beyond metrics.max.series. No topic can have this name. The series exists
+// once the node knows the metadata, so that a query can tell a missing group from a missing node.
 const overflowLabel = "(other)"
 
 var (
@@ -35,7 +35,7 @@ type namedScrape struct {
 }
 
 func (n *Node) gatherNamed(scraper http.Scraper) ([]*dto.MetricFamily, error) {
-	if n.stage() < actorsStarted {
+	if n.stage() < actorsStarted || !n.startup.isUpToDate() { // the metadata has the topics
 		return nil, nil
 	}
 	image, registry := n.image.Load(), prometheus.NewRegistry()

@@ -53,15 +53,6 @@ var partitionMetrics = metrics[partitionSums]{
 		func(s *partitionSums) float64 { return float64(s.health.offline) }},
 	{newDesc("partitions", "log_bytes", "Total size of the log files of all partitions."), gauge,
 		func(s *partitionSums) float64 { return float64(s.size) }},
-	{newDesc("partitions", "under_replicated", "Partitions led by this node with replicas that are not in sync."), gauge,
-		func(s *partitionSums) float64 { return float64(s.underReplicated) }},
-	{newDesc("partitions", "under_min_isr",
-		"Partitions led by this node with fewer in-sync replicas than min.insync.replicas: acks=all fails."), gauge,
-		func(s *partitionSums) float64 { return float64(s.underMinISR) }},
-	{newDesc("partitions", "offline", "Partitions of the cluster without a leader, as far as this node knows."), gauge,
-		func(s *partitionSums) float64 { return float64(s.offline) }},
-	{newDesc("partitions", "moving", "Partitions of the cluster that are being moved to other nodes."), gauge,
-		func(s *partitionSums) float64 { return float64(s.moving) }},
 	{newDesc("partitions", "elections_total", "Leader epochs that began in the partitions of this node."), counter,
 		func(s *partitionSums) float64 { return float64(s.Elections) }},
 	{newDesc("partitions", "leaderships_taken_total", "Number of times that this node became the leader of a partition."), counter,
@@ -120,6 +111,19 @@ var partitionMetrics = metrics[partitionSums]{
 		func(s *partitionSums) float64 { return float64(s.ExpiredBytes) }},
 }
 
+// judgedMetrics compare partitions with what the metadata says should exist.
+var judgedMetrics = metrics[partitionSums]{
+	{newDesc("partitions", "under_replicated", "Partitions led by this node with replicas that are not in sync."), gauge,
+		func(s *partitionSums) float64 { return float64(s.underReplicated) }},
+	{newDesc("partitions", "under_min_isr",
+		"Partitions led by this node with fewer in-sync replicas than min.insync.replicas: acks=all fails."), gauge,
+		func(s *partitionSums) float64 { return float64(s.underMinISR) }},
+	{newDesc("partitions", "offline", "Partitions of the cluster without a leader, as far as this node knows."), gauge,
+		func(s *partitionSums) float64 { return float64(s.offline) }},
+	{newDesc("partitions", "moving", "Partitions of the cluster that are being moved to other nodes."), gauge,
+		func(s *partitionSums) float64 { return float64(s.moving) }},
+}
+
 var faultsDesc = newDesc("cluster", "faults",
 	"Nodes, partitions or replicas of the whole cluster that have a fault, as this node sees it. `troupe cluster status` names them.",
 	"cause")
@@ -130,6 +134,7 @@ type partitionCollector struct{ n *Node }
 // Describe implements prometheus.Collector.
 func (partitionCollector) Describe(to chan<- *prometheus.Desc) {
 	partitionMetrics.describe(to)
+	judgedMetrics.describe(to)
 	to <- faultsDesc
 }
 
@@ -143,6 +148,7 @@ func (c partitionCollector) Collect(to chan<- prometheus.Metric) {
 	if !informed { // an empty image has no faults, which must not look like health
 		return
 	}
+	judgedMetrics.collect(to, &s)
 	for _, cause := range clusterhealth.Causes() {
 		to <- prometheus.MustNewConstMetric(faultsDesc, gauge, float64(s.judged.Count(cause)), string(cause))
 	}

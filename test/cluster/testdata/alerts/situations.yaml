@@ -109,3 +109,20 @@ tests:
               runbook_url: https://github.com/troupe/troupe/blob/main/docs/recover/failures.md#a-full-disk
               summary: 5% of the disk of /data on a are free
               description: Once it is full, producers are rejected. Shorten the retention of large topics, or enlarge the disk.
+
+  - name: a node without the metadata neither hides nor causes an alert
+    interval: 1m
+    input_series:
+      - {series: 'troupe_node_start_seconds{job="prod", instance="a"}', values: 0x20}
+      - {series: 'troupe_controller_leads{job="prod", instance="a"}', values: 0x20}
+      - {series: 'troupe_controller_leads{job="prod", instance="b"}', values: 0x20}
+      - {series: 'troupe_node_start_seconds{job="prod", instance="b"}', values: 1x20}
+      - {series: 'troupe_controller_lease_age_seconds{job="prod", instance="b"}', values: 60+60x20}
+      - {series: 'troupe_partitions_offline{job="prod", instance="b"}', values: 3x20}
+    promql_expr_test:
+      - eval_time: 15m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="TroupeNoController"}', value: 1}
+          - {labels: '{alertname="TroupeNodeNotStarting"}', value: 1}
+          - {labels: '{alertname="TroupePartitionsOffline"}', value: 1}
