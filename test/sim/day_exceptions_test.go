@@ -27,6 +27,42 @@ var exceptions = []*exception{
 		reason: "a tail has no position, so it may miss or repeat records when a node fails"},
 	{ways: []string{"NATS tail"}, symptoms: []symptom{skipsWhileAway},
 		reason: "a tail has no position, so it misses records while its client reconnects"},
+
+	// HTTP
+	{ways: restConsumers, symptoms: []symptom{skips, skipsFirst}, during: []string{opHide},
+		only:  func(p dayPlan) bool { return p.autoCommit && !p.impatient },
+		known: "REST subscription/seed=3", reason: "a poll whose client has gone takes a record, and the DELETE commits it unread"},
+	{ways: restConsumers, symptoms: []symptom{skipsFirst}, only: func(p dayPlan) bool { return p.latest && !p.autoCommit },
+		known: "REST subscription/seed=20", reason: "explicit commits don't store the starts at latest, so the next consumer begins later"},
+	{ways: []string{"REST subscription"}, symptoms: []symptom{skips, skipsDeleted}, during: []string{opRetention},
+		known: "REST subscription/seed=8", reason: "a subscription whose offset is out of range is reset without a warning"},
+	{ways: []string{"REST assignments"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
+		known: "REST assignments/seed=12", reason: "each request waits 3 s for an offline partition before it returns the others' records"},
+	{ways: []string{"HTTP stream"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
+		known: "HTTP stream/seed=3", reason: "a resumed stream delivers nothing while one partition is offline"},
+	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opCutOff},
+		known: "HTTP stream/seed=5", reason: "a node that is cut off stays ready and keeps its streams, so its clients stay with it"},
+	{ways: restConsumers, symptoms: []symptom{skips, skipsFirst}, during: []string{opLate, opRetention, opBalance, opKillClient},
+		reason: "a response that is lost on its way is not sent again, and is committed like any other"},
+	{ways: append([]string{"HTTP take"}, restConsumers...), symptoms: []symptom{skipsAdded}, only: func(p dayPlan) bool { return p.latest },
+		reason: "the reset that the client has chosen also applies to a new partition"},
+	{ways: []string{"HTTP pages"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
+		reason: "a page is ordered by timestamp, so it needs all partitions"},
+	{ways: []string{"HTTP take"}, symptoms: []symptom{losesAttempt}, during: []string{opHide},
+		reason: "a take whose disconnect the node does not see keeps waiting, and a job that it gets loses an attempt"},
+	{ways: []string{"HTTP take"}, symptoms: []symptom{skipsDeleted}, reason: "workers are not told of the jobs that retention deletes"},
+	{ways: []string{"HTTP event", "REST produce"}, symptoms: []symptom{waitsForTimer}, during: []string{opRestart}, only: losesPartitions,
+		reason: "a publish waits for a partition whose only replica restarts"},
+}
+
+var (
+	restConsumers = []string{"REST subscription", "REST assignments"}
+	httpConsumers = append([]string{"HTTP pages", "HTTP stream", "HTTP take"}, restConsumers...)
+)
+
+// losesPartitions reports whether the day has partitions with one replica, which are offline while their node is away.
+func losesPartitions(p dayPlan) bool {
+	return p.replicas == 1 || slices.ContainsFunc(p.operations, func(o *operation) bool { return o.name == opOffline })
 }
 
 // exceptionFor returns the first row that covers a finding, or nil.

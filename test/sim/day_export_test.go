@@ -18,7 +18,7 @@ func RunOnce(t *testing.T, seed uint64, configs map[string]string, scenario func
 	o := configure([]Option{Seed(seed)})
 	o.configs = configs
 	return runScenario(t, t, o, func(_ *testing.T, s *Scenario) {
-		s.Cluster((*Cluster).allowGoroutines)
+		s.Cluster(func(c *Cluster) { c.serveHTTP() })
 		scenario(s)
 	}).problems
 }

@@ -209,6 +209,7 @@ func (d *day) killClient() {
 	d.locked(func() { c.seen.runs.to = d.now() })
 	c.instance.Kill()
 	d.startConsumer(0)
+	d.excuse(func() { time.Sleep(d.plan.way.outlivesClient) })
 	if d.plan.way.position.clients() > 1 {
 		time.Sleep(daySession) // until its partitions and jobs are free
 	}

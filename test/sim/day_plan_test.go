@@ -40,7 +40,7 @@ func drawDay(w *way, seed uint64) dayPlan {
 	p.hasBacklog = w.position != noPosition && p.oneIn(3, "backlog")
 	p.latest = w.position == noPosition || !p.hasBacklog && !p.oneIn(3, "earliest")
 	p.autoCommit, p.impatient, p.slowHandler = p.oneIn(2, "auto commit"), p.oneIn(2, "impatient"), p.oneIn(4, "slow handler")
-	p.readCommitted = w.hasIsolation && p.oneIn(2, "read committed")
+	p.readCommitted = w.readsCommitted || w.hasIsolation && p.oneIn(2, "read committed")
 
 	publishers := slices.DeleteFunc(slices.Clone(publishingWays), func(w *publishingWay) bool {
 		return w.usesFranz && !sim.FranzLocksAreVirtual

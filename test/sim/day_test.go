@@ -16,7 +16,7 @@ import (
 // determine the day: the topic, the clients' options, a way to publish, and a few operations. The clients only report what they see, and
 // one oracle judges that afterwards. In reading order:
 //
-//	day_ways_test.go        the table of ways; day_nats_test.go, day_kafka_test.go, day_sdk_test.go and so on have their clients
+//	day_ways_test.go        the table of ways; day_nats_test.go, day_kafka_test.go, day_http_test.go and so on have their clients
 //	day_operations_test.go  the table of operations, and what each may cost
 //	day_oracle_test.go      the rules; day_silence_test.go has those about time
 //	day_exceptions_test.go  the table of findings that don't fail the test, and why

@@ -24,8 +24,10 @@ type way struct {
 	heartbeat, discovery time.Duration
 	// timeToFinish is how long the manual lets an owner work before its partition may go to another member, or 0 for no limit.
 	timeToFinish time.Duration
-	// hasIsolation is true if the client follows dayPlan.readCommitted.
-	hasIsolation bool
+	// outlivesClient is how long the manual lets the member of a killed client keep its partitions, if that is longer than a session.
+	outlivesClient time.Duration
+	// hasIsolation is true if the client follows dayPlan.readCommitted, and readsCommitted if it has no choice.
+	hasIsolation, readsCommitted bool
 	// usesFranz is true if the client needs -tags synctests.
 	usesFranz bool
 	// defaultDays is the number of its days in the default set.
@@ -74,6 +76,14 @@ var ways = slices.Concat([]*way{
 	{name: "NATS pull", consume: withNATS(natsClient.pull), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true},
 	{name: "NATS push", consume: withNATS(natsClient.push), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true},
 	{name: "NATS take", consume: withNATS(natsClient.take), position: queuePosition},
+
+	{name: "REST subscription", consume: overHTTP(restSubscription), turnBytes: httpTurn, heartbeat: dayHeartbeat,
+		timeToFinish: restTouch, outlivesClient: restIdleTimeout, hasIsolation: true},
+	{name: "REST assignments", consume: overHTTP(restAssignments), position: assignedPosition, turnBytes: httpTurn, hasIsolation: true},
+	{name: "HTTP pages", consume: overHTTP(httpPages), position: ownPosition, turnBytes: httpTurn, readsCommitted: true},
+	{name: "HTTP stream", consume: overHTTP(httpStream), position: ownPosition, turnBytes: httpTurn, discovery: streamDiscovery,
+		readsCommitted: true, defaultDays: 1},
+	{name: "HTTP take", consume: overHTTP(httpTake), position: queuePosition},
 },
 	sdkWays("NATS", overNATS, dayHeartbeat),
 	sdkWays("Kafka", overKafka, kafkaHeartbeat),
@@ -115,4 +125,6 @@ var publishingWays = []*publishingWay{
 	{name: "SDK publisher over Kafka", publish: overKafka(sdkClient.publish), storesOnce: true, usesFranz: true},
 	{name: "SDK PublishOnce over NATS", publish: overNATS(sdkClient.publishOnce), storesOnce: true},
 	{name: "SDK PublishOnce over Kafka", publish: overKafka(sdkClient.publishOnce), storesOnce: true, usesFranz: true},
+	{name: "HTTP event", publish: overHTTP(httpPublishEvent), storesOnce: true},
+	{name: "REST produce", publish: overHTTP(restProduce), storesOnce: true},
 }

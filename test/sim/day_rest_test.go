@@ -1,0 +1,193 @@
+package sim_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe/troupe/gateway/http/rest"
+	"github.com/troupe/troupe/test/sim"
+)
+
+const (
+	// httpTurn is the size of a fetch for events and assignments, and the max_bytes of the day's consumers.
+	httpTurn = 32 * kilobyte
+	// restTouch is the interval at which a node looks after a consumer that has no request, and restIdleTimeout when it removes it.
+	restTouch, restIdleTimeout = 5 * time.Second, 5 * time.Minute
+
+	codeNoConsumer, codeConsumerExists, codeIllegalState = 40403, 40902, 40903
+)
+
+// namesOffsets reports whether REST consumers commit the offsets of their records. Otherwise they send no body, like the manual's.
+func namesOffsets(p dayPlan) bool { return p.oneIn(2, "named offsets") }
+
+// restConsumer is one consumer at one node.
+type restConsumer struct {
+	*httpClient
+	name string
+	// uncommitted has the next offset of each partition of which a record was handled since the last commit.
+	uncommitted map[int32]int64
+	receivedAt  time.Time
+	// partitions are those that were last assigned.
+	partitions []int32
+	subscribed bool
+}
+
+func restSubscription(ctx context.Context, h *httpClient) error {
+	return consumeOverREST(ctx, h, (*restConsumer).subscribe)
+}
+
+func restAssignments(ctx context.Context, h *httpClient) error {
+	return consumeOverREST(ctx, h, (*restConsumer).assign)
+}
+
+// consumeOverREST creates another consumer whenever the node does not know the last one. prepare is called before each request for records.
+func consumeOverREST(ctx context.Context, h *httpClient, prepare func(*restConsumer, context.Context) error) (err error) {
+	for ctx.Err() == nil && (err == nil || hasCode(err, codeNoConsumer)) {
+		c := &restConsumer{httpClient: h, name: fmt.Sprint(h.Name, "-", h.day.now().Milliseconds()), uncommitted: map[int32]int64{}}
+		err = c.create(ctx)
+		for err == nil && ctx.Err() == nil {
+			err = prepare(c, ctx)
+			if err == nil {
+				err = c.consume(ctx)
+			}
+			err = pauseAfter(ctx, err)
+		}
+		if !hasCode(err, codeNoConsumer) {
+			c.close(context.WithoutCancel(ctx))
+		}
+	}
+	return err
+}
+
+func (c *restConsumer) base() string { return "/consumers/" + dayGroup + "/instances/" + c.name }
+
+func (c *restConsumer) create(ctx context.Context) error {
+	settings := map[string]any{"name": c.name, "format": "json", "auto.offset.reset": c.plan.reset(), "auto.commit.enable": c.plan.autoCommit}
+	if c.plan.readCommitted {
+		settings["isolation.level"] = "read_committed"
+	}
+	for {
+		_, err := c.call(ctx, "POST", "/consumers/"+dayGroup, settings, nil)
+		if err == nil || hasCode(err, codeConsumerExists) { // the response to the first attempt was lost
+			c.day.note("%s has created the consumer %s", c.Name, c.name)
+			return nil
+		}
+		if err := pauseAfter(ctx, err); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *restConsumer) subscribe(ctx context.Context) error {
+	if c.subscribed {
+		return nil
+	}
+	_, err := c.call(ctx, "POST", c.base()+"/subscription", rest.Subscription{Topics: []string{dayTopic}}, nil)
+	c.subscribed = err == nil
+	return err
+}
+
+// assign follows the operator's assignment. The consumer then continues at the committed offsets, so it commits first.
+func (c *restConsumer) assign(ctx context.Context) error {
+	want := c.assignment()
+	for len(want) == 0 { // the topic does not exist
+		if err := sim.Work(ctx, httpRetryPause); err != nil {
+			return err
+		}
+		want = c.assignment()
+	}
+	if slices.Equal(want, c.partitions) {
+		return nil
+	}
+	if err := c.commit(ctx); err != nil {
+		return err
+	}
+	var body rest.Places
+	for _, p := range want {
+		body.Partitions = append(body.Partitions, rest.Place{Topic: dayTopic, Partition: p})
+	}
+	if _, err := c.call(ctx, "POST", c.base()+"/assignments", body, nil); err != nil {
+		return err
+	}
+	c.partitions = want
+	c.assigned(want)
+	return nil
+}
+
+// consume handles the records of one request, and commits them.
+func (c *restConsumer) consume(ctx context.Context) error {
+	var records []httpRecord
+	path := fmt.Sprintf("%s/records?timeout=%d&max_bytes=%d", c.base(), c.wait.Milliseconds(), httpTurn)
+	if err := c.poll(ctx, "GET", path, &records); err != nil {
+		return err
+	}
+	c.receivedAt = time.Now()
+	for _, r := range records {
+		if err := c.handle(ctx, r.Partition, r.Offset, r.Value); err != nil {
+			return err
+		}
+		c.uncommitted[r.Partition] = r.Offset + 1
+	}
+	if c.plan.autoCommit {
+		return nil
+	}
+	return c.commit(context.WithoutCancel(ctx))
+}
+
+func (c *restConsumer) commit(ctx context.Context) error {
+	var body any
+	if namesOffsets(c.plan) {
+		var named rest.CommittedOffsets
+		for p, next := range c.uncommitted {
+			named.Offsets = append(named.Offsets, rest.CommittedOffset{Place: rest.Place{Topic: dayTopic, Partition: p}, Offset: next - 1})
+		}
+		if len(named.Offsets) == 0 {
+			return nil
+		}
+		body = named
+	}
+	lost := c.lostPartitions(ctx)
+	warned, err := c.call(ctx, "POST", c.base()+"/offsets", body, nil)
+	switch {
+	case hasCode(err, codeIllegalState): // the consumer has lost partitions, whose records another member gets
+	case err != nil:
+		return err
+	case !warned:
+		for p, next := range c.uncommitted {
+			c.committed(p, next)
+			if body == nil && slices.Contains(lost, p) {
+				c.report(&c.seen.falseCommits, time.Now(), p, "committed all that it had read, without the partition that it had lost")
+			}
+		}
+	}
+	clear(c.uncommitted)
+	return nil
+}
+
+// lostPartitions returns those with uncommitted records that a slow consumer has given up. Their next owner soon commits the same offsets,
+// which would hide a commit that leaves them out.
+func (c *restConsumer) lostPartitions(ctx context.Context) (lost []int32) {
+	var has rest.Places
+	if time.Since(c.receivedAt) < restTouch {
+		return nil
+	}
+	if _, err := c.call(ctx, "GET", c.base()+"/assignments", nil, &has); err != nil {
+		return nil
+	}
+	for p := range c.uncommitted {
+		if !slices.Contains(has.Partitions, rest.Place{Topic: dayTopic, Partition: p}) {
+			lost = append(lost, p)
+		}
+	}
+	return lost
+}
+
+// close leaves the group. As in the manual, the client tries that once.
+func (c *restConsumer) close(ctx context.Context) {
+	if !c.plan.autoCommit && len(c.uncommitted) > 0 {
+		_ = c.commit(ctx) // the oracle sees the repeats
+	}
+	_, _ = c.call(ctx, "DELETE", c.base(), nil, nil) // the oracle sees the silence
+}
