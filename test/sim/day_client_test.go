@@ -67,12 +67,25 @@ func (c *dayClient) handleJob(ctx context.Context, partition int32, offset int64
 	return nil
 }
 
-// committed reports that a commit of the offset next has succeeded without a warning.
+// committed reports that a commit of the offset next has succeeded without a warning. The day reads the offsets topic at its leaders, so
+// while one hands over, it sees a commit a moment after the client.
 func (c *dayClient) committed(partition int32, next int64) {
-	stored, has := c.day.Committed(dayGroup)[client.TopicPartition{Topic: dayTopic, Partition: partition}]
-	if !has || stored < next {
-		c.report(&c.seen.falseCommits, time.Now(), partition, "committed %d, and the group has %d", next, stored)
+	since := time.Now()
+	stored := func() int64 {
+		offset, has := c.day.Committed(dayGroup)[client.TopicPartition{Topic: dayTopic, Partition: partition}]
+		if !has {
+			return -1
+		}
+		return offset
 	}
+	if stored() >= next {
+		return
+	}
+	time.AfterFunc(dayTick, func() {
+		if offset := stored(); offset < next {
+			c.report(&c.seen.falseCommits, since, partition, "committed %d, and the group has %d", next, offset)
+		}
+	})
 }
 
 // told reports that the client has learned of records that it won't get, or that a bounded read leaves out.
