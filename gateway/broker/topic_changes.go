@@ -21,7 +21,8 @@ import (
 
 // CreateTopics creates topics, and waits for their leaders. done gets the outcome for each topic and the ids of the new ones, or an
 // error for the whole request.
-func (b *Broker) CreateTopics(client *auth.Client, from auth.Connection, q model.NewTopics, done func(_ model.TopicResults, created []msg.TopicID, _ error)) {
+func (b *Broker) CreateTopics(client *auth.Client, from auth.Connection, q model.NewTopics,
+	done func(_ model.TopicResults, created []msg.TopicID, _ error)) {
 	o := permit(q.Topics, func(t model.NewTopic) (string, error) {
 		err := b.authorize(rights.CreateTopic, client, "create-topics", t.Name)
 		if err == nil {
