@@ -23,7 +23,7 @@ export default class Partitions extends TopicPage {
 
   async add() {
     const now = this.topic.partitions;
-    const groups = document.createElement('p'); // the dialog does not wait for coordinators
+    const groups = document.createElement('span'); // the dialog does not wait for coordinators
     groups.textContent = 'Looking for the topic’s groups…';
     api(this.at + '/groups').then(nameGroups, (failure) => `The topic’s groups are not known: ${failure.message}`)
       .then((text) => (groups.textContent = text));
@@ -31,9 +31,9 @@ export default class Partitions extends TopicPage {
       title: 'Add partitions',
       text: html`<p>More members of a group can read at the same time. From then on, most keys belong to other partitions than before:
           records of a key that were written before and after the change can be read out of order.</p>
-        <div class="notice warn">Consumers with <span class="mono">auto.offset.reset=latest</span>, the default of most clients, skip what is
+        <p class="notice warn">Consumers with <span class="mono">auto.offset.reset=latest</span>, the default of most clients, skip what is
           written to the new partitions before they find them, which can take five minutes. Pause the producers until each group has a
-          member for each partition.${groups}</div>
+          member for each partition.<br>${groups}</p>
         <label class="field"><span>New partition count</span>
           <input name="partitions" type="number" required min=${now + 1} value=${now + 1}>
           <small>There are ${now} now. Partitions can't be removed.</small></label>`,
