@@ -185,9 +185,6 @@ func (c *core) standingGaps(g *group, t *metadata.Topic, starts []int64) (found 
 
 func (c *core) hasAbandoned(g *group, topic string, lastCommit time.Time) bool {
 	since, unread := g.kind.expiryBase(c, topic, lastCommit)
-	if g.kind.protocolTypeName() == "" { // it never had members
-		since = lastCommit
-	}
 	return unread && c.now.Sub(since) >= abandonedAfter
 }
 
