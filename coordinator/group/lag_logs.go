@@ -112,7 +112,7 @@ func (o Options) readHorizons(q *msg.ReadHorizons, results msg.Target) {
 func (o Options) readDeletions(q *msg.ReadDeletions, results msg.Target) {
 	var mu sync.Mutex
 	nodes := o.Image().Nodes()
-	waiting := len(nodes)
+	waiting, partial := len(nodes), false
 	q.Before = make([]int64, len(q.Logs))
 	for _, node := range nodes {
 		part := &msg.ReadDeletions{Logs: q.Logs}
@@ -122,12 +122,14 @@ func (o Options) readDeletions(q *msg.ReadDeletions, results msg.Target) {
 				for i, before := range part.Before {
 					q.Before[i] = max(q.Before[i], before)
 				}
+			} else {
+				partial = true
 			}
 			waiting--
 			complete := waiting == 0
 			mu.Unlock()
 			if complete {
-				_ = results.Post(deletionsRead{q}) // a coordinator that has stopped measures nothing
+				_ = results.Post(deletionsRead{q, partial}) // a coordinator that has stopped measures nothing
 			}
 		}
 		if err := o.At(node.ID, msg.DeletionsName).Post(part); err != nil {

@@ -19,7 +19,8 @@ import (
 //     If that is past the old offset already, the group has not read those records. If it moves only later, the group has.
 //
 // Then all nodes are asked whether DeleteRecords made the gap, and the result is stored with the offset. A node that does not respond
-// counts as having deleted nothing, since a false alert is better than a hidden loss.
+// counts as having deleted nothing, since a false alert is better than a hidden loss. The exception is a log that begins exactly at the
+// new commit, which is how an application leaves it that deletes what it has read.
 
 const (
 	// abandonedAfter is how long a group must have had no members and no commits for a topic until its gaps are not recorded any more.
@@ -69,8 +70,8 @@ type gap struct {
 	groupPartition
 	log      msg.TopicPartition
 	from, to int64
-	// passed is set if the group has committed to already.
-	passed bool
+	// passed is set if the group has committed to already, and purged if the log begins exactly at that commit.
+	passed, purged bool
 }
 
 // gaps are those that are being examined. Every question is answered, at the latest by a timeout.
@@ -82,8 +83,11 @@ type gaps struct {
 	awaitCauses  map[*msg.ReadDeletions][]gap
 }
 
-// deletionsRead is the answer of all nodes.
-type deletionsRead struct{ question *msg.ReadDeletions }
+// deletionsRead is the answer of all nodes. It is partial if one has not responded, as those of release 0.7.0 don't.
+type deletionsRead struct {
+	question *msg.ReadDeletions
+	partial  bool
+}
 
 // Bytes implements msg.Message.
 func (deletionsRead) Bytes() int { return 0 }
@@ -106,7 +110,7 @@ func (c *core) noteJump(g *group, at namedPartition, v offset) {
 	if earlier, waits := c.gaps.jumps[key]; waits && from != unplaced {
 		from = earlier.from
 	}
-	c.gaps.jumps[key] = gap{key, msg.TopicPartition{Topic: v.topic, Partition: at.partition}, from, v.offset, true}
+	c.gaps.jumps[key] = gap{key, msg.TopicPartition{Topic: v.topic, Partition: at.partition}, from, v.offset, true, false}
 }
 
 // notePendingJumps is noteJump for the offsets of a transaction that is about to commit.
@@ -153,7 +157,7 @@ func (c *core) receiveJumpLogs(q *msg.ReadLogs) {
 			j.from, j.to = start, start
 			c.recordGap(j, 0)
 		case j.from < start:
-			j.to = min(j.to, start)
+			j.to, j.purged = min(j.to, start), j.to == start
 			found = append(found, j)
 		}
 	}
@@ -174,7 +178,7 @@ func (c *core) standingGaps(g *group, t *metadata.Topic, starts []int64) (found 
 			continue // it may be working through what it has fetched, and its jump tells what it has lost
 		}
 		log := msg.TopicPartition{Topic: t.ID, Partition: n}
-		found = append(found, gap{groupPartition{g.id, at}, log, v.firstUncounted(), starts[n], false})
+		found = append(found, gap{groupPartition{g.id, at}, log, v.firstUncounted(), starts[n], false, false})
 	}
 	if len(found) == 0 || isScheduler(g) || c.hasAbandoned(g, t.Name, time.UnixMilli(lastCommit)) {
 		return nil
@@ -185,6 +189,9 @@ func (c *core) standingGaps(g *group, t *metadata.Topic, starts []int64) (found 
 
 func (c *core) hasAbandoned(g *group, topic string, lastCommit time.Time) bool {
 	since, unread := g.kind.expiryBase(c, topic, lastCommit)
+	if k, isClassic := g.kind.(*classic); isClassic && k.state != empty && k.state != stable {
+		since, unread = lastCommit, !k.topics[topic] // a rebalance suspends expiry, but does not show that the group has returned
+	}
 	return unread && c.now.Sub(since) >= abandonedAfter
 }
 
@@ -207,8 +214,11 @@ func (c *core) examineGaps(found []gap) {
 	}
 }
 
-func (c *core) receiveDeletions(q *msg.ReadDeletions) {
+func (c *core) receiveDeletions(q *msg.ReadDeletions, partial bool) {
 	for i, one := range c.gaps.awaitCauses[q] {
+		if one.purged && partial {
+			continue
+		}
 		if one.passed { // applications such as Kafka Streams delete what they have committed, and may be faster than the question
 			one.from = max(one.from, q.Before[i])
 		}

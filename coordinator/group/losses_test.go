@@ -17,6 +17,7 @@ type lossTest struct {
 	// The offsets from recordsEnd on are markers and aborted records. deletedTo is how far clients have deleted the log.
 	start, end, recordsEnd, deletedTo int64
 	producers, asked                  int
+	nodeIsSilent                      bool
 }
 
 // groupOfAKind is how a group gets its member, commits, and loses the member.
@@ -128,7 +129,7 @@ func (s *lossTest) respond(m msg.Message) msg.Message {
 	for range q.Logs {
 		q.Before = append(q.Before, s.deletedTo)
 	}
-	return deletionsRead{q}
+	return deletionsRead{q, s.nodeIsSilent}
 }
 
 // settled is long enough for a round to find a gap, and for the next one to report it.
@@ -168,6 +169,11 @@ func TestOnlyRetentionThatOvertakesAGroupInUseIsAlerted(t *testing.T) {
 			s.start = 1000
 		}, 900, 900},
 		"it skips the gap before a round": {func(s *lossTest) { s.commit(100); s.start = 600; s.commit(700) }, 500, 500},
+		"it skips the gap beside a silent node": {func(s *lossTest) {
+			s.commit(100)
+			s.nodeIsSilent, s.start = true, 600
+			s.commit(700)
+		}, 500, 500},
 		"it skips the gap after a round": {func(s *lossTest) {
 			s.standAt(100)
 			s.start = 600
@@ -213,6 +219,11 @@ func TestOnlyRetentionThatOvertakesAGroupInUseIsAlerted(t *testing.T) {
 			s.deletedTo, s.start = 1000, 1000
 			s.commit(1000)
 		}, 0, 0},
+		"it deletes what it has read at a silent node": {func(s *lossTest) {
+			s.standAt(100)
+			s.nodeIsSilent, s.start = true, 1000
+			s.commit(1000)
+		}, 0, 0},
 		"it commits just before retention": {func(s *lossTest) { s.standAt(100); s.commit(1000); s.start = 1000 }, 0, 0},
 		"it passes what was compacted":     {func(s *lossTest) { s.standAt(100); s.commit(1000) }, 0, 0},
 		"it stands at a marker":            {func(s *lossTest) { s.recordsEnd = 999; s.standAt(999); s.start = 1000 }, 0, 0},
@@ -244,6 +255,18 @@ func TestOnlyRetentionThatOvertakesAGroupInUseIsAlerted(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestRebalanceIsNoReturnToAnAbandonedTopic(t *testing.T) {
+	s := newLossTest(t, kindsOfGroups["classic"])
+	s.standAt(100)
+	s.abandon()
+	s.topic("other", 1)
+	s.start = 1000
+	s.play("join b topics=(other) session=20m rebalance=5m")
+	if metric, _ := s.losses(); metric != 0 || s.core.groups["g"].classic().state == stable {
+		t.Errorf("got the metric %d in the state %v, want 0 in a rebalance", metric, s.core.groups["g"].classic().state)
 	}
 }
 

@@ -103,7 +103,7 @@ func (c *core) Receive(m msg.Message, now time.Time) {
 		c.receiveShareLogs(m.question)
 		c.receiveJumpLogs(m.question)
 	case deletionsRead:
-		c.receiveDeletions(m.question)
+		c.receiveDeletions(m.question, m.partial)
 	}
 }
 
