@@ -111,7 +111,7 @@ func (s *Server) produce(c *conn.Call, req *kmsg.ProduceRequest) {
 		return
 	}
 	if req.Acks == 0 {
-		noteUnacknowledgedRecords(c)
+		s.noteUnacknowledgedRecords(c)
 	}
 	timeout := time.Duration(math.MaxInt64)
 	p.mu.Lock()

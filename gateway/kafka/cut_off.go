@@ -20,10 +20,13 @@ const (
 	noLeaderPatience = 2 * time.Second
 	// noLeaderGap is the longest pause of a client that waits for a leader. librdkafka retries every second.
 	noLeaderGap = 10 * time.Second
+	// unacknowledgedSpan is how long after a record with acks=0 another one may be under way, which a close would lose.
+	unacknowledgedSpan = time.Minute
 )
 
-// noLeaderSeries is when a connection was first and last told "no leader". Only the connection's current call uses it.
-type noLeaderSeries struct{ first, last time.Time }
+// noLeaderSeries is when a connection was first and last told "no leader", and when it last brought records with acks=0. Only the
+// connection's current call uses it.
+type noLeaderSeries struct{ first, last, unacknowledged time.Time }
 
 // isCutOff reports whether this node has peers, and no active controller within its reach.
 func (s *Server) isCutOff() bool {
@@ -37,13 +40,13 @@ func (s *Server) noteNoLeader(c *conn.Call) {
 	series := &state.noLeader
 	switch {
 	case !s.isCutOff():
-		*series = noLeaderSeries{}
+		series.last = time.Time{}
 		return
 	case now.Sub(series.last) > noLeaderGap:
 		series.first = now
 	}
 	series.last = now
-	if now.Sub(series.first) < noLeaderPatience {
+	if now.Sub(series.first) < noLeaderPatience || now.Sub(series.unacknowledged) < unacknowledgedSpan {
 		return
 	}
 	state.traits.add(keepsAskingForLeader)
@@ -52,8 +55,10 @@ func (s *Server) noteNoLeader(c *conn.Call) {
 	}
 }
 
-// noteUnacknowledgedRecords keeps a connection open while it brings records with acks=0: a close would lose those that are under way.
-func noteUnacknowledgedRecords(c *conn.Call) { stateOf(c.Connection()).noLeader = noLeaderSeries{} }
+// noteUnacknowledgedRecords keeps a connection open while it brings records with acks=0.
+func (s *Server) noteUnacknowledgedRecords(c *conn.Call) {
+	stateOf(c.Connection()).noLeader.unacknowledged = s.Clock.Now()
+}
 
 // lacksLeader reports whether a topic has a partition without a leader.
 func lacksLeader(t kmsg.MetadataResponseTopic) bool {

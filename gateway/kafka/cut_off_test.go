@@ -93,6 +93,34 @@ func TestCutOffNodeClosesOnlyConnectionsThatKeepAskingForALeader(t *testing.T) {
 	}
 }
 
+func TestCutOffNodeKeepsAConnectionForAMinuteAfterARecordWithAcksZero(t *testing.T) {
+	_, s, virtual, _ := startCutOff(t)
+	c := newTalk(t, s, virtual, "wrapper")
+	c.ask(ownRecord(0))
+	began := virtual.Now()
+	for !c.closed && virtual.Now().Sub(began) < 2*unacknowledgedSpan {
+		virtual.Advance(time.Second)
+		c.ask(newMetadataRequest(12, "own", "far"))
+	}
+	if got := virtual.Now().Sub(began); !c.closed || got < unacknowledgedSpan-time.Second {
+		t.Errorf("got closed: %v after %v, want a close after %v", c.closed, got, unacknowledgedSpan)
+	}
+}
+
+// Its Metadata requests wait for the missing leader, so their responses come later.
+func TestCutOffNodeKeepsTheConnectionOfAnOldClient(t *testing.T) {
+	_, s, virtual, _ := startCutOff(t)
+	c := newTalk(t, s, virtual, "")
+	const refreshes = 5
+	for range refreshes {
+		c.ask(newMetadataRequest(8, "own", "far"))
+		virtual.Advance(6 * time.Second)
+	}
+	if c.closed || c.responses != 1+refreshes {
+		t.Errorf("got closed: %v, and %d responses, want an open connection and %d", c.closed, c.responses, 1+refreshes)
+	}
+}
+
 func ownRecord(acks int16) *kmsg.ProduceRequest {
 	return &kmsg.ProduceRequest{Version: 9, Acks: acks, TimeoutMillis: 1000, Topics: []kmsg.ProduceRequestTopic{
 		{Topic: "own", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: newBatch("v")}}}}}

@@ -68,9 +68,10 @@ var quirks = [...]struct {
 		workaround: "the leader serves a fetch that is repeated after it has named a preferred replica", // 01_fetch_follower.go
 	},
 	// librdkafka asks the node that it has used last for leaders and coordinators, also if that is cut off and never knows any. franz-go
-	// may ask often too, but asks all nodes in turn, and operators' commands must keep their connection to such a node.
+	// may ask often too, but asks all nodes in turn, and operators' commands must keep their connection to such a node. A close would
+	// also fail the other partitions of a client with failsOnClosedConnection.
 	sticksToOneNode: {
-		detect:     func(t traits) bool { return t&keepsAskingForLeader != 0 && t&franzGo == 0 },
+		detect:     func(t traits) bool { return t&keepsAskingForLeader != 0 && t&(franzGo|oldProtocol) == 0 },
 		workaround: `a node that is cut off closes a connection that it keeps telling "no leader"`, // cut_off.go
 	},
 	// Once librdkafka has dropped its cached coordinator's node (needsNotCoordinator), it waits for that until any connection opens or
