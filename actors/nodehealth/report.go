@@ -27,7 +27,7 @@ type Status struct {
 	// DefectPeers is empty in the reports of releases before 0.7.0.
 	DefectPeers  DefectPeers
 	NamedDefects NamedDefects
-	// Stopping means that the node has begun a clean stop, and must not be given leaderships. That is no fault.
+	// Stopping means that the node has begun a clean stop, and must not be given leaderships. That is no sickness.
 	Stopping bool
 }
 

@@ -80,6 +80,11 @@ func (v *voters) isVoter(q metadata.Quorum) bool {
 // voter that is away is never dropped without a replacement, because that could turn a minority into the majority.
 func (c *core) pickVoters(r *round) {
 	s := voterSelection{image: r.image(), core: c}
+	for _, q := range s.image.Quorum() {
+		if c.isStopping(q.Node) {
+			s.stopping = append(s.stopping, q.Node)
+		}
+	}
 	next := s.next()
 	if next == nil || !s.hasLiveMajority(next) {
 		return
@@ -91,6 +96,8 @@ func (c *core) pickVoters(r *round) {
 type voterSelection struct {
 	image *metadata.Image
 	core  *core
+	// stopping is read once, as a report may arrive during the evaluation.
+	stopping []msg.NodeID
 }
 
 // next returns the quorum to change to, or nil to keep the current one.
@@ -144,7 +151,7 @@ func (s *voterSelection) count(quorum []metadata.Quorum) (voters, alive int) {
 
 // runs reports whether a member's node is alive, and has not begun to stop.
 func (s *voterSelection) runs(q metadata.Quorum) bool {
-	return s.image.Alive(q.Node) && !s.core.isStopping(q.Node)
+	return s.image.Alive(q.Node) && !slices.Contains(s.stopping, q.Node)
 }
 
 func (s *voterSelection) leaving(q metadata.Quorum) bool {
