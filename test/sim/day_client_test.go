@@ -103,6 +103,11 @@ func (c *dayClient) waited(timer string, since time.Time) {
 	c.report(&c.seen.timers, since, anyPartition, "has waited %v for %s", time.Since(since).Round(time.Millisecond), timer)
 }
 
+// joins reports that the client becomes another member of its group, so that its partitions may be with others for a while.
+func (c *dayClient) joins(how string) {
+	c.report(&c.seen.joins, time.Now(), anyPartition, "joins %s", how)
+}
+
 // reachedEnd reports that a bounded read, which began at since, has ended without an error.
 func (c *dayClient) reachedEnd(since time.Time) {
 	c.day.locked(func() { c.seen.ends = append(c.seen.ends, report{span: c.day.spanSince(since)}) })

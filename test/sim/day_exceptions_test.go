@@ -33,17 +33,30 @@ var exceptions = []*exception{
 		only:  func(p dayPlan) bool { return p.autoCommit && !p.impatient },
 		known: "REST subscription/seed=3", reason: "a poll whose client has gone takes a record, and the DELETE commits it unread"},
 	{ways: restConsumers, symptoms: []symptom{skipsFirst}, only: func(p dayPlan) bool { return p.latest && !p.autoCommit },
-		known: "REST subscription/seed=20", reason: "explicit commits don't store the starts at latest, so the next consumer begins later"},
+		during: append([]string{opRestart, opDeploy, opHide, opKillClient, opBalance}, crashes...),
+		known:  "REST subscription/seed=20", reason: "explicit commits don't store the starts at latest, so the next consumer begins later"},
 	{ways: []string{"REST subscription"}, symptoms: []symptom{skips, skipsDeleted}, during: []string{opRetention},
 		known: "REST subscription/seed=8", reason: "a subscription whose offset is out of range is reset without a warning"},
 	{ways: []string{"REST assignments"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
 		known: "REST assignments/seed=12", reason: "each request waits 3 s for an offline partition before it returns the others' records"},
 	{ways: []string{"HTTP stream"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
 		known: "HTTP stream/seed=3", reason: "a resumed stream delivers nothing while one partition is offline"},
+	{ways: []string{"HTTP stream"}, symptoms: []symptom{givesUp}, detail: "503 (50003)",
+		known: "HTTP stream/seed=39", reason: "the 503 of a node that starts or stops ends an EventSource for good"},
+	{ways: []string{"REST subscription"}, symptoms: []symptom{commitsNothing}, only: worksLong,
+		known: "REST subscription/seed=263", reason: "a commit without a body leaves out a partition that was given up, without a warning"},
+	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, during: []string{opRestart}, only: worksLong,
+		known: "REST subscription/seed=135", reason: "a node that stops frees its consumers' partitions at once, while their clients work"},
+	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, during: []string{opCutOff},
+		known: "REST subscription/seed=45", reason: "a member that the group has removed gets its old partitions' records again"},
+	{ways: []string{"REST subscription"}, symptoms: []symptom{givesUp}, detail: "UNKNOWN_MEMBER_ID",
+		known: "REST subscription/seed=41", reason: "the commit of a member that the group has removed gets 500, and not 409"},
 	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opCutOff},
 		known: "HTTP stream/seed=5", reason: "a node that is cut off stays ready and keeps its streams, so its clients stay with it"},
 	{ways: restConsumers, symptoms: []symptom{skips, skipsFirst}, during: []string{opLate, opRetention, opBalance, opKillClient},
 		reason: "a response that is lost on its way is not sent again, and is committed like any other"},
+	{ways: []string{"REST subscription"}, symptoms: []symptom{repeatsHandled}, only: worksLong,
+		reason: "a consumer without requests gives up partitions within seconds, so their next owner gets the records in hand again"},
 	{ways: append([]string{"HTTP take"}, restConsumers...), symptoms: []symptom{skipsAdded}, only: func(p dayPlan) bool { return p.latest },
 		reason: "the reset that the client has chosen also applies to a new partition"},
 	{ways: []string{"HTTP pages"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
@@ -59,6 +72,9 @@ var (
 	restConsumers = []string{"REST subscription", "REST assignments"}
 	httpConsumers = append([]string{"HTTP pages", "HTTP stream", "HTTP take"}, restConsumers...)
 )
+
+// worksLong reports whether a client may take longer for a response than a REST consumer keeps a partition that is to move.
+func worksLong(p dayPlan) bool { return p.slowHandler || p.hasBacklog }
 
 // losesPartitions reports whether the day has partitions with one replica, which are offline while their node is away.
 func losesPartitions(p dayPlan) bool {

@@ -143,6 +143,8 @@ type clientHistory struct {
 	receipts []*receipt
 	// busy are the times in which a handler ran.
 	busy spans
+	// joins are the moments at which it became a new member.
+	joins []report
 	// timers are the waits for its own timers, and failures the errors that looked final.
 	timers, failures []report
 	// notices say that records are left out, ends that a bounded read is complete, and falseCommits that a commit has not been stored.

@@ -28,6 +28,8 @@ type httpClient struct {
 	// conns has the connections to each node, and failedChecks how many of its last health checks have failed.
 	conns        [dayNodes][]net.Conn
 	failedChecks [dayNodes]int
+	// skipped is how many nodes after the preferred one the session sticks, since those have failed.
+	skipped int
 }
 
 const (
@@ -55,10 +57,13 @@ func overHTTP(program func(context.Context, *httpClient) error) func(context.Con
 	}
 }
 
-// dial connects to the first node from the preferred one on that is up. Only some balancers try the next one if that refuses.
+// dial connects to the first node from the session's on that is up. Only some balancers try the next one if that refuses.
 func (h *httpClient) dial(ctx context.Context, network, _ string) (conn net.Conn, err error) {
 	err = errors.New("the balancer takes all nodes for down")
-	for i := range dayNodes {
+	h.mu.Lock()
+	skipped := h.skipped
+	h.mu.Unlock()
+	for i := skipped; i < skipped+dayNodes; i++ {
 		node := (h.preferredNode() + i) % dayNodes
 		if h.isDown(node) {
 			continue
@@ -67,7 +72,7 @@ func (h *httpClient) dial(ctx context.Context, network, _ string) (conn net.Conn
 		if err == nil {
 			h.mu.Lock()
 			defer h.mu.Unlock()
-			h.conns[node] = append(h.conns[node], conn)
+			h.conns[node], h.skipped = append(h.conns[node], conn), i
 			return conn, nil
 		}
 		if !h.plan.oneIn(2, "redispatch") {

@@ -64,14 +64,16 @@ func consumeOverREST(ctx context.Context, h *httpClient, prepare func(*restConsu
 func (c *restConsumer) base() string { return "/consumers/" + dayGroup + "/instances/" + c.name }
 
 func (c *restConsumer) create(ctx context.Context) error {
-	settings := map[string]any{"name": c.name, "format": "json", "auto.offset.reset": c.plan.reset(), "auto.commit.enable": c.plan.autoCommit}
+	settings := map[string]any{
+		"name": c.name, "format": "json", "auto.offset.reset": c.plan.reset(), "auto.commit.enable": c.plan.autoCommit,
+	}
 	if c.plan.readCommitted {
 		settings["isolation.level"] = "read_committed"
 	}
 	for {
 		_, err := c.call(ctx, "POST", "/consumers/"+dayGroup, settings, nil)
 		if err == nil || hasCode(err, codeConsumerExists) { // the response to the first attempt was lost
-			c.day.note("%s has created the consumer %s", c.Name, c.name)
+			c.joins("as the consumer " + c.name)
 			return nil
 		}
 		if err := pauseAfter(ctx, err); err != nil {

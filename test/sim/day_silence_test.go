@@ -47,8 +47,9 @@ func (o *oracle) silenceLimit(wait span) time.Duration {
 // its own. If the partition changes hands, that holds for all consumers, since one of them has to finish first.
 func (o *oracle) excuses(l *partitionLog, before, got *receipt) spans {
 	all := slices.Concat(o.excused, l.offline)
+	changesHands := before == nil || before.client != got.client || spansOf(got.client.joins).overlap(span{before.from, got.from})
 	for _, c := range o.consumers() {
-		if c == got.client || before == nil || before.client != got.client || o.plan.way.position == queuePosition {
+		if c == got.client || changesHands || o.plan.way.position == queuePosition {
 			all = slices.Concat(all, c.busy, spansOf(c.timers))
 		}
 	}
