@@ -86,7 +86,7 @@ func TestEachListenerForClientsHasItsHostCompared(t *testing.T) {
 	n.listeners.kafka[0].advertised.Host, n.listeners.kafka[1].advertised.Host = "inside", "outside"
 	var got []string
 	for _, h := range n.tlsHosts() {
-		got = append(got, fmt.Sprint(h.listener, " ", h.host, " ", h.guessed))
+		got = append(got, fmt.Sprint(h.Listener, " ", h.Name, " ", h.Guessed))
 	}
 	const want = "Kafka listener SSL outside false, NATS listener inside false, HTTP listener 10.0.0.1 true"
 	if strings.Join(got, ", ") != want {

@@ -35,7 +35,7 @@ func (n *Node) startCollector(i *metadata.Image) {
 		Name: fmt.Sprintf("collector-%d", n.o.ID)})
 	_, err := n.actors.system.Spawn(garbage.Spec(garbage.Options{
 		Node: n.configs(), Image: n.image.Load, Directory: n.actors.host, At: n.actors.system.At,
-		Store: n.objects.bound, Go: n.o.Go, Context: n.lifetime.running, Random: n.o.Random, Marked: n.deps.marked,
+		Store: n.objects.Bound, Go: n.o.Go, Context: n.lifetime.running, Random: n.o.Random, Marked: n.deps.marked,
 		Access:  n.o.recordAccess(),
 		Publish: func(s garbage.Stats) { gc.stats.Store(&s) }, TrustsClock: n.monitor.TrustsClock,
 		Alter: func(q msg.AlterCollector, done func(error)) {
@@ -108,7 +108,7 @@ func (m garbageMeter) Collect(to chan<- prometheus.Metric) {
 // restorePoints reads the metadata, so all nodes report the same, except for what only the controller knows.
 func (n *Node) restorePoints() doctor.RestorePoints {
 	image := n.Image()
-	p := doctor.RestorePoints{HasStore: image.StorageID() != "", Unclaimed: n.objects.isUnclaimed(), AgeSeconds: -1,
+	p := doctor.RestorePoints{HasStore: image.StorageID() != "", Unclaimed: n.objects.IsUnclaimed(), AgeSeconds: -1,
 		IntervalSeconds: n.configs().PointSchedule(image).Interval.Seconds()}
 	if newest := image.Collector().Point; newest.ID != "" {
 		p.AgeSeconds = n.o.Clock.Now().Sub(time.UnixMilli(newest.Time)).Abs().Seconds()

@@ -13,9 +13,17 @@
 //     node whose replica of the metadata log was replaced (stale_replica.go);
 //   - readiness (ready.go, ready_replicas.go, health.go), metrics, and the reports of partitions to the controller (reports.go).
 //
-// Five packages below this one don't know the Node: datadir has the files of a data directory, joining the requests between nodes
-// without a link, declared compares configured users with stored ones, replicas makes the partitions follow the metadata, and restore
-// brings topics back from restore points.
+// The packages below this one don't know the Node:
+//
+//	datadir       the files of a data directory
+//	joining       the requests between nodes without a link
+//	declared      compares configured users with stored ones
+//	replicas      makes the partitions follow the metadata
+//	restore       brings topics back from restore points
+//	certs         the certificates of all listeners, and whether they will still work
+//	probes        checks the identity providers and the seeds
+//	disks         frees and balances the space of the data directories
+//	objectstore   verifies, checks and replaces the store of tiered storage
 //
 // A node starts in this order, and stops in the opposite one:
 //

@@ -29,7 +29,7 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		Memory: n.o.Memory, ActivePartitions: len(n.actors.host.InUse()), ClockAhead: n.monitor.ClockAhead(), Seeds: n.o.Seeds,
 		Topics: n.Image().TopicCount(), ObjectStoreFailing: n.tieredStats().failing, OtherPasswords: n.usersWithOtherPasswords(),
 		StaticUsers: slices.Sorted(maps.Keys(n.authority.StaticPasswords())),
-		Faults:      n.faults(sees), Details: n.faultDetails(sees), ObjectStoreMissing: n.lacksStore(),
+		Faults:      n.faults(sees), Details: n.faultDetails(sees), ObjectStoreMissing: n.objects.IsMissing(),
 		DeletionSuspended: n.Image().Collector().Suspended != "", RestorePoints: n.restorePoints(),
 		AwaitsAdoption: n.Image().Collector().RestoredFrom != "", UnseenGroupsClaims: n.authority.UnseenGroupsClaims(),
 		ExpiringJobs: n.actors.coordinators.Losses.Expiring.Load(), LateTransactions: n.nameLateTransactions(sees),
@@ -50,7 +50,7 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		r.CertificateExpires = n.o.TLS.Expires()
 	}
 	r.ListenerCertificates = map[string]time.Time{}
-	for _, store := range n.listeners.ownCertificates() { // listeners may share a source, and differ in their CAs
+	for _, store := range n.certificates.OfListeners() { // listeners may share a source, and differ in their CAs
 		if other, listed := r.ListenerCertificates[store.Source()]; !listed || store.Expires().Before(other) {
 			r.ListenerCertificates[store.Source()] = store.Expires()
 		}

@@ -46,8 +46,8 @@ func (p faultProbes) OfflineDisk() *clusterhealth.Finding {
 	return foundIf(p.n.directories != nil && p.n.directories.HasFailed())
 }
 
-func (p faultProbes) FailingStore() *clusterhealth.Finding { return foundIf(p.n.storeFails()) }
-func (p faultProbes) MissingStore() *clusterhealth.Finding { return foundIf(p.n.lacksStore()) }
+func (p faultProbes) FailingStore() *clusterhealth.Finding { return foundIf(p.n.objects.Fails()) }
+func (p faultProbes) MissingStore() *clusterhealth.Finding { return foundIf(p.n.objects.IsMissing()) }
 
 func (p faultProbes) LostObject() *clusterhealth.Finding {
 	var lines []string
@@ -64,7 +64,7 @@ func (p faultProbes) LostObject() *clusterhealth.Finding {
 }
 
 func (p faultProbes) ForeignSeed() *clusterhealth.Finding {
-	seeds := p.n.foreignSeeds()
+	seeds := p.n.watchers.seeds.Foreign()
 	return foundIf(len(seeds) > 0, seeds...)
 }
 
@@ -86,7 +86,7 @@ func foundRoutes(to []msg.NodeID) *clusterhealth.Finding {
 }
 
 func (p faultProbes) UnusableCertificate() *clusterhealth.Finding {
-	reasons, peers := p.n.certificateFaults()
+	reasons, peers := p.n.watchers.trust.Faults(p.n.certificates)
 	if len(reasons) == 0 {
 		return nil
 	}
@@ -94,12 +94,12 @@ func (p faultProbes) UnusableCertificate() *clusterhealth.Finding {
 }
 
 func (p faultProbes) LostHostName() *clusterhealth.Finding {
-	reasons := p.n.hostMismatches(true)
+	reasons := p.n.watchers.hosts.Mismatches(true)
 	return foundIf(len(reasons) > 0, reasons...)
 }
 
 func (p faultProbes) MissingHostName() *clusterhealth.Finding {
-	reasons := p.n.hostMismatches(false)
+	reasons := p.n.watchers.hosts.Mismatches(false)
 	return foundIf(len(reasons) > 0, reasons...)
 }
 
@@ -113,10 +113,8 @@ func (p faultProbes) FailingLogOutput() *clusterhealth.Finding {
 }
 
 func (p faultProbes) UnusableProvider() *clusterhealth.Finding {
-	if fault := p.n.providerFault.Load(); fault != nil {
-		return &clusterhealth.Finding{Detail: *fault}
-	}
-	return nil
+	fault := p.n.watchers.providers.Fault()
+	return foundIf(fault != "", fault)
 }
 
 func (p faultProbes) Overloaded() *clusterhealth.Finding {

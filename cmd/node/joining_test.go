@@ -110,7 +110,7 @@ func TestSeedWithAClusterOfItsOwnIsAWarningWhileItRuns(t *testing.T) {
 		t.Errorf("got %v, want no fault that fails the check", fault)
 	}
 	stop(t, theirs)
-	ours.checkSeeds(t.Context())
+	ours.watchers.seeds.Check(t.Context())
 	awaitWarning(false)
 }
 

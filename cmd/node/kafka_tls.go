@@ -57,7 +57,7 @@ func (n *Node) secureListener(l *kafkaListener) (conn.Listener, error) {
 		return secured, nil
 	}
 	wanted := auth.ClientCertificates(n.o.Static, l.name, l.protocol)
-	store, err := n.listenerCertificates(l.name, wanted)
+	store, err := n.certificates.ForListener(l.name, wanted)
 	if err != nil {
 		return secured, fmt.Errorf("setting up TLS for the Kafka listener %s: %w", l.name, err)
 	}
@@ -72,38 +72,4 @@ func (n *Node) secureListener(l *kafkaListener) (conn.Listener, error) {
 		}
 	}
 	return secured, nil
-}
-
-// listenerCertificates opens the certificates of a listener. Those of its own are closed when the node stops.
-func (n *Node) listenerCertificates(listener string, clients tls.ClientAuthType) (*certificates.Store, error) {
-	const inlineCAs = "ssl.truststore.certificates"
-	files, err := auth.ListenerFiles(n.o.Static, listener)
-	switch {
-	case err != nil:
-		return nil, err
-	case clients != tls.NoClientCert && files.Authorities != inlineCAs && auth.ListenerConfig(n.o.Static, listener, "", inlineCAs) != "":
-		return nil, fmt.Errorf("%s needs ssl.keystore.key, or other CAs would verify clients: set that, or put the CAs into a file "+
-			"for ssl.truststore.location", inlineCAs)
-	case files.Certificate == "" && n.o.TLS == nil:
-		return nil, fmt.Errorf("it has no certificate: give one for all listeners with --tls, or a key store with ssl.keystore.location")
-	case files.Certificate == "" && files.Authorities != "":
-		return nil, fmt.Errorf("ssl.truststore.location needs ssl.keystore.location")
-	case files.Certificate == "":
-		return n.o.TLS, nil
-	}
-	store, err := certificates.Open(files, n.o.Clock, n.log)
-	if err == nil {
-		all := append(n.listeners.ownCertificates(), store)
-		n.listeners.certificates.Store(&all)
-		n.authority.WatchCAs(store)
-	}
-	return store, err
-}
-
-// ownCertificates returns the certificates that listenerCertificates has opened so far.
-func (l *listeners) ownCertificates() []*certificates.Store {
-	if all := l.certificates.Load(); all != nil {
-		return *all
-	}
-	return nil
 }

@@ -143,7 +143,7 @@ func TestExpiryOfAListenersOwnCertificateIsReported(t *testing.T) {
 	o.Kafka = []Listener{{Name: "SSL", Bind: "127.0.0.1:0"}}
 	o.Static = map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": file}
 	n := start(t, o)
-	expires := n.listeners.ownCertificates()[0].Expires()
+	expires := n.certificates.OfListeners()[0].Expires()
 	want := fmt.Sprint("troupe_tls_certificate_expiry_timestamp_seconds ", float64(expires.Unix()))
 	if _, got := get(t, n, "/metrics"); !strings.Contains(got, want) {
 		t.Errorf("got the metrics %s, want %s", got, want)

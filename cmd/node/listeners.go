@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"sync/atomic"
 	"syscall"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -24,10 +23,6 @@ type listeners struct {
 	peer           net.Listener
 	advertisedPeer msg.Endpoint
 	http           net.Listener // for operators, nil if it is closed
-	// certificates are those of single Kafka listeners.
-	certificates atomic.Pointer[[]*certificates.Store]
-	// hosts are set before the actors start.
-	hosts []*tlsHost
 }
 
 // kafkaListener is a bound listener for Kafka clients and its advertised address.

@@ -105,9 +105,9 @@ func (n *Node) newHost() *partitions.Host {
 		Frames:            n.deps.frames,
 		Farthest:          n.farthestRoundTrip,
 		Degraded:          n.isDegraded,
-		Objects:           n.objects.bound,
+		Objects:           n.objects.Bound,
 		UploadMemory:      tieringMemory(n.o.Memory),
-		FetchRate:         n.objects.bound.Fetches.Rate,
+		FetchRate:         n.objects.Bound.Fetches.Rate,
 		CacheMemory:       tieringMemory(n.o.Memory),
 		Go:                n.o.Go,
 		Transport:         n.deps.transport, Files: n.deps.files, Moved: n.reportMoved, Recovered: n.reportRecovered,
@@ -173,7 +173,7 @@ func metadataSpec(id *bootstrap.Identity) replica.Spec {
 func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.enableFeatures(i)
 	n.monitorNodes(i)
-	n.applyStoreConfigs(i)
+	n.objects.ApplyConfigs(i)
 	if self, registered := i.Node(n.o.ID); registered {
 		n.actors.host.SetDraining(self.Draining || self.Leaving)
 	}
@@ -234,7 +234,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.followCoordinators(i)
 	n.startCollector(i)
 	close(n.startup.upToDate)
-	n.watchStore(markerRetry)
+	n.objects.Watch()
 	n.actors.schedulers.Follow(i, i.Topics())
 	n.actors.jobRetention.Follow(i, i.Topics())
 }

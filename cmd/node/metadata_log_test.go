@@ -49,6 +49,7 @@ func TestPartitionsStartOnlyFromCurrentImage(t *testing.T) {
 	n := &Node{o: Options{ID: 1, Clock: clock.System()}, startup: newStartup(), lifetime: newLifetime()}
 	t.Cleanup(n.lifetime.cancelRunning)
 	n.newMonitor()
+	n.objects = n.newObjectStore()
 	n.member.incarnation, n.actors.replicas = "now", r
 	still := clock.NewVirtual(time.Unix(0, 0))
 	system := actors.NewSystem(actors.Options{Node: 1, Clock: still, Log: zerolog.Nop(), Dispatcher: actors.NewDeterministic(1)})

@@ -10,9 +10,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node/certs"
+	"github.com/troupe/troupe/cmd/node/objectstore"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/test/poll"
-	"github.com/troupe/troupe/wal/objects"
 )
 
 func TestFollowerLagIsSummed(t *testing.T) {
@@ -41,7 +42,8 @@ func TestFollowerLagIsSummed(t *testing.T) {
 
 // Metrics can be read while the node is still starting.
 func TestMetricsCanBeReadBeforeStart(t *testing.T) {
-	n := &Node{registry: prometheus.NewRegistry(), started: newStartGauge(), objects: objectStore{bound: objects.Bind(nil)}}
+	n := &Node{registry: prometheus.NewRegistry(), started: newStartGauge(), objects: objectstore.New(objectstore.Options{}),
+		certificates: certs.NewSet(certs.Options{})}
 	n.image.Store(metadata.Empty())
 	n.registerMetrics()
 	got, err := n.registry.Gather()

@@ -47,10 +47,10 @@ var tieredMetrics = metrics[tieredStats]{
 }
 
 func (n *Node) tieredStats() tieredStats {
-	s := tieredStats{failing: n.storeFails()}
+	s := tieredStats{failing: n.objects.Fails()}
 	if n.image.Load().StorageID() != "" {
 		s.TierStats, s.cache = n.actors.host.TierStats(), n.actors.host.CacheStats()
-		s.failing = s.failing || n.lacksStore() && s.LocalBytes+s.RemoteBytes > 0
+		s.failing = s.failing || n.objects.IsMissing() && s.LocalBytes+s.RemoteBytes > 0
 	}
 	return s
 }
@@ -73,6 +73,6 @@ func (storeCollector) Describe(to chan<- *prometheus.Desc) { storeMetrics.descri
 // Collect implements prometheus.Collector.
 func (c storeCollector) Collect(to chan<- prometheus.Metric) {
 	for op := range objects.Operations {
-		storeMetrics.collect(to, &c.n.objects.bound.Counters[op], op.String())
+		storeMetrics.collect(to, &c.n.objects.Bound.Counters[op], op.String())
 	}
 }

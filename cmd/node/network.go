@@ -26,10 +26,6 @@ type network struct {
 	links     *peerlink.Links
 	relay     *relay.Relay
 	announcer *leaders.Announcer
-	// rejections are the results of watchTrust, nil before the first.
-	rejections atomic.Pointer[rejections]
-	// foreignSeeds is the result of checkSeeds.
-	foreignSeeds atomic.Pointer[[]string]
 
 	// The relay carries frames for the partitions (transport) and for all other actors (actorLink).
 	transport *partitions.Peers

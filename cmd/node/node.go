@@ -11,6 +11,8 @@ import (
 
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/nodehealth"
+	"github.com/troupe/troupe/cmd/node/certs"
+	"github.com/troupe/troupe/cmd/node/objectstore"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/audit"
@@ -22,7 +24,6 @@ import (
 	"github.com/troupe/troupe/gateway/schema/storage"
 	"github.com/troupe/troupe/partitions/directories"
 	"github.com/troupe/troupe/wal"
-	"github.com/troupe/troupe/wal/objects"
 )
 
 // Node is a running node. It is safe for concurrent use.
@@ -37,27 +38,26 @@ type Node struct {
 	image atomic.Pointer[metadata.Image]
 	store *wal.Store // of the first data directory
 	// directories holds all data directories.
-	directories *directories.Set
-	deps        dependencies
-	authority   *auth.Authority
-	audit       *audit.Log
-	quotas      *quota.Quotas
-	activity    *activity.Monitor
-	expansion   *budget.Budget // memory for what requests expand to, in all protocols
-	schemas     *registry.Store
-	monitor     *nodehealth.Monitor
+	directories  *directories.Set
+	deps         dependencies
+	authority    *auth.Authority
+	audit        *audit.Log
+	quotas       *quota.Quotas
+	activity     *activity.Monitor
+	expansion    *budget.Budget // memory for what requests expand to, in all protocols
+	schemas      *registry.Store
+	monitor      *nodehealth.Monitor
+	certificates *certs.Set
+	objects      *objectstore.Access
 
 	listeners listeners
 	member    membership
 	network   network
 	actors    localActors
-	objects   objectStore
+	watchers  watchers
 	gateways  gateways
 	startup   startup
 	lifetime  lifetime
-
-	// providerFault is why the last check of the identity providers has failed, or nil.
-	providerFault atomic.Pointer[string]
 }
 
 // Start starts a node and returns when it serves: its image is up to date, its listeners are open, and its partitions
@@ -100,14 +100,17 @@ func newNode(o Options) (*Node, error) {
 		n.audit.UseQueue(o.LogQueue, o.AuditOutput)
 	}
 	n.image.Store(metadata.Empty())
-	n.objects.bound = objects.Bind(o.ObjectStore)
 	n.newMonitor()
+	n.objects = n.newObjectStore()
 	n.activity = n.newActivity()
 	n.schemas = registry.NewStore(&storage.Log{
 		Broker: n.gateways.broker.Load, Image: n.image.Load, Clock: n.o.Clock, Node: configs.Node{ID: o.ID, Static: n.static()},
 	}, n.log)
 	var err error
 	n.authority, err = n.newAuthority()
+	n.certificates = certs.NewSet(certs.Options{
+		Shared: o.TLS, Static: o.Static, Opened: n.authority.WatchCAs, Clock: n.o.Clock, Log: n.log,
+	})
 	return n, err
 }
 
@@ -116,8 +119,8 @@ func (n *Node) start(ctx context.Context) error {
 		n.guardReloads,
 		n.bindListeners, n.serveHTTP, n.watchProviders,
 		n.openDirectory, n.watchTLSHosts, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
-		n.enableLinks, n.awaitImage, n.awaitClock, n.startRestorer, n.awaitRestore, n.awaitStore, n.addFirstUsers, n.applyDeclaredUsers,
-		n.serveKafka, n.startClusterLinks, n.awaitRoutes, n.servePublishers, n.serveConsumers, n.serveLogins,
+		n.enableLinks, n.awaitImage, n.awaitClock, n.startRestorer, n.awaitRestore, n.objects.Await, n.addFirstUsers,
+		n.applyDeclaredUsers, n.serveKafka, n.startClusterLinks, n.awaitRoutes, n.servePublishers, n.serveConsumers, n.serveLogins,
 		n.announceListeners, n.startDiskBalancer, n.watchSeeds, n.awaitLeaders,
 	} {
 		if err := step(ctx); err != nil {

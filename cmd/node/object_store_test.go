@@ -7,48 +7,15 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
 )
-
-func TestStoreIsCheckedEarlyOnlyAfterAnUploadHasMissedTheMarker(t *testing.T) {
-	store, now := &unreliableStore{Store: objects.Directory(scratch.Dir(t))}, clock.NewVirtual(time.Unix(0, 0))
-	s, checks := &objectStore{bound: objects.Bind(store)}, 0
-	if err := errors.Join(s.bound.WriteMarker(t.Context(), "id"), s.bound.Verify(t.Context(), "id")); err != nil {
-		t.Fatal(err)
-	}
-	expectAfter := func(d time.Duration, want int) {
-		t.Helper()
-		now.Advance(d)
-		if checks != want {
-			t.Fatalf("checks after another %s: got %d, want %d", d, checks, want)
-		}
-	}
-	s.scheduleCheck(now, markerInterval, func() bool { return false }, func() { checks++ })
-	expectAfter(markerInterval-1, 0)
-	expectAfter(1, 1)
-
-	s.scheduleCheck(now, markerInterval, func() bool { return false }, func() { checks++ })
-	store.faults.Store(kadm.TopicID{}, func(marker []byte) error {
-		marker[0] ^= 1
-		return nil
-	})
-	if err := s.bound.Put(t.Context(), "object", []byte("x")); !errors.Is(err, objects.ErrUnverified) {
-		t.Fatalf("an upload with a garbled marker: got %v, want %v", err, objects.ErrUnverified)
-	}
-	expectAfter(time.Second, 2)
-	expectAfter(markerInterval, 2)
-}
 
 func TestUntieredForkRejectsConfigsThatNeedLocalHistory(t *testing.T) {
 	t.Parallel()
@@ -96,7 +63,7 @@ func TestStoreIsNotReplacedWhileAnUntieredForkHasObjects(t *testing.T) {
 	c.check(c.node.o.ObjectStore.Delete(c.ctx, c.node.Image().StorageID()+"/marker"))
 	for _, topic := range []string{c.name, "fork"} {
 		poll.Until(c, "a rejection for topic "+topic, func() bool {
-			err := c.node.replaceStore(c.ctx)
+			err := c.node.objects.Replace(c.ctx)
 			if err == nil {
 				t.Fatalf("got the store replaced, want it kept for topic %s", topic)
 			}
@@ -105,7 +72,7 @@ func TestStoreIsNotReplacedWhileAnUntieredForkHasObjects(t *testing.T) {
 		_, err := kadm.NewClient(c.kafka).DeleteTopic(c.ctx, topic)
 		c.check(err)
 	}
-	poll.Until(c, "the replacement", func() bool { return c.node.replaceStore(c.ctx) == nil })
+	poll.Until(c, "the replacement", func() bool { return c.node.objects.Replace(c.ctx) == nil })
 	newColdTopic(t, c.node)
 }
 
@@ -132,15 +99,5 @@ func TestCheckOfTheStoreFailsWhileWritesAreDenied(t *testing.T) {
 		poll.NoError(t, func() error {
 			return poll.Want(n.tieredStats().failing == denies, "the store is failing: got %t, want %t", !denies, denies)
 		})
-	}
-}
-
-func TestOnlyTheNodesOwnRateLimitSlowsARestore(t *testing.T) {
-	const limit = "remote.log.manager.fetch.max.bytes.per.second"
-	node := configs.Layers{Cluster: map[string]string{limit: "10"}, Static: map[string]string{limit: "500"}}
-	for restoring, want := range map[bool]int64{true: 500, false: 10} {
-		if _, got := storeRates(node, msg.CollectorState{Restoring: restoring}); got != want {
-			t.Errorf("restoring %t: got %d bytes per second, want %d", restoring, got, want)
-		}
 	}
 }

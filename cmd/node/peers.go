@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/network/relay"
 	"github.com/troupe/troupe/actors/remote"
+	"github.com/troupe/troupe/cmd/node/certs"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/node/joining"
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -66,7 +67,8 @@ func (n *Node) openLinks(context.Context) error {
 		return nil
 	}
 	if store := n.peerSecurity().Certificates; store != nil {
-		n.lifetime.served.Go(func() { n.watchTrust(store) })
+		o := certs.TrustOptions{Store: store, Peers: n.network.links.Peers, Handshake: n.tryHandshake, Sleep: n.sleep, Log: n.log}
+		n.lifetime.served.Go(func() { n.watchers.trust.Watch(n.lifetime.running, o) })
 	}
 	n.serve(n.listeners.peer, n.network.links.Serve)
 	return nil

@@ -37,7 +37,7 @@ func (r loadReporter) Receive(_ *actors.Context, m msg.Message) {
 	if r.n.directories != nil { // a simulated node has none
 		space := r.n.directories.Space()
 		load.Disk = msg.DiskSpace{Total: space.Total, Logs: bytes, Free: space.Spare, MaxFree: space.MaxSpare}
-		load.NoRoomFor = append(load.NoRoomFor, r.n.strandedReplicas()...)
+		load.NoRoomFor = append(load.NoRoomFor, r.n.disks().Stranded()...)
 	}
 	q.Load = load
 	q.Answer(nil)

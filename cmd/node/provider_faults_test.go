@@ -45,6 +45,6 @@ func TestUnusableProviderIsAWarningBeforeAnybodyAuthenticates(t *testing.T) {
 		t.Errorf("got the details %q, want the errors of both URLs, without the query", got)
 	}
 	works.Store(true)
-	n.checkProviders(t.Context())
+	n.watchers.providers.Check(t.Context())
 	awaitReason(t, "the faults", faults, "")
 }

@@ -30,7 +30,7 @@ func (o *Options) restores() bool { return o.RestoreFrom.Storage != "" }
 
 // startRestorer lets the node take part in restores.
 func (n *Node) startRestorer(context.Context) error {
-	n.actors.restorer = restore.New(restore.Options{Admin: n.adminClient(), Store: n.objects.bound, Logs: n.directories,
+	n.actors.restorer = restore.New(restore.Options{Admin: n.adminClient(), Store: n.objects.Bound, Logs: n.directories,
 		Directory: n.actors.host, Log: n.log, Context: n.lifetime.running})
 	_, err := n.actors.system.Spawn(n.actors.restorer.Founder())
 	return err

@@ -34,7 +34,7 @@ func (n *Node) startMonitor() {
 		Defects: n.defects, Overloaded: n.overloaded,
 	})
 	if n.directories != nil { // a simulation has no directories
-		n.watchSpace(time.Time{})
+		n.disks().WatchSpace(n.lifetime.running)
 	}
 }
 

@@ -122,9 +122,7 @@ func (s *shutdown) closeListeners(context.Context) {
 			socket.Close() // already closed if it was served
 		}
 	}
-	for _, store := range s.n.listeners.ownCertificates() {
-		store.Close()
-	}
+	s.n.certificates.Close()
 }
 
 func (s *shutdown) closeDirectories(context.Context) {

@@ -90,17 +90,9 @@ func (n *Node) peerSecurity() peerlink.Security {
 	return peerlink.Security{Certificates: n.o.TLS, Required: n.o.PeerTLS != PeerTLSAccept}
 }
 
-// allCertificates returns those of Options.TLS, and those that listeners have opened so far.
-func (n *Node) allCertificates() []*certificates.Store {
-	if n.o.TLS == nil {
-		return n.listeners.ownCertificates()
-	}
-	return append([]*certificates.Store{n.o.TLS}, n.listeners.ownCertificates()...)
-}
-
 // RereadCertificates rereads the files of all certificates now, and not at their next periodic check.
 func (n *Node) RereadCertificates() {
-	for _, store := range n.allCertificates() {
+	for _, store := range n.certificates.All() {
 		store.Reread()
 	}
 }
@@ -116,7 +108,7 @@ func (expiryCollector) Describe(to chan<- *prometheus.Desc) { to <- expiryDesc }
 
 // Collect implements prometheus.Collector.
 func (c expiryCollector) Collect(to chan<- prometheus.Metric) {
-	if all := c.n.allCertificates(); len(all) > 0 {
+	if all := c.n.certificates.All(); len(all) > 0 {
 		first := slices.MinFunc(all, func(a, b *certificates.Store) int { return a.Expires().Compare(b.Expires()) })
 		to <- prometheus.MustNewConstMetric(expiryDesc, gauge, float64(first.Expires().Unix()))
 	}

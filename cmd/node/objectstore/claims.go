@@ -1,4 +1,4 @@
-package node
+package objectstore
 
 import (
 	"cmp"
@@ -15,41 +15,42 @@ var errUnclaimed = errors.New("the restored cluster has no claim in the store, s
 
 // checkClaim returns errUnclaimed while nothing protects the objects of a restored cluster. A restore that waits for its claim reports
 // that itself.
-func (n *Node) checkClaim(ctx context.Context) error {
-	if state := n.Image().Collector(); state.RestoredFrom == "" || state.Restoring && !n.o.RestoreReadOnly {
+func (a *Access) checkClaim(ctx context.Context) error {
+	if state := a.o.Image().Collector(); state.RestoredFrom == "" || state.Restoring && !a.o.RestoreReadOnly {
 		return nil
 	}
-	claims, err := garbage.ListClaims(ctx, n.objects.bound)
+	claims, err := garbage.ListClaims(ctx, a.Bound)
 	switch {
 	case err != nil:
 		return err
-	case !claims.HasOwn(n.Image().Collector()):
+	case !claims.HasOwn(a.o.Image().Collector()):
 		return errUnclaimed
-	case n.o.RestoreReadOnly && !n.objects.warnedOfClaim:
-		n.objects.warnedOfClaim = true
-		n.log.Warn().Msg("the store accepts this cluster's writes, which --restore-read-only does not prevent: its claim suspends " +
+	case a.o.RestoreReadOnly && !a.warnedOfClaim:
+		a.warnedOfClaim = true
+		a.o.Log.Warn().Msg("the store accepts this cluster's writes, which --restore-read-only does not prevent: its claim suspends " +
 			"deletion in a running original; after a rehearsal, stop this cluster, and run `troupe storage adopt` on the original")
 	}
 	return nil
 }
 
-func (s *objectStore) isUnclaimed() bool {
-	failure := s.failure.Load()
+// IsUnclaimed reports whether the last check has found no claim of this cluster, which was restored.
+func (a *Access) IsUnclaimed() bool {
+	failure := a.failure.Load()
 	return failure != nil && errors.Is(*failure, errUnclaimed)
 }
 
-// checkDeletion implements http.ObjectStore.CheckDeletion.
-func (n *Node) checkDeletion(ctx context.Context) (msg.CollectorState, error) {
-	if image := n.Image(); image.Collector().Suspended != "" || image.StorageID() == "" {
+// CheckDeletion returns the collector's state, with the reason if the claims in the store suspend deletion.
+func (a *Access) CheckDeletion(ctx context.Context) (msg.CollectorState, error) {
+	if image := a.o.Image(); image.Collector().Suspended != "" || image.StorageID() == "" {
 		return image.Collector(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	claims, err := garbage.ListClaims(ctx, n.objects.bound)
+	claims, err := garbage.ListClaims(ctx, a.Bound)
 	if err != nil {
 		return msg.CollectorState{}, msg.Errorf(kerr.KafkaStorageError, "looking for the claims of other clusters: %v", err)
 	}
-	state := n.Image().Collector()
+	state := a.o.Image().Collector()
 	state.Suspended = cmp.Or(state.Suspended, claims.Suspension(state))
 	return state, nil
 }

@@ -1,4 +1,4 @@
-package node
+package objectstore
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/wal/objects"
 )
@@ -21,22 +20,22 @@ const (
 	reportsPerRequest = 2000
 )
 
-// describeStore returns what the last check of the store has found.
-func (n *Node) describeStore() adminapi.Store {
-	failure := n.objects.failure.Load()
-	return adminapi.Store{ID: n.image.Load().StorageID(), MarkerMissing: failure != nil && lacksMarker(*failure)}
+// Describe returns what the last check of the store has found.
+func (a *Access) Describe() adminapi.Store {
+	failure := a.failure.Load()
+	return adminapi.Store{ID: a.o.Image().StorageID(), MarkerMissing: failure != nil && lacksMarker(*failure)}
 }
 
 func lacksMarker(err error) bool {
 	return errors.Is(err, objects.ErrUnverified) && !errors.Is(err, objects.ErrMoved)
 }
 
-// replaceStore makes this node's store the cluster's, if nothing needs the former one. The cluster gets a new storage id, so that the
+// Replace makes this node's store the cluster's, if nothing needs the former one. The cluster gets a new storage id, so that the
 // former store's marker no longer counts for the nodes that still have it.
-func (n *Node) replaceStore(ctx context.Context) error {
-	image, bound := n.image.Load(), n.objects.bound
+func (a *Access) Replace(ctx context.Context) error {
+	image, bound := a.o.Image(), a.Bound
 	former := image.StorageID()
-	if n.o.ObjectStore == nil || former == "" {
+	if a.o.Store == nil || former == "" {
 		return msg.Errorf(kerr.InvalidRequest, "there is no object store to replace: start all nodes with --object-store")
 	}
 	if err := bound.Verify(ctx, former); !lacksMarker(err) {
@@ -45,7 +44,7 @@ func (n *Node) replaceStore(ctx context.Context) error {
 	if err := image.CheckStoreReplaceable(); err != nil {
 		return err
 	}
-	id, err := n.drawStorageID()
+	id, err := a.drawStorageID()
 	if err != nil {
 		return err
 	}
@@ -53,44 +52,41 @@ func (n *Node) replaceStore(ctx context.Context) error {
 		return err
 	}
 	for range replaceAttempts {
-		err = n.commitStore(former, id)
+		err = a.commit(former, id)
 		if !errors.Is(err, kerr.InvalidUpdateVersion) {
 			break
 		}
 	}
 	if err == nil {
 		err = bound.Verify(ctx, id)
-		n.noteStore(err)
+		a.note(err)
 	} else if errors.Is(err, kerr.InvalidRequest) { // after another error, the cluster may have taken the id
 		_ = bound.DeleteMarker(ctx, id) // a marker that no cluster has is harmless
 	}
 	return err
 }
 
-// commitStore commits the new storage id like a mark of the collector. So the controller rejects it if a partition has not reported,
+// commit commits the new storage id like a mark of the collector. So the controller rejects it if a partition has not reported,
 // and afterwards rejects the forks that were prepared before.
-func (n *Node) commitStore(former, id string) error {
-	image := n.image.Load()
+func (a *Access) commit(former, id string) error {
+	image := a.o.Image()
 	if image.StorageID() == id {
 		return nil
 	}
 	if image.StorageID() != former {
 		return msg.Errorf(kerr.InvalidRequest, "the object store was replaced meanwhile, through another request")
 	}
-	if err := n.checkNoObjects(image); err != nil {
+	if err := a.checkNoObjects(image); err != nil {
 		return err
 	}
 	state := image.Collector().Adopted()
 	state.Marks++
-	store := msg.NewStore{Storage: id, Directory: n.member.identity.Load().Directory}
-	_, err := admin.Await(n.adminClient(), collectorTimeout, func() *msg.AlterCollector {
-		return &msg.AlterCollector{State: state, Covered: image.NextRaftID(), Store: store}
-	})
-	return err
+	store := msg.NewStore{Storage: id, Directory: a.o.Directory()}
+	return a.o.AlterCollector(msg.AlterCollector{State: state, Covered: image.NextRaftID(), Store: store})
 }
 
 // checkNoObjects asks all leaders. Configs don't tell which partitions have objects: a manifest outlasts tiering, and forks inherit it.
-func (n *Node) checkNoObjects(image *metadata.Image) error {
+func (a *Access) checkNoObjects(image *metadata.Image) error {
 	byLeader := map[msg.NodeID][]msg.TopicPartition{}
 	for _, t := range image.Topics() {
 		if t.Internal {
@@ -98,13 +94,13 @@ func (n *Node) checkNoObjects(image *metadata.Image) error {
 		}
 		for p := range t.Partitions {
 			id := msg.TopicPartition{Topic: t.ID, Partition: int32(p)}
-			l, _ := n.actors.host.Leadership(id)
+			l, _ := a.o.Leadership(id)
 			byLeader[l.Leader] = append(byLeader[l.Leader], id)
 		}
 	}
 	for leader, led := range byLeader {
 		for some := range slices.Chunk(led, reportsPerRequest) {
-			if err := checkReportsEmpty(image, some, n.requestReports(leader, some)); err != nil {
+			if err := checkReportsEmpty(image, some, a.requestReports(leader, some)); err != nil {
 				return err
 			}
 		}
@@ -127,10 +123,10 @@ func checkReportsEmpty(image *metadata.Image, partitions []msg.TopicPartition, r
 }
 
 // requestReports returns no report if the leader does not respond.
-func (n *Node) requestReports(leader msg.NodeID, partitions []msg.TopicPartition) map[msg.TopicPartition]msg.ObjectReport {
+func (a *Access) requestReports(leader msg.NodeID, partitions []msg.TopicPartition) map[msg.TopicPartition]msg.ObjectReport {
 	q, done := &msg.ReportObjects{Partitions: partitions}, make(chan error, 1)
 	q.Done = func(err error) { done <- err }
-	if leader == msg.NoNode || n.actors.system.At(leader, msg.CollectorName).Post(q) != nil || <-done != nil {
+	if leader == msg.NoNode || a.o.At(leader, msg.CollectorName).Post(q) != nil || <-done != nil {
 		return nil
 	}
 	reports := map[msg.TopicPartition]msg.ObjectReport{}
