@@ -17,10 +17,11 @@ import (
 func RunOnce(t *testing.T, seed uint64, configs map[string]string, scenario func(*Scenario)) (problems []string) {
 	o := configure([]Option{Seed(seed)})
 	o.configs = configs
-	return runScenario(t, t, o, func(_ *testing.T, s *Scenario) {
+	problems = runScenario(t, t, o, func(_ *testing.T, s *Scenario) {
 		s.Cluster(func(c *Cluster) { c.serveHTTP() })
 		scenario(s)
 	}).problems
+	return slices.DeleteFunc(problems, isLeftByKilledNode)
 }
 
 // Committed returns the offsets that the offsets topic has for a group. It may be called from any goroutine.

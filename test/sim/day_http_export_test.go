@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 )
 
 // HTTPAddress returns a node's address for HTTP clients.
@@ -15,4 +17,12 @@ func (s *Scenario) HTTPClient() *http.Client { return s.cluster.guests.machine.h
 // DialHTTP is Dial for the addresses of Scenario.HTTPAddress.
 func (e Endpoint) DialHTTP(ctx context.Context, network, address string) (net.Conn, error) {
 	return e.instance.machine.dialHTTP(ctx, network, address)
+}
+
+// isLeftByKilledNode reports whether a problem is only that HTTP handlers have outlived the scenario. One that waits for an actor when its
+// process is killed never returns.
+func isLeftByKilledNode(problem string) bool {
+	text, stacks, _ := strings.Cut(problem, "\n\n")
+	isOther := func(stack string) bool { return !strings.Contains(stack, "/gateway/http/rest.") }
+	return strings.HasPrefix(text, "goroutines outlived") && !slices.ContainsFunc(strings.Split(strings.TrimSpace(stacks), "\n\n"), isOther)
 }

@@ -17,15 +17,25 @@ import (
 // streamDiscovery is the time within which added partitions join a stream.
 const streamDiscovery = 15 * time.Second
 
+// topicVersion changes when the topic is created again. It is 0 for the first one.
+func (h *httpClient) topicVersion() (version int) {
+	h.day.locked(func() { version = h.day.firstID })
+	return version
+}
+
 // eventsFrom returns where a reader of events begins that has no position. It wants all of a topic that was created again.
-func (h *httpClient) eventsFrom() (from string) {
-	h.day.locked(func() {
-		from = "earliest"
-		if h.day.firstID == 0 {
-			from = h.plan.reset()
-		}
-	})
-	return from
+func (h *httpClient) eventsFrom() string {
+	if h.topicVersion() != 0 {
+		return "earliest"
+	}
+	return h.plan.reset()
+}
+
+// savePosition saves a position unless its topic has been deleted, as the manual asks.
+func (h *httpClient) savePosition(position string, topicVersion int) {
+	if topicVersion == h.topicVersion() {
+		h.saveCursor(position)
+	}
 }
 
 // httpPages reads pages of events, each after the position of the last.
@@ -33,7 +43,7 @@ func httpPages(ctx context.Context, h *httpClient) error {
 	limit := []int{5, 100}[h.plan.draw(2, "limit")]
 	handled := h.checkpoint() // the last process may have been killed within a page
 	for ctx.Err() == nil {
-		after, since := h.cursor(), time.Now()
+		after, version, since := h.cursor(), h.topicVersion(), time.Now()
 		query := url.Values{"limit": {strconv.Itoa(limit)}, "wait": {fmt.Sprint(h.wait.Seconds())}}
 		if after == "" {
 			query.Set("from", h.eventsFrom())
@@ -61,9 +71,7 @@ func httpPages(ctx context.Context, h *httpClient) error {
 		if len(page.Events) == 0 {
 			h.reachedEnd(since)
 		}
-		if h.cursor() == after { // or else the application has discarded it meanwhile, with its topic
-			h.saveCursor(page.After)
-		}
+		h.savePosition(page.After, version)
 		handled = nil
 	}
 	return nil
@@ -96,7 +104,7 @@ func httpStream(ctx context.Context, h *httpClient) error {
 
 // read handles the events of one connection.
 func (s *eventSource) read(ctx context.Context) error {
-	headers := []string{"Accept", "text/event-stream"}
+	headers, version := []string{"Accept", "text/event-stream"}, s.topicVersion()
 	if s.lastID != "" {
 		headers = append(headers, "Last-Event-ID", s.lastID)
 	}
@@ -117,6 +125,7 @@ func (s *eventSource) read(ctx context.Context) error {
 			if err := s.dispatch(ctx, fields); err != nil {
 				return err
 			}
+			s.savePosition(s.lastID, version)
 			clear(fields)
 		case name == "":
 			s.noteWarning(value)
@@ -143,7 +152,6 @@ func (s *eventSource) dispatch(ctx context.Context, fields map[string]string) er
 	}
 	if id, hasID := fields["id"]; hasID {
 		s.lastID = id
-		s.saveCursor(id)
 	}
 	return nil
 }
