@@ -149,7 +149,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		StoreVerified:  r.host.storeVerified,
 		LowOnSpace:     r.lowOnSpace,
 		Stopping:       r.host.stopping.Load,
-		Draining:       r.host.draining.Load,
+		Drain:          &r.host.drain,
 	}, c.Now())
 	if err == nil && r.log.Owner().Forgot && !core.Quarantined() {
 		r.reportRollback()

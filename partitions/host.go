@@ -143,7 +143,7 @@ type Host struct {
 	patches    atomic.Bool
 	tierHints  atomic.Bool
 	stopping   atomic.Bool
-	draining   atomic.Bool
+	drain      replica.Drain
 	losses     losses
 	scrubbing  atomic.Pointer[ScrubberOptions]
 

@@ -34,7 +34,7 @@ const (
 func (h *Host) BeginStop() { h.stopping.Store(true) }
 
 // SetDraining says whether the node is drained or decommissioned. Its leaders then hold their producers for a successor that is behind.
-func (h *Host) SetDraining(draining bool) { h.draining.Store(draining) }
+func (h *Host) SetDraining(draining bool) { h.drain.Active.Store(draining) }
 
 // TransferLeaderships transfers the leadership of each partition that is led here and has other members to one that is
 // caught up. It then calls done, after transferTimeout at the latest. If it is called before the node closes its listeners,

@@ -46,6 +46,8 @@ type Replica interface {
 	UpdateShared(now time.Time)
 	// NeedsStore reports whether the partition's leader has to reach the object store.
 	NeedsStore() bool
+	// FollowsBurst reports whether the node itself has caused a burst that keeps followers from acknowledging for a while.
+	FollowsBurst(now time.Time) bool
 
 	Voters() Voters
 	OnlyMember() bool

@@ -59,7 +59,7 @@ func (c *Core) couldLead(next *Follower, counts func(*Follower) bool) bool {
 func (c *Core) tickStall(now time.Time) (resigned bool) {
 	before := c.stall
 	c.stall = stall{}
-	if !c.replica.Elected() || c.replica.OnlyMember() || c.replica.Commit() == c.replica.Last() {
+	if !c.replica.Elected() || c.replica.OnlyMember() || c.replica.Commit() == c.replica.Last() || c.replica.FollowsBurst(now) {
 		return false
 	}
 	for _, p := range c.followers {

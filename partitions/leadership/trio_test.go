@@ -71,6 +71,7 @@ func (m *member) TermAt(index uint64) uint64        { term, _ := m.log.Term(inde
 func (m *member) Shared() uint64                    { return 0 }
 func (m *member) UpdateShared(time.Time)            {}
 func (m *member) NeedsStore() bool                  { return false }
+func (m *member) FollowsBurst(time.Time) bool       { return false }
 func (m *member) Voters() Voters                    { return Voters{Incoming: []uint64{1, 2, 3}} }
 func (m *member) OnlyMember() bool                  { return false }
 func (m *member) HasStableMembers() bool            { return true }

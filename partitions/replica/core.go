@@ -57,8 +57,8 @@ type Config struct {
 	LowOnSpace func() bool
 	// Stopping reports whether the node has begun to stop. nil means never.
 	Stopping func() bool
-	// Draining reports whether the node is drained or decommissioned, so that its leaders have to leave. nil means never.
-	Draining func() bool
+	// Drain is that of the node. If it is nil, the node is never drained.
+	Drain *Drain
 	// Logger may be nil.
 	Logger *zerolog.Logger
 }

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/partitions/leadership"
 	"github.com/troupe/troupe/partitions/replica/replicatest"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -30,7 +31,8 @@ type narrowGroup struct {
 func newNarrowGroup(t *testing.T, behind time.Duration) *narrowGroup {
 	g := &narrowGroup{group: newGroup(t, 1, 2, 3), queued: map[uint64][]*raftpb.Message{}, busy: map[uint64]time.Time{}}
 	g.elect(1)
-	g.members[1].core.Draining = func() bool { return true }
+	g.members[1].core.Drain = &Drain{}
+	g.members[1].core.Drain.Active.Store(true)
 	g.members[1].core.Stopping = func() bool { return g.stopping }
 	g.fallBehind(behind)
 	return g
@@ -137,6 +139,26 @@ func TestDrainThatHasHeldInVainPausesForAMinute(t *testing.T) {
 	}
 }
 
+// soundNodes is the Health of nodes among which a stalled leader resigns.
+type soundNodes struct{ leadership.Unmonitored }
+
+func (soundNodes) Fit(msg.NodeID) bool                { return true }
+func (soundNodes) Path(_, _ msg.NodeID) msg.PathState { return msg.PathSound }
+
+func TestLeaderDoesNotResignBehindTheBurstOfAFailedHold(t *testing.T) {
+	g := newNarrowGroup(t, 15*time.Second)
+	g.members[1].core.leadership.Health = soundNodes{}
+	g.wantFailure(g.transfer(1, 2), transferTime, msg.DrainHold)
+	g.stuck = true
+	began := g.now
+	for g.leader() == 1 && g.now.Sub(began) < 2*msg.DrainPause {
+		g.step()
+	}
+	if got, want := g.now.Sub(began), msg.DrainPause+msg.ResignTicks*tickTime; (got - want).Abs() > time.Second {
+		t.Errorf("got a resignation after %v without acknowledgements, want it after %v", got, want)
+	}
+}
+
 func TestDrainHoldsOnlyWhileTheSuccessorAdvances(t *testing.T) {
 	g := newNarrowGroup(t, 5*time.Second)
 	g.stuck = true
@@ -145,7 +167,7 @@ func TestDrainHoldsOnlyWhileTheSuccessorAdvances(t *testing.T) {
 
 func TestOtherTransfersKeepTheirLimit(t *testing.T) {
 	for name, change := range map[string]func(*narrowGroup){
-		"preferred election":     func(g *narrowGroup) { g.members[1].core.Draining = nil },
+		"preferred election":     func(g *narrowGroup) { g.members[1].core.Drain.Active.Store(false) },
 		"stop of a drained node": func(g *narrowGroup) { g.stopping = true },
 		"producer with acks=0":   func(g *narrowGroup) { g.write(0) },
 	} {

@@ -70,6 +70,7 @@ func (r led) TermAt(index uint64) uint64                { return r.termAt(index)
 func (r led) Shared() uint64                            { return r.shared }
 func (r led) UpdateShared(now time.Time)                { r.updateShared(now) }
 func (r led) NeedsStore() bool                          { return r.TopicConfig.Tiering.Enabled }
+func (r led) FollowsBurst(now time.Time) bool           { return r.followsBurst(now) }
 func (r led) Voters() leadership.Voters                 { return r.members.voters() }
 func (r led) RememberSender(id uint64, node msg.NodeID) { r.rememberSender(id, node) }
 func (r led) Send(m *raftpb.Message)                    { r.outbox = append(r.outbox, m) }
