@@ -7,12 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 // A node that is cut off from its peers knows no leaders, while the others may have elected new ones. A client that keeps asking this node
-// stalls until its connection closes (sticksToOneNode). The node can't tell its cut from a cluster without a majority, and may still lead
-// partitions with one replica. So it closes only the connections that it keeps telling "no leader", after the response.
+// stalls until its connection closes (sticksToOneNode). The node can't tell its cut from a failure of the other machines, and may
+// still lead partitions with one replica. So it closes only the connections that it keeps telling "no leader", after the response.
 
 const (
 	// noLeaderPatience is for how long a connection is told "no leader" before it is closed. The next connection of its client gets as
@@ -28,10 +29,12 @@ const (
 // connection's current call uses it.
 type noLeaderSeries struct{ first, last, unacknowledged time.Time }
 
-// isCutOff reports whether this node has peers, and no active controller within its reach.
+// isCutOff reports whether this node reaches no active controller, and has lost a peer that may still run. If the others are known to have
+// exited, a client has nowhere to go, and some, such as kcat, exit when their last connection closes.
 func (s *Server) isCutOff() bool {
 	controller := s.Broker.Controller()
-	return controller != s.Node && !s.canReach(controller) && len(s.Image().Nodes()) > 1
+	mayRun := func(n *metadata.Node) bool { return !n.Fenced && s.Silent != nil && s.Silent(n.ID) }
+	return controller != s.Node && !s.canReach(controller) && slices.ContainsFunc(s.Image().Nodes(), mayRun)
 }
 
 // noteNoLeader must be called before a response that lacks a leader or a coordinator.

@@ -46,7 +46,10 @@ func startCutOff(t *testing.T) (*testEnv, *Server, *clock.Virtual, string) {
 	env.setLeader(msg.NoNode, 7, env.createRemoteTopic("far", 2, 3))
 	env.setLeader(msg.NoNode, 7, env.createRemoteTopic(msg.OffsetsTopic, 2, 3))
 	env.setLeader(2, 7, metadataLog)
-	s, addr := env.startServer(func(o *Options) { o.Clock, o.Reaches = virtual, func(node msg.NodeID) bool { return node == 3 } })
+	s, addr := env.startServer(func(o *Options) {
+		o.Clock, o.Reaches = virtual, func(node msg.NodeID) bool { return node == 3 }
+		o.Silent = func(node msg.NodeID) bool { return node == 2 }
+	})
 	return env, s, virtual, addr
 }
 
@@ -71,6 +74,7 @@ func TestCutOffNodeClosesOnlyConnectionsThatKeepAskingForALeader(t *testing.T) {
 		"a controller within reach":   {"wrapper", far, nil, time.Second, 3, 0},
 		"the controller":              {"wrapper", far, nil, time.Second, 1, 0},
 		"an operator's command":       {"troupe", far, nil, time.Second, 2, 0},
+		"kafka-python":                {"kafka-python", far, nil, time.Second, 2, 0},
 		"the Go SDK":                  {"kgo", far, nil, time.Second, 2, 0},
 	} {
 		env, s, virtual, _ := startCutOff(t)
@@ -104,6 +108,19 @@ func TestCutOffNodeKeepsAConnectionForAMinuteAfterARecordWithAcksZero(t *testing
 	}
 	if got := virtual.Now().Sub(began); !c.closed || got < unacknowledgedSpan-time.Second {
 		t.Errorf("got closed: %v after %v, want a close after %v", c.closed, got, unacknowledgedSpan)
+	}
+}
+
+func TestNodeWhosePeersHaveExitedClosesNoConnection(t *testing.T) {
+	_, s, virtual, _ := startCutOff(t)
+	s.Silent = func(msg.NodeID) bool { return false }
+	c := newTalk(t, s, virtual, "librdkafka")
+	for range 8 {
+		c.ask(newMetadataRequest(12, "far"))
+		virtual.Advance(time.Second)
+	}
+	if c.closed {
+		t.Error("got a closed connection, want it open")
 	}
 }
 

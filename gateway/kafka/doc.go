@@ -47,8 +47,8 @@
 //     collects the changes of one second (group.consumer.assignment.interval.ms), and members keep their epoch
 //     meanwhile.
 //   - A node that reaches no controller closes a connection after it has lacked a leader or a coordinator for it for 2 s, since
-//     librdkafka would ask no other node. Connections of franz-go, kafka-go and kafkajs stay open, and so does one that has brought a record
-//     with acks=0 in the last minute.
+//     librdkafka would ask no other node. Connections of franz-go, kafka-go, kafkajs and kafka-python stay open, and so does one that has
+//     brought a record with acks=0 in the last minute. All stay open if the other nodes are known to have exited.
 //   - A broker config that does not exist is rejected with INVALID_CONFIG. Kafka stores any name, misspelt ones
 //     included.
 //   - An OffsetFetch with an unknown member id and no member epoch is handled like one from a client that is not a

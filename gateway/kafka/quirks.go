@@ -69,9 +69,9 @@ var quirks = [...]struct {
 	},
 	// librdkafka asks the node that it has used last for leaders and coordinators, also if that is cut off and never knows any. franz-go
 	// may ask often too, but asks all nodes in turn, and operators' commands must keep their connection to such a node. A close would
-	// also fail the other partitions of a client with failsOnClosedConnection.
+	// also fail the other partitions of a client with failsOnClosedConnection, and kafka-python raises an error if it then reaches no node.
 	sticksToOneNode: {
-		detect:     func(t traits) bool { return t&keepsAskingForLeader != 0 && t&(franzGo|oldProtocol) == 0 },
+		detect:     func(t traits) bool { return t&keepsAskingForLeader != 0 && t&(franzGo|oldProtocol|kafkaPython) == 0 },
 		workaround: `a node that is cut off closes a connection that it keeps telling "no leader"`, // cut_off.go
 	},
 	// Once librdkafka has dropped its cached coordinator's node (needsNotCoordinator), it waits for that until any connection opens or
@@ -93,8 +93,9 @@ const (
 	oldProtocol
 	// librdkafka: its name or version says so, or it names some library and still sends AddOffsetsToTxn v0, as no other does.
 	librdkafka
-	// java and franzGo: its name says so. Troupe's commands and SDK use franz-go.
+	// java, kafkaPython and franzGo: its name says so. Troupe's commands and SDK use franz-go.
 	java
+	kafkaPython
 	franzGo
 	// commitsInTransactions: it has sent TxnOffsetCommit.
 	commitsInTransactions
@@ -137,7 +138,7 @@ func observeClient(c *conn.Call) {
 }
 
 // namedTraits are those that each ApiVersions replaces.
-const namedTraits = namesLibrary | librdkafka | java | franzGo
+const namedTraits = namesLibrary | librdkafka | java | kafkaPython | franzGo
 
 func traitsOfLibrary(name, version string) traits {
 	switch {
@@ -145,6 +146,8 @@ func traitsOfLibrary(name, version string) traits {
 		return 0
 	case name == "apache-kafka-java":
 		return namesLibrary | java
+	case name == "kafka-python":
+		return namesLibrary | kafkaPython
 	case name == "kgo", name == "troupe", name == "troupe-go":
 		return namesLibrary | franzGo
 	case strings.Contains(name, "rdkafka"), strings.Contains(version, "rdkafka"), strings.HasPrefix(name, "confluent-kafka"):
