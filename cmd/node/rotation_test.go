@@ -119,9 +119,14 @@ func (i *identities) crossSign(ca *certificates.Authority) []byte {
 	return signed
 }
 
-// The first chain of the client's certificate ends at the CA that is removed, and the second at the one that stays.
+// The first chain of the client's certificate ends at the issuing CA, which is removed. The client is still valid under the root.
 func TestClientWithAnotherTrustedChainKeepsItsConnectionsAndTLSSessions(t *testing.T) {
 	t.Parallel()
+	t.Run("the root stays", func(t *testing.T) { removeIssuingCA(t, true) })
+	t.Run("the root takes its place", func(t *testing.T) { removeIssuingCA(t, false) })
+}
+
+func removeIssuingCA(t *testing.T, hadRoot bool) {
 	i := newMutualTLS(t)
 	issuing, _, err := certificates.NewAuthority("issuing", time.Now(), time.Hour)
 	if err != nil {
@@ -138,7 +143,11 @@ func TestClientWithAnotherTrustedChainKeepsItsConnectionsAndTLSSessions(t *testi
 			return nil
 		}
 	}
-	i.trustOnly(issuing.PEM, i.authority.PEM)
+	if hadRoot {
+		i.trustOnly(issuing.PEM, i.authority.PEM)
+	} else {
+		i.trustOnly(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: intermediate}))
+	}
 	connected := i.connectEach(configs)
 	for protocol, served := range connected {
 		poll.Until(t, protocol+" serves the client", served)

@@ -143,13 +143,24 @@ type Chains [][]*x509.Certificate
 // Trusts reports whether the CA of any chain is still trusted, perhaps with a renewed certificate. All chains count, since a resumed
 // session keeps those of its first handshake, including the ones whose CA has been removed since.
 func (s *Store) Trusts(chains Chains) bool {
-	roots := s.now.Load().roots
-	return slices.ContainsFunc(chains, func(chain []*x509.Certificate) bool {
+	current := s.now.Load()
+	isRoot := func(chain []*x509.Certificate) bool {
 		ca := chain[len(chain)-1]
-		return slices.ContainsFunc(roots, func(c *x509.Certificate) bool {
+		return slices.ContainsFunc(current.roots, func(c *x509.Certificate) bool {
 			return bytes.Equal(c.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo) && bytes.Equal(c.RawSubject, ca.RawSubject)
 		})
-	})
+	}
+	// A chain ends at the first trusted CA. If its own issuer has taken that one's place since, Go still resumes the session.
+	continuesToRoot := func(chain []*x509.Certificate) bool {
+		intermediates := x509.NewCertPool()
+		for _, c := range chain[1:] {
+			intermediates.AddCert(c)
+		}
+		_, err := chain[0].Verify(x509.VerifyOptions{Roots: current.authorities, Intermediates: intermediates, CurrentTime: s.clock.Now(),
+			KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
+		return err == nil
+	}
+	return slices.ContainsFunc(chains, isRoot) || current.authorities != nil && slices.ContainsFunc(chains, continuesToRoot)
 }
 
 // OnReload has f called whenever changed files were loaded. f must not block.
