@@ -95,7 +95,8 @@ func (deletionsRead) Bytes() int { return 0 }
 // unplaced is gap.from for a first commit, and for one that goes back. What was deleted before it was not the group's to read.
 const unplaced = math.MaxInt64
 
-// noteJump is called before v becomes a group's committed offset. Commits at the group's usual pace cost no question.
+// noteJump is called before v becomes a group's committed offset. Commits at the group's usual pace cost no question, unless it
+// has lost records lately: the pace of a group that retention keeps overtaking includes its skips.
 func (c *core) noteJump(g *group, at namedPartition, v offset) {
 	old, some := g.offsets.get(at)
 	key, from := groupPartition{g.id, at}, old.firstUncounted()
@@ -104,7 +105,7 @@ func (c *core) noteJump(g *group, at namedPartition, v offset) {
 		return
 	case !some || old.offset < 0 || v.offset < old.offset:
 		from = unplaced
-	case v.offset-from <= max(1, 2*g.commitRates[at].expected(old, c.now)):
+	case v.offset-from <= 1, v.offset-from <= 2*g.commitRates[at].expected(old, c.now) && old.lost().recentAt(c.now) == 0:
 		return
 	}
 	if earlier, waits := c.gaps.jumps[key]; waits && from != unplaced {

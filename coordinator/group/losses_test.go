@@ -202,6 +202,14 @@ func TestOnlyRetentionThatOvertakesAGroupInUseIsAlerted(t *testing.T) {
 			}
 			s.commit(610)
 		}, 400, 400},
+		"retention keeps overtaking it": {func(s *lossTest) {
+			s.standAt(0)
+			for s.start < 900 {
+				s.start += 100
+				s.commit(s.start + 50)
+				s.pass(time.Second)
+			}
+		}, 500, 500},
 		"retention deletes its only record": {func(s *lossTest) { s.standAt(999); s.start = 1000 }, 1, 1},
 		"retention follows DeleteRecords":   {func(s *lossTest) { s.standAt(100); s.deletedTo, s.start = 400, 1000 }, 600, 900},
 		"it has just stopped":               {func(s *lossTest) { s.standAt(100); s.reader.leave(s); s.start = 1000 }, 900, 900},

@@ -220,8 +220,8 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/monitoring.md#lost-records
-          summary: "Retention has deleted {{ $value | humanize }} records of {{ $labels.topic }} before group {{ $labels.group }} read them"
-          description: Its lag no longer includes them. Raise the topic's retention. `troupe group why` tells why the group is behind.
+          summary: "Retention has deleted {{ $value | humanize }} records of {{ $labels.topic }} before group {{ $labels.group }} committed them"
+          description: Its lag no longer includes them. Raise the topic's retention. A consumer that resets to latest also skips the records that are left.
       - alert: TroupeQueueDropsRecords
         expr: increase(troupe_share_dropped_total[15m]) > 0
         labels: {severity: warning}
