@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// ownPolling are the files whose waits do work at each turn, such as advancing a clock.
-var ownPolling = []string{"gateway/nats/consume/large_test.go", "test/kubernetes/kubelet_test.go"}
+// ownPolling are the files whose waits do work at each turn, such as advancing a clock, or leave the verdict to an oracle.
+var ownPolling = []string{"gateway/nats/consume/large_test.go", "test/kubernetes/kubelet_test.go", "test/sim/day_run_test.go"}
 
 // TestTestsShareOnePollingLoop rejects a function that is named like a wait, takes a condition, and sleeps.
 func TestTestsShareOnePollingLoop(t *testing.T) {

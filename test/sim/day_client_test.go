@@ -28,6 +28,8 @@ type dayClient struct {
 	// These are guarded by the day's lock.
 	seen     *clientHistory
 	balancer balancer
+	// usesOnly is set by a client that stays with one node until its pings fail, and reports whether that is this node.
+	usesOnly func(node int) bool
 	// applied is the assignment that the client has confirmed last.
 	applied []int32
 }
@@ -88,8 +90,8 @@ func (c *dayClient) committed(partition int32, next int64) {
 	})
 }
 
-// told reports that the client has learned of records that it won't get, or that a bounded read leaves out.
-func (c *dayClient) told(partition int32, what string) {
+// notified reports that the client has learned of records that it won't get, or that a bounded read leaves out.
+func (c *dayClient) notified(partition int32, what string) {
 	c.report(&c.seen.notices, time.Now(), partition, "is told: %s", what)
 }
 
@@ -173,13 +175,10 @@ func idOf(value []byte) int {
 	return id
 }
 
-// publishEvery is the pause between two orders of a publisher.
-const publishEvery = 150 * time.Millisecond
-
 // orders yields what a publisher has to publish, until ctx ends.
 func (c *dayClient) orders(ctx context.Context) iter.Seq[order] {
 	return func(yield func(order) bool) {
-		for n := int32(0); sim.Work(ctx, publishEvery) == nil; n++ {
+		for n := int32(0); sim.Work(ctx, c.day.publishPause()) == nil; n++ {
 			if !c.day.isPaused.Load() && !yield(c.day.newOrder(n%busyPartitions, 0)) {
 				return
 			}

@@ -19,14 +19,85 @@ type exception struct {
 	known string
 }
 
-// crashes are the operations in which a node fails.
-var crashes = []string{opKill, opFreeze, opCutOff, opOffline}
-
 var exceptions = []*exception{
-	{ways: []string{"NATS tail"}, symptoms: []symptom{skips, skipsFirst, skipsAdded, repeatsHandled, reorders}, during: crashes,
-		reason: "a tail has no position, so it may miss or repeat records when a node fails"},
+	// Kafka's protocol
+	{ways: kafkaGroups, symptoms: []symptom{skipsFirst, skipsAdded}, only: startsAtLatest,
+		reason: "Kafka's clients choose their own reset, and commit no start, so latest skips the first records of a partition"},
+	{ways: append([]string{"Kafka fetch"}, kafkaGroups...), symptoms: []symptom{skipsDeleted},
+		reason: "Kafka's clients reset an offset that is out of range by themselves"},
+	{ways: kafkaWorkers, symptoms: []symptom{repeatsInHandover},
+		reason: "the locks of a share consumer belong to its session with one node, and are lost when the leader moves"},
+	{ways: kafkaWorkers, symptoms: []symptom{losesAttempt}, during: deployments,
+		reason: "Kafka's protocol can't give back a job that was fetched ahead without using up an attempt"},
+	{ways: []string{"Kafka share group"}, symptoms: []symptom{breaksSimulation}, detail: "has not returned 5m0s after its context ended",
+		known: "Kafka share group/seed=10", reason: "closing a share consumer of franz-go sometimes never returns"},
+
+	// NATS
+	{ways: []string{"NATS tail"}, symptoms: []symptom{skips, skipsFirst, skipsAdded, skipsInHandover, repeatsHandled, repeatsInHandover},
+		during: crashes, reason: "a tail has no position, so it may miss or repeat records when a node fails"},
 	{ways: []string{"NATS tail"}, symptoms: []symptom{skipsWhileAway},
 		reason: "a tail has no position, so it misses records while its client reconnects"},
+	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesInHandover},
+		reason: "a plain publish has no acknowledgement, and may be lost while its partition has no leader or changes it"},
+	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesConfirmed}, during: crashes,
+		reason: "a plain publish has no acknowledgement, and may be lost when a node fails"},
+	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesConfirmed}, during: []string{opRestart},
+		known: "NATS tail/seed=410", reason: "a stopping node discards plain publishes while it still confirms flushes"},
+	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesConfirmed}, during: []string{opMove}, only: losesPartitions,
+		known: "SDK bounded read over Kafka/seed=7", reason: "a plain publish is lost when the only replica begins to move"},
+	{ways: []string{"NATS tail"}, symptoms: []symptom{skipsInHandover, repeatsInHandover},
+		known: "NATS tail/seed=13", reason: "a connected tail misses or repeats records when a leader moves on purpose"},
+	{ways: append([]string{"NATS fetch", "NATS take", "NATS request"}, natsMembers...), symptoms: []symptom{waitsForTimer},
+		during: []string{opRestart}, detail: "a response to",
+		known: "NATS pull/seed=9", reason: "a clean stop leaves waiting requests without a response"},
+	{ways: natsMembers, symptoms: []symptom{givesUp}, after: append([]string{opRestart, opBalance}, crashes...),
+		detail: "UNKNOWN_MEMBER_ID",
+		known:  "NATS pull/seed=1", reason: "after a reconnect, the commit of a member that the group still has fails for good"},
+	{ways: natsMembers, symptoms: []symptom{skipsFirst}, only: func(p dayPlan) bool { return p.latest && !p.autoCommit },
+		known: "NATS pull/seed=85", reason: "explicit commits don't store the starts at latest, so the next session begins later"},
+	{ways: []string{"NATS pull"}, symptoms: []symptom{repeatsForEver, repeatsHandled, repeatsCommitted, stalls, isSilent},
+		after: []string{opLate, opRetention, opFreeze}, only: func(p dayPlan) bool { return p.impatient && p.autoCommit },
+		known:  "NATS pull/seed=16",
+		reason: "after a pull has timed out, a member stays one response behind, and gets the same records again"},
+	{ways: natsMembers, symptoms: []symptom{sharesOwner, repeatsHandled, reorders}, during: deployments,
+		known: "NATS push/seed=13", reason: "a partition is given away once the status is sent, while its owner still has records of it"},
+	{ways: natsMembers, symptoms: []symptom{skipsAdded}, only: startsAtLatest,
+		known: "NATS pull/seed=4", reason: "a member at latest skips the first records of a partition that is added to its running group"},
+	{ways: natsMembers, symptoms: []symptom{skipsDeleted},
+		known: "NATS pull/seed=2", reason: "a member whose offset is out of range is reset without a warning"},
+	{ways: slices.Concat([]string{"NATS fetch", "NATS tail", "NATS take"}, natsMembers), symptoms: []symptom{isSilent},
+		during: []string{opCutOff},
+		known:  "NATS pull/seed=4", reason: "a node that is cut off keeps its NATS clients, which get nothing from it"},
+
+	// The SDK
+	{ways: sdkMembers, symptoms: []symptom{skipsAdded}, only: func(p dayPlan) bool { return p.latest && !p.earliestInNew },
+		reason: "Latest also applies to a new partition, unless the member has EarliestInNewPartitions"},
+	{ways: slices.Concat([]string{"NATS take", "SDK worker over NATS"}, kafkaWorkers), symptoms: []symptom{skipsAdded},
+		after: []string{opRecreate}, only: startsAtLatest, reason: "a queue begins a new topic where its share.auto.offset.reset says"},
+	{ways: sdkMembers, symptoms: []symptom{skipsAdded}, after: []string{opRecreate}, only: startsAtLatest,
+		reason: "a deleted topic takes the group's offsets with it, and any start without offsets counts as the first"},
+	{ways: []string{"SDK transactions over Kafka"}, symptoms: []symptom{repeatsHandled},
+		during: append([]string{morning.name, opGrow}, deployments...),
+		reason: "franz-go aborts a transaction at each rebalance, and the handler is called again with its messages"},
+	{ways: boundedReads, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
+		reason: "a bounded read of a whole topic needs the ends of all partitions, and fails while one is offline"},
+	{ways: []string{"SDK transactions over Kafka"}, symptoms: []symptom{skipsAdded}, after: []string{opRecreate},
+		known: "SDK transactions over Kafka/seed=7", reason: "Transact continues in a new topic at the offsets of the deleted one"},
+	{ways: []string{"SDK transactions over Kafka"}, symptoms: []symptom{isSilent, repeatsHandled}, during: []string{opQuota},
+		known: "SDK transactions over Kafka/seed=2", reason: "Transact stands still for half a minute after a quota was overdrawn"},
+	{ways: boundedReads, symptoms: []symptom{endsEarly}, detail: "at an open transaction",
+		known: "SDK bounded read over NATS/seed=41", reason: "UntilEnd ends at an open transaction without a log line"},
+	{ways: boundedReads, symptoms: []symptom{endsEarly}, detail: "at its deadline",
+		known: "SDK bounded read over NATS/seed=3", reason: "a deadline ends UntilEnd as a success"},
+	{ways: slices.Concat(boundedReads, overBoth("SDK consumer")), symptoms: []symptom{skipsDeleted},
+		known: "SDK bounded read over NATS/seed=3", reason: "a start at a stored offset that is not in the log is moved without a word"},
+	{ways: overBoth("SDK consumer"), symptoms: []symptom{stallsAdded}, after: append([]string{opKillClient, opRetention}, deployments...),
+		known: "SDK consumer over Kafka/seed=2", reason: "a consumer that starts at offsets never reads added partitions"},
+	{ways: []string{"SDK consumer over Kafka", "SDK bounded read over Kafka"}, symptoms: []symptom{isSilent}, during: []string{opFreeze},
+		known: "SDK consumer over Kafka/seed=3", reason: "over Kafka's protocol, a reader waits for a frozen node long after the failover"},
+	{ways: overOne("NATS", "SDK bounded read", "SDK member", "SDK concurrent member", "SDK batches", "SDK transactions"),
+		symptoms: []symptom{isSilent}, during: []string{opCutOff},
+		known: "SDK batches over NATS/seed=4", reason: "over NATS, a client stays with a node that is cut off"},
 
 	// HTTP
 	{ways: restConsumers, symptoms: []symptom{skips, skipsFirst}, during: []string{opHide},
@@ -34,11 +105,11 @@ var exceptions = []*exception{
 		known: "REST subscription/seed=3", reason: "a poll whose client has gone takes a record, and the DELETE commits it unread"},
 	{ways: restConsumers, symptoms: []symptom{skipsFirst}, only: func(p dayPlan) bool { return p.latest && !p.autoCommit },
 		during: append([]string{opRestart, opDeploy, opHide, opKillClient, opBalance}, crashes...),
-		known:  "REST subscription/seed=20", reason: "explicit commits don't store the starts at latest, so the next consumer begins later"},
+		known:  "REST subscription/seed=20", reason: "explicit commits don't store the starts at latest, so a successor begins later"},
 	{ways: []string{"REST subscription"}, symptoms: []symptom{skips, skipsDeleted}, during: []string{opRetention},
 		known: "REST subscription/seed=8", reason: "a subscription whose offset is out of range is reset without a warning"},
 	{ways: []string{"REST assignments"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
-		known: "REST assignments/seed=12", reason: "each request waits 3 s for an offline partition before it returns the others' records"},
+		known: "REST assignments/seed=12", reason: "each request waits 3 s for an offline partition before it returns other records"},
 	{ways: []string{"HTTP stream"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
 		known: "HTTP stream/seed=3", reason: "a resumed stream delivers nothing while one partition is offline"},
 	{ways: []string{"HTTP stream"}, symptoms: []symptom{givesUp}, detail: "503 (50003)",
@@ -63,18 +134,40 @@ var exceptions = []*exception{
 		reason: "a page is ordered by timestamp, so it needs all partitions"},
 	{ways: []string{"HTTP take"}, symptoms: []symptom{losesAttempt}, during: []string{opHide},
 		reason: "a take whose disconnect the node does not see keeps waiting, and a job that it gets loses an attempt"},
-	{ways: []string{"HTTP take"}, symptoms: []symptom{skipsDeleted}, reason: "workers are not told of the jobs that retention deletes"},
 	{ways: []string{"HTTP event", "REST produce"}, symptoms: []symptom{waitsForTimer}, during: []string{opRestart}, only: losesPartitions,
 		reason: "a publish waits for a partition whose only replica restarts"},
 }
 
 var (
+	// crashes are the operations in which a node fails.
+	crashes     = []string{opKill, opFreeze, opCutOff, opOffline}
+	deployments = []string{opDeploy, opHide}
+
+	kafkaGroups   = []string{"Kafka classic group", "Kafka consumer group"}
+	kafkaWorkers  = []string{"Kafka share group", "SDK worker over Kafka"}
+	natsMembers   = []string{"NATS pull", "NATS push"}
+	sdkMembers    = overBoth("SDK member", "SDK concurrent member", "SDK batches", "SDK transactions")
+	boundedReads  = overBoth("SDK bounded read")
 	restConsumers = []string{"REST subscription", "REST assignments"}
 	httpConsumers = append([]string{"HTTP pages", "HTTP stream", "HTTP take"}, restConsumers...)
 )
 
 // worksLong reports whether a client may take longer for a response than a REST consumer keeps a partition that is to move.
 func worksLong(p dayPlan) bool { return p.slowHandler || p.hasBacklog }
+
+// overOne returns the names of the SDK's ways over one transport, and overBoth those over both.
+func overOne(transport string, names ...string) (all []string) {
+	for _, name := range names {
+		all = append(all, name+" over "+transport)
+	}
+	return all
+}
+
+func overBoth(names ...string) []string {
+	return append(overOne("NATS", names...), overOne("Kafka", names...)...)
+}
+
+func startsAtLatest(p dayPlan) bool { return p.latest }
 
 // losesPartitions reports whether the day has partitions with one replica, which are offline while their node is away.
 func losesPartitions(p dayPlan) bool {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
@@ -23,6 +24,9 @@ func RunOnce(t *testing.T, seed uint64, configs map[string]string, scenario func
 	}).problems
 	return slices.DeleteFunc(problems, isLeftByKilledNode)
 }
+
+// TimeOf returns the virtual time of the scenario's timeline at a moment.
+func (s *Scenario) TimeOf(moment time.Time) time.Duration { return moment.Sub(epoch) }
 
 // Committed returns the offsets that the offsets topic has for a group. It may be called from any goroutine.
 func (s *Scenario) Committed(group string) map[client.TopicPartition]int64 {

@@ -46,7 +46,7 @@ func (all spans) overlap(s span) bool { return slices.ContainsFunc(all, s.overla
 // extend adds a span, as a part of the last one if they touch.
 func (all *spans) extend(s span) {
 	if n := len(*all); n > 0 && (*all)[n-1].overlaps(s) {
-		(*all)[n-1].to = max((*all)[n-1].to, s.to)
+		(*all)[n-1] = span{min((*all)[n-1].from, s.from), max((*all)[n-1].to, s.to)}
 		return
 	}
 	*all = append(*all, s)
@@ -118,6 +118,7 @@ func (l *partitionLog) committedAt(at time.Duration) (offset int64) {
 type storedRecord struct {
 	id     int
 	offset int64
+	key    string
 	// readableAt is later than storedAt if an open transaction holds the day's clients back.
 	storedAt, readableAt, deletedAt time.Duration
 	// receipts are in the order of their beginnings.

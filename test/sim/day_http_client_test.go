@@ -159,7 +159,7 @@ func (h *httpClient) noteWarning(text string) {
 	var partition int32
 	_, from, _ := strings.Cut(text, "partition ")
 	if _, err := fmt.Sscanf(from, "%d of "+dayTopic+" has no offset", &partition); err == nil {
-		h.told(partition, text)
+		h.notified(partition, text)
 		return
 	}
 	h.day.note("%s is warned: %s", h.Name, text)

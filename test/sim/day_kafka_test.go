@@ -16,6 +16,8 @@ const (
 	kafkaTurn = 32 * kilobyte
 	// kafkaHeartbeat is franz-go's default interval, twice: a cooperative rebalance has two rounds.
 	kafkaHeartbeat = 2 * 3 * time.Second
+	// kafkaWait is Java's default. With franz-go's 5 s, a partition that moves to a node waits for the fetch of the node's others.
+	kafkaWait = 500 * time.Millisecond
 	// kafkaDiscovery is how often the client asks for metadata.
 	kafkaDiscovery = 30 * time.Second
 )
@@ -23,14 +25,26 @@ const (
 // newFranz returns a client of the topic. It resets by itself to the start of a log, as Kafka's clients do without a word.
 func newFranz(c *dayClient, opts ...kgo.Opt) (*kgo.Client, error) {
 	all := []kgo.Opt{kgo.SeedBrokers(c.Brokers...), kgo.Dialer(c.Dial), kgo.ClientID(c.Name), kgo.MetadataMaxAge(kafkaDiscovery),
-		kgo.FetchMaxBytes(kafkaTurn), kgo.FetchMaxPartitionBytes(kafkaTurn)}
+		kgo.FetchMaxBytes(kafkaTurn), kgo.FetchMaxPartitionBytes(kafkaTurn), kgo.FetchMaxWait(kafkaWait)}
 	if c.plan.readCommitted {
 		all = append(all, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	return franz.NewClient(append(all, opts...)...)
 }
 
-// poll handles one poll's records. franz-go keeps a topic's id, so a topic that is created again ends the program.
+// forEachTopic runs a program again when the topic has been created again, since a client of franz-go keeps the id that it has seen first.
+func forEachTopic(run program) program {
+	return func(ctx context.Context, c *dayClient) error {
+		for {
+			if err := run(ctx, c); !errors.Is(err, kerr.UnknownTopicID) {
+				return err
+			}
+			c.day.note("%s begins again with the new topic", c.Name)
+		}
+	}
+}
+
+// poll handles one poll's records.
 func poll(ctx context.Context, c *dayClient, cl *kgo.Client) ([]*kgo.Record, error) {
 	fetches := cl.PollRecords(ctx, 100)
 	records := fetches.Records()
@@ -48,8 +62,8 @@ func poll(ctx context.Context, c *dayClient, cl *kgo.Client) ([]*kgo.Record, err
 	return records, nil
 }
 
-// kafkaFetch reads from the application's checkpoint. With a fetch session the node decides which partition is first in a response, and
-// without one the client.
+// kafkaFetch reads from the application's checkpoint. With a fetch session the node decides which partition is first in a response.
+// Without one franz-go does, and gives the turns of empty partitions to their neighbour, so its shares are not judged.
 func kafkaFetch(ctx context.Context, c *dayClient) error {
 	starts := map[int32]kgo.Offset{}
 	for p := range int32(dayPartitions + addedPartitions) {
@@ -59,7 +73,7 @@ func kafkaFetch(ctx context.Context, c *dayClient) error {
 		starts[p] = kgo.NewOffset().At(next)
 	}
 	opts := []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{dayTopic: starts})}
-	if c.plan.oneIn(2, "no fetch session") {
+	if !c.plan.isCrowded && c.plan.oneIn(2, "no fetch session") {
 		opts = append(opts, kgo.DisableFetchSessions())
 	}
 	cl, err := newFranz(c, opts...)
@@ -121,8 +135,7 @@ func commitRecords(ctx context.Context, c *dayClient, cl *kgo.Client, records []
 
 // kafkaShareFetch accepts each job when it is handled.
 func kafkaShareFetch(ctx context.Context, c *dayClient) error {
-	cl, err := newFranz(c, kgo.ShareGroup(dayGroup), kgo.ConsumeTopics(dayTopic), kgo.ShareMaxRecords(1), kgo.ShareMaxRecordsStrict(),
-		kgo.FetchMaxWait(500*time.Millisecond))
+	cl, err := newFranz(c, kgo.ShareGroup(dayGroup), kgo.ConsumeTopics(dayTopic), kgo.ShareMaxRecords(turnRecords/2))
 	if err != nil {
 		return err
 	}

@@ -79,7 +79,8 @@ func (d *day) planFirstWrites(o *operation) {
 	for p := int32(firstUnused); p < dayPartitions; p++ {
 		name := fmt.Sprint("first write to ", p)
 		switch _, isPlanned := d.firstWrites[p]; {
-		case o == evening && !isPlanned:
+		case isPlanned:
+		case o == evening:
 			d.firstWrites[p] = d.now()
 		case o == d.plan.drawn[int(p)%len(d.plan.drawn)]:
 			d.firstWrites[p] = d.now() + time.Duration(d.plan.draw(within, name))*time.Millisecond
@@ -141,7 +142,8 @@ func (d *day) watch(l *partitionLog, p sim.PartitionProbe) {
 	}
 	l.epoch = p.State.Epoch
 	l.next = p.Read(l.next, func(r record.Record) {
-		l.records = append(l.records, &storedRecord{id: idOf(r.Value), offset: r.Offset, storedAt: now, readableAt: never, deletedAt: never})
+		l.records = append(l.records, &storedRecord{id: idOf(r.Value), offset: r.Offset, key: string(r.Key),
+			storedAt: now, readableAt: never, deletedAt: never})
 	})
 	for ; l.stable < len(l.records) && (!d.plan.readCommitted || l.records[l.stable].offset < p.State.LastStable); l.stable++ {
 		l.records[l.stable].readableAt = now
@@ -159,4 +161,36 @@ func (d *day) isDue(partition int32) bool {
 		return false
 	}
 	return tick%quietTicks == 0 || len(d.current[partition].records) == 0
+}
+
+const (
+	// publishEvery is the pause between two orders of the publisher, and rushEvery that in a rush.
+	publishEvery, rushEvery = 150 * time.Millisecond, 5 * time.Millisecond
+	// A rush begins rushLead before its moment, so that the publisher has noticed, and lasts as long after it.
+	rushLead = 200 * time.Millisecond
+)
+
+func (d *day) publishPause() time.Duration {
+	if d.isRushed.Load() {
+		return rushEvery
+	}
+	return publishEvery
+}
+
+// rush calls f amid many records. What is lost within milliseconds would otherwise need thousands of days to show.
+func (d *day) rush(f func()) {
+	d.isRushed.Store(true)
+	defer d.isRushed.Store(false)
+	time.Sleep(rushLead)
+	for n := range int32(rushLead / rushEvery) {
+		d.eachPartition(func(_ *sim.Cluster, partition int32, p sim.PartitionProbe) {
+			if partition == n%busyPartitions {
+				d.write(p, partition, 0)
+			}
+		})
+		if n == busyPartitions {
+			f()
+		}
+		time.Sleep(rushEvery)
+	}
 }

@@ -132,7 +132,7 @@ func (m *natsMember) receive(ctx context.Context, deliveries *nats.Subscription)
 		return err
 	}
 	for handled := 0; connected.Err() == nil; {
-		r, err := m.next(connected, deliveries, pushSilence, protocol.VerbPush)
+		r, err := m.next(connected, deliveries, pushSilence, "its push")
 		switch {
 		case connected.Err() != nil:
 			return nil

@@ -44,7 +44,7 @@ func (n natsClient) fetchPartition(ctx context.Context, partition int32, handler
 		records, err := n.readOnce(ctx, protocol.FetchSubject(dayTopic, partition), q, &status)
 		switch {
 		case errors.Is(err, kerr.OffsetOutOfRange):
-			n.told(partition, err.Error())
+			n.notified(partition, err.Error())
 			q.Start = earliest
 		case errors.Is(err, kerr.UnknownTopicID):
 			q.Start, q.TopicID = earliest, model.TopicID{}

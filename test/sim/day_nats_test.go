@@ -47,6 +47,9 @@ func withNATS(run func(natsClient, context.Context) error) program {
 			return err
 		}
 		defer conn.Close()
+		c.day.locked(func() {
+			c.usesOnly = func(node int) bool { return strings.HasSuffix(conn.ConnectedUrl(), servers[node-1]) }
+		})
 		n := natsClient{c, conn, 5 * time.Second, 35 * time.Second}
 		if c.plan.impatient {
 			n.wait, n.timeout = impatientWait, impatientTimeout
@@ -107,8 +110,6 @@ func (n natsClient) send(subject, reply string, request any) error {
 	return n.conn.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Data: payload})
 }
 
-func verbOf(subject string) string { return subject[strings.LastIndex(subject, ".")+1:] }
-
 // request sends a message, and repeats it until it has a response or a final error.
 func (n natsClient) request(ctx context.Context, m *nats.Msg, what string) (*nats.Msg, error) {
 	for {
@@ -143,7 +144,7 @@ func (n natsClient) call(ctx context.Context, subject string, request, response 
 	if err != nil {
 		return err
 	}
-	m, err := n.request(ctx, &nats.Msg{Subject: subject, Data: payload}, verbOf(subject))
+	m, err := n.request(ctx, &nats.Msg{Subject: subject, Data: payload}, subject)
 	if err != nil || response == nil {
 		return err
 	}
@@ -157,7 +158,7 @@ func (n natsClient) read(ctx context.Context, inbox *nats.Subscription, subject 
 	}
 	var records []*nats.Msg
 	for {
-		m, err := n.next(ctx, inbox, n.timeout, verbOf(subject))
+		m, err := n.next(ctx, inbox, n.timeout, subject)
 		switch {
 		case m == nil:
 			return nil, err

@@ -108,7 +108,7 @@ func (d *day) restartNodes() {
 }
 
 func (d *day) stopNode(node int) {
-	d.Cluster(func(c *sim.Cluster) { c.StopNode(node) })
+	d.rush(func() { d.Cluster(func(c *sim.Cluster) { c.StopNode(node) }) })
 	for isDown := false; !isDown; time.Sleep(dayTick) {
 		d.Cluster(func(c *sim.Cluster) { isDown = c.IsDown(node) })
 	}
@@ -125,7 +125,15 @@ func (d *day) kill(node int, length time.Duration) {
 func (d *day) freezeNode() {
 	node := d.drawNode(opFreeze)
 	freeze := func() { d.Cluster(func(c *sim.Cluster) { c.Pause(node, outage) }) }
+	since := time.Now()
 	d.without(node, "is frozen", freeze, outage, func(*sim.Cluster) {})
+	for _, c := range d.running {
+		var usesOnly func(int) bool
+		d.locked(func() { usesOnly = c.usesOnly })
+		if usesOnly != nil && usesOnly(node) {
+			c.waited("its pings to notice a frozen node", since)
+		}
+	}
 }
 
 func (d *day) cutOffNode() {
@@ -186,13 +194,13 @@ func (d *day) deploy() {
 		d.disturb("%s is replaced", old.seen.name)
 		if p := d.plan.way.position; p == groupPosition || p == queuePosition {
 			d.startConsumer(slot)
-			time.Sleep(restTime)
+			time.Sleep(restTime + d.plan.way.heartbeat)
 			d.stop(old)
 		} else {
 			d.excuse(func() { d.stop(old) })
 			d.startConsumer(slot)
 		}
-		time.Sleep(restTime)
+		time.Sleep(restTime + d.plan.way.heartbeat)
 	}
 }
 

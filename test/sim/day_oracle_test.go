@@ -31,23 +31,26 @@ type symptom struct {
 var (
 	breaksSimulation = symptom{0, "ends the simulation"}
 
-	skips          = symptom{1, "skips records"}
-	skipsFirst     = symptom{1, "skips the first records of an unused partition"}
-	skipsAdded     = symptom{1, "skips the first records of a new partition"}
-	skipsDeleted   = symptom{1, "is not told of deleted records"}
-	skipsWhileAway = symptom{1, "skips records while it reconnects"}
-	getsWrong      = symptom{1, "gets a record that it may not read"}
+	skips           = symptom{1, "skips records"}
+	skipsFirst      = symptom{1, "skips the first records of an unused partition"}
+	skipsAdded      = symptom{1, "skips the first records of a new partition"}
+	skipsDeleted    = symptom{1, "is not told of deleted records"}
+	skipsWhileAway  = symptom{1, "skips records while it reconnects"}
+	skipsInHandover = symptom{1, "skips records while their partition changes its leader"}
+	getsWrong       = symptom{1, "gets a record that it may not read"}
 
-	reorders         = symptom{2, "gets records out of order"}
-	repeatsHandled   = symptom{2, "gets records again"}
-	repeatsCommitted = symptom{2, "gets committed records again"}
+	reorders          = symptom{2, "gets records out of order"}
+	repeatsHandled    = symptom{2, "gets records again"}
+	repeatsInHandover = symptom{2, "gets records again after their partition has changed its leader"}
+	repeatsCommitted  = symptom{2, "gets committed records again"}
 
 	commitsNothing = symptom{3, "has a commit succeed that is not stored"}
 	sharesOwner    = symptom{4, "has two members work on a partition"}
 
-	starves  = symptom{5, "gives a partition too small a share"}
-	isSilent = symptom{5, "is silent for too long"}
-	stalls   = symptom{5, "never gets the last records"}
+	starves     = symptom{5, "gives a partition too small a share"}
+	isSilent    = symptom{5, "is silent for too long"}
+	stalls      = symptom{5, "never gets the last records"}
+	stallsAdded = symptom{5, "never reads a new partition"}
 
 	givesUp        = symptom{6, "gets an error that looks final"}
 	repeatsForEver = symptom{6, "gets records again and again"}
@@ -168,13 +171,12 @@ func (o *oracle) matchReceipts() {
 
 // isOwed reports whether the day's consumers must get a record, unless it is deleted first.
 func (h *history) isOwed(r *storedRecord) bool {
-	const margin = time.Second
 	switch consumers := h.consumers(); {
 	case h.aborted[r.id]:
 		return false
 	case h.plan.way.position == noPosition:
 		return slices.ContainsFunc(consumers, func(c *clientHistory) bool {
-			return r.storedAt > c.runs.from+margin && r.storedAt < c.runs.to-margin && h.hadTimeFor(c, r)
+			return r.storedAt > c.runs.from+subscribeTime+dayTick && r.storedAt < c.runs.to-time.Second && h.hadTimeFor(c, r)
 		})
 	default:
 		return !h.plan.latest || r.storedAt > consumers[0].runs.from+startTime
@@ -201,9 +203,17 @@ func (o *oracle) checkSkips(l *partitionLog) {
 			missed = append(missed, r)
 		}
 	}
-	if len(missed) > 0 && l.exists.to == never {
-		o.find(stalls, l.number, span{missed[0].storedAt, o.ended}, "%d records from offset %d on", len(missed), missed[0].offset)
+	if len(missed) == 0 || l.exists.to != never {
+		return
 	}
+	s := stalls
+	switch {
+	case o.missesHandover(l, missed):
+		s = skipsInHandover
+	case before == nil && l.isAdded:
+		s = stallsAdded
+	}
+	o.find(s, l.number, span{missed[0].storedAt, o.ended}, "%d records from offset %d on", len(missed), missed[0].offset)
 }
 
 // judgeSkip names the symptom of missed records. before and after are the received records around them, and before may be nil.
@@ -213,17 +223,19 @@ func (o *oracle) judgeSkip(l *partitionLog, before *storedRecord, missed []*stor
 	if before != nil {
 		at.from = min(max(at.from, before.receipts[0].from), at.to)
 	}
-	if o.plan.way.position == queuePosition && l.exists.to != never {
-		return // jobs have no order, so these may have waited until the topic was deleted
+	if o.plan.way.position == queuePosition && (l.exists.to != never || last.deletedAt != never) {
+		return // jobs have no order, so these may have waited until they were deleted, of which no worker is told
 	}
 	s := skips
 	switch {
-	case o.wasTold(l.number, span{at.from, at.to + time.Second}):
+	case o.wasNotified(l.number, span{min(at.from, first.deletedAt), at.to + time.Second}):
 		return
-	case last.deletedAt <= at.to || o.plan.way.position == queuePosition && last.deletedAt != never:
+	case first.deletedAt <= at.to:
 		s = skipsDeleted
 	case o.plan.way.position == noPosition && spansOf(after.receipts[0].client.timers).overlap(stored.widened(time.Second)):
 		s = skipsWhileAway
+	case o.missesHandover(l, missed):
+		s = skipsInHandover
 	case before == nil && l.isAdded:
 		s = skipsAdded
 	case before == nil:
@@ -232,7 +244,14 @@ func (o *oracle) judgeSkip(l *partitionLog, before *storedRecord, missed []*stor
 	o.find(s, l.number, at, "offsets %d to %d", first.offset, last.offset)
 }
 
-func (o *oracle) wasTold(partition int32, in span) bool {
+// missesHandover reports whether a client without a position has missed nothing but records of the moment at which a leader changed.
+func (o *oracle) missesHandover(l *partitionLog, missed []*storedRecord) bool {
+	return o.plan.way.position == noPosition && !slices.ContainsFunc(missed, func(r *storedRecord) bool {
+		return !l.handovers.overlap(instant(r.storedAt).widened(5 * dayTick))
+	})
+}
+
+func (o *oracle) wasNotified(partition int32, in span) bool {
 	return slices.ContainsFunc(o.clients, func(c *clientHistory) bool {
 		return slices.ContainsFunc(c.notices, func(n report) bool {
 			return (n.partition == partition || n.partition == anyPartition) && n.overlaps(in)
@@ -242,42 +261,49 @@ func (o *oracle) wasTold(partition int32, in span) bool {
 
 // checkOrder compares the first receipts. A repeat may begin anywhere before, and jobs have no order.
 func (o *oracle) checkOrder(l *partitionLog) {
-	var before *receipt
+	last := map[string]*receipt{}
 	for _, r := range l.records {
 		if len(r.receipts) == 0 || o.plan.way.position == queuePosition {
 			continue
 		}
-		got := r.receipts[0]
+		key := ""
+		if o.plan.way.isConcurrent {
+			key = r.key
+		}
+		before, got := last[key], r.receipts[0]
 		if before != nil && got.from < before.from {
 			o.find(reorders, l.number, span{got.from, before.from}, "%s got offset %d before %s got %d", got.client.name, got.offset,
 				before.client.name, before.offset)
 		}
-		before = got
+		last[key] = got
 	}
 }
 
-// mostReceipts is how often a record may come in all: once, and again for each node of a rolling restart and for each other operation.
-const mostReceipts = dayNodes + operationsPerDay
+// maxReceipts is how often a record may come in all: once, and again for each node of a rolling restart and for each other operation.
+const maxReceipts = dayNodes + operationsPerDay
 
 func (o *oracle) checkRepeats(l *partitionLog) {
 	for _, r := range l.records {
-		if n := len(r.receipts); n > mostReceipts {
+		if n := len(r.receipts); n > maxReceipts {
 			o.find(repeatsForEver, l.number, span{r.receipts[0].from, r.receipts[n-1].from}, "offset %d came %d times", r.offset, n)
 			continue
 		}
 		for i := 1; i < len(r.receipts); i++ {
-			o.judgeRepeat(l, r.receipts[i-1], r.receipts[i])
+			o.judgeRepeat(l, r, r.receipts[i-1], r.receipts[i])
 		}
 	}
 }
 
-func (o *oracle) judgeRepeat(l *partitionLog, before, again *receipt) {
+func (o *oracle) judgeRepeat(l *partitionLog, r *storedRecord, before, again *receipt) {
 	between := span{before.from, again.from}
 	periods := o.periodsIn(between)
 	cause := slices.IndexFunc(periods, func(p *period) bool { return p.repeats })
 	detail := fmt.Sprintf("%s got offset %d after %s", again.client.name, again.offset, before.client.name)
+	hasMoved := l.handovers.overlap(span{r.storedAt, again.from}.widened(dayTick))
 	switch position := o.plan.way.position; {
 	case spansOf(before.client.failures).overlap(between): // which is a finding already
+	case (cause < 0 && position == queuePosition || position == noPosition) && hasMoved:
+		o.find(repeatsInHandover, l.number, between, "%s", detail)
 	case cause < 0 || position == ownPosition || position == noPosition:
 		o.find(repeatsHandled, l.number, between, "%s", detail)
 	case again.offset < l.committedAt(periods[cause].from):
@@ -337,12 +363,15 @@ func (o *oracle) checkBoundedReads(l *partitionLog) {
 				isMissing := len(r.receipts) == 0 || r.receipts[0].from > read.to
 				return isMissing && r.storedAt < read.from && r.deletedAt > read.to && o.isOwed(r)
 			})
-			if i < 0 || l.exists.to < read.to+time.Second || o.wasTold(l.number, read.span) {
+			if i < 0 || l.exists.to < read.to+time.Second || o.wasNotified(l.number, read.span) {
 				continue
 			}
 			why := ""
-			if l.records[i].readableAt > read.from {
+			switch {
+			case l.records[i].readableAt > read.from:
 				why = ", at an open transaction"
+			case o.plan.impatient && c.busy.outside(read.span) >= impatientTimeout:
+				why = ", at its deadline"
 			}
 			o.find(endsEarly, l.number, read.span, "after %v, before offset %d%s", read.to-read.from, l.records[i].offset, why)
 		}

@@ -22,8 +22,12 @@ type dayPlan struct {
 	replicas int
 	// hasBacklog fills the busy partitions before the first client starts, and makes handlers about as fast as the load.
 	hasBacklog bool
+	// isCrowded gives two partitions of the backlog the same leader. Otherwise each has its own.
+	isCrowded bool
 	// latest is the reset of clients, and otherwise it is earliest.
 	latest, autoCommit, readCommitted bool
+	// earliestInNew limits latest to the first start of the group.
+	earliestInNew bool
 	// slowHandler makes a record take slowRecord now and then.
 	slowHandler bool
 	// impatient clients have timeouts of a few seconds, and the others those of the manual.
@@ -38,20 +42,26 @@ func drawDay(w *way, seed uint64) dayPlan {
 		p.replicas = 1
 	}
 	p.hasBacklog = w.position != noPosition && p.oneIn(3, "backlog")
+	p.isCrowded = p.hasBacklog && p.oneIn(2, "crowded")
 	p.latest = w.position == noPosition || !p.hasBacklog && !p.oneIn(3, "earliest")
 	p.autoCommit, p.impatient, p.slowHandler = p.oneIn(2, "auto commit"), p.oneIn(2, "impatient"), p.oneIn(4, "slow handler")
 	p.readCommitted = w.readsCommitted || w.hasIsolation && p.oneIn(2, "read committed")
+	p.earliestInNew = p.oneIn(2, "earliest in new partitions")
 
 	publishers := slices.DeleteFunc(slices.Clone(publishingWays), func(w *publishingWay) bool {
 		return w.usesFranz && !sim.FranzLocksAreVirtual
 	})
 	p.publisher = slices.MinFunc(publishers, func(a, b *publishingWay) int { return p.compare(a.name, b.name) })
 
-	possible := slices.DeleteFunc(slices.Clone(operations), func(o *operation) bool { return o.appliesTo != nil && !o.appliesTo(w) })
+	possible := operationsOf(w)
 	slices.SortFunc(possible, func(a, b *operation) int { return p.compare(a.name, b.name) })
 	p.drawn = possible[:operationsPerDay]
 	p.operations = slices.Clone(p.drawn)
 	return p
+}
+
+func operationsOf(w *way) []*operation {
+	return slices.DeleteFunc(slices.Clone(operations), func(o *operation) bool { return o.appliesTo != nil && !o.appliesTo(w) })
 }
 
 // hash is the source of all draws. Each has a name, so neither shrinking nor a new row in a table changes the others.
@@ -74,6 +84,21 @@ func (p dayPlan) reset() string {
 		return "latest"
 	}
 	return "earliest"
+}
+
+// with returns the day with those of the named operations that apply to its way. If the seed has drawn them, nothing else changes.
+func (p dayPlan) with(names []string) dayPlan {
+	possible := operationsOf(p.way)
+	p.operations = nil
+	for _, name := range names {
+		if i := slices.IndexFunc(possible, func(o *operation) bool { return o.name == name }); i >= 0 {
+			p.operations = append(p.operations, possible[i])
+		}
+	}
+	if slices.ContainsFunc(p.operations, func(o *operation) bool { return !slices.Contains(p.drawn, o) }) {
+		p.drawn = p.operations
+	}
+	return p
 }
 
 func (p dayPlan) without(o *operation) dayPlan {

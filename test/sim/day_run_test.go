@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/sim"
 )
@@ -20,6 +21,8 @@ const (
 	daySession, dayHeartbeat = 45 * time.Second, time.Second
 	// startTime is how long the first clients get to find their start. At latest, they are owed what is stored after it.
 	startTime = 6 * time.Second
+	// subscribeTime is the same for a client without a position.
+	subscribeTime = 10 * time.Millisecond
 	// restTime is the least time between two operations, and recoveryLimit the most that the day waits for its clients.
 	restTime, recoveryLimit = 3 * time.Second, 80 * time.Second
 )
@@ -35,14 +38,15 @@ var dayConfigs = map[string]string{
 // day is one run of a plan. The scenario's goroutine is the operator.
 type day struct {
 	*sim.Scenario
-	ctx   context.Context
-	plan  dayPlan
-	began time.Time
+	ctx  context.Context
+	plan dayPlan
 	// running has the consumer of each slot.
 	running []*dayClient
 	lastID  atomic.Int64
 	// isPaused stops the load and the publisher.
 	isPaused atomic.Bool
+	// isRushed makes the publisher fast: see rush.
+	isRushed atomic.Bool
 
 	mu sync.Mutex // guards the fields below, and is never held while time passes
 	*history
@@ -65,7 +69,7 @@ func runDay(t *testing.T, plan dayPlan) *history {
 	h.problems = sim.RunOnce(t, plan.hash("cluster"), dayConfigs, func(s *sim.Scenario) {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
-		d := &day{Scenario: s, ctx: ctx, plan: plan, began: time.Now(), history: h, handled: map[int]bool{}, nextSlowAt: never,
+		d := &day{Scenario: s, ctx: ctx, plan: plan, history: h, handled: map[int]bool{}, nextSlowAt: never,
 			checkpoint: map[int32]int64{}, slots: map[int32]int{}, running: make([]*dayClient, plan.way.position.clients())}
 		d.run()
 	})
@@ -121,14 +125,28 @@ func (d *day) setUp() {
 }
 
 func (d *day) createTopic() {
-	config := client.TopicConfig{Partitions: dayPartitions, Replicas: int16(d.plan.replicas)}
-	d.must("creating the topic", func() error { return d.Client().Admin().CreateTopic(d.ctx, dayTopic, config) })
+	topic := &msg.NewTopic{Name: dayTopic, Partitions: dayPartitions, ReplicationFactor: int16(d.plan.replicas)}
+	if d.plan.isCrowded {
+		topic.Partitions, topic.ReplicationFactor = -1, -1
+		for p := range dayPartitions {
+			var replicas []msg.NodeID
+			for i := range d.plan.replicas {
+				replicas = append(replicas, msg.NodeID(1+(d.drawNode("the first partitions")+p/2+i)%dayNodes))
+			}
+			topic.Assignment = append(topic.Assignment, replicas)
+		}
+	}
+	d.administer(&msg.CreateTopics{Topics: []*msg.NewTopic{topic}})
+	d.must("creating the topic", func() error { return topic.Err })
 }
 
 // startConsumers lets the first client read a backlog alone, so that the shares of the partitions are all its own doing.
 func (d *day) startConsumers() {
 	for slot := range d.running {
 		d.startConsumer(slot)
+		if d.plan.way.position == noPosition { // such a client often subscribes, and publishes at once
+			d.locked(func() { d.firstWrites[dayPartitions-1] = d.now() + 2*subscribeTime })
+		}
 		if slot == 0 && d.plan.hasBacklog {
 			d.awaitUpTo(recoveryLimit, func() bool { return sharesOf(d.history) != nil })
 		}
@@ -253,9 +271,9 @@ func (d *day) assignmentOf(slot int) (partitions []int32) {
 	return partitions
 }
 
-func (d *day) now() time.Duration { return time.Since(d.began) }
+func (d *day) now() time.Duration { return d.TimeOf(time.Now()) }
 
-func (d *day) spanSince(since time.Time) span { return span{since.Sub(d.began), d.now()} }
+func (d *day) spanSince(since time.Time) span { return span{d.TimeOf(since), d.now()} }
 
 // note adds a line to the story.
 func (d *day) note(format string, args ...any) {

@@ -51,9 +51,9 @@ func withSDK(ctx context.Context, c *dayClient, url string, run sdkProgram) erro
 type skipLog struct{ client *dayClient }
 
 func (l skipLog) Handle(_ context.Context, line slog.Record) error {
-	for _, words := range []string{"deleted", "beyond the end", "open transaction"} {
+	for _, words := range []string{"messages were deleted", "beyond the end", "open transaction"} {
 		if strings.Contains(line.Message, words) {
-			l.client.told(anyPartition, line.Message)
+			l.client.notified(anyPartition, line.Message)
 			break
 		}
 	}
@@ -68,17 +68,17 @@ func (s sdkClient) handleMessage(ctx context.Context, m client.Message) error {
 	return s.handle(ctx, m.Partition, m.Offset, m.Value)
 }
 
-// read handles the messages of a consumer. After a strict error about deleted messages, it moves the checkpoint as the error says.
-func (s sdkClient) read(ctx context.Context, opts ...client.ConsumerOption) error {
+// read passes the messages of a consumer to each. After a strict error about deleted messages, it moves the checkpoint as that says.
+func (s sdkClient) read(ctx context.Context, each func(context.Context, client.Message) error, opts ...client.ConsumerOption) error {
 	if next := s.checkpoint(); len(next) > 0 {
 		opts = append(opts, client.From(client.AtOffsets(next)))
 	}
 	for m, err := range s.sdk.Consumer(dayTopic, opts...).Messages(ctx) {
 		if err == nil {
-			err = s.handleMessage(ctx, m)
+			err = each(ctx, m)
 		}
 		if err != nil {
-			return s.skipDeleted(ctx, err, func(starts map[int32]int64) error { s.advanceCheckpoint(starts); return nil })
+			return s.skipDeleted(ctx, err, s.advanceCheckpoint)
 		}
 	}
 	return nil
@@ -88,50 +88,55 @@ func (s sdkClient) read(ctx context.Context, opts ...client.ConsumerOption) erro
 var errSkipped = errors.New("skipped deleted messages")
 
 // skipDeleted calls skip with the starts of the partitions if err is about deleted messages. It returns any other error.
-func (s sdkClient) skipDeleted(ctx context.Context, err error, skip func(starts map[int32]int64) error) error {
+func (s sdkClient) skipDeleted(ctx context.Context, err error, skip func(starts map[int32]int64)) error {
 	if !errors.Is(err, client.ErrOffsetOutOfRange) {
 		return err
 	}
-	s.told(anyPartition, err.Error())
+	s.notified(anyPartition, err.Error())
 	starts, err := s.sdk.Admin().Offsets(ctx, dayTopic, client.Earliest())
-	if err == nil {
-		err = skip(starts)
-	}
 	if err != nil {
 		return err
 	}
+	skip(starts)
 	return errSkipped
 }
 
 func (s sdkClient) consume(ctx context.Context) error {
 	for {
-		if err := s.read(ctx); !errors.Is(err, errSkipped) {
+		if err := s.read(ctx, s.handleMessage); !errors.Is(err, errSkipped) {
 			return err
 		}
 	}
 }
 
-// load catches up again and again with a bounded read, as a service does for each command. It repeats one that fails. An impatient
-// service gives each a deadline.
+// load catches up again and again with a bounded read, as a service does for each command. It repeats one that fails.
 func (s sdkClient) load(ctx context.Context) error {
 	for sim.Work(ctx, time.Second) == nil {
-		limited, cancel := context.WithCancel(ctx)
-		if s.plan.impatient {
-			cancel()
-			limited, cancel = context.WithTimeout(ctx, impatientTimeout)
-		}
 		since := time.Now()
-		err := s.read(limited, client.UntilEnd())
-		switch {
-		case ctx.Err() != nil:
-		case err == nil:
-			s.reachedEnd(since)
-		case !errors.Is(err, errSkipped):
+		loaded, err := s.loadOnce(ctx)
+		if err != nil {
 			s.day.note("%s fails to load: %v", s.Name, err)
+			continue
 		}
-		cancel()
+		if s.handleBatch(ctx, loaded) == nil && ctx.Err() == nil {
+			s.reachedEnd(since)
+		}
 	}
 	return nil
+}
+
+// loadOnce has a deadline if the service is impatient.
+func (s sdkClient) loadOnce(ctx context.Context) (loaded []client.Message, err error) {
+	if s.plan.impatient {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, impatientTimeout)
+		defer cancel()
+	}
+	err = s.read(ctx, func(_ context.Context, m client.Message) error {
+		loaded = append(loaded, m)
+		return nil
+	}, client.UntilEnd())
+	return loaded, err
 }
 
 // sdkMember runs a member of the group with these options, besides those of the day.
@@ -149,11 +154,14 @@ func sdkMember(run func(sdkClient, context.Context, client.Group) error, opts ..
 		})
 		all := append([]client.GroupOption{seek, client.CommitEvery(time.Second)}, opts...)
 		if s.plan.latest {
-			all = append(all, client.StartAt(client.Latest()), client.EarliestInNewPartitions())
+			all = append(all, client.StartAt(client.Latest()))
+		}
+		if s.plan.latest && s.plan.earliestInNew {
+			all = append(all, client.EarliestInNewPartitions())
 		}
 		for {
 			group = s.sdk.Group(dayGroup, []string{dayTopic}, all...)
-			err := s.skipDeleted(ctx, run(s, ctx, group), func(found map[int32]int64) error { starts = found; return nil })
+			err := s.skipDeleted(ctx, run(s, ctx, group), func(found map[int32]int64) { starts = found })
 			if !errors.Is(err, errSkipped) {
 				return err
 			}
@@ -161,13 +169,15 @@ func sdkMember(run func(sdkClient, context.Context, client.Group) error, opts ..
 	}
 }
 
-// runHandler commits each message of the quiet partitions itself, unless the day has automatic commits.
+// runHandler also commits the messages of quiet partitions itself, if the day has explicit commits. With several handlers that would say
+// nothing, since Commit stops at a message that another one still has.
 func (s sdkClient) runHandler(ctx context.Context, g client.Group) error {
 	return g.Run(ctx, func(ctx context.Context, m client.Message) error {
 		if err := s.handleMessage(ctx, m); err != nil {
 			return err
 		}
-		if !s.plan.autoCommit && m.Partition >= busyPartitions && g.Commit(ctx, m) == nil {
+		commits := !s.plan.autoCommit && !s.plan.way.isConcurrent && m.Partition >= busyPartitions
+		if commits && g.Commit(ctx, m) == nil {
 			s.committed(m.Partition, m.Offset+1)
 		}
 		return nil
@@ -175,14 +185,22 @@ func (s sdkClient) runHandler(ctx context.Context, g client.Group) error {
 }
 
 func (s sdkClient) runBatches(ctx context.Context, g client.Group) error {
-	return client.RunBatches(ctx, g, func(ctx context.Context, batch []client.Message) error {
-		for _, m := range batch {
-			if err := s.handleMessage(ctx, m); err != nil {
-				return err
-			}
+	return client.RunBatches(ctx, g, s.handleBatch, client.BatchSize(turnRecords))
+}
+
+func (s sdkClient) transact(ctx context.Context, g client.Group) error {
+	return client.Transact(ctx, g, func(ctx context.Context, _ *client.Transaction, batch []client.Message) error {
+		return s.handleBatch(ctx, batch)
+	})
+}
+
+func (s sdkClient) handleBatch(ctx context.Context, batch []client.Message) error {
+	for _, m := range batch {
+		if err := s.handleMessage(ctx, m); err != nil {
+			return err
 		}
-		return nil
-	}, client.BatchSize(turnRecords))
+	}
+	return nil
 }
 
 func (s sdkClient) work(ctx context.Context) error {

@@ -43,10 +43,16 @@ func (o *oracle) silenceLimit(wait span) time.Duration {
 	return limit + o.plan.way.heartbeat
 }
 
+// offlineBackoff is what a client may add to the time for which a partition was offline, as it asks less and less often.
+const offlineBackoff = 2 * time.Second
+
 // excuses returns the times that are no silence: the partition is offline, or its consumer works on other records or waits for a timer of
 // its own. If the partition changes hands, that holds for all consumers, since one of them has to finish first.
 func (o *oracle) excuses(l *partitionLog, before, got *receipt) spans {
-	all := slices.Concat(o.excused, l.offline)
+	all := slices.Clone(o.excused)
+	for _, offline := range l.offline {
+		all = append(all, span{offline.from, offline.to + offlineBackoff})
+	}
 	changesHands := before == nil || before.client != got.client || spansOf(got.client.joins).overlap(span{before.from, got.from})
 	for _, c := range o.consumers() {
 		if c == got.client || changesHands || o.plan.way.position == queuePosition {
@@ -81,7 +87,7 @@ func sharesOf(h *history) []int {
 
 func (o *oracle) checkShares() {
 	counts := sharesOf(o.history)
-	if !o.plan.hasBacklog || counts == nil {
+	if !o.plan.hasBacklog || o.plan.way.isBounded || counts == nil {
 		return // a client that never got that far has stalled
 	}
 	total, least := 0, slices.Min(counts)

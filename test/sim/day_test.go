@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -28,10 +29,10 @@ import (
 // Clients have goroutines, so a seed repeats the operations and their targets, but not each interleaving.
 
 var (
-	daySeeds      = flag.Int("day.seeds", 0, "ordinary days for each way; if it is set, known faults that no day shows fail the test")
+	daySeeds      = flag.Int("day.seeds", 0, "ordinary days for each way; if all ways run, a known fault that no day shows fails the test")
 	daySeed       = flag.Uint64("day.seed", 0, "run only the ordinary day with this seed, and log its story")
-	dayOperations = flag.String("day.operations", "", "keep only these operations of an ordinary day, with commas between them")
-	dayShrinks    = flag.Bool("day.shrink", true, "leave out the operations that a failure of an ordinary day does not need")
+	dayOperations = flag.String("day.operations", "", "the operations of each ordinary day in place of the drawn ones, separated by commas")
+	dayShrinks    = flag.Bool("day.shrink", true, "shrink the first failure of each way; otherwise list all failures")
 )
 
 func TestOrdinaryDay(t *testing.T) {
@@ -45,18 +46,30 @@ func TestOrdinaryDay(t *testing.T) {
 				t.Skip("franz-go needs -tags synctests")
 			}
 			for _, seed := range seedsOf(w) {
-				t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+				passed := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 					h := checkDay(t, drawDay(w, seed), shownBy)
 					days, simulated = days+1, simulated+h.ended
 				})
+				if !passed && *dayShrinks {
+					break
+				}
 			}
 		})
 	}
 	t.Logf("%d days, %.1f simulated hours", days, simulated.Hours())
-	if *daySeeds > 0 {
+	if isSoak() {
 		checkKnownFaultsShow(t, shownBy)
 	}
 }
+
+// isSoak reports whether this run has chosen a number of days, as the seeds draw them, for all ways. It also has the days of known faults.
+func isSoak() bool {
+	allWays := sim.FranzLocksAreVirtual && !strings.Contains(flag.Lookup("test.run").Value.String(), "/")
+	return allWays && *daySeeds > 0 && *daySeed == 0 && *dayOperations == ""
+}
+
+// longDays is the number of days of each way in the long set.
+const longDays = 2
 
 // seedsOf returns the days of a way in this run.
 func seedsOf(w *way) (seeds []uint64) {
@@ -65,10 +78,16 @@ func seedsOf(w *way) (seeds []uint64) {
 	}
 	count := *daySeeds
 	if count == 0 {
-		count = w.defaultDays
+		count = long.Size(w.defaultDays, longDays)
 	}
 	for i := range count {
 		seeds = append(seeds, uint64(i+1))
+	}
+	for _, e := range exceptions {
+		var seed uint64
+		if _, err := fmt.Sscanf(e.known, w.name+"/seed=%d", &seed); err == nil && isSoak() && !slices.Contains(seeds, seed) {
+			seeds = append(seeds, seed)
+		}
 	}
 	return seeds
 }
@@ -76,8 +95,7 @@ func seedsOf(w *way) (seeds []uint64) {
 // checkDay runs a day, and fails for the first finding that has no exception.
 func checkDay(t *testing.T, plan dayPlan, shownBy map[*exception]string) *history {
 	if *dayOperations != "" {
-		kept := strings.Split(*dayOperations, ",")
-		plan.operations = slices.DeleteFunc(plan.operations, func(o *operation) bool { return !slices.Contains(kept, o.name) })
+		plan = plan.with(strings.Split(*dayOperations, ","))
 	}
 	h := runDay(t, plan)
 	var failures []finding
@@ -85,10 +103,10 @@ func checkDay(t *testing.T, plan dayPlan, shownBy map[*exception]string) *histor
 		e := exceptionFor(f, plan)
 		if e == nil {
 			failures = append(failures, f)
-			t.Errorf("%v", f)
+			t.Errorf("FAILS %v", f)
 			continue
 		}
-		t.Logf("excepted: %v", f)
+		t.Logf("excepted: %v\n%s", f, e.reason)
 		if shownBy[e] == "" {
 			shownBy[e] = plan.name()
 		}
@@ -123,9 +141,6 @@ func shrinkDay(t *testing.T, h *history, f finding) (*history, finding) {
 
 // checkKnownFaultsShow fails for each known fault that no day has shown, since its row would hide the fault's return.
 func checkKnownFaultsShow(t *testing.T, shownBy map[*exception]string) {
-	if strings.Contains(flag.Lookup("test.run").Value.String(), "/") || !sim.FranzLocksAreVirtual {
-		return // some ways have not run
-	}
 	for _, e := range exceptions {
 		switch {
 		case e.known == "":

@@ -28,6 +28,10 @@ type way struct {
 	outlivesClient time.Duration
 	// hasIsolation is true if the client follows dayPlan.readCommitted, and readsCommitted if it has no choice.
 	hasIsolation, readsCommitted bool
+	// isBounded is true if it takes a whole backlog at once, so that its partitions have no shares.
+	isBounded bool
+	// isConcurrent is true if it has several handlers, and keeps only the order of each key.
+	isConcurrent bool
 	// usesFranz is true if the client needs -tags synctests.
 	usesFranz bool
 	// defaultDays is the number of its days in the default set.
@@ -61,19 +65,20 @@ func (p position) clients() int {
 const kilobyte, megabyte = 1 << 10, 1 << 20
 
 var ways = slices.Concat([]*way{
-	{name: "Kafka fetch", consume: kafkaFetch, position: ownPosition, turnBytes: kafkaTurn, discovery: kafkaDiscovery,
-		hasIsolation: true, usesFranz: true},
-	{name: "Kafka classic group", consume: kafkaGroup(false), turnBytes: kafkaTurn, heartbeat: kafkaHeartbeat, discovery: kafkaDiscovery,
-		hasIsolation: true, usesFranz: true},
-	{name: "Kafka consumer group", consume: kafkaGroup(true), turnBytes: kafkaTurn, heartbeat: 2 * dayHeartbeat, discovery: kafkaDiscovery,
-		hasIsolation: true, usesFranz: true},
-	{name: "Kafka share group", consume: kafkaShareFetch, position: queuePosition, heartbeat: dayHeartbeat, discovery: kafkaDiscovery,
-		usesFranz: true},
+	{name: "Kafka fetch", consume: forEachTopic(kafkaFetch), position: ownPosition, turnBytes: kafkaTurn,
+		discovery: kafkaDiscovery, hasIsolation: true, usesFranz: true},
+	{name: "Kafka classic group", consume: forEachTopic(kafkaGroup(false)), turnBytes: kafkaTurn, heartbeat: kafkaHeartbeat,
+		discovery: kafkaDiscovery, hasIsolation: true, usesFranz: true},
+	{name: "Kafka consumer group", consume: forEachTopic(kafkaGroup(true)), turnBytes: kafkaTurn, heartbeat: 2 * dayHeartbeat,
+		discovery: kafkaDiscovery, hasIsolation: true, usesFranz: true},
+	{name: "Kafka share group", consume: forEachTopic(kafkaShareFetch), position: queuePosition, heartbeat: dayHeartbeat,
+		discovery: kafkaDiscovery, usesFranz: true},
 
 	{name: "NATS fetch", consume: withNATS(natsClient.fetch), position: ownPosition, turnBytes: natsTurn, discovery: natsDiscovery,
 		hasIsolation: true},
-	{name: "NATS tail", consume: withNATS(natsClient.tail), position: noPosition, defaultDays: 1},
-	{name: "NATS pull", consume: withNATS(natsClient.pull), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true},
+	{name: "NATS tail", consume: withNATS(natsClient.tail), position: noPosition, readsCommitted: true},
+	{name: "NATS pull", consume: withNATS(natsClient.pull), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true,
+		defaultDays: 1},
 	{name: "NATS push", consume: withNATS(natsClient.push), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true},
 	{name: "NATS take", consume: withNATS(natsClient.take), position: queuePosition},
 
@@ -92,16 +97,20 @@ var ways = slices.Concat([]*way{
 func sdkWays(transport string, over func(sdkProgram) program, heartbeat time.Duration) []*way {
 	all := []*way{
 		{name: "SDK consumer", consume: over(sdkClient.consume), position: ownPosition},
-		{name: "SDK bounded read", consume: over(sdkClient.load), position: ownPosition},
+		{name: "SDK bounded read", consume: over(sdkClient.load), position: ownPosition, isBounded: true},
 		{name: "SDK member", consume: over(sdkMember(sdkClient.runHandler)), heartbeat: heartbeat},
-		{name: "SDK concurrent member", consume: over(sdkMember(sdkClient.runHandler, client.Concurrency(2))), heartbeat: heartbeat},
+		{name: "SDK concurrent member", consume: over(sdkMember(sdkClient.runHandler, client.Concurrency(2))), heartbeat: heartbeat,
+			isConcurrent: true},
 		{name: "SDK batches", consume: over(sdkMember(sdkClient.runBatches)), heartbeat: heartbeat},
+		{name: "SDK transactions", consume: over(sdkMember(sdkClient.transact, client.MaxBuffered(100))), heartbeat: heartbeat,
+			readsCommitted: true},
 		{name: "SDK worker", consume: over(sdkClient.work), position: queuePosition, heartbeat: dayHeartbeat},
 	}
 	for _, w := range all {
 		w.name, w.usesFranz, w.discovery = w.name+" over "+transport, transport == "Kafka", sdkDiscovery
-		if w.position != queuePosition {
-			w.turnBytes, w.hasIsolation = megabyte, true
+		w.hasIsolation = w.position != queuePosition
+		if w.position != queuePosition && !w.isBounded {
+			w.turnBytes = megabyte
 		}
 	}
 	return all
