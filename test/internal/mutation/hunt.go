@@ -20,8 +20,8 @@ type Checker struct {
 	Tags string
 }
 
-// failedSeed matches the report of sim.Test.
-var failedSeed = regexp.MustCompile(`seed \d+ failed`)
+// failedSeed matches the report of sim.Test, or a failed subtest for a seed.
+var failedSeed = regexp.MustCompile(`seed \d+ failed|FAIL: \S+/seed=\d+`)
 
 // Hunt fails unless all guards are in the sources. If seeds is not 0, it also runs the checker with each mutant, in a subtest with the
 // mutant's name, and wants its finding within that many seeds.
@@ -46,7 +46,8 @@ func Hunt(t *testing.T, c Checker, seeds int, mutants []Mutant) {
 	}
 	for _, m := range mutants {
 		t.Run(m.Name, func(t *testing.T) {
-			run := exec.CommandContext(t.Context(), program, "-test.run", c.Test, fmt.Sprintf("-%s=%d", c.SeedsFlag, seeds))
+			flags := append([]string{"-test.run", c.Test, fmt.Sprintf("-%s=%d", c.SeedsFlag, seeds)}, m.Flags...)
+			run := exec.CommandContext(t.Context(), program, flags...)
 			run.Env = Environ(m.Name)
 			out, err := run.CombinedOutput()
 			if err == nil || !strings.Contains(string(out), m.Finding) {

@@ -20,6 +20,8 @@ type Mutant struct {
 	Cuts []Cut
 	// Finding is what the output of a test must contain for Hunt to count the mutant as found.
 	Finding string
+	// Flags are added to the checker's, for example to aim it at the mutant.
+	Flags []string
 }
 
 // Cut replaces the text Guard, which must be in File exactly once. In Instead, GONE is true in a process that runs a mutant with this cut.
