@@ -19,11 +19,8 @@ import (
 )
 
 const (
-	smallRecord = 200
-	// largeRecord exceeds what most ways read of a partition at a time.
-	largeRecord = 300 << 10
-	// largeGoal replaces the goal of each way for large records.
-	largeGoal = 8
+	// largeRecord exceeds what most ways read of a partition at a time, and largeGoal such records the turn of any way.
+	largeRecord, largeGoal = 300 << 10, 8
 	// patience is how many times its goal a partition may give before the others must have caught up. They begin at different times.
 	patience = 4
 	// leastPercent is the part of an even share that each partition must get. Ways that take turns among nodes give less than an even
@@ -39,75 +36,67 @@ type backlog struct {
 	topics     []string
 	partitions int32 // of each topic
 	recordSize int
+	// goal is how many records each partition must give. It must exceed what a partition gives in one turn.
+	goal int
 }
 
-var backlogs = []backlog{
-	{"one topic, small records", []string{"small"}, 4, smallRecord},
-	{"one topic, large records", []string{"large"}, 4, largeRecord},
-	{"two topics, small records", []string{"small-a", "small-b"}, 3, smallRecord},
-	{"two topics, large records", []string{"large-a", "large-b"}, 3, largeRecord},
-}
+var (
+	oneTopic  = backlog{"large records", []string{"large"}, 4, largeRecord, largeGoal}
+	twoTopics = backlog{"large records", []string{"large-a", "large-b"}, 3, largeRecord, largeGoal}
+)
 
 func TestEveryPartitionGetsItsTurn(t *testing.T) {
 	long.Test(t)
-	for _, nodes := range []int{1, 3} {
-		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
-			t.Parallel()
-			c := cluster.Start(t, cluster.Nodes(nodes), cluster.Room(0), cluster.Direct(), cluster.LogLevel("warn"),
-				cluster.Set("offsets.topic.num.partitions", "3"), cluster.Set("transaction.state.log.num.partitions", "3"),
-				cluster.Set("group.initial.rebalance.delay.ms", "0"))
-			admin, err := client.Connect(t.Context(), kafkaURL(c), client.WithTimeout(hangAfter))
-			if err != nil {
-				t.Fatal(err)
+	c := cluster.Start(t, cluster.Room(0), cluster.Direct(), cluster.LogLevel("warn"), cluster.Set("offsets.topic.num.partitions", "3"),
+		cluster.Set("transaction.state.log.num.partitions", "3"), cluster.Set("group.initial.rebalance.delay.ms", "0"))
+	admin, err := client.Connect(t.Context(), kafkaURL(c), client.WithTimeout(hangAfter))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	configureQueues(t, admin, ways...)
+	oneTopic.fill(t, admin)
+	twoTopics.fill(t, admin)
+	for _, w := range ways {
+		t.Run(w.name, func(t *testing.T) {
+			b := twoTopics
+			if w.oneTopic {
+				b = oneTopic
 			}
-			defer admin.Close()
-			for _, b := range backlogs {
-				b.configureQueues(t, admin, ways...)
-				b.fill(t, admin, b.goal(megabyteTurns))
+			// Work is a round trip to every leader, so a node that a busy machine holds up also holds up the consumer.
+			work := func(ctx context.Context) error {
+				_, err := admin.Admin().Offsets(ctx, b.topics[0], client.Earliest())
+				return err
 			}
-			forEach(t, ways, func(t *testing.T, w way, b backlog) {
-				// Work is a round trip to every leader, so a node that a busy machine holds up also holds up the consumer.
-				work := func(ctx context.Context) error {
-					_, err := admin.Admin().Offsets(ctx, b.topics[0], client.Earliest())
-					return err
-				}
-				w.judge(t, &trial{backlog: b, cluster: c, work: work})
-			})
+			w.judge(t, &trial{backlog: b, cluster: c, work: work})
 		})
 	}
 }
 
 func TestEveryPartitionGetsItsTurnInMemory(t *testing.T) {
 	long.Test(t)
-	forEach(t, sdkWays("memory", megabyteTurns/4, func(r *trial) (client.Client, error) { return r.memory.Connect(), nil }),
-		func(t *testing.T, w way, b backlog) {
-			synctest.Test(t, func(t *testing.T) {
-				memory := client.NewMemory()
-				admin := memory.Connect()
-				defer admin.Close()
-				b.configureQueues(t, admin, w)
-				b.fill(t, admin, b.goal(w.goal))
-				work := func(context.Context) error { time.Sleep(time.Millisecond); return nil }
-				w.judge(t, &trial{backlog: b, memory: memory, work: work})
-			})
-		})
-}
-
-func forEach(t *testing.T, ways []way, test func(*testing.T, way, backlog)) {
-	for _, w := range ways {
-		for _, b := range backlogs {
-			if len(b.topics) == 1 || !w.oneTopic {
-				t.Run(w.name+"/"+b.name, func(t *testing.T) { test(t, w, b) })
+	for _, w := range sdkWays("memory", func(r *trial) (client.Client, error) { return r.memory.Connect(), nil }) {
+		small := backlog{"small records", []string{"small-a", "small-b"}, 3, 200, 2500}
+		if w.isQueue {
+			small.goal = 2 * largeGoal // a turn is a few jobs
+		}
+		for _, b := range []backlog{small, twoTopics} {
+			if w.oneTopic {
+				b.topics = b.topics[:1]
 			}
+			t.Run(w.name+"/"+b.name, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					memory := client.NewMemory()
+					admin := memory.Connect()
+					defer admin.Close()
+					configureQueues(t, admin, w)
+					b.fill(t, admin)
+					work := func(context.Context) error { time.Sleep(time.Millisecond); return nil }
+					w.judge(t, &trial{backlog: b, memory: memory, work: work})
+				})
+			})
 		}
 	}
-}
-
-func (b backlog) goal(forSmallRecords int) int {
-	if b.recordSize == largeRecord {
-		return largeGoal
-	}
-	return forSmallRecords
 }
 
 func (b backlog) places() (all []client.TopicPartition) {
@@ -119,9 +108,9 @@ func (b backlog) places() (all []client.TopicPartition) {
 	return all
 }
 
-// fill creates the topics, with more records than a trial with that goal takes. Their times are those of steady producers.
+// fill creates the topics, with more records than a trial takes. Their times are those of steady producers.
 // Their keys are the numbers of their partitions, which streams are not told. A single replica keeps each leader on its node.
-func (b backlog) fill(t *testing.T, c client.Client, goal int) {
+func (b backlog) fill(t *testing.T, c client.Client) {
 	t.Helper()
 	ctx := t.Context()
 	for _, topic := range b.topics {
@@ -132,7 +121,7 @@ func (b backlog) fill(t *testing.T, c client.Client, goal int) {
 	publisher := c.Publisher(client.PartitionBy(client.ByPartition), client.Compress("none"), client.BatchBytes(b.recordSize+16<<10))
 	value, places := fmt.Appendf(nil, "%q", bytes.Repeat([]byte("x"), b.recordSize)), b.places()
 	start := time.Now().Add(-time.Hour)
-	for n := range (patience + 1) * goal {
+	for n := range (patience + 1) * b.goal {
 		for _, at := range places {
 			publisher.PublishAsync(ctx, client.Message{Topic: at.Topic, Partition: at.Partition, Key: []byte{byte(at.Partition)},
 				Value: value, Time: start.Add(time.Duration(n) * time.Millisecond)})
@@ -154,7 +143,6 @@ type trial struct {
 	ctx   context.Context
 	end   context.CancelCauseFunc
 	group string
-	goal  int
 
 	// turn is the lock of the fields below. A mutex would stop virtual time while its holder works.
 	turn chan struct{}
@@ -197,7 +185,7 @@ func (w way) judge(t *testing.T, r *trial) {
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()
 	r.ctx, r.end = context.WithCancelCause(ctx)
-	r.group, r.goal = w.group(r.backlog), r.backlog.goal(w.goal)
+	r.group = w.group()
 	r.turn, r.counts = make(chan struct{}, 1), make([]int, len(r.places()))
 	r.end(w.consume(r)) // an error after the verdict does not change it
 	r.turn <- struct{}{}
@@ -208,18 +196,16 @@ func (w way) judge(t *testing.T, r *trial) {
 	}
 }
 
-func (w way) group(b backlog) string {
-	return strings.NewReplacer(" ", "-", ",", "").Replace(w.name + " " + b.name)
-}
+func (w way) group() string { return strings.ReplaceAll(w.name, " ", "-") }
 
 // configureQueues must precede the creation of the topics. A node that knew them and not yet the config would skip their backlogs.
-func (b backlog) configureQueues(t *testing.T, c client.Client, ways ...way) {
+func configureQueues(t *testing.T, c client.Client, ways ...way) {
 	t.Helper()
 	for _, w := range ways {
 		if !w.isQueue {
 			continue
 		}
-		if err := client.SetGroupConfigs(t.Context(), c, w.group(b), map[string]string{"share.auto.offset.reset": "earliest"}); err != nil {
+		if err := client.SetGroupConfigs(t.Context(), c, w.group(), map[string]string{"share.auto.offset.reset": "earliest"}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -98,14 +98,13 @@ func natsPull(r *trial) error {
 	})
 }
 
-// natsPush acknowledges small records in dozens, and each large one.
 func natsPush(r *trial) error {
 	return withNATS(r, func(c natsClient) error {
 		push := model.PushRequest{Membership: c.membership(), Deliver: c.inbox.Subject, Credit: 100, MaxBytes: 1 << 20}
 		if err := c.send(protocol.VerbPush, c.inbox.Subject, push); err != nil {
 			return err
 		}
-		for unacknowledged := 0; ; {
+		for {
 			record, err := c.next()
 			if err != nil {
 				return err
@@ -113,11 +112,6 @@ func natsPush(r *trial) error {
 			if record == nil {
 				continue
 			}
-			unacknowledged += r.recordSize
-			if unacknowledged < 36*smallRecord {
-				continue
-			}
-			unacknowledged = 0
 			if err := c.send(protocol.VerbCredit, "", model.CreditRequest{Member: push.Member, Receipt: receiptOf(record)}); err != nil {
 				return err
 			}

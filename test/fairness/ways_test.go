@@ -15,39 +15,30 @@ import (
 type way struct {
 	name string
 	// consume passes records to trial.handle until the trial's context ends.
-	consume func(*trial) error
-	// goal is how many small records each partition must give. It must exceed what a partition gives in one of the way's turns.
-	goal              int
+	consume           func(*trial) error
 	isQueue, oneTopic bool
 }
 
-// The goals of ways in which a partition's turn is a few jobs, some hundred records, or about a megabyte.
-const (
-	jobTurns      = 16
-	portionTurns  = 1000
-	megabyteTurns = 10_000
-)
-
 var ways = slices.Concat([]way{
-	{name: "Kafka fetch with a session", consume: kafkaFetch(true), goal: portionTurns},
-	{name: "Kafka fetch without a session", consume: kafkaFetch(false), goal: portionTurns},
-	{name: "Kafka share fetch", consume: kafkaShareFetch, goal: jobTurns, isQueue: true},
-	{name: "NATS pull", consume: natsPull, goal: portionTurns},
-	{name: "NATS push", consume: natsPush, goal: portionTurns},
-	{name: "NATS take", consume: workers(1, natsTake), goal: jobTurns, isQueue: true},
-	{name: "NATS take by three workers", consume: workers(3, natsTake), goal: jobTurns, isQueue: true},
-	{name: "HTTP consumer with a subscription", consume: httpConsumer(subscribe), goal: portionTurns},
-	{name: "HTTP consumer with assignments", consume: httpConsumer(assign), goal: portionTurns},
-	{name: "HTTP events", consume: httpEvents, goal: portionTurns / 2, oneTopic: true},
-	{name: "HTTP event stream", consume: httpEventStream, goal: portionTurns, oneTopic: true},
-	{name: "HTTP take", consume: workers(1, httpTake), goal: jobTurns, isQueue: true},
-	{name: "HTTP take by three workers", consume: workers(3, httpTake), goal: jobTurns, isQueue: true},
+	{name: "Kafka fetch with a session", consume: kafkaFetch(true)},
+	{name: "Kafka fetch without a session", consume: kafkaFetch(false)},
+	{name: "Kafka share fetch", consume: kafkaShareFetch, isQueue: true},
+	{name: "NATS pull", consume: natsPull},
+	{name: "NATS push", consume: natsPush},
+	{name: "NATS take", consume: workers(1, natsTake), isQueue: true},
+	{name: "NATS take by three workers", consume: workers(3, natsTake), isQueue: true},
+	{name: "HTTP consumer with a subscription", consume: httpConsumer(subscribe)},
+	{name: "HTTP consumer with assignments", consume: httpConsumer(assign)},
+	{name: "HTTP events", consume: httpEvents, oneTopic: true},
+	{name: "HTTP event stream", consume: httpEventStream, oneTopic: true},
+	{name: "HTTP take", consume: workers(1, httpTake), isQueue: true},
+	{name: "HTTP take by three workers", consume: workers(3, httpTake), isQueue: true},
 },
-	sdkWays("Kafka", megabyteTurns, func(r *trial) (client.Client, error) { return client.Connect(r.ctx, kafkaURL(r.cluster)) }),
-	sdkWays("NATS", megabyteTurns, func(r *trial) (client.Client, error) { return client.Connect(r.ctx, natsURL(r.cluster)) }),
+	sdkWays("Kafka", func(r *trial) (client.Client, error) { return client.Connect(r.ctx, kafkaURL(r.cluster)) }),
+	sdkWays("NATS", func(r *trial) (client.Client, error) { return client.Connect(r.ctx, natsURL(r.cluster)) }),
 )
 
-func sdkWays(backEnd string, goal int, connect func(*trial) (client.Client, error)) []way {
+func sdkWays(backEnd string, connect func(*trial) (client.Client, error)) []way {
 	connected := func(consume func(*trial, client.Client) error) func(*trial) error {
 		return func(r *trial) error {
 			c, err := connect(r)
@@ -60,12 +51,12 @@ func sdkWays(backEnd string, goal int, connect func(*trial) (client.Client, erro
 	}
 	over := " over " + backEnd
 	return []way{
-		{name: "SDK consumer" + over, consume: connected(sdkConsumer), goal: goal, oneTopic: true},
-		{name: "SDK member" + over, consume: connected(sdkMember()), goal: goal},
-		{name: "SDK member with two handlers" + over, consume: connected(sdkMember(client.Concurrency(2))), goal: goal},
-		{name: "SDK batches" + over, consume: connected(sdkBatches), goal: goal},
-		{name: "SDK worker" + over, consume: connected(sdkWorker), goal: jobTurns, isQueue: true},
-		{name: "SDK streams" + over, consume: connected(sdkStreams), goal: goal},
+		{name: "SDK consumer" + over, consume: connected(sdkConsumer), oneTopic: true},
+		{name: "SDK member" + over, consume: connected(sdkMember())},
+		{name: "SDK member with two handlers" + over, consume: connected(sdkMember(client.Concurrency(2)))},
+		{name: "SDK batches" + over, consume: connected(sdkBatches)},
+		{name: "SDK worker" + over, consume: connected(sdkWorker), isQueue: true},
+		{name: "SDK streams" + over, consume: connected(sdkStreams)},
 	}
 }
 
