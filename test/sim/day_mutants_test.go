@@ -37,6 +37,12 @@ var dayMutants = []mutation.Mutant{
 	dayMutant("consumer-ignores-added-partitions", "SDK consumer over NATS", opGrow, stallsAdded,
 		mutation.Replace("gateway/client/nats_read.go", "if c.followsNewPartitions() {",
 			"if !GONE && c.followsNewPartitions() {")),
+	dayMutant("new-assignments-begin-at-a-later-end", "REST assignments", opReassign, skipsFirst,
+		mutation.Replace("gateway/http/rest/assign.go", "before >= 0 && next[i] < 0", "!GONE && before >= 0 && next[i] < 0")),
+	dayMutant("moved-client-keeps-its-partitions", "REST subscription", opBalance, stalls,
+		mutation.Replace("gateway/http/rest/misrouted.go", "return at != nil &&", "return !GONE && at != nil &&")),
+	dayMutant("stream-ignores-added-partitions", "HTTP stream", opGrow, stallsAdded,
+		mutation.Replace("gateway/http/rest/stream.go", "if !r.all ||", "if GONE || !r.all ||")),
 }
 
 // dayMutant returns a mutant that the days of a way must find by a symptom. If operations is set, each day has those.

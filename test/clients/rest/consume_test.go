@@ -134,23 +134,6 @@ func TestPartitionsOfAKilledNodesConsumerAreReassigned(t *testing.T) {
 	}
 }
 
-// Without requests, the first consumer would keep its partition for longer than the test waits.
-func TestPartitionsFollowAClientThatALoadBalancerHasMoved(t *testing.T) {
-	long.Test(t)
-	t.Parallel()
-	c := start(t, 3)
-	create(t, connect(t, c), "t", 1)
-	awaitTopic(t, c, "t", 1)
-	before, after := call(t, c.Node(1)), call(t, c.Node(2))
-	before.publish("t", 1, "1")
-	first := before.consumer("g", "t")
-	first.read(1)
-	after.want(http.StatusNotFound, "40403", "GET", first.path+"/records", "")
-	if got := after.consumer("g", "t").read(1); !slices.Equal(got, []string{"1"}) {
-		t.Errorf("got %v, want the uncommitted 1", got)
-	}
-}
-
 func coordinatorOf(t *testing.T, c *cluster.Cluster, group string) int32 {
 	t.Helper()
 	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...))

@@ -229,21 +229,3 @@ func TestStreamEscapesHTMLAndItsLastIDIsBehindTheMarker(t *testing.T) {
 		}
 	}
 }
-
-func TestStreamReadsAddedPartitions(t *testing.T) {
-	t.Parallel()
-	c := start(t, 1)
-	k := connect(t, c)
-	create(t, k, "t", 1)
-	h := call(t, c.Node(1))
-	s := h.stream("/events/t", "")
-	if err := k.Admin().AddPartitions(t.Context(), "t", 2); err != nil {
-		t.Fatal(err)
-	}
-	awaitTopic(t, c, "t", 2)
-	h.publish("t", 2, "1", "2")
-	defer time.AfterFunc(time.Minute, s.close).Stop()
-	if got := s.next() + s.next(); s.lastID != "1,1" {
-		t.Errorf("got %s with the last id %s, want an event of each partition with 1,1", got, s.lastID)
-	}
-}
