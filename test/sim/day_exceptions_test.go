@@ -29,8 +29,6 @@ var exceptions = []*exception{
 		reason: "the locks of a share consumer belong to its session with one node, and are lost when the leader moves"},
 	{ways: kafkaWorkers, symptoms: []symptom{losesAttempt}, during: deployments,
 		reason: "Kafka's protocol can't give back a job that was fetched ahead without using up an attempt"},
-	{ways: []string{"Kafka share group"}, symptoms: []symptom{breaksSimulation}, detail: "has not returned 5m0s after its context ended",
-		known: "Kafka share group/seed=10", reason: "closing a share consumer of franz-go sometimes never returns"},
 
 	// NATS
 	{ways: []string{"NATS tail"}, symptoms: []symptom{skips, skipsFirst, skipsAdded, skipsInHandover, repeatsHandled, repeatsInHandover},

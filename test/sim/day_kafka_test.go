@@ -59,7 +59,7 @@ func poll(ctx context.Context, c *dayClient, cl *kgo.Client) ([]*kgo.Record, err
 			return records, failed.Err
 		}
 	}
-	return records, nil
+	return records, ctx.Err() // a poll that finds records ignores ctx
 }
 
 // kafkaFetch reads from the application's checkpoint. With a fetch session the node decides which partition is first in a response.
