@@ -42,7 +42,7 @@ var exceptions = []*exception{
 	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesConfirmed}, during: []string{opRestart},
 		known: "NATS tail/seed=410", reason: "a stopping node discards plain publishes while it still confirms flushes"},
 	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesConfirmed}, during: []string{opMove}, only: losesPartitions,
-		known: "SDK bounded read over Kafka/seed=7", reason: "a plain publish is lost when the only replica begins to move"},
+		known: "NATS tail/seed=1441", reason: "a plain publish is lost when the only replica begins to move"},
 	{ways: []string{"NATS tail"}, symptoms: []symptom{skipsInHandover, repeatsInHandover},
 		known: "NATS tail/seed=13", reason: "a connected tail misses or repeats records when a leader moves on purpose"},
 	{ways: append([]string{"NATS fetch", "NATS take", "NATS request"}, natsMembers...), symptoms: []symptom{waitsForTimer},
