@@ -143,7 +143,7 @@ type Host struct {
 	patches    atomic.Bool
 	tierHints  atomic.Bool
 	stopping   atomic.Bool
-	drain      replica.Drain
+	drain      drain
 	losses     losses
 	scrubbing  atomic.Pointer[ScrubberOptions]
 

@@ -33,9 +33,6 @@ const (
 // BeginStop is the first step of a stop. From now on, records with acks=1 are acknowledged only when a majority has them.
 func (h *Host) BeginStop() { h.stopping.Store(true) }
 
-// SetDraining says whether the node is drained or decommissioned. Its leaders then hold their producers for a successor that is behind.
-func (h *Host) SetDraining(draining bool) { h.drain.Active.Store(draining) }
-
 // TransferLeaderships transfers the leadership of each partition that is led here and has other members to one that is
 // caught up. It then calls done, after transferTimeout at the latest. If it is called before the node closes its listeners,
 // clients learn the new leaders from this node, and are hardly interrupted. Idle partitions whose turn does not come in that

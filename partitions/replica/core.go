@@ -58,7 +58,7 @@ type Config struct {
 	// Stopping reports whether the node has begun to stop. nil means never.
 	Stopping func() bool
 	// Drain is that of the node. If it is nil, the node is never drained.
-	Drain *Drain
+	Drain Drain
 	// Logger may be nil.
 	Logger *zerolog.Logger
 }

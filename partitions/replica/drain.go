@@ -2,7 +2,6 @@ package replica
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -13,19 +12,20 @@ import (
 //
 //   - It gives up when the successor stops advancing, and in any case before producers have waited for msg.DrainHold.
 //   - After a long hold in vain, the producers get msg.DrainPause, in which transfers keep their usual limit.
-//   - The held requests then leave in one burst, behind which the node's links may bring no acknowledgement for seconds. A resignation would
-//     lose records with acks=0 or 1, so for that pause no leader on the node takes such a silence for a stall.
+//   - The held requests then leave in one burst, behind which the node's links may bring no acknowledgement for seconds. A resignation
+//     would lose records with acks=0 or 1, so for that pause no leader on the node takes such a silence for a stall.
 //   - Held requests are rejected once the successor leads, and nobody would repeat those with acks=0. So a partition is not held within
 //     msg.DrainPause of such a request, and one that arrives ends the hold.
 //
 // A stop does not hold, since its time is limited, and neither does a leader whose node stays in service.
 
-// Drain is what the replicas of a node share about its drain. It is safe for concurrent use.
-type Drain struct {
-	// Active is set while the node is drained or decommissioned, so that its leaders have to leave.
-	Active atomic.Bool
-	// released is when a long hold has last ended in vain.
-	released atomic.Pointer[time.Time]
+// Drain is what the replicas of a node share about its drain.
+type Drain interface {
+	// Active reports whether the node is drained or decommissioned, so that its leaders have to leave.
+	Active() bool
+	// Released returns the time of the last NoteRelease, which is called when a long hold has ended in vain.
+	Released() time.Time
+	NoteRelease(time.Time)
 }
 
 // hold is the part of a transfer in which the successor catches up. It is zero if the transfer has none.
@@ -50,7 +50,7 @@ func (c *Core) newHold(now time.Time) hold {
 }
 
 func (c *Core) mayHold() bool {
-	return c.Drain != nil && c.Drain.Active.Load() && (c.Stopping == nil || !c.Stopping()) &&
+	return c.Drain != nil && c.Drain.Active() && (c.Stopping == nil || !c.Stopping()) &&
 		!slices.ContainsFunc(c.queue.waiting(), func(a *msg.Append) bool { return a.Acks == 0 })
 }
 
@@ -83,17 +83,13 @@ func (c *Core) checkHold(now time.Time) {
 func (c *Core) endHold(now time.Time) {
 	if began := c.transfer.hold.began; !began.IsZero() && now.Sub(began) > transferTime && c.role == msg.Leader {
 		c.pauseHolds(now)
-		c.Drain.released.Store(new(now))
+		c.Drain.NoteRelease(now)
 	}
 }
 
 // followsBurst reports whether the node's links may still be carrying the requests that a hold has released.
 func (c *Core) followsBurst(now time.Time) bool {
-	if c.Drain == nil {
-		return false
-	}
-	released := c.Drain.released.Load()
-	return released != nil && now.Sub(*released) < msg.DrainPause
+	return c.Drain != nil && now.Sub(c.Drain.Released()) < msg.DrainPause
 }
 
 func (c *Core) pauseHolds(now time.Time) { c.holdsFrom = now.Add(msg.DrainPause) }

@@ -20,7 +20,8 @@ const entryTime = 3 * tickTime
 // narrowGroup is led by member 1 on a draining node, whose links take entryTime for each entry.
 type narrowGroup struct {
 	*group
-	stopping, stuck bool
+	inService, stopping, stuck bool
+	released                   time.Time
 	// queued are the messages with entries, by their member.
 	queued map[uint64][]*raftpb.Message
 	// busy is until when the link to a member carries the last of them.
@@ -31,12 +32,15 @@ type narrowGroup struct {
 func newNarrowGroup(t *testing.T, behind time.Duration) *narrowGroup {
 	g := &narrowGroup{group: newGroup(t, 1, 2, 3), queued: map[uint64][]*raftpb.Message{}, busy: map[uint64]time.Time{}}
 	g.elect(1)
-	g.members[1].core.Drain = &Drain{}
-	g.members[1].core.Drain.Active.Store(true)
+	g.members[1].core.Drain = g
 	g.members[1].core.Stopping = func() bool { return g.stopping }
 	g.fallBehind(behind)
 	return g
 }
+
+func (g *narrowGroup) Active() bool              { return !g.inService }
+func (g *narrowGroup) Released() time.Time       { return g.released }
+func (g *narrowGroup) NoteRelease(now time.Time) { g.released = now }
 
 func (g *narrowGroup) fallBehind(by time.Duration) {
 	for range by / entryTime {
@@ -167,7 +171,7 @@ func TestDrainHoldsOnlyWhileTheSuccessorAdvances(t *testing.T) {
 
 func TestOtherTransfersKeepTheirLimit(t *testing.T) {
 	for name, change := range map[string]func(*narrowGroup){
-		"preferred election":     func(g *narrowGroup) { g.members[1].core.Drain.Active.Store(false) },
+		"preferred election":     func(g *narrowGroup) { g.inService = true },
 		"stop of a drained node": func(g *narrowGroup) { g.stopping = true },
 		"producer with acks=0":   func(g *narrowGroup) { g.write(0) },
 	} {
