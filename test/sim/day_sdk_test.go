@@ -36,7 +36,7 @@ func overKafka(run sdkProgram) program {
 
 func withSDK(ctx context.Context, c *dayClient, url string, run sdkProgram) error {
 	opts := []client.Option{client.WithName(c.Name), client.WithDialer(c.Dial), client.WithLogger(slog.New(skipLog{c}))}
-	if c.plan.readCommitted {
+	if c.plan.readCommitted && !c.plan.way.readsCommitted { // Transact can't seek past deleted messages after a strict error
 		opts = append(opts, client.WithSafeDefaults())
 	}
 	sdk, err := client.Connect(ctx, url, opts...)
