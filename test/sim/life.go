@@ -114,8 +114,8 @@ const unwindTime = time.Minute
 // end kills the process.
 func (l *life) end() {
 	l.dead = true
-	if c := l.node.cluster; c.inbox != nil {
-		l.timersUntil = c.Now() + unwindTime
+	if l.node != nil && l.node.cluster.inbox != nil { // a group's member has no node
+		l.timersUntil = l.node.cluster.Now() + unwindTime
 	}
 	l.held = nil
 	for _, f := range l.atEnd {
