@@ -59,7 +59,7 @@ func (c *Core) couldLead(next *Follower, counts func(*Follower) bool) bool {
 func (c *Core) tickStall(now time.Time) (resigned bool) {
 	before := c.stall
 	c.stall = stall{}
-	if !c.replica.Elected() || c.replica.OnlyMember() || c.replica.Commit() == c.replica.Last() || c.replica.FollowsBurst(now) {
+	if !c.replica.Elected() || c.replica.OnlyMember() || c.replica.Commit() == c.replica.Last() {
 		return false
 	}
 	for _, p := range c.followers {
@@ -80,7 +80,7 @@ func (c *Core) tickStall(now time.Time) (resigned bool) {
 		c.Health.NoteStall(msg.ResignTicks * c.TickInterval)
 	}
 	doesBetter := func(p *Follower) bool { return !c.Health.Stalled(p.node) && c.couldLead(p, ready) }
-	if c.stall.ticks >= msg.ResignTicks && slices.ContainsFunc(c.followers, doesBetter) {
+	if c.stall.ticks >= msg.ResignTicks && !c.replica.FollowsBurst(now) && slices.ContainsFunc(c.followers, doesBetter) {
 		c.Logger.Warn().Msg("the followers are linked but acknowledge no records, so this leader resigns: check this node's bandwidth")
 		c.Health.NoteResignation()
 		c.resign()

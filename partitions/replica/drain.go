@@ -13,7 +13,7 @@ import (
 //   - It gives up when the successor stops advancing, and in any case before producers have waited for msg.DrainHold.
 //   - After a long hold in vain, the producers get msg.DrainPause, in which transfers keep their usual limit.
 //   - The held requests then leave in one burst, behind which the node's links may bring no acknowledgement for seconds. A resignation
-//     would lose records with acks=0 or 1, so for that pause no leader on the node takes such a silence for a stall.
+//     would lose records with acks=0 or 1, so for that pause no leader on the node resigns for such a silence.
 //   - Held requests are rejected once the successor leads, and nobody would repeat those with acks=0. So a partition is not held within
 //     msg.DrainPause of such a request, and one that arrives ends the hold.
 //
@@ -23,7 +23,7 @@ import (
 type Drain interface {
 	// Active reports whether the node is drained or decommissioned, so that its leaders have to leave.
 	Active() bool
-	// Released returns the time of the last NoteRelease, which is called when a long hold has ended in vain.
+	// Released returns the time of the last NoteRelease, which is called when a long hold has released its requests.
 	Released() time.Time
 	NoteRelease(time.Time)
 }
@@ -81,8 +81,12 @@ func (c *Core) checkHold(now time.Time) {
 
 // endHold is called when a transfer ends.
 func (c *Core) endHold(now time.Time) {
-	if began := c.transfer.hold.began; !began.IsZero() && now.Sub(began) > transferTime && c.role == msg.Leader {
-		c.pauseHolds(now)
+	h := &c.transfer.hold
+	if h.began.IsZero() || now.Sub(h.began) <= transferTime || c.role != msg.Leader {
+		return
+	}
+	c.pauseHolds(now)
+	if c.queue.bytes > 0 && h.advanced.Sub(h.began) > transferTime { // otherwise a stall is not the hold's doing
 		c.Drain.NoteRelease(now)
 	}
 }

@@ -149,17 +149,31 @@ type soundNodes struct{ leadership.Unmonitored }
 func (soundNodes) Fit(msg.NodeID) bool                { return true }
 func (soundNodes) Path(_, _ msg.NodeID) msg.PathState { return msg.PathSound }
 
-func TestLeaderDoesNotResignBehindTheBurstOfAFailedHold(t *testing.T) {
-	g := newNarrowGroup(t, 15*time.Second)
-	g.members[1].core.leadership.Health = soundNodes{}
-	g.wantFailure(g.transfer(1, 2), transferTime, msg.DrainHold)
-	g.stuck = true
-	began := g.now
-	for g.leader() == 1 && g.now.Sub(began) < 2*msg.DrainPause {
-		g.step()
-	}
-	if got, want := g.now.Sub(began), msg.DrainPause+msg.ResignTicks*tickTime; (got - want).Abs() > time.Second {
-		t.Errorf("got a resignation after %v without acknowledgements, want it after %v", got, want)
+func TestOnlyTheBurstOfAFailedHoldDelaysAResignation(t *testing.T) {
+	const usual = msg.ResignTicks * tickTime
+	for name, c := range map[string]struct {
+		isStuck, holdsRequest bool
+		want                  time.Duration
+	}{
+		"a burst":                 {false, true, msg.DrainPause},
+		"nothing was held":        {false, false, usual},
+		"a stall before the hold": {true, true, usual - holdSilence},
+	} {
+		g := newNarrowGroup(t, 15*time.Second)
+		g.members[1].core.leadership.Health, g.stuck = soundNodes{}, c.isStuck
+		h := g.transfer(1, 2)
+		if c.holdsRequest {
+			g.write(1)
+		}
+		g.wantFailure(h, transferTime, msg.DrainHold)
+		g.stuck = true
+		began := g.now
+		for g.leader() == 1 && g.now.Sub(began) < 2*msg.DrainPause {
+			g.step()
+		}
+		if got := g.now.Sub(began); (got - c.want).Abs() > time.Second {
+			t.Errorf("%s: got a resignation %v after the hold, want it after %v", name, got, c.want)
+		}
 	}
 }
 
