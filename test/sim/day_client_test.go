@@ -83,11 +83,22 @@ func (c *dayClient) committed(partition int32, next int64) {
 	if stored() >= next {
 		return
 	}
-	time.AfterFunc(dayTick, func() {
-		if offset := stored(); offset < next {
+	var look func()
+	look = func() {
+		var isOver bool
+		c.day.locked(func() { isOver = c.day.ended != 0 })
+		if isOver {
+			return
+		}
+		switch offset := stored(); {
+		case offset >= next:
+		case offset < 0 && time.Since(since) < failure.silence: // the offsets topic may have lost its leader meanwhile
+			time.AfterFunc(dayTick, look)
+		default:
 			c.report(&c.seen.falseCommits, since, partition, "committed %d, and the group has %d", next, offset)
 		}
-	})
+	}
+	time.AfterFunc(dayTick, look)
 }
 
 // notified reports that the client has learned of records that it won't get, or that a bounded read leaves out.
@@ -198,7 +209,7 @@ func (c *dayClient) publishEach(ctx context.Context, publish func(order) error) 
 		if err := publish(o); err == nil {
 			c.acknowledged(o)
 		} else if ctx.Err() == nil {
-			c.waited("a publish that fails: "+err.Error(), o.madeAt)
+			c.report(&c.seen.failedPublishes, o.madeAt, o.partition, "fails to publish: %v", err)
 		}
 	}
 	return nil

@@ -148,6 +148,8 @@ type clientHistory struct {
 	joins []report
 	// timers are the waits for its own timers, and failures the errors that looked final.
 	timers, failures []report
+	// failedPublishes are those that a library has given up.
+	failedPublishes []report
 	// notices say that records are left out, ends that a bounded read is complete, and falseCommits that a commit has not been stored.
 	notices, ends, falseCommits []report
 	acknowledged                []acknowledgement

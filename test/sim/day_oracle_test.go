@@ -52,8 +52,9 @@ var (
 	stalls      = symptom{5, "never gets the last records"}
 	stallsAdded = symptom{5, "never reads a new partition"}
 
-	givesUp        = symptom{6, "gets an error that looks final"}
-	repeatsForEver = symptom{6, "gets records again and again"}
+	givesUp         = symptom{6, "gets an error that looks final"}
+	stopsPublishing = symptom{6, "never publishes again"}
+	repeatsForEver  = symptom{6, "gets records again and again"}
 
 	waitsForTimer = symptom{7, "waits for a long timer of its own"}
 	losesAttempt  = symptom{7, "loses an attempt of a job"}
@@ -110,6 +111,7 @@ func judge(h *history) []finding {
 		o.checkBoundedReads(l)
 	}
 	o.checkShares()
+	o.checkPublisherRecovers()
 	for _, c := range h.clients {
 		o.checkReports(c)
 		o.checkAcknowledged(c)
@@ -388,6 +390,11 @@ func (o *oracle) checkReports(c *clientHistory) {
 			o.findIn(c.way, givesUp, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
+	for _, r := range c.failedPublishes {
+		if o.isPlanned(r.span) && !o.isDuring(r.span, opRecreate) {
+			o.findIn(c.way, givesUp, r.partition, r.span, "%s %s", c.name, r.text)
+		}
+	}
 	for _, r := range c.falseCommits {
 		if !o.isDuring(r.span, opRecreate) {
 			o.findIn(c.way, commitsNothing, r.partition, r.span, "%s %s", c.name, r.text)
@@ -397,6 +404,15 @@ func (o *oracle) checkReports(c *clientHistory) {
 		if r.to-r.from >= longTimer && o.isPlanned(r.span) {
 			o.findIn(c.way, waitsForTimer, r.partition, r.span, "%s %s", c.name, r.text)
 		}
+	}
+}
+
+// checkPublisherRecovers finds a publisher that gets nothing acknowledged after the last operation.
+func (o *oracle) checkPublisherRecovers() {
+	last := o.periods[len(o.periods)-1].span
+	isLate := func(a acknowledgement) bool { return a.to >= last.from }
+	if !slices.ContainsFunc(o.clients, func(c *clientHistory) bool { return slices.ContainsFunc(c.acknowledged, isLate) }) {
+		o.findIn(o.plan.publisher.name, stopsPublishing, anyPartition, last, "no record was acknowledged in the evening")
 	}
 }
 
