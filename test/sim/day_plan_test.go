@@ -64,7 +64,8 @@ func operationsOf(w *way) []*operation {
 	return slices.DeleteFunc(slices.Clone(operations), func(o *operation) bool { return o.appliesTo != nil && !o.appliesTo(w) })
 }
 
-// hash is the source of all draws. Each has a name, so neither shrinking nor a new row in a table changes the others.
+// hash is the source of all draws. Each has a name, so shrinking changes no other one. A new row in a table changes only the days
+// that draw it, which may include that of a known fault.
 func (p dayPlan) hash(name string) uint64 {
 	sum := sha256.Sum256(fmt.Append(nil, p.name(), " ", name))
 	return binary.BigEndian.Uint64(sum[:])

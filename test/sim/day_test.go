@@ -37,6 +37,7 @@ var (
 
 func TestOrdinaryDay(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the goroutines take turns anyway, and waking a second thread costs a fifth more
+	checkOperationNames(t)
 	shownBy := map[*exception]string{}
 	var days int
 	var simulated time.Duration
@@ -62,7 +63,20 @@ func TestOrdinaryDay(t *testing.T) {
 	}
 }
 
-// isSoak reports whether this run has chosen a number of days, as the seeds draw them, for all ways. It also has the days of known faults.
+// checkOperationNames rejects a misspelt -day.operations, with which a day would pass without that operation.
+func checkOperationNames(t *testing.T) {
+	known := []string{"none"}
+	for _, o := range operations {
+		known = append(known, o.name)
+	}
+	for name := range strings.SplitSeq(*dayOperations, ",") {
+		if name != "" && !slices.Contains(known, name) {
+			t.Fatalf("invalid -day.operations: got %q, want one of %q", name, known)
+		}
+	}
+}
+
+// isSoak reports whether this run has chosen a number of days, as the seeds draw them, for all ways.
 func isSoak() bool {
 	allWays := sim.FranzLocksAreVirtual && !strings.Contains(flag.Lookup("test.run").Value.String(), "/")
 	return allWays && *daySeeds > 0 && *daySeed == 0 && *dayOperations == ""
@@ -82,12 +96,6 @@ func seedsOf(w *way) (seeds []uint64) {
 	}
 	for i := range count {
 		seeds = append(seeds, uint64(i+1))
-	}
-	for _, e := range exceptions {
-		var seed uint64
-		if _, err := fmt.Sscanf(e.known, w.name+"/seed=%d", &seed); err == nil && isSoak() && !slices.Contains(seeds, seed) {
-			seeds = append(seeds, seed)
-		}
 	}
 	return seeds
 }
@@ -139,9 +147,25 @@ func shrinkDay(t *testing.T, h *history, f finding) (*history, finding) {
 	return h, f
 }
 
+// knownTries is how often the day of a known fault is run until it shows the fault, which may need a certain interleaving.
+const knownTries = 10
+
+func repeatKnownDay(t *testing.T, e *exception, shownBy map[*exception]string) {
+	for _, w := range ways {
+		var seed uint64
+		if _, err := fmt.Sscanf(e.known, w.name+"/seed=%d", &seed); err != nil {
+			continue
+		}
+		for try := 0; try < knownTries && shownBy[e] == ""; try++ {
+			t.Run(e.known, func(t *testing.T) { checkDay(t, drawDay(w, seed), shownBy) })
+		}
+	}
+}
+
 // checkKnownFaultsShow fails for each known fault that no day has shown, since its row would hide the fault's return.
 func checkKnownFaultsShow(t *testing.T, shownBy map[*exception]string) {
 	for _, e := range exceptions {
+		repeatKnownDay(t, e, shownBy)
 		switch {
 		case e.known == "":
 		case shownBy[e] == "":
