@@ -59,7 +59,8 @@ func (m *natsMember) commit(ctx context.Context) {
 
 func (m *natsMember) leave(ctx context.Context) error {
 	var err error
-	if m.commit(ctx); m.plan.autoCommit && m.after != nil {
+	m.commit(ctx)
+	if m.plan.autoCommit && m.after != nil {
 		err = m.call(ctx, groupSubject(protocol.VerbCommit), model.CommitRequest{Member: m.Name, After: m.after}, nil)
 	}
 	return errors.Join(err, m.call(ctx, groupSubject(protocol.VerbLeave), model.LeaveRequest{Member: m.Name}, nil))
