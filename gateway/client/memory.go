@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -51,7 +52,26 @@ type memoryRecord struct {
 	deleted     bool
 }
 
-// readLog returns up to maxMessages messages of a log with offsets from next to end, and the offset to continue at.
+// cloneMessage returns a message that shares no memory with m. An application owns the bytes that it publishes and reads, so every message
+// that enters or leaves a log is cloned.
+func cloneMessage(m Message) Message {
+	m.Key, m.Value, m.Headers = bytes.Clone(m.Key), bytes.Clone(m.Value), slices.Clone(m.Headers)
+	for i, h := range m.Headers {
+		m.Headers[i].Value = bytes.Clone(h.Value)
+	}
+	return m
+}
+
+// appendClones appends a clone of each message.
+func appendClones(to, messages []Message) []Message {
+	for _, m := range messages {
+		to = append(to, cloneMessage(m))
+	}
+	return to
+}
+
+// readLog returns up to maxMessages messages of a log with offsets from next to end, and the offset to continue at. They share the log's
+// bytes, since a caller may keep only a few of them: see appendClones.
 func readLog(log []memoryRecord, next, end int64, committed bool, maxMessages int) (messages []Message, _ int64) {
 	for ; next < min(end, int64(len(log))) && len(messages) < maxMessages; next++ {
 		r := &log[next]
@@ -222,7 +242,7 @@ func (s *memorySender) append(m Message) (Ack, error) {
 	if err := s.backend.schedule(t, &m); err != nil {
 		return Ack{}, err
 	}
-	t.partitions[p] = append(t.partitions[p], memoryRecord{Message: m, transaction: transaction})
+	t.partitions[p] = append(t.partitions[p], memoryRecord{Message: cloneMessage(m), transaction: transaction})
 	s.backend.notifyChange()
 	ack := Ack{Partition: p, Offset: m.Offset, Time: m.Time}
 	if s.cfg.acks == AcksNone {

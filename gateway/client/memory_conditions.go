@@ -78,7 +78,7 @@ func (m *memoryBackend) appendIf(w *conditionalWrite) (Ack, error) {
 			m.delayed, t.partitions[p] = pending, t.partitions[p][:end] // all messages or none
 			return Ack{}, err
 		}
-		t.partitions[p] = append(t.partitions[p], memoryRecord{Message: one})
+		t.partitions[p] = append(t.partitions[p], memoryRecord{Message: cloneMessage(one)})
 	}
 	m.notifyChange()
 	return Ack{Partition: p, Offset: end, Time: millis(w.messages[0].Time)}, nil
@@ -107,6 +107,6 @@ func (m *Memory) lookUp(operation string, q model.KeyQuery) (Message, error) {
 	case offset == Absent:
 		return Message{}, fmt.Errorf("%s: %w", operation, ErrKeyAbsent)
 	default:
-		return t.partitions[p][offset].Message, nil
+		return cloneMessage(t.partitions[p][offset].Message), nil
 	}
 }

@@ -189,7 +189,7 @@ func (s *memoryGroupSession) readAvailable(maxMessages int) polled {
 			if n := s.fitting(read); n < len(read) {
 				read, next, maxMessages = read[:n], read[n].Offset, 0 // the poll ends here
 			}
-			got.messages, got.next[tp], s.nextOffsets[tp] = append(got.messages, read...), next, next
+			got.messages, got.next[tp], s.nextOffsets[tp] = appendClones(got.messages, read), next, next
 			if len(got.messages) >= maxMessages {
 				s.resumeAt = at + 1
 			}

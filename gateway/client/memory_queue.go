@@ -187,7 +187,7 @@ func (s *memoryWorker) acquire(n int, now time.Time) (jobs []*heldJob, due time.
 			g.turn++
 			q.served = g.turn
 			for _, record := range log[r.First : r.Last+1] {
-				jobs = append(jobs, &heldJob{Job: Job{record.Message, r.Deliveries}, lock: lock})
+				jobs = append(jobs, &heldJob{Job: Job{cloneMessage(record.Message), r.Deliveries}, lock: lock})
 			}
 		}
 		s.backend.commit(g, q, now)

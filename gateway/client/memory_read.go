@@ -100,7 +100,7 @@ func (r *memoryReader) readAvailable() (messages []Message, done bool, changed <
 		if n := countWithin(read, memoryTurnBytes); n < len(read) {
 			read, r.nextOffsets[p] = read[:n], read[n].Offset
 		}
-		messages = append(messages, read...)
+		messages = appendClones(messages, read)
 		done = done && r.nextOffsets[p] >= end
 	}
 	return messages, done, r.backend.changed, nil

@@ -26,6 +26,7 @@ var onlyInTroupe = map[string]string{
 
 	"a queue is created by many and keeps an operator's configs": "staging topics",
 	"a queue that keeps its jobs limits only the finished ones":  "finished.retention.ms",
+	"changing a message does not change the log":                 "conditional writes",
 }
 
 func TestClientsBehaveTheSameWithApacheKafka(t *testing.T) {

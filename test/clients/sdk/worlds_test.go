@@ -27,6 +27,7 @@ var behaviour = []struct {
 	{"a flush waits for all acknowledgements", aFlushWaitsForAllAcknowledgements},
 	{"publish to a partition", publishToAPartition},
 	{"what can't be published", whatCantBePublished},
+	{"changing a message does not change the log", changingAMessageDoesNotChangeTheLog},
 	{"only guilty messages of a rejected batch fail", onlyGuiltyMessagesOfARejectedBatchFail},
 	{"a transaction splits batches that are too large", aTransactionSplitsBatchesThatAreTooLarge},
 	{"failed publishes are logged and strict errors", failedPublishesAreLoggedAndStrictErrors},
