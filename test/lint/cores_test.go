@@ -31,7 +31,7 @@ var cores = []string{
 	"!coordinator/txn/meter.go",
 	"actors/network/bus/presence/*.go", "actors/network/relay/routes.go", "actors/network/detour/route_state.go",
 	"gateway/broker/member/*.go", "gateway/nats/protocol/*.go", "gateway/broker/model/*.go", "gateway/broker/queue/*.go",
-	"gateway/due/*.go", "gateway/broker/delay/schedule/*.go", "gateway/ops/clusterhealth/*.go",
+	"gateway/broker/reading/*.go", "gateway/due/*.go", "gateway/broker/delay/schedule/*.go", "gateway/ops/clusterhealth/*.go",
 	"gateway/client/order/*.go", "gateway/client/outbox/*.go",
 }
 

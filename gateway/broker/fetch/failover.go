@@ -9,11 +9,8 @@ import (
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/reading"
 )
-
-// A read with Patience is repeated up to leaderRetries times, leaderRetryDelay apart. That outlasts a failover, and still reports a
-// partition that is offline.
-const leaderRetries, leaderRetryDelay = 30, 100 * time.Millisecond
 
 // IsLeaderChange reports whether a read has failed because it has found no leader, or a former one.
 func IsLeaderChange(err error) bool {
@@ -31,7 +28,7 @@ func (o *operation) beginPatiently(began time.Time, retries int) {
 	attempt := &operation{reader: r, client: o.client, q: o.q, charged: o.charged, known: o.known, done: func(result Result) {
 		// A read whose leader's node is lost times out, as does one that is cancelled.
 		leaderLost := IsLeaderChange(result.Err) || errors.Is(result.Err, kerr.RequestTimedOut) && o.cancelled() == nil
-		if !leaderLost || retries == 0 || r.o.Clock.Now().Sub(began)+leaderRetryDelay > o.q.Patience {
+		if !leaderLost || retries == 0 || r.o.Clock.Now().Sub(began)+reading.RetryDelay > o.q.Patience {
 			o.done(result)
 			return
 		}
@@ -42,7 +39,7 @@ func (o *operation) beginPatiently(began time.Time, retries int) {
 	attempt.begin()
 }
 
-// pause calls again after leaderRetryDelay, or else ends the read. Meanwhile the read counts as one that waits.
+// pause calls again after reading.RetryDelay, or else ends the read. Meanwhile the read counts as one that waits.
 func (o *operation) pause(failed Result, again func()) {
 	r := o.reader
 	slot := r.waiting.For(auth.PrincipalOf(o.client))
@@ -51,7 +48,7 @@ func (o *operation) pause(failed Result, again func()) {
 		return
 	}
 	failed.Release()
-	r.o.Clock.AfterFunc(leaderRetryDelay, func() {
+	r.o.Clock.AfterFunc(reading.RetryDelay, func() {
 		slot.Release()
 		select {
 		case <-r.closing:

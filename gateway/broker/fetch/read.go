@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/reading"
 )
 
 // responseTimeout is how much longer than its wait a read from another node may take, and lookupTimeout how long a lookup may.
@@ -48,7 +49,7 @@ func (r *Reader) Read(c *auth.Client, q Request, done func(Result)) (cancel func
 	if err := o.admit(); err != nil {
 		done(Result{Status: model.FetchStatus{TopicID: o.q.TopicID}, Err: err})
 	} else if q.Patience > 0 && q.isRepeatable() {
-		o.beginPatiently(r.o.Clock.Now(), leaderRetries)
+		o.beginPatiently(r.o.Clock.Now(), reading.Retries)
 	} else {
 		o.begin()
 	}

@@ -2,8 +2,6 @@ package member
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,6 +9,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/reading"
+	"github.com/troupe/troupe/gateway/quota"
 )
 
 const (
@@ -18,24 +18,16 @@ const (
 	pushWait = 10 * time.Second
 	// fetchGrace is how much longer than its wait a fetch may take.
 	fetchGrace = 5 * time.Second
-	// fetchRetryDelay is the delay before fetching again from a leader that could not answer, busyRetryDelay the delay
-	// after Busy.
-	fetchRetryDelay = 50 * time.Millisecond
-	busyRetryDelay  = 5 * time.Millisecond
 	// minFetchBytes and maxFetchBytes limit the size of a fetch, in bytes.
 	minFetchBytes = 16 << 10
 	maxFetchBytes = 1 << 20
 )
 
 // Busy is the result of a fetch that the session can't carry out or complete at the moment. The member repeats it soon.
-var Busy = msg.Errorf(kerr.ThrottlingQuotaExceeded, "too much is queued for sending")
+var Busy = Throttled(5 * time.Millisecond)
 
-// Throttled is the result of a fetch that the client's quota does not allow yet. The member repeats it after this time.
-type Throttled time.Duration
-
-func (t Throttled) Error() string {
-	return fmt.Sprintf("the client's quota is used up; it may read again in %v", time.Duration(t))
-}
+// Throttled returns the result of a fetch that the client's quota does not allow yet. The member repeats it after the pause.
+func Throttled(pause time.Duration) error { return &quota.Throttled{Pause: pause} }
 
 // fetching is a fetch that has not been answered.
 type fetching struct {
@@ -212,19 +204,15 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 	}
 	m.forgetFetch(p)
 	p.tried, p.outOfRange = true, false
-	var throttled Throttled
+	action, pause := reading.Judge(err)
 	switch code := kerr.TypedErrorForCode(msg.Code(err)); {
 	case err == nil && resolveOnly:
 		m.resolved(p, began)
 	case err == nil:
 		p.hasMore = p.position < end
-	case errors.Is(err, Busy):
-		p.retryAt, p.hasMore = now.Add(busyRetryDelay), true
-	case errors.As(err, &throttled):
-		p.retryAt, p.hasMore = now.Add(time.Duration(throttled)), true
-	case code == kerr.OffsetOutOfRange && !resolveOnly && m.settings.ReportGaps:
+	case action == reading.Reset && !resolveOnly && m.settings.ReportGaps:
 		p.outOfRange, p.hasMore, m.changed = true, false, true
-	case code == kerr.OffsetOutOfRange && !resolveOnly:
+	case action == reading.Reset && !resolveOnly:
 		m.reset(p, cmp.Or(m.settings.OutOfRange, m.settings.Reset), err.Error())
 	case code == kerr.UnknownTopicID: // the next heartbeat brings the assignment of the new topic
 		p.retryAt, p.hasMore = now.Add(heartbeatRetryDelay), false
@@ -233,8 +221,8 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 		}
 	case code == kerr.TopicAuthorizationFailed:
 		p.retryAt, p.hasMore, m.failure = now.Add(heartbeatRetryDelay), false, err
-	default:
-		p.retryAt, p.hasMore = now.Add(fetchRetryDelay), false
+	default: // nothing ends a member but its client, and the group takes away a partition that is gone
+		p.retryAt, p.hasMore = now.Add(pause), action == reading.Retry
 	}
 	m.settle()
 }

@@ -13,7 +13,7 @@
 //	membership.go                   a consumer's place in its group, which ends when its client loses access
 //	misrouted.go                    frees the partitions of a consumer whose client a load balancer has moved to another node
 //	deleted.go                      keeps a consumer's offsets in a deleted topic from applying to a new one
-//	events.go, reader.go, stream.go plain JSON, and Server-Sent Events, whose partitions take turns (turns.go)
+//	events.go, reader.go, stream.go plain JSON, and Server-Sent Events; gateway/broker/reading decides what to fetch
 //	queues.go, queue_acks.go        workers of share groups take jobs, and acknowledge them
 //	republish.go                    publishes events in the shape in which they were read
 //	take.go, deliver.go             choose the records of a response, and write those of a consumer

@@ -3,21 +3,17 @@ package rest
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/reading"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/quota"
 )
 
 const (
@@ -25,13 +21,9 @@ const (
 	maxPartitions = 100
 	// fetchBytes is the size of one fetch, of which there can be one in memory for each partition.
 	fetchBytes = 32 << 10
-	// fetchWait is how long one fetch waits for records.
-	fetchWait = 10 * time.Second
-	// retryInterval is the pause of a stream after an error that may pass.
-	retryInterval = 200 * time.Millisecond
 )
 
-// reader reads partitions. It fetches on a goroutine for each, and decodes on that of the request. It must be closed.
+// reader reads partitions as its plan says. Each fetch has a goroutine, and all else happens on that of the request. It must be closed.
 type reader struct {
 	q         *request
 	places    []Place
@@ -40,23 +32,16 @@ type reader struct {
 	all bool
 	// topicIDs makes a fetch fail if its topic was deleted and created again.
 	topicIDs map[string]model.TopicID
-	// start is where to begin in the partitions that have no position yet, which is -1 in next.
+	// start, next and reset are those of the plan, which shares next.
 	start model.Start
 	next  []int64
-	// reset is where to continue if the log does not have a position: model.FromEarliest, FromLatest or FromNone.
 	reset string
-	// patient means that the reader goes on after errors that may pass.
-	patient bool
 	// partial means that a response may leave out unavailable partitions, as it promises no order between partitions.
 	partial bool
-	// wait is how long a long poll may take. A change of leader does not end it.
-	wait time.Duration
-	// failures has, for each partition of a patient reader, why its last fetch has failed, or nil.
-	failures []atomic.Pointer[model.Error]
-	// open means that the headers of a stream were sent.
-	open bool
-	// turns are those of a stream.
-	turns turns
+	plan    reading.Plan
+	// open means that the headers of a stream were sent. pingAt is when its next comment is due.
+	open   bool
+	pingAt time.Time
 	// slots is a request's part of maxFollowing.
 	slots budget.Reservation
 
@@ -75,8 +60,6 @@ type fetched struct {
 	*fetch.Fetched
 	index int // of the partition in the reader
 	err   error
-	// missed is the offset that the log does not have, if the fetch has begun at the reader's reset instead.
-	missed *int64
 }
 
 // newReader returns a reader for what the request's parameters and the header Last-Event-ID select.
@@ -92,7 +75,7 @@ func newReader(q *request) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{q: q, patient: q.answerType == typeStream, isolation: model.IsolationCommitted, reset: model.FromEarliest,
+	r := &reader{q: q, isolation: model.IsolationCommitted, reset: model.FromEarliest,
 		topicIDs: map[string]model.TopicID{t.Name: t.ID}}
 	if given.Has("partition") {
 		n, err := partitionNumber(given.Get("partition"))
@@ -137,7 +120,7 @@ func (r *reader) reserveSlots() error {
 // startFrom sets where to begin: "earliest", "latest" or a time. Streams begin with the next event, other answers with the first.
 func (r *reader) startFrom(from string) error {
 	switch {
-	case from == "" && r.patient:
+	case from == "" && r.q.answerType == typeStream:
 		from = model.FromLatest
 	case from == "":
 		from = model.FromEarliest
@@ -185,36 +168,9 @@ func (r *reader) position() string {
 		if i > 0 {
 			b.WriteByte(',')
 		}
-		b.WriteString(strconv.FormatInt(offset, 10))
+		b.WriteString(strconv.FormatInt(max(offset, 0), 10)) // only "earliest" may still be unknown
 	}
 	return b.String()
-}
-
-// follow fetches from a partition, and sends one result: at once if wait is 0, and otherwise when there are records.
-func (r *reader) follow(index int, wait time.Duration) {
-	next := r.next[index]
-	r.fetching.Go(func() {
-		for r.ctx.Err() == nil {
-			began := r.q.api.o.Clock.Now()
-			f := r.fetch(index, next, wait)
-			if r.patient {
-				f = r.pay(f, next)
-				r.failures[index].Store(model.ErrorOf(f.err))
-			}
-			_, found := f.First()
-			if f.err == nil && (found || wait == 0) || f.err != nil && !(r.patient && r.passes(f.err)) {
-				r.results <- f
-				return
-			}
-			if f.Release(); f.err != nil {
-				continue
-			}
-			if f.Status.Next == next && r.q.api.o.Clock.Now().Sub(began) < wait/2 {
-				r.pause(retryInterval) // the leader has too many waiting fetches, and responds at once
-			}
-			next = f.Status.Next
-		}
-	})
 }
 
 // release releases the results that were received.
@@ -238,135 +194,90 @@ func (r *reader) close() {
 	r.release()
 }
 
-// passes waits after an error that may pass. It returns false for any other.
-func (r *reader) passes(err error) bool {
-	pause := retryInterval
-	if t := new(quota.Throttled); errors.As(err, &t) {
-		r.q.usage().Counters().Throttled(r.q.api.o.Clock.Now(), t.Pause)
-		pause = min(max(t.Pause, pause), time.Second)
-	} else if !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
-		return false
-	}
-	return r.pause(pause)
+// begin makes the reader's plan. wait is how long a response waits for its first record.
+func (r *reader) begin(kind reading.Kind, wait time.Duration) {
+	r.ctx, r.stop = context.WithCancel(r.q.Context())
+	r.results = make(chan *fetched, maxPartitions)
+	r.plan = reading.Plan{Kind: kind, Next: r.next, Start: r.start, Reset: r.reset, Began: r.now(), Wait: wait, Consume: r.consume,
+		Charge: r.charge}
 }
 
-// pause waits for a while. It returns false if the node stops.
-func (r *reader) pause(d time.Duration) bool {
-	passed := make(chan struct{})
-	timer := r.q.api.o.Clock.AfterFunc(d, func() { close(passed) })
-	defer timer.Stop()
+func (r *reader) now() time.Time { return r.q.api.o.Clock.Now() }
+
+// fetch reads a partition in the background.
+func (r *reader) fetch(index int, from model.Start, wait time.Duration) {
+	at := r.places[index]
+	ask := fetch.NewRequest(at.Topic, at.Partition, &model.FetchRequest{Start: from, TopicID: r.topicIDs[at.Topic], MaxBytes: fetchBytes,
+		WaitMillis: int(wait.Milliseconds()), Isolation: r.isolation})
+	ask.InRack, ask.Unmetered = true, true
+	r.fetching.Go(func() {
+		got, err := r.q.reader().FetchRequest(r.ctx, r.q.client, ask)
+		r.results <- &fetched{got, index, blamePartition(r.q.api.o.Broker(), at, err)}
+	})
+}
+
+// step starts the fetches that are due, and waits until there is a result, or the plan has more to do, at most for limit.
+func (r *reader) step(limit time.Duration) error {
+	due := make(chan struct{})
+	defer r.q.api.o.Clock.AfterFunc(min(r.plan.Due(r.now(), r.fetch), limit), func() { close(due) }).Stop()
 	select {
-	case <-passed:
+	case f := <-r.results:
+		if err := r.receive(f); err != nil {
+			return cmp.Or(r.ctx.Err(), err)
+		}
+	case <-due:
 	case <-r.q.reader().Closing():
-		return false
+		return errStreamEnded
 	case <-r.ctx.Done():
 	}
-	return true
+	return r.ctx.Err()
 }
 
-// fetch reads a partition from an offset on or, if it is negative, from the reader's start. If the log does not have the offset, it
-// continues at the reader's reset.
-func (r *reader) fetch(index int, next int64, wait time.Duration) *fetched {
-	at := r.places[index]
-	ask := fetch.NewRequest(at.Topic, at.Partition, &model.FetchRequest{Start: r.start, TopicID: r.topicIDs[at.Topic], MaxBytes: fetchBytes,
-		WaitMillis: int(wait.Milliseconds()), Isolation: r.isolation})
-	ask.InRack, ask.Patience, ask.Unmetered = true, r.wait, true
-	if next >= 0 {
-		ask.Start = model.Start{Offset: &next}
-	}
-	got, err := r.q.reader().FetchRequest(r.ctx, r.q.client, ask)
-	var missed *int64
-	if errors.Is(err, kerr.OffsetOutOfRange) && r.reset != model.FromNone {
-		missed = ask.Start.Offset
-		got.Release()
-		ask.Start = model.Start{From: r.reset}
-		got, err = r.q.reader().FetchRequest(r.ctx, r.q.client, ask)
-	}
-	return &fetched{got, index, blamePartition(r.q.api.o.Broker(), at, err), missed}
-}
-
-// receive moves the reader to the beginning of a result, and keeps the result if it has batches. It returns the result's error.
+// receive passes a result to the plan, and keeps it if it has records to be sent.
 func (r *reader) receive(f *fetched) error {
-	if at := r.places[f.index]; f.missed != nil && f.err == nil {
-		r.warn("partition %d of %s has no offset %d: continued at the %s one, %d", at.Partition, at.Topic, *f.missed, r.reset,
-			f.Status.Offset)
+	_, found := f.First()
+	found = found && f.err == nil
+	missed, err := r.plan.Fetched(r.now(), f.index, &f.Status, found, f.err)
+	if at := r.places[f.index]; missed >= 0 {
+		r.warn("partition %d of %s has no offset %d: continued at the %s one, %d", at.Partition, at.Topic, missed, r.reset, f.Status.Offset)
 	}
-	if _, found := f.First(); found && f.err == nil {
-		r.next[f.index], r.pending = f.Status.Offset, append(r.pending, f)
-		return nil
+	if found && (r.plan.Kind != reading.Stream || r.plan.Pay(r.now(), f.index, f.Size())) {
+		r.pending = append(r.pending, f)
+	} else {
+		f.Release()
 	}
-	if f.Release(); f.err == nil {
-		r.next[f.index] = f.Status.Next
-	}
-	return f.err
+	return err
 }
 
-// begin follows each partition. No fetch may be running.
-func (r *reader) begin(wait time.Duration) {
-	r.ctx, r.stop = context.WithCancel(r.q.Context())
-	r.results = make(chan *fetched, len(r.places))
-	if r.patient {
-		r.failures = make([]atomic.Pointer[model.Error], len(r.places))
-	}
-	for i := range r.places {
-		r.follow(i, wait)
-	}
-}
-
-// gather receives what each partition has now. An unavailable partition fails a partial reader only if no other one has records.
-func (r *reader) gather() error {
-	r.begin(0)
-	var unavailable *fetched
-	for range r.places {
-		select {
-		case f := <-r.results:
-			err := r.receive(f)
-			if err != nil && r.partial && errorOf(err, r.q.client).Code == codeRetriable {
-				unavailable = f
-			} else if err != nil {
-				return err
-			}
-		case <-r.ctx.Done():
-			return r.ctx.Err()
+// await takes steps until the plan is ready.
+func (r *reader) await(step func() error) error {
+	for {
+		if ready, err := r.plan.Ready(r.now()); ready || err != nil {
+			return err
+		}
+		if err := step(); err != nil {
+			return err
 		}
 	}
-	if unavailable == nil {
-		return nil
-	}
-	if len(r.pending) == 0 {
-		return unavailable.err
-	}
-	at := r.places[unavailable.index]
-	r.warn("partition %d of %s is unavailable, so its records come later: %s", at.Partition, at.Topic,
-		errorOf(unavailable.err, r.q.client).Message)
-	return nil
 }
 
 // collect returns the next records, as take does. If there are none, it waits for the first.
 func (r *reader) collect(wait time.Duration, limit, maxBytes int) (fetch.Records, error) {
-	r.wait = wait
 	if err := r.consume(0); err != nil {
 		return nil, err
 	}
-	if err := r.gather(); err != nil {
+	kind := reading.Page
+	if r.partial {
+		kind = reading.Poll
+	}
+	r.begin(kind, wait)
+	defer r.stop()
+	if err := r.await(func() error { return r.step(maxWait) }); err != nil {
 		return nil, err
 	}
-	defer r.stop()
-	if wait > 0 && len(r.pending) == 0 {
-		for i := range r.places {
-			r.follow(i, min(wait, fetchWait))
-		}
-		late := make(chan struct{})
-		defer r.q.api.o.Clock.AfterFunc(wait, func() { close(late) }).Stop()
-		select {
-		case f := <-r.results:
-			if err := r.receive(f); err != nil {
-				return nil, err
-			}
-		case <-late:
-		case <-r.ctx.Done():
-			return nil, r.ctx.Err()
-		}
+	for i, err := range r.plan.Failures {
+		r.warn("partition %d of %s is unavailable, so its records come later: %s", r.places[i].Partition, r.places[i].Topic,
+			model.ErrorOf(err).Message)
 	}
 	return r.takePaid(limit, maxBytes)
 }

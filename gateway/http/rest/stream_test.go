@@ -39,7 +39,7 @@ func TestStreamNamesThePartitionThatItWaitsForAndEndsWithItsTopic(t *testing.T) 
 		recreated := imageWithTopic(t, msg.TopicID{3})
 		time.AfterFunc(openTimeout+time.Second, func() { image.Store(recreated) })
 		a.ServeHTTP(w, q)
-		const want = ": waiting for partition 0: reading partition 0 of t: it has no leader at the moment; try again\n\n" +
+		const want = "id: 7\n\n: waiting for partition 0: reading partition 0 of t: it has no leader at the moment; try again\n\n" +
 			"id: 0\nevent: failure\ndata: {\"error_code\":40401,"
 		if got := w.Body.String(); w.Code != http.StatusOK || !strings.HasPrefix(got, want) {
 			t.Errorf("got %d %q, want 200 %q", w.Code, got, want)

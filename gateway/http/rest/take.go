@@ -73,7 +73,7 @@ func (r *reader) check(f *fetched) error { return r.q.call.CheckRead(r.places[f.
 // takeFrom visits records of one partition as they are decoded.
 func (r *reader) takeFrom(f *fetched, left allowance, visit func(*fetch.Record) bool) error {
 	more, last := true, int64(-1)
-	if r.patient {
+	if r.open {
 		last = r.lastOffset(f)
 	}
 	err := f.Visit(r.q.Context(), r.next[f.index], func() error { return r.check(f) }, func(one *fetch.Record) bool {

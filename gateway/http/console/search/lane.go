@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/reading"
 	"github.com/troupe/troupe/gateway/budget"
-	"github.com/troupe/troupe/gateway/quota"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -23,9 +23,6 @@ const (
 	windowBytes = 800 << 10
 	// firstStep is how many offsets are read backwards at first, since the records may be large.
 	firstStep = 100
-	// maxTries and retryPause are for partitions without a leader, and for records that are not readable yet.
-	maxTries   = 10
-	retryPause = 300 * time.Millisecond
 )
 
 // chunk is what a lane has searched since its last chunk.
@@ -253,20 +250,15 @@ func (l *lane) fetch(ctx context.Context, q *model.FetchRequest, visit func(*rec
 
 // retry repeats a fetch while the client has used up its quota, and for a while after other retriable errors.
 func (s *search) retry(ctx context.Context, fetch func() (model.FetchStatus, error)) (model.FetchStatus, error) {
-	for try := 1; ; try++ {
+	for retries := 0; ; retries++ {
 		status, err := fetch()
-		pause := retryPause
-		if t := new(quota.Throttled); errors.As(err, &t) {
-			pause, try = min(max(t.Pause, retryPause), time.Second), 0
-		} else if err == nil || try == maxTries || !model.ErrorOf(err).Retriable || errors.Is(err, kerr.UnknownTopicOrPartition) {
+		action, pause := reading.Judge(err)
+		if action == reading.Retry {
+			retries = 0
+		} else if action != reading.Wait || retries == reading.Retries {
 			return status, err
 		}
-		passed := make(chan struct{})
-		timer := s.Clock.AfterFunc(pause, func() { close(passed) })
-		select {
-		case <-passed:
-		case <-ctx.Done():
-			timer.Stop()
+		if !clock.Sleep(ctx, s.Clock, pause) {
 			return status, ctx.Err()
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/broker/reading"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -242,7 +243,7 @@ func TestSearchWaitsForRecordsThatAreNotReadableYet(t *testing.T) {
 				logs := newTopic(1, 1, 100)
 				o := logs.options()
 				o.Newest, o.Start.From = newest, model.FromEarliest
-				want, readable, misses := all(t, o), time.Now().Add(3*retryPause), 0
+				want, readable, misses := all(t, o), time.Now().Add(3*reading.RetryDelay), 0
 				o.Positions = nil
 				o.Fetch = func(ctx context.Context, p int32, q model.FetchRequest, f func(*record.Record) bool) (model.FetchStatus, error) {
 					if f == nil || !time.Now().Before(readable) {
