@@ -23,8 +23,9 @@ type startingKey struct{}
 
 // unlessStarting rejects the requests to the APIs for clients while the node is starting. That comes before authentication, so that right
 // passwords don't count as guesses. Other requests are marked, since the start may end between a check and its response.
+// As the outermost handler that responds with 503, it also keeps EventSources from getting that status.
 func unlessStarting(starting func() bool, answer http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+	return keepEventSources(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if starting == nil || !starting() {
 			answer.ServeHTTP(w, q)
 			return
@@ -39,7 +40,7 @@ func unlessStarting(starting func() bool, answer http.Handler) http.Handler {
 		default:
 			answer.ServeHTTP(w, q.WithContext(context.WithValue(q.Context(), startingKey{}, true)))
 		}
-	})
+	}))
 }
 
 // duringStart reports whether a request has arrived while the node was starting.

@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -129,6 +130,9 @@ func (s *eventSource) read(ctx context.Context) error {
 			clear(fields)
 		case name == "":
 			s.noteWarning(value)
+		case name == "retry": // it applies at once, without an event
+			millis, _ := strconv.Atoi(value)
+			s.retry = cmp.Or(time.Duration(millis)*time.Millisecond, s.retry)
 		default:
 			fields[name] = value
 		}
@@ -137,9 +141,6 @@ func (s *eventSource) read(ctx context.Context) error {
 }
 
 func (s *eventSource) dispatch(ctx context.Context, fields map[string]string) error {
-	if millis, err := strconv.Atoi(fields["retry"]); err == nil {
-		s.retry = time.Duration(millis) * time.Millisecond
-	}
 	switch data := fields["data"]; {
 	case fields["event"] != "":
 		s.day.note("%s gets the event %s: %s", s.Name, fields["event"], data)

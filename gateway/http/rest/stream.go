@@ -148,10 +148,7 @@ func (r *reader) sendPending() error {
 func (r *reader) write(text string) error {
 	if !r.open {
 		r.open = true
-		h := r.q.call.Header()
-		h.Set("Content-Type", typeStream)
-		h.Set("Cache-Control", "no-store")
-		h.Set("X-Accel-Buffering", "no") // a proxy must not hold events back
+		SetStreamHeaders(r.q.call.Header())
 		r.q.call.Stream(writeTimeout)
 		r.q.call.WriteHeader(http.StatusOK)
 	}
@@ -159,4 +156,21 @@ func (r *reader) write(text string) error {
 		return errStreamEnded
 	}
 	return nil
+}
+
+// SetStreamHeaders sets the headers of a response with Server-Sent Events.
+func SetStreamHeaders(h http.Header) {
+	h.Set("Content-Type", typeStream)
+	h.Set("Cache-Control", "no-store")
+	h.Set("X-Accel-Buffering", "no") // a proxy must not hold events back
+}
+
+// ResumesStream reports whether a request is that of an EventSource which connects again.
+func ResumesStream(q *http.Request) bool {
+	topic, found := strings.CutPrefix(q.URL.Path, "/events/")
+	if !found || strings.Contains(topic, "/") || q.Method != http.MethodGet || q.Header.Get("Last-Event-ID") == "" {
+		return false
+	}
+	accepted, _ := negotiate(q.Header.Values("Accept"), []string{typeJSON, typeStream}) // it is "" after an error
+	return accepted == typeStream
 }
