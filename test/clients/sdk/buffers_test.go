@@ -3,6 +3,7 @@ package sdk
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -33,7 +34,7 @@ func changingAMessageDoesNotChangeTheLog(t *testing.T, w *world) {
 	checkLog := func(after string) {
 		for m, err := range c.Consumer(topic, client.From(client.Earliest()), client.UntilEnd()).Messages(ctx) {
 			w.must(err)
-			m.Headers = m.Headers[len(m.Headers)-2:] // without the id of PublishOnce
+			m.Headers = slices.DeleteFunc(m.Headers, func(h client.Header) bool { return h.Key == "Nats-Msg-Id" })
 			if got := contentOf(m); got != want {
 				t.Fatalf("offset %d after %s: got %s, want %s", m.Offset, after, got, want)
 			}
