@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -52,8 +53,17 @@ func (m *natsMember) commit(ctx context.Context) {
 		m.backOff(ctx, err)
 		return
 	}
-	for _, asked := range q.Offsets {
-		m.committed(asked.Partition, asked.Offset)
+	for _, o := range response.Offsets {
+		if o.Error == nil {
+			m.committed(o.Partition, o.Offset)
+		}
+	}
+}
+
+// noteResets reports what a status says of deleted records.
+func (m *natsMember) noteResets(s *model.Status) {
+	for _, r := range s.Resets {
+		m.notified(r.Partition, fmt.Sprintf("offset %d is missing, and the member continues at %d", r.Missing, r.Offset))
 	}
 }
 
@@ -66,7 +76,10 @@ func (m *natsMember) leave(ctx context.Context) error {
 	return errors.Join(err, m.call(ctx, groupSubject(protocol.VerbLeave), model.LeaveRequest{Member: m.Name}, nil))
 }
 
-// pull has one inbox for all its pulls, as the manual's programs have.
+// keepsInbox reports whether a member has one inbox for all its pulls, as the programs of earlier manuals have.
+func keepsInbox(p dayPlan) bool { return p.oneIn(3, "one inbox") }
+
+// pull has an inbox for each pull, unless the day keeps one.
 func (n natsClient) pull(ctx context.Context) error {
 	m := &natsMember{natsClient: n, uncommitted: map[int32]int64{}}
 	inbox, err := n.conn.SubscribeSync(n.conn.NewInbox())
@@ -74,13 +87,21 @@ func (n natsClient) pull(ctx context.Context) error {
 		return err
 	}
 	for ctx.Err() == nil {
+		if !keepsInbox(n.plan) {
+			if err := inbox.Unsubscribe(); err != nil {
+				return err
+			}
+			if inbox, err = n.conn.SubscribeSync(n.conn.NewInbox()); err != nil {
+				return err
+			}
+		}
 		q := model.PullRequest{Membership: m.membership(), MaxBytes: natsTurn, WaitMillis: int(n.wait.Milliseconds())}
 		if n.plan.autoCommit {
 			q.After = m.after
 		}
 		var status model.Status
 		records, err := n.read(ctx, inbox, groupSubject(protocol.VerbPull), q, &status)
-		if len(records) == status.Messages {
+		if m.noteResets(&status); len(records) == status.Messages {
 			if err := m.process(ctx, records...); err != nil {
 				return err
 			}
@@ -140,6 +161,11 @@ func (m *natsMember) receive(ctx context.Context, deliveries *nats.Subscription)
 		case r == nil || err != nil && !mayRetry(err):
 			return err
 		case err != nil || r.Header.Get(protocol.StatusHeader) != "":
+			var status model.Status
+			if err := json.Unmarshal(r.Data, &status); err != nil {
+				return err
+			}
+			m.noteResets(&status)
 		case handled > 0 && number(r, protocol.DeliveryHeader) != *m.after+1:
 			return fmt.Errorf("a delivery is missing: %w", errNoResponse)
 		default:

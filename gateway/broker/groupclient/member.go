@@ -24,8 +24,12 @@ type Member struct {
 	id     string
 
 	mu sync.Mutex
-	// after is the number of the last delivery that the client has received, nil before the first answer.
-	after *int64
+	// after is the number of the last delivery that the client has received, nil before the first answer. before is what it was
+	// before the last response.
+	after  *int64
+	before int64
+	// resets are those of which the client has not been told.
+	resets []model.Reset
 	// status is that of the last Pull or Touch.
 	status model.Status
 	// failed is an error that came together with records. The next Pull returns it.
@@ -53,6 +57,9 @@ const maxPulledBytes = 64 << 20
 
 // recordOverhead is what a record counts towards maxPulledBytes beside its size.
 const recordOverhead = 200
+
+// maxResets is how many resets are kept for a client.
+const maxResets = 100
 
 // pullGrace is how much longer than a client wants to wait for records the response may take.
 const pullGrace = 10 * time.Second
@@ -102,7 +109,7 @@ func (m *Member) Pull(ctx context.Context, c *auth.Client, q model.PullRequest, 
 // wait for in vain. So it is lent.
 func (m *Member) request(ctx context.Context, c *auth.Client, q model.PullRequest, got *deliveries) (model.Status, error) {
 	m.mu.Lock()
-	q.Member, q.Format, q.After = m.id, model.FormatBatches, m.after
+	q.Member, q.Format, q.Proxied, q.After = m.id, model.FormatBatches, true, m.after
 	m.mu.Unlock()
 	r := m.newRequest(c, model.VerbPull, &q)
 	if got.credit > 0 {
@@ -116,7 +123,11 @@ func (m *Member) request(ctx context.Context, c *auth.Client, q model.PullReques
 		return status, reply.err
 	}
 	m.forgetLost(&status)
-	m.keep(&status, status.Delivery-int64(status.Messages))
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.before = status.Delivery - int64(status.Messages)
+	m.status, m.after = status, new(m.before)
+	m.resets = append(m.resets, status.Resets[:min(len(status.Resets), maxResets-len(m.resets))]...)
 	return status, nil
 }
 
@@ -152,6 +163,26 @@ func (m *Member) keep(s *model.Status, after int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.status, m.after = *s, &after
+}
+
+// Withhold makes the deliveries of the last Pull count as not received, until accept is called. That must not happen after the next Pull.
+func (m *Member) Withhold() (accept func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	received := m.after
+	m.after = new(m.before)
+	return func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.after, m.resets = received, nil
+	}
+}
+
+// Resets returns the partitions whose positions were out of range, since the last response that was accepted (Withhold).
+func (m *Member) Resets() []model.Reset {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.resets
 }
 
 // forgetLost updates sought for a status that has just arrived.

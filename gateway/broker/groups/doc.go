@@ -12,7 +12,7 @@
 //	session_fetch.go  reads partitions of this node from their views, and others from their leaders
 //	session_quota.go  the quota of its client
 //	coordinator.go    heartbeats and retries; commits.go keeps a retried commit from undoing a later one
-//	offsets.go        commits, and the requests without a session
+//	offsets.go        commits, and the requests without a session; sessionless_commit.go has their commits
 //	rights.go         what each request needs, and the end of what a client may no longer do
 //
 // A member's session lives on the node that gets its requests. A node that takes over a member notifies the others, so that the previous

@@ -15,10 +15,10 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
-// commit commits offsets and responds at reply. Missing offsets, and those of unknown partitions, are refused individually.
-// others are the member's commits in flight. answered gets the coordinator's verdicts before the client does.
-func (g *Groups) commit(q *msg.CommitOffsets, from *Caller, out Output, reply string, others *commits, answered func(commitAnswered)) {
-	image := g.o.Image()
+// commit commits offsets and responds. Missing offsets, those of unknown partitions, and those that have an error already are refused
+// individually. others are the member's commits in flight. answered gets the coordinator's verdicts before the client does.
+func (g *Groups) commit(c member.Commit, from *Caller, out Output, others *commits, answered func(commitAnswered)) {
+	q, reply, image := c.Request, c.Reply, g.o.Image()
 	var refused []msg.CommittedOffset
 	kept := 0
 	q.Offsets = slices.DeleteFunc(slices.Clone(q.Offsets), func(o msg.CommittedOffset) bool {
@@ -53,7 +53,7 @@ func (g *Groups) commit(q *msg.CommitOffsets, from *Caller, out Output, reply st
 		if err == nil {
 			answered(q.Offsets)
 		}
-		a := model.OffsetsAnswer{Offsets: []model.Position{}, Error: model.ErrorOf(err)}
+		a := model.OffsetsAnswer{Offsets: []model.Position{}, Warning: c.Warning, Error: model.ErrorOf(err)}
 		for _, o := range slices.Concat(q.Offsets, overtaken, refused) {
 			a.Offsets = append(a.Offsets, model.Position{Topic: o.Topic, Partition: o.Partition, Offset: o.Offset,
 				Error: model.ErrorOf(o.Err)})
@@ -64,36 +64,6 @@ func (g *Groups) commit(q *msg.CommitOffsets, from *Caller, out Output, reply st
 		}
 		out.Respond(reply, model.StatusEnd, &a, a.Error)
 	})
-}
-
-// commitFor commits for a member without a session on this node, or for a group without members.
-func (g *Groups) commitFor(q *model.CommitRequest, r *Request) error {
-	group := r.Group
-	if err := g.checkTransaction(r.From, q.Transaction); err != nil {
-		return err
-	}
-	epoch := int32(msg.Unassigned)
-	if q.Member != "" {
-		if epoch = q.MemberEpoch; epoch <= 0 {
-			return unknownMember(group)
-		}
-	}
-	if q.After != nil {
-		return unknownMember(group) // the deliveries are not known here
-	}
-	var only commits
-	commit := &msg.CommitOffsets{
-		Group: group, Epoch: epoch, MemberID: q.Member, KnowsEpochs: true, Retention: -1, Offsets: member.Commits(q.Offsets),
-	}
-	if t := q.Transaction; t != nil {
-		commit.Transaction = &msg.OffsetsTransaction{Version: msg.TransactionV2,
-			Producer: msg.Producer{TransactionalID: t.TransactionalID, ID: t.ID, Epoch: t.Epoch}}
-	}
-	g.commit(commit, r.From, r.Out, r.Reply, &only, func(commitAnswered) {})
-	if q.Member != "" {
-		only.stop() // its next commit may go through a session
-	}
-	return nil
 }
 
 // leaveFor removes a member without a session on this node from its group.

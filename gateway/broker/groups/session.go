@@ -94,6 +94,8 @@ type (
 		err     error
 	}
 	commitAnswered []msg.CommittedOffset
+	// committedInTransaction means that the client has committed without the session.
+	committedInTransaction struct{}
 	// fetchWoken means that there may be more to read from a local partition.
 	fetchWoken struct{ waiting *waiting }
 	// takenOver means that another node has taken over the member; timerFired means that the timer fired.
@@ -103,19 +105,28 @@ type (
 	rightsChanged struct{}
 )
 
-func (heartbeatAnswered) Bytes() int { return 0 }
-func (offsetsFetched) Bytes() int    { return 0 }
-func (commitAnswered) Bytes() int    { return 0 }
-func (fetchWoken) Bytes() int        { return 0 }
-func (takenOver) Bytes() int         { return 0 }
-func (timerFired) Bytes() int        { return 0 }
-func (rightsChanged) Bytes() int     { return 0 }
+func (heartbeatAnswered) Bytes() int      { return 0 }
+func (offsetsFetched) Bytes() int         { return 0 }
+func (commitAnswered) Bytes() int         { return 0 }
+func (committedInTransaction) Bytes() int { return 0 }
+func (fetchWoken) Bytes() int             { return 0 }
+func (takenOver) Bytes() int              { return 0 }
+func (timerFired) Bytes() int             { return 0 }
+func (rightsChanged) Bytes() int          { return 0 }
 
 // Started implements actors.Actor.
 func (s *session) Started(c *actors.Context) error {
 	s.member = member.New(c.Now(), s.key.group, s.key.member, s.from.host())
-	s.member.ReserveRoom = s.reserveRoom
+	s.member.ReserveRoom, s.member.SizeOf = s.reserveRoom, s.sizeOf
 	return nil
+}
+
+func (s *session) sizeOf(topic string) member.TopicSize {
+	t, exists := s.g.o.Image().Topic(topic)
+	if !exists {
+		return member.TopicSize{}
+	}
+	return member.TopicSize{ID: t.ID, Partitions: int32(len(t.Partitions))}
 }
 
 func (s *session) reserveRoom(total int) bool {
@@ -142,6 +153,8 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 		s.member.OffsetsFetched(now, m.request, m.err)
 	case commitAnswered:
 		s.member.CommitAnswered(m)
+	case committedInTransaction:
+		s.member.CommittedInTransaction()
 	case fetchWoken:
 		if s.endWait(m.waiting) {
 			s.resumeFetch(now, m.waiting.fetch)
@@ -222,7 +235,11 @@ func (s *session) request(now time.Time, r *Request) {
 		}
 		s.member.Credit(now, q, r.Reply)
 	case *model.CommitRequest:
-		s.member.Commit(now, q, r.Reply)
+		if s.member.IsJoining() && q.After == nil && q.MemberEpoch <= 0 {
+			err = s.g.commitFor(q, r)
+		} else {
+			s.member.Commit(now, q, r.Reply)
+		}
 	case *model.SeekRequest:
 		if err = s.g.checkPositions(r.From, q.Positions); err == nil {
 			s.member.Seek(now, q, r.Reply)
@@ -284,7 +301,7 @@ func (s *session) execute(now time.Time, e member.Effect) {
 	case member.FetchOffsets:
 		s.g.o.Coordinate(s.key.group, e.Request, func(err error) { _ = s.ref.Post(offsetsFetched{e.Request, err}) })
 	case member.Commit:
-		s.g.commit(e.Request, s.acting, s.out, e.Reply, &s.commits, func(a commitAnswered) { _ = s.ref.Post(a) })
+		s.g.commit(e, s.acting, s.out, &s.commits, func(a commitAnswered) { _ = s.ref.Post(a) })
 	case member.Fetch:
 		s.fetch(now, &e)
 	case member.DecodeLarge:

@@ -185,7 +185,18 @@ func TestCommitIsNotRetriedAfterTakeover(t *testing.T) {
 	w.expectCommitted(map[int32]int64{0: 200})
 }
 
-// This also holds for a commit that arrived before the first pull on this node, when there was no session.
+func TestMemberWithoutSessionCommitsThePartitionsThatItStillHas(t *testing.T) {
+	w := newTestNode(t, 10)
+	const body = `{"member":%q,"offsets":[{"topic":"t","partition":0,"offset":5},{"topic":"t","partition":1,"offset":6}]}`
+	w.expect("ann", model.VerbCommit, fmt.Sprintf(body, "stranger"), "UNKNOWN_MEMBER_ID")
+	got := w.request(model.VerbCommit, fmt.Sprintf(body, "moved"))
+	if got.err != nil || len(got.offsets) != 2 || got.offsets[0].Error != nil || got.offsets[1].Error == nil {
+		t.Errorf("got %+v, want an error only for partition 1", got)
+	}
+	w.expectCommitted(map[int32]int64{0: 5})
+}
+
+// A retry could undo a later commit, also if the first arrived before the first pull on this node, when there was no session.
 func TestCommitWithoutSessionIsNotRetried(t *testing.T) {
 	w := newTestNode(t, 10)
 	w.refused = 1

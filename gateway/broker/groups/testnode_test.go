@@ -65,12 +65,15 @@ func newTestNode(t *testing.T, members int) *testNode {
 	return w
 }
 
-// coordinate accepts every member, and assigns nothing.
+// coordinate accepts every member, and assigns nothing. It describes one member, whose session was on another node.
 func (w *testNode) coordinate(_ string, q route.Request, done func(error)) {
 	q.Slot().Done = done
 	switch q := q.(type) {
 	case *msg.CommitOffsets:
 		q.Answer(w.commit(q))
+	case *msg.DescribeGroup:
+		q.Members = []msg.DescribedMember{{ID: "moved", Epoch: 4, Assigned: []msg.AssignedTopic{{Name: "t", Partitions: []int32{0}}}}}
+		q.Answer(nil)
 	case *msg.HeartbeatConsumer:
 		w.mu.Lock()
 		w.epochs[q.MemberID] = append(w.epochs[q.MemberID], q.Epoch)

@@ -96,34 +96,18 @@ func (m *Member) receive(q *model.Receipt, restart bool) {
 	known := q.After != nil && m.ownsDelivery(*q.After)
 	if known {
 		m.acknowledge(*q.After)
-		if m.settings.AutoCommit {
-			m.commitAcknowledged("", m.epoch, nil)
+		if restart {
+			m.rewindToUnacknowledged()
 		}
-	}
-	if restart && known {
-		m.rewindToUnacknowledged()
+		m.acknowledgeRewound(*q.After, restart)
+		if m.settings.AutoCommit {
+			m.commitAcknowledged(Commit{}, m.epoch, nil)
+			m.leftOut = leftOut{}
+		}
 	} else if restart {
 		m.rewindToCommitted()
 	}
-	m.giveUpRevoked(q.Revoked)
-}
-
-// giveUpRevoked gives up the revoked partitions that the client has finished with.
-func (m *Member) giveUpRevoked(named []model.Partitions) {
-	var gone []*partition
-	for _, p := range m.partitions {
-		if p.revoking && p.revocationSent && !m.settings.Managed {
-			gone = append(gone, p)
-		}
-	}
-	for _, at := range placesOf(named) {
-		if p := m.partition(at); p != nil && p.revoking && m.settings.Managed {
-			gone = append(gone, p)
-		}
-	}
-	for _, p := range gone {
-		m.giveUp(p)
-	}
+	m.giveUpRevoked(q.Revoked, restart)
 }
 
 // acknowledge removes the deliveries up to after from the unacknowledged ones.
@@ -149,6 +133,7 @@ func (m *Member) free(s *sent) {
 
 // rewindToUnacknowledged rewinds to the first unacknowledged delivery of each partition.
 func (m *Member) rewindToUnacknowledged() {
+	m.rememberRewound()
 	for i := len(m.unacknowledged) - 1; i >= 0; i-- {
 		if s := &m.unacknowledged[i]; s.partition != nil && !s.partition.revoking {
 			m.forgetFetch(s.partition)
@@ -179,6 +164,7 @@ func (m *Member) clearUnacknowledged() {
 
 // forgetDeliveries keeps the deliveries of a partition from being committed or repeated. They still count as in flight.
 func (m *Member) forgetDeliveries(p *partition) {
+	p.rewound = nil
 	for i := range m.unacknowledged {
 		if s := &m.unacknowledged[i]; s.partition == p {
 			s.partition = nil
@@ -277,7 +263,7 @@ func (m *Member) canPullMore() bool {
 func (m *Member) finish() {
 	switch d := m.demand; {
 	case d == nil:
-	case d.push && (m.mustReport() || !m.now.Before(d.idleAt)):
+	case d.push && (m.mustReport() || len(m.resets) > 0 || !m.now.Before(d.idleAt)):
 		d.idleAt = m.now.Add(idleInterval)
 		m.sendStatus(d.subject, model.StatusIdle)
 		m.fetchNext()

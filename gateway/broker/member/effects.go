@@ -28,6 +28,8 @@ type FetchOffsets struct{ Request *msg.FetchOffsets }
 type Commit struct {
 	Request *msg.CommitOffsets
 	Reply   string
+	// Warning is that of the response.
+	Warning string
 }
 
 // Fetch reads from a partition's leader. The answers have the same Token: at most one Waiting, then calls of

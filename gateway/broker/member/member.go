@@ -42,6 +42,8 @@ type Member struct {
 	// ReserveRoom sets the memory for unacknowledged deliveries, in bytes, and reports whether it could. It must grant less than
 	// before. Nil has no limit.
 	ReserveRoom func(total int) bool
+	// SizeOf looks a topic up. If it is nil, no partition counts as added.
+	SizeOf func(topic string) TopicSize
 
 	group       string
 	now         time.Time
@@ -66,6 +68,13 @@ type Member struct {
 	changed bool
 	lost    []Place
 	failure error
+	// resets are reported in the next status of a pull or push, and leftOut in the response to the next commit.
+	resets  []model.Reset
+	leftOut leftOut
+
+	// firstSizes, hasCommitted and transacts decide where a partition without an offset starts, and whether that is stored (starts.go).
+	firstSizes              map[string]TopicSize
+	hasCommitted, transacts bool
 
 	fetchingOffsets bool      // a request for committed offsets is in flight
 	fetchOffsetsAt  time.Time // the earliest time for the next such request
@@ -94,6 +103,7 @@ type partition struct {
 	// revoking means that the partition must be given up, revocationSent that the client knows this. assignmentSent
 	// means that the client knows that it has the partition.
 	revoking, revocationSent, assignmentSent bool
+	revokedAt                                time.Time
 	paused                                   bool
 
 	// position is the offset of the next record to send, or -1 if it is not known. start, if set, is then the position
@@ -105,6 +115,11 @@ type partition struct {
 	committed, done, confirmed int64
 	epoch                      int32 // of the last record sent
 	seek                       *seeking
+	// startUnstored means that committed is a start which the coordinator has not confirmed. missed is the position that the log did not
+	// have, until start is resolved, and otherwise -1.
+	startUnstored bool
+	missed        int64
+	rewound       []rewound
 	// gapEnd is the offset after the last run without records, or 0. outOfRange means that the log does not have position, and that the
 	// client decides where to continue.
 	gapEnd     int64
@@ -140,6 +155,9 @@ func (m *Member) Effects() []Effect {
 	m.effects = nil
 	return all
 }
+
+// IsJoining reports whether the member has yet to learn its epoch. The group may know it from another session.
+func (m *Member) IsJoining() bool { return m.epoch == 0 }
 
 func (m *Member) emit(e Effect) { m.effects = append(m.effects, e) }
 
@@ -239,6 +257,7 @@ func (m *Member) Tick(now time.Time) {
 			m.forgetFetch(p)
 		}
 	}
+	m.giveUpOverdue()
 	m.settle()
 }
 
@@ -281,6 +300,9 @@ func (m *Member) Due() time.Time {
 			sooner(p.fetch.until)
 		} else if p.retryAt.After(m.now) {
 			sooner(p.retryAt)
+		}
+		if at := m.giveUpAt(p); !at.IsZero() {
+			sooner(at)
 		}
 	}
 	return due
@@ -337,6 +359,9 @@ func (m *Member) status(subject, kind string) SendStatus {
 		} else {
 			s.Assignment, p.assignmentSent = withPlace(s.Assignment, p.place, p.id.Topic), true
 		}
+	}
+	if d := m.demand; d != nil && subject == d.subject {
+		s.Resets, m.resets = m.resets, nil
 	}
 	if d := m.demand; d != nil && subject == d.subject && !d.push {
 		s.Messages, s.More = d.messages, m.canPullMore()

@@ -83,6 +83,7 @@ func (m *Member) HeartbeatAnswered(now time.Time, q *msg.HeartbeatConsumer, err 
 			m.assign(*q.Assignment)
 			m.addClaimed(q.Owned)
 		}
+		m.noteTopicSizes()
 	default:
 		m.heartbeatFailed(err)
 	}
@@ -180,7 +181,7 @@ func (m *Member) addPartition(id msg.TopicPartition, at Place) {
 		m.reportLost(known)
 		m.removePartition(known)
 	}
-	p := &partition{id: id, place: at, position: -1, committed: -1, done: -1, confirmed: -1, epoch: -1}
+	p := &partition{id: id, place: at, position: -1, committed: -1, done: -1, confirmed: -1, missed: -1, epoch: -1}
 	_, p.paused = slices.BinarySearchFunc(m.paused, at, Place.Compare)
 	if i, claimed := slices.BinarySearchFunc(m.claims, at, compareClaim); claimed {
 		switch c := &m.claims[i]; {
@@ -201,24 +202,9 @@ func (m *Member) addPartition(id msg.TopicPartition, at Place) {
 	m.changed = true
 }
 
-// revoke starts to give up a partition. If the client does not know that it has it, this is done immediately.
-func (m *Member) revoke(p *partition) {
-	p.revoking = true
-	m.forgetFetch(p)
-	if !p.assignmentSent {
-		m.giveUp(p)
-	}
-	m.changed = true
-}
-
-// giveUp gives up a partition, and sends a heartbeat immediately.
-func (m *Member) giveUp(p *partition) {
-	m.removePartition(p)
-	m.heartbeatAt = immediately
-}
-
 // removePartition removes a partition, and ignores its fetch and deliveries in flight.
 func (m *Member) removePartition(p *partition) {
+	m.noteLeftOut(p)
 	m.forgetFetch(p)
 	m.forgetDeliveries(p)
 	if p.seek != nil {

@@ -74,13 +74,17 @@ func (m *Member) applyCommitted(p *partition, o msg.CommittedOffset) {
 		p.position, p.committed = o.Offset, o.Offset
 		return
 	}
-	m.reset(p, m.settings.Reset, "nothing is committed there")
+	start := m.settings.Reset
+	if start == model.FromLatest && m.isAdded(p) {
+		start = model.FromEarliest
+	}
+	m.reset(p, start, "nothing is committed there")
 }
 
 // reset moves a partition to start, which is model.FromEarliest, FromLatest or FromNone. why is for the error of
 // FromNone.
 func (m *Member) reset(p *partition, start, why string) {
-	p.position = -1
+	p.missed, p.position = p.position, -1
 	if start == model.FromNone {
 		p.err = model.InPartition("reading", p.place.Topic, p.place.Partition,
 			msg.Errorf(kerr.OffsetOutOfRange, "%s, and reset is none: seek", why))
@@ -89,6 +93,9 @@ func (m *Member) reset(p *partition, start, why string) {
 	}
 	p.start = &model.Start{From: start}
 }
+
+// unknownAfter is the warning for a commit whose After is of another session.
+const unknownAfter = "did not commit the acknowledged records: the member's session that delivered them has ended, so they come again"
 
 // Commit handles a commit request.
 func (m *Member) Commit(now time.Time, q *model.CommitRequest, reply string) {
@@ -99,12 +106,24 @@ func (m *Member) Commit(now time.Time, q *model.CommitRequest, reply string) {
 		// managed client is sure to know the epoch of a partition before it gets its records.
 		epoch = q.MemberEpoch
 	}
+	c := Commit{Reply: reply}
 	if q.After != nil && m.ownsDelivery(*q.After) {
 		m.acknowledge(*q.After)
-		m.commitAcknowledged(reply, epoch, q.Offsets)
+		m.acknowledgeRewound(*q.After, false)
+		c.Warning = m.leftOut.warning()
+		m.commitAcknowledged(c, epoch, q.Offsets)
+		m.hasCommitted = true
 	} else {
-		m.commit(reply, epoch, Commits(q.Offsets))
+		if q.After != nil {
+			c.Warning = unknownAfter
+		}
+		if len(q.Offsets) > 0 {
+			m.storeStarts(q.Offsets)
+			m.hasCommitted = true
+		}
+		m.commit(c, epoch, Commits(q.Offsets))
 	}
+	m.leftOut = leftOut{}
 	m.settle()
 }
 
@@ -124,7 +143,7 @@ func Commits(named []model.Position) []msg.CommittedOffset {
 
 // commitAcknowledged commits the acknowledged records, and the offsets that the client named. If it named none, this repeats
 // what the coordinator has not confirmed, as an earlier commit may have failed, or may still fail.
-func (m *Member) commitAcknowledged(reply string, epoch int32, named []model.Position) {
+func (m *Member) commitAcknowledged(c Commit, epoch int32, named []model.Position) {
 	all := Commits(named)
 	for _, p := range m.partitions {
 		if p.done > p.committed || len(named) == 0 && p.done >= 0 && p.done == p.committed && p.done != p.confirmed {
@@ -133,30 +152,32 @@ func (m *Member) commitAcknowledged(reply string, epoch int32, named []model.Pos
 			})
 		}
 	}
-	m.commit(reply, epoch, all)
+	m.commit(c, epoch, all)
 }
 
-// commit commits offsets in a member epoch. A later pull or push without After begins there.
-func (m *Member) commit(reply string, epoch int32, offsets []msg.CommittedOffset) {
-	if len(offsets) == 0 && reply == "" {
+// commit emits c with offsets in a member epoch. A later pull or push without After begins there.
+func (m *Member) commit(c Commit, epoch int32, offsets []msg.CommittedOffset) {
+	if len(offsets) == 0 && c.Reply == "" {
 		return
 	}
 	for _, o := range offsets {
 		if p := m.partition(Place{o.Topic, o.Partition}); p != nil && p.isOf(o.TopicID) && o.Offset >= 0 && epoch >= p.since {
+			p.startUnstored = p.startUnstored && o.Offset == p.committed
 			p.committed, p.done = o.Offset, max(p.done, o.Offset)
 		}
 	}
-	m.emit(Commit{Reply: reply, Request: &msg.CommitOffsets{
+	c.Request = &msg.CommitOffsets{
 		Group: m.group, Epoch: epoch, MemberID: m.settings.Member, InstanceID: optional(m.settings.Instance), KnowsEpochs: true,
 		Retention: -1, Offsets: offsets,
-	}})
+	}
+	m.emit(c)
 }
 
 // CommitAnswered handles the offsets of a Commit that the coordinator has answered without an error of the whole request.
 func (m *Member) CommitAnswered(offsets []msg.CommittedOffset) {
 	for _, o := range offsets {
 		if p := m.partition(Place{o.Topic, o.Partition}); p != nil && p.isOf(o.TopicID) && o.Err == nil {
-			p.confirmed = o.Offset
+			p.confirmed, p.startUnstored = o.Offset, p.startUnstored && o.Offset != p.committed
 		}
 	}
 }
@@ -219,7 +240,7 @@ func (m *Member) move(p *partition, to *model.Start, s *seeking) {
 		p.seek.refuse(m, p, msg.Errorf(kerr.InvalidRequest, "another seek came meanwhile"))
 	}
 	p.err, p.done, p.hasMore, p.tried = nil, -1, false, false
-	p.gapEnd, p.outOfRange = 0, false
+	p.gapEnd, p.outOfRange, p.startUnstored, p.missed = 0, false, false, -1
 	if to.Offset != nil {
 		p.position, p.committed, p.start = *to.Offset, *to.Offset, nil
 		s.set(p)
@@ -231,13 +252,13 @@ func (m *Member) move(p *partition, to *model.Start, s *seeking) {
 
 // resolved sets a partition's position to the offset found for its start position.
 func (m *Member) resolved(p *partition, offset int64) {
-	resetToEnd := p.seek == nil && p.start.From == model.FromLatest
-	p.position, p.committed, p.start = offset, offset, nil
-	if resetToEnd { // unless this is committed, the next owner begins at a later end, and skips the records in between
-		p.done = offset
-		if m.settings.AutoCommit && !slices.ContainsFunc(m.partitions, func(other *partition) bool { return other.start != nil }) {
-			m.commitAcknowledged("", m.epoch, nil)
-		}
+	isStart := p.seek == nil && (p.start.From == model.FromLatest || p.missed < 0 && m.isAdded(p))
+	if p.missed >= 0 {
+		m.resets = append(m.resets, model.Reset{Topic: p.place.Topic, Partition: p.place.Partition, Missing: p.missed, Offset: offset})
+	}
+	p.position, p.committed, p.start, p.missed = offset, offset, nil, -1
+	if isStart {
+		m.noteStart(p)
 	}
 	if s := p.seek; s != nil {
 		p.seek = nil

@@ -21,7 +21,8 @@ import (
 // TestScripts runs the scripts in testdata. Their commands are the inputs of a member: requests of its client with
 // their JSON (pull, push, credit, commit, seek, leave), answers of the group's coordinator (heartbeat-answered,
 // offsets-fetched, commit-answered), and answers of partition leaders (waiting, run-fetched, fetched). revoke takes away the
-// right to read topics. advance moves the time forward.
+// right to read topics. advance moves the time forward. size sets the number of a topic's partitions, and transact commits in a
+// transaction.
 // The output is what the member does. Deliveries are numbered from 1, and partitions are written as topic/number. The
 // id of topic a is a; if the topic is recreated, it gets another id, such as a.2.
 func TestScripts(t *testing.T) {
@@ -64,6 +65,11 @@ func (s *script) step(d *datadriven.TestData) {
 		m.Seek(s.now, parse[model.SeekRequest](s, d), "seek-reply")
 	case "leave":
 		m.Leave(s.now, parse[model.LeaveRequest](s, d), "leave-reply")
+	case "size":
+		partitions := int32(number(d, "partitions"))
+		m.SizeOf = func(topic string) TopicSize { return TopicSize{topicID(topic), partitions} }
+	case "transact":
+		m.CommittedInTransaction()
 	case "taken-over":
 		m.TakenOver(s.now)
 	case "heartbeat-answered":
@@ -270,6 +276,9 @@ func (s *script) print() {
 		case Commit:
 			s.commit = e.Request.Offsets
 			fmt.Fprintf(&s.out, "commit epoch=%d reply=%q %s\n", e.Request.Epoch, e.Reply, showOffsets(e.Request.Offsets, true))
+			if e.Warning != "" {
+				fmt.Fprintf(&s.out, "warning: %s\n", e.Warning)
+			}
 		case Fetch:
 			resolveOnly, _ := json.Marshal(e.Start)
 			fmt.Fprintf(&s.out, "fetch token=%d %s/%d %s bytes=%d wait=%v\n", e.Token, e.Place.Topic, e.Place.Partition, resolveOnly,

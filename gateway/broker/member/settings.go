@@ -28,7 +28,7 @@ func (m *Member) update(q *model.Membership) error {
 	next.Format = cmp.Or(q.Format, next.Format, model.FormatRecords)
 	next.HeaderEncoding = cmp.Or(q.HeaderEncoding, next.HeaderEncoding)
 	next.Isolation = cmp.Or(q.Isolation, next.Isolation, model.IsolationUncommitted)
-	next.AutoCommit, next.Managed, next.ReportGaps = q.AutoCommit, q.Managed, q.ReportGaps
+	next.AutoCommit, next.Managed, next.ReportGaps, next.Proxied = q.AutoCommit, q.Managed, q.ReportGaps, q.Proxied
 	if err := check(&next); err != nil {
 		return err
 	}

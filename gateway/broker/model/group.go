@@ -124,6 +124,9 @@ type Membership struct {
 	Managed bool `json:"managed,omitempty"`
 	// ReportGaps makes statuses have Gaps. OutOfRange then has no effect. Releases up to 0.3.0 ignore it.
 	ReportGaps bool `json:"report_gaps,omitempty"`
+	// Proxied is set by a caller inside the node that sends the requests for its client. It misses no response, and decides by itself
+	// how long the client may keep a revoked partition: that is given up at the next request of any kind.
+	Proxied bool `json:"-"`
 
 	// MemberEpoch and Owned let another node resume the membership. They are the values of the last status, with the
 	// offset to continue at for each partition, or -1 for the committed one.
@@ -183,8 +186,8 @@ type CreditRequest struct {
 // it commits for a group that has none.
 type CommitRequest struct {
 	Member string `json:"member,omitempty"`
-	// MemberEpoch is needed if the node does not know the member. If a Managed member sends it, Offsets are rejected for the
-	// partitions that it has lost since that epoch.
+	// Without MemberEpoch, a node that does not know the member accepts Offsets only for the partitions that it has now. If a Managed
+	// member sends it, Offsets are rejected for the partitions that it has lost since that epoch.
 	MemberEpoch int32      `json:"member_epoch,omitempty"`
 	After       *int64     `json:"after,omitempty"`
 	Offsets     []Position `json:"offsets,omitempty"`
@@ -244,6 +247,8 @@ type Status struct {
 	// Gaps has the position in each partition in which it is behind transaction markers or aborted records, which no delivery shows.
 	// One with the error OFFSET_OUT_OF_RANGE is not in the log, and its partition is not read until the client seeks.
 	Gaps []Position `json:"gaps,omitempty"`
+	// Resets lists the partitions whose positions were out of range since the previous status of a pull or push.
+	Resets []Reset `json:"resets,omitempty"`
 	// UnconfirmedMillis is set while the node can't reach the group's coordinator: it is the time since the last heartbeat that
 	// succeeded. Once it reaches the group's session timeout, other members may have the partitions of Assignment.
 	UnconfirmedMillis int64 `json:"unconfirmed_ms,omitempty"`
@@ -252,12 +257,22 @@ type Status struct {
 	Error *Error `json:"error,omitempty"`
 }
 
+// Reset says that the log did not have the offset Missing, so that the member continues at Offset.
+type Reset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Missing   int64  `json:"missing"`
+	Offset    int64  `json:"offset"`
+}
+
 // OffsetsAnswer is the answer to commit, seek and delete-records.
 type OffsetsAnswer struct {
 	Offsets []Position `json:"offsets"`
 	// Delivery is the number of the last delivery before a seek. Messages up to this number are from the old position.
-	Delivery int64  `json:"delivery,omitempty"`
-	Error    *Error `json:"error,omitempty"`
+	Delivery int64 `json:"delivery,omitempty"`
+	// Warning says what a commit of the acknowledged records has left out.
+	Warning string `json:"warning,omitempty"`
+	Error   *Error `json:"error,omitempty"`
 }
 
 // Description is the answer to describe.
