@@ -23,6 +23,8 @@ type httpClient struct {
 	transport *http.Transport
 	// wait is how long a node may wait for records, and timeout how long the client waits for any response.
 	wait, timeout time.Duration
+	// delivery is the number of the last response to a consumer's request for records.
+	delivery string
 
 	mu sync.Mutex
 	// conns has the connections to each node, and failedChecks how many of its last health checks have failed.
@@ -177,7 +179,7 @@ func (h *httpClient) call(ctx context.Context, method, path string, body, result
 	r, err := h.open(ctx, method, path, text, headers...)
 	if err == nil {
 		defer r.Body.Close()
-		warned = r.Header.Get("Warning") != ""
+		warned, h.delivery = r.Header.Get("Warning") != "", r.Header.Get("Troupe-Delivery")
 		text, err = io.ReadAll(r.Body)
 	}
 	switch {

@@ -1,6 +1,7 @@
 package sim_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,6 +23,9 @@ const (
 // namesOffsets reports whether REST consumers commit the offsets of their records. Otherwise they send no body, like the manual's.
 func namesOffsets(p dayPlan) bool { return p.oneIn(2, "named offsets") }
 
+// acknowledges reports whether REST consumers acknowledge their responses.
+func acknowledges(p dayPlan) bool { return p.oneIn(2, "acknowledgements") }
+
 // restConsumer is one consumer at one node.
 type restConsumer struct {
 	*httpClient
@@ -29,6 +33,8 @@ type restConsumer struct {
 	// uncommitted has the next offset of each partition of which a record was handled since the last commit.
 	uncommitted map[int32]int64
 	receivedAt  time.Time
+	// after is the number of the last response that was handled.
+	after string
 	// partitions are those that were last assigned.
 	partitions []int32
 	subscribed bool
@@ -56,12 +62,31 @@ func consumeOverREST(ctx context.Context, h *httpClient, prepare func(*restConsu
 		}
 		if !hasCode(err, codeNoConsumer) {
 			c.close(context.WithoutCancel(ctx))
+		} else {
+			h.noteMoved()
 		}
 	}
 	return err
 }
 
+// noteMoved counts the cost of a balancer's move from the request that has met it. The old consumer's time to leave begins only then.
+func (h *httpClient) noteMoved() {
+	h.day.locked(func() {
+		if h.balancer.moves > 0 {
+			h.day.disturbances = append(h.day.disturbances, disturbance{h.day.now(), failure})
+		}
+	})
+}
+
 func (c *restConsumer) base() string { return "/consumers/" + dayGroup + "/instances/" + c.name }
+
+// query returns a query with the acknowledgement, if the client sends one.
+func (c *restConsumer) query() string {
+	if !acknowledges(c.plan) {
+		return "?"
+	}
+	return "?after=" + cmp.Or(c.after, "0") + "&"
+}
 
 func (c *restConsumer) create(ctx context.Context) error {
 	settings := map[string]any{
@@ -110,7 +135,7 @@ func (c *restConsumer) assign(ctx context.Context) error {
 	for _, p := range want {
 		body.Partitions = append(body.Partitions, rest.Place{Topic: dayTopic, Partition: p})
 	}
-	if _, err := c.call(ctx, "POST", c.base()+"/assignments", body, nil); err != nil {
+	if _, err := c.call(ctx, "POST", c.base()+"/assignments"+c.query(), body, nil); err != nil {
 		return err
 	}
 	c.partitions = want
@@ -121,7 +146,7 @@ func (c *restConsumer) assign(ctx context.Context) error {
 // consume handles the records of one request, and commits them.
 func (c *restConsumer) consume(ctx context.Context) error {
 	var records []httpRecord
-	path := fmt.Sprintf("%s/records?timeout=%d&max_bytes=%d", c.base(), c.wait.Milliseconds(), httpTurn)
+	path := fmt.Sprintf("%s/records%stimeout=%d&max_bytes=%d", c.base(), c.query(), c.wait.Milliseconds(), httpTurn)
 	if err := c.poll(ctx, "GET", path, &records); err != nil {
 		return err
 	}
@@ -132,7 +157,7 @@ func (c *restConsumer) consume(ctx context.Context) error {
 		}
 		c.uncommitted[r.Partition] = r.Offset + 1
 	}
-	if c.plan.autoCommit {
+	if c.after = c.delivery; c.plan.autoCommit {
 		return nil
 	}
 	return c.commit(context.WithoutCancel(ctx))
@@ -151,7 +176,7 @@ func (c *restConsumer) commit(ctx context.Context) error {
 		body = named
 	}
 	lost := c.lostPartitions(ctx)
-	warned, err := c.call(ctx, "POST", c.base()+"/offsets", body, nil)
+	warned, err := c.call(ctx, "POST", c.base()+"/offsets"+c.query(), body, nil)
 	switch {
 	case hasCode(err, codeIllegalState): // the consumer has lost partitions, whose records another member gets
 	case err != nil:
@@ -191,5 +216,5 @@ func (c *restConsumer) close(ctx context.Context) {
 	if !c.plan.autoCommit && len(c.uncommitted) > 0 {
 		_ = c.commit(ctx) // the oracle sees the repeats
 	}
-	_, _ = c.call(ctx, "DELETE", c.base(), nil, nil) // the oracle sees the silence
+	_, _ = c.call(ctx, "DELETE", c.base()+c.query(), nil, nil) // the oracle sees the silence
 }

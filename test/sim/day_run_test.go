@@ -90,7 +90,12 @@ func (d *day) run() {
 		d.awaitRecovery()
 	}
 	d.begin(evening)
+	since := d.now()
 	time.Sleep(restTime)
+	d.awaitUpTo(recoveryLimit, func() bool { // its request may have been lost in the last operation
+		all := publisher.seen.acknowledged
+		return len(all) > 0 && all[len(all)-1].to >= since
+	})
 	d.stop(publisher)
 	d.isPaused.Store(true)
 	time.Sleep(time.Second)

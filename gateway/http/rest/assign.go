@@ -73,7 +73,14 @@ func assign(q *request) (any, error) {
 		o, exists := committed[at]
 		return exists && o.Offset >= offset
 	})
-	c.lastCommitted = lastCommitted
+	starts := map[Place]int64{}
+	for at, offset := range c.starts {
+		if lastCommitted[at] < 0 {
+			starts[at] = offset
+		}
+	}
+	c.receipts.void()
+	c.lastCommitted, c.starts = lastCommitted, starts
 	c.assigned, c.next, c.moved, c.topicIDs, c.deleted = slices.Clone(given.Partitions), next, nil, ids, ""
 	return nil, nil
 }
@@ -184,6 +191,7 @@ func (c *consumer) noteMove(at Place, offset int64) {
 		c.moved = map[Place]int64{}
 	}
 	c.moved[at] = offset
+	c.receipts.void()
 	delete(c.read, at)
 	delete(c.readFrom, at.Topic)
 }

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -91,8 +92,8 @@ func createConsumer(q *request) (any, error) {
 		return nil, err
 	}
 	c := &consumer{id: consumerName{group: strings.Clone(q.PathValue("group"))}, client: q.client,
-		broker: q.api.o.Broker(),
-		busy:   make(chan struct{}, 1), used: q.api.o.Clock.Now(), read: map[Place]int64{}}
+		broker: q.api.o.Broker(), busy: make(chan struct{}, 1), used: q.api.o.Clock.Now(),
+		read: map[Place]int64{}, receipts: newReceipts(q.api.o.Clock.Now())}
 	if err := given.configure(c); err != nil {
 		return nil, fail(codeBadConfig, "%v", err)
 	}
@@ -222,15 +223,22 @@ func readRecords(q *request) (any, error) {
 		return nil, err
 	}
 	q.answerType = typeOf(c.format)
-	switch wait := time.Duration(timeout) * time.Millisecond; {
-	case q.Method == http.MethodHead && (c.subscribed() || len(c.assigned) > 0):
+	read := c.fetch
+	switch {
+	case !c.subscribed() && len(c.assigned) == 0:
+		return nil, fail(codeIllegal, "the consumer has neither a subscription nor assigned partitions")
+	case q.Method == http.MethodHead:
 		return []ReadRecord{}, nil // the response has no body, so records that it took would be skipped
 	case c.subscribed():
-		err = c.pull(q, wait, max(size, 1))
-	case len(c.assigned) > 0:
-		err = c.fetch(q, wait, max(size, 1))
-	default:
-		err = fail(codeIllegal, "the consumer has neither a subscription nor assigned partitions")
+		read = c.pull
+	}
+	c.receipts.begin(q)
+	ctx, end := c.poll.begin(q.Context(), q.api.o.Clock)
+	defer end()
+	q.Request = q.WithContext(ctx)
+	err = read(q, time.Duration(timeout)*time.Millisecond, max(size, 1))
+	if err != nil && context.Cause(ctx) == errSuperseded && !q.begun && isInterruption(err) {
+		return []ReadRecord{}, nil
 	}
 	return streamed{}, err
 }

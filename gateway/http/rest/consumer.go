@@ -40,10 +40,13 @@ type consumer struct {
 	// misroutedAt is when another node first got a request for the consumer since its last one here, or nil.
 	misroutedAt atomic.Pointer[time.Time]
 
+	poll poll
+
 	// busy is held by the consumer's request. It guards the fields below.
-	busy   chan struct{}
-	closed bool
-	used   time.Time
+	busy     chan struct{}
+	closed   bool
+	used     time.Time
+	receipts receipts
 	// topics or pattern are the subscription.
 	topics  []string
 	pattern string
@@ -54,6 +57,10 @@ type consumer struct {
 	assigned []Place
 	next     []int64
 	read     map[Place]int64
+	// starts are the ends at which the consumer began in assigned partitions, while the group has no offset there. They are stored with
+	// the first commit, and at once if hasCommitted.
+	starts       map[Place]int64
+	hasCommitted bool
 	// lastCommitted has the group's offsets in the assigned partitions as the consumer last saw or set them, -1 for none.
 	lastCommitted map[Place]int64
 	// moved are the positions that the client has set, and from which it has neither read nor committed since.
@@ -91,6 +98,9 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 		c.transferring.Store(true)
 		defer c.transferring.Store(false)
 		m.noteReadable()
+		for _, r := range m.Resets() {
+			q.warn("partition %d of %s has no offset %d: continued at the %s one, %d", r.Partition, r.Topic, r.Missing, c.reset, r.Offset)
+		}
 		read, failed = c.deliver(q, records)
 		return failed == nil
 	})
@@ -99,7 +109,7 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 	}
 	if err = cmp.Or(err, failed); err == nil {
 		c.noteAssignment(m)
-		c.noteRead(read)
+		c.noteSent(read, m.Withhold())
 	}
 	return err
 }
@@ -129,7 +139,9 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		isolation: c.isolation, topicIDs: c.topicIDs, partial: true}
 	defer r.close()
 	records, err := r.collect(wait, model.MaxBatch, maxBytes)
-	c.keepStarts(r.next)
+	if c.keepStarts(r.next); c.hasCommitted {
+		c.storeStarts(q.Context(), q.client, nil)
+	}
 	if err != nil {
 		return err
 	}
@@ -137,15 +149,32 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	if err != nil {
 		return err
 	}
-	c.next, c.deleted = r.next, ""
-	maps.Copy(c.read, read)
-	c.noteRead(read)
-	for i, at := range c.assigned {
-		if _, ok := c.moved[at]; ok {
-			c.moved[at] = c.next[i] // the log may not have had the position that was set
+	next := r.next
+	c.noteSent(read, func() {
+		c.next, c.deleted = next, ""
+		maps.Copy(c.read, read)
+		for i, at := range c.assigned {
+			if _, ok := c.moved[at]; ok {
+				c.moved[at] = c.next[i] // the log may not have had the position that was set
+			}
 		}
-	}
+	})
 	return nil
+}
+
+// noteSent is called after a response, with the offsets behind its records. advance moves the consumer past them, which happens as soon as
+// the client counts as having them.
+func (c *consumer) noteSent(read map[Place]int64, advance func()) {
+	if c.noteRead(read); len(read) == 0 {
+		advance()
+		return
+	}
+	c.receipts.sent(func() {
+		for at := range read {
+			delete(c.moved, at)
+		}
+		advance()
+	})
 }
 
 // keepStarts makes the ends at which a request has begun the consumer's positions, which are to be committed, even if the request fails.
@@ -153,13 +182,33 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 func (c *consumer) keepStarts(starts []int64) {
 	for i, at := range c.assigned {
 		if c.next[i] < 0 && starts[i] >= 0 && c.reset == model.FromLatest {
-			c.next[i], c.read[at] = starts[i], starts[i]
+			c.next[i], c.read[at], c.starts[at] = starts[i], starts[i], starts[i]
 		}
+	}
+}
+
+// storeStarts commits the starts, except in the partitions of named. If that fails, the next commit or request for records tries again.
+func (c *consumer) storeStarts(ctx context.Context, from *auth.Client, named []model.Position) {
+	for _, o := range named {
+		delete(c.starts, Place{o.Topic, o.Partition})
+	}
+	var all []model.Position
+	for _, at := range slices.SortedFunc(maps.Keys(c.starts), comparePlaces) {
+		all = append(all, model.Position{Topic: at.Topic, TopicID: c.topicIDs[at.Topic], Partition: at.Partition, Offset: c.starts[at]})
+	}
+	if len(all) == 0 {
+		return
+	}
+	answer, err := c.broker.GroupClient().Commit(ctx, from, c.id.group, all)
+	c.noteCommitted(answer.Offsets)
+	if err == nil || !model.ErrorOf(err).Retriable { // such as in a group with members, where the client's own commits fail too
+		clear(c.starts)
 	}
 }
 
 // deliver responds with records, and returns the offsets behind them.
 func (c *consumer) deliver(q *request, records fetch.Records) (map[Place]int64, error) {
+	c.poll.respond()
 	read := map[Place]int64{}
 	if err := q.deliver(c.format, func(visit func(*fetch.Record) bool) error {
 		return records(func(one *fetch.Record) bool {
@@ -168,9 +217,6 @@ func (c *consumer) deliver(q *request, records fetch.Records) (map[Place]int64, 
 		})
 	}); err != nil {
 		return nil, err
-	}
-	for at := range read {
-		delete(c.moved, at)
 	}
 	return read, nil
 }
@@ -211,33 +257,43 @@ func (c *consumer) commitRead(ctx context.Context, from *auth.Client) error {
 	for at, offset := range c.read {
 		all = append(all, model.Position{Topic: at.Topic, Partition: at.Partition, Offset: offset})
 	}
-	if err := c.commit(ctx, from, all); err != nil {
+	if _, err := c.commit(ctx, from, all); err != nil {
 		return err
 	}
 	c.read = map[Place]int64{}
 	return nil
 }
 
-// commit commits offsets or, without any, what the client has received.
-func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []model.Position) error {
+// commit commits offsets or, without any, what the client has received. The warning says what that has left out.
+func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []model.Position) (warning string, err error) {
 	if err := c.bindToTopics(from, offsets); err != nil {
-		return err
+		return "", err
 	}
 	var answer model.OffsetsAnswer
-	var err error
 	switch m := c.joined.Load(); {
 	case m != nil && !m.excluded.Load():
 		answer, err = m.Commit(ctx, from, offsets)
+		if failed := c.firstError(answer, err); isRemoved(failed) {
+			return "", fail(codeIllegal, "the consumer has lost its partitions in group %s, whose records their next owners get again: "+
+				"request records to join again (%v)", c.id.group, failed)
+		}
 	case m != nil && len(offsets) == 0:
-		return fail(codeIllegal, "the consumer has left group %s, as its credentials or permissions were withdrawn or its "+
+		return "", fail(codeIllegal, "the consumer has left group %s, as its credentials or permissions were withdrawn or its "+
 			"requests went to another node; nothing was committed: request records to join again", c.id.group)
 	case len(offsets) == 0:
-		return c.commitRead(ctx, from)
+		return "", c.commitRead(ctx, from)
 	default:
+		c.hasCommitted = true
+		c.storeStarts(ctx, from, offsets)
 		answer, err = c.broker.GroupClient().Commit(ctx, from, c.id.group, offsets)
 		c.noteCommitted(answer.Offsets)
 	}
-	return c.firstError(answer, err)
+	return answer.Warning, c.firstError(answer, err)
+}
+
+// isRemoved reports whether a commit has failed since the group no longer has the member.
+func isRemoved(err error) bool {
+	return errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.StaleMemberEpoch) || errors.Is(err, kerr.GroupIDNotFound)
 }
 
 // noteCommitted updates lastCommitted with the response to a commit.
@@ -280,7 +336,7 @@ func (c *consumer) unsubscribe(ctx context.Context) error {
 	var err error
 	if m := c.member(); m != nil {
 		if c.autoCommit {
-			err = c.commit(ctx, c.acting(), nil)
+			_, err = c.commit(ctx, c.acting(), nil)
 		}
 		err = errors.Join(err, m.Leave(ctx, c.acting()))
 	} else if c.autoCommit {
@@ -288,7 +344,8 @@ func (c *consumer) unsubscribe(ctx context.Context) error {
 	}
 	c.joined.Store(nil)
 	c.topics, c.pattern, c.assigned, c.next, c.read, c.moved = nil, "", nil, nil, map[Place]int64{}, nil
-	c.topicIDs, c.readFrom, c.lastCommitted, c.deleted = nil, nil, nil, ""
+	c.topicIDs, c.readFrom, c.lastCommitted, c.starts, c.deleted = nil, nil, nil, nil, ""
+	c.receipts.void()
 	return cmp.Or(err, c.keep(0))
 }
 

@@ -118,11 +118,13 @@ func (q *request) noConsumer() error {
 		q.PathValue("group"), q.PathValue("consumer"), idleTimeout)
 }
 
-// use finds the consumer that the path names, and waits until its other request has ended. The caller calls done at the end.
+// use finds the consumer that the path names, and waits until its other request has ended, which it hastens if that is a poll. The
+// caller calls done at the end.
 func (q *request) use() (c *consumer, done func(), err error) {
 	if c, err = q.find(); err != nil {
 		return nil, nil, err
 	}
+	defer c.poll.queue(q.Method)()
 	select {
 	case c.busy <- struct{}{}:
 	case <-q.Context().Done():
@@ -133,10 +135,15 @@ func (q *request) use() (c *consumer, done func(), err error) {
 		return nil, nil, q.noConsumer()
 	}
 	c.misroutedAt.Store(nil)
-	return c, func() {
+	done = func() {
 		c.used = q.api.o.Clock.Now()
 		<-c.busy
-	}, nil
+	}
+	if err := c.receipts.acknowledge(q); err != nil {
+		done()
+		return nil, nil, err
+	}
+	return c, done, nil
 }
 
 // useWith is use for a request with a body, which it decodes into v. It holds no memory while it waits for the consumer, whose other

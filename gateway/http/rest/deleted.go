@@ -63,6 +63,8 @@ func (c *consumer) forgetOffsets(topic string) {
 	inTopic := func(at Place, _ int64) bool { return at.Topic == topic }
 	maps.DeleteFunc(c.read, inTopic)
 	maps.DeleteFunc(c.moved, inTopic)
+	maps.DeleteFunc(c.starts, inTopic)
+	c.receipts.void()
 	next := int64(-1) // reset applies, which is fallback if the client has set it
 	if c.fallback == model.FromEarliest {
 		next = 0

@@ -10,6 +10,7 @@
 //	format.go, headers.go           how keys, values and headers stand in bodies
 //	metadata.go, produce.go         the REST Proxy v2: topics, and publishing
 //	consumers.go, consumer.go       its consumers, which live on one node; consume.go, offsets.go and assign.go have their requests
+//	poll.go, receipts.go            a later request ends a waiting poll; when records count as received
 //	membership.go                   a consumer's place in its group, which ends when its client loses access
 //	misrouted.go                    frees the partitions of a consumer whose client a load balancer has moved to another node
 //	deleted.go                      keeps a consumer's offsets in a deleted topic from applying to a new one

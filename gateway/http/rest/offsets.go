@@ -44,10 +44,15 @@ func commitOffsets(q *request) (any, error) {
 	if given.Offsets == nil {
 		c.forgetDeleted()
 		c.warnOfDeleted(q)
+		c.receipts.warnOfUnacknowledged(q)
 		if err := c.commitGiven(q, c.movedPositions(q)); err != nil {
 			return nil, err
 		}
-		return nil, c.commit(q.Context(), q.client, nil)
+		warning, err := c.commit(q.Context(), q.client, nil)
+		if warning != "" {
+			q.warn("%s", warning)
+		}
+		return nil, err
 	}
 	var all []model.Position
 	for i, o := range given.Offsets {
@@ -68,7 +73,7 @@ func (c *consumer) commitGiven(q *request, offsets []model.Position) error {
 	if len(offsets) == 0 {
 		return nil
 	}
-	if err := c.commit(q.Context(), q.client, offsets); err != nil {
+	if _, err := c.commit(q.Context(), q.client, offsets); err != nil {
 		return err
 	}
 	for _, o := range offsets {

@@ -45,8 +45,15 @@ var parameters = map[string][]parameter{
 	rejectRoute:  {reasonParameter},
 	"GET " + instance + "/records": {
 		{Name: "timeout", In: "query", Description: "how many milliseconds to wait for records", Schema: aNumber},
-		{Name: "max_bytes", In: "query", Description: "how much to read at most", Schema: aNumber}, bytesWithLength,
+		{Name: "max_bytes", In: "query", Description: "how much to read at most", Schema: aNumber}, bytesWithLength, afterDelivery,
 	},
+	"DELETE " + instance:                        {afterDelivery},
+	"DELETE " + instance + "/subscription":      {afterDelivery},
+	"POST " + instance + "/offsets":             {afterDelivery},
+	"POST " + instance + "/assignments":         {afterDelivery},
+	"POST " + instance + "/positions":           {afterDelivery},
+	"POST " + instance + "/positions/beginning": {afterDelivery},
+	"POST " + instance + "/positions/end":       {afterDelivery},
 }
 
 // isPublish reports whether a route publishes records. Only those take an id.
