@@ -199,7 +199,11 @@ func (n *network) down(p *pair, side int, gone bool) {
 func (n *network) reset(p *pair, side int, gone bool) {
 	session := p.ends[side].session
 	if !n.cut[way{p.ends[side].node.id, p.ends[1-side].node.id}] {
-		n.after(p.oneWay(n.cluster.Now())+n.delay(), func() {
+		travel := p.oneWay(n.cluster.Now()) + n.delay()
+		if e := &p.ends[side]; e.node.life.stopping { // the end of a clean stop does not overtake what was sent before
+			travel = max(travel, e.last[peerlink.Bulk]-n.cluster.Now()+1)
+		}
+		n.after(travel, func() {
 			if o := &p.ends[1-side]; o.up && o.session == session {
 				n.down(p, 1-side, gone)
 			}
