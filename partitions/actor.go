@@ -43,6 +43,7 @@ type replicaActor struct {
 	listing          atomic.Pointer[listing] // the group's members, at a leader
 	ticks            int
 	tickScheduled    bool // a tick is scheduled
+	tailScheduled    bool // a tailDue is scheduled
 	// campaignAt is when the next campaignDue is due, zero if none is.
 	campaignAt time.Time
 	urgent     bool // the partition is in use, or new, and has to wait for its turn to campaign
@@ -150,6 +151,7 @@ func (r *replicaActor) newCore(c *actors.Context) (*replica.Core, error) {
 		LowOnSpace:     r.lowOnSpace,
 		Stopping:       r.host.stopping.Load,
 		Drain:          &r.host.drain,
+		TailPosition:   r.tailPosition,
 	}, c.Now())
 	if err == nil && r.log.Owner().Forgot && !core.Quarantined() {
 		r.reportRollback()
@@ -270,7 +272,10 @@ func (r *replicaActor) Idle(c *actors.Context) {
 		r.advanceForks(c)
 	}
 	r.advancePins(c)
-	if r.finishing != nil && !r.core.Busy() {
+	finished := r.finishing != nil && !r.core.Busy()
+	if finished && r.core.CloseWaitsForTail(c.Now()) || r.core.AwaitsTail() {
+		r.scheduleTailCheck(c)
+	} else if finished {
 		done := r.finishing.done
 		r.finishing.done = func() {}
 		done()

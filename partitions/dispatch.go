@@ -88,6 +88,9 @@ func (r *replicaActor) dispatch(c *actors.Context, m msg.Message) {
 	case commitsDue:
 		r.commitsScheduled = false
 		r.sendCommits()
+	case tailDue:
+		r.tailScheduled = false
+		r.core.CheckTail(c.Now())
 	case *finish:
 		r.finishing = m
 	case reopenLog:

@@ -56,6 +56,8 @@ type HostOptions struct {
 	// LeadershipChanged is called with each published state whose role, leader, epoch, log start, replicas in sync or
 	// Idle differ from those of the previous one. It runs in the partition's actor, in Start or in LeaveSickNodes. nil is allowed.
 	LeadershipChanged func(id msg.TopicPartition, s *msg.State)
+	// TailPosition has the contract of replica.Config.TailPosition. It runs in the partition's actor and must not block. nil is allowed.
+	TailPosition func(msg.TopicPartition) (next int64, tailed bool)
 	// Published is called for each view that a partition publishes, in its actor, and for the first one in Start. It
 	// must not block. nil is allowed.
 	Published func(id msg.TopicPartition)

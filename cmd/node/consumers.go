@@ -21,6 +21,7 @@ const membersSubject = "troupe.news.members"
 
 // serveConsumers starts the part of the NATS gateway that serves consumers.
 func (n *Node) serveConsumers(context.Context) error {
+	defer n.gateways.tailStarts.End()
 	if !n.servesNATSRequests() {
 		return nil
 	}
@@ -28,7 +29,7 @@ func (n *Node) serveConsumers(context.Context) error {
 	c, err := consume.Open(consume.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, HasSubscribers: n.deps.nats.HasClientSubscribers,
 		Image: n.image.Load, Directory: n.actors.host, InUse: n.actors.host.InUse, System: n.actors.system, Clock: n.o.Clock,
-		Broker: b, Static: n.static(), Log: n.log,
+		Broker: b, Starts: &n.gateways.tailStarts, Static: n.static(), Log: n.log,
 		Authority: n.authority, Quotas: n.quotas, SyncRelay: n.syncRelay, Expansion: n.expansion,
 	})
 	if err != nil {
@@ -112,6 +113,23 @@ func (n *Node) closeConsumers(ctx context.Context) {
 		c.Close(responding)
 	}
 	b.Decoder().Wait()
+}
+
+// closeTails ends the tails of NATS clients. The partitions must have stopped, since they wait for their tails.
+func (n *Node) closeTails(ctx context.Context) {
+	if c := n.gateways.consumers.Load(); c != nil {
+		sending, cancel := context.WithTimeout(ctx, responseGrace)
+		defer cancel()
+		c.CloseTails(sending)
+	}
+}
+
+// tailPosition implements partitions.HostOptions.TailPosition.
+func (n *Node) tailPosition(id msg.TopicPartition) (next int64, tailed bool) {
+	if c := n.gateways.consumers.Load(); c != nil {
+		return c.TailPosition(id)
+	}
+	return 0, false
 }
 
 // consumerStats returns the metrics of group members, zero while the node is starting.

@@ -26,6 +26,7 @@ type gateways struct {
 	publishers atomic.Pointer[publish.API]
 	operators  *operate.API // set with publishers
 	listeners  natsListeners
+	tailStarts consume.Starts
 	// logins serves NATS clients that log in. published waits until what it has passed on to publishers is processed.
 	logins    atomic.Pointer[access.API]
 	published atomic.Pointer[func(done func())]

@@ -114,6 +114,7 @@ func (n *Node) newHost() *partitions.Host {
 		Quarantined:       n.reportLostReplica,
 		Transactions:      func(q *msg.AddToTransaction) { n.router().AddToTransaction(q) },
 		LeadershipChanged: n.leadershipChanged, Published: n.deps.shown, RemoteLeadership: n.announcedLeadership,
+		TailPosition: n.tailPosition,
 	}, n.deps.store)
 }
 
@@ -280,6 +281,8 @@ func (n *Node) leadershipChanged(id msg.TopicPartition, s *msg.State) {
 	}
 	if c := n.gateways.consumers.Load(); c != nil {
 		c.LeadershipChanged(id, s)
+	} else {
+		n.gateways.tailStarts.LeadershipChanged(n.o.ID, id, s)
 	}
 	if links := n.gateways.clusterLinks.Load(); links != nil {
 		links.LeadershipChanged(id)

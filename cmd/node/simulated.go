@@ -215,6 +215,7 @@ func (i *Simulated) CloseNATS() {
 	i.n.closeConsumers(ctx)
 	_ = i.n.closePublishers(ctx) // the error only reports that it did not wait
 	i.n.gateways.broker.Load().CloseAppends()
+	i.n.closeTails(ctx)
 }
 
 // ListenHTTP serves the node's HTTP endpoint on l, without metrics. Its handlers run on goroutines of their own, so the dispatcher, the

@@ -42,6 +42,7 @@ func (n *Node) Stop(ctx context.Context) error {
 		s.closeBroker,
 		s.closeListeners,
 		s.stopActors,
+		n.closeTails,
 		s.closeLinks,
 		s.closeDirectories,
 		s.closeHTTP, // last, so that probes are answered throughout

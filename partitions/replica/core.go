@@ -59,6 +59,8 @@ type Config struct {
 	Stopping func() bool
 	// Drain is that of the node. If it is nil, the node is never drained.
 	Drain Drain
+	// TailPosition returns the offset below which the partition's tail has been sent, and false if it has none. nil means never.
+	TailPosition func() (next int64, tailed bool)
 	// Logger may be nil.
 	Logger *zerolog.Logger
 }
@@ -116,6 +118,7 @@ type Core struct {
 	unknownSenders []msg.Placed // replicas that have sent a message and are not known as members, the latest last
 	move           move
 	transfer       transfer
+	closeDeadline  time.Time // of the wait for the tail (tail.go)
 	holdsFrom      time.Time // no transfer holds the proposals before (drain.go)
 	leadership     leadership.Core
 

@@ -126,6 +126,7 @@
 //	peers.go       the ISR, and the progress of members as clients see it
 //	joining.go     keeps a new voter out of the ISR until the others know of its vote
 //	transfer.go    leadership transfer, also before a node stops; drain.go lets the successor catch up first in a drain
+//	tail.go        lets a tail send all records before a transfer or a stop
 //	health.go      leaders on sick nodes step aside
 //	space.go       what a follower does while its disk is full
 //	elect.go       who campaigns when a leader's node is lost

@@ -19,6 +19,8 @@ type transfer struct {
 	ticks    int    // since the wait or the transfer itself began
 	hold     hold   // on a draining node, it also waits for the successor (drain.go)
 	requests []*msg.Transfer
+	// tailDeadline is when the wait for the tail ends (tail.go). It is zero until that has begun.
+	tailDeadline time.Time
 	// heldRefusals are refusals of requests that were pending when this replica stepped down. They are held back until
 	// a new leader is known.
 	heldRefusals []answer
@@ -75,10 +77,11 @@ func (c *Core) transferLeadership(to uint64, now time.Time) {
 	c.beginTransfer(now)
 }
 
-// beginTransfer begins a transfer that waits, if all records with acks=1 are committed, and a hold is over.
+// beginTransfer begins a transfer that waits, if all records with acks=1 are committed, a hold is over, and the tail is sent.
 func (c *Core) beginTransfer(now time.Time) {
 	c.checkHold(now)
-	if !c.transfer.waits || c.role != msg.Leader || c.proposals.hasAcksOne() || c.holds() && c.successorMatch() < c.last {
+	if !c.transfer.waits || c.role != msg.Leader || c.proposals.hasAcksOne() || c.holds() && c.successorMatch() < c.last ||
+		c.waitsForTail(&c.transfer.tailDeadline, now) {
 		return
 	}
 	c.transfer.waits, c.transfer.ticks = false, 0

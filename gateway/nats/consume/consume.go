@@ -43,6 +43,8 @@ type Options struct {
 	System *actors.System
 	Clock  clock.Clock
 	Log    zerolog.Logger
+	// Starts has heard of the changes of leadership so far.
+	Starts *Starts
 	// Static has the broker configs from the node's flags, environment and configuration file.
 	Static map[string]string
 	// Broker serves the requests to groups.
@@ -76,6 +78,8 @@ type Consumers struct {
 	// unusedEnds has the log ends of the open partitions that nobody writes to, from their last checks. Such a partition has no reader
 	// until the check after its next write, and a tail that has begun meanwhile must include that write.
 	unusedEnds map[msg.TopicPartition]int64
+	// lastTails are the readers that continue tails after Close.
+	lastTails map[msg.TopicPartition]*reader
 	// image is that of the last forgetDeletedEnds.
 	image *metadata.Image
 }
@@ -83,7 +87,7 @@ type Consumers struct {
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*Consumers, error) {
 	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}, rackReaders: map[msg.TopicPartition]*reader{},
-		unusedEnds: map[msg.TopicPartition]int64{}, image: o.Image()}
+		unusedEnds: map[msg.TopicPartition]int64{}, lastTails: map[msg.TopicPartition]*reader{}, image: o.Image()}
 	if err := c.connect(); err != nil {
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
@@ -118,8 +122,8 @@ func (c *Consumers) connect() (err error) {
 	return err
 }
 
-// Close stops all actors, waits for them until ctx ends, and closes the connections. Call it after Broker.CloseGroups,
-// whose last responses need these.
+// Close stops all actors, waits for them until ctx ends, and closes the connection for requests. Call it after Broker.CloseGroups,
+// whose last responses need that. Tails continue until CloseTails.
 func (c *Consumers) Close(ctx context.Context) {
 	c.mu.Lock()
 	c.closed = true
@@ -144,14 +148,21 @@ func (c *Consumers) Close(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+	closeFlushed(ctx, c.conn)
+	if ctx.Err() == nil { // otherwise a reader may still run
+		c.resumeTails()
+	}
+}
+
+// closeFlushed closes a connection when the server has its messages, or ctx ends. Clients of other nodes stay connected, and wait for them.
+func closeFlushed(ctx context.Context, conn *wire.Conn) {
 	flushed := make(chan struct{})
-	c.conn.Flush(func() { close(flushed) }) // clients of other nodes stay connected, and would wait for these responses
+	conn.Flush(func() { close(flushed) })
 	select {
 	case <-flushed:
 	case <-ctx.Done():
 	}
-	c.conn.Close()
-	c.tails.Close()
+	conn.Close()
 }
 
 // Lead subscribes for partitions that this node already leads.
@@ -176,7 +187,7 @@ func (c *Consumers) LeadershipChanged(id msg.TopicPartition, s *msg.State) {
 		c.stopUnusedReader(id)
 	default:
 		c.led.Lead(id)
-		c.startReader(id, s.HighWatermark)
+		c.startReader(id, s.LastStable)
 		c.noteUnusedEnd(id, s) // a new topic gets no reader until the metadata has it
 	}
 }

@@ -11,7 +11,7 @@
 //	          what comes back as messages (sender.go, message.go)
 //	workers   workers.go passes the requests to share groups to gateway/broker/share, and handover.go sends the records that they take
 //	reader    one actor per partition that this node leads, except for idle ones that nobody reads. It answers
-//	          LeaderFetchSubject, and publishes the tail (tail.go). gateway/broker/fetch reads and waits for it
+//	          LeaderFetchSubject, and publishes the tail (tail.go, tail_moves.go). gateway/broker/fetch reads and waits for it
 //	fetches   fetches.go passes requests on FetchSubject, from clients that don't know the leader, to the right reader
 //	rack      rack.go serves those from a follower in this node's rack instead, with a reader for each partition that is read so
 //	failover  failover.go passes waiting fetches to such a reader when their leader changes

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -37,6 +38,7 @@ type reader struct {
 	alarm     *msg.Alarm
 	tail      tail
 	lastCheck tailCheck
+	tailSent  atomic.Int64 // tail.next, for other goroutines
 	step      expand.Step
 	// tailRetries means that the timer of retryTail is set.
 	tailRetries bool
@@ -110,15 +112,16 @@ func (c *Consumers) startReaders() (inUse map[msg.TopicPartition]bool) {
 	for _, id := range c.o.InUse() {
 		inUse[id] = true
 		if p, view := c.o.Broker.Reader().Led(id); p != nil {
-			c.startReader(id, view.State().HighWatermark)
+			c.startReader(id, view.State().LastStable)
 		}
 	}
 	return inUse
 }
 
 // startReader returns the reader of a partition, and starts it if there is none. It returns nil if the topic is not known on
-// this node yet; runChecks then starts the reader. Internal topics can't be read over NATS.
-func (c *Consumers) startReader(id msg.TopicPartition, highWatermark int64) *reader {
+// this node yet; runChecks then starts the reader. Internal topics can't be read over NATS. A tail begins at from, unless an
+// earlier offset was noted.
+func (c *Consumers) startReader(id msg.TopicPartition, from int64) *reader {
 	topic, ok := c.o.Image().TopicByID(id.Topic)
 	if !ok || topic.Internal {
 		return nil
@@ -129,9 +132,9 @@ func (c *Consumers) startReader(id msg.TopicPartition, highWatermark int64) *rea
 		return c.readers[id]
 	}
 	if end, wasUnused := c.unusedEnds[id]; wasUnused {
-		highWatermark = end
+		from = end
 	}
-	return c.spawnReader(c.readers, topic.Name, &reader{id: id, lastCheck: tailCheck{highWatermark: highWatermark}})
+	return c.spawnReader(c.readers, topic.Name, &reader{id: id, lastCheck: tailCheck{highWatermark: c.o.Starts.take(id, from)}})
 }
 
 // spawnReader starts a reader and adds it to all. It returns nil if that fails. The caller holds mu.
@@ -168,7 +171,7 @@ func (c *Consumers) localReader(id msg.TopicPartition) *reader {
 		return r
 	}
 	if p, view := c.o.Broker.Reader().Led(id); p != nil {
-		return c.startReader(id, view.State().HighWatermark)
+		return c.startReader(id, view.State().LastStable)
 	}
 	return nil
 }
@@ -353,6 +356,9 @@ func (r *reader) Receive(c *actors.Context, m msg.Message) {
 // Idle implements actors.Actor.
 func (r *reader) Idle(c *actors.Context) {
 	r.sendTails(c)
+	if r.tail.on {
+		r.tailSent.Store(r.tail.next)
+	}
 	if r.tail.on && !r.tail.more {
 		r.awaitRecords()
 	}

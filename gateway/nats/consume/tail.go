@@ -19,8 +19,8 @@ import (
 // Tails. Subscribers to the TailSubject of a topic receive its records as they are committed. The leaders of its
 // partitions publish them, but only while the subject has subscribers anywhere in the cluster. Every tailCheckInterval,
 // each leader checks for subscribers and remembers its high watermark, so that a new tail begins with the records since
-// the previous check. Records may be missing when a leader changes or a subscriber is too slow; clients that need every
-// record should join a group.
+// the previous check. Records may be missing when a leader fails or a subscriber is too slow; clients that need every
+// record should join a group. tail_moves.go covers leaders that change on purpose.
 
 const (
 	// tailCheckInterval is the interval at which leaders check for subscribers.
@@ -128,13 +128,7 @@ func (c *Consumers) checkTails(inUse map[msg.TopicPartition]bool) int {
 			subscribed[r.at.Topic] = on
 		}
 		state := p.View().State()
-		highWatermark := state.HighWatermark
-		if on != r.lastCheck.on {
-			_ = r.ref.Post(switchTail{on, r.lastCheck.highWatermark}) // an error means that the reader has stopped
-		} else if on && highWatermark > r.lastCheck.highWatermark {
-			// If the leader could not serve reads yet when its reader last checked, nothing else wakes the reader.
-			_ = r.ref.Post(moreToRead{})
-		}
+		r.checkTail(on, state)
 		delete(c.unusedEnds, id)
 		if !on && !inUse[id] {
 			if !state.Idle { // LeadershipChanged reports an idle partition before its next write
@@ -142,9 +136,20 @@ func (c *Consumers) checkTails(inUse map[msg.TopicPartition]bool) int {
 			}
 			_ = r.ref.Post(partitionIdle{})
 		}
-		r.lastCheck = tailCheck{on, highWatermark}
 	}
 	return len(c.readers)
+}
+
+// checkTail passes the result of a check to the reader. The caller holds mu.
+func (r *reader) checkTail(on bool, state *msg.State) {
+	if on != r.lastCheck.on {
+		r.tailSent.Store(r.lastCheck.highWatermark)
+		_ = r.ref.Post(switchTail{on, r.lastCheck.highWatermark}) // an error means that the reader has stopped
+	} else if on && r.tailSent.Load() < state.LastStable {
+		// If the leader could not serve reads yet when its reader last checked, nothing else wakes the reader.
+		_ = r.ref.Post(moreToRead{})
+	}
+	r.lastCheck = tailCheck{on, state.HighWatermark}
 }
 
 // noteUnusedEnd adds a partition that this node leads to unusedEnds if it has no reader, since checks see only those with one.
@@ -152,7 +157,7 @@ func (c *Consumers) noteUnusedEnd(id msg.TopicPartition, s *msg.State) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, noted := c.unusedEnds[id]; !noted && c.readers[id] == nil && !s.Idle && s.Leads(c.o.Node) {
-		c.unusedEnds[id] = s.LogEnd
+		c.unusedEnds[id] = c.o.Starts.take(id, s.LogEnd)
 	}
 }
 

@@ -98,7 +98,7 @@ func newTestNode(t *testing.T) *testNode {
 		Image:     w.image.Load,
 		Directory: w.partition,
 		InUse:     w.inUse, System: system, Clock: w.clock,
-		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory, Quotas: w.quotas,
+		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory, Quotas: w.quotas, Starts: &Starts{},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -107,6 +107,7 @@ func newTestNode(t *testing.T) *testNode {
 		calls.Close()
 		w.broker.CloseGroups(context.Background())
 		w.api.Close(context.Background())
+		w.api.CloseTails(context.Background())
 		w.broker.Decoder().Wait()
 	})
 	if w.conn, err = nats.Connect(b.ClientsAddress(), nats.Timeout(patience)); err != nil {
