@@ -17,7 +17,7 @@ func (n *Node) openBroker() error {
 	o := broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.Watch, At: n.actors.system.At,
 		Calls: n.network.calls, System: n.actors.system, TellMembers: n.publishMembers, Activity: n.activity,
-		FallsBehind: n.fallsBehind, Reaches: n.network.announcer.Reaches,
+		FallsBehind: n.fallsBehind, Reaches: n.network.announcer.Reaches, Silent: n.network.announcer.Silent,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas, AppendBytes: int(budgetsFor(n.o.Memory).publishers),
 		Audit: n.audit, Incarnation: n.member.incarnation,
@@ -32,7 +32,9 @@ func (n *Node) openBroker() error {
 		}
 		o.PreviousAppender, o.PreviousReader = n.gateways.previous, n.gateways.previous
 	}
-	n.gateways.broker.Store(broker.New(o))
+	b := broker.New(o)
+	n.gateways.broker.Store(b)
+	b.WatchCutOff(n.closeStrandedClients)
 	n.gateways.admin.Store(controller) // last: it opens /admin, whose forks use the broker
 	return nil
 }

@@ -78,6 +78,8 @@ type NATS interface {
 	// Pace limits clients to the speed of the gateway. flush tells when the gateway has processed everything sent so
 	// far.
 	Pace(flush func(done func()))
+	// CloseStranded closes the connections of the clients for whose subjects isStranded is true, and returns their number.
+	CloseStranded(isStranded func(subjects []string) bool) int
 }
 
 // Store holds the node's logs.

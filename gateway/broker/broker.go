@@ -2,6 +2,7 @@ package broker
 
 import (
 	"io"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
@@ -41,6 +42,8 @@ type Options struct {
 	FallsBehind func(msg.NodeID) bool
 	// Reaches reports whether this node can reach another one. If it is nil, there are no others.
 	Reaches func(msg.NodeID) bool
+	// Silent reports whether this node has lost another one whose process may still run. If it is nil, there are no others.
+	Silent func(msg.NodeID) bool
 	// At finds an actor on any node.
 	At msg.Locate
 	// Calls carry records to and from the brokers of other nodes, from metadata.BrokerLevel on.
@@ -87,12 +90,14 @@ type Broker struct {
 	groupClient   *groupclient.Client
 	shares        *share.Shares
 	deletions     deletions
+	cutOffRound   atomic.Pointer[chan struct{}] // see NextCutOffRound
 }
 
 // New creates a broker.
 func New(o Options) *Broker {
 	b := &Broker{o: o, administering: budget.New(2 * maxAdministering), reader: newReader(&o)}
 	b.deletions.logs = map[msg.TopicPartition]deletion{}
+	b.cutOffRound.Store(new(make(chan struct{})))
 	b.openAppends()
 	b.openGroups()
 	b.openShares()

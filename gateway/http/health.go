@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -69,6 +70,15 @@ func (a *administration) listFaults(_ *admin.Client, q *http.Request) (any, erro
 	return a.faults(a.access.scraperOf(q).SeesTopic), nil
 }
 
+// checkCutOff fails at a node that is cut off. A probe has to ask for that, since it also fails at all nodes of a cluster that has lost its
+// majority, where operators and the clients of single replicas need them.
+func (o *Options) checkCutOff() error {
+	if b := o.Broker(); b != nil && b.IsCutOff() {
+		return errors.New("the node reaches no controller, and may be cut off: check the other nodes and the network")
+	}
+	return nil
+}
+
 // condition returns what the parameters of /readyz select. They are parameters and not routes so that a probe also works with a node
 // of release 28375a93, which ignores all but replicas.
 func (o *Options) condition(query url.Values) (func() error, error) {
@@ -84,6 +94,12 @@ func (o *Options) condition(query url.Values) (func() error, error) {
 	}
 	if query.Has("warnings") && (query.Get("warnings") != "stop" || scope != "cluster") {
 		return nil, fmt.Errorf("warnings=%q: want stop, and scope=cluster", query.Get("warnings"))
+	}
+	if query.Has("cut-off") {
+		if query.Get("cut-off") != "unready" || scope != "node" || replicas != "" {
+			return nil, fmt.Errorf("cut-off=%q: want unready, and scope=node without replicas", query.Get("cut-off"))
+		}
+		return func() error { return cmp.Or(o.Serves(), o.checkCutOff()) }, nil
 	}
 	if query.Has("max-link-wait") {
 		text := query.Get("max-link-wait")

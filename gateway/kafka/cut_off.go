@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -29,20 +28,12 @@ const (
 // connection's current call uses it.
 type noLeaderSeries struct{ first, last, unacknowledged time.Time }
 
-// isCutOff reports whether this node reaches no active controller, and has lost a peer that may still run. If the others are known to have
-// exited, a client has nowhere to go, and some, such as kcat, exit when their last connection closes.
-func (s *Server) isCutOff() bool {
-	controller := s.Broker.Controller()
-	mayRun := func(n *metadata.Node) bool { return !n.Fenced && s.Silent != nil && s.Silent(n.ID) }
-	return controller != s.Node && !s.canReach(controller) && slices.ContainsFunc(s.Image().Nodes(), mayRun)
-}
-
 // noteNoLeader must be called before a response that lacks a leader or a coordinator.
 func (s *Server) noteNoLeader(c *conn.Call) {
 	state, now := stateOf(c.Connection()), s.Clock.Now()
 	series := &state.noLeader
 	switch {
-	case !s.isCutOff():
+	case !s.Broker.IsCutOff():
 		series.last = time.Time{}
 		return
 	case now.Sub(series.last) > noLeaderGap:

@@ -40,7 +40,7 @@ func (c *talk) ask(req kmsg.Request) bool {
 }
 
 // startCutOff starts node 1, which leads the topic "own", reaches no other node, and knows no leader of "far" and of the group "g".
-func startCutOff(t *testing.T) (*testEnv, *Server, *clock.Virtual, string) {
+func startCutOff(t *testing.T, changes ...func(*Options)) (*testEnv, *Server, *clock.Virtual, string) {
 	env, virtual := newFiveNodeEnv(t), clock.NewVirtual(time.Now())
 	env.createTopic("own", 1)
 	env.setLeader(msg.NoNode, 7, env.createRemoteTopic("far", 2, 3))
@@ -49,6 +49,9 @@ func startCutOff(t *testing.T) (*testEnv, *Server, *clock.Virtual, string) {
 	s, addr := env.startServer(func(o *Options) {
 		o.Clock, o.Reaches = virtual, func(node msg.NodeID) bool { return node == 3 }
 		o.Silent = func(node msg.NodeID) bool { return node == 2 }
+		for _, change := range changes {
+			change(o)
+		}
 	})
 	return env, s, virtual, addr
 }
@@ -112,8 +115,7 @@ func TestCutOffNodeKeepsAConnectionForAMinuteAfterARecordWithAcksZero(t *testing
 }
 
 func TestNodeWhosePeersHaveExitedClosesNoConnection(t *testing.T) {
-	_, s, virtual, _ := startCutOff(t)
-	s.Silent = func(msg.NodeID) bool { return false }
+	_, s, virtual, _ := startCutOff(t, func(o *Options) { o.Silent = func(msg.NodeID) bool { return false } })
 	c := newTalk(t, s, virtual, "librdkafka")
 	for range 8 {
 		c.ask(newMetadataRequest(12, "far"))

@@ -74,7 +74,7 @@ func newBroker(o *Options, c clock.Clock) *broker.Broker {
 		Node: o.Node, Image: o.Image, Directory: o.Directory, Leaders: o.Leaders, At: o.At, Authority: o.Authority, Quotas: o.Quotas,
 		Admin:   admin.New(admin.Options{At: o.At, Directory: o.Directory, Image: o.Image, Clock: c, Name: "test"}),
 		Configs: validate.NewConfigs(o.Node, o.Static), Clock: c, Log: o.Log, Random: o.Random,
-		System: actors.NewSystem(actors.Options{Clock: c}),
+		System: actors.NewSystem(actors.Options{Clock: c}), Reaches: o.Reaches, Silent: o.Silent,
 	})
 }
 

@@ -17,6 +17,16 @@ type balancer struct {
 	hidesDisconnects bool
 }
 
+// leavesCutOffNodes reports whether the day's balancers use the probe that fails at a cut-off node, and not that of the chart.
+func leavesCutOffNodes(p dayPlan) bool { return !p.oneIn(3, "probe of the chart") }
+
+func (p dayPlan) probe() string {
+	if leavesCutOffNodes(p) {
+		return "/readyz?scope=node&cut-off=unready"
+	}
+	return "/readyz?scope=node"
+}
+
 // hiddenFor is how long a node does not learn of a hidden disconnect.
 const hiddenFor = 30 * time.Second
 

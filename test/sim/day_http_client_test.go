@@ -90,13 +90,13 @@ func (h *httpClient) isDown(node int) bool {
 	return h.failedChecks[node] >= checksUntilDown
 }
 
-// checkHealth probes a node as the chart does. A node that is not ready keeps the requests that it has, and one that is silent loses them.
+// checkHealth probes a node. A node that is not ready keeps the requests that it has, and one that is silent loses them.
 func (h *httpClient) checkHealth(ctx context.Context, node int) {
 	prober := h.day.HTTPClient()
 	prober.Timeout = checkInterval / 2
 	defer prober.CloseIdleConnections()
 	for time.Sleep(checkInterval); ctx.Err() == nil; time.Sleep(checkInterval) {
-		r, err := prober.Get("http://" + h.day.HTTPAddress(node+1) + "/readyz?scope=node")
+		r, err := prober.Get("http://" + h.day.HTTPAddress(node+1) + h.plan.probe())
 		if err == nil {
 			_, _ = io.Copy(io.Discard, r.Body) // only the status counts
 			r.Body.Close()

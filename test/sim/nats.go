@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -200,6 +201,24 @@ func (s *natsServer) deliver(from *natsConn, m *message, d *directions) {
 
 // Pace implements inside.NATS. It does nothing, because the tests' clients limit themselves.
 func (s *natsServer) Pace(func(done func())) {}
+
+// CloseStranded implements inside.NATS.
+func (s *natsServer) CloseStranded(isStranded func(subjects []string) bool) (closed int) {
+	for _, n := range slices.Clone(s.conns) {
+		used := slices.Collect(maps.Keys(n.published))
+		for _, i := range s.interests {
+			if i.conn == n {
+				used = append(used, i.subject)
+			}
+		}
+		if !n.internal && isStranded(used) {
+			n.leave()
+			n.end(s.node.cluster.clients.travel())
+			closed++
+		}
+	}
+	return closed
+}
 
 // HasClientSubscribers implements inside.NATS.
 func (s *natsServer) HasClientSubscribers(subject string) bool {

@@ -26,6 +26,8 @@ type natsConn struct {
 		Echo         bool `json:"echo"`
 		NoResponders bool `json:"no_responders"`
 	}
+	// published has the subjects to which a client has published.
+	published map[string]bool
 	// bytes are the start of an incomplete line or message.
 	bytes []byte
 	// say sends bytes to the other end. end tells it that no more will come.
@@ -39,7 +41,7 @@ var greeting = fmt.Appendf(nil, `INFO {"server_id":"simulated","version":"2.0.0"
 
 // accept registers a new connection.
 func (s *natsServer) accept(say func([]byte), end func(time.Duration)) *natsConn {
-	n := &natsConn{server: s, say: say, end: end}
+	n := &natsConn{server: s, say: say, end: end, published: map[string]bool{}}
 	n.said.Echo = true
 	s.conns = append(s.conns, n)
 	return n
@@ -113,6 +115,9 @@ func (n *natsConn) hearMessage(fields []string, hasHeader bool, p []byte) (rest 
 		m.reply = fields[1]
 	}
 	m.payload = slices.Clone(p[header:size])
+	if !n.internal {
+		n.published[m.subject] = true
+	}
 	if n.machine != nil && n.machine.disturbNATS != nil {
 		if rejection := n.machine.disturbNATS(m); rejection != nil {
 			n.respond(rejection)

@@ -226,6 +226,8 @@ func (r *reader) step(limit time.Duration) error {
 			return cmp.Or(r.ctx.Err(), err)
 		}
 	case <-due:
+	case <-r.nextCutOffRound():
+		return r.endIfStranded()
 	case <-r.q.reader().Closing():
 		return errStreamEnded
 	case <-r.ctx.Done():

@@ -16,7 +16,7 @@
 //
 // usage.go reports what each connection does to gateway/broker/activity. It reads private fields of the server's clients (internals.go),
 // and counts nothing with a version that lacks them. The same holds for unserved.go, which logs subjects that no node subscribes to,
-// and for tails.go, which reports the new tails of authenticated clients.
+// for tails.go, which reports the new tails of authenticated clients, and for stranded.go, which disconnects those of a cut-off node.
 //
 // listen.go and websocket.go use private fields of the NATS server. With a version that lacks them, the servers don't start.
 package server

@@ -14,6 +14,7 @@ import (
 // internals are private fields of a NATS server's client. The server's own list of connections would not do: it lacks those that have
 // closed, and pings clients, which a throttled one can't respond to in time.
 type internals struct {
+	client server.ClientAuthentication
 	// mu guards the other fields, except for the atomic inMessages and inBytes.
 	mu                            *sync.RWMutex
 	options                       *server.ClientOpts
@@ -24,7 +25,7 @@ type internals struct {
 
 // internalsOf returns nil if this version of the server lacks one of the fields.
 func internalsOf(c server.ClientAuthentication) *internals {
-	in := &internals{options: c.GetOpts(), subscriptions: reflect.ValueOf(c).Elem().FieldByName("subs")}
+	in := &internals{client: c, options: c.GetOpts(), subscriptions: reflect.ValueOf(c).Elem().FieldByName("subs")}
 	var errs [4]error
 	in.mu, errs[0] = bus.PrivateField[sync.RWMutex](c, "mu")
 	in.inMessages, errs[1] = bus.PrivateField[int64](c, "stats", "inMsgs")

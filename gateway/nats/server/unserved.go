@@ -30,16 +30,8 @@ type usedSubjects struct {
 func (s *NodeServer) watchSubjects(client server.ClientAuthentication, mu *sync.RWMutex) {
 	address := client.RemoteAddress()
 	u, open := s.pace.usages.all.Load(address)
-	mu.RLock() // a change of routes authenticates the client again, which replaces its permissions
-	defer mu.RUnlock()
-	field := reflect.ValueOf(client).Elem().FieldByName("perms")
-	if !open || field.Kind() != reflect.Pointer || field.IsNil() {
-		return
-	}
-	permissions := reflect.NewAt(field.Type().Elem(), field.UnsafePointer()).Interface()
-	cache, cacheErr := bus.PrivateField[sync.Map](permissions, "pcache")
-	size, sizeErr := bus.PrivateField[int32](permissions, "pcsz")
-	if cacheErr != nil || sizeErr != nil {
+	cache, size := permissionCache(client, mu)
+	if !open || cache == nil {
 		return
 	}
 	u.(*usage).subjects.Store(&usedSubjects{cache: cache, size: size, check: func(subject string) {
@@ -49,6 +41,23 @@ func (s *NodeServer) watchSubjects(client server.ClientAuthentication, mu *sync.
 				Stringer("address", address).Str("subject", subject[:min(len(subject), 300)]).Send()
 		}
 	}})
+}
+
+// permissionCache returns the cache of a client's permissions and its size, or nil if there is none. mu is the client's lock.
+func permissionCache(client server.ClientAuthentication, mu *sync.RWMutex) (*sync.Map, *int32) {
+	mu.RLock() // a change of routes authenticates the client again, which replaces its permissions
+	defer mu.RUnlock()
+	field := reflect.ValueOf(client).Elem().FieldByName("perms")
+	if field.Kind() != reflect.Pointer || field.IsNil() {
+		return nil, nil
+	}
+	permissions := reflect.NewAt(field.Type().Elem(), field.UnsafePointer()).Interface()
+	cache, cacheErr := bus.PrivateField[sync.Map](permissions, "pcache")
+	size, sizeErr := bus.PrivateField[int32](permissions, "pcsz")
+	if cacheErr != nil || sizeErr != nil {
+		return nil, nil
+	}
+	return cache, size
 }
 
 // checkIfGrown checks the allowed subjects if there are new ones. The server itself logs the others. Only the client's reading goroutine

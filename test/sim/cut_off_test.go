@@ -1,0 +1,120 @@
+package sim_test
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/sim"
+)
+
+// withOwnAndFarTopic runs a scenario in which node 1 has the only replica of the topic own, and node 2 that of far.
+func withOwnAndFarTopic(t *testing.T, scenario func(*sim.Scenario)) {
+	runOnce(t, func(s *sim.Scenario) {
+		for i, topic := range []string{"own", "far"} {
+			s.CreateTopic(topic, 1)
+			s.Cluster(func(c *sim.Cluster) { c.Move(topic, 0, i+1) })
+		}
+		time.Sleep(3 * time.Second)
+		scenario(s)
+		s.Cluster(func(c *sim.Cluster) { c.Heal() })
+	})
+}
+
+func TestCutOffNodeDisconnectsOnlyNATSClientsThatItCanServeNothing(t *testing.T) {
+	withOwnAndFarTopic(t, func(s *sim.Scenario) {
+		clients := []struct {
+			tails, publishes []string
+			stranded         bool
+			conn             *nats.Conn
+		}{
+			{},
+			{publishes: []string{protocol.AdminSubject(protocol.DescribeCluster)}},
+			{tails: []string{"own"}},
+			{tails: []string{"*"}},
+			{tails: []string{"far"}, publishes: []string{protocol.PartitionSubject("own", 0)}},
+			{tails: []string{"far"}, stranded: true},
+			{publishes: []string{protocol.PublishSubject("far")}, stranded: true},
+			{publishes: []string{protocol.LeaderFetchSubject("far", 0)}, stranded: true},
+			{publishes: []string{protocol.GroupSubject("billing", protocol.VerbTake)}, stranded: true},
+		}
+		for i := range clients {
+			c := &clients[i]
+			c.conn = connectToNode(t, s, 1)
+			defer c.conn.Close()
+			var err error
+			for _, topic := range c.tails {
+				_, failure := c.conn.SubscribeSync(protocol.TailSubject(topic))
+				err = errors.Join(err, failure)
+			}
+			for _, subject := range c.publishes {
+				err = errors.Join(err, c.conn.Publish(subject, nil))
+			}
+			if err = errors.Join(err, c.conn.Flush()); err != nil {
+				t.Error(err)
+			}
+		}
+		s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
+		time.Sleep(5500 * time.Millisecond)
+		for _, c := range clients {
+			if got := c.conn.Stats().Reconnects; got > 0 != c.stranded {
+				t.Errorf("tails %q, subjects %q: got %d reconnects, want any: %v", c.tails, c.publishes, got, c.stranded)
+			}
+		}
+		time.Sleep(time.Minute)
+		if conn := clients[5].conn; conn.Stats().Reconnects != 5 || !conn.IsConnected() {
+			t.Errorf("a tail without another node: got %d reconnects and the status %v, want 5, and a connection", conn.Stats().Reconnects,
+				conn.Status())
+		}
+	})
+}
+
+func TestCutOffNodeEndsOnlyStreamsThatItCanServeNothingAndStaysReady(t *testing.T) {
+	withOwnAndFarTopic(t, func(s *sim.Scenario) {
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		get := func(path string) (status int, ended *atomic.Bool) {
+			q, _ := http.NewRequestWithContext(ctx, "GET", "http://"+s.HTTPAddress(1)+path, nil) // the URL is valid
+			q.Header.Set("Accept", "text/event-stream")
+			q.Close, ended = true, new(atomic.Bool)
+			r, err := s.HTTPClient().Do(q)
+			if err != nil {
+				t.Error(err)
+				return 0, ended
+			}
+			go func() {
+				defer r.Body.Close()
+				_, err := io.Copy(io.Discard, r.Body)
+				ended.Store(err == nil)
+			}()
+			return r.StatusCode, ended
+		}
+		_, own := get("/events/own")
+		_, far := get("/events/far")
+		wantProbes := func(want ...int) {
+			usual, _ := get("/readyz?scope=node")
+			strict, _ := get("/readyz?scope=node&cut-off=unready")
+			if got := []int{usual, strict}; !slices.Equal(got, want) {
+				t.Errorf("got the statuses %v without and with cut-off=unready, want %v", got, want)
+			}
+		}
+		wantProbes(http.StatusOK, http.StatusOK)
+		s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
+		time.Sleep(5500 * time.Millisecond)
+		if own.Load() || !far.Load() {
+			t.Errorf("got the end of own: %v, and of far: %v; want only that of far", own.Load(), far.Load())
+		}
+		wantProbes(http.StatusOK, http.StatusServiceUnavailable)
+		s.Cluster(func(c *sim.Cluster) { c.Rejoin(1) })
+		time.Sleep(3 * time.Second)
+		wantProbes(http.StatusOK, http.StatusOK)
+	})
+}
