@@ -187,6 +187,9 @@ func (b *Broker) topicInfo(t *metadata.Topic) model.TopicInfo {
 func (b *Broker) DescribeCluster() model.Cluster {
 	image := b.o.Image()
 	out := model.Cluster{ID: image.ClusterID(), Node: b.o.Node, Controller: b.Controller()}
+	if b.IsCutOff() { // the Go client then looks for another node
+		out.Controller = msg.NoNode
+	}
 	for _, n := range image.Nodes() {
 		out.Nodes = append(out.Nodes, model.Node{ID: n.ID, Rack: n.Rack, Fenced: n.Fenced})
 	}

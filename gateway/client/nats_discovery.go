@@ -30,6 +30,7 @@ const (
 //
 // The URL always comes first: it may be that of a load balancer or a tunnel, behind which the nodes' own addresses lead nowhere, or to
 // another cluster. So the connection gets such an address only during an outage, and after a probe has found the same cluster there.
+// A node that is cut off counts as an outage. It closes the connection, but accepts the next one, as it may be all that is left.
 type natsDiscovery struct {
 	backend *natsBackend
 	scheme  string
@@ -41,6 +42,8 @@ type natsDiscovery struct {
 	cluster            string
 	// nodes are in the order in which to try them.
 	nodes []model.Node
+	// offered means that the connection has an address beside the URL.
+	offered bool
 }
 
 // start runs the discovery until the backend is closed. It waits briefly for the first addresses.
@@ -51,8 +54,8 @@ func (d *natsDiscovery) start(ctx context.Context) {
 	ctx, tried := context.WithTimeout(ctx, firstDiscoveryWait)
 	b.discovering.Go(func() {
 		defer tried()
-		for b.ctx.Err() == nil {
-			d.follow(tried)
+		for reconnected := false; b.ctx.Err() == nil; reconnected = true {
+			d.follow(tried, reconnected)
 			d.failOver()
 		}
 	})
@@ -73,11 +76,12 @@ func sleepRealTime(ctx context.Context, wait time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// follow keeps the addresses current until the connection is lost. It calls tried after each look-up.
-func (d *natsDiscovery) follow(tried func()) {
+// follow keeps the addresses current until the connection is lost. It calls tried after each look-up. Only a client that has just
+// reconnected leaves a cut-off node, since that node may still serve any other.
+func (d *natsDiscovery) follow(tried func(), reconnected bool) {
 	ctx, end := d.backend.whileConnected(d.backend.ctx)
 	defer end()
-	for wait := discoveryPause; ; wait = min(2*wait, discoveryInterval) {
+	for wait := discoveryPause; ; wait, reconnected = min(2*wait, discoveryInterval), false {
 		var c model.Cluster
 		err := d.backend.requestOnce(ctx, protocol.AdminSubject(protocol.DescribeCluster), nil, &c)
 		if err == nil && d.learn(c) {
@@ -85,10 +89,31 @@ func (d *natsDiscovery) follow(tried func()) {
 			wait = discoveryInterval
 		}
 		tried()
+		if reconnected && err == nil && c.Controller == noController {
+			d.leaveCutOffNode(ctx)
+		}
 		if !sleepRealTime(ctx, wait) {
 			return
 		}
 	}
+}
+
+// noController is model.Cluster.Controller at a node that knows none.
+const noController = -1
+
+// leaveCutOffNode moves the connection to a node that has a controller, unless its own node has found one meanwhile.
+func (d *natsDiscovery) leaveCutOffNode(ctx context.Context) {
+	b := d.backend
+	found := d.findNode(ctx, true)
+	var c model.Cluster
+	if found == nil || b.requestOnce(ctx, protocol.AdminSubject(protocol.DescribeCluster), nil, &c) != nil || c.Controller != noController {
+		return
+	}
+	b.cfg.log.Warn("leaving a node that is cut off from its cluster", "node", c.Node)
+	d.offered = true
+	_ = b.nc.SetServerPool(slices.Concat([]string{b.nc.ConnectedUrl()}, found)) // it fails only without a connection, or after Close
+	_ = b.nc.ForceReconnect()                                                   // it fails only after Close
+	<-ctx.Done()
 }
 
 // learn notes the nodes of a cluster. It returns false if the responding node is yet to hear of some addresses.
@@ -121,21 +146,21 @@ func (d *natsDiscovery) failOver() {
 	b := d.backend
 	ctx, end := b.whileDisconnected()
 	defer end()
-	offered := false
 	for wait := discoveryPause; sleepRealTime(ctx, wait); wait = min(2*wait, maxProbePause) {
-		found := d.findNode(ctx)
-		if offered || found != nil {
+		found := d.findNode(ctx, false)
+		if d.offered || found != nil {
 			_ = b.nc.SetServerPool(slices.Concat(d.urls, found)) // all were parsed before, so it fails only after Close
 		}
-		offered = found != nil
+		d.offered = found != nil
 	}
-	if offered {
+	if d.offered {
 		_ = b.nc.SetServerPool(d.urls) // the connection stays where it is
+		d.offered = false
 	}
 }
 
 // findNode returns the URL of the first other node that passes a probe, or none.
-func (d *natsDiscovery) findNode(ctx context.Context) []string {
+func (d *natsDiscovery) findNode(ctx context.Context, needsController bool) []string {
 	// The scheme, and credentials in the URL, apply to all nodes.
 	prefix := d.urls[0][:max(len(d.scheme+"://"), strings.LastIndexByte(d.urls[0], '@')+1)]
 	for _, n := range d.nodes {
@@ -143,7 +168,7 @@ func (d *natsDiscovery) findNode(ctx context.Context) []string {
 		if address == "" || slices.Contains(d.urls, prefix+address) || ctx.Err() != nil {
 			continue
 		}
-		err := d.probe(ctx, prefix+address)
+		err := d.probe(ctx, prefix+address, needsController)
 		if err == nil {
 			return []string{prefix + address}
 		}
@@ -172,7 +197,7 @@ func (d *natsDiscovery) addressOf(n model.Node) string {
 }
 
 // probe checks, on a connection of its own, that a URL leads to the same cluster with no less TLS.
-func (d *natsDiscovery) probe(ctx context.Context, nodeURL string) error {
+func (d *natsDiscovery) probe(ctx context.Context, nodeURL string, needsController bool) error {
 	ctx, cancel := d.backend.cfg.withTimeout(ctx)
 	defer cancel()
 	options := slices.Concat(d.backend.dialOptions(ctx, nats.DefaultTimeout), d.login, []nats.Option{nats.NoReconnect()})
@@ -193,8 +218,13 @@ func (d *natsDiscovery) probe(ctx context.Context, nodeURL string) error {
 	}
 	var c model.Cluster
 	err = decodeResult(m, &c)
-	if err == nil && c.ID != d.cluster {
-		err = fmt.Errorf("got the cluster %q there, want %q", c.ID, d.cluster)
+	switch {
+	case err != nil:
+		return err
+	case c.ID != d.cluster:
+		return fmt.Errorf("got the cluster %q there, want %q", c.ID, d.cluster)
+	case needsController && c.Controller == noController:
+		return errors.New("it reaches no controller either")
 	}
-	return err
+	return nil
 }

@@ -11,7 +11,39 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/poll"
 )
+
+func TestClientThatReconnectsToACutOffNodeMovesToOneWithAController(t *testing.T) {
+	nodes := []*fakeNode{newFakeNode(t, 1), newFakeNode(t, 1), newFakeNode(t, 1)}
+	var all []model.Node
+	for i, n := range nodes {
+		all = append(all, model.Node{ID: int32(i), Listeners: &model.Listeners{NATS: strings.TrimPrefix(n.url, "nats://")}})
+	}
+	for i, controller := range []int32{noController, noController, 2} {
+		nodes[i].mu.Lock()
+		nodes[i].cluster = model.Cluster{ID: "ours", Node: int32(i), Controller: controller, Nodes: all}
+		nodes[i].mu.Unlock()
+	}
+	connected, err := connectNATS(t.Context(), "nats", []string{all[0].Listeners.NATS}, new(configure(nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := connected.(*natsBackend)
+	defer b.close()
+	if got := b.nc.ConnectedUrl(); got != nodes[0].url {
+		t.Fatalf("got a first connection to %s, want one to %s", got, nodes[0].url)
+	}
+	if err := b.nc.ForceReconnect(); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "the client is at the node with a controller, and would return to its URL", func() bool {
+		var c model.Cluster
+		err := b.requestOnce(t.Context(), protocol.AdminSubject(protocol.DescribeCluster), nil, &c)
+		return err == nil && c.Node == 2 && slices.Equal(b.nc.Servers(), []string{nodes[0].url})
+	})
+}
 
 func TestFailoverNeedsTheSameClusterAndNoLessTLS(t *testing.T) {
 	ca := newTestAuthority(t)
@@ -50,9 +82,9 @@ func TestFailoverNeedsTheSameClusterAndNoLessTLS(t *testing.T) {
 		if c.want {
 			want = []string{"nats://ann:secret@" + c.address}
 		}
-		got := d.findNode(t.Context())
+		got := d.findNode(t.Context(), false)
 		for try := 0; c.want && got == nil && try < 10; try++ { // a probe times out on a stalled machine
-			got = d.findNode(t.Context())
+			got = d.findNode(t.Context(), false)
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", c.name, got, want)
