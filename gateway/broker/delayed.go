@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/validate"
+	"github.com/troupe/troupe/gateway/validate/rules"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -84,7 +85,7 @@ func (b *Broker) FetchCursors(topic string, id msg.TopicID, partitions []int32, 
 
 // CheckDelayed returns why a target would reject the copy of a staged record now, or nil. It never blocks.
 func (b *Broker) CheckDelayed(r record.Record, target string, config *msg.TopicConfig, now time.Time) error {
-	if size := record.HeaderSize + validate.CopySize(&r); size > config.MaxMessageBytes {
+	if size := record.HeaderSize + rules.CopySize(&r); size > config.MaxMessageBytes {
 		return fmt.Errorf("the record takes %d bytes, and max.message.bytes of %s is %d", size, target, config.MaxMessageBytes)
 	}
 	r.Timestamp = now.UnixMilli()

@@ -114,7 +114,7 @@
 // # Implementation
 //
 // The package must not depend on the insides of a broker. Beside its own subpackages it imports only formats and pure logic that it shares
-// with the broker, such as wal/record, gateway/nats/protocol and gateway/broker/queue. test/lint lists them.
+// with the broker, such as wal/record, gateway/nats/protocol and gateway/validate/rules. test/lint lists them.
 //
 // Reading order: client.go, publisher.go, consumer.go and group.go are what applications see. publisher_send.go,
 // consumer_read.go and group_run.go implement them for all protocols, and define the interfaces that each protocol

@@ -6,19 +6,22 @@ import (
 	"crypto/rand"
 	"fmt"
 	"slices"
-	"strconv"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // Memory is a cluster in the memory of this process, for tests of applications. Its clients behave like clients of a
 // real cluster, and the same tests check both. It acknowledges at once, never fails, and keeps its messages as long
 // as it is referenced. A topic that does not exist is created with one partition by the first message that is
 // published to it.
+//
+// It rejects the configs and messages that nodes reject, except by limits that depend on a cluster. So max.message.bytes and
+// message.timestamp.after.max.ms apply only to topics that set them.
 //
 // It is safe for concurrent use. It starts no goroutines, except for a Member and a PartitionReader.
 type Memory struct {
@@ -39,8 +42,9 @@ type Memory struct {
 type memoryTopic struct {
 	id            TopicID
 	partitions    [][]memoryRecord
-	starts        map[int32]int64 // the messages before them are deleted
-	configs       map[string]string
+	starts        map[int32]int64   // the messages before them are deleted
+	configs       map[string]string // those that were set
+	parsed        msg.TopicConfig
 	ids           map[memoryID]memoryOriginal
 	nextPartition int32 // next partition for messages without a key
 }
@@ -141,8 +145,9 @@ func (m *Memory) lookUpTopic(operation, topic string) (*memoryTopic, error) {
 }
 
 func newMemoryTopic(partitions int32, configs map[string]string) *memoryTopic {
-	t := &memoryTopic{partitions: make([][]memoryRecord, partitions), starts: map[int32]int64{}, configs: configs,
+	t := &memoryTopic{partitions: make([][]memoryRecord, partitions), starts: map[int32]int64{},
 		ids: map[memoryID]memoryOriginal{}}
+	t.configure(configs)
 	_, _ = rand.Read(t.id[:]) // never fails
 	return t
 }
@@ -199,12 +204,21 @@ func (s *memorySender) append(m Message) (Ack, error) {
 	if !protocol.ValidTopic(m.Topic) {
 		return Ack{}, errorf(kerr.InvalidTopicException, "%s: invalid topic name", operation)
 	}
+	if msg.InternalTopic(m.Topic) {
+		return Ack{}, errorf(kerr.InvalidTopicException, "%s: clients do not write to internal topics", operation)
+	}
+	if m.Time.IsZero() {
+		m.Time = s.backend.cfg.clock.Now()
+	}
+	batch, err := record.BuildTimed([]record.Record{m.record()}).Recompress(s.cfg.compression, 0)
+	if err != nil {
+		return Ack{}, wrapError(operation, err)
+	}
 	p := s.cfg.partitioner(&m, s.backend.partitionCount(m.Topic)) // without the lock, as it may call the client
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
 	var transaction *memoryTransaction
 	if s.transaction != nil {
-		var err error
 		if transaction, err = s.transaction(); err != nil {
 			return Ack{}, fmt.Errorf("%s: %w", operation, err)
 		}
@@ -212,6 +226,9 @@ func (s *memorySender) append(m Message) (Ack, error) {
 	t, err := s.backend.lookUpTopic(operation, m.Topic)
 	if err != nil {
 		if !s.cfg.createsTopics {
+			return Ack{}, err
+		}
+		if err := s.backend.checkNewTopicName(operation, m.Topic); err != nil {
 			return Ack{}, err
 		}
 		t = newMemoryTopic(1, nil)
@@ -228,15 +245,11 @@ func (s *memorySender) append(m Message) (Ack, error) {
 	if int(p) >= n {
 		return Ack{}, errorf(kerr.UnknownTopicOrPartition, "%s: it has %d partitions, and no %d", operation, n, p)
 	}
-	if t.configs[misplacedKeys] == "reject" && model.Misplaced(m.Key, p, n) {
-		return Ack{}, errorf(kerr.InvalidRecord, "%s: the key does not belong in partition %d (%s): use ByKey", operation, p, misplacedKeys)
+	if err := s.backend.checkMessages(operation, p, batch, m); err != nil {
+		return Ack{}, err
 	}
-	if limit, err := strconv.Atoi(t.configs["max.message.bytes"]); err == nil && m.size() > limit {
-		return Ack{}, errorf(kerr.MessageTooLarge, "%s: the message takes %d bytes, where max.message.bytes is %d", operation, m.size(),
-			limit)
-	}
-	if m.Time.IsZero() {
-		m.Time = s.backend.cfg.clock.Now()
+	if err := t.checkRoomForKeys(operation, p, m); err != nil {
+		return Ack{}, err
 	}
 	m.Partition, m.Offset, m.Time = p, int64(len(t.partitions[p])), millis(m.Time)
 	if err := s.backend.schedule(t, &m); err != nil {

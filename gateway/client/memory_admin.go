@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // memoryAdmin implements Admin for Memory.
@@ -41,33 +39,21 @@ func (a memoryAdmin) CreateTopic(_ context.Context, name string, c TopicConfig) 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	operation := "creating topic " + name
-	if !protocol.ValidTopic(name) {
-		return errorf(kerr.InvalidTopicException, "%s: invalid topic name", operation)
+	if err := a.checkNewTopicName(operation, name); err != nil {
+		return err
 	}
-	if a.topics[name] != nil {
-		return errorf(kerr.TopicAlreadyExists, "%s: there is one", operation)
+	if c.Replicas < -1 {
+		return errorf(kerr.InvalidReplicationFactor, "%s: it can't have %d replicas", operation, c.Replicas)
 	}
 	if c.Partitions < -1 { // -1 selects the cluster's default, as 0 does
 		return errorf(kerr.InvalidPartitions, "%s: it can't have %d partitions", operation, c.Partitions)
 	}
-	if err := checkConfigs(operation, c.Configs); err != nil {
+	if err := cmp.Or(checkTopicConfigs(operation, name, nil, c.Configs), checkNewPartitions(operation, int(c.Partitions))); err != nil {
 		return err
 	}
 	a.topics[name] = newMemoryTopic(max(c.Partitions, 1), maps.Clone(c.Configs))
 	a.notifyChange()
 	return nil
-}
-
-// checkConfigs refuses values that are not numbers, for those configs whose names end in a unit.
-func checkConfigs(operation string, configs map[string]string) error {
-	for name, value := range configs {
-		for _, unit := range []string{".ms", ".bytes"} {
-			if _, err := strconv.ParseInt(value, 10, 64); err != nil && strings.HasSuffix(name, unit) {
-				return errorf(kerr.InvalidConfig, "%s: %s is %q, but must be a number", operation, name, value)
-			}
-		}
-	}
-	return checkConditionsConfig(operation, configs)
 }
 
 func (a memoryAdmin) DeleteTopic(_ context.Context, name string) error {
@@ -77,7 +63,7 @@ func (a memoryAdmin) DeleteTopic(_ context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if strings.EqualFold(t.configs["deletion.protection"], "true") {
+	if t.isEnabled(configs.DeletionProtection) {
 		return errorf(kerr.PolicyViolation, "topic %s is protected from deletion: set its config deletion.protection to false first", name)
 	}
 	delete(a.topics, name)
@@ -95,8 +81,16 @@ func (a memoryAdmin) AddPartitions(_ context.Context, topic string, total int32)
 	if err != nil {
 		return err
 	}
+	operation := "adding partitions to " + topic
 	if t.hasKeyIndex() {
-		return errKeyIndex(kerr.PolicyViolation, "adding partitions to "+topic, "further partitions")
+		return errKeyIndex(kerr.PolicyViolation, operation, "further partitions")
+	}
+	if _, rejects := configs.MisplacedKeys(t.configs); rejects {
+		return errorf(kerr.PolicyViolation, "%s: the topic has %s=reject, and its keys would move: set that to warn first", operation,
+			misplacedKeys)
+	}
+	if err := checkNewPartitions(operation, int(total)-len(t.partitions)); err != nil {
+		return err
 	}
 	if int(total) <= len(t.partitions) {
 		return errorf(kerr.InvalidPartitions, "giving topic %s %d partitions: it has %d", topic, total, len(t.partitions))
@@ -106,20 +100,18 @@ func (a memoryAdmin) AddPartitions(_ context.Context, topic string, total int32)
 	return nil
 }
 
-func (a memoryAdmin) SetTopicConfigs(_ context.Context, topic string, configs map[string]string) error {
+func (a memoryAdmin) SetTopicConfigs(_ context.Context, topic string, changes map[string]string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	t, err := a.lookUpTopic("setting configs", topic)
 	if err != nil {
 		return err
 	}
-	if err := checkConfigs("setting configs of topic "+topic, configs); err != nil {
+	after := withChanges(t.configs, changes)
+	if err := checkTopicConfigs("setting configs of topic "+topic, topic, t.configs, after); err != nil {
 		return err
 	}
-	if t.configs == nil {
-		t.configs = map[string]string{}
-	}
-	maps.Copy(t.configs, configs)
+	t.configure(after)
 	a.notifyChange()
 	return nil
 }

@@ -4,22 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
-// checkConditionsConfig rejects an invalid value of conditional.writes.
-func checkConditionsConfig(operation string, configs map[string]string) error {
-	if mode, set := configs[model.ConditionsConfig]; set && !slices.Contains([]string{"none", "partition", "key"}, mode) {
-		return errorf(kerr.InvalidConfig, "%s: %s is %q, but must be none, partition or key", operation, model.ConditionsConfig, mode)
-	}
-	return nil
-}
-
-func (t *memoryTopic) hasKeyIndex() bool { return t.configs[model.ConditionsConfig] == "key" }
+func (t *memoryTopic) hasKeyIndex() bool { return t.parsed.Conditions == msg.KeyConditions }
 
 // errKeyIndex returns the error for what a topic with a key index does not take.
 func errKeyIndex(code *kerr.Error, operation, what string) error {
@@ -54,13 +46,13 @@ func (m *memoryBackend) appendIf(w *conditionalWrite) (Ack, error) {
 	if err != nil {
 		return Ack{}, err
 	}
-	if limit, err := strconv.Atoi(t.configs["max.message.bytes"]); err == nil && len(w.batch()) > limit {
-		return Ack{}, errorf(kerr.MessageTooLarge, "%s: the messages take more than max.message.bytes, %d", w.operation(), limit)
+	if err := m.checkMessages(w.operation(), p, w.batch(), w.messages...); err != nil {
+		return Ack{}, err
 	}
 	end := int64(len(t.partitions[p]))
 	current := end
 	switch {
-	case !t.hasKeyIndex() && (w.condition.onKey() || t.configs[model.ConditionsConfig] != "partition"):
+	case !t.hasKeyIndex() && (w.condition.onKey() || t.parsed.Conditions == msg.NoConditions):
 		err = errorf(kerr.InvalidRecord, "%s: the topic takes no such condition: see its config %s", w.operation(), model.ConditionsConfig)
 	case w.condition.onKey():
 		current, err = t.findKey(w.operation(), p, w.messages[0].Key)
@@ -70,6 +62,9 @@ func (m *memoryBackend) appendIf(w *conditionalWrite) (Ack, error) {
 	}
 	if current != w.condition.offset {
 		return Ack{}, w.conflict(p, current, false)
+	}
+	if err := t.checkRoomForKeys(w.operation(), p, w.messages...); err != nil {
+		return Ack{}, err
 	}
 	pending := slices.Clone(m.delayed)
 	for i, one := range w.messages {

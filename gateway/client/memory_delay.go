@@ -31,7 +31,7 @@ func (m *Memory) findStaging(topic string) (staging, error) {
 
 // schedule notes a message that is about to be appended, if its topic is a staging topic. The caller holds mu.
 func (b *memoryBackend) schedule(t *memoryTopic, m *Message) error {
-	if t.configs[due.TargetConfig] == "" {
+	if t.parsed.Delay.Target == "" {
 		return nil
 	}
 	to, err := b.findStaging(m.Topic)

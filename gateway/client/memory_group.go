@@ -45,6 +45,9 @@ func (b *memoryBackend) joinGroup(_ context.Context, group string, topics []stri
 	listener rebalanceListener) (groupSession, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if share := b.shareGroups[group]; share != nil && len(share.queues) > 0 {
+		return nil, errorf(kerr.GroupIDNotFound, "joining group %s: it is a share group: use another name", group)
+	}
 	g := b.groups[group]
 	if g == nil {
 		g = newMemoryGroup()

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -19,7 +21,8 @@ import (
 // memoryShareGroup is a share group of a Memory, whose lock guards it. It runs the state machine that nodes run.
 type memoryShareGroup struct {
 	name    string
-	configs shareConfigs
+	configs map[string]string // those that were set
+	parsed  configs.ShareGroup
 	queues  map[TopicPartition]*memoryQueue
 	// waiting counts the takes under way, and turn the times that a partition has given jobs.
 	waiting, turn int
@@ -40,27 +43,28 @@ func (m *Memory) shareGroup(name string) *memoryShareGroup {
 		m.shareGroups = map[string]*memoryShareGroup{}
 	}
 	if m.shareGroups[name] == nil {
-		m.shareGroups[name] = &memoryShareGroup{name: name, configs: shareConfigs{}, queues: map[TopicPartition]*memoryQueue{}}
+		m.shareGroups[name] = &memoryShareGroup{name: name, configs: map[string]string{},
+			parsed: memoryNode.ShareGroup(memoryOverrides{m}, name), queues: map[TopicPartition]*memoryQueue{}}
 	}
 	return m.shareGroups[name]
 }
 
 // open returns the queue of a partition, with the current configs and all records that it has room for.
 func (g *memoryShareGroup) open(tp TopicPartition, t *memoryTopic, now time.Time) *memoryQueue {
-	q, settings, log := g.queues[tp], g.configs.settings(), t.partitions[tp.Partition]
+	q, settings, log := g.queues[tp], g.settings(), t.partitions[tp.Partition]
 	if q == nil || q.topic != t || q.ordered != settings.Ordered {
 		var state queue.State
 		if q != nil && q.topic == t {
 			state = q.Save()
 		} else {
-			state.Start = t.resolveOffsets(g.configs.start(now))[tp.Partition]
+			state.Start = t.resolveOffsets(g.start(now))[tp.Partition]
 		}
 		q = &memoryQueue{TopicPartition: tp, topic: t, ordered: settings.Ordered}
 		q.Queue, _ = queue.New(settings, state, int64(len(log))) // it can read what it has saved
 		g.queues[tp] = q
 	}
 	q.Configure(settings)
-	committed := g.configs["share.isolation.level"] == "read_committed"
+	committed := g.parsed.Isolation == msg.ReadCommitted
 	for q.Next() < int64(len(log)) && (q.Restoring() || !q.Full()) {
 		r := &log[q.Next()]
 		if committed && r.transaction.open() && !q.Restoring() {
@@ -85,8 +89,8 @@ func (g *memoryShareGroup) open(tp TopicPartition, t *memoryTopic, now time.Time
 // commit does for a queue what a node does after each change: it writes the dead letters, and saves the state.
 func (m *Memory) commit(g *memoryShareGroup, q *memoryQueue, now time.Time) {
 	q.Tick(now)
-	name := g.configs[deadLetterTopic]
-	if target := m.topics[name]; target != nil && target != q.topic && target.acceptsDeadLetters() && q.Counts().Dying > 0 {
+	name := g.parsed.DeadLetters
+	if target := m.topics[name]; target != nil && target != q.topic && q.Counts().Dying > 0 && target.acceptsDeadLetters() {
 		dying, p := q.Dying(math.MaxInt), q.Partition%int32(len(target.partitions))
 		for _, d := range dying {
 			letter := g.letterOf(q, d)
@@ -103,7 +107,7 @@ func (m *Memory) commit(g *memoryShareGroup, q *memoryQueue, now time.Time) {
 }
 
 func (g *memoryShareGroup) letterOf(q *memoryQueue, d queue.Dying) (letter Message) {
-	if strings.EqualFold(g.configs["errors.deadletterqueue.copy.record.enable"], "true") {
+	if g.parsed.CopiesRecords {
 		letter = q.topic.partitions[q.Partition][d.Offset].Message
 		letter.Headers = slices.DeleteFunc(slices.Clone(letter.Headers), func(h Header) bool {
 			return strings.HasPrefix(h.Key, queue.LetterHeaders) || due.StagingOnly(h.Key) || h.Key == protocol.MessageID
@@ -126,6 +130,9 @@ type memoryWorker struct {
 func (b *memoryBackend) joinQueue(_ context.Context, c *workerConfig) (workerSession, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if g := b.groups[c.group]; g != nil && len(g.members)+len(g.committed) > 0 {
+		return nil, errorf(kerr.GroupIDNotFound, "%s: the group is not a share group: use another name, or delete it", c.operation())
+	}
 	b.lastMemberID++
 	return &memoryWorker{c, b, b.shareGroup(c.group), strconv.Itoa(b.lastMemberID)}, nil
 }
@@ -172,7 +179,7 @@ func (s *memoryWorker) acquire(n int, now time.Time) (jobs []*heldJob, due time.
 		}
 	}
 	slices.SortStableFunc(queues, func(a, b *memoryQueue) int { return a.served - b.served })
-	lock := g.configs.settings().Lock
+	lock := g.parsed.Lock
 	for _, q := range queues {
 		log := q.topic.partitions[q.Partition]
 		s.backend.commit(g, q, now)

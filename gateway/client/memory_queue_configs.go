@@ -2,50 +2,17 @@ package client
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
-	"math"
-	"regexp"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/queue"
 )
 
-const deadLetterTopic = "errors.deadletterqueue.topic.name"
-
-// shareConfigs are the configs that were set for a share group of a Memory.
-type shareConfigs map[string]string
-
-// shareNumbers has the numeric configs of groups, with the default of a cluster and the range that one can be configured to allow. Those
-// without a default have no effect in a Memory.
-var shareNumbers = map[string]struct{ otherwise, least, limit int }{
-	"share.record.lock.duration.ms":    {30_000, 1000, 43_200_000},
-	"share.partition.max.record.locks": {2000, 100, 10_000},
-	"share.delivery.count.limit":       {5, 2, 250},
-	"share.retry.backoff.ms":           {0, 0, 86_400_000},
-	"share.retry.backoff.max.ms":       {300_000, 0, 86_400_000},
-	"share.heartbeat.interval.ms":      {least: 1, limit: math.MaxInt32},
-	"share.session.timeout.ms":         {least: 1, limit: math.MaxInt32},
-	"share.assignment.interval.ms":     {limit: math.MaxInt32},
-	"consumer.heartbeat.interval.ms":   {least: 1, limit: math.MaxInt32},
-	"consumer.session.timeout.ms":      {least: 1, limit: math.MaxInt32},
-	"consumer.assignment.interval.ms":  {limit: math.MaxInt32},
-}
-
-// shareChoices has the configs that have one of a few values.
-var shareChoices = map[string][]string{
-	"share.auto.offset.reset":                   {"latest", "earliest"},
-	"share.isolation.level":                     {"read_uncommitted", "read_committed"},
-	"share.ordering":                            {"none", "key"},
-	"share.renew.acknowledge.enable":            {"true", "false"},
-	"errors.deadletterqueue.copy.record.enable": {"false", "true"},
-}
+const deadLetterTopic = configs.DeadLetterTopic
 
 func (b *memoryBackend) groupConfigs(_ context.Context, _, group string) (map[string]string, error) {
 	b.mu.Lock()
@@ -56,83 +23,45 @@ func (b *memoryBackend) groupConfigs(_ context.Context, _, group string) (map[st
 	return map[string]string{}, nil
 }
 
-func (b *memoryBackend) setGroupConfigs(_ context.Context, operation, group string, configs map[string]string) error {
+func (b *memoryBackend) setGroupConfigs(_ context.Context, operation, group string, changes map[string]string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		if err := b.checkGroupConfig(name, configs[name]); err != nil {
-			return errorf(kerr.InvalidConfig, "%s: invalid config %s: %v", operation, name, err)
+	overrides := memoryOverrides{b.Memory}
+	after := withChanges(overrides.Overrides(msg.GroupResource, group), changes)
+	if err := checkConfigs(operation, msg.GroupResource, after); err != nil {
+		return err
+	}
+	if topic := configs.TopicNamedBy(changes[configs.DeadLetterTopic]); topic != "" {
+		if err := memoryNode.CheckDeadLetterTopic(overrides, topic, false); err != nil {
+			return errorf(kerr.InvalidConfig, "%s: invalid config %s: %v", operation, configs.DeadLetterTopic, err)
 		}
 	}
-	maps.Copy(b.shareGroup(group).configs, configs)
+	if changes[configs.DeadLetterPrincipal] != "" && configs.TopicNamedBy(after[configs.DeadLetterTopic]) == "" {
+		return errorf(kerr.InvalidConfig, "%s: %s has no effect without %s: set both", operation, configs.DeadLetterPrincipal,
+			configs.DeadLetterTopic)
+	}
+	g := b.shareGroup(group)
+	g.configs = after
+	g.parsed = memoryNode.ShareGroup(overrides, group)
 	b.notifyChange()
 	return nil
 }
 
-func (m *Memory) checkGroupConfig(name, value string) error {
-	if strings.HasSuffix(name, ".enable") {
-		value = strings.ToLower(value)
-	}
-	number, isNumber := shareNumbers[name]
-	_, isDuration := parseResetDuration(value)
-	switch choices := shareChoices[name]; {
-	case isNumber:
-		if n, err := strconv.Atoi(value); err != nil || n < number.least || n > number.limit {
-			return fmt.Errorf("got %q, want an integer from %d to %d", value, number.least, number.limit)
-		}
-	case name == deadLetterTopic:
-		if t := m.topics[value]; value != "" && (t == nil || !t.acceptsDeadLetters() || !strings.HasPrefix(value, "dlq.")) {
-			return fmt.Errorf("got %q, want a topic that begins with dlq. and has errors.deadletterqueue.group.enable=true", value)
-		}
-	case choices == nil:
-		return errors.New("a Memory has no such config")
-	case !slices.Contains(choices, value) && (name != "share.auto.offset.reset" || !isDuration):
-		return fmt.Errorf("got %q, want %s", value, strings.Join(choices, " or "))
-	}
-	return nil
-}
+func (t *memoryTopic) acceptsDeadLetters() bool { return t.isEnabled(configs.AcceptsDeadLetters) }
 
-func (t *memoryTopic) acceptsDeadLetters() bool {
-	return strings.EqualFold(t.configs["errors.deadletterqueue.group.enable"], "true")
-}
-
-func (c shareConfigs) settings() queue.Settings {
-	number := func(name string) int {
-		if n, err := strconv.Atoi(c[name]); err == nil {
-			return n
-		}
-		return shareNumbers[name].otherwise
-	}
-	duration := func(name string) time.Duration { return time.Duration(number(name)) * time.Millisecond }
-	return queue.Settings{
-		Lock: duration("share.record.lock.duration.ms"), MaxLocks: number("share.partition.max.record.locks"),
-		DeliveryLimit: number("share.delivery.count.limit"), Backoff: duration("share.retry.backoff.ms"),
-		MaxBackoff: duration("share.retry.backoff.max.ms"), Ordered: c["share.ordering"] == "key", DeadLetters: c[deadLetterTopic] != "",
-		Renews: !strings.EqualFold(c["share.renew.acknowledge.enable"], "false"),
-	}
+func (g *memoryShareGroup) settings() queue.Settings {
+	c := g.parsed
+	return queue.Settings{Lock: c.Lock, MaxLocks: c.MaxLocks, DeliveryLimit: c.DeliveryLimit, Backoff: c.Backoff, MaxBackoff: c.MaxBackoff,
+		Ordered: c.Ordered, DeadLetters: c.DeadLetters != "", Renews: c.Renews}
 }
 
 // start returns where the group begins in a partition that it has never read.
-func (c shareConfigs) start(now time.Time) Start {
-	reset := c["share.auto.offset.reset"]
-	if back, ok := parseResetDuration(reset); ok {
-		return AtTime(now.Add(-back))
-	} else if reset == "earliest" {
+func (g *memoryShareGroup) start(now time.Time) Start {
+	switch {
+	case g.parsed.Earliest:
 		return Earliest()
+	case g.parsed.Back > 0:
+		return AtTime(now.Add(-g.parsed.Back))
 	}
 	return Latest()
-}
-
-var resetDuration = regexp.MustCompile(`^by_duration:(?i:P(?:(\d{1,5})D)?(?:T(?:(\d{1,6})H)?(?:(\d{1,7})M)?(?:(\d{1,9}(?:\.\d+)?)S)?)?)$`)
-
-// parseResetDuration parses by_duration: with an ISO 8601 duration.
-func parseResetDuration(value string) (back time.Duration, ok bool) {
-	parts := resetDuration.FindStringSubmatch(value)
-	for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second} {
-		if parts != nil && parts[i+1] != "" {
-			n, _ := strconv.ParseFloat(parts[i+1], 64) // the expression has checked it
-			back, ok = back+time.Duration(n*float64(unit)), true
-		}
-	}
-	return back, ok
 }

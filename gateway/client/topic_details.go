@@ -162,6 +162,8 @@ func (a memoryAdmin) deleteMessages(_ context.Context, before map[TopicPartition
 			return err
 		case tp.Partition < 0 || int(tp.Partition) >= len(t.partitions):
 			return kerr.UnknownTopicOrPartition
+		case !t.parsed.Delete:
+			return errorf(kerr.PolicyViolation, "deleting messages of %v: its cleanup.policy has no delete", tp)
 		case offset > int64(len(t.partitions[tp.Partition])):
 			return kerr.OffsetOutOfRange
 		}

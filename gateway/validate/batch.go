@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/validate/rules"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -27,6 +28,14 @@ type RefusedRecord struct {
 
 // Refuse creates a refusal.
 func Refuse(code *kerr.Error, message string) *Refusal { return &Refusal{Code: code, Message: message} }
+
+// refuseViolation returns nil for nil.
+func refuseViolation(v *rules.Violation) *Refusal {
+	if v == nil {
+		return nil
+	}
+	return Refuse(v.Code, v.Message)
+}
 
 // RefuseError converts an error into a refusal. It names no records: Kafka does so only for records that can be read
 // but that the topic does not accept.
@@ -75,7 +84,7 @@ func (q *Request) admit(b record.Batch, config *msg.TopicConfig, now time.Time) 
 	if b.Compression() != record.None && !config.TrustCompressed {
 		return q.admitCompressed(b, config, now)
 	}
-	earliest, latest := timeBounds(config, now)
+	earliest, latest := rules.TimeBounds(config, now)
 	timed := earliest > math.MinInt64 || b.MaxTimestamp() > latest || b.BaseTimestamp() > latest
 	keyed := config.Compact || config.Placement.Partitions > 0
 	if b.Compression() != record.None && (keyed || timed || recompresses(b, config) || NeedsSchemas(config)) {
@@ -109,19 +118,7 @@ func (q *Request) checkAppendTime(b record.Batch, config *msg.TopicConfig) *Refu
 
 // CheckRecord checks one record against its topic's rules for keys and timestamps.
 func CheckRecord(r *record.Record, config *msg.TopicConfig, now time.Time) *Refusal {
-	if config.Delay.Target != "" {
-		if bad := checkDelay(r, &config.Delay, now); bad != nil {
-			return bad
-		}
-	}
-	if config.Compact && r.Key == nil {
-		return Refuse(kerr.InvalidRecord, "the record has no key, and the topic is compacted")
-	}
-	if earliest, latest := timeBounds(config, now); r.Timestamp != record.NoTimestamp && (r.Timestamp < earliest || r.Timestamp > latest) {
-		return Refuse(kerr.InvalidTimestamp,
-			"the record's timestamp is out of the topic's range (message.timestamp.before.max.ms, message.timestamp.after.max.ms)")
-	}
-	return nil
+	return refuseViolation(rules.CheckRecord(r, config, now))
 }
 
 // RefuseTransaction refuses the transactional batch of a producer that can't have a transaction.
@@ -178,20 +175,4 @@ func (q *Request) checkTimestamps(b record.Batch, earliest, latest int64) *Refus
 		return bad
 	}
 	return nil
-}
-
-// timeBounds returns the earliest and the latest timestamp, in milliseconds, that a topic accepts now.
-func timeBounds(config *msg.TopicConfig, now time.Time) (earliest, latest int64) {
-	earliest, latest = math.MinInt64, math.MaxInt64
-	if config.LogAppendTime {
-		return earliest, latest
-	}
-	ms := now.UnixMilli()
-	if d := config.TimestampBeforeMax; d != math.MaxInt64 {
-		earliest = ms - d.Milliseconds()
-	}
-	if d := config.TimestampAfterMax; d != math.MaxInt64 {
-		latest = ms + d.Milliseconds()
-	}
-	return earliest, latest
 }

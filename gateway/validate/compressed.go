@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/validate/rules"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -44,7 +45,7 @@ func (q *Request) admitCompressed(b record.Batch, config *msg.TopicConfig, now t
 			return nil, bad
 		}
 	}
-	earliest, latest := timeBounds(config, now)
+	earliest, latest := rules.TimeBounds(config, now)
 	if earliest > math.MinInt64 && found.MinTimestamp < earliest || found.MaxTimestamp > latest {
 		if bad := q.checkTimestamps(b, earliest, latest); bad != nil {
 			return nil, bad

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
-	"github.com/troupe/troupe/gateway/due"
+	"github.com/troupe/troupe/gateway/validate/rules"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -70,50 +70,15 @@ func (c *Configs) adoptTarget(image *metadata.Image, staging string, config *msg
 		config.Delay.Closed = err.Error()
 		return
 	}
-	rules := configs.Topic(c.node.Topic(image, target.Name))
-	config.Delay.NeedsKey, config.Delay.BatchBytes = rules.Compact, rules.MaxMessageBytes
-	config.Delay.RejectsConditions = rules.Conditions != msg.NoConditions && config.Conditions == msg.NoConditions
-	config.KeySchema, config.ValueSchema = rules.KeySchema, rules.ValueSchema
+	adopted := configs.Topic(c.node.Topic(image, target.Name))
+	rules.AdoptTarget(config, &adopted)
 	own := image.Overrides(msg.TopicResource, staging)
 	if _, set := own["message.id.window.count"]; !set {
-		config.MessageIDCount = rules.MessageIDCount
+		config.MessageIDCount = adopted.MessageIDCount
 	}
 	if _, set := own["message.id.window.ms"]; !set {
-		config.MessageIDTime = rules.MessageIDTime
+		config.MessageIDTime = adopted.MessageIDTime
 	}
-}
-
-// CopySize is an upper bound for what the delivered copy of a record adds to its batch.
-func CopySize(r *record.Record) int {
-	const recordOverhead, headerOverhead = 32, 10
-	size := recordOverhead + len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		if !due.StagingOnly(h.Key) {
-			size += headerOverhead + len(h.Key) + len(h.Value)
-		}
-	}
-	return size
-}
-
-// checkDelay checks a record for a staging topic.
-func checkDelay(r *record.Record, config *msg.DelayConfig, now time.Time) *Refusal {
-	if config.Closed != "" {
-		return Refuse(kerr.InvalidRecord, config.Closed)
-	}
-	if _, err := due.Check(r.Headers, now, config.Max); err != nil {
-		return Refuse(kerr.InvalidRecord, err.Error())
-	}
-	if config.RejectsConditions && msg.HasCondition(r.Headers) {
-		return Refuse(kerr.InvalidRecord, due.ErrConditional.Error())
-	}
-	if config.NeedsKey && r.Key == nil {
-		return Refuse(kerr.InvalidRecord, fmt.Sprintf("the record has no key, and its target %s is compacted", config.Target))
-	}
-	if size := record.HeaderSize + CopySize(r); size > config.BatchBytes {
-		return Refuse(kerr.InvalidRecord, fmt.Sprintf("the record takes %d bytes without compression, and max.message.bytes of its target "+
-			"%s is %d", size, config.Target, config.BatchBytes))
-	}
-	return nil
 }
 
 var errStagedTooLarge = msg.Errorf(kerr.MessageTooLarge, "a batch of a staging topic may expand to %d MiB: send smaller ones",
@@ -144,7 +109,7 @@ func (q *Request) checkDelays(b record.Batch, config *msg.DelayConfig, now time.
 			size += maxStagedBytes // it is not known how much of the last record was decompressed
 			return RefuseError(err)
 		}
-		if problem := checkDelay(&r, config, now); problem != nil {
+		if problem := refuseViolation(rules.CheckDelay(&r, config, now)); problem != nil {
 			if bad == nil {
 				bad = problem
 			}

@@ -3,7 +3,8 @@
 //
 // A batch that it admits is complete, has the topic's compression, and is within the topic's limits on size, keys and
 // timestamps. A refusal has Kafka's error code, and names invalid records by their index. Checks that depend on the
-// partition's state (leader epoch, producer sequence) are left to the partition.
+// partition's state (leader epoch, producer sequence) are left to the partition. The package rules has the rules for a
+// single record.
 //
 // A topic may accept only records whose schemas are registered for it (CheckSchemas). What the schema registry has is known to the node,
 // except for a new schema, which is looked up once.

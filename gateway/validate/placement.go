@@ -1,14 +1,11 @@
 package validate
 
 import (
-	"fmt"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/validate/rules"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -33,12 +30,7 @@ func placementOf(image *metadata.Image, t *metadata.Topic, stages bool) msg.KeyP
 
 // CheckKey refuses a record whose key belongs in another partition, if the topic rejects those.
 func CheckKey(key []byte, partition int32, rule msg.KeyPlacement) *Refusal {
-	if !rule.Rejects || !model.Misplaced(key, partition, rule.Partitions) {
-		return nil
-	}
-	return Refuse(kerr.InvalidRecord, fmt.Sprintf("invalid partition for the record's key: got %d, want %d, as the topic has %s=reject; "+
-		"partition by murmur2 (in librdkafka, partitioner=murmur2_random)", partition, model.PartitionOf(key, rule.Partitions),
-		msg.MisplacedKeysConfig))
+	return refuseViolation(rules.CheckKey(key, partition, rule))
 }
 
 // FindMisplaced reports whether an admitted batch has a key that belongs in another partition, and refuses it as CheckKey does.

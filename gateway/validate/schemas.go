@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
+	"github.com/troupe/troupe/gateway/validate/rules"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -110,11 +111,9 @@ func (c *schemaCheck) problem(p schemaid.Part, key bool, rule msg.SchemaRule) st
 	if key {
 		part, last = "key", &c.last[1]
 	}
-	id, _, named := p.Schema()
-	if !named && p.Header != nil {
-		return fmt.Sprintf("the header __%s_schema_id is not the id of a schema, and the topic has confluent.%[1]s.schema.validation", part)
-	} else if !named {
-		return fmt.Sprintf("the %s does not begin with the id of a schema, and the topic has confluent.%[1]s.schema.validation", part)
+	id, bad := rules.SchemaOf(p, part)
+	if bad != nil {
+		return bad.Message
 	}
 	use := msg.SchemaUse{Topic: c.topic, Key: key, Rule: rule, ID: id.Number, GUID: id.GUID}
 	if *last == use {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/delay/schedule"
 	"github.com/troupe/troupe/gateway/due"
-	"github.com/troupe/troupe/gateway/validate"
+	"github.com/troupe/troupe/gateway/validate/rules"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -68,7 +68,7 @@ func countCopiedHeaders(r *record.Record) (n int) {
 
 // memoryOf returns the Size of a record's entry.
 func memoryOf(r *record.Record) int {
-	return validate.CopySize(r) + countCopiedHeaders(r)*headerOverhead
+	return rules.CopySize(r) + countCopiedHeaders(r)*headerOverhead
 }
 
 // copyOf returns a record as it will be delivered, without the memory of its batch.

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/validate"
+	"github.com/troupe/troupe/gateway/validate/rules"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -188,7 +189,7 @@ func (s *scheduler) take(to target, large *record.Record, check func(record.Reco
 		if large != nil {
 			one, ready = *large, e == first
 		}
-		p, size := to.partitionOf(s.id.Partition, e.Offset, one.Key), validate.CopySize(&one)
+		p, size := to.partitionOf(s.id.Partition, e.Offset, one.Key), rules.CopySize(&one)
 		full = !ready || total > 0 && (total+size > roundBytes || record.HeaderSize+sizes[p]+size > to.batchBytes)
 		if full {
 			return false

@@ -88,9 +88,22 @@ func (d *deployment) expire(topic string) {
 	ends, err := d.Admin().Offsets(d.Context(), topic, client.Latest())
 	d.must(err)
 	for partition, end := range ends {
-		d.must(client.DeleteMessages(d.Context(), d.Client,
-			map[client.TopicPartition]int64{{Topic: topic, Partition: partition}: end}))
+		d.expireBefore(client.TopicPartition{Topic: topic, Partition: partition}, end)
 	}
+}
+
+// expireBefore deletes the first records of a partition. A compacted topic has retention meanwhile, since it would reject that.
+func (d *deployment) expireBefore(tp client.TopicPartition, offset int64) {
+	topic, err := client.DescribeTopic(d.Context(), d.Client, tp.Topic)
+	d.must(err)
+	if topic.Configs["cleanup.policy"] == "compact" {
+		setPolicy := func(policy string) {
+			d.must(d.Admin().SetTopicConfigs(d.Context(), tp.Topic, map[string]string{"cleanup.policy": policy}))
+		}
+		setPolicy("compact,delete")
+		defer setPolicy("compact")
+	}
+	d.must(client.DeleteMessages(d.Context(), d.Client, map[client.TopicPartition]int64{tp: offset}))
 }
 
 // commitAsEarlierRelease leaves only the fields that release 0.3.0 writes in the metadata of offsets.
@@ -160,7 +173,7 @@ var changesWhileStopped = map[string]struct {
 		before, err := d.Admin().Offsets(d.Context(), "app-w-changelog", client.Latest())
 		d.must(cmp.Or(err, d.runRound()))
 		tp := client.TopicPartition{Topic: "app-w-changelog", Partition: client.ByKey(&client.Message{Key: []byte("1word0")}, 4)}
-		d.must(client.DeleteMessages(d.Context(), d.Client, map[client.TopicPartition]int64{tp: before[tp.Partition]}))
+		d.expireBefore(tp, before[tp.Partition])
 		d.storage = nil
 	}, warns: "its state may lack keys"},
 

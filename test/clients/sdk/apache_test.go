@@ -23,6 +23,7 @@ var onlyInTroupe = map[string]string{
 	"a handler's result decides about its job": "dead letters",
 	"workers keep the order of keys":           "share.ordering",
 	"a protected topic is not deleted":         "deletion.protection",
+	"inputs are judged as by a node":           "such configs",
 
 	"a queue is created by many and keeps an operator's configs": "staging topics",
 	"a queue that keeps its jobs limits only the finished ones":  "finished.retention.ms",

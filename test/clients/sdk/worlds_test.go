@@ -28,6 +28,7 @@ var behaviour = []struct {
 	{"publish to a partition", publishToAPartition},
 	{"what can't be published", whatCantBePublished},
 	{"changing a message does not change the log", changingAMessageDoesNotChangeTheLog},
+	{"inputs are judged as by a node", inputsAreJudgedAsByANode},
 	{"only guilty messages of a rejected batch fail", onlyGuiltyMessagesOfARejectedBatchFail},
 	{"a transaction splits batches that are too large", aTransactionSplitsBatchesThatAreTooLarge},
 	{"failed publishes are logged and strict errors", failedPublishesAreLoggedAndStrictErrors},

@@ -1,0 +1,49 @@
+package rules
+
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/due"
+	"github.com/troupe/troupe/wal/record"
+)
+
+// AdoptTarget adds the rules for the records of its target to the config of a staging topic.
+func AdoptTarget(staging, target *msg.TopicConfig) {
+	staging.Delay.NeedsKey, staging.Delay.BatchBytes = target.Compact, target.MaxMessageBytes
+	staging.Delay.RejectsConditions = target.Conditions != msg.NoConditions && staging.Conditions == msg.NoConditions
+	staging.KeySchema, staging.ValueSchema = target.KeySchema, target.ValueSchema
+}
+
+// CopySize is an upper bound for what the delivered copy of a record adds to its batch.
+func CopySize(r *record.Record) int {
+	const recordOverhead, headerOverhead = 32, 10
+	size := recordOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		if !due.StagingOnly(h.Key) {
+			size += headerOverhead + len(h.Key) + len(h.Value)
+		}
+	}
+	return size
+}
+
+// CheckDelay checks a record for a staging topic.
+func CheckDelay(r *record.Record, config *msg.DelayConfig, now time.Time) *Violation {
+	if config.Closed != "" {
+		return invalid("%s", config.Closed)
+	}
+	if _, err := due.Check(r.Headers, now, config.Max); err != nil {
+		return invalid("%v", err)
+	}
+	if config.RejectsConditions && msg.HasCondition(r.Headers) {
+		return invalid("%v", due.ErrConditional)
+	}
+	if config.NeedsKey && r.Key == nil {
+		return invalid("the record has no key, and its target %s is compacted", config.Target)
+	}
+	if size := record.HeaderSize + CopySize(r); size > config.BatchBytes {
+		return invalid("the record takes %d bytes without compression, and max.message.bytes of its target %s is %d", size, config.Target,
+			config.BatchBytes)
+	}
+	return nil
+}
