@@ -134,6 +134,7 @@ func SearchCommand(ctx context.Context, c Command, seed uint64) (CommandResult, 
 	}
 	result.Faults = len(r.faults)
 	last.summarize(&result, !r.failed())
+	result.Warnings = append(result.Warnings, s.inputWarnings...)
 	for _, f := range s.warnings {
 		result.Warnings = append(result.Warnings, f.String()+". --strict makes that a failure")
 		result.Violated = append(result.Violated, f.guarantee)

@@ -47,6 +47,9 @@ func Search(t *testing.T, seeds int, setup func(s *Scenario) App, opts ...Option
 		for _, f := range s.warnings {
 			sub.Logf("warning: %s. App.Strict makes that a failure", f)
 		}
+		for _, text := range s.inputWarnings {
+			sub.Logf("warning: %s", text)
+		}
 		if strayCall != "" {
 			sub.Logf("warning: %s. App.Outages makes that a failure", strayCall)
 		}
@@ -70,9 +73,11 @@ type seedSearch struct {
 	shrinkAttempts, replayAttempts int
 	// run runs a trial on a new stage.
 	run func(*trial) scenarioResult
-	// runs counts the trials, and struck those in which no fault has missed its moment. warnings are those of the first that had any.
-	runs, struck int
-	warnings     []finding
+	// runs counts the trials, and struck those in which no fault has missed its moment. Each kind of warnings is from the first that
+	// had any.
+	runs, struck  int
+	warnings      []finding
+	inputWarnings []string
 }
 
 // trialResult is how a trial has ended.
@@ -119,6 +124,9 @@ func (s *seedSearch) try(selection string, attempts int) (r trialResult) {
 		}
 		if s.warnings == nil {
 			s.warnings = slices.Clone(x.warnings)
+		}
+		if s.inputWarnings == nil {
+			s.inputWarnings = slices.Clone(x.inputWarnings)
 		}
 		x.mu.Unlock()
 	}

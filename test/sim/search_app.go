@@ -46,7 +46,8 @@ type App struct {
 	// slow instead, while commits are not.
 	WriteFaults bool
 	// Gaps publishes some of the input in transactions, and aborts some of these, so that offsets are not consecutive. The application may
-	// process aborted records, unless ReadCommitted is set.
+	// process aborted records, unless ReadCommitted is set. A topic with a key index takes no transactions, so it gets its input without
+	// them, and the search warns.
 	Gaps          bool
 	ReadCommitted bool
 

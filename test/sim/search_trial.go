@@ -66,6 +66,7 @@ type trial struct {
 	struck         []timelineEvent
 	found          finding
 	warnings       []finding
+	inputWarnings  []string
 }
 
 const (
