@@ -62,12 +62,15 @@ func (s shell) topicAlter() *cobra.Command {
 			return err
 		}
 		defer admin.Close()
-		if _, err := kafkaclient.TopicNamed(c.Context(), admin, args[0]); err != nil {
+		topic, err := kafkaclient.TopicNamed(c.Context(), admin, args[0])
+		if err != nil {
 			return err
 		}
+		warning := keyIndexWarning(c.Context(), admin, topic, set)
 		if err := alterConfigs(c.Context(), admin, args[0], set, unset); err != nil {
 			return err
 		}
+		fmt.Fprint(c.ErrOrStderr(), warning)
 		var changed []string
 		if len(set)+len(unset) > 0 {
 			changed = append(changed, "configs")
