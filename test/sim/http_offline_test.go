@@ -59,15 +59,15 @@ func TestHTTPReadersGetTheOtherPartitionsAtOnceWhileOneIsOffline(t *testing.T) {
 		for _, reader := range []struct {
 			path    string
 			headers []string
-			told    string
+			notice  string
 		}{
 			{consumer + "/records?timeout=30000", nil, "partition 0 of orders is unavailable"},
 			{"/events/orders", append(stream, "Last-Event-ID", "0,0,0"), ": waiting for partition 0"},
 			{"/events/orders?from=earliest", stream, ": waiting for partition 0"},
 		} {
 			got := send(time.Second, "GET", reader.path, "", reader.headers...)
-			if strings.Count(got, `"offset":0`) != 2 || !strings.Contains(got, reader.told) {
-				t.Errorf("%s: got %q, want two records and %q", reader.path, got, reader.told)
+			if strings.Count(got, `"offset":0`) != 2 || !strings.Contains(got, reader.notice) {
+				t.Errorf("%s: got %q, want two records and %q", reader.path, got, reader.notice)
 			}
 		}
 	})
