@@ -86,7 +86,6 @@ type backend interface {
 	newTransactionalSender(id string, timeout time.Duration, c publisherConfig) (transactionalSender, error)
 	newReader(ctx context.Context, topic string, c consumerConfig) (reader, error)
 	joinGroup(ctx context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession, error)
-	joinInTransactions(ctx context.Context, m transactionalMember) (transactionalSession, error)
 	joinWithoutReading(ctx context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (memberSession, error)
 	newFetcher(r *PartitionReader) (fetcher, error)
 	admin() Admin

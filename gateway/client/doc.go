@@ -127,17 +127,14 @@
 //
 // publisher_pool.go lends senders to short-lived publishers, and publisher_scope.go tells whose failure a Flush returns. kafka_link.go and
 // nats_link.go tell slow connections from dead ones, and nats_discovery.go finds other nodes.
-// group_buffer.go decides when a member reads, and group_lease.go when it may begin a handler. All handlers are called by handler_calls.go,
-// and timed by handler_watch.go. handler_interruption.go tells a shutdown or a rebalance from a failure of the message, and
-// group_revocation.go gives partitions up.
+// group_buffer.go decides when a member reads, group_rounds.go keeps partitions from starving, and group_lease.go decides when a handler
+// may begin. Transact is such a member, too (transact_member.go). All handlers are called by handler_calls.go, and timed by
+// handler_watch.go. handler_interruption.go tells a shutdown or a rebalance from a failure of the message, and group_revocation.go gives
+// partitions up.
 //
 // # Rare cases
 //
 // If a module selects another version of franz-go than Troupe's, a publisher may learn that a batch was rejected after it has sent a later
 // message. The batch then fails as a whole instead of being split, so that the order holds. If a topic's limits are tightened between an
 // append whose response was lost and its retry, the batch's messages can be stored twice.
-//
-// With Concurrency, a member reads beyond its buffer in other partitions while a handler is idle, and once a second while it holds no
-// message of one of its partitions. With one handler, and with Transact, a partition waits until the fetched messages of the others are
-// handled.
 package client

@@ -28,8 +28,8 @@ type Group interface {
 	// Commit commits these messages and everything before them in their partitions, but never past another message
 	// that is not handled yet. It returns when the group's coordinator has stored the offsets.
 	Commit(ctx context.Context, messages ...Message) error
-	// Pause stops reading partitions without giving them up. Messages that were already read are still delivered, with Concurrency at most
-	// MaxBuffered of a partition.
+	// Pause stops reading partitions without giving them up. Messages that were already read are still delivered: at most
+	// MaxBuffered, with Concurrency of each partition, and with Transact none.
 	// Resume continues reading. Over Kafka's protocol a pause outlasts the assignment; otherwise it ends with it.
 	Pause(partitions ...TopicPartition)
 	Resume(partitions ...TopicPartition)
@@ -63,13 +63,14 @@ type groupConfig struct {
 	maxBytes       int32
 	maxWait        time.Duration
 	limits         handlerLimits
-	// renewLease tells the member until when no other one can have its partitions. It is nil for Transact and Join, whose work the
-	// coordinator fences.
+	// transactionTimeout is 0 except in Transact.
+	transactionTimeout time.Duration
+	// renewLease tells the member until when no other one can have its partitions. It is nil for Join, whose work the coordinator fences.
 	renewLease func(until time.Time)
 	// drain begins no further handler for partitions, and reports whether they can be revoked without a wait. It is nil for Transact and
-	// Join, which have no handlers that run beside a poll.
+	// Join, whose revocations wait for the application.
 	drain func([]TopicPartition) bool
-	// sizer limits the fetches for concurrent handlers, and is nil otherwise.
+	// sizer limits the fetches. It is nil for Join.
 	sizer *fetchSizer
 }
 
@@ -86,6 +87,8 @@ func configureGroup(opts []GroupOption) groupConfig {
 	c.commitInterval = positiveOr(c.commitInterval, defaults.commitInterval)
 	return c
 }
+
+func (c *groupConfig) transactional() bool { return c.transactionTimeout > 0 }
 
 // rebalanceTimeout is the rebalance timeout: how long the coordinator waits for the member to give up partitions. The
 // member waits for its handlers for the session timeout and commits after that. Until then no other member may get the
@@ -143,10 +146,12 @@ func GracePeriod(d time.Duration) GroupOption { return func(c *groupConfig) { c.
 // MaxBuffered is how many messages may be read ahead of the handlers; 1000 by default. Of large messages, a member reads about 32 MiB
 // ahead, after decompression, or as many as it needs to keep its handlers busy and to fill its batches.
 //
+// So that no partition waits for the backlog of another, the limit applies to each partition while a handler is idle, or while the handlers
+// are busy and the member holds no message of some partition. Once it holds 32 MiB, each partition is read only up to its share of another
+// 64 MiB.
+//
 // With Concurrency, it is also how far handlers get ahead of the oldest unfinished message of a partition, which bounds what a clean
-// restart repeats. If Concurrency is greater than n, that counts instead. The member reads its other partitions while handlers are idle,
-// and once a second while it holds no message of one of them. Once it holds 32 MiB, each partition is read only up to its share of
-// another 64 MiB.
+// restart repeats. If Concurrency is greater than n, that counts instead.
 func MaxBuffered(n int) GroupOption { return func(c *groupConfig) { c.maxBuffered = n } }
 
 // SessionTimeout is how long the coordinator waits for a sign of life before it removes a member from the group; 45 s

@@ -77,17 +77,22 @@ func (l *handlerLoop) handleBatch(ctx context.Context, cfg batchConfig, handle B
 	if entries == nil {
 		return false
 	}
-	batch := make([]Message, len(entries))
-	for i, e := range entries {
-		batch[i] = *e.Value
-	}
+	batch := messagesOf(entries)
 	l.assignment, l.entries = a, entries
 	l.report = l.member.group.client.cfg.hooks.receiveAll(a.ctx, batch)
 	return l.call(a.ctx, func(ctx context.Context) error { return handle(ctx, batch) })
 }
 
+func messagesOf(entries []*order.Entry[queued]) []Message {
+	messages := make([]Message, len(entries))
+	for i, e := range entries {
+		messages[i] = *e.Value.message
+	}
+	return messages
+}
+
 // nextBatch is nextMessage for a batch. The partitions take turns.
-func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (*assignment, []*order.Entry[*Message]) {
+func (m *member) nextBatch(ctx context.Context, cfg batchConfig) (*assignment, []*order.Entry[queued]) {
 	clock := m.group.client.cfg.clock
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 	"time"
 )
 
-// A member reads while it holds fewer messages than its capacity, which is MaxBuffered unless they are large. With concurrent handlers it
-// also reads while one of them is idle, or a partition without messages has waited for its turn. But it never reads a partition that has
-// filled its window, or its share of the readAhead. It can avoid such a partition in two ways:
+// A member reads while it holds fewer messages than its capacity, which is MaxBuffered unless they are large. It also reads while a
+// handler is idle, and during a round (group_rounds.go). But it never reads a partition that has filled its window, or its share of the
+// readAhead. It can avoid such a partition in two ways:
 //
 //   - It waits until the partition has room. That holds up the other partitions.
 //   - It throttles the partition: it pauses it, and reads the others. If they are empty, a fetch is then waiting at the cluster when the
@@ -21,10 +20,9 @@ import (
 const (
 	// throttleInterval is how often the pace of full partitions is measured.
 	throttleInterval = 25 * time.Millisecond
-	// resumeDelay is the longest that a resumed partition waits for an earlier fetch.
-	resumeDelay = 100 * time.Millisecond
-	// turnInterval is how long a full buffer keeps the member from reading for a partition that has no messages in it.
-	turnInterval = time.Second
+	// concurrentFetchWait is how long a fetch waits for messages if there are several handlers, and so how long it can hold up a resumed
+	// partition.
+	concurrentFetchWait = 100 * time.Millisecond
 )
 
 // fullPartition is a partition whose backlog fills its window or its share.
@@ -58,41 +56,39 @@ func (m *member) bufferRoom(cancelPoll context.CancelFunc) int {
 		room = m.capacity
 	}
 	m.cancelPoll, m.bufferFull = cancelPoll, room == 0
+	if m.bufferFull {
+		signal(m.blocked)
+	}
 	return room
 }
 
 // buffer adds the messages of a poll to the queue. The caller holds mu.
 func (m *member) buffer(got polled) {
-	if len(got.messages) > 0 {
-		m.capacity = m.capacityFor(memoryOf(got.messages) / len(got.messages))
-	}
-	if m.window == 0 {
-		m.enqueue(got.messages)
+	if len(got.messages) == 0 {
 		return
 	}
 	now := m.group.client.cfg.clock.Now()
+	m.pace.endPause(now)
 	m.ahead.update(now, len(m.assignments))
-	before := len(m.ahead.held)
 	m.ahead.add(got, m.enqueue)
-	m.turnDue = now.Add(turnInterval)
-	if m.starved && m.ahead.sharesAll && len(m.ahead.held) > before { // a poll may reach only a few of many empty partitions
-		m.turnDue = now
-	}
+	m.capacity = m.capacityFor(m.ahead.messageSize)
 }
 
 // capacityFor returns how many messages of a size fit into rationingBytes. However large they are, it leaves room for the current and the
 // next message of each handler, or for a batch of each handler and each partition. The caller holds mu.
 func (m *member) capacityFor(size int) int {
-	handlers := max(1, m.ahead.handlers)
+	handlers := m.cfg.concurrency
 	least := cmp.Or(m.batchSize*(handlers+len(m.assignments)), 2*handlers)
 	return min(max(rationingBytes/size, least), m.cfg.maxBuffered)
 }
 
+// enqueue adds messages of one partition.
 func (m *member) enqueue(messages []Message) {
-	for i := range messages {
-		msg := &messages[i]
-		m.queue.Add(partitionOf(TopicPartition{msg.Topic, msg.Partition}), msg.Offset, msg.Key, msg)
-	}
+	tp := TopicPartition{messages[0].Topic, messages[0].Partition}
+	a := m.assignments[tp]
+	m.queue.Add(partitionOf(tp), len(messages), func(i int) (int64, []byte, queued) {
+		return messages[i].Offset, messages[i].Key, queued{&messages[i], a}
+	})
 }
 
 // resumeReading ends the wait for room if at most so many messages are held, or a handler is idle. The caller holds mu.
@@ -118,7 +114,7 @@ func (m *member) waitsForPartition() bool {
 
 func (m *member) isFull(tp TopicPartition) bool {
 	soft, _ := m.ahead.limits(tp)
-	return m.window > 0 && m.queue.Backlog(partitionOf(tp)) >= soft
+	return m.queue.Backlog(partitionOf(tp)) >= soft
 }
 
 // unthrottledHeld returns how many messages wait for batches outside throttled partitions. The caller holds mu.
@@ -142,40 +138,25 @@ func (m *member) noteFull(tp TopicPartition) {
 
 // noteStarved is called when a handler has found no work. The caller holds mu.
 func (m *member) noteStarved() {
-	if m.window > 0 {
-		m.starved = true
-		m.resumeReading(0)
-	}
+	m.starved = true
+	m.noteIdleHandler()
+	m.resumeReading(0)
 }
 
-// readForEmptyPartitions has a member with busy handlers read once more if its buffer has been full for a while, and lacks a partition.
-// One fetch of small messages can occupy the handlers for minutes, in which the partitions that it has missed, or that were assigned
-// later, would stand still. The caller holds mu.
-func (m *member) readForEmptyPartitions() {
-	if m.window == 0 || !m.bufferFull {
-		return
-	}
-	now := m.group.client.cfg.clock.Now()
-	if now.Before(m.turnDue) {
-		return
-	}
-	m.turnDue = now.Add(turnInterval)
-	if slices.ContainsFunc(m.turns, func(tp TopicPartition) bool { return m.queue.Backlog(partitionOf(tp)) == 0 }) {
-		m.ahead.sharesAll = true
-		m.ahead.update(now, len(m.assignments))
-		m.starved = m.starved || m.ahead.bytes < sharedBytes
-	}
-}
-
-// setPaused keeps a pause of the application from being followed by the rest of a large fetch.
+// setPaused keeps a pause of the application from being followed by the rest of a large fetch. One handler gets at most MaxBuffered
+// messages of all paused partitions together, and a transaction none.
 func (m *member) setPaused(partitions []TopicPartition, paused bool) {
-	if m.window == 0 {
-		return
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	rest := m.window / max(1, len(m.assignments))
+	if m.cfg.transactional() {
+		rest = 0
+	}
 	for _, tp := range partitions {
 		m.queue.SetPaused(partitionOf(tp), paused)
+		if m.cfg.concurrency == 1 {
+			m.queue.Withhold(partitionOf(tp), rest)
+		}
 	}
 	m.changed.Broadcast()
 }
@@ -206,8 +187,10 @@ func (m *member) findSlow() map[TopicPartition]bool {
 		m.ahead.update(now, len(m.assignments))
 	}
 	maps.DeleteFunc(m.full, func(tp TopicPartition, _ *fullPartition) bool { return !m.isFull(tp) })
+	fetchTime := 2 * m.cfg.maxWait
+	busy := m.inRound && m.pace.outlasts(fetchTime, m.queue.Held()) // a round can't wait for the pace of each partition
 	for tp, f := range m.full {
-		slow[tp] = f.outlasts(2*resumeDelay, now, m.queue.Backlog(partitionOf(tp)))
+		slow[tp] = busy || f.outlasts(fetchTime, now, m.queue.Backlog(partitionOf(tp)))
 		f.throttled = f.throttled && slow[tp]
 	}
 	return slow

@@ -14,7 +14,7 @@ type handlerLoop struct {
 
 	// The current call is described here, and not on the stack, so that another goroutine can finish it if the handler hangs.
 	assignment *assignment
-	entries    []*order.Entry[*Message]
+	entries    []*order.Entry[queued]
 	report     func(error) // of Hooks.Receive, or nil
 }
 
@@ -43,14 +43,14 @@ func (l *handlerLoop) handleNext(ctx context.Context, handle Handler) bool {
 	l.assignment, l.entries = a, append(l.entries, e)
 	handlerCtx := a.ctx
 	if hook := l.member.group.client.cfg.hooks.Receive; hook != nil {
-		handlerCtx, l.report = hook(handlerCtx, e.Value)
+		handlerCtx, l.report = hook(handlerCtx, e.Value.message)
 	}
-	return l.call(handlerCtx, func(ctx context.Context) error { return handle(ctx, *e.Value) })
+	return l.call(handlerCtx, func(ctx context.Context) error { return handle(ctx, *e.Value.message) })
 }
 
 // call returns false if the handler was abandoned.
 func (l *handlerLoop) call(ctx context.Context, handle func(context.Context) error) bool {
-	err := l.caller.call(ctx, l.entries[0].Value, l.assignment.revoked, handle)
+	err := l.caller.call(ctx, l.entries[0].Value.message, l.assignment.revoked, handle)
 	if errors.Is(err, errAbandoned) {
 		return false
 	}
@@ -64,7 +64,7 @@ func (l *handlerLoop) finish(err error) {
 		report(err)
 	}
 	if errors.Is(err, errShutdown) || errors.Is(err, errRevoked) {
-		m := l.entries[0].Value
+		m := l.entries[0].Value.message
 		l.member.log.Info("a message is left to its next owner", "topic", m.Topic, "partition", m.Partition, "offset", m.Offset,
 			"error", err)
 	}

@@ -20,19 +20,19 @@ type member struct {
 	log          *slog.Logger
 	subscription *subscription
 	calls        *handlerCalls
-	// window is that of the queue, or 0 if there is only one handler.
+	// window is that of the queue.
 	window int
 	// batchSize is 0 without batches.
 	batchSize int
-	// filled wakes the goroutine of throttle.
-	filled chan struct{}
+	// filled wakes the goroutine of throttle, and blocked that of watchPace.
+	filled, blocked chan struct{}
 	// handlerCtx is the context of callbacks and of the last commits. It does not end with the membership's own context, so that
 	// they can finish when the member stops.
 	handlerCtx context.Context
 
 	mu          sync.Mutex // guards the fields below
 	changed     *sync.Cond // signalled when there may be a message to hand out or room to read, or a handler has returned
-	queue       *order.Queue[*Message]
+	queue       *order.Queue[queued]
 	assignments map[TopicPartition]*assignment
 	err         error              // why the membership ends
 	capacity    int                // how many messages it reads ahead
@@ -40,10 +40,11 @@ type member struct {
 	leaveCtx    context.Context    // bounds the last commit and leaving the group; nil before that
 	turns       []TopicPartition   // the assigned partitions; the last one has had the last batch
 	cancelPoll  context.CancelFunc // ends the current poll
-	starved     bool               // since the last poll, a handler has found no work, or an empty partition's turn has come
-	turnDue     time.Time          // of such partitions, while the buffer is full
+	starved     bool               // since the last poll, a handler has found no work, or a round wants more
 	full        map[TopicPartition]*fullPartition
-	ahead       readAhead // unused if there is only one handler
+	ahead       readAhead
+	pace        pace
+	inRound     bool // it reads for the partitions of which it holds nothing
 	lease       lease
 
 	commitSemaphore chan struct{} // allows one commit at a time
@@ -65,34 +66,34 @@ type assignment struct {
 	batchDue              time.Time // zero while no batch waits
 }
 
-func newMember(ctx context.Context, g *group, mode order.Mode, batchSize int, calls *handlerCalls) *member {
+// queued is a message in the queue. It has its assignment, which saves a lookup for each message.
+type queued struct {
+	message    *Message
+	assignment *assignment
+}
+
+func newMember(ctx context.Context, g *group, cfg groupConfig, mode order.Mode, batchSize int, calls *handlerCalls) *member {
+	if mode == order.Strict { // Messages ignores Concurrency
+		cfg.concurrency = 1
+	}
+	if cfg.concurrency > 1 {
+		cfg.maxWait = concurrentFetchWait
+	}
 	m := &member{
-		group: g, cfg: &g.cfg, calls: calls, handlerCtx: calls.attach(context.WithoutCancel(ctx)),
-		log: g.client.cfg.log.With("group", g.name), batchSize: batchSize, capacity: g.cfg.maxBuffered,
-		queue: order.New[*Message](mode), assignments: map[TopicPartition]*assignment{},
-		commitSemaphore: make(chan struct{}, 1), filled: make(chan struct{}, 1), full: map[TopicPartition]*fullPartition{},
-		cancelPoll: func() {},
+		group: g, cfg: &cfg, calls: calls, handlerCtx: calls.attach(context.WithoutCancel(ctx)),
+		log: g.client.cfg.log.With("group", g.name), batchSize: batchSize, capacity: cfg.maxBuffered,
+		window: max(cfg.maxBuffered, cfg.concurrency), queue: order.New[queued](mode), assignments: map[TopicPartition]*assignment{},
+		commitSemaphore: make(chan struct{}, 1), filled: make(chan struct{}, 1), blocked: make(chan struct{}, 1),
+		full: map[TopicPartition]*fullPartition{}, cancelPoll: func() {},
 	}
-	if g.cfg.concurrency > 1 && mode != order.Strict {
-		m.window = max(g.cfg.maxBuffered, g.cfg.concurrency)
-		m.queue.SetWindow(m.window)
-		m.ahead = readAhead{window: m.window, handlers: g.cfg.concurrency, batchSize: batchSize, sizer: new(fetchSizer),
-			held: map[TopicPartition]*heldPartition{}, backlog: func(tp TopicPartition) int { return m.queue.Backlog(partitionOf(tp)) }}
-	}
+	m.queue.SetWindow(m.window)
+	m.ahead = readAhead{window: m.window, handlers: cfg.concurrency, batchSize: batchSize, sizer: new(fetchSizer),
+		held: map[TopicPartition]*heldPartition{}, backlog: func(tp TopicPartition) int { return m.queue.Backlog(partitionOf(tp)) }}
+	cfg.renewLease, cfg.drain, cfg.sizer = m.renewLease, m.drain, m.ahead.sizer
 	m.subscription = newSubscription(g, m)
 	m.changed = sync.NewCond(&m.mu)
 	calls.leased = m.leased
 	return m
-}
-
-// sessionConfig returns the configuration with which the member joins.
-func (m *member) sessionConfig() groupConfig {
-	cfg := *m.cfg
-	cfg.renewLease, cfg.drain, cfg.sizer = m.renewLease, m.drain, m.ahead.sizer
-	if m.window == 0 { // Messages ignores Concurrency
-		cfg.concurrency = 1
-	}
-	return cfg
 }
 
 func partitionOf(tp TopicPartition) order.Partition {
@@ -107,7 +108,7 @@ func topicPartitionOf(p order.Partition) TopicPartition {
 func (m *member) read(ctx context.Context) {
 	for ctx.Err() == nil {
 		pollCtx, cancel := context.WithCancel(ctx)
-		err := m.subscription.poll(pollCtx, m.subscription.session, m.bufferRoom(cancel), m.addMessages)
+		err := m.subscription.poll(pollCtx, m.bufferRoom(cancel), m.addMessages)
 		cancel()
 		if err != nil && ctx.Err() == nil {
 			m.fail(err)
@@ -125,6 +126,7 @@ func (m *member) addMessages(got polled) {
 		m.noteFull(tp)
 	}
 	m.starved = false
+	m.continueRound()
 	m.changed.Broadcast()
 }
 
@@ -152,7 +154,7 @@ func (m *member) fail(err error) {
 
 // nextMessage waits for a message that may be handled, and returns it with its assignment. It returns nil
 // when the membership ends.
-func (m *member) nextMessage(ctx context.Context) (_ *assignment, e *order.Entry[*Message]) {
+func (m *member) nextMessage(ctx context.Context) (_ *assignment, e *order.Entry[queued]) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for {
@@ -161,7 +163,7 @@ func (m *member) nextMessage(ctx context.Context) (_ *assignment, e *order.Entry
 		}
 		if m.checkLease() {
 			if e = m.queue.Next(); e != nil {
-				return m.assignments[topicPartitionOf(e.Partition)], e
+				return e.Value.assignment, e
 			}
 			m.noteStarved()
 		}
@@ -171,7 +173,7 @@ func (m *member) nextMessage(ctx context.Context) (_ *assignment, e *order.Entry
 
 // finishMessages records that the handler of messages has returned. A message whose handler failed is not committed, and
 // ends the membership, unless the handler only gave up because the member stops, or because its partition was taken away.
-func (m *member) finishMessages(a *assignment, err error, entries ...*order.Entry[*Message]) {
+func (m *member) finishMessages(a *assignment, err error, entries ...*order.Entry[queued]) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, e := range entries {
@@ -190,8 +192,10 @@ func (m *member) finishMessages(a *assignment, err error, entries ...*order.Entr
 			m.queue.Abandon(e)
 		}
 	}
-	m.noteDrained(entries[0].Partition)
-	m.readForEmptyPartitions()
+	if a.patience != nil || a.ctx.Err() != nil { // only then can a revocation wait for this handler
+		m.noteDrained(entries[0].Partition)
+	}
+	m.pace.handled += len(entries)
 	m.resumeReading(m.capacity / 2)
 	m.changed.Broadcast()
 }
@@ -319,6 +323,7 @@ func (m *member) partitionsAssigned(partitions []TopicPartition) {
 		m.assignments[tp] = a
 		m.queue.Assign(partitionOf(tp))
 	}
+	m.expectBacklog()
 	m.mu.Unlock()
 	m.log.Info("partitions assigned", "partitions", partitions)
 	if m.cfg.onAssigned != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// rationingBytes is how much a member holds before it stops reading ahead, and one with concurrent handlers rations its memory.
+	// rationingBytes is how much a member holds before it stops reading ahead, and rations its memory.
 	rationingBytes = 32 << 20
 	// sharedBytes is the sum of the shares.
 	sharedBytes = 64 << 20
@@ -19,10 +19,9 @@ const (
 	messageOverhead = 256
 )
 
-// readAhead bounds the memory of a member with concurrent handlers. It can't stop reading at a limit, as stuck partitions could use all
-// of that up. Beyond rationingBytes, it gives each partition a share instead. There need not be more shares than handlers: such a member
-// reads only while a handler is idle, and then each partition with messages occupies another handler. That ends once it has read for the
-// sake of an empty partition.
+// readAhead bounds the memory of a member. It can't stop reading at a limit, as stuck partitions could use all of that up. Beyond
+// rationingBytes, it gives each partition a share instead. Outside of rounds there need not be more shares than handlers: such a member
+// reads only while a handler is idle, and then each partition with messages occupies another handler.
 //
 // The member's mu guards it.
 type readAhead struct {
@@ -36,11 +35,14 @@ type readAhead struct {
 	bytes int
 	// messages is the sum of the backlogs.
 	messages int
-	// shares is 0 unless memory is rationed, which then lasts at least until rationedUntil.
+	// messageSize is the mean of the last poll.
+	messageSize int
+	// shares is 0 unless memory is rationed.
 	shares        int
 	rationedUntil time.Time
-	// sharesAll gives each assigned partition a share.
-	sharesAll bool
+	// sharesAll gives each assigned partition a share. While it is set, memory is also rationed until sharedUntil.
+	sharesAll   bool
+	sharedUntil time.Time
 }
 
 type heldPartition struct {
@@ -81,10 +83,13 @@ func (r *readAhead) update(now time.Time, assigned int) {
 			delete(r.held, tp)
 		}
 	}
-	if r.bytes >= rationingBytes || r.sharesAll && r.bytes >= rationingBytes/4 { // or the first partitions leave no room for the last
+	if r.bytes >= rationingBytes {
 		r.rationedUntil = now.Add(rationingTime)
 	}
-	if now.Before(r.rationedUntil) {
+	if r.sharesAll && r.bytes >= rationingBytes/4 { // or the first partitions leave no room for the last
+		r.sharedUntil = now.Add(rationingTime)
+	}
+	if now.Before(r.rationedUntil) || r.sharesAll && now.Before(r.sharedUntil) {
 		if !r.sharesAll {
 			assigned = min(assigned, r.handlers)
 		}
@@ -96,8 +101,12 @@ func (r *readAhead) update(now time.Time, assigned int) {
 	}
 }
 
-// fetchShare is a third of a share: a partition may be throttled beyond one third, and is not read beyond two.
-func (r *readAhead) fetchShare() int { return max(1, sharedBytes/r.shares/3) }
+// fetchShare is a third of a share: a partition may be throttled beyond one third, and is not read beyond two. Hundreds of shares must not
+// make a handler's batches small, so the partitions then rather take turns at the memory.
+func (r *readAhead) fetchShare() int {
+	batch := min(r.batchSize*r.messageSize, partitionFetchBytes, sharedBytes/r.handlers/3)
+	return max(1, sharedBytes/r.shares/3, batch)
+}
 
 func (r *readAhead) release(h *heldPartition, backlog int) {
 	for len(h.portions) > 0 && h.messages-h.portions[0].messages >= backlog {
@@ -113,8 +122,8 @@ func (r *readAhead) release(h *heldPartition, backlog int) {
 // add counts the messages of a poll, and passes them to enqueue. It follows an update. If memory is short, it passes copies, so that a
 // slow partition does not keep the memory of the others.
 func (r *readAhead) add(got polled, enqueue func([]Message)) {
-	separate := len(got.next) > 1 && (r.rationed() || r.bytes >= rationingBytes)
-	shared := new(block)
+	separate := len(got.next) > 1 && r.bytes >= r.copyingBytes()
+	shared, total := new(block), 0
 	for rest := got.messages; len(rest) > 0; {
 		tp, p := TopicPartition{rest[0].Topic, rest[0].Partition}, portion{block: shared}
 		for ; p.messages < len(rest) && tp == (TopicPartition{rest[p.messages].Topic, rest[p.messages].Partition}); p.messages++ {
@@ -126,8 +135,20 @@ func (r *readAhead) add(got polled, enqueue func([]Message)) {
 		}
 		r.hold(tp, p)
 		enqueue(messages)
-		rest = rest[p.messages:]
+		rest, total = rest[p.messages:], total+p.bytes
 	}
+	r.messageSize = total / len(got.messages)
+}
+
+// copyingBytes is how much the member holds before it copies messages. Outside of rounds, one handler finishes a poll before the next.
+func (r *readAhead) copyingBytes() int {
+	switch {
+	case r.rationed() && r.sharesAll:
+		return rationingBytes / 4
+	case r.rationed() && r.handlers > 1:
+		return 0
+	}
+	return sharedBytes
 }
 
 func (r *readAhead) hold(tp TopicPartition, p portion) {

@@ -96,7 +96,7 @@ func (g *group) Messages(ctx context.Context) iter.Seq2[Message, error] {
 // yielded.
 var errLoopExited = errors.New("the loop was left")
 
-// runMembership joins the group, calls handleMessages, and leaves the group.
+// runMembership runs a member whose handlers handleMessages calls.
 func (g *group) runMembership(application context.Context, mode order.Mode, batchSize int, limits handlerLimits,
 	handleMessages func(context.Context, *member)) error {
 	if err := g.validate(); err != nil {
@@ -109,25 +109,31 @@ func (g *group) runMembership(application context.Context, mode order.Mode, batc
 	defer done()
 	calls := startHandlerCalls(ctx, application, &g.client.cfg, g.name, limits)
 	defer calls.close()
-	m := newMember(ctx, g, mode, batchSize, calls)
+	m := newMember(ctx, g, g.cfg, mode, batchSize, calls)
 	if err := g.markRunning(); err != nil {
 		return err
 	}
 	defer g.markStopped()
-	session, err := g.client.backend.joinGroup(ctx, g.name, g.topics, m.sessionConfig(), m.subscription)
+	if err := m.participate(ctx, handleMessages); err != nil {
+		return err
+	}
+	return loopError(ctx)
+}
+
+// participate joins the group, calls handleMessages, and leaves the group.
+func (m *member) participate(ctx context.Context, handleMessages func(context.Context, *member)) error {
+	g := m.group
+	session, err := g.client.backend.joinGroup(ctx, g.name, g.topics, *m.cfg, m.subscription)
 	if err != nil {
 		if ctx.Err() != nil {
-			return loopError(ctx)
+			return nil
 		}
 		return err
 	}
 	m.subscription.start(ctx, session)
 	m.run(ctx, handleMessages)
 	m.subscription.stop()
-	if err := m.commitAndLeave(); err != nil {
-		return err
-	}
-	return loopError(ctx)
+	return m.commitAndLeave()
 }
 
 // run reads and commits in the background while handleMessages runs, until the membership ends.
@@ -135,7 +141,10 @@ func (m *member) run(ctx context.Context, handleMessages func(context.Context, *
 	readCtx, stop := context.WithCancel(context.WithoutCancel(ctx)) // the session must outlast the running handlers
 	var background sync.WaitGroup
 	background.Go(func() { m.read(readCtx) })
-	background.Go(func() { m.commitPeriodically(readCtx) })
+	if !m.cfg.transactional() {
+		background.Go(func() { m.commitPeriodically(readCtx) })
+	}
+	background.Go(func() { m.watchPace(readCtx) })
 	background.Go(func() { m.throttle(readCtx) })
 	stopWaking := context.AfterFunc(ctx, m.wakeWaiters)
 	handleMessages(ctx, m)
@@ -162,11 +171,11 @@ func (g *group) currentMember(call string) (*member, error) {
 	if s == nil {
 		return nil, errNotJoined
 	}
-	m, ok := s.listener.(*member)
-	if !ok {
-		return nil, fmt.Errorf("%w: group %s: %s can't be used with Transact, whose transactions move the offsets", ErrOption, g.name, call)
+	if t, ok := s.listener.(*transactor); ok && (call != "Seek" || !t.assigning.Load()) {
+		return nil, fmt.Errorf("%w: group %s: %s can't be used with Transact, whose transactions move the offsets; only Seek can, in "+
+			"OnAssigned", ErrOption, g.name, call)
 	}
-	return m, nil
+	return s.member, nil
 }
 
 func (g *group) Commit(ctx context.Context, messages ...Message) error {

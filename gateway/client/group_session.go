@@ -5,7 +5,11 @@ import "context"
 // groupSession is the part of a group member that depends on the protocol. poll, seek and leave are called by one goroutine,
 // the other methods by any. The rules that all protocols share are in subscription.
 type groupSession interface {
-	poller
+	// poll waits for messages until ctx ends, and then returns ctx's error. It passes about maxMessages messages, or a whole fetch, to add,
+	// at most once, and never those of an earlier assignment of a partition. If maxMessages is 0, it only takes part in rebalances.
+	// Messages that it has received when ctx ends are not lost.
+	poll(ctx context.Context, maxMessages int, add func(polled)) error
+	offsetCommitter
 	// commit stores the next offset of each partition at the group's coordinator.
 	commit(ctx context.Context, next map[TopicPartition]int64) error
 	// stableOffsets returns committed offsets, -1 for none. It leaves out the partitions whose offsets are part of an open transaction.
@@ -19,11 +23,10 @@ type groupSession interface {
 	leave(ctx context.Context) error
 }
 
-type poller interface {
-	// poll waits for messages until ctx ends, and then returns ctx's error. It passes up to about maxMessages messages
-	// to add, at most once, and never those of an earlier assignment of a partition. If maxMessages is 0, it only takes part in rebalances.
-	// For concurrent handlers it may pass a whole fetch. Messages that it has received when ctx ends are not lost.
-	poll(ctx context.Context, maxMessages int, add func(polled)) error
+// offsetCommitter commits offsets that the member has chosen.
+type offsetCommitter interface {
+	// commitOffsets commits at once if in is nil. It calls check after it has chosen the member's epoch for a request.
+	commitOffsets(ctx context.Context, in transactionalSender, offsets map[TopicPartition]Offset, check func() error) error
 }
 
 // polled is the result of a poll.

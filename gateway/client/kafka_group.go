@@ -16,9 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// kafkaGroupSession is a group member with a franz-go client. Polls go on during franz-go's rebalance callbacks, except in
-// transactions. So a poll may pass on messages of a partition that was given up, which the member drops. It is ended before a partition
-// is assigned, which may be the same one.
+// kafkaGroupSession is a group member with a franz-go client. Polls go on during franz-go's rebalance callbacks. So a poll may pass on
+// messages of a partition that was given up, which the member drops. It is ended before a partition is assigned, which may be the same one.
 type kafkaGroupSession struct {
 	backend        *kafkaBackend
 	group          string
@@ -28,10 +27,9 @@ type kafkaGroupSession struct {
 	ctx            context.Context // of all requests of cl
 	cancelRequests context.CancelFunc
 
-	// wholeFetches makes a poll take all that franz-go has fetched. It would hand out one partition after the other, which leaves
-	// concurrent handlers idle, and would drop the rest of a partition when that is throttled.
-	wholeFetches bool
-	// limits is nil unless the member has a fetchSizer.
+	transactional   bool
+	requestsWritten requestCounter
+	// limits is nil for a member that reads nothing.
 	limits *kafkaFetchLimits
 	// renewLease is called with a time at which the coordinator still knew the member.
 	renewLease func(at time.Time)
@@ -45,6 +43,8 @@ type kafkaGroupSession struct {
 	ready chan struct{}
 	// assignedID is the member id with which the partitions were assigned.
 	assignedID atomic.Pointer[string]
+	// lastID is the member id with which it leaves.
+	lastID string
 
 	mu            sync.Mutex // guards the fields below
 	owned, paused map[TopicPartition]bool
@@ -60,14 +60,9 @@ func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []strin
 	error) {
 	s := b.newGroupSession(group, listener)
 	defer close(s.ready)
-	if c.concurrency > 1 {
-		s.wholeFetches, c.maxWait = true, resumeDelay
-	}
-	opts := s.options(topics, &c)
-	if c.sizer != nil {
-		s.limits = &kafkaFetchLimits{session: s, sizer: c.sizer, maxBytes: int(c.maxBytes)}
-		opts = append(opts, s.limits.options()...)
-	}
+	s.transactional = c.transactional()
+	s.limits = &kafkaFetchLimits{session: s, sizer: c.sizer, maxBytes: int(c.maxBytes)}
+	opts := slices.Concat(s.options(topics, &c), s.limits.options(), []kgo.Opt{kgo.MaxVersions(versionsWithoutEpochBump())})
 	var err error
 	if s.cl, err = b.newKafkaClient(opts...); err != nil {
 		s.cancelRequests()
@@ -101,7 +96,7 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 		kgo.ConsumeStartOffset(kafkaStart(c.sessionStart())), kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.KeepControlRecords(),
 		kgo.Balancers(lossDetector{kgo.CooperativeStickyBalancer(), s}),
 		kgo.DisableAutoCommit(), kgo.SessionTimeout(c.sessionTimeout),
-		kgo.RebalanceTimeout(c.rebalanceTimeout()),
+		kgo.RebalanceTimeout(max(c.rebalanceTimeout(), c.transactionTimeout+commitTimeout)), kgo.WithHooks(&s.requestsWritten),
 		kgo.HeartbeatInterval(min(c.sessionTimeout/3, kafkaHeartbeatInterval)),
 		kgo.OnPartitionsAssigned(callback(s.addPartitions)),
 		kgo.OnPartitionsRevoked(callback(func(all []TopicPartition) { s.listener.partitionsRevoked(s.removePartitions(all)) })),
@@ -163,7 +158,7 @@ func (s *kafkaGroupSession) addPartitions(partitions []TopicPartition) {
 	if first := s.assignedID.Swap(&id) == nil; first && s.instanceID != nil {
 		s.confirming.Go(s.rebalanceIfIncomplete)
 	}
-	// In transactions, franz-go does not report every partition that was given up.
+	// A partition that is assigned again begins anew, even if franz-go has not reported that it was given up.
 	s.listener.partitionsRevoked(s.removePartitions(partitions))
 	s.outage.note(nil)
 	if len(s.ownedPartitions()) == 0 { // otherwise a revocation may have delayed this call for long
@@ -252,16 +247,14 @@ func (s *kafkaGroupSession) poll(ctx context.Context, maxMessages int, add func(
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	if s.wholeFetches {
-		maxMessages = -1
-	}
 	pollCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	delivered := make(chan struct{})
 	s.mu.Lock()
 	s.endPoll = func() { cancel(); <-delivered }
 	s.mu.Unlock()
-	fetches := s.cl.PollRecords(pollCtx, maxMessages)
+	// With a limit, franz-go would hand out one partition after the other, and drop the rest of one when that is throttled.
+	fetches := s.cl.PollFetches(pollCtx)
 	err := s.deliver(ctx, fetches, add)
 	close(delivered)
 	s.resubscribe(deletedTopics(fetches))

@@ -23,7 +23,8 @@ type kafkaFetchLimits struct {
 }
 
 func (l *kafkaFetchLimits) options() []kgo.Opt {
-	return []kgo.Opt{kgo.WithHooks(l), kgo.FetchMaxBytes(int32(l.sizer.sizes(l.maxBytes).total))}
+	l.widest = l.sizer.sizes(l.maxBytes).total
+	return []kgo.Opt{kgo.WithHooks(l), kgo.FetchMaxBytes(int32(l.widest))}
 }
 
 func (l *kafkaFetchLimits) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {

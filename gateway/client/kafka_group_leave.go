@@ -17,7 +17,9 @@ const leavePatience = 500 * time.Millisecond
 func (s *kafkaGroupSession) leave(ctx context.Context) error {
 	defer s.confirming.Wait()
 	defer s.cancelRequests()
-	s.cl.AllowRebalance()
+	if s.transactional {
+		s.noteRemoval(ctx)
+	}
 	keepRequests := context.AfterFunc(ctx, s.cancelRequests) // a running callback may wait for a response
 	cancel := func() {}
 	s.inCallback(func() {
@@ -27,10 +29,9 @@ func (s *kafkaGroupSession) leave(ctx context.Context) error {
 	})
 	defer cancel()
 	defer context.AfterFunc(ctx, s.cancelRequests)() // otherwise closing waits for all outstanding responses
+	s.lastID, _ = s.cl.GroupMetadata()
 	err := s.leaveGroup(ctx)
-	s.cl.CloseAllowingRebalance()
-	// Close starts a goroutine that leaves again, and ends with a poll. If that comes first, it blocks the goroutine forever.
-	s.cl.AllowRebalance()
+	s.cl.Close()
 	return wrapError("leaving group "+s.group, err)
 }
 
@@ -69,13 +70,18 @@ func (s *kafkaGroupSession) leaveGroup(ctx context.Context) error {
 	case <-time.After(leavePatience):
 	}
 	defer s.cancelRequests() // ends the JoinGroup
-	id, _ := s.cl.GroupMetadata()
-	if id == "" || s.instanceID != nil { // a static member keeps its place
+	if id, _ := s.cl.GroupMetadata(); id != "" {
+		s.lastID = id
+	}
+	return s.sendLeave(ctx, s.cl) // JoinGroup has a connection to itself, so this does not wait behind it
+}
+
+func (s *kafkaGroupSession) sendLeave(ctx context.Context, cl kmsg.Requestor) error {
+	if s.lastID == "" || s.instanceID != nil { // a static member keeps its place
 		return nil
 	}
-	// JoinGroup has a connection to itself, so this does not wait behind it.
-	q := &kmsg.LeaveGroupRequest{Group: s.group, MemberID: id, Members: []kmsg.LeaveGroupRequestMember{{MemberID: id}}}
-	response, err := q.RequestWith(ctx, s.cl)
+	q := &kmsg.LeaveGroupRequest{Group: s.group, MemberID: s.lastID, Members: []kmsg.LeaveGroupRequestMember{{MemberID: s.lastID}}}
+	response, err := q.RequestWith(ctx, cl)
 	if err != nil || response.ErrorCode == kerr.UnknownMemberID.Code { // franz-go may have left meanwhile
 		return err
 	}

@@ -39,8 +39,7 @@ type memberSession interface {
 	leave(ctx context.Context) error
 	// stableOffsets leaves out the partitions whose offsets are part of an open transaction.
 	stableOffsets(ctx context.Context, partitions []TopicPartition) (map[TopicPartition]Offset, error)
-	// commitOffsets commits at once if in is nil. It calls check after it has chosen the member's epoch for a request.
-	commitOffsets(ctx context.Context, in transactionalSender, offsets map[TopicPartition]Offset, check func() error) error
+	offsetCommitter
 }
 
 // Join joins a consumer group. Of the options, it uses OnAssigned, OnRevoked, OnLost, SessionTimeout, Copartitioned and MemberName. The
@@ -155,20 +154,27 @@ func (m *Member) orEnd(err error) error {
 	return cause
 }
 
-// commit retries while the member has not heard yet of the group's latest rebalance. A rejection may be the only notice of a loss.
+// commit ends the member if it is rejected, which may be the only notice of a loss.
 func (m *Member) commit(ctx context.Context, in transactionalSender, offsets map[TopicPartition]Offset) error {
-	cfg := &m.group.client.cfg
+	var notOwner error
+	err := m.group.commitOffsets(ctx, m.session, in, offsets, func() error { notOwner = m.checkOwner(offsets); return notOwner })
+	if notOwner == nil && errors.Is(err, kerr.UnknownMemberID) {
+		m.end(errPartitionsLost(m.group.name))
+	}
+	return err
+}
+
+// commitOffsets retries while the member has not heard yet of the group's latest rebalance.
+func (g *group) commitOffsets(ctx context.Context, session offsetCommitter, in transactionalSender, offsets map[TopicPartition]Offset,
+	check func() error) error {
+	cfg := &g.client.cfg
 	ctx, cancel := cfg.withTimeout(ctx)
 	defer cancel()
 	for {
-		var notOwner error
-		err := m.session.commitOffsets(ctx, in, offsets, func() error { notOwner = m.checkOwner(offsets); return notOwner })
-		if notOwner == nil && errors.Is(err, kerr.UnknownMemberID) {
-			m.end(errPartitionsLost(m.group.name))
-		}
+		err := session.commitOffsets(ctx, in, offsets, check)
 		stale := errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.RebalanceInProgress)
 		if !stale || cfg.sleep(ctx, minRejoinBackoff) != nil {
-			return wrapError("committing for group "+m.group.name, err)
+			return wrapError("committing for group "+g.name, err)
 		}
 	}
 }
@@ -229,4 +235,32 @@ func (l memberListener) call(callback func([]TopicPartition), partitions []Topic
 	l.callback = running
 	l.mu.Unlock()
 	callback(partitions)
+}
+
+// applicationListener passes rebalances on to the application's functions.
+type applicationListener struct{ group *group }
+
+func (l applicationListener) partitionsAssigned(partitions []TopicPartition) {
+	l.notify(l.group.cfg.onAssigned, partitions, RebalanceInfo{Assigned: partitions})
+}
+
+func (l applicationListener) partitionsRevoked(partitions []TopicPartition) {
+	l.notify(l.group.cfg.onRevoked, partitions, RebalanceInfo{Revoked: partitions})
+}
+
+func (l applicationListener) partitionsLost(partitions []TopicPartition) {
+	l.notify(l.group.cfg.onLost, partitions, RebalanceInfo{Lost: partitions})
+}
+
+func (l applicationListener) notify(f func(context.Context, []TopicPartition), partitions []TopicPartition, info RebalanceInfo) {
+	if len(partitions) == 0 {
+		return
+	}
+	if f != nil {
+		f(context.Background(), partitions)
+	}
+	if hook := l.group.client.cfg.hooks.Rebalance; hook != nil {
+		info.Group = l.group.name
+		hook(info)
+	}
 }

@@ -203,9 +203,6 @@ func (s *memoryGroupSession) readAvailable(maxMessages int) polled {
 
 // fitting returns how many messages of a partition one poll may return, so that a member reads about as far ahead as with a cluster.
 func (s *memoryGroupSession) fitting(messages []Message) int {
-	if s.cfg.sizer == nil {
-		return countWithin(messages, memoryTurnBytes)
-	}
 	return countWithin(messages, s.cfg.sizer.partitionMemory())
 }
 

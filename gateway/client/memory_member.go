@@ -17,7 +17,7 @@ func (b *memoryBackend) joinWithoutReading(ctx context.Context, group string, to
 func (m memoryMember) attend(ctx context.Context) error { return m.poll(ctx, 0, nil) }
 
 // commitOffsets commits the transaction, too, so that no offset is ever pending.
-func (m memoryMember) commitOffsets(_ context.Context, in transactionalSender, offsets map[TopicPartition]Offset,
+func (m *memoryGroupSession) commitOffsets(_ context.Context, in transactionalSender, offsets map[TopicPartition]Offset,
 	check func() error) error {
 	if err := check(); err != nil {
 		return err
@@ -25,7 +25,7 @@ func (m memoryMember) commitOffsets(_ context.Context, in transactionalSender, o
 	m.backend.mu.Lock()
 	defer m.backend.mu.Unlock()
 	for tp := range offsets {
-		if m.group.owners[tp] != m.memoryGroupSession || m.assignedTopics[tp] != m.backend.topics[tp.Topic] {
+		if m.group.owners[tp] != m || m.assignedTopics[tp] != m.backend.topics[tp.Topic] {
 			return errPartitionsLost(m.groupName)
 		}
 	}

@@ -2,8 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"time"
 )
 
@@ -31,10 +29,6 @@ type memoryTransactions struct {
 }
 
 func (b *memoryBackend) newTransactionalSender(id string, _ time.Duration, c publisherConfig) (transactionalSender, error) {
-	return b.newTransactions(id, c), nil
-}
-
-func (b *memoryBackend) newTransactions(id string, c publisherConfig) *memoryTransactions {
 	s := &memoryTransactions{memorySender: &memorySender{backend: b, cfg: c}, id: id}
 	s.transaction = func() (*memoryTransaction, error) {
 		switch {
@@ -45,7 +39,7 @@ func (b *memoryBackend) newTransactions(id string, c publisherConfig) *memoryTra
 		}
 		return s.current, nil
 	}
-	return s
+	return s, nil
 }
 
 func (s *memoryTransactions) begin(ctx context.Context) error {
@@ -98,62 +92,3 @@ func (s *memoryTransactions) abort(context.Context) error {
 	s.endLocked(memoryAborted)
 	return nil
 }
-
-// memoryTransactionalSession is a group member that commits its offsets in transactions. Partitions are given up only
-// between two transactions.
-type memoryTransactionalSession struct {
-	*memoryTransactions
-	member *memoryGroupSession
-	// polled holds the next offset of each partition that messages were returned of since the last transaction, and begun the
-	// offset at which these begin. Only the goroutine that polls uses them.
-	polled, begun map[TopicPartition]int64
-}
-
-func (b *memoryBackend) joinInTransactions(ctx context.Context, m transactionalMember) (transactionalSession, error) {
-	m.cfg.readCommitted = true
-	member, err := b.joinGroup(ctx, m.group, m.topics, m.cfg, m.listener)
-	if err != nil {
-		return nil, err
-	}
-	return &memoryTransactionalSession{memoryTransactions: b.newTransactions(m.id, m.publisher), member: member.(*memoryGroupSession)}, nil
-}
-
-func (s *memoryTransactionalSession) membership() groupSession { return s.member }
-
-func (s *memoryTransactionalSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
-	return s.member.poll(ctx, maxMessages, func(got polled) {
-		s.polled, s.begun = got.next, map[TopicPartition]int64{}
-		for _, m := range slices.Backward(got.messages) {
-			s.begun[TopicPartition{m.Topic, m.Partition}] = m.Offset
-		}
-		add(got)
-	})
-}
-
-func (s *memoryTransactionalSession) commit(ctx context.Context) error {
-	if err := s.member.commit(ctx, s.polled); err != nil {
-		return fmt.Errorf("%w: %w", ErrAborted, s.abortAfter(ctx, err))
-	}
-	return s.memoryTransactions.commit(ctx)
-}
-
-func (s *memoryTransactionalSession) abortAfter(ctx context.Context, cause error) error {
-	if err := s.abort(ctx); err != nil {
-		return err
-	}
-	return cause
-}
-
-// abort lets the messages be returned again.
-func (s *memoryTransactionalSession) abort(ctx context.Context) error {
-	s.backend.mu.Lock()
-	for tp, offset := range s.begun {
-		if _, owned := s.member.nextOffsets[tp]; owned {
-			s.member.nextOffsets[tp] = offset
-		}
-	}
-	s.backend.mu.Unlock()
-	return s.memoryTransactions.abort(ctx)
-}
-
-func (s *memoryTransactionalSession) close(ctx context.Context) error { return s.member.leave(ctx) }

@@ -51,8 +51,6 @@ type natsGroupSession struct {
 	moved  map[TopicPartition]bool
 	// revoking holds the partitions that are being drained. They are given up even if the coordinator assigns them again.
 	revoking map[TopicPartition]bool
-	// surplus has what was received beyond the limit of a poll, by partition. It is nil unless that limit is exact.
-	surplus map[TopicPartition]surplus
 }
 
 func (b *natsBackend) joinGroup(_ context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession,
@@ -109,15 +107,8 @@ func (s *natsGroupSession) pollOnce(ctx context.Context, maxMessages int) (got p
 		return got, s.replaceMember(ctx)
 	case maxMessages == 0:
 		return got, s.heartbeat(ctx, s.heartbeatInterval())
-	case s.hasSurplus(): // a rebalance must not wait until that is used up
-		err = s.heartbeat(ctx, 0)
-	default:
-		got, err = s.pull(ctx, maxMessages)
 	}
-	if err != nil || s.surplus == nil {
-		return got, err
-	}
-	return s.limit(got, maxMessages), nil
+	return s.pull(ctx, maxMessages)
 }
 
 // handleError returns the error that ends the membership. It returns nil if the error may pass, or if the member was
@@ -168,10 +159,7 @@ func (s *natsGroupSession) owned() []TopicPartition {
 
 // pull requests messages once.
 func (s *natsGroupSession) pull(ctx context.Context, maxMessages int) (got polled, err error) {
-	maxBytes := s.backend.window.limit(int(s.cfg.maxBytes))
-	if s.cfg.sizer != nil { // the whole response may be from one partition
-		maxBytes = s.cfg.sizer.sizes(maxBytes).partition
-	}
+	maxBytes := s.cfg.sizer.sizes(s.backend.window.limit(int(s.cfg.maxBytes))).partition // the whole response may be from one partition
 	sent := time.Now()
 	response, status, err := s.sendPull(ctx, model.PullRequest{
 		Membership: s.membership(), Receipt: s.receipt(),
@@ -291,6 +279,10 @@ func (s *natsGroupSession) updateAssignment(status *model.Status) {
 	for _, tp := range lost {
 		s.removePartition(tp)
 	}
+	s.mu.Unlock()
+	// A lost partition may be assigned again. Until the listener knows of the loss, it must not be able to commit with the new epoch.
+	s.notify(s.listener.partitionsLost, lost)
+	s.mu.Lock()
 	for _, t := range status.Assignment {
 		for _, n := range t.Partitions {
 			tp := TopicPartition{t.Topic, n}
@@ -301,10 +293,14 @@ func (s *natsGroupSession) updateAssignment(status *model.Status) {
 		}
 	}
 	s.mu.Unlock()
-	if len(lost)+len(assigned) > 0 {
+	s.notify(s.listener.partitionsAssigned, assigned)
+}
+
+// notify calls a method of the listener, and meanwhile shows that the member is alive.
+func (s *natsGroupSession) notify(listener func([]TopicPartition), partitions []TopicPartition) {
+	if len(partitions) > 0 {
 		defer s.keepAlive()()
-		s.listener.partitionsLost(lost)
-		s.listener.partitionsAssigned(assigned)
+		listener(partitions)
 	}
 }
 
@@ -320,7 +316,6 @@ func (s *natsGroupSession) removePartition(tp TopicPartition) {
 	delete(s.paused, tp)
 	delete(s.moved, tp)
 	delete(s.revoking, tp)
-	delete(s.surplus, tp)
 }
 
 // wanted reports whether messages of a partition are accepted now. The caller holds mu.
@@ -338,9 +333,7 @@ func (s *natsGroupSession) acceptMessages(runs []batchRun) (polled, error) {
 		if decoded[i], err = run.decodeMessages(); err != nil {
 			return polled{}, err
 		}
-		if s.cfg.sizer != nil {
-			s.cfg.sizer.observe(len(run.batches), memoryOf(decoded[i]))
-		}
+		s.cfg.sizer.observe(len(run.batches), memoryOf(decoded[i]))
 	}
 	got := newPolled()
 	s.mu.Lock()

@@ -41,7 +41,9 @@ func joinFakeGroup(t *testing.T) (*fakeCoordinator, *natsGroupSession, context.C
 	if err := node.nc.FlushTimeout(time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	s, err := c.(*client).backend.joinGroup(ctx, "billing", []string{"orders"}, configureGroup(nil), noopListener{})
+	cfg := configureGroup(nil)
+	cfg.sizer = new(fetchSizer)
+	s, err := c.(*client).backend.joinGroup(ctx, "billing", []string{"orders"}, cfg, noopListener{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,13 +14,8 @@ import (
 )
 
 func (s *natsGroupSession) commit(ctx context.Context, next map[TopicPartition]int64) error {
-	return s.commitIn(ctx, nil, next)
-}
-
-// commitIn commits offsets in a transaction, or at once if there is none.
-func (s *natsGroupSession) commitIn(ctx context.Context, t *model.Transaction, next map[TopicPartition]int64) error {
 	s.mu.Lock()
-	request := model.CommitRequest{Member: s.memberID, MemberEpoch: s.memberEpoch, Transaction: t}
+	request := model.CommitRequest{Member: s.memberID, MemberEpoch: s.memberEpoch}
 	for _, tp := range slices.SortedFunc(maps.Keys(next), compareTopicPartitions) {
 		request.Offsets = append(request.Offsets, s.position(tp, next[tp]))
 	}
@@ -28,12 +23,46 @@ func (s *natsGroupSession) commitIn(ctx context.Context, t *model.Transaction, n
 	ctx, cancel := s.backend.cfg.withTimeout(ctx)
 	defer cancel()
 	err := s.sendCommit(ctx, request)
-	if errors.Is(err, ErrUnknownMember) || t != nil && (errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.StaleMemberEpoch)) {
+	if errors.Is(err, ErrUnknownMember) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.rejectedEpoch = request.MemberEpoch
 	}
 	return err
+}
+
+// commitOffsets commits each partition with the epoch with which it came. The coordinator accepts that as long as the member has had it
+// ever since. The latest epoch would pass after a loss whose notice was lost.
+func (s *natsGroupSession) commitOffsets(ctx context.Context, in transactionalSender, offsets map[TopicPartition]Offset,
+	check func() error) error {
+	byEpoch := map[int32][]model.Position{}
+	s.mu.Lock()
+	id := s.memberID
+	for _, tp := range slices.SortedFunc(maps.Keys(offsets), compareTopicPartitions) {
+		at := s.position(tp, offsets[tp].Offset)
+		at.Metadata = offsets[tp].Metadata
+		byEpoch[s.assignedAt[tp]] = append(byEpoch[s.assignedAt[tp]], at)
+	}
+	s.mu.Unlock()
+	if err := check(); err != nil {
+		return err
+	}
+	for _, epoch := range slices.Sorted(maps.Keys(byEpoch)) {
+		if epoch == 0 { // not assigned
+			return errPartitionsLost(s.group)
+		}
+		request := model.CommitRequest{Member: id, MemberEpoch: epoch, Offsets: byEpoch[epoch]}
+		if t, ok := in.(*natsTransactions); ok {
+			request.Transaction, t.hasOffsets = t.transaction(), true
+		}
+		err := s.sendCommit(ctx, request)
+		if errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.StaleMemberEpoch) {
+			return errPartitionsLost(s.group)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // maxUnknownTopicRetries is how often a commit is retried for an unknown topic, as a node may learn of a new topic a
@@ -130,6 +159,10 @@ func (s *natsGroupSession) leave(ctx context.Context) error {
 	ctx, cancel := revokeBeforeLeaving(ctx, func() { giveUp(owned) })
 	defer cancel()
 	stop()
+	return s.sendLeave(ctx)
+}
+
+func (s *natsGroupSession) sendLeave(ctx context.Context) error {
 	operation := "leaving group " + s.group
 	request := model.LeaveRequest{Member: s.memberID, Returns: s.cfg.instanceID != ""}
 	var status model.Status

@@ -30,9 +30,7 @@ func (s *natsGroupSession) finishRevocation() {
 	if len(revoked) == 0 || s.cfg.drain != nil && !s.cfg.drain(revoked) {
 		return
 	}
-	stop := s.keepAlive()
-	s.listener.partitionsRevoked(revoked)
-	stop()
+	s.notify(s.listener.partitionsRevoked, revoked)
 	s.mu.Lock()
 	for _, tp := range revoked {
 		s.removePartition(tp)

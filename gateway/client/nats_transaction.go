@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -39,11 +38,7 @@ type natsTransactions struct {
 }
 
 func (b *natsBackend) newTransactionalSender(id string, timeout time.Duration, c publisherConfig) (transactionalSender, error) {
-	return b.newTransactions(id, timeout, c), nil
-}
-
-func (b *natsBackend) newTransactions(id string, timeout time.Duration, c publisherConfig) *natsTransactions {
-	return &natsTransactions{backend: b, id: id, timeout: timeout, cfg: c}
+	return &natsTransactions{backend: b, id: id, timeout: timeout, cfg: c}, nil
 }
 
 func (s *natsTransactions) transaction() *model.Transaction {
@@ -189,55 +184,4 @@ func (s *natsSender) hasPublished() bool {
 		}
 	}
 	return false
-}
-
-// natsTransactionalSession is a group member that commits its offsets in transactions. Partitions are given up only
-// between two transactions.
-type natsTransactionalSession struct {
-	*natsTransactions
-	member    *natsGroupSession
-	polled    map[TopicPartition]int64 // next offset of the partitions whose messages were returned last
-	stopAlive func()                   // ends the signs of life between two polls
-}
-
-func (b *natsBackend) joinInTransactions(ctx context.Context, m transactionalMember) (transactionalSession, error) {
-	m.cfg.readCommitted = true
-	member, err := b.joinGroup(ctx, m.group, m.topics, m.cfg, m.listener)
-	if err != nil {
-		return nil, err
-	}
-	s := &natsTransactionalSession{natsTransactions: b.newTransactions(m.id, m.timeout, m.publisher), member: member.(*natsGroupSession),
-		stopAlive: func() {}}
-	s.member.surplus = map[TopicPartition]surplus{}
-	return s, nil
-}
-
-func (s *natsTransactionalSession) membership() groupSession { return s.member }
-
-func (s *natsTransactionalSession) poll(ctx context.Context, maxMessages int, add func(polled)) error {
-	s.stopAlive()
-	defer func() { s.stopAlive = s.member.keepAlive() }()
-	return s.member.poll(ctx, maxMessages, func(got polled) {
-		s.polled = got.next
-		add(got)
-	})
-}
-
-// commit commits the offsets with the messages. If the member is not the current one of its partitions, the coordinator
-// refuses them.
-func (s *natsTransactionalSession) commit(ctx context.Context) error {
-	s.closeSender()
-	if err := s.member.commitIn(ctx, s.transaction(), s.polled); err != nil {
-		if abortErr := s.abort(ctx); errors.Is(abortErr, ErrFenced) {
-			return abortErr
-		}
-		return fmt.Errorf("%w: %w", ErrAborted, err)
-	}
-	return s.end(ctx, true)
-}
-
-func (s *natsTransactionalSession) close(ctx context.Context) error {
-	s.stopAlive()
-	s.closeSender()
-	return s.member.leave(ctx)
 }

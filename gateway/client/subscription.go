@@ -10,14 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// subscription stands between a groupSession and the code that calls the application: a member, or Transact. For all protocols, it decides
-// which partitions are read, and from where. No call of the application waits for a poll or a rebalance, so callbacks may make them.
+// subscription stands between a groupSession and a member. For all protocols, it decides which partitions are read, and from where. No
+// call of the application waits for a poll or a rebalance, so callbacks may make them.
 type subscription struct {
-	group    *group
+	group  *group
+	member *member
+	// listener is the member, or for Transact its transactor.
 	listener rebalanceListener
-	// transactional is set for Transact, with the topics that were missing before it joined.
-	transactional bool
-	missing       map[string]bool
+	// missing has the topics that were missing before Transact joined.
+	missing map[string]bool
 	// session and ctx are set before ready is closed. Rebalances wait for that.
 	session    groupSession
 	ready      chan struct{}
@@ -56,8 +57,8 @@ type cursor struct {
 	start int64
 }
 
-func newSubscription(g *group, listener rebalanceListener) *subscription {
-	return &subscription{group: g, listener: listener, ready: make(chan struct{}), rebalanceSemaphore: make(chan struct{}, 1),
+func newSubscription(g *group, m *member) *subscription {
+	return &subscription{group: g, member: m, listener: m, ready: make(chan struct{}), rebalanceSemaphore: make(chan struct{}, 1),
 		placeNow: make(chan struct{}, 1), checkTopics: make(chan struct{}, 1), paused: map[TopicPartition]bool{},
 		cursors: map[TopicPartition]*cursor{}, seeks: map[TopicPartition]int64{}, skips: map[TopicPartition]int64{},
 		cancelPoll: func() {}, cancelPlacing: func() {}, cancelWait: func() {}}
@@ -103,13 +104,13 @@ func (s *subscription) fail(err error) {
 }
 
 // poll polls once. It returns nil if it was interrupted, also by ctx.
-func (s *subscription) poll(ctx context.Context, from poller, maxMessages int, add func(polled)) error {
+func (s *subscription) poll(ctx context.Context, maxMessages int, add func(polled)) error {
 	pollCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if err := s.preparePoll(cancel, add); err != nil {
 		return err
 	}
-	err := from.poll(pollCtx, maxMessages, func(got polled) { s.accept(got, add) })
+	err := s.session.poll(pollCtx, maxMessages, func(got polled) { s.accept(got, add) })
 	if pollCtx.Err() != nil && errors.Is(err, pollCtx.Err()) {
 		return nil
 	}
@@ -128,9 +129,7 @@ func (s *subscription) preparePoll(cancel context.CancelFunc, add func(polled)) 
 		delete(s.seeks, tp)
 		s.updatePause(tp)
 	}
-	if !s.transactional { // a transaction commits only what its session has polled
-		add(polled{next: s.skips})
-	}
+	add(polled{next: s.skips})
 	clear(s.skips)
 	return nil
 }
@@ -174,9 +173,7 @@ func (s *subscription) setPaused(partitions []TopicPartition, paused bool) {
 			s.updatePause(tp)
 		}
 	}
-	if m, ok := s.listener.(*member); ok {
-		m.setPaused(partitions, paused)
-	}
+	s.member.setPaused(partitions, paused)
 }
 
 // setThrottled replaces the throttled partitions.
@@ -225,7 +222,7 @@ func (s *subscription) seek(ctx context.Context, tp TopicPartition, to Start, di
 }
 
 func (s *subscription) locate(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]int64, error) {
-	return s.group.client.backend.(locator).locate(ctx, topic, partitions, at, s.group.cfg.readCommitted || s.transactional)
+	return s.group.client.backend.(locator).locate(ctx, topic, partitions, at, s.member.cfg.readCommitted)
 }
 
 // startPatience is how long OnAssigned is delayed for the starts of its partitions. After that, the other partitions are read meanwhile.

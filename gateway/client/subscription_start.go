@@ -158,7 +158,7 @@ func (s *subscription) startAtEnds(ctx context.Context, found map[TopicPartition
 	uncommitted := true
 	if len(ends) > 0 && !s.group.cfg.manualCommit {
 		commitErr := s.commit(ctx, ends)
-		if commitErr != nil && s.transactional {
+		if commitErr != nil && s.member.cfg.transactional() {
 			return commitErr
 		}
 		uncommitted = commitErr != nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"time"
 
@@ -23,19 +22,19 @@ import (
 //		return nil
 //	})
 //
-// handle gets the messages that have arrived, MaxBuffered at most, in order within each partition. If it returns nil, the
-// transaction is committed. If it returns an error, the transaction is aborted, and Transact leaves the group and returns
-// that error. handle may be called again with the same messages, also after it has returned nil. Other effects than
-// messages of tx must allow for that. The context of handle ends when the transaction has taken too long. Transact then
-// returns ErrAborted, unless messages of tx have had to wait for the cluster.
+// handle gets the messages that have arrived, MaxBuffered at most, in order within each partition. Partitions with a
+// backlog share a transaction evenly. If handle returns nil, the transaction is committed. If it returns an error, the transaction is
+// aborted, and Transact leaves the group and returns that error. handle may be called again with the same messages, also after it has
+// returned nil. Other effects than messages of tx must allow for that. The context of handle ends when the transaction has taken too long.
+// Transact then returns ErrAborted, unless messages of tx have had to wait for the cluster.
 //
 // When ctx ends, Transact waits for the current transaction, leaves the group, and returns nil. What handle can't do
 // anything about is repeated: if the cluster can't be reached or the member has lost partitions, the transaction is
 // aborted, and their messages are read again, by this member or their new one.
 //
 // The group's messages of open and aborted transactions are left out. The options Concurrency, ManualCommit and CommitEvery
-// have no use here: Transact commits, and handle may process its messages in any number of goroutines. The group's Commit and
-// Seek return ErrOption.
+// have no use here: Transact commits, and handle may process its messages in any number of goroutines. The group's Commit
+// returns ErrOption, and so does Seek outside of OnAssigned. OnAssigned, OnRevoked and OnLost are called between transactions.
 //
 // g is a group of a Client, or wraps one and returns it from a method Unwrap() Group.
 func Transact(ctx context.Context, g Group, handle func(ctx context.Context, tx *Transaction, messages []Message) error,
@@ -44,7 +43,7 @@ func Transact(ctx context.Context, g Group, handle func(ctx context.Context, tx 
 	if !ok {
 		return fmt.Errorf("%w: Transact needs a group of a client of Connect or NewMemory, and this one is a %T", ErrOption, g)
 	}
-	p := processor{group: member, handle: handle, cfg: configureTransactions(opts), log: member.client.cfg.log.With("group", member.name)}
+	p := processor{group: member, handle: handle, cfg: configureTransactions(opts)}
 	return p.run(ctx)
 }
 
@@ -64,32 +63,24 @@ type processor struct {
 	group  *group
 	handle func(context.Context, *Transaction, []Message) error
 	cfg    transactionConfig
-	log    *slog.Logger
-	calls  *handlerCalls
-	// failing also gets the aborts after which the session continues.
-	failing *outage
+	// id is the transactional id. The offsets are committed only for the current member of a partition (KIP-447). So it need not be the
+	// same after a restart, and no two members can have the same one by mistake.
+	id        string
+	publisher publisherConfig
+	limits    handlerLimits
+	failing   *outage
 	// stallAfter is how long a message must wait for the cluster, for a timeout not to be blamed on the handler.
 	stallAfter time.Duration
 	// done counts the transactions that were committed.
 	done int
+	// unfinished is set if the last transaction has failed, and so may still be open.
+	unfinished bool
 	// missing has the topics that did not exist at first.
 	missing map[string]bool
 }
 
-// transactionalMember is what a protocol has to know to join a group whose offsets are committed in transactions.
-type transactionalMember struct {
-	id        string // the transactional id
-	group     string
-	topics    []string
-	cfg       groupConfig
-	timeout   time.Duration // of transactions
-	publisher publisherConfig
-	listener  rebalanceListener
-}
-
 func (p *processor) run(application context.Context) error {
-	member, err := p.describeMember()
-	if err != nil {
+	if err := p.configure(); err != nil {
 		return err
 	}
 	ctx, done, err := p.group.client.startLoop(application)
@@ -101,20 +92,14 @@ func (p *processor) run(application context.Context) error {
 		return err
 	}
 	defer p.group.markStopped()
-	// Over Kafka's protocol one client reads and publishes, and so has all its topics created.
 	if p.missing, err = (topicWatch{client: p.group.client, group: p.group.name, topics: p.group.topics}).checkFirst(ctx); err != nil {
 		return err
 	}
 	cfg := &p.group.client.cfg
-	limits := p.group.cfg.limits.withDefaults(cfg)
-	limits.timeout = p.group.cfg.limits.timeout // by default, that of the transaction is the only one
-	p.stallAfter = min(p.cfg.timeout, positiveOr(limits.timeout, p.cfg.timeout))/8 + max(member.publisher.linger, 0)
-	p.calls = startHandlerCalls(ctx, application, cfg, p.group.name, limits)
-	defer p.calls.close()
 	p.failing = cfg.newOutage("transactions keep failing", p.group.name)
 	for backoff := minRejoinBackoff; ; backoff = min(2*backoff, maxRejoinBackoff) {
 		before := p.done
-		err := p.runSession(ctx, member)
+		err := p.runSession(ctx, application)
 		if ctx.Err() != nil && (err == nil || repeatable(err) || errors.Is(err, errShutdown)) {
 			return loopError(ctx)
 		}
@@ -125,7 +110,7 @@ func (p *processor) run(application context.Context) error {
 			backoff = minRejoinBackoff
 		}
 		p.failing.note(err)
-		p.calls.warn("a transaction failed; joining the group again", "error", err)
+		cfg.lossLog().Warn("a transaction failed; joining the group again", "group", p.group.name, "error", err)
 		if cfg.sleep(ctx, backoff) != nil {
 			return loopError(ctx)
 		}
@@ -137,81 +122,80 @@ const (
 	maxRejoinBackoff = 5 * time.Second
 )
 
-func (p *processor) describeMember() (transactionalMember, error) {
+func (p *processor) configure() (err error) {
 	g := p.group
 	if err := g.validate(); err != nil {
-		return transactionalMember{}, err
-	}
-	if g.cfg.concurrency > 1 || g.cfg.manualCommit {
-		return transactionalMember{}, fmt.Errorf("%w: group %s: Concurrency and ManualCommit can't be used with Transact", ErrOption,
-			g.name)
-	}
-	publisher, err := p.cfg.configurePublisher()
-	// The offsets are committed only for the current member of a partition (KIP-447). So the id need not be the same after a
-	// restart, and no two members can have the same one by mistake.
-	id := fmt.Sprintf("%s-%016x", g.name, rand.Uint64())
-	return transactionalMember{id: id, group: g.name, topics: g.topics, cfg: g.cfg, timeout: p.cfg.timeout, publisher: publisher}, err
-}
-
-// runSession joins the group, and processes messages until ctx ends or something fails.
-func (p *processor) runSession(ctx context.Context, m transactionalMember) error {
-	s := newSubscription(p.group, applicationListener{p.group})
-	s.transactional, s.missing, m.listener = true, p.missing, s
-	session, err := p.group.client.backend.joinInTransactions(ctx, m)
-	if err != nil {
 		return err
 	}
-	s.start(ctx, session.membership())
-	err = p.processMessages(ctx, s, session)
-	s.stop()
-	leaveCtx, cancel := p.group.client.cfg.withTimeout(context.WithoutCancel(ctx))
-	defer cancel()
-	if leaveErr := session.close(leaveCtx); err == nil {
-		err = leaveErr
+	if g.cfg.concurrency > 1 || g.cfg.manualCommit {
+		return fmt.Errorf("%w: group %s: Concurrency and ManualCommit can't be used with Transact", ErrOption, g.name)
 	}
+	p.id = fmt.Sprintf("%s-%016x", g.name, rand.Uint64())
+	p.publisher, err = p.cfg.configurePublisher()
+	p.limits = g.cfg.limits.withDefaults(&g.client.cfg)
+	p.limits.timeout = g.cfg.limits.timeout // by default, that of the transaction is the only one
+	p.stallAfter = min(p.cfg.timeout, positiveOr(p.limits.timeout, p.cfg.timeout))/8 + max(p.publisher.linger, 0)
 	return err
 }
 
-func (p *processor) processMessages(ctx context.Context, s *subscription, session transactionalSession) error {
-	for ctx.Err() == nil {
-		var got polled
-		err := s.poll(ctx, session, p.group.cfg.maxBuffered, func(result polled) { got = result })
-		if err != nil {
-			return err
-		}
-		if len(got.next) == 0 || ctx.Err() != nil {
-			continue
-		}
-		err = p.process(ctx, session, got.messages)
-		if err != nil && !errors.Is(err, errRebalanced) {
-			return err
-		}
-		p.failing.note(err)
-		if err != nil {
-			p.log.Info("a transaction was aborted because of a rebalance; its messages are read again")
-			continue
-		}
-		p.done++
+// runSession joins the group, and processes messages until ctx ends or something fails. The next session begins at the committed offsets,
+// whatever has become of the last transaction.
+func (p *processor) runSession(ctx, application context.Context) error {
+	c := p.group.client
+	sender, err := c.backend.newTransactionalSender(p.id, p.cfg.timeout, p.publisher)
+	if err != nil {
+		return err
 	}
-	return nil
+	defer sender.close(ctx) // nothing is buffered between transactions
+	if err := p.abortUnfinished(ctx, sender); err != nil {
+		return err
+	}
+	calls := startHandlerCalls(ctx, application, &c.cfg, p.group.name, p.limits)
+	defer calls.close()
+	defer p.group.subscription.Store(nil)
+	t := newTransactor(ctx, p.group, p.cfg.timeout, calls)
+	t.subscription.missing = p.missing
+	return t.participate(ctx, func(ctx context.Context, _ *member) {
+		for batch := t.take(ctx); batch != nil; batch = t.take(ctx) {
+			err := p.process(ctx, t, sender, batch)
+			t.finish(batch, err)
+			p.unfinished = err != nil
+			if err == nil {
+				p.failing.note(nil)
+				p.done++
+			}
+		}
+	})
 }
 
-// errRebalanced is why a transaction was aborted whose member could not commit its offsets. The member can go on.
-var errRebalanced = errors.New("the group was rebalanced meanwhile")
+// abortUnfinished fences the previous session's producer. If its transaction has offsets, nobody could read their partitions until it
+// times out.
+func (p *processor) abortUnfinished(ctx context.Context, sender transactionalSender) error {
+	if !p.unfinished {
+		return nil
+	}
+	ctx, cancel := p.group.client.cfg.withTimeout(ctx)
+	defer cancel()
+	if err := sender.begin(ctx); err != nil {
+		return err
+	}
+	p.unfinished = false
+	return sender.commit(ctx)
+}
 
 // process handles messages in a transaction. One without messages commits the offsets behind markers.
-func (p *processor) process(ctx context.Context, session transactionalSession, messages []Message) error {
-	c := p.group.client
-	tx, err := c.beginTransaction(ctx, "group "+p.group.name, session, p.cfg.timeout, true, func(error) {})
+func (p *processor) process(ctx context.Context, t *transactor, sender transactionalSender, batch *transactionBatch) error {
+	c, messages := p.group.client, messagesOf(batch.entries)
+	tx, err := c.beginTransaction(ctx, "group "+p.group.name, sender, p.cfg.timeout, true, func(error) {})
 	if err != nil {
 		return err
 	}
 	stalled := false
 	if len(messages) > 0 {
 		watch := watchStalls(tx, p.stallAfter)
-		handlerCtx := p.calls.attach(tx.ctx)
+		handlerCtx := t.calls.attach(tx.ctx)
 		report := c.cfg.hooks.receiveAll(handlerCtx, messages)
-		err = p.calls.callAndWait(handlerCtx, &messages[0], func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
+		err = t.calls.callAndWait(handlerCtx, &messages[0], func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
 		stalled = watch.end()
 		report(err)
 	}
@@ -229,7 +213,10 @@ func (p *processor) process(ctx context.Context, session transactionalSession, m
 		return handlerError{fmt.Errorf("%w: the handler of group %s took longer for %d messages than the transaction may take; raise "+
 			"TransactionTimeout (%v), or lower MaxBuffered", ErrAborted, p.group.name, len(messages), p.cfg.timeout)}
 	case err == nil:
-		return tx.commit(commitCtx)
+		return tx.commitAfter(commitCtx, func() error {
+			// No partition is given up during a transaction, and the coordinator rejects those that were lost.
+			return p.group.commitOffsets(commitCtx, t.subscription.session, sender, batch.next, func() error { return nil })
+		})
 	case failure != nil && errors.Is(err, failure):
 		_ = tx.abort(commitCtx)
 		return err
@@ -270,32 +257,4 @@ func endsSession(code int16) bool {
 		return true
 	}
 	return false
-}
-
-// applicationListener passes rebalances on to the application's functions.
-type applicationListener struct{ group *group }
-
-func (l applicationListener) partitionsAssigned(partitions []TopicPartition) {
-	l.notify(l.group.cfg.onAssigned, partitions, RebalanceInfo{Assigned: partitions})
-}
-
-func (l applicationListener) partitionsRevoked(partitions []TopicPartition) {
-	l.notify(l.group.cfg.onRevoked, partitions, RebalanceInfo{Revoked: partitions})
-}
-
-func (l applicationListener) partitionsLost(partitions []TopicPartition) {
-	l.notify(l.group.cfg.onLost, partitions, RebalanceInfo{Lost: partitions})
-}
-
-func (l applicationListener) notify(f func(context.Context, []TopicPartition), partitions []TopicPartition, info RebalanceInfo) {
-	if len(partitions) == 0 {
-		return
-	}
-	if f != nil {
-		f(context.Background(), partitions)
-	}
-	if hook := l.group.client.cfg.hooks.Rebalance; hook != nil {
-		info.Group = l.group.name
-		hook(info)
-	}
 }

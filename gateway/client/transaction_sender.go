@@ -16,12 +16,3 @@ type transactionalSender interface {
 	commit(ctx context.Context) error
 	abort(ctx context.Context) error
 }
-
-// transactionalSession is a group member that commits its offsets in transactions.
-type transactionalSession interface {
-	transactionalSender
-	// The offsets of a poll are committed with the next transaction. If that is aborted, the messages are returned again, or go to
-	// another member.
-	poller
-	membership() groupSession
-}

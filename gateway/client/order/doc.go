@@ -9,7 +9,7 @@
 //
 //	q := order.New[Message](order.ByKey)
 //	q.Assign(p)
-//	q.Add(p, 7, key, m)
+//	q.Add(p, 1, func(int) (int64, []byte, Message) { return 7, key, m })
 //	for e := q.Next(); e != nil; e = q.Next() {   // hand e.Value out
 //	}
 //	q.Done(e)                                     // its handler has returned

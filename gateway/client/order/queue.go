@@ -12,7 +12,7 @@ import (
 type Mode int8
 
 const (
-	// Strict keeps the order of the calls of Add.
+	// Strict keeps the order of each partition. Partitions take turns.
 	Strict Mode = iota
 	// ByKey keeps only the order of messages with the same partition and key. Messages without a key have no order. Partitions take turns,
 	// and each hands out its lowest offset that is ready.
@@ -49,10 +49,9 @@ type Queue[M any] struct {
 	// outdated has the states from before a Restart or Revoke whose handlers still run. Until those return, their partitions hand out
 	// nothing, since the same keys may come again. So a partition has at most one.
 	outdated map[Partition]*partitionState[M]
-	// turns has the lines that are not empty. Some of their entries may belong to partitions that have been stopped since.
-	turns  fifo[*readyLine[M]]
-	shared readyLine[M] // of all partitions, for Strict
-	held   int          // entries of assigned partitions that are not done
+	// turns has the lines that have got entries. Their partitions may have been stopped since, or the entries withheld.
+	turns fifo[*readyLine[M]]
+	held  int // entries of assigned partitions that are not done
 }
 
 // partitionState is the state of an assigned partition.
@@ -75,6 +74,7 @@ type partitionState[M any] struct {
 	// earlier is the partition's outdated state, while it has one.
 	earlier *partitionState[M]
 	stopped bool // its messages are no longer handed out
+	revoked bool // it is no longer the state of its partition
 }
 
 // New creates an empty queue.
@@ -95,6 +95,17 @@ func (q *Queue[M]) SetPaused(p Partition, paused bool) {
 	}
 }
 
+// Withhold takes all but the first n messages of a paused partition out of its window, until it is resumed. It is not for ByKey.
+func (q *Queue[M]) Withhold(p Partition, n int) {
+	state := q.partitions[p]
+	if state == nil || !state.paused || state.stopped {
+		return
+	}
+	keep := min(state.admitted, max(n, state.running))
+	state.ready.fresh.dropLast(state.admitted - keep)
+	state.admitted = keep
+}
+
 // Backlog returns the number of messages of a partition from the first one that is not done, or 0 if it is stopped.
 func (q *Queue[M]) Backlog(p Partition) int {
 	if state := q.partitions[p]; state != nil && !state.stopped {
@@ -109,11 +120,7 @@ func (q *Queue[M]) Held() int { return q.held }
 // Assign starts to accept messages of a partition. If the partition is already assigned, its state is reset.
 func (q *Queue[M]) Assign(p Partition) {
 	q.Revoke(p)
-	ready := &q.shared
-	if q.mode == ByKey {
-		ready = new(readyLine[M])
-	}
-	q.partitions[p] = &partitionState[M]{ready: ready, lastByKey: map[string]*Entry[M]{}, committable: -1, committed: -1,
+	q.partitions[p] = &partitionState[M]{ready: new(readyLine[M]), lastByKey: map[string]*Entry[M]{}, committable: -1, committed: -1,
 		earlier: q.outdated[p]}
 }
 
@@ -138,20 +145,26 @@ func (q *Queue[M]) Pass(p Partition, next int64) {
 	}
 }
 
-// Add adds a message that was read. It drops the message if its partition is not assigned or has been stopped. The
-// offsets of a partition must increase.
-func (q *Queue[M]) Add(p Partition, offset int64, key []byte, value M) {
+// Add adds n messages that were read. It drops them if their partition is not assigned or has been stopped. The offsets of a partition must
+// increase. The entries share one allocation.
+func (q *Queue[M]) Add(p Partition, n int, message func(i int) (offset int64, key []byte, value M)) {
 	state := q.partitions[p]
 	if state == nil || state.stopped {
 		return
 	}
-	e := &Entry[M]{Partition: p, Offset: offset, Value: value, state: state}
-	state.entries = append(state.entries, e)
-	state.afterLast, state.passed = offset+1, offset+1
-	q.held++
-	if q.mode == ByKey && key != nil {
-		e.key, e.keyed = string(key), true
+	added := make([]Entry[M], n)
+	state.entries = slices.Grow(state.entries, n)
+	for i := range added {
+		e := &added[i]
+		offset, key, value := message(i)
+		e.Partition, e.Offset, e.Value, e.state = p, offset, value, state
+		if q.mode == ByKey && key != nil {
+			e.key, e.keyed = string(key), true
+		}
+		state.entries = append(state.entries, e)
+		state.afterLast, state.passed = offset+1, offset+1
 	}
+	q.held += n
 	q.admit(state)
 }
 
@@ -193,8 +206,11 @@ func (q *Queue[M]) awaitTurn(line *readyLine[M]) {
 func (q *Queue[M]) Next() *Entry[M] {
 	for !q.turns.empty() {
 		line := q.turns.pop()
-		e := line.pop()
 		line.inTurn = false
+		if line.empty() {
+			continue
+		}
+		e := line.pop()
 		q.awaitTurn(line)
 		if e.state.stopped {
 			continue
@@ -218,6 +234,15 @@ func (q *Queue[M]) Take(p Partition, n int) []*Entry[M] {
 	state := q.partitions[p]
 	state.running += n
 	return slices.Clone(state.entries[:n])
+}
+
+// OffsetAfter returns what may be committed once the first n messages of a partition are done. It must have that many.
+func (q *Queue[M]) OffsetAfter(p Partition, n int) int64 {
+	state := q.partitions[p]
+	if n == len(state.entries) {
+		return state.passed
+	}
+	return state.entries[n-1].Offset + 1
 }
 
 // Done records that a message that was handed out has been handled.
@@ -252,12 +277,12 @@ func (q *Queue[M]) Abandon(e *Entry[M]) { q.release(e) }
 // release records that the handler of a message has returned.
 func (q *Queue[M]) release(e *Entry[M]) {
 	e.state.running--
-	switch current := q.partitions[e.Partition]; {
-	case current == e.state:
+	switch {
+	case !e.state.revoked:
 		q.held--
 	case e.state.running == 0:
 		delete(q.outdated, e.Partition)
-		if current != nil {
+		if current := q.partitions[e.Partition]; current != nil {
 			current.earlier = nil
 			q.admit(current)
 		}
@@ -297,6 +322,7 @@ func (q *Queue[M]) Revoke(p Partition) {
 	q.Stop(p)
 	if state := q.partitions[p]; state != nil {
 		q.held -= state.running
+		state.revoked = true
 		delete(q.partitions, p)
 		if state.running > 0 {
 			q.outdated[p] = state

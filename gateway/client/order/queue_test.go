@@ -53,7 +53,9 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 			if len(f) > 2 {
 				key = []byte(f[2])
 			}
-			s.queue.Add(parsePartition(t, f[0]), parseNumber(t, f[1]), key, strings.Join(f, " "))
+			s.queue.Add(parsePartition(t, f[0]), 1, func(int) (int64, []byte, string) {
+				return parseNumber(t, f[1]), key, strings.Join(f, " ")
+			})
 		}
 	case "next":
 		n := 1 << 30

@@ -2,7 +2,7 @@ package order
 
 import "container/heap"
 
-// readyLine holds entries that may be handed out. With ByKey each partition has one, and with Strict all share one.
+// readyLine holds the entries of a partition that may be handed out.
 type readyLine[M any] struct {
 	// fresh are the entries that were ready when they entered the window, in that order.
 	fresh fifo[*Entry[M]]
@@ -46,6 +46,13 @@ type fifo[T any] struct {
 func (f *fifo[T]) empty() bool { return f.head == len(f.items) }
 func (f *fifo[T]) first() T    { return f.items[f.head] }
 func (f *fifo[T]) push(item T) { f.items = append(f.items, item) }
+
+// dropLast removes up to n items from the end.
+func (f *fifo[T]) dropLast(n int) {
+	end := max(f.head, len(f.items)-n)
+	clear(f.items[end:])
+	f.items = f.items[:end]
+}
 
 func (f *fifo[T]) pop() T {
 	item := f.first()

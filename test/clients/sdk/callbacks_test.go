@@ -70,6 +70,9 @@ var calls = []call{
 		return s.group.Commit(ctx, client.Message{Topic: s.tp.Topic}), s.resultForOwner()
 	}},
 	{"Group.Seek", func(ctx context.Context, s *site) (got, want error) {
+		if s.callback == "OnAssigned" {
+			return s.group.Seek(ctx, s.tp, client.Earliest()), nil
+		}
 		return s.group.Seek(ctx, s.tp, client.Earliest()), s.resultForOwner()
 	}},
 	{"Group.Run", func(ctx context.Context, s *site) (got, want error) { return s.group.Run(ctx, nil), client.ErrOption }},

@@ -157,3 +157,48 @@ func TestMemberReadsAheadByTheSizeOfItsMessages(t *testing.T) {
 		}
 	}
 }
+
+// A member with a slow handler holds messages of all partitions, which a pause must not let through.
+func TestPauseIsFollowedByAtMostMaxBufferedMessages(t *testing.T) {
+	const partitions, each, maxBuffered = 20, 50, 20
+	for _, name := range []string{"Run", "RunBatches", "Transact"} {
+		inVirtualTime(t, func(w *world) {
+			c := w.connect()
+			topic := w.topic(c, partitions)
+			var all []client.TopicPartition
+			for p := range int32(partitions) {
+				w.fill(c, topic, p, nil, each)
+				all = append(all, client.TopicPartition{Topic: topic, Partition: p})
+			}
+			var begun [partitions]atomic.Int64
+			count := func() (messages, partitions int64) {
+				for i := range begun {
+					messages, partitions = messages+begun[i].Load(), partitions+min(1, begun[i].Load())
+				}
+				return messages, partitions
+			}
+			g := c.Group(topic, []string{topic}, client.MaxBuffered(maxBuffered))
+			ctx, stop := context.WithCancel(w.Context())
+			defer stop()
+			member := w.start(func(context.Context) error {
+				return runners[name](ctx, g, func(m client.Message) { begun[m.Partition].Add(1); time.Sleep(100 * time.Millisecond) })
+			})
+			time.Sleep(10 * time.Second)
+			g.Pause(all...)
+			before, served := count()
+			if name != "RunBatches" && served != partitions {
+				w.Errorf("%s: got messages of %d partitions, want %d", name, served, partitions)
+			}
+			time.Sleep(time.Minute)
+			if after, _ := count(); after-before > 2*maxBuffered {
+				w.Errorf("%s: got %d messages after the pause, want at most %d and the running batch", name, after-before, maxBuffered)
+			}
+			g.Resume(all...)
+			time.Sleep(5 * time.Minute)
+			stop()
+			w.must(member.wait())
+			total, _ := count()
+			same(w.T, name+": the number of messages", total, partitions*each)
+		})
+	}
+}

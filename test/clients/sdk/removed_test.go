@@ -50,6 +50,23 @@ func aGroupReportsDeletedMessages(t *testing.T, w *world, run runner) {
 	}
 }
 
+// That is the remedy which the strict error names.
+func aStrictMemberSeeksPastDeletedMessages(t *testing.T, w *world, run runner) {
+	c := w.connect(client.WithStrictErrors())
+	topic := w.topic(c, 1)
+	w.publish(c, topic, "a", "b", "c", "d")
+	w.take(c.Group(topic, []string{topic}), 1)
+	w.deleteBefore(c, topic, 3)
+	var got journal
+	var g client.Group
+	g = c.Group(topic, []string{topic}, commitSoon, client.OnAssigned(func(ctx context.Context, assigned []client.TopicPartition) {
+		w.failsWith("seeking", g.Seek(ctx, assigned[0], client.Earliest()), nil)
+	}))
+	w.consume(run, g, &got)
+	w.awaitOffsets(c, topic, 4)
+	same(t, "the messages", got.all(), []string{"d"})
+}
+
 func aSeekReportsDeletedMessages(t *testing.T, w *world) {
 	c := w.connect(client.WithStrictErrors())
 	topic := w.topic(c, 1)

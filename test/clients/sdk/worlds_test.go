@@ -68,6 +68,7 @@ var behaviour = []struct {
 	{"a group reports a missing topic", alsoInTransact(aGroupReportsAMissingTopic)},
 	{"strict members and workers end when their topic is deleted", strictMembersAndWorkersEndWhenTheirTopicIsDeleted},
 	{"a member hears of a loss also if it gets the partition back", alsoInTransact(aMemberHearsOfALossAlsoIfItGetsThePartitionBack)},
+	{"a strict member seeks past deleted messages", alsoInTransact(aStrictMemberSeeksPastDeletedMessages)},
 	{"a seek reports deleted messages", aSeekReportsDeletedMessages},
 	{"a pause outlasts the assignment only with franz-go", alsoInTransact(aPauseOutlastsTheAssignmentOnlyOverKafka)},
 	{"a static member keeps its place during a restart", aStaticMemberKeepsItsPlaceDuringARestart},

@@ -1,0 +1,192 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe/troupe/gateway/client/order"
+)
+
+// transactor is the member of Transact. It reads ahead as any member does, and hands out the messages of all partitions together. It passes
+// rebalances on only between transactions, so a transaction never has messages of a partition that was given up.
+type transactor struct {
+	*member
+	// assigning is set during OnAssigned, in which the application may seek.
+	assigning atomic.Bool
+
+	// The member's mu guards the fields below.
+	transacting bool
+	// rebalances counts the callbacks that run or wait. No transaction begins before they have returned.
+	rebalances int
+	// removed is set when a commit has shown that the member's partitions are lost.
+	removed bool
+}
+
+// transactionBatch is what a transaction handles.
+type transactionBatch struct {
+	entries []*order.Entry[queued]
+	// next has the offsets to commit.
+	next map[TopicPartition]Offset
+}
+
+func newTransactor(ctx context.Context, g *group, timeout time.Duration, calls *handlerCalls) *transactor {
+	cfg := g.cfg
+	cfg.transactionTimeout, cfg.readCommitted, cfg.manualCommit = timeout, true, true
+	cfg.maxBuffered = 2 * min(cfg.maxBuffered, math.MaxInt/2) // for the current transaction and the next
+	t := &transactor{member: newMember(ctx, g, cfg, order.InBatches, 0, calls)}
+	t.cfg.drain, t.subscription.listener = nil, t
+	if onAssigned := cfg.onAssigned; onAssigned != nil {
+		t.cfg.onAssigned = func(ctx context.Context, partitions []TopicPartition) {
+			t.assigning.Store(true)
+			defer t.assigning.Store(false)
+			onAssigned(ctx, partitions)
+		}
+	}
+	return t
+}
+
+// take waits for the next batch, which needs a call of finish. It returns nil when the membership ends.
+func (t *transactor) take(ctx context.Context) *transactionBatch {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for ; ctx.Err() == nil && t.err == nil; t.changed.Wait() {
+		if t.rebalances > 0 || !t.checkLease() {
+			continue
+		}
+		if batch := t.collect(); len(batch.next) > 0 {
+			t.transacting = true
+			return batch
+		}
+		t.noteStarved()
+	}
+	return nil
+}
+
+// collect takes the messages of a transaction from the queue, and adds the offsets of partitions that have only got markers. The caller
+// holds mu.
+func (t *transactor) collect() *transactionBatch {
+	batch, counts := &transactionBatch{next: map[TopicPartition]Offset{}}, t.divide()
+	var waiting, served []TopicPartition
+	for _, tp := range t.turns {
+		p := partitionOf(tp)
+		if n := counts[tp]; n > 0 {
+			batch.entries, batch.next[tp] = append(batch.entries, t.queue.Take(p, n)...), Offset{Offset: t.queue.OffsetAfter(p, n)}
+			served = append(served, tp)
+			continue
+		}
+		if next, ok := t.queue.Committable(p); ok {
+			batch.next[tp] = Offset{Offset: next}
+		}
+		waiting = append(waiting, tp)
+	}
+	t.turns = append(waiting, served...)
+	return batch
+}
+
+// backlogsPerTransaction is about how many partitions with a backlog share a transaction. Each costs the coordinator an offset.
+const backlogsPerTransaction = 64
+
+// divide returns how many messages each partition has in the next transaction. The partitions whose turn it is get even parts, and what one
+// leaves goes to the others. The caller holds mu.
+func (t *transactor) divide() map[TopicPartition]int {
+	room := min(t.group.cfg.maxBuffered, max(1, maxPartitionMemory/max(1, t.ahead.messageSize)))
+	counts, leastPart, promised := map[TopicPartition]int{}, max(1, room/backlogsPerTransaction), 0
+	var chosen []TopicPartition
+	for _, tp := range t.turns {
+		if promised >= room {
+			break
+		}
+		if n := t.queue.Waiting(partitionOf(tp)); n > 0 {
+			chosen, counts[tp], promised = append(chosen, tp), n, promised+min(n, leastPart)
+		}
+	}
+	slices.SortStableFunc(chosen, func(a, b TopicPartition) int { return cmp.Compare(counts[a], counts[b]) })
+	for i, tp := range chosen {
+		counts[tp] = min(counts[tp], room/(len(chosen)-i))
+		room -= counts[tp]
+	}
+	return counts
+}
+
+// finish records the outcome of a transaction. A failure ends the membership.
+func (t *transactor) finish(batch *transactionBatch, err error) {
+	if err != nil {
+		t.fail(err)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	defer t.changed.Broadcast()
+	t.transacting = false
+	if err != nil {
+		_, fromHandler := errors.AsType[handlerError](err)
+		t.removed = !fromHandler && errors.Is(err, ErrUnknownMember)
+		for _, e := range batch.entries {
+			t.queue.Abandon(e)
+		}
+		return
+	}
+	for _, e := range batch.entries {
+		t.queue.Done(e)
+	}
+	for tp, next := range batch.next {
+		t.queue.Committed(partitionOf(tp), next.Offset)
+	}
+	t.pace.handled += len(batch.entries)
+	t.resumeReading(t.capacity - 1)
+}
+
+func (t *transactor) partitionsAssigned(partitions []TopicPartition) {
+	if len(partitions) == 0 {
+		return
+	}
+	t.beginRebalance()
+	defer t.endRebalance()
+	t.mu.Lock()
+	failed := t.err != nil
+	t.mu.Unlock()
+	if !failed { // or else the next session gets them
+		t.member.partitionsAssigned(partitions)
+	}
+}
+
+func (t *transactor) partitionsRevoked(partitions []TopicPartition) { t.giveUp(partitions, false) }
+func (t *transactor) partitionsLost(partitions []TopicPartition)    { t.giveUp(partitions, true) }
+
+func (t *transactor) giveUp(partitions []TopicPartition, lost bool) {
+	if len(partitions) == 0 {
+		return
+	}
+	t.beginRebalance()
+	defer t.endRebalance()
+	t.mu.Lock()
+	partitions = slices.DeleteFunc(partitions, func(tp TopicPartition) bool { return t.assignments[tp] == nil })
+	lost = lost || t.removed
+	t.mu.Unlock()
+	if lost {
+		t.member.partitionsLost(partitions)
+	} else {
+		t.member.partitionsRevoked(partitions)
+	}
+}
+
+// beginRebalance waits for the current transaction, and holds the next one back until endRebalance.
+func (t *transactor) beginRebalance() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.rebalances++
+	for t.transacting {
+		t.changed.Wait()
+	}
+}
+
+func (t *transactor) endRebalance() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.rebalances--
+	t.changed.Broadcast()
+}
