@@ -388,7 +388,7 @@ func (m *member) commitAndLeave() error {
 			m.calls.warn("committing before leaving failed; some messages will be read again", "error", err)
 		}
 	}
-	leaveErr := m.subscription.session.leave(ctx)
+	leaveErr := m.group.client.leave(ctx, m.subscription.session)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.err != nil {

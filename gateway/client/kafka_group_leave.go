@@ -76,6 +76,10 @@ func (s *kafkaGroupSession) leaveGroup(ctx context.Context) error {
 	return s.sendLeave(ctx, s.cl) // JoinGroup has a connection to itself, so this does not wait behind it
 }
 
+func (s *kafkaGroupSession) leaveAgain(ctx context.Context) error {
+	return wrapError("leaving group "+s.group, s.sendLeave(ctx, s.backend.adminClient.franz))
+}
+
 func (s *kafkaGroupSession) sendLeave(ctx context.Context, cl kmsg.Requestor) error {
 	if s.lastID == "" || s.instanceID != nil { // a static member keeps its place
 		return nil

@@ -75,7 +75,7 @@ func Join(ctx context.Context, c Client, name string, topics []string, opts ...G
 		watching.Wait()
 		ctx, cancel := inner.cfg.withTimeout(context.WithoutCancel(m.ctx))
 		defer cancel()
-		m.leftErr = m.session.leave(ctx)
+		m.leftErr = inner.leave(ctx, m.session)
 	}()
 	return m, nil
 }

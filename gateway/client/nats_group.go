@@ -36,6 +36,7 @@ type natsGroupSession struct {
 	failingSince time.Time        // when the first of the last pulls was sent, if they have all failed
 	expired      bool             // the member has dropped its partitions by its own clock, and has yet to leave
 	waitingSince time.Time        // when the coordinator first reported that another member has the instance id
+	answered     bool             // a node has responded to a pull
 	outage       *outage
 
 	mu          sync.Mutex // guards the fields below
@@ -217,6 +218,7 @@ func (s *natsGroupSession) sendPull(ctx context.Context, request model.PullReque
 		return nil, nil, err
 	}
 	s.givenUp = nil // the node has received it
+	s.answered = true
 	return response, status, nil
 }
 

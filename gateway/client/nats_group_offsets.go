@@ -162,6 +162,13 @@ func (s *natsGroupSession) leave(ctx context.Context) error {
 	return s.sendLeave(ctx)
 }
 
+func (s *natsGroupSession) leaveAgain(ctx context.Context) error {
+	if !s.answered { // an outage must not leave a retry behind for each attempt to join
+		return nil
+	}
+	return s.sendLeave(ctx)
+}
+
 func (s *natsGroupSession) sendLeave(ctx context.Context) error {
 	operation := "leaving group " + s.group
 	request := model.LeaveRequest{Member: s.memberID, Returns: s.cfg.instanceID != ""}

@@ -10,8 +10,55 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/serde"
+	"github.com/troupe/troupe/gateway/client/streams"
 	"github.com/troupe/troupe/test/sim"
 )
+
+// The outage begins in a transaction, and lasts until the member has given up leaving its group.
+func TestProcessingDoesNotWaitForItsOwnDeadMember(t *testing.T) {
+	const begin, length, most = 20 * time.Second, 90 * time.Second, 15 * time.Second
+	prepare := func(c *sim.Cluster) {
+		c.CreateTopic("orders", 1, 3)
+		c.Suffer([]sim.Fault{{At: begin, Kind: "kill", A: 1, For: length}, {At: begin, Kind: "kill", A: 2, For: length},
+			{At: begin, Kind: "kill", A: 3, For: length}})
+	}
+	ways := map[string]func(ctx context.Context, app client.Client, handle func()) error{
+		"Transact": func(ctx context.Context, app client.Client, handle func()) error {
+			return runInTransactions(ctx, app.Group("billing", []string{"orders"}), func(client.Message) { handle() })
+		},
+		"streams": func(ctx context.Context, app client.Client, handle func()) error {
+			topology := streams.NewTopology("billing")
+			orders := streams.From(topology, serde.Topic[[]byte, []byte]{Name: "orders", Key: serde.Bytes(), Value: serde.Bytes()})
+			orders.ForEach(func(context.Context, streams.Record[[]byte, []byte]) error { handle(); return nil })
+			return streams.New(app, topology).Run(ctx)
+		},
+	}
+	for name, run := range ways {
+		t.Run(name, func(t *testing.T) {
+			overEachProtocol(t, prepare, func(ctx context.Context, app client.Client) error {
+				ctx, stop := context.WithTimeout(ctx, 10*time.Minute)
+				defer stop()
+				down := time.Now().Add(begin)
+				time.AfterFunc(begin-2*time.Second, func() {
+					app.Publisher().PublishAsync(ctx, client.Message{Topic: "orders", Key: []byte("a"), Value: []byte("1")})
+				})
+				err := run(ctx, app, func() {
+					if time.Since(down) > length {
+						stop()
+					}
+					time.Sleep(time.Until(down.Add(time.Second)))
+				})
+				got := time.Since(down) - length
+				t.Log("the message has come again after", got)
+				if err == nil && got > most {
+					return fmt.Errorf("got the message again %v after the outage, want at most %v", got, most)
+				}
+				return err
+			})
+		})
+	}
+}
 
 // The topic is created again while the handler has messages of the old one, whose offsets must not be committed for the new one.
 func TestTransactReadsARecreatedTopicFromItsBeginning(t *testing.T) {
