@@ -62,8 +62,6 @@ type parsed struct {
 	// references and text are the schema for the library.
 	references []string
 	text       string
-	// defaults is the most that an empty record can stand for.
-	defaults amount
 }
 
 // Parse implements schema.Language.
@@ -89,7 +87,7 @@ func parseSchema(text string, all []schema.Dependency, lenient bool, m *schema.M
 	if err := d.countAll(g.records[g.inherited:], lenient); err != nil {
 		return nil, err
 	}
-	s := &parsed{graph: g, defaults: d.most}
+	s := &parsed{graph: g}
 	if err := s.writeForLibrary(libraryWriter(g.records, d), m); err != nil {
 		return nil, err
 	}

@@ -14,8 +14,7 @@ import (
 // bytes are text with a character for each, and logical types are what they are stored as. The readable rendering differs in the
 // last of these (logical.go).
 type codec struct {
-	root     *node
-	defaults amount
+	root *node
 	// readable selects the readable forms of logical types.
 	readable bool
 	logical  map[*node]logical
@@ -35,7 +34,7 @@ type partName struct {
 
 // Codec implements schema.Schema.
 func (s *parsed) Codec() (schema.Codec, error) {
-	c := &codec{root: s.root, defaults: s.defaults, logical: map[*node]logical{}, byName: map[partName]int{},
+	c := &codec{root: s.root, logical: map[*node]logical{}, byName: map[partName]int{},
 		firstObject: map[*node]*node{}, filled: map[*part][]byte{}}
 	c.survey(s.root, nil, map[*node]bool{})
 	for _, r := range s.records {

@@ -58,12 +58,11 @@ type defaults struct {
 	known map[*part]filling
 	// depth is how many values contain the one that is being counted.
 	steps, depth int
-	// most is the most that an empty record stands for, and kept the memory in which the library keeps all defaults.
-	most amount
+	// kept is the memory in which the library keeps all defaults.
 	kept int
 }
 
-// countAll sets most and kept. Unless it is lenient, it rejects invalid defaults.
+// countAll sets kept, and the defaultValues of fields. Unless it is lenient, it rejects invalid defaults.
 func (d *defaults) countAll(records []*node, lenient bool) error {
 	for _, r := range records {
 		var n amount
@@ -73,12 +72,11 @@ func (d *defaults) countAll(records []*node, lenient bool) error {
 			if value, given := f.attributes["default"]; given && one.fit == invalid && !lenient {
 				return place{r.name, f.name}.errorf("invalid default: got %s, want a value of the type %.200s", shown(value), f.node.name)
 			}
-			n = n.plus(one.amount)
+			n, f.defaultValues = n.plus(one.amount), one.values
 		}
 		if n.values > maxDefaults || d.steps > maxFilled {
 			return errDefaults
 		}
-		d.most = amount{max(d.most.values, n.values), max(d.most.bytes, n.bytes)}
 		d.kept += n.bytes / 2
 	}
 	return nil

@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -23,14 +24,15 @@ type encoding struct {
 	fatal error
 	// steps measures the work so far, and wasted the part of it that went into branches of unions that did not fit.
 	steps, wasted int
+	// defaults counts the values in out that defaults have supplied.
+	defaults int
 }
+
+var errManyDefaults = fmt.Errorf("the value leaves out more than %d defaults: split it", maxFilled)
 
 // Encode implements schema.Codec. Fields that are missing get their defaults, and a union's value may come without its type.
 func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 	shape := schema.ShapeOf(text)
-	if shape.Objects*c.defaults.values > maxFilled {
-		return nil, fmt.Errorf("the value may leave out more than %d defaults: split it", maxFilled)
-	}
 	if shape.Depth > libraryDepth {
 		return nil, fmt.Errorf("the value nests more than %d levels", libraryDepth)
 	}
@@ -138,6 +140,10 @@ func (e *encoding) fields(n *node, v schema.Tree) ([]schema.Tree, error) {
 
 func (e *encoding) field(f *part, v schema.Tree) error {
 	if v == nil {
+		e.defaults += f.defaultValues
+		if e.defaults > maxFilled {
+			e.fatal = cmp.Or(e.fatal, errManyDefaults)
+		}
 		if err := e.reserve(len(e.filled[f])); err != nil {
 			return err
 		}

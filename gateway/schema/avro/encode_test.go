@@ -160,3 +160,18 @@ func TestMapsKeepTheOrderOfTheirText(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyDefaultsThatAreFilledInCount(t *testing.T) {
+	const columns = 300
+	c := codecOf(t, `{"type":"array","items":{"type":"record","name":"Row","fields":[`+
+		repeat(columns, `{"name":"c@","type":["null","int"],"default":null}`, ",")+`]}}`)
+	complete := "{" + repeat(columns, `"c@":{"int":7}`, ",") + "}"
+	for rows, want := range map[string]error{
+		repeat(25, complete, ","):              nil,
+		repeat(maxFilled/columns+1, "{}", ","): errManyDefaults,
+	} {
+		if _, err := c.Encode([]byte("["+rows+"]"), new(schema.Meter)); !errors.Is(err, want) {
+			t.Errorf("encoding the rows %.40s: got %v, want %v", rows, err, want)
+		}
+	}
+}

@@ -59,12 +59,12 @@ func (c *codec) isShadowed(union *node, name string) bool {
 
 // attempt writes a value as a branch of a union. After an error, it has written nothing.
 func (e *encoding) attempt(union *node, i int, v schema.Tree, write func(*node, schema.Tree) error) error {
-	length, doubt, minor := len(e.out), e.doubt, e.minor
+	length, doubt, minor, defaults := len(e.out), e.doubt, e.minor, e.defaults
 	e.long(i)
 	err := write(union.parts[i].node, v)
 	if err != nil {
 		e.steps += (len(e.out) - length) / 16
-		e.out, e.doubt, e.minor = e.out[:length], doubt, minor
+		e.out, e.doubt, e.minor, e.defaults = e.out[:length], doubt, minor, defaults
 	}
 	return err
 }

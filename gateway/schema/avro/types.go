@@ -29,6 +29,8 @@ type part struct {
 	aliases     []string
 	attributes  map[string]any
 	node        *node
+	// defaultValues is how many values the default of a field stands for.
+	defaultValues int
 }
 
 // ownContents returns the attribute with the contents of a field that is its own type, or "" for other fields.
