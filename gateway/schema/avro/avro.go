@@ -57,6 +57,20 @@ func read(text string, all []schema.Dependency, lenient bool, m *schema.Meter) (
 	return g, p.finish()
 }
 
+// separateAnnotatedTypes gives each field that names a logical type its own copy of a fixed, since other fields may use the same fixed
+// with another meaning. No other named type can have a logical type.
+func (g *graph) separateAnnotatedTypes() {
+	for _, r := range g.records {
+		for i := range r.parts {
+			f := &r.parts[i]
+			if to := f.annotatedSlot(); (*to).kind == "fixed" && f.attributes["logicalType"] != nil {
+				own := **to
+				*to = &own
+			}
+		}
+	}
+}
+
 type parsed struct {
 	*graph
 	// references and text are the schema for the library.
@@ -80,6 +94,7 @@ func parseSchema(text string, all []schema.Dependency, lenient bool, m *schema.M
 	if err != nil {
 		return nil, err
 	}
+	g.separateAnnotatedTypes()
 	d := &defaults{known: map[*part]filling{}}
 	if err := d.countAll(g.records[:g.inherited], true); err != nil {
 		return nil, err

@@ -86,3 +86,17 @@ func TestReadableInputIsStoredExactlyOrRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestLogicalTypeOfAFieldAppliesToThatFieldAlone(t *testing.T) {
+	c := codecOf(t, `{"type":"record","name":"R","fields":[
+		{"name":"price","type":{"type":"fixed","name":"Two","size":2},"logicalType":"decimal","precision":4,"scale":2},
+		{"name":"code","type":"Two"},
+		{"name":"rate","type":["null","Two"],"logicalType":"decimal","precision":4,"scale":4}]}`).(schema.Readable).Readable()
+	const data, text = "\x01\x02\x01\x02\x02\x01\x02", `{"price":2.58,"code":"\u0001\u0002","rate":{"Two":0.0258}}`
+	if got, err := c.Decode([]byte(data), 1000, new(schema.Meter)); string(got) != text || err != nil {
+		t.Errorf("decoding: got %s, %v; want %s", got, err, text)
+	}
+	if got, err := c.Encode([]byte(text), new(schema.Meter)); string(got) != data || err != nil {
+		t.Errorf("encoding: got %q, %v; want %q", got, err, data)
+	}
+}

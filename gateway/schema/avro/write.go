@@ -168,13 +168,16 @@ func libraryWriter(records []*node, d *defaults) *writer {
 }
 
 // annotated returns the type to which the library applies a logical type that stands beside the field's type.
-func (f *part) annotated() *node {
+func (f *part) annotated() *node { return *f.annotatedSlot() }
+
+// annotatedSlot returns where the field refers to that type.
+func (f *part) annotatedSlot() **node {
 	if f.node.kind == "union" {
 		if i := slices.IndexFunc(f.node.parts, func(b part) bool { return b.node.kind != "null" }); i >= 0 {
-			return f.node.parts[i].node
+			return &f.node.parts[i].node
 		}
 	}
-	return f.node
+	return &f.node
 }
 
 func logicalType(attributes map[string]any, n *node) map[string]any {
