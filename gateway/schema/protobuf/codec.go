@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/bufbuild/protocompile/linker"
 	"google.golang.org/protobuf/proto"
@@ -36,6 +37,8 @@ type codec struct {
 	text    string // of file
 	// readable selects the forms of readable.go, and shows unknown fields.
 	readable bool
+	// layouts has a *layout for each type of messages that has occurred in a value.
+	layouts *sync.Map
 }
 
 // Codec implements schema.Schema.
@@ -56,7 +59,7 @@ func (s parsed) Codec() (schema.Codec, error) {
 	}
 	source := max(0, slices.IndexFunc(s.sources, func(d schema.Dependency) bool { return d.Name == file.Path() }))
 	return &codec{file: file, resolver: linker.ResolverFromFile(s.file), structs: all["google/protobuf/struct.proto"] != nil,
-		encoded: file.Messages().Get(0), path: []byte{0}, text: s.sources[source].Text}, nil
+		encoded: file.Messages().Get(0), path: []byte{0}, text: s.sources[source].Text, layouts: new(sync.Map)}, nil
 }
 
 // Choose implements schema.Chooser. The name may lack the package.

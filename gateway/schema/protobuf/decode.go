@@ -101,24 +101,12 @@ func (d *decoding) message(m protoreflect.Message) {
 	d.depth--
 }
 
-// fields writes the members of a message: its fields in the order of their declaration, and then its extensions.
+// fields writes the members of a message.
 func (d *decoding) fields(m protoreflect.Message) {
-	declared := m.Descriptor().Fields()
-	for i := 0; i < declared.Len() && d.err == nil; i++ {
-		if f := declared.Get(i); !f.HasPresence() || m.Has(f) {
-			d.field(f, m.Get(f))
+	for _, f := range d.printedFields(m) {
+		if d.err != nil {
+			return
 		}
-	}
-	var extensions []protoreflect.FieldDescriptor
-	if m.Descriptor().ExtensionRanges().Len() > 0 {
-		for f := range m.Range {
-			if f.IsExtension() {
-				extensions = append(extensions, f)
-			}
-		}
-	}
-	slices.SortFunc(extensions, func(a, b protoreflect.FieldDescriptor) int { return cmp.Compare(a.FullName(), b.FullName()) })
-	for _, f := range extensions {
 		d.field(f, m.Get(f))
 	}
 	if d.showsUnknown(m) {

@@ -146,7 +146,7 @@ func (c *codec) wireCost(data []byte, of protoreflect.MessageDescriptor, depth i
 
 // field returns the field or the extension with a number, or nil.
 func (c *codec) field(of protoreflect.MessageDescriptor, number protowire.Number) protoreflect.FieldDescriptor {
-	if f := of.Fields().ByNumber(number); f != nil || !of.ExtensionRanges().Has(number) {
+	if f := c.layoutOf(of).byNumber[number]; f != nil || !of.ExtensionRanges().Has(number) {
 		return f
 	}
 	if x, err := c.resolver.FindExtensionByNumber(of.FullName(), number); err == nil {
