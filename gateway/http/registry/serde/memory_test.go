@@ -2,6 +2,7 @@ package serde
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -86,4 +87,19 @@ func TestConversionsUseTheReservationOfTheRequest(t *testing.T) {
 		t.Errorf("without room in the budget: got %v, want that it has waited", err)
 	}
 	other.Release()
+}
+
+func TestConversionEndsWithItsRequest(t *testing.T) {
+	s := withSchemas(t, registry.NewSchema{Schema: `{"type":"array","items":"null"}`})
+	ctx, cancel := context.WithCancel(t.Context())
+	m := registry.NewMemory(ctx)
+	_, codec, err := s.codec(ctx, nil, m, schemaid.ID{Number: 1}, Options{}, rights.ReadSubject)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cancel()
+	millionNulls := schemaid.Part{Data: append(schemaid.Prefix(1), "\x80\x89\x7a\x00"...)}
+	if text, err := codec.Decode(millionNulls, schemajson.Raw, maxJSON, &m.Meter); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %d bytes of JSON and the error %v, want %v", len(text), err, context.Canceled)
+	}
 }

@@ -1,6 +1,7 @@
 package serde
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -129,5 +130,12 @@ func (s *Serde) codec(ctx context.Context, c *auth.Client, m *registry.Memory, i
 	if o.Readable {
 		codec = codec.Readable()
 	}
+	endWith(ctx, &m.Meter) // only now, so that the cache does not keep the error
 	return found, codec, nil
+}
+
+// endWith makes a conversion fail at its next charge after ctx has ended. Conversions charge as their result grows.
+func endWith(ctx context.Context, m *schema.Meter) {
+	reserve := m.Reserve
+	m.Reserve = func(more int) error { return cmp.Or(reserve(more), ctx.Err()) }
 }
