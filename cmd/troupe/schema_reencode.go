@@ -69,12 +69,17 @@ func (r *reencoder) encode(ctx context.Context, s partSchema, header, text []byt
 	if err != nil {
 		return nil, err
 	}
+	own, err := schemaid.Part{Header: data, Data: []byte{}}.Payload(e.isProtobuf)
+	if err != nil {
+		return nil, err
+	}
 	if bytes.Equal(indexes, []byte{2, 0}) { // the long form of the first message
 		indexes = []byte{0}
 	}
 	_, body, _ := schemaid.Part{Data: data}.Schema()
-	payload, matches := bytes.CutPrefix(body, indexes)
-	if !matches {
+	payload := body[len(own):]
+	// Serializers differ in whether they count the entries of maps, so other indexes can mean the same message.
+	if !bytes.Equal(indexes, own) && (s.message == "" || e.Message(schemaid.Part{Header: header, Data: payload}) != s.message) {
 		return nil, errors.New("its header names another Protobuf message; remove the header to change the message")
 	}
 	return payload, nil

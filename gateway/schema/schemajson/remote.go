@@ -100,6 +100,9 @@ func (e *Encoder) Encode(text []byte) ([]byte, error) {
 	return data, err
 }
 
+// Message is Codec.Message for a key or value of the encoder's schema.
+func (e *Encoder) Message(p schemaid.Part) string { return e.codec.Message(p) }
+
 // Decoder decodes keys and values with the schemas that they name.
 type Decoder struct {
 	Registry *schemaclient.Client
