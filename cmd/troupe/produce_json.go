@@ -203,7 +203,7 @@ func (j *jsonInput) isSame(ctx context.Context, stored schemaid.Part, framing sc
 	}
 	for _, readable := range []bool{false, true} { // the line does not say which rendering it has, and only one keeps padding
 		j.decoders[framing].Readable = readable
-		text, s, err := decodeToJSON(ctx, j.decoders[framing], stored)
+		text, s, _, err := decodeToJSON(ctx, j.decoders[framing], stored)
 		if err != nil {
 			continue
 		}

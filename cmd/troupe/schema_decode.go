@@ -11,6 +11,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -27,6 +28,8 @@ type schemaDecoding struct {
 
 	decoder schemajson.Decoder
 	encoder reencoder
+	// reported has the losses that were warned of.
+	reported sync.Map
 }
 
 // decodeAuto decodes all values, and the keys that name a schema. Topics often have plain keys beside values with a schema.
@@ -74,6 +77,7 @@ func (d *schemaDecoding) close() {
 type decodedMessage struct {
 	client.Message
 	keySchema, valueSchema *partSchema // nil if it was not
+	keyLoss, valueLoss     string
 	// storedKey has the bytes of a key that its JSON would not be encoded to.
 	storedKey []byte
 }
@@ -86,8 +90,8 @@ func (d *schemaDecoding) printer(ctx context.Context, warnings io.Writer, format
 			return func(w *bufio.Writer) { format(w, m) }, nil
 		}
 		out := &decodedMessage{Message: *m}
-		if out.Key, out.keySchema, err = d.decodePart(ctx, m, "key", m.Key, schemaid.KeyHeader); err == nil {
-			out.Value, out.valueSchema, err = d.decodePart(ctx, m, "value", m.Value, schemaid.ValueHeader)
+		if out.Key, out.keySchema, out.keyLoss, err = d.decodePart(ctx, m, "key", m.Key, schemaid.KeyHeader); err == nil {
+			out.Value, out.valueSchema, out.valueLoss, err = d.decodePart(ctx, m, "value", m.Value, schemaid.ValueHeader)
 		}
 		switch _, skipped := err.(skippedRecord); {
 		case skipped:
@@ -95,11 +99,26 @@ func (d *schemaDecoding) printer(ctx context.Context, warnings io.Writer, format
 			return nil, nil
 		case err != nil:
 			return nil, err
-		case asJSON:
-			out.storedKey = d.irreproducibleKey(ctx, m, out)
+		}
+		d.warnOfLoss(warnings, m, "value", out.valueLoss)
+		if asJSON {
+			out.storedKey = d.irreproducibleKey(ctx, m, out) // so the key loses nothing
 			return func(w *bufio.Writer) { decodedLine(w, out) }, nil
 		}
+		d.warnOfLoss(warnings, m, "key", out.keyLoss)
 		return func(w *bufio.Writer) { format(w, &out.Message) }, nil
+	}
+}
+
+// warnOfLoss names the first record with each kind of loss. The output does not get the stored bytes instead, since these would survive a
+// program that redacts the JSON.
+func (d *schemaDecoding) warnOfLoss(warnings io.Writer, m *client.Message, part, loss string) {
+	if loss == "" {
+		return
+	}
+	if _, repeated := d.reported.LoadOrStore(loss, true); !repeated {
+		fmt.Fprintf(warnings, "warning: decoding loses information, first in the %s at offset %d of partition %d: %s; for an exact copy, "+
+			"leave out --decode\n", part, m.Offset, m.Partition, loss)
 	}
 }
 
@@ -117,42 +136,43 @@ func (d *schemaDecoding) irreproducibleKey(ctx context.Context, m *client.Messag
 	return m.Key
 }
 
-// decodeToJSON returns a key or value as consume prints it.
-func decodeToJSON(ctx context.Context, d *schemajson.Decoder, p schemaid.Part) ([]byte, *partSchema, error) {
-	text, id, err := d.Decode(ctx, p)
+// decodeToJSON returns a key or value as consume prints it, and what that loses.
+func decodeToJSON(ctx context.Context, d *schemajson.Decoder, p schemaid.Part) (_ []byte, _ *partSchema, loss string, _ error) {
+	decoded, err := d.Decode(ctx, p)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, "", err
 	}
-	return []byte(escapeInJSON(string(text))), &partSchema{id, d.Message(ctx, p), d.Framing}, nil
+	return []byte(escapeInJSON(string(decoded.JSON))), &partSchema{decoded.Schema, decoded.Message, d.Framing}, decoded.Loss, nil
 }
 
 type skippedRecord struct{ error }
 
 func (d *schemaDecoding) decodePart(ctx context.Context, m *client.Message, name string, data []byte, header string,
-) ([]byte, *partSchema, error) {
+) (_ []byte, _ *partSchema, loss string, _ error) {
 	p := schemaid.Part{Data: data}
 	p.Header, _ = m.Header(header)
 	id, _, _ := p.Schema()
 	optional := d.parts == decodeAuto && name == "key"
 	// No schema has the id 0, with which small integers of 8 bytes begin.
 	if data == nil || d.parts != decodeAuto && !strings.Contains(d.parts, name) || optional && p.Header == nil && id == (schemaid.ID{}) {
-		return data, nil, nil
+		return data, nil, "", nil
 	}
-	text, schema, err := decodeToJSON(ctx, &d.decoder, p)
+	text, schema, loss, err := decodeToJSON(ctx, &d.decoder, p)
 	if err == nil {
-		return text, schema, nil
+		return text, schema, loss, nil
 	}
 	_, undecodable := errors.AsType[schemajson.Undecodable](err)
 	err = fmt.Errorf("can't decode the %s at offset %d of partition %d: %w", name, m.Offset, m.Partition, d.access.explain(err))
 	switch {
 	case !undecodable:
-		return nil, nil, err
+		return nil, nil, "", err
 	case d.skip:
-		return nil, nil, skippedRecord{err}
+		return nil, nil, "", skippedRecord{err}
 	case optional:
-		return nil, nil, fmt.Errorf("%w; if the keys have no schema, give --decode=value", err)
+		return nil, nil, "", fmt.Errorf("%w; if the keys have no schema, give --decode=value", err)
 	}
-	return nil, nil, fmt.Errorf("%w; --skip-undecodable continues after such records, and without --decode they are printed unchanged", err)
+	return nil, nil, "", fmt.Errorf("%w; --skip-undecodable continues after such records, and without --decode they are printed unchanged",
+		err)
 }
 
 // decodedRecord is shownRecord in which a decoded key or value is JSON, and not a string, and names its schema by id or GUID.

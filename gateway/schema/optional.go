@@ -38,3 +38,10 @@ type Readable interface {
 	// Readable returns a codec that writes decimals as numbers, and dates, times and UUIDs as text. It reads both forms.
 	Readable() Codec
 }
+
+// Lossy is implemented by codecs whose JSON can lack a part of a value.
+type Lossy interface {
+	// DecodeWithLoss is Decode that also names the first thing that encoding the JSON would not restore, or returns "". A loss is one of
+	// a few fixed texts, and quotes nothing of the value. Another order or padding of the same contents is no loss.
+	DecodeWithLoss(data []byte, limit int, m *Meter) (text []byte, loss string, err error)
+}

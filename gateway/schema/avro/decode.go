@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
@@ -27,16 +28,31 @@ type decoding struct {
 	meter *schema.Meter
 	// room is the length of out that has been charged for.
 	room int
+	// loss is that of schema.Lossy. It is complete only with findsLoss, which takes time.
+	loss      string
+	findsLoss bool
 }
 
 // Decode implements schema.Codec.
 func (c *codec) Decode(data []byte, limit int, m *schema.Meter) ([]byte, error) {
-	d := decoding{codec: c, data: data, limit: limit, meter: m, room: min(limit, 2*len(data)+64)}
-	if err := m.Charge(growth * d.room); err != nil {
+	d := decoding{codec: c, data: data, limit: limit, meter: m}
+	return d.run()
+}
+
+// DecodeWithLoss implements schema.Lossy.
+func (c *codec) DecodeWithLoss(data []byte, limit int, m *schema.Meter) (text []byte, loss string, err error) {
+	d := decoding{codec: c, data: data, limit: limit, meter: m, findsLoss: true}
+	text, err = d.run()
+	return text, d.loss, err
+}
+
+func (d *decoding) run() ([]byte, error) {
+	d.room = min(d.limit, 2*len(d.data)+64)
+	if err := d.meter.Charge(growth * d.room); err != nil {
 		return nil, err
 	}
 	d.out = make([]byte, 0, d.room)
-	if err := d.value(c.root, nil, 0); err != nil {
+	if err := d.value(d.codec.root, nil, 0); err != nil {
 		return nil, err
 	}
 	if len(d.data) > 0 {
@@ -68,6 +84,9 @@ func (d *decoding) value(n *node, ofField map[string]any, depth int) error {
 	}
 	if depth > maxDepth {
 		return fmt.Errorf("the value nests more than %d levels", maxDepth)
+	}
+	if d.findsLoss && d.loss == "" && d.codec.logical[n].changesScale(n, d.data) {
+		d.loss = "a big-decimal gets another scale when it is produced again, as 12.30 becomes 12.3"
 	}
 	if d.codec.readable && d.readable(n, d.codec.logical[n]) {
 		return d.grow()
@@ -284,6 +303,9 @@ func (d *decoding) text() error {
 		r, size := rune(b[0]), 1
 		if r >= utf8.RuneSelf {
 			r, size = utf8.DecodeRune(b)
+		}
+		if r == utf8.RuneError && size == 1 {
+			d.loss = cmp.Or(d.loss, "a string has bytes that are not UTF-8, which are printed as U+FFFD")
 		}
 		if err := d.char(r); err != nil {
 			return err

@@ -30,6 +30,18 @@ func (l logical) normalize(n *node, b []byte, lowestScale int64) []byte {
 	return b
 }
 
+// changesScale reports whether data begins with a big-decimal that normalize gives another scale.
+func (l logical) changesScale(n *node, data []byte) bool {
+	if l.meaning != bigDecimal {
+		return false
+	}
+	ahead := decoding{data: data}
+	b, _ := ahead.sized() // after an error it is empty, and stays as it is
+	_, before, _ := splitBigDecimal(b)
+	_, after, _ := splitBigDecimal(l.normalize(n, b, -bigDecimalScale))
+	return before != after
+}
+
 // bigDecimalBytes encodes a number without zeros at the end of its fraction, and without an exponent.
 func bigDecimalBytes(d schema.Decimal) []byte {
 	digits, scale := d.Digits(), 0

@@ -103,28 +103,34 @@ func addFiles(all map[string]protoreflect.FileDescriptor, file protoreflect.File
 var errLargeValue = fmt.Errorf("the value has more than %d bytes", maxValueBytes)
 
 // Decode implements schema.Codec. Fields that are not set are shown with their defaults, unless the schema tells the two apart.
-func (c *codec) Decode(data []byte, limit int, meter *schema.Meter) (_ []byte, err error) {
+func (c *codec) Decode(data []byte, limit int, meter *schema.Meter) ([]byte, error) {
+	text, _, err := c.DecodeWithLoss(data, limit, meter)
+	return text, err
+}
+
+// DecodeWithLoss implements schema.Lossy.
+func (c *codec) DecodeWithLoss(data []byte, limit int, meter *schema.Meter) (text []byte, loss string, err error) {
 	defer recoverAs(&err, "the value can't be decoded")
 	if len(data) > maxValueBytes {
-		return nil, errLargeValue
+		return nil, "", errLargeValue
 	}
 	kind, data, err := indexes.Read(c.file, data, "", meter)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	m, err := c.unmarshal(data, kind, meter)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	if formOf(kind) == jsonForm && !c.isJSON(m) {
-		return nil, fmt.Errorf("the %s has a value that JSON can't express, such as NaN", kind.FullName())
+		return nil, "", fmt.Errorf("the %s has a value that JSON can't express, such as NaN", kind.FullName())
 	}
 	d := decoding{codec: c, limit: limit, meter: meter}
 	d.message(m)
 	if d.err != nil {
-		return nil, d.err
+		return nil, "", d.err
 	}
-	return d.out, nil
+	return d.out, d.loss, nil
 }
 
 // Encode implements schema.Codec. The value is of the first message in the file, unless another was chosen.

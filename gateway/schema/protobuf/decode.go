@@ -48,6 +48,8 @@ type decoding struct {
 	depth int
 	// asFields is set within a field whose name has fieldsSuffix.
 	asFields bool
+	// loss is that of schema.Lossy.
+	loss string
 	// err ends the work.
 	err error
 }
@@ -92,6 +94,7 @@ func (d *decoding) message(m protoreflect.Message) {
 	if d.err != nil {
 		return
 	}
+	d.noteUnknown(m)
 	d.depth++
 	if d.asFields || !d.special(m) {
 		d.write("{")
@@ -112,6 +115,13 @@ func (d *decoding) fields(m protoreflect.Message) {
 	if d.showsUnknown(m) {
 		d.member(unknownMember)
 		d.bytes(m.GetUnknown())
+	}
+}
+
+// noteUnknown records the loss of the fields that a message's type does not declare.
+func (d *decoding) noteUnknown(m protoreflect.Message) {
+	if len(m.GetUnknown()) > 0 && !d.readable {
+		d.loss = "fields that the schema does not declare are left out, which only the readable rendering shows"
 	}
 }
 

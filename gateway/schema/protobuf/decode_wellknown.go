@@ -72,6 +72,7 @@ func (d *decoding) any(m protoreflect.Message) bool {
 	d.write(`{"@type":`)
 	d.text(url)
 	if form == ordinaryForm {
+		d.noteUnknown(inner)
 		d.fields(inner)
 	} else {
 		d.member("value")

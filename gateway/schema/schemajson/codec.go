@@ -108,6 +108,24 @@ func (c *Codec) Encode(text []byte, f Framing, m *schema.Meter) ([]byte, error) 
 
 // Decode returns a key or value as JSON of at most limit bytes.
 func (c *Codec) Decode(p schemaid.Part, f Framing, limit int, m *schema.Meter) ([]byte, error) {
+	return c.decode(p, f, limit, m, c.values.Decode)
+}
+
+// decodeWithLoss is Decode that also returns the loss of schema.Lossy.
+func (c *Codec) decodeWithLoss(p schemaid.Part, f Framing, limit int, m *schema.Meter) (text []byte, loss string, err error) {
+	decode := c.values.Decode
+	if lossy, ok := c.values.(schema.Lossy); ok {
+		decode = func(data []byte, limit int, m *schema.Meter) (text []byte, err error) {
+			text, loss, err = lossy.DecodeWithLoss(data, limit, m)
+			return text, err
+		}
+	}
+	text, err = c.decode(p, f, limit, m, decode)
+	return text, loss, err
+}
+
+func (c *Codec) decode(p schemaid.Part, f Framing, limit int, m *schema.Meter, decode func([]byte, int, *schema.Meter) ([]byte, error),
+) ([]byte, error) {
 	hasIndexes, lacksLength := c.kind == schema.Protobuf, c.isBytes && f == Raw
 	if lacksLength || hasIndexes && p.Header != nil { // the payload is then a copy
 		if err := m.Charge(len(p.Header) + len(p.Data)); err != nil {
@@ -121,7 +139,7 @@ func (c *Codec) Decode(p schemaid.Part, f Framing, limit int, m *schema.Meter) (
 	if lacksLength {
 		data = append(binary.AppendVarint(nil, int64(len(data))), data...)
 	}
-	text, err := c.values.Decode(data, limit, m)
+	text, err := decode(data, limit, m)
 	switch {
 	case errors.Is(err, schema.ErrTooLarge):
 		return nil, fmt.Errorf("%w: the limit is %d bytes", err, limit)

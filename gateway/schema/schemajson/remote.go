@@ -113,41 +113,38 @@ type Decoder struct {
 	codecs schemaclient.Cache[schemaid.ID, *fetched]
 }
 
-// Decode returns a key or value as one line of JSON, and the id or GUID of its schema.
-func (d *Decoder) Decode(ctx context.Context, p schemaid.Part) ([]byte, schemaid.ID, error) {
+// Decoded is a key or value as JSON.
+type Decoded struct {
+	// JSON is one line.
+	JSON   []byte
+	Schema schemaid.ID
+	// Message is that of Codec.Message, and Loss that of schema.Lossy.
+	Message, Loss string
+}
+
+// Decode converts a key or value.
+func (d *Decoder) Decode(ctx context.Context, p schemaid.Part) (Decoded, error) {
 	id, _, named := p.Schema()
 	if !named {
-		return nil, id, Undecodable{schemaid.ErrNoSchema}
+		return Decoded{}, Undecodable{schemaid.ErrNoSchema}
 	}
 	c, err := d.codec(ctx, id)
 	if schemaclient.HasCode(err, schemaclient.SchemaNotFound) {
-		return nil, id, Undecodable{fmt.Errorf("it names schema %s, which the registry at %s does not have", id, d.Registry)}
+		return Decoded{}, Undecodable{fmt.Errorf("it names schema %s, which the registry at %s does not have", id, d.Registry)}
 	} else if err != nil {
-		return nil, id, err
+		return Decoded{}, err
 	}
 	var text []byte
+	var loss string
 	if err = c.unusable; err == nil {
-		text, err = c.rendering(d.Readable).Decode(p, d.Framing, maxJSON, new(schema.Meter))
+		text, loss, err = c.rendering(d.Readable).decodeWithLoss(p, d.Framing, maxJSON, new(schema.Meter))
 	}
 	if err != nil {
-		return nil, id, Undecodable{fmt.Errorf("schema %s: %.1000s", id, err)}
+		return Decoded{}, Undecodable{fmt.Errorf("schema %s: %.1000s", id, err)}
 	}
 	var line bytes.Buffer
 	err = json.Compact(&line, text)
-	return line.Bytes(), id, err
-}
-
-// Message is Codec.Message for a key or value that Decode has accepted.
-func (d *Decoder) Message(ctx context.Context, p schemaid.Part) string {
-	id, _, named := p.Schema()
-	if !named {
-		return ""
-	}
-	c, err := d.codec(ctx, id)
-	if err != nil || c.unusable != nil {
-		return ""
-	}
-	return c.Message(p)
+	return Decoded{JSON: line.Bytes(), Schema: id, Message: c.Message(p), Loss: loss}, err
 }
 
 func (d *Decoder) codec(ctx context.Context, id schemaid.ID) (*fetched, error) {
