@@ -5,12 +5,14 @@ package schemajson
 import (
 	"bytes"
 	"math/rand/v2"
+	"regexp"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaclient"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/gateway/schema/schematest"
+	"github.com/troupe/troupe/test/fuzzing"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -78,3 +80,57 @@ func TestMessageIsNamedAndCanBeChosen(t *testing.T) {
 		t.Errorf("got the message %q for Avro, want none", got)
 	}
 }
+
+// FuzzRoundTrip decodes any bytes with a generated schema, in both renderings. Unless the decoder names a loss, the JSON must survive
+// being encoded and decoded again.
+func FuzzRoundTrip(f *testing.F) {
+	generate := func(seed byte) (schema.Type, schematest.Generated) {
+		r := rand.New(rand.NewPCG(uint64(seed), 0))
+		if seed%2 == 0 {
+			return schema.Avro, schematest.Avro(r)
+		}
+		return schema.Protobuf, schematest.Protobuf(r, true)
+	}
+	for seed := range byte(40) {
+		_, g := generate(seed)
+		f.Add(seed, g.Value())
+	}
+	codecs := map[byte]*Codec{}
+	f.Fuzz(func(t *testing.T, seed byte, value []byte) {
+		kind, g := generate(seed)
+		if codecs[seed] == nil {
+			codecs[seed] = codecOf(t, kind, g.Text)
+		}
+		for _, c := range []*Codec{codecs[seed], codecs[seed].Readable()} {
+			p := schemaid.Part{Data: append(schemaid.Prefix(1), value...)}
+			var m schema.Meter
+			text, loss, err := c.decodeWithLoss(p, WithLength, 64<<10, &m)
+			fuzzing.CheckMemory(t, schema.GarbageFactor*m.Peak()+16<<10, func() {
+				_, _ = c.Decode(p, WithLength, 64<<10, new(schema.Meter))
+			})
+			if err != nil || loss != "" {
+				continue
+			}
+			chosen, err := c.Choose(c.Message(p))
+			if err != nil {
+				t.Fatal(err)
+			}
+			data, err := chosen.Readable().Encode(text, WithLength, new(schema.Meter))
+			if err != nil && schema.MinorDoubt(err) == nil {
+				if !invalidForSchema.MatchString(err.Error()) {
+					t.Fatalf("encoding %s of %s: got %v, want its bytes", text, g.Text, err)
+				}
+				continue
+			}
+			// The standard rendering shows the padding of decimals, which encoding drops.
+			want, _ := c.Readable().Decode(p, WithLength, maxJSON, new(schema.Meter))
+			got, err := c.Readable().Decode(schemaid.Part{Data: data}, WithLength, maxJSON, new(schema.Meter))
+			if err != nil || !bytes.Equal(got, want) {
+				t.Fatalf("the copy of %s of %s:\ngot  %s, %v\nwant %s", text, g.Text, got, err, want)
+			}
+		}
+	})
+}
+
+// invalidForSchema matches the errors for values that decoding shows although their schema does not allow them.
+var invalidForSchema = regexp.MustCompile(`digits before the point|overflows int32|occurs twice|required field`)
