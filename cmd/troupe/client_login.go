@@ -81,7 +81,7 @@ func (l *credentials) access() (*access, error) {
 		for _, warning := range c.Warnings {
 			fmt.Fprintf(l.shell.err, "warning: %s: %s\n", l.config, warning)
 		}
-		if err := a.apply(c); err != nil {
+		if err := a.apply(c, l.shell.warn); err != nil {
 			return nil, misusef("%s: %w", l.config, err)
 		}
 	}
@@ -95,8 +95,10 @@ func (l *credentials) access() (*access, error) {
 	return a, nil
 }
 
+func (s shell) warn(err error) { printWarnings(s.err, []string{err.Error()}) }
+
 // apply takes over the properties of a Kafka client.
-func (a *access) apply(c *clientconfig.Config) error {
+func (a *access) apply(c *clientconfig.Config, warn func(error)) error {
 	a.bootstrap, a.mechanism, a.tokenFile = c.Bootstrap, c.Mechanism, c.TokenFile
 	a.user, a.password, a.delegated = c.User, c.Password, c.Delegated
 	if !c.TLS {
@@ -104,7 +106,7 @@ func (a *access) apply(c *clientconfig.Config) error {
 	}
 	var err error
 	a.authorities = c.Authorities
-	a.tls, err = certificates.NewTLS(c.Authorities, c.Certificate, c.Key)
+	a.tls, err = certificates.NewTLSWithWarnings(c.Authorities, c.Certificate, c.Key, warn)
 	if err == nil && c.AnyName {
 		certificates.AcceptAnyName(a.tls)
 	}
@@ -124,7 +126,7 @@ func (l *credentials) applyTLS(a *access) error {
 	} else if l.authorities != "" {
 		a.authorities = l.authorities
 	}
-	config, err := certificates.NewTLS(a.authorities, l.certificate, l.key)
+	config, err := certificates.NewTLSWithWarnings(a.authorities, l.certificate, l.key, l.shell.warn)
 	if err != nil {
 		return err
 	}

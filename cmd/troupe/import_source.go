@@ -56,7 +56,7 @@ func (m *importing) sourceConnector() (_ func(context.Context, ...kgo.Opt) (*kgo
 
 func (m *importing) sourceLogin(c *clientconfig.Config) ([]client.Option, []kgo.Opt, error) {
 	who := &access{}
-	if err := who.apply(c); err != nil {
+	if err := who.apply(c, m.shell.warn); err != nil {
 		return nil, nil, err
 	}
 	if !cloudauth.Handles(c.Mechanism) {

@@ -71,7 +71,7 @@ func (s shell) connectWithProperties(ctx context.Context, p map[string]string, s
 		return nil, err
 	}
 	var a access
-	if err := a.apply(config); err != nil {
+	if err := a.apply(config, s.warn); err != nil {
 		return nil, err
 	}
 	if err := kgo.ValidateOpts(opts...); err != nil {

@@ -1,6 +1,7 @@
 package certificates
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -13,6 +14,20 @@ import (
 // NewTLS returns the settings for TLS. Each argument is the name of a file in PEM format, or such a text itself.
 // Without authorities, those of this machine are trusted. Without a key, it is in the same place as the certificate.
 func NewTLS(authorities, certificate, key string) (*tls.Config, error) {
+	return NewTLSWithWarnings(authorities, certificate, key, func(error) {})
+}
+
+// NewTLSWithWarnings is NewTLS that calls warn for each file with a certificate that is not loaded.
+func NewTLSWithWarnings(authorities, certificate, key string, warn func(error)) (*tls.Config, error) {
+	warnOfIgnored := func(text []byte, name string) {
+		all, err := parseCertificates(text, name)
+		if err == nil {
+			err = cmp.Or(checkComplete(text, len(all), name), checkFormats(text, name))
+		}
+		if err != nil {
+			warn(err)
+		}
+	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if authorities != "" {
 		text, err := ReadPEM(authorities)
@@ -23,6 +38,7 @@ func NewTLS(authorities, certificate, key string) (*tls.Config, error) {
 		if !c.RootCAs.AppendCertsFromPEM(text) {
 			return nil, fmt.Errorf("%s has no certificate in PEM format", nameOfPEM(authorities))
 		}
+		warnOfIgnored(text, nameOfPEM(authorities))
 	}
 	if certificate == "" {
 		return c, nil
@@ -42,6 +58,7 @@ func NewTLS(authorities, certificate, key string) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the certificate in %s, with the key in %s: %w", nameOfPEM(certificate), nameOfPEM(key), err)
 	}
+	warnOfIgnored(own, nameOfPEM(certificate))
 	c.Certificates = []tls.Certificate{pair}
 	return c, nil
 }

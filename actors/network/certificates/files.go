@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -143,6 +144,7 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 	}
 	own.Leaf = leaf // GODEBUG can turn that off in package tls
 	p := &pair{own: own, expires: leaf.NotAfter, skipped: checkComplete(c.certificate, len(certificates), f.Certificate)}
+	p.unsupported = checkFormats(c.certificate, f.Certificate)
 	if f.Authorities == "" {
 		return p, nil
 	}
@@ -151,6 +153,7 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 		return nil, err
 	}
 	p.skipped = cmp.Or(p.skipped, checkComplete(c.authorities, len(p.roots), f.Authorities))
+	p.unsupported = errors.Join(p.unsupported, checkFormats(c.authorities, f.Authorities))
 	p.authorities = x509.NewCertPool()
 	for _, a := range p.roots {
 		p.authorities.AddCert(a)
@@ -168,6 +171,22 @@ func checkComplete(text []byte, parsed int, path string) error {
 		return fmt.Errorf("%s has a truncated or corrupt certificate: copy the file again, or remove that certificate", path)
 	}
 	return nil
+}
+
+// otherCertificates matches the first line of a block that has certificates in a format that Go does not read.
+var otherCertificates = regexp.MustCompile(`(?m)^[ \t]*-----BEGIN ([A-Z0-9. ]{1,30} CERTIFICATE|PKCS ?#?7[A-Z ]{0,30}|CMS)-----`)
+
+// checkFormats returns an error that names the first such block of a file.
+func checkFormats(text []byte, path string) error {
+	found := otherCertificates.FindSubmatch(text)
+	if found == nil {
+		return nil
+	}
+	command := "openssl pkcs7 -print_certs"
+	if bytes.HasSuffix(found[1], []byte("CERTIFICATE")) {
+		command = "openssl x509"
+	}
+	return fmt.Errorf("%s has a block BEGIN %s, which is not loaded: convert it to BEGIN CERTIFICATE with `%s`", path, found[1], command)
 }
 
 // parseCertificates returns all certificates in a file, at least one.

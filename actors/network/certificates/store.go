@@ -36,6 +36,14 @@ type pair struct {
 	// skipped names a file with a corrupt certificate beside the usable ones, or is nil. A node may have run with such a file for
 	// years, so only a reload that introduces the corruption is rejected.
 	skipped error
+	// unsupported names the files with a certificate in a format that is not read, or is nil.
+	unsupported error
+}
+
+func (p *pair) warnOfIgnored(log zerolog.Logger) {
+	if err := errors.Join(p.skipped, p.unsupported); err != nil {
+		log.Warn().Err(err).Msg("a certificate is ignored")
+	}
 }
 
 // limitExpiry considers the authorities of the certificate, as nobody accepts it after the first of them has expired.
@@ -101,9 +109,7 @@ func Open(f Files, c clock.Clock, log zerolog.Logger) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if first.skipped != nil {
-		log.Warn().Err(first.skipped).Msg("a certificate is ignored")
-	}
+	first.warnOfIgnored(log)
 	s := &Store{files: f, clock: c, log: log, read: read}
 	s.now.Store(first)
 	s.mu.Lock()
@@ -250,6 +256,7 @@ func (s *Store) reload() error {
 		s.log.Warn().Str("file", s.files.Certificate).Strs("hosts", dropped).
 			Msg("the new certificate lacks hosts that the previous one had: clients that use them, as to bootstrap, can't connect")
 	}
+	next.warnOfIgnored(s.log)
 	s.reloads.Add(1)
 	s.read, s.warned = read, time.Time{}
 	s.log.Info().Str("file", s.files.Certificate).Time("expires", next.expires).

@@ -315,3 +315,30 @@ func TestCorruptCertificateDoesNotRemoveItsCA(t *testing.T) {
 		}
 	}
 }
+
+func TestCertificateInAnotherFormatIsNamed(t *testing.T) {
+	now := time.Now()
+	a := newAuthority(t, now)
+	for kind, want := range map[string]int{
+		"TRUSTED CERTIFICATE": 1, "X509 CERTIFICATE": 1, "PKCS7": 1, "CERTIFICATE": 0, "NEW CERTIFICATE REQUEST": 0, "X509 CRL": 0,
+	} {
+		f, reloading, starting := issue(t, t.TempDir(), a, Subject{Name: "node", Valid: year}, now), &logtest.Buffer{}, &logtest.Buffer{}
+		s := open(t, f, clock.NewVirtual(now), reloading)
+		other := strings.ReplaceAll(string(newAuthority(t, now).PEM), " CERTIFICATE-----", " "+kind+"-----")
+		if err := os.WriteFile(f.Authorities, []byte(string(a.PEM)+other), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		s.Reread()
+		open(t, f, clock.NewVirtual(now), starting)
+		named := "ca.pem has a block BEGIN " + kind
+		if reloading.Count(named) != want || starting.Count(named) != want || s.Reloads() != 1 {
+			t.Errorf("%s: got %d reloads, and the logs %q and %q; want 1, and %d warnings in each",
+				kind, s.Reloads(), reloading, starting, want)
+		}
+		var warnings []error
+		_, err := NewTLSWithWarnings(f.Authorities, f.Certificate, f.Key, func(err error) { warnings = append(warnings, err) })
+		if err != nil || len(warnings) != want {
+			t.Errorf("%s: a client got %v and the warnings %v, want %d warnings", kind, err, warnings, want)
+		}
+	}
+}
