@@ -226,7 +226,8 @@ func (s shell) tokenChange(use, short string, change func(*cobra.Command, *kadm.
 			}
 			return nil
 		}
-		return fmt.Errorf("there is no delegation token %s that you have the permission to describe; `troupe token list` shows those", args[0])
+		return fmt.Errorf("there is no delegation token %s that you have the permission to describe; `troupe token list` shows those. "+
+			"Another user's token needs Describe on that token, even with Alter on the cluster", args[0])
 	}
 	s.remoteTextFlags(c, &r)
 	return c

@@ -108,5 +108,6 @@ func changeToken(q *request, change func(*kadm.Client, context.Context, []byte, 
 			return nil, adminErr("changing the delegation token", err, "")
 		}
 	}
-	return nil, fail(http.StatusNotFound, "there is no delegation token %s that you have permission to describe", q.PathValue("id"))
+	return nil, fail(http.StatusNotFound, "there is no delegation token %s that you have permission to describe. Another user's "+
+		"token needs Describe on that token, even with Alter on the cluster", q.PathValue("id"))
 }
