@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/troupe/troupe/gateway/auth"
 )
@@ -40,8 +41,33 @@ func (o *Options) needsLogin() bool {
 	})
 }
 
-// warnOfLockOut logs that nobody can use the cluster, once after the start.
+// warnOfUnnamedProtocols logs the listeners that seem meant to be secure, and are not since their name is no protocol. Any name is valid,
+// so the signs are a part of a protocol's name, or first users who can't authenticate at any listener.
+func (n *Node) warnOfUnnamedProtocols() {
+	for _, l := range n.o.Kafka {
+		name, protocol := strings.ToUpper(l.Name), n.o.protocolOf(l)
+		if _, mapped := n.o.mappedProtocol(l.Name); mapped || l.Protocol != "" || string(auth.DefaultProtocol(name)) == name {
+			continue
+		}
+		namesTLS := strings.Contains(name, "SSL") || strings.Contains(name, "TLS")
+		if strings.Contains(name, "SASL") || namesTLS && !protocol.TLS() || n.o.Users != nil && !n.o.needsLogin() {
+			n.log.Warn().Str("listener", l.Name).Str("protocol", string(protocol)).Msg("a listener does not use SASL, since its name " +
+				"is not a protocol: name it SASL_SSL, SASL_PLAINTEXT, SSL or PLAINTEXT, or add it to the config " + protocolMap)
+		}
+	}
+}
+
+// warnOfLockOut logs what keeps clients or administrators from using the cluster, once after the start.
 func (n *Node) warnOfLockOut() {
+	for _, l := range n.o.Kafka {
+		if n.o.protocolOf(l).SASL() && !n.authority.HasUsers() {
+			n.log.Warn().Str("listener", l.Name).Msg("a listener requires SASL, and there are no users, so no client can authenticate " +
+				"there: found the cluster with --users, or use troupe user add at a listener without SASL")
+		}
+	}
+	for _, warning := range auth.UnmatchableSuperUsers(n.o.Static) {
+		n.log.Warn().Msg(warning)
+	}
 	if n.authority.LocksOut() {
 		n.log.Warn().Msg("ACLs are enforced, there are none, and there is no super user, so clients may do nothing: restart the node " +
 			"with --super-users User:NAME, and then allow the others what they need with troupe acl add")

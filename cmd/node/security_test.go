@@ -1,10 +1,14 @@
 package node
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -70,5 +74,39 @@ func TestRulesUsersAndQuotasOutliveRestart(t *testing.T) {
 	gone, err := admin.DeleteACLs(ctx, reader)
 	if err != nil || len(gone) != 1 || len(gone[0].Deleted) != 1 || gone[0].Deleted[0].Host != "10.1.0.0/16" {
 		t.Errorf("deleted %+v, %v, want the rule", gone, err)
+	}
+}
+
+func TestStartNamesMistakesInSecurity(t *testing.T) {
+	const unnamed, noUsers, noEffect = "its name is not a protocol", "there are no users", "has no effect"
+	for name, c := range map[string]struct {
+		listener string
+		hasUsers bool
+		static   map[string]string
+		want     []string // the warning, and what it names
+	}{
+		"a misspelt protocol":       {"SASL-SSL", false, nil, []string{unnamed, `"listener":"SASL-SSL"`}},
+		"users without any SASL":    {"SALS_PLAINTEXT", true, nil, []string{unnamed, `"listener":"SALS_PLAINTEXT"`}},
+		"a name without a protocol": {"INTERNAL", false, nil, nil},
+		"a mapped name":             {"NO_SASL", true, map[string]string{protocolMap: "NO_SASL:PLAINTEXT"}, nil},
+		"SASL without users":        {"SASL_PLAINTEXT", false, nil, []string{noUsers, `"listener":"SASL_PLAINTEXT"`}},
+		"a super user's type":       {"PLAINTEXT", false, map[string]string{"super.users": "user:admin"}, []string{noEffect, "User:admin"}},
+		"a group of super users":    {"PLAINTEXT", false, map[string]string{"super.users": "Group:ops"}, []string{noEffect, "Group:ops"}},
+		"SASL with users":           {"SASL_PLAINTEXT", true, map[string]string{"super.users": "User:admin;"}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o, log := options(t, t.TempDir()), &logtest.Buffer{}
+			o.Kafka[0].Name, o.Static, o.Log = c.listener, c.static, zerolog.New(log).Level(zerolog.WarnLevel)
+			if c.hasUsers {
+				o.Users = func() ([]User, error) { return []User{{Name: "admin", Password: "a long password"}}, nil }
+			}
+			start(t, o)
+			for _, part := range append([]string{unnamed, noUsers, noEffect}, c.want...) {
+				if want := slices.Contains(c.want, part); strings.Contains(log.String(), part) != want {
+					t.Errorf("got the log %s, want %q in it: %t", log, part, want)
+				}
+			}
+		})
 	}
 }

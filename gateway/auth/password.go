@@ -32,7 +32,12 @@ func (a *Authority) LoginWithPassword(ctx context.Context, from netip.Addr, user
 
 // HasLogins reports whether passwords and tokens mean anything: rights are enforced, or somebody could log in.
 func (a *Authority) HasLogins() bool {
-	return a.Mode() == On || len(a.logins.static) > 0 || a.logins.anyTokens((*tokens).enabled) || a.o.Image().Security().HasUsers()
+	return a.Mode() == On || a.HasUsers()
+}
+
+// HasUsers reports whether SASL can authenticate anybody: a static user, a stored one, or one of an identity provider.
+func (a *Authority) HasUsers() bool {
+	return len(a.logins.static) > 0 || a.logins.anyTokens((*tokens).enabled) || a.o.Image().Security().HasUsers()
 }
 
 // loginWithPassword logs a user in at a Kafka listener. "" stands for the other protocols, for which the static users of

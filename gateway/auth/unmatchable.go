@@ -19,6 +19,21 @@ func Unmatchable(acl msg.ACL, readsGroups bool) string {
 	return fmt.Sprintf("%s has no effect: %s", DescribeACL(acl), why)
 }
 
+// UnmatchableSuperUsers returns a warning for each of a node's super users that no client can be.
+func UnmatchableSuperUsers(static map[string]string) (warnings []string) {
+	for one := range strings.SplitSeq(static["super.users"], ";") {
+		one = strings.TrimSpace(one)
+		why := checkPrincipal(one, true)
+		if strings.HasPrefix(one, GroupType+":") || one == everybody.String() {
+			why = "only single users can be super users; name each of them"
+		}
+		if one != "" && why != "" {
+			warnings = append(warnings, fmt.Sprintf("the super user %.200q has no effect: %s", one, why))
+		}
+	}
+	return warnings
+}
+
 // DescribeACL names an ACL in a message, with quotes that show what is invisible otherwise.
 func DescribeACL(acl msg.ACL) string {
 	permission, resource := "ALLOW", ResourceName(acl.Resource)
