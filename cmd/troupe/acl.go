@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/aclcheck"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
@@ -211,6 +212,20 @@ func checkRemoval(warnings io.Writer, args []string, about *resources, selected 
 	return nil
 }
 
+// denialsAmongGrants warns of each DENY that is removed along with an ALLOW. Such a command is usually meant to withdraw access.
+func denialsAmongGrants(removed []msg.ACL) (warnings []string) {
+	if !slices.ContainsFunc(removed, func(a msg.ACL) bool { return a.Permission == msg.AllowPermission }) {
+		return nil
+	}
+	for _, a := range removed {
+		if a.Permission == msg.DenyPermission {
+			warnings = append(warnings, auth.DescribeACL(a)+" was removed too, so other ACLs may allow that now; `troupe acl add --deny` "+
+				"adds it again")
+		}
+	}
+	return warnings
+}
+
 func (s shell) aclRemove() *cobra.Command {
 	var r remote
 	var about resources
@@ -232,6 +247,7 @@ func (s shell) aclRemove() *cobra.Command {
 			return err
 		}
 		warnings := aclcheck.Load(c.Context(), cl).Changing(nil, all)
+		warnings = append(warnings, denialsAmongGrants(all)...)
 		req := kmsg.NewPtrDeleteACLsRequest()
 		for _, a := range all {
 			one := kmsg.NewDeleteACLsRequestFilter()

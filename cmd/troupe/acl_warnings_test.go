@@ -117,3 +117,11 @@ func TestACLTestOfAllOperationsHeedsTheDenialOfOne(t *testing.T) {
 	s.want("admin", "acl test ann all --topic hr.pay", "refused: the rule `deny User:ann read", "exit 1")
 	s.want("admin", "acl test ann all --topic hr.news", "allowed", "-exit")
 }
+
+func TestRemovalNamesADENYThatGoesWithAnALLOW(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	s.want("admin", "acl add ann read --topic hr.news", "-exit")
+	s.want("admin", "acl add ann read --deny --topic hr.pay", "-exit")
+	s.want("admin", "acl remove ann read", "! warning: the DENY", `"hr.pay" was removed too`, `-"hr.news"`, "-exit")
+}
