@@ -128,7 +128,7 @@ func (l *credentials) applyTLS(a *access) error {
 	}
 	config, err := certificates.NewTLSWithWarnings(a.authorities, l.certificate, l.key, l.shell.warn)
 	if err != nil {
-		return err
+		return input.HideSecretName(err, l.key, "of --tls-key")
 	}
 	if l.certificate == "" && a.tls != nil {
 		config.Certificates = a.tls.Certificates
@@ -255,7 +255,7 @@ func (s shell) password(file, variable, flag, prompt string) (string, error) {
 func readSecret(file string) (string, error) {
 	text, err := input.ReadTextFile(file)
 	if err != nil {
-		return "", err
+		return "", input.HideSecretName(err, file, "with the password or token")
 	}
 	text = strings.TrimRight(text, "\n")
 	if text == "" || strings.Contains(text, "\n") {

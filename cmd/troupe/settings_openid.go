@@ -29,6 +29,6 @@ func (s *settings) openID() *session.OpenID {
 			return "", nil
 		}
 		text, err := input.ReadTextFile(s.openIDSecret)
-		return strings.TrimSpace(text), err
+		return strings.TrimSpace(text), input.HideSecretName(err, s.openIDSecret, "with the OpenID client's secret")
 	}}
 }

@@ -27,6 +27,9 @@ func (s *settings) firstUsers() func() ([]node.User, error) {
 	}
 	return sync.OnceValues(func() ([]node.User, error) { // the file may be a pipe
 		text, err := input.ReadAnyTextFile(s.users)
+		if strings.Contains(s.users, ":") { // as in NAME:PASSWORD
+			err = input.HideSecretName(err, s.users, "of --users")
+		}
 		if err != nil {
 			return nil, err
 		}

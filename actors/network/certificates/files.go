@@ -83,6 +83,9 @@ func (f Files) read() (*contents, error) {
 
 // readFile reads a file of PEM blocks, or a store.
 func readFile(path string) ([]byte, error) {
+	if IsPEM(path) { // the error of Open would repeat it, and it may be a private key
+		return nil, errors.New("reading a certificate or key: got a text in PEM format, want the name of its file")
+	}
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("reading a certificate or key: %w", err)

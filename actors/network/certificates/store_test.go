@@ -192,6 +192,7 @@ func TestUnusableFilesAreExplained(t *testing.T) {
 		want string
 	}{
 		{"no file", Files{Certificate: filepath.Join(dir, "none")}, "no such file"},
+		{"a key in place of its name", Files{Certificate: f.Certificate, Key: "-----BEGIN PRIVATE KEY-----"}, "want the name of its file"},
 		{"JKS", Files{Certificate: write("store.jks", "\xfe\xed\xfe\xed\x00")}, "corrupt or incomplete"},
 		{"DER", Files{Certificate: write("node.der", "\x30\x82\x01")}, "openssl x509 -inform der"},
 		{"key in place of a certificate", Files{Certificate: f.Key}, "has no certificate in PEM format"},

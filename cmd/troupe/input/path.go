@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 )
 
 // urlScheme matches the beginning of a URL. Java writes file:/ with one slash, and so does a program that has cleaned s3:// as a path.
@@ -21,9 +22,13 @@ func CheckPath(path string) error {
 		"its working directory: put ./ before the URL to use them", found[1]+found[2])
 }
 
-// openFile is os.Open whose error explains a URL. It covers the paths that are in files of properties.
+// openFile is os.Open whose error explains a URL, and does not repeat contents that were given as the name.
+// It covers the paths that are in files of properties.
 func openFile(path string) (*os.File, error) {
 	f, err := os.Open(path)
+	if strings.ContainsAny(path, "=\n") { // these may be properties with a password
+		err = HideSecretName(err, path, "whose name has = or a line end")
+	}
 	if err != nil {
 		return nil, cmp.Or(CheckPath(path), err)
 	}
