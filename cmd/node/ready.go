@@ -154,7 +154,11 @@ func (n *Node) stopWarnings(node msg.NodeID, sees func(topic string) bool) []str
 	if n.stage() < actorsStarted || !n.startup.isUpToDate() {
 		return nil
 	}
-	return n.observe().StopWarnings(node, sees)
+	o := n.observe()
+	if node == msg.NoNode { // the check of the whole cluster
+		return append(o.StopWarnings(node, sees), o.AddressWarnings()...)
+	}
+	return o.StopWarnings(node, sees)
 }
 
 // Short elections and leadership transfers don't make the node unready: Ready waits for readyGracePeriod and checks

@@ -8,6 +8,7 @@
 //	pairs.go      which end is named for a fault between two nodes
 //	judgement.go  its result, and the faults that people get to see
 //	stop.go       what the stop of a node would cost a healthy cluster, which is no fault
+//	advertised.go addresses that several nodes advertise, which is none either
 //
 // The walk follows the metadata, and never the things that run, since a replica that was not created reports nothing. So whatever has
 // not been heard from is behind.
