@@ -11,7 +11,9 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/nodehealth"
+	"github.com/troupe/troupe/cmd/node/disks"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/partitions/directories"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -47,7 +49,8 @@ func (n *Node) diskFull() bool {
 	if n.directories == nil { // in a simulation
 		return n.deps.store.Room(1) != nil
 	}
-	return n.directories.Full()
+	return n.directories.Full() ||
+		slices.ContainsFunc(n.directories.Status(), func(d directories.Status) bool { return d.Err == nil && disks.OutOfInodes(d.Path) })
 }
 
 // fallsBehind reports whether a node's followers may stand still, now or when its stop ends.
