@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/ops/deletion"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
@@ -18,6 +20,14 @@ type deletedTopic struct {
 	Topic  string `json:"topic"`
 	ID     string `json:"id,omitempty"`
 	Absent bool   `json:"absent,omitempty"`
+}
+
+// internalContents says what is lost with an internal topic. deletion.Topics does that for the schema registry's.
+var internalContents = map[string]string{
+	msg.OffsetsTopic:           "the committed offsets of all groups, and the progress of all queues",
+	msg.TransactionsTopic:      "the state of all transactions: those that were open may hang",
+	msg.LinkLedgerTopic:        "what cluster links remember about their copies",
+	importer.ImportLedgerTopic: "what imports and migrations remember about their copies",
 }
 
 func (s shell) topicDelete() *cobra.Command {
@@ -55,6 +65,9 @@ func (s shell) topicDelete() *cobra.Command {
 			switch {
 			case a.Err == nil:
 				gone = append(gone, deletedTopic{Topic: a.Topic, ID: topicID(a.ID)})
+				if lost := internalContents[a.Topic]; lost != "" {
+					fmt.Fprintf(c.ErrOrStderr(), "warning: %s was an internal topic, and had %s\n", a.Topic, lost)
+				}
 			case unknown && ifExists:
 				gone = append(gone, deletedTopic{Topic: a.Topic, Absent: true})
 			case unknown:

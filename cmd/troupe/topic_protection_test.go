@@ -28,3 +28,12 @@ func TestProtectedTopicsStayWhileTemporaryOnesGo(t *testing.T) {
 	test.want("", "topic alter orders --set deletion.protection=false", "altered")
 	test.want("", "topic delete orders", "deleted orders")
 }
+
+func TestDeletingAnInternalTopicWarns(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	test.want("a", "produce notes", "produced 1 record")
+	test.want("", "consume notes --group readers --until-end", "a")
+	test.want("", "topic delete __consumer_offsets", "deleted __consumer_offsets\n",
+		"! warning: __consumer_offsets was an internal topic, and had the committed offsets")
+}

@@ -25,6 +25,9 @@ const (
 	linkLedger   = msg.LinkLedgerTopic
 )
 
+// ImportLedgerTopic is the name of the imports' ledger, for commands that warn of its deletion.
+const ImportLedgerTopic = importLedger
+
 // ledger is what an import has to remember for the next process: what it has copied, gaps and checkpoints. A key begins
 // with the kind of entry and the version of its format. Losing the ledger is safe: revoked ACLs are then reported instead of deleted,
 // and keys are compared again.
