@@ -25,6 +25,15 @@ var commandSections = []struct{ title, names string }{
 // connectionFlags say where a cluster is and how to authenticate there.
 var connectionFlags = append([]string{"bootstrap", "operator", "registry", "timeout"}, credentialFlags...)
 
+// printHelp begins with the summary of a command. Cobra prints that only if there is no longer description.
+func printHelp(c *cobra.Command, _ []string) {
+	fmt.Fprintf(c.OutOrStdout(), "%s\n\n", c.Short)
+	if c.Long != "" {
+		fmt.Fprintf(c.OutOrStdout(), "%s\n\n", strings.TrimSpace(c.Long))
+	}
+	fmt.Fprint(c.OutOrStdout(), c.UsageString())
+}
+
 // printUsage prints the help of a command after its description. It leaves out the spellings of other tools.
 func printUsage(c *cobra.Command) error {
 	w := c.OutOrStderr()
@@ -93,5 +102,23 @@ func printCommands(w io.Writer, c *cobra.Command) {
 
 // describeFlags formats flags in two columns. pflag aligns them by bytes, so an ellipsis has to be as wide as it is long.
 func describeFlags(flags *pflag.FlagSet) string {
-	return strings.ReplaceAll(flags.FlagUsagesWrapped(helpWidth), "…", "...")
+	shown := &pflag.FlagSet{SortFlags: flags.SortFlags}
+	flags.VisitAll(func(f *pflag.Flag) {
+		one := *f
+		if hasNoDefault(f) {
+			one.Value, one.DefValue = unset{f.Value}, ""
+		}
+		shown.AddFlag(&one)
+	})
+	return strings.ReplaceAll(shown.FlagUsagesWrapped(helpWidth), "…", "...")
 }
+
+// hasNoDefault reports whether a flag's initial value only stands for "not given". Its description then says what applies.
+func hasNoDefault(f *pflag.Flag) bool {
+	return slices.Contains([]string{"false", "0", "0s", "[]", "-1"}, f.DefValue)
+}
+
+// unset is a value for which pflag prints no default.
+type unset struct{ pflag.Value }
+
+func (unset) String() string { return "" }

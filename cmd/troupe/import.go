@@ -65,7 +65,7 @@ func copyFlags(f *pflag.FlagSet, filter *importer.Filter, replicas *int16, maxRa
 	f.StringArrayVar(&filter.ExcludedGroups, "exclude-group", nil,
 		"don't copy the offsets of groups with this name, `PATTERN`; repeat for more")
 	f.StringSliceVar(&filter.Skip, "skip", nil, "leave out `groups,acls,quotas,users`, or some of them; only a link copies users")
-	f.Int16Var(replicas, "replication-factor", -1, "replication factor of the topics here; -1 for the cluster's default")
+	f.Int16Var(replicas, "replication-factor", -1, "replication factor of the topics here (default: the cluster's)")
 	f.StringVar(maxRate, "max-rate", "off", "copy at most this much in a second, such as 50MiB")
 }
 

@@ -155,6 +155,7 @@ func (s shell) root(args ...string) *cobra.Command {
 		_, err := fmt.Fprintln(c.OutOrStdout(), thisBuild())
 		return err
 	}
+	root.SetHelpFunc(printHelp)
 	root.SetUsageFunc(printUsage)
 	root.SetIn(s.in)
 	root.SetOut(s.out)

@@ -91,7 +91,7 @@ func flagRow(f *pflag.Flag) []string {
 	if _, isList := f.Value.(pflag.SliceValue); isList {
 		preset = strings.Trim(preset, "[]")
 	}
-	if slices.Contains([]string{"false", "0", "0s", "[]"}, preset) { // as in the help
+	if hasNoDefault(f) {
 		preset = ""
 	}
 	return []string{asCode(name), asCode(preset), asProse(usage)}

@@ -70,8 +70,8 @@ func (s shell) topicCreate() *cobra.Command {
 		return errors.Join(printCreated(c, r.asJSON, made), err)
 	}
 	s.remoteFlags(c, &r)
-	c.Flags().Int32VarP(&partitions, "partitions", "p", -1, "number of partitions; -1 for the cluster's default, num.partitions")
-	c.Flags().Int16VarP(&replicas, "replication-factor", "r", -1, "the replication factor; -1 for the cluster's default")
+	c.Flags().Int32VarP(&partitions, "partitions", "p", -1, "number of partitions (default: the cluster's num.partitions)")
+	c.Flags().Int16VarP(&replicas, "replication-factor", "r", -1, "the replication factor (default: the cluster's)")
 	c.Flags().Var(assignments{&configs}, "set", "a topic config, `KEY=VALUE`"+unitsHelp)
 	c.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if a topic already exists")
 	c.Flags().BoolVar(&validateOnly, "validate-only", false, "only check the request; create nothing")

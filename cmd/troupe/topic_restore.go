@@ -62,7 +62,7 @@ func (s shell) topicRestore() *cobra.Command {
 	}
 	s.operatorFlags(c, &r.operator)
 	c.Flags().StringVar(&r.name, "as", "", "the `NAME` of the new topic; by default that of the topic in the backup")
-	c.Flags().Int16Var(&r.replicas, "replication-factor", -1, "the replication factor; -1 for the cluster's default")
+	c.Flags().Int16Var(&r.replicas, "replication-factor", -1, "the replication factor (default: the cluster's)")
 	c.Flags().Var(assignments{&r.configs}, "set", "a topic config that replaces that of the backup, `KEY=VALUE`"+unitsHelp)
 	c.Flags().BoolVar(&r.groups, "groups", false,
 		"also set the offsets and configs that groups had; they must have no members")
