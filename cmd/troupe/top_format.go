@@ -51,9 +51,12 @@ func formatTop(s *top.Snapshot, rows int) string {
 
 func formatTopSummary(s *top.Snapshot) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s; per second: %s in, %s out, %s requests, %s errors\n", counted(int64(s.ActiveClients), "active client"),
-		sized(int64(s.Total.BytesIn)), sized(int64(s.Total.BytesOut)), topNumber(s.Total.Requests), topNumber(s.Total.Errors))
-	if !s.Ready {
+	const totals = "%s; per second: %s in, %s out, %s requests, %s errors\n"
+	if s.Ready {
+		fmt.Fprintf(&b, totals, counted(int64(s.ActiveClients), "active client"), sized(int64(s.Total.BytesIn)),
+			sized(int64(s.Total.BytesOut)), topNumber(s.Total.Requests), topNumber(s.Total.Errors))
+	} else { // a zero would look like an idle cluster
+		fmt.Fprintf(&b, totals, "- active clients", "-", "-", "-", "-")
 		fmt.Fprintf(&b, "measuring: %d of %d seconds\n", s.Seconds, activity.Window)
 	}
 	if len(s.Missing) > 0 {

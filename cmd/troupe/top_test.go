@@ -25,3 +25,14 @@ func TestTopFitsTheTerminalAndKeepsNamesText(t *testing.T) {
 		t.Errorf("got %q, want the whole finding and the last table, without escape sequences", text)
 	}
 }
+
+func TestTopShowsDashesWhileItIsMeasuring(t *testing.T) {
+	for ready, want := range map[bool]string{
+		false: "- active clients; per second: - in, - out, - requests, - errors\nmeasuring: 0 of 5 seconds\n",
+		true:  "0 active clients; per second: 0 B in, 0 B out, 0 requests, 0 errors\n",
+	} {
+		if got := formatTop(&top.Snapshot{Ready: ready}, 10); got != want {
+			t.Errorf("ready is %t: got %q, want %q", ready, got, want)
+		}
+	}
+}

@@ -16,11 +16,13 @@ export default class Top extends Page {
   view() {
     const { ready, missing, findings, slow, total, active_clients: clients } = this.top;
     const shown = Object.hasOwn(views, this.query('view')) ? this.query('view') : 'clients';
+    const measured = (text) => (ready ? text : '–');
     return html`
       ${missing.length ? html`<div class="notice warn" role="status">The figures lack nodes that did not respond: ${missing.join(', ')}.</div>` : nothing}
       <div class="figures">
-        ${figure(count(clients), 'active clients')} ${figure(speed(total.bytes_in), 'in')} ${figure(speed(total.bytes_out), 'out')}
-        ${figure(rate(total.requests), 'requests/s')} ${figure(rate(total.errors), 'errors/s', { kind: total.errors ? 'warn' : '' })}
+        ${figure(measured(count(clients)), 'active clients')} ${figure(measured(speed(total.bytes_in)), 'in')}
+        ${figure(measured(speed(total.bytes_out)), 'out')} ${figure(measured(rate(total.requests)), 'requests/s')}
+        ${figure(measured(rate(total.errors)), 'errors/s', { kind: ready && total.errors ? 'warn' : '' })}
       </div>
       ${[...new Set(findings.map((f) => f.kind))].map((kind) => mistake(findings.filter((f) => f.kind === kind)))}
       ${slow.length ? html`<h2>Where slow requests spend their time</h2>${table(this, slow, slowColumns)}` : nothing}
