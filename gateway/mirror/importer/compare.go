@@ -21,6 +21,12 @@ func diverged(format string, args ...any) error {
 		": the source has lost records, as after an unclean election, or its topic was deleted and created again"}
 }
 
+// divergedHere is diverged for a difference that a loss in the copy explains, too.
+func divergedHere(format string, args ...any) error {
+	return &mismatch{fmt.Sprintf(format, args...) + ": the copy was restored with gaps or recovered by force, or else the source has " +
+		"lost records, or its topic was deleted and created again"}
+}
+
 func sourceEndsEarly(source, here int64) error {
 	return diverged("the source ends at offset %d, and the copy at %d", source, here)
 }
@@ -135,7 +141,7 @@ func (w *walk) merge(ctx context.Context, end int64) error {
 
 func (w *walk) pair(a, b *summary) error {
 	if *a != *b {
-		return diverged("the source and the copy have different records at offset %d", a.offset)
+		return divergedHere("the source and the copy have different records at offset %d", a.offset)
 	}
 	w.replace(a)
 	w.last = &position{offset: a.offset}
@@ -171,7 +177,7 @@ func (w *walk) replace(r *summary) bool {
 
 func (w *walk) unmatched(p position) error {
 	if p.only == w.source {
-		return diverged("the source has a record at offset %d, and the copy has none", p.offset)
+		return divergedHere("the source has a record at offset %d, and the copy has none", p.offset)
 	}
 	if w.policy.compacts {
 		return &mismatch{fmt.Sprintf("the copy has a value at offset %d whose key the source no longer has: the source has removed its "+
