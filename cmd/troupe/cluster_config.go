@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/ops/configcheck"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -136,11 +137,7 @@ func (o *clusterConfigs) alter(c *cobra.Command, admin *kadm.Client, only, runni
 				printable(b.Name, ""))
 		}
 	}
-	for _, key := range done.Set {
-		if k, known := configs.Lookup(msg.BrokerResource, key); known && k.IsStaticOnly() {
-			fmt.Fprintf(c.ErrOrStderr(), "warning: %s is stored, but has no effect; set it where the node is started\n", printable(key, ""))
-		}
-	}
+	printWarnings(c.ErrOrStderr(), configcheck.Dynamic(msg.BrokerResource, done.Set))
 	if o.asJSON {
 		return printJSON(c.OutOrStdout(), done)
 	}

@@ -36,3 +36,18 @@ func TestBrokerConfigsAreSetShownAndUnset(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingAConfigWithoutEffectWarns(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	const set, warning = " --set unclean.leader.election.enable=true", "unclean.leader.election.enable has no effect in Troupe: raft elects"
+	for _, command := range []string{"topic create notes", "topic alter notes", "topic fork notes copy", "cluster config", "config"} {
+		got := runShell(t, test.env, "", strings.Fields(command+set)...)
+		if strings.Count(got, "! warning: "+warning) != 1 || strings.Contains(got, "\nexit ") {
+			t.Errorf("%s: got %s, want success with one warning %q", command, got, warning)
+		}
+	}
+	test.wantHTTP("POST /console/api/topics/notes/settings", `{"unclean.leader.election.enable":"true"}`, "200", warning)
+	test.wantHTTP("POST /console/api/topics/notes/settings", `{"unclean.leader.election.enable":null,"retention.ms":"1000"}`, "204")
+	test.wantHTTP("POST /console/api/settings?node=1", `{"ssl.client.auth":"required"}`, "200", "ssl.client.auth is stored, but has no effect")
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -37,7 +38,7 @@ func (s shell) groupAlter() *cobra.Command {
 		if len(set) == 0 && len(unset) == 0 {
 			return misusef("nothing to change: give --set or --unset")
 		}
-		if err := convertUnits(c.ErrOrStderr(), set); err != nil {
+		if err := prepareConfigs(c.ErrOrStderr(), msg.GroupResource, set); err != nil {
 			return err
 		}
 		cl, err := r.connect(c.Context())

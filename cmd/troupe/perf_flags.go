@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/perf"
 )
@@ -42,7 +43,7 @@ func (p *perfRun) check(c *cobra.Command, args []string) (err error) {
 	if p.acks != "all" && p.acks != "-1" && p.acks != "1" {
 		return misusef("invalid --acks: got %q, want all or 1; without acknowledgements, no record could be checked", p.acks)
 	}
-	if err := convertUnits(c.ErrOrStderr(), p.topic.Configs); err != nil {
+	if err := prepareConfigs(c.ErrOrStderr(), msg.TopicResource, p.topic.Configs); err != nil {
 		return err
 	}
 	p.load.LeaderAck, p.load.Timeout, p.topic.Timeout = p.acks == "1", p.timeout, p.timeout

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -42,7 +43,8 @@ func (s shell) queueCreate() *cobra.Command {
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		err := cmp.Or(convertUnits(c.ErrOrStderr(), wanted.GroupConfigs), convertUnits(c.ErrOrStderr(), wanted.Topic.Configs))
+		err := cmp.Or(prepareConfigs(c.ErrOrStderr(), msg.GroupResource, wanted.GroupConfigs),
+			prepareConfigs(c.ErrOrStderr(), msg.TopicResource, wanted.Topic.Configs))
 		if err != nil {
 			return err
 		}

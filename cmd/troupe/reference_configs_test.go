@@ -10,10 +10,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/gateway/ops/configcheck"
 )
-
-// noEffect begins the Effect of a config that has none.
-const noEffect = "Accepted; has no effect here: "
 
 func nodeSettings() []*pflag.Flag {
 	var c cobra.Command
@@ -46,7 +44,7 @@ func describeConfigs(t *testing.T, page *markdown, resource msg.ResourceType, ti
 	var effective, ignored [][]string
 	for _, k := range configs.Keys(resource) {
 		row := []string{asCode(k.Name), strings.ToLower(k.Type.String()), configDefault(resource, k)}
-		if reason, ok := strings.CutPrefix(k.Effect, noEffect); ok {
+		if reason, ok := strings.CutPrefix(k.Effect, configcheck.NoEffect); ok {
 			ignored = append(ignored, append(row, asProse(strings.ToUpper(reason[:1])+reason[1:])))
 			continue
 		}
@@ -55,7 +53,7 @@ func describeConfigs(t *testing.T, page *markdown, resource msg.ResourceType, ti
 			meaning += " **In Troupe:** " + asProse(k.Effect)
 		}
 		if strings.Contains(k.Effect, "has no effect") {
-			t.Errorf("%s: got the effect %q, want it to begin with %q", k.Name, k.Effect, noEffect)
+			t.Errorf("%s: got the effect %q, want it to begin with %q", k.Name, k.Effect, configcheck.NoEffect)
 		}
 		if resource == msg.BrokerResource {
 			last = dynamicScope(k)

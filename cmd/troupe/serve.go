@@ -23,6 +23,7 @@ import (
 	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/ops/configcheck"
 	"github.com/troupe/troupe/gateway/ops/doctor"
 )
 
@@ -211,6 +212,13 @@ func (s *settings) warnings() (lines []string) {
 	}
 	for _, u := range auth.FindUnenforced(s.kafkaConfig) {
 		lines = append(lines, printable(u.String(), ""))
+	}
+	// Files and containers are often those of a Kafka broker, with dozens of such configs.
+	typed := slices.DeleteFunc(sortedKeys(s.kafkaConfig), func(key string) bool {
+		return s.container != nil || s.origins["set."+key] == fromFile(s.file)
+	})
+	for _, warning := range configcheck.Static(typed) {
+		lines = append(lines, printable(warning, ""))
 	}
 	return lines
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/node/restore"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/mirror/backup"
@@ -35,7 +36,7 @@ func (s shell) storageRestore() *cobra.Command {
 		Args:    arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := convertUnits(c.ErrOrStderr(), q.Configs); err != nil {
+		if err := prepareConfigs(c.ErrOrStderr(), msg.TopicResource, q.Configs); err != nil {
 			return err
 		}
 		if at, err := parseStart(q.At, time.Now()); err == nil && at.time != nil {

@@ -53,7 +53,7 @@ func (s shell) topicAlter() *cobra.Command {
 		if len(set) == 0 && len(unset) == 0 && partitions == 0 && factor == 0 {
 			return misusef("nothing to change: give --set, --unset or --partitions, or --replication-factor")
 		}
-		if err := convertUnits(c.ErrOrStderr(), set); err != nil {
+		if err := prepareConfigs(c.ErrOrStderr(), msg.TopicResource, set); err != nil {
 			return err
 		}
 		cl, err := r.connect(c.Context())

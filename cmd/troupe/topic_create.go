@@ -43,7 +43,7 @@ func (s shell) topicCreate() *cobra.Command {
 		Args:    arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, names []string) error {
-		if err := convertUnits(c.ErrOrStderr(), configs); err != nil {
+		if err := prepareConfigs(c.ErrOrStderr(), msg.TopicResource, configs); err != nil {
 			return err
 		}
 		admin, err := r.admin(c.Context())

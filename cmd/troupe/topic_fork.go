@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/reset"
 )
@@ -43,7 +44,7 @@ func (s shell) topicFork() *cobra.Command {
 	}
 	c.ValidArgsFunction = completeTopics(&f.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := convertUnits(c.ErrOrStderr(), f.configs); err != nil {
+		if err := prepareConfigs(c.ErrOrStderr(), msg.TopicResource, f.configs); err != nil {
 			return err
 		}
 		f.says, f.timed = c.ErrOrStderr(), c.Flags().Changed("timeout")

@@ -47,7 +47,7 @@ func (s shell) topicRestore() *cobra.Command {
 		Args:    arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := convertUnits(c.ErrOrStderr(), r.configs); err != nil {
+		if err := prepareConfigs(c.ErrOrStderr(), msg.TopicResource, r.configs); err != nil {
 			return err
 		}
 		r.schemaContext = strings.TrimPrefix(r.schemaContext, ".")

@@ -9,13 +9,21 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/configcheck"
 )
 
 // unitsHelp completes the help of a flag whose values go through convertUnits.
 const unitsHelp = "; durations and sizes can have units, as in retention.ms=7d or retention.bytes=1GiB; repeat for more"
 
 var numberWithUnit = regexp.MustCompile(`^[0-9.]+ ?[a-zA-Z]`)
+
+// prepareConfigs converts the units in the configs of a topic or a group, and warns of the configs that have no effect.
+func prepareConfigs(w io.Writer, t msg.ResourceType, configs map[string]string) error {
+	printWarnings(w, configcheck.Dynamic(t, sortedKeys(configs)))
+	return convertUnits(w, configs)
+}
 
 // convertUnits replaces durations and sizes in topic configs by the plain numbers that brokers take, and reports each to w.
 func convertUnits(w io.Writer, configs map[string]string) error {

@@ -86,5 +86,5 @@ func changeNodeSettings(q *request) (any, error) {
 		}
 		return admin.AlterBrokerConfigs(ctx, changes, node)
 	}
-	return nil, q.alterSettings("changing the broker configs", alter)
+	return q.alterSettings(msg.BrokerResource, "changing the broker configs", alter)
 }

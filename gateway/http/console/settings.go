@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/ops/configcheck"
 )
 
 // Setting is a config of a topic or a node, as Kafka's DescribeConfigs answers it.
@@ -126,28 +127,31 @@ func changeSettings(q *request) (any, error) {
 	alter := func(ctx context.Context, admin *kadm.Client, changes []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
 		return admin.AlterTopicConfigs(ctx, changes, name)
 	}
-	return nil, q.alterSettings("changing "+name, alter)
+	return q.alterSettings(msg.TopicResource, "changing "+name, alter)
 }
 
-// alterSettings sets the configs in the body, and resets those with null.
-func (q *request) alterSettings(what string,
-	alter func(context.Context, *kadm.Client, []kadm.AlterConfig) (kadm.AlterConfigsResponses, error)) error {
+// alterSettings sets the configs in the body, and resets those with null. The response has a body only if a config has no effect.
+func (q *request) alterSettings(t msg.ResourceType, what string,
+	alter func(context.Context, *kadm.Client, []kadm.AlterConfig) (kadm.AlterConfigsResponses, error)) (any, error) {
 	var to map[string]*string
 	if err := q.decode(&to); err != nil {
-		return err
+		return nil, err
 	}
 	if len(to) == 0 {
-		return errNoChange
+		return nil, errNoChange
 	}
 	admin, err := q.admin()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var changes []kadm.AlterConfig
+	var set []string
 	for _, key := range slices.Sorted(maps.Keys(to)) {
 		one := kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: to[key]}
 		if one.Value == nil {
 			one.Op = kadm.DeleteConfig
+		} else {
+			set = append(set, key)
 		}
 		changes = append(changes, one)
 	}
@@ -155,12 +159,15 @@ func (q *request) alterSettings(what string,
 	defer cancel()
 	changed, err := alter(ctx, admin, changes)
 	if err != nil {
-		return adminErr(what, err, "")
+		return nil, adminErr(what, err, "")
 	}
 	for _, c := range changed {
 		if err := adminErr(what, c.Err, c.ErrMessage); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	if warnings := configcheck.Dynamic(t, set); warnings != nil {
+		return map[string][]string{"warnings": warnings}, nil
+	}
+	return nil, nil
 }

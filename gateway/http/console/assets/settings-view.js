@@ -1,6 +1,6 @@
 // The list of the configs of a topic or a node.
 import { html, nothing } from './vendor/lit-html.js';
-import { badge, bytes, count, duration, plural } from './ui.js';
+import { badge, bytes, count, duration, plural, toast } from './ui.js';
 
 /**
  * The page's change(setting) and reset(setting) handle the buttons.
@@ -54,6 +54,13 @@ function setting(page, s, instead) {
 export const valueField = (s) => s.type === 'BOOLEAN'
   ? html`<select name="value">${['true', 'false'].map((v) => html`<option ?selected=${s.value === v}>${v}</option>`)}</select>`
   : html`<input name="value" type=${s.sensitive ? 'password' : 'text'} value=${s.value ?? ''} autocomplete="off" spellcheck="false" class="mono">`;
+
+/** Shows the warnings in the response to a change, and reports whether it has any. */
+export function showWarnings(response) {
+  const warnings = response?.warnings ?? [];
+  warnings.forEach((text) => toast(`Warning: ${text}.`, 'warn'));
+  return warnings.length > 0;
+}
 
 /** The value after a reset, and where it comes from. */
 export const otherwise = (s) => `${shown(s, s.otherwise)}, ${sources[s.otherwise_source] ?? s.otherwise_source}`;

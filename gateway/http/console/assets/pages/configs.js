@@ -1,7 +1,7 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api } from '../api.js';
 import { Page } from '../page.js';
-import { otherwise, settingsView, valueField } from '../settings-view.js';
+import { otherwise, settingsView, showWarnings, valueField } from '../settings-view.js';
 import { confirm } from '../ui.js';
 
 const usual = ['auto.create.topics.enable', 'num.partitions', 'default.replication.factor', 'min.insync.replicas', 'log.retention.ms',
@@ -65,7 +65,8 @@ export default class Configs extends Page {
   }
 
   async set(s, value, node) {
-    await api('settings' + (node && `?node=${node}`), { body: { [s.name]: value } });
+    const response = await api('settings' + (node && `?node=${node}`), { body: { [s.name]: value } });
+    if (showWarnings(response)) return '';
     return `${s.name} is ${value === null ? 'reset' : 'changed'} for ${node ? `node ${node}` : 'all nodes'}.`;
   }
 }

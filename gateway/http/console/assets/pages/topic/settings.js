@@ -1,6 +1,6 @@
 import { html } from '../../vendor/lit-html.js';
 import { api } from '../../api.js';
-import { otherwise, settingsView, valueField } from '../../settings-view.js';
+import { otherwise, settingsView, showWarnings, valueField } from '../../settings-view.js';
 import { confirm } from '../../ui.js';
 import { TopicPage } from './topic.js';
 
@@ -38,8 +38,9 @@ export default class Settings extends TopicPage {
   }
 
   async set(s, value) {
-    await api(this.at + '/settings', { body: { [s.name]: value } });
+    const response = await api(this.at + '/settings', { body: { [s.name]: value } });
     this.summarize();
+    if (showWarnings(response)) return '';
     return value === null ? `${s.name} is reset.` : `${s.name} is ${value || 'empty'} now.`;
   }
 }

@@ -1,0 +1,45 @@
+// Package configcheck finds the configs that a cluster accepts, so that Kafka's tools work, but does not act on.
+package configcheck
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata/configs"
+)
+
+// NoEffect begins the Effect of a config that has none.
+const NoEffect = "Accepted; has no effect here: "
+
+// Static returns a warning for each of the broker configs that has no effect when a node is started with it.
+func Static(keys []string) (warnings []string) {
+	for _, key := range keys {
+		warnings = appendIgnored(warnings, msg.BrokerResource, key)
+	}
+	return warnings
+}
+
+// Dynamic returns a warning for each of the configs that has no effect when it is set in a running cluster. Warnings have no values, which
+// may be secrets.
+func Dynamic(t msg.ResourceType, keys []string) (warnings []string) {
+	for _, key := range keys {
+		if k, known := configs.Lookup(t, key); known && t == msg.BrokerResource && k.IsStaticOnly() {
+			warnings = append(warnings, key+" is stored, but has no effect; set it where the node is started")
+		}
+		warnings = appendIgnored(warnings, t, key)
+	}
+	return warnings
+}
+
+func appendIgnored(warnings []string, t msg.ResourceType, key string) []string {
+	k, known := configs.Lookup(t, key)
+	if !known {
+		return warnings
+	}
+	reason, ignored := strings.CutPrefix(k.Effect, NoEffect)
+	if !ignored {
+		return warnings
+	}
+	return append(warnings, fmt.Sprintf("%s has no effect in Troupe: %s", key, strings.TrimSuffix(reason, ".")))
+}
