@@ -71,16 +71,23 @@ func parseConsumeStart(text string, now time.Time) (consumeStart, error) {
 	return consumeStart{startAt: at}, err
 }
 
-// resolve converts s for package client.
+// resolve converts s for package client. In a partition that lacks an offset, it starts at the nearest one, of which a consumer would warn.
 func (s consumeStart) resolve(ctx context.Context, cl client.Client, topic string) (client.Start, error) {
-	if s.beforeEnd == 0 {
-		return s.start(), nil
+	start := s.start()
+	if s.beforeEnd > 0 {
+		offsets, err := cl.Admin().Offsets(ctx, topic, client.Latest())
+		if err != nil {
+			return start, err
+		}
+		for p, end := range offsets {
+			offsets[p] = end - s.beforeEnd
+		}
+		start = client.AtOffsets(offsets)
+	} else if s.offset == nil {
+		return start, nil
 	}
-	offsets, err := cl.Admin().Offsets(ctx, topic, client.Latest())
-	for p, end := range offsets {
-		offsets[p] = max(end-s.beforeEnd, 0)
-	}
-	return client.AtOffsets(offsets), err
+	nearest, err := cl.Admin().Offsets(ctx, topic, start)
+	return client.AtOffsets(nearest), err
 }
 
 func (s startAt) position() overview.Position {

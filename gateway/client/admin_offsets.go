@@ -119,15 +119,7 @@ func (a natsAdmin) commitOutside(ctx context.Context, group string, next map[Top
 }
 
 func (a natsAdmin) offsets(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]int64, error) {
-	positions, err := a.lookUpPositions(ctx, topic, partitions, at)
-	if err != nil {
-		return nil, err
-	}
-	offsets := map[int32]int64{}
-	for p, position := range positions {
-		offsets[p] = position.offset
-	}
-	return offsets, nil
+	return a.backend.locate(ctx, topic, partitions, at, false)
 }
 
 func (a memoryAdmin) commitOutside(_ context.Context, group string, next map[TopicPartition]int64) error {

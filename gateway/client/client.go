@@ -84,7 +84,7 @@ func splitURL(url string) (scheme string, hosts []string, err error) {
 type backend interface {
 	newSender(c publisherConfig) (sender, error)
 	newTransactionalSender(id string, timeout time.Duration, c publisherConfig) (transactionalSender, error)
-	newReader(ctx context.Context, topic string, c consumerConfig) (reader, error)
+	newReader(ctx context.Context, read *topicRead) (reader, error)
 	joinGroup(ctx context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (groupSession, error)
 	joinWithoutReading(ctx context.Context, group string, topics []string, c groupConfig, listener rebalanceListener) (memberSession, error)
 	newFetcher(r *PartitionReader) (fetcher, error)

@@ -9,9 +9,9 @@ import (
 // Consumer reads a topic without a consumer group, and commits no offsets.
 type Consumer interface {
 	// Messages yields messages from the consumer's start on, in order within each partition. At the end it waits for
-	// more, unless UntilEnd is set. The loop ends when ctx ends (without an error), when it is left, or after an
-	// error; another call begins at the start again. Partitions that are added to the topic meanwhile are read, too,
-	// a minute later at most, except with Partitions, with UntilEnd, or From an offset.
+	// more, unless UntilEnd is set. The loop ends when ctx ends, when it is left, or after an error; another call begins at
+	// the start again. The end of ctx is no error, except for a deadline that cuts UntilEnd short. Partitions that are added to the topic
+	// meanwhile are read from their beginning, a minute later at most, except with Partitions or UntilEnd.
 	Messages(ctx context.Context) iter.Seq2[Message, error]
 }
 
@@ -26,11 +26,13 @@ type consumerConfig struct {
 	readCommitted bool
 	maxBytes      int32
 	maxWait       time.Duration
+	// awaitsTransactions makes the end that of the log, also with readCommitted.
+	awaitsTransactions bool
 }
 
 // followsNewPartitions reports whether partitions that are added later are read, too.
 func (c *consumerConfig) followsNewPartitions() bool {
-	return c.partitions == nil && !c.untilEnd && c.start.kind != atOffset
+	return c.partitions == nil && !c.untilEnd
 }
 
 func configureConsumer(opts []ConsumerOption) consumerConfig {
@@ -48,9 +50,17 @@ func From(s Start) ConsumerOption { return func(c *consumerConfig) { c.start = s
 func Partitions(p ...int32) ConsumerOption { return func(c *consumerConfig) { c.partitions = p } }
 
 // UntilEnd ends the loop after the messages that the topic has when reading begins. With ReadCommitted, these are the ones
-// before the first message of an open transaction. If a partition can't be read for longer than the client's timeout, and no
-// other one advances, the loop ends with the error.
+// before the first message of an open transaction, which is logged: see AwaitTransactions.
+//
+// If the context's deadline passes before the end, the loop ends with an error that is both ErrTimedOut and context.DeadlineExceeded. If a
+// partition can't be read for longer than the client's timeout, and no other one advances, the loop ends with the partition's error.
 func UntilEnd() ConsumerOption { return func(c *consumerConfig) { c.untilEnd = true } }
+
+// AwaitTransactions makes UntilEnd with ReadCommitted wait for the transactions that are open when reading begins, so that the loop
+// yields every message that was acknowledged before. If a publisher has died, that takes until its transaction times out.
+func AwaitTransactions() ConsumerOption {
+	return func(c *consumerConfig) { c.awaitsTransactions = true }
+}
 
 // OnEndOffset sets a function that is called, before the first message, with the offset at which UntilEnd stops in each partition.
 // Transaction markers and aborted messages may lie between the last message and that offset.

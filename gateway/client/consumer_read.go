@@ -5,12 +5,14 @@ import (
 	"errors"
 	"io"
 	"iter"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // reader is the part of a consumer's loop that depends on the protocol.
 type reader interface {
 	// poll returns the next messages, in order within each partition. It waits for at least one; if ctx ends first,
-	// it returns ctx's error. It returns io.EOF when everything that the consumer wants has been read.
+	// it returns ctx's error. It returns io.EOF, with the last messages, when everything that the consumer wants has been read.
 	poll(ctx context.Context) ([]Message, error)
 	close()
 }
@@ -44,10 +46,11 @@ func (c *consumer) yieldMessages(ctx context.Context, yield func(Message, error)
 		return err
 	}
 	defer done()
-	r, err := c.client.backend.newReader(ctx, c.topic, c.cfg)
+	read := &topicRead{consumerConfig: c.cfg, cfg: &c.client.cfg, topic: c.topic}
+	r, err := c.client.backend.newReader(ctx, read)
 	if err != nil {
 		if ctx.Err() != nil {
-			return loopError(ctx)
+			return c.interruption(ctx)
 		}
 		return err
 	}
@@ -60,14 +63,25 @@ func (c *consumer) yieldMessages(ctx context.Context, yield func(Message, error)
 			}
 		}
 		switch {
-		case ctx.Err() != nil:
+		case err == io.EOF: // an error that only wraps it is that of a lost connection
+			read.reportOpenTransactions()
 			return loopError(ctx)
-		case errors.Is(err, io.EOF):
-			return nil
+		case ctx.Err() != nil:
+			return c.interruption(ctx)
 		case err != nil:
 			return err
 		}
 	}
+}
+
+// interruption returns the error of a loop whose context has ended before its messages. Programs stop by cancelling, so that is no error.
+func (c *consumer) interruption(ctx context.Context) error {
+	if c.cfg.untilEnd && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		e := errorf(kerr.RequestTimedOut, "reading %s: the context's deadline has passed before the end was reached", c.topic)
+		e.deadlineExceeded = true
+		return e
+	}
+	return loopError(ctx)
 }
 
 // yieldMessage yields one message, and reports whether the loop wants more.

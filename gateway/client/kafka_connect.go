@@ -19,11 +19,14 @@ import (
 const metadataMinAge = 500 * time.Millisecond
 
 // kafkaBackend connects to a cluster over Kafka's protocol, with franz-go. Each publisher, consumer and group member
-// has a franz-go client of its own, because their options are options of a client. adminClient has another one.
+// has a franz-go client of its own, because their options are options of a client. Bounded reads borrow theirs, and adminClient has
+// another one.
 type kafkaBackend struct {
-	cfg         *config
-	seeds       seeds
-	adminClient *kafkaAdmin
+	cfg          *config
+	seeds        seeds
+	routes       kafkaRoutes
+	fetchClients fetchClients
+	adminClient  *kafkaAdmin
 	// knowsConditions is set once the cluster has shown that it evaluates conditions.
 	knowsConditions atomic.Bool
 }
@@ -83,6 +86,7 @@ func (b *kafkaBackend) options(opts []kgo.Opt) ([]kgo.Opt, error) {
 func (b *kafkaBackend) admin() Admin { return b.adminClient }
 
 func (b *kafkaBackend) close() error {
+	b.fetchClients.close()
 	b.adminClient.cl.Close()
 	return nil
 }

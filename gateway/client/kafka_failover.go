@@ -18,7 +18,7 @@ func isFailover(err error) bool {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return slices.Contains(failoverCodes, code)
 	}
-	return err != nil && !errors.Is(err, kgo.ErrClientClosed)
+	return err != nil && !errors.Is(err, kgo.ErrClientClosed) && !errors.Is(err, ErrClosed)
 }
 
 // awaitFailover repeats a lookup while its leader or coordinator is missing or can't be reached, for which franz-go does not

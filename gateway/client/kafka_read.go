@@ -3,10 +3,7 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -14,25 +11,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// kafkaReader reads a topic without a group.
+// kafkaReader reads a topic without a group, and without an end.
 type kafkaReader struct {
+	*topicRead
 	backend *kafkaBackend
-	cfg     consumerConfig
 	cl      *kgo.Client
-	topic   string
-	// endOffsets holds the end offset of each partition that has not been read to its end. It is nil if the reader has
-	// no end.
-	endOffsets map[int32]int64
 	// nextOffsets holds the offset after the last message that was read of each partition, or else its start, if that is known.
 	nextOffsets map[int32]int64
-	// failingSince is when one of them could not be read for the first time since all could.
-	failingSince time.Time
 	// stopFollowing ends the goroutine that looks for new partitions, and waits for it.
 	stopFollowing func()
 }
 
-func (b *kafkaBackend) newReader(ctx context.Context, topic string, c consumerConfig) (reader, error) {
-	r := &kafkaReader{backend: b, cfg: c, topic: topic}
+func (b *kafkaBackend) newReader(ctx context.Context, read *topicRead) (reader, error) {
+	if read.untilEnd {
+		return b.newBoundedReader(ctx, read)
+	}
+	r := &kafkaReader{topicRead: read, backend: b}
 	if err := r.open(ctx); err != nil {
 		return nil, err
 	}
@@ -41,7 +35,7 @@ func (b *kafkaBackend) newReader(ctx context.Context, topic string, c consumerCo
 
 // open starts to read, with a new franz-go client.
 func (r *kafkaReader) open(ctx context.Context) error {
-	c := r.cfg
+	c := r.consumerConfig
 	starts, err := r.startOffsets(ctx)
 	if err != nil {
 		return err
@@ -90,6 +84,7 @@ func (r *kafkaReader) followNewPartitions(ctx context.Context, cl *kgo.Client, k
 			continue // poll reports if the topic is gone
 		}
 		for ; known < len(info.Partitions); known++ {
+			r.reportAdded(info.Partitions[known].Partition)
 			start := map[int32]kgo.Offset{info.Partitions[known].Partition: kafkaStart(Earliest())}
 			cl.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.topic: start})
 		}
@@ -99,76 +94,30 @@ func (r *kafkaReader) followNewPartitions(ctx context.Context, cl *kgo.Client, k
 // reopen continues at the beginning of a topic that was deleted and created again, because franz-go does not read a
 // topic whose id has changed.
 func (r *kafkaReader) reopen(ctx context.Context) error {
-	if r.cfg.untilEnd {
-		return io.EOF // the messages that were to be read are deleted
+	if err := r.reportReplaced(); err != nil {
+		return err
 	}
-	r.backend.cfg.lossLog().Warn("the topic was deleted and created again; reading continues at its beginning", "topic", r.topic)
 	r.close()
-	r.cfg.start = Earliest()
+	r.start = Earliest()
 	return r.open(ctx)
 }
 
-// startOffsets returns where to start in each partition that has messages to read.
+// startOffsets returns where to start in each partition.
 func (r *kafkaReader) startOffsets(ctx context.Context) (map[int32]kgo.Offset, error) {
-	c, admin := r.cfg, r.backend.adminClient
-	info, err := admin.Topic(ctx, r.topic)
-	if err != nil {
-		return nil, err
-	}
-	partitions, err := selectPartitions(info, c.partitions)
-	if err != nil {
-		return nil, err
-	}
 	starts := map[int32]kgo.Offset{}
 	r.nextOffsets = map[int32]int64{}
-	if c.followsNewPartitions() {
-		for _, p := range partitions { // franz-go resolves the offsets, and waits for partitions without a leader
-			starts[p] = kafkaStart(c.start)
+	if r.followsNewPartitions() && r.start.kind != atOffset {
+		info, err := r.backend.adminClient.Topic(ctx, r.topic)
+		for _, p := range info.Partitions { // franz-go resolves the offsets, and waits for partitions without a leader
+			starts[p.Partition] = kafkaStart(r.start)
 		}
-		return starts, nil
+		return starts, err
 	}
-	from, err := r.backend.locate(ctx, r.topic, c.partitions, c.start, c.readCommitted)
-	if err != nil {
-		return nil, err
+	spans, err := r.plan(ctx, r.backend)
+	for _, s := range spans {
+		starts[s.partition], r.nextOffsets[s.partition] = kgo.NewOffset().At(s.from.offset), s.from.offset
 	}
-	var ends map[int32]int64
-	if c.untilEnd {
-		if ends, err = admin.endOffsets(ctx, r.topic, c.partitions, c.readCommitted); err != nil {
-			return nil, err
-		}
-		r.endOffsets = map[int32]int64{}
-	}
-	for _, p := range partitions {
-		if c.untilEnd {
-			c.onEnd(p, ends[p])
-			if from[p] >= ends[p] {
-				continue
-			}
-			r.endOffsets[p] = ends[p]
-		}
-		starts[p], r.nextOffsets[p] = kgo.NewOffset().At(from[p]), from[p]
-	}
-	return starts, nil
-}
-
-// selectPartitions returns the partitions to read: those that were named, which must exist, or all.
-func selectPartitions(info TopicInfo, named []int32) ([]int32, error) {
-	var all []int32
-	for _, p := range info.Partitions {
-		all = append(all, p.Partition)
-	}
-	if named == nil {
-		return all, nil
-	}
-	named = slices.Compact(slices.Sorted(slices.Values(named)))
-	for _, p := range named {
-		if !slices.Contains(all, p) {
-			e := *ErrUnknownTopic
-			e.Message = fmt.Sprintf("reading partition %d of %s: it has %d, from 0 on", p, info.Name, len(all))
-			return nil, &e
-		}
-	}
-	return named, nil
+	return starts, err
 }
 
 func kafkaStart(s Start) kgo.Offset {
@@ -183,18 +132,7 @@ func kafkaStart(s Start) kgo.Offset {
 }
 
 func (r *kafkaReader) poll(ctx context.Context) ([]Message, error) {
-	if r.endOffsets != nil && len(r.endOffsets) == 0 {
-		return nil, io.EOF
-	}
-	fetches, quiet := r.pollFetches(ctx)
-	for ; quiet; fetches, quiet = r.pollFetches(ctx) {
-		if err := r.checkRemaining(ctx); err != nil {
-			return nil, err
-		}
-		if len(r.endOffsets) == 0 {
-			return nil, io.EOF
-		}
-	}
+	fetches := r.cl.PollFetches(ctx)
 	outOfRange := takeOutOfRange(fetches)
 	if ctx.Err() == nil && deletedTopics(fetches) != nil {
 		return nil, r.reopen(ctx)
@@ -204,7 +142,7 @@ func (r *kafkaReader) poll(ctx context.Context) ([]Message, error) {
 	}
 	messages := make([]Message, 0, fetches.NumRecords())
 	fetches.EachRecord(func(rec *kgo.Record) {
-		if r.beforeEnd(rec) && !rec.Attrs.IsControl() {
+		if !rec.Attrs.IsControl() {
 			messages = append(messages, messageFromRecord(rec))
 		}
 	})
@@ -237,16 +175,12 @@ func takeOutOfRange(fetches kgo.Fetches) (partitions []TopicPartition) {
 
 // skipMissing continues a partition whose log does not have the next offset.
 func (r *kafkaReader) skipMissing(ctx context.Context, tp TopicPartition) error {
-	if _, open := r.endOffsets[tp.Partition]; r.cfg.untilEnd && !open {
-		r.cl.PauseFetchPartitions(groupByTopic([]TopicPartition{tp}))
-		return nil
-	}
 	missing, known := r.nextOffsets[tp.Partition]
 	if !known {
 		missing = -1
 	}
 	next, err := offsetAfterMissing(ctx, r.backend, tp, missing)
-	if repeatable(err) && !r.cfg.untilEnd {
+	if repeatable(err) {
 		return nil // the next fetch fails in the same way
 	} else if err != nil {
 		return err
@@ -254,18 +188,6 @@ func (r *kafkaReader) skipMissing(ctx context.Context, tp TopicPartition) error 
 	r.nextOffsets[tp.Partition] = next
 	r.cl.SetOffsets(epochOffsets(map[TopicPartition]int64{tp: next}))
 	return r.backend.cfg.reportSkip("", tp, missing, next)
-}
-
-// beforeEnd reports whether a record lies before the end of its partition. It also records that the end is reached.
-func (r *kafkaReader) beforeEnd(rec *kgo.Record) bool {
-	if r.endOffsets == nil {
-		return true
-	}
-	end, open := r.endOffsets[rec.Partition]
-	if open && rec.Offset+1 >= end {
-		delete(r.endOffsets, rec.Partition)
-	}
-	return open && rec.Offset < end
 }
 
 func (r *kafkaReader) close() {

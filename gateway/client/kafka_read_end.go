@@ -1,117 +1,263 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
+	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A consumer of committed messages that reads until the end may find that the last ones before it are aborted. franz-go
-// skips these and waits for later ones. If their marker is after the end, behind the start of an open transaction, nothing
-// shows that the end was reached:
+// kafkaBoundedReader reads a topic until its end. It sends the fetches itself, because franz-go's consumer describes the whole topic before
+// it begins, retries a partition that can't be read for ever, and does not tell how far it has skipped aborted messages.
 //
-//	offset   0    1    2
-//	         A    B    -A    the end is 1, as B is open, and A was aborted by -A
-//
-// So while there are no messages, the reader itself looks at what remains before the end. That also shows whether a partition
-// can't be read, on which franz-go retries for ever.
+// Each node has one fetch in flight, also while the application handles messages. Requests run on goroutines of their own, which return a
+// step. Only poll runs the steps, so the fields need no lock.
+type kafkaBoundedReader struct {
+	*topicRead
+	backend *kafkaBackend
+	cl      *fetchClient
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+	steps   chan readStep
 
-// endCheckInterval is how long a reader waits for messages before it looks at what remains.
-const endCheckInterval = 500 * time.Millisecond
-
-// pollFetches returns the next fetches. quiet reports that there were none for a while, and that the reader should call
-// checkRemaining.
-func (r *kafkaReader) pollFetches(ctx context.Context) (fetches kgo.Fetches, quiet bool) {
-	if r.endOffsets == nil {
-		return r.cl.PollFetches(ctx), false
-	}
-	waitCtx, cancel := context.WithTimeout(ctx, endCheckInterval)
-	defer cancel()
-	fetches = r.cl.PollFetches(waitCtx)
-	return fetches, ctx.Err() == nil && errors.Is(fetches.Err0(), context.DeadlineExceeded)
+	// open has the partitions that are not read to their end, those first that have waited longest for messages.
+	open []*boundedPartition
+	// fetching has the nodes with a fetch in flight, and routing is set while the leaders are looked up.
+	fetching map[int32]bool
+	routing  bool
+	// topicID may be that of a deleted topic, from a cached route, until it is confirmed by a new route or a fetch.
+	topicID   TopicID
+	confirmed bool
+	// rack is cleared when a follower fails, so that the leaders serve the rest.
+	rack string
+	// failingSince is when the first request that has failed since the last progress began. reroutes counts the lookups since then.
+	failingSince time.Time
+	reroutes     int
+	unreadable   unreadable
 }
 
-// checkRemaining ends the partitions in which no messages remain before the end. It returns an error once a partition
-// can't be read for longer than the client's timeout.
-func (r *kafkaReader) checkRemaining(ctx context.Context) error {
-	err := r.skipAborted(ctx)
-	switch {
-	case err == nil:
-		r.failingSince = time.Time{}
-	case r.failingSince.IsZero():
-		r.failingSince = time.Now()
-	case time.Since(r.failingSince) >= r.backend.cfg.timeout:
-		return err
-	}
-	return nil
+// readStep applies the result of a request, and returns its messages.
+type readStep func(ctx context.Context) ([]Message, error)
+
+type boundedPartition struct {
+	number    int32
+	next, end int64
+	// node serves the next fetch, and differs from leader after a redirect to a follower. It is noLeader until the next route.
+	leader, node int32
+	lastAdvance  time.Time
 }
 
-// skipAborted ends the partitions in which only aborted messages and markers remain before the end.
-func (r *kafkaReader) skipAborted(ctx context.Context) error {
-	listCtx, cancel := r.backend.cfg.withTimeout(ctx)
-	defer cancel()
-	topics, err := r.backend.adminClient.cl.ListTopics(listCtx, r.topic)
+func (b *kafkaBackend) newBoundedReader(ctx context.Context, read *topicRead) (reader, error) {
+	spans, err := read.plan(ctx, b)
 	if err != nil {
-		return wrapError("reading "+r.topic, err)
+		return nil, err
 	}
-	t := topics[r.topic]
-	return r.probePartitions(ctx, func(ctx context.Context, p int32) (int64, error) {
-		return r.fetchAborted(ctx, r.cl.Broker(int(t.Partitions[p].Leader)), t.ID, p)
-	}, func() bool { return r.cl.BufferedFetchRecords() > 0 })
+	r := &kafkaBoundedReader{topicRead: read, backend: b, steps: make(chan readStep), fetching: map[int32]bool{}, rack: b.cfg.rack,
+		unreadable: unreadable{cfg: b.cfg}}
+	for _, s := range slices.DeleteFunc(spans, readSpan.isEmpty) {
+		r.open = append(r.open, &boundedPartition{number: s.partition, next: s.from.offset, end: s.end, node: noLeader})
+		r.topicID, r.confirmed = s.from.topicID, s.from.topicID != TopicID{}
+	}
+	if route := b.routes.cached(read.topic); route != nil && (!r.confirmed || route.id == r.topicID) {
+		r.topicID = route.id
+		_ = r.follow(route) // poll looks the missing leaders up
+	}
+	if r.cl, err = b.borrowFetchClient(); err != nil {
+		return nil, err
+	}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	return r, nil
 }
 
-// probePartitions advances each partition as far as fetch skips. A node delays a fetch whose records are in object storage, so each
-// fetch has its own timeout, and the remaining partitions are left for the next check once there are messages to deliver.
-func (r *kafkaReader) probePartitions(ctx context.Context, fetch func(context.Context, int32) (int64, error), hasMessages func() bool,
-) error {
-	for p, end := range r.endOffsets {
-		for r.nextOffsets[p] < end {
-			fetchCtx, cancel := r.backend.cfg.withTimeout(ctx)
-			next, err := fetch(fetchCtx, p)
-			cancel()
-			if err != nil {
-				return wrapError(fmt.Sprintf("reading partition %d of %s", p, r.topic), err)
-			}
-			if next == r.nextOffsets[p] {
-				break
-			}
-			r.nextOffsets[p] = next
+func (r *kafkaBoundedReader) poll(ctx context.Context) (messages []Message, err error) {
+	for err == nil {
+		r.open = slices.DeleteFunc(r.open, func(p *boundedPartition) bool { return p.next >= p.end })
+		if len(r.open) == 0 {
+			return messages, io.EOF
 		}
-		if r.nextOffsets[p] >= end {
-			delete(r.endOffsets, p)
-		}
-		if hasMessages() {
+		r.sendRequests()
+		if len(messages) > 0 {
 			break
 		}
+		select {
+		case step := <-r.steps:
+			messages, err = step(ctx)
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
 	}
+	return messages, err
+}
+
+func (r *kafkaBoundedReader) close() {
+	r.cancel()
+	r.running.Wait()
+	r.backend.fetchClients.giveBack(r.cl)
+}
+
+// sendRequests fetches from each idle node, and looks up the leaders if one is missing.
+func (r *kafkaBoundedReader) sendRequests() {
+	slices.SortStableFunc(r.open, func(p, q *boundedPartition) int { return p.lastAdvance.Compare(q.lastAdvance) })
+	byNode := map[int32][]*boundedPartition{}
+	for _, p := range r.open {
+		if !r.fetching[p.node] {
+			byNode[p.node] = append(byNode[p.node], p)
+		}
+	}
+	for node, partitions := range byNode {
+		if node != noLeader {
+			r.startFetch(node, partitions)
+		} else if !r.routing {
+			r.startRouting()
+		}
+	}
+}
+
+// start runs a request, and passes its step to poll.
+func (r *kafkaBoundedReader) start(request func() readStep) {
+	r.running.Go(func() {
+		select {
+		case r.steps <- request():
+		case <-r.ctx.Done():
+		}
+	})
+}
+
+func (r *kafkaBoundedReader) startRouting() {
+	backoff := min(time.Duration(r.reroutes)*metadataMinAge/5, metadataMinAge)
+	r.routing = true
+	r.reroutes++
+	r.start(func() readStep {
+		sleepRealTime(r.ctx, backoff)
+		ctx, cancel := r.cfg.withTimeout(r.ctx)
+		defer cancel()
+		began := time.Now()
+		route, err := r.backend.routes.request(ctx, r.cl.Client, r.topic)
+		took := time.Since(began)
+		return func(context.Context) ([]Message, error) { return nil, r.applyRoute(route, err, took) }
+	})
+}
+
+func (r *kafkaBoundedReader) applyRoute(route *kafkaRoute, err error, took time.Duration) error {
+	r.routing = false
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		return errorf(kerr.UnknownTopicOrPartition, "reading %s: the topic was deleted", r.topic)
+	case err != nil:
+		return r.noteFailure(wrapError("reading "+r.topic, err), took)
+	case r.confirmed && route.id != r.topicID:
+		r.open = nil
+		return r.reportReplaced()
+	}
+	r.topicID, r.confirmed = route.id, true
+	return r.noteFailure(r.follow(route), took)
+}
+
+// follow gives a leader to the partitions that lack one. It returns the error of a partition that is still without.
+func (r *kafkaBoundedReader) follow(route *kafkaRoute) (failed error) {
+	for _, p := range r.open {
+		if p.node != noLeader {
+			continue
+		}
+		leader, err := route.leader(p.number)
+		p.leader, p.node = leader, leader
+		if err != nil {
+			failed = wrapError(r.operationIn(p), err)
+		}
+	}
+	return failed
+}
+
+func (r *kafkaBoundedReader) startFetch(node int32, partitions []*boundedPartition) {
+	r.fetching[node] = true
+	fetch := r.newFetch(partitions)
+	r.start(func() readStep {
+		began := time.Now()
+		results := fetch.send(r.ctx, r.cl, node)
+		took := time.Since(began)
+		return func(ctx context.Context) (messages []Message, failed error) {
+			r.fetching[node] = false
+			for _, p := range partitions {
+				result := results.of(p.number)
+				if result.err == nil && result.next > p.next {
+					r.confirmed, r.failingSince, r.reroutes = true, time.Time{}, 0
+					p.next, p.lastAdvance = result.next, time.Now()
+				} else {
+					failed = cmp.Or(failed, r.applyStandstill(ctx, p, result, took))
+				}
+			}
+			return results.messages, failed
+		}
+	})
+}
+
+// applyStandstill takes the result of a fetch that has not advanced a partition. A node returns nothing while it loads records from object
+// storage, behind an open transaction, and if other partitions have filled the response.
+func (r *kafkaBoundedReader) applyStandstill(ctx context.Context, p *boundedPartition, result partitionResult, took time.Duration) error {
+	err, atFollower := result.err, p.node != p.leader
+	switch {
+	case err != nil && atFollower:
+		p.node, r.rack = p.leader, ""
+		return nil
+	case errors.Is(err, kerr.OffsetOutOfRange):
+		return r.skipMissing(ctx, p, took)
+	case err != nil:
+	case atFollower:
+		p.node = p.leader // which knows whether the follower is still in sync
+		return nil
+	case result.preferred >= 0:
+		p.node = result.preferred
+		return nil
+	case 0 <= result.highWatermark && result.highWatermark < p.end:
+		err = fmt.Errorf("the log ends at offset %d, and no longer at %d", result.highWatermark, p.end)
+	default:
+		return nil
+	}
+	p.node = noLeader
+	return r.noteFailure(wrapError(r.operationIn(p), err), took)
+}
+
+// skipMissing continues a partition whose log does not have the next offset.
+func (r *kafkaBoundedReader) skipMissing(ctx context.Context, p *boundedPartition, took time.Duration) error {
+	tp, missing := TopicPartition{r.topic, p.number}, p.next
+	next, err := offsetAfterMissing(ctx, r.backend, tp, missing)
+	if err != nil {
+		return err
+	}
+	if next == missing {
+		p.node = noLeader
+		return r.noteFailure(errorf(kerr.OffsetNotAvailable, "%s: its leader does not have offset %d yet", r.operationIn(p), missing), took)
+	}
+	p.next = next
+	return r.cfg.reportSkip("", tp, missing, next)
+}
+
+// noteFailure returns the error of a request if it is final, or if no partition has advanced for the client's timeout.
+func (r *kafkaBoundedReader) noteFailure(err error, took time.Duration) error {
+	response, isResponse := errors.AsType[*Error](err)
+	if err == nil || isResponse && !response.Retriable || errors.Is(err, errUnreadable) || errors.Is(err, ErrClosed) {
+		return err
+	}
+	if r.failingSince.IsZero() {
+		r.failingSince = time.Now().Add(-took) // the time in which the result has waited for the application does not count
+	}
+	if time.Since(r.failingSince) >= r.cfg.timeout {
+		return err
+	}
+	if errors.Is(err, kerr.KafkaStorageError) {
+		r.unreadable.note(err.Error())
+	}
+	r.cfg.log.Debug("a fetch failed; it will be retried", "topic", r.topic, "error", err)
 	return nil
 }
 
-// fetchAborted fetches messages of a partition from its next offset on, and returns the offset behind those that are aborted.
-func (r *kafkaReader) fetchAborted(ctx context.Context, leader *kgo.Broker, topic [16]byte, p int32) (next int64, err error) {
-	part := kmsg.NewFetchRequestTopicPartition()
-	part.Partition, part.FetchOffset, part.PartitionMaxBytes = p, r.nextOffsets[p], r.cfg.maxBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.MaxBytes = r.cfg.maxBytes
-	opts := kgo.ProcessFetchPartitionOpts{Offset: part.FetchOffset, Topic: r.topic, Partition: p}
-	if r.cfg.readCommitted {
-		req.IsolationLevel, opts.IsolationLevel = 1, kgo.ReadCommitted()
-	}
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: r.topic, TopicID: topic, Partitions: []kmsg.FetchRequestTopicPartition{part}}}
-	resp, err := req.RequestWith(ctx, leader)
-	if err != nil {
-		return 0, err
-	}
-	if len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
-		return part.FetchOffset, nil
-	}
-	fetched, next := kgo.ProcessFetchPartition(opts, &resp.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	if len(fetched.Records) > 0 {
-		next = fetched.Records[0].Offset
-	}
-	return next, fetched.Err
+func (r *kafkaBoundedReader) operationIn(p *boundedPartition) string {
+	return fmt.Sprintf("reading partition %d of %s", p.number, r.topic)
 }

@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"slices"
 )
 
 // memoryTurnBytes is how much a poll returns of each partition, so that a backlog in one does not hold up the others.
@@ -10,56 +12,58 @@ const memoryTurnBytes = 1 << 20
 
 // memoryReader reads a topic without a group.
 type memoryReader struct {
+	*topicRead
 	backend     *memoryBackend
-	topicName   string
-	topic       *memoryTopic    // differs from the topic of that name after the topic was deleted and created again
+	log         *memoryTopic    // differs from the topic of that name after the topic was deleted and created again
+	open        []int32         // the partitions to read
 	nextOffsets map[int32]int64 // by partition
-	endOffsets  map[int32]int64 // nil: read without end
-	// followsNewPartitions reports whether partitions that are added later are read, too.
-	followsNewPartitions bool
-	partitions           []int32 // the partitions to read
-	committed            bool    // leave out messages of open and aborted transactions
+	endOffsets  map[int32]int64 // by partition, with untilEnd
 }
 
-func (b *memoryBackend) newReader(_ context.Context, topic string, c consumerConfig) (reader, error) {
-	r, err := b.openReader(topic, c)
+func (b *memoryBackend) newReader(ctx context.Context, read *topicRead) (reader, error) {
+	b.mu.Lock()
+	t, err := b.lookUpTopic("reading", read.topic)
+	b.mu.Unlock() // the plan calls the application, which may call the client
 	if err != nil {
 		return nil, err
 	}
-	if c.untilEnd {
-		for _, p := range r.partitions {
-			c.onEnd(p, r.endOffsets[p]) // without the lock, as it may call the client
-		}
+	spans, err := read.plan(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	r := &memoryReader{topicRead: read, backend: b, log: t, nextOffsets: map[int32]int64{}, endOffsets: map[int32]int64{}}
+	for _, s := range slices.DeleteFunc(spans, readSpan.isEmpty) {
+		r.open, r.nextOffsets[s.partition], r.endOffsets[s.partition] = append(r.open, s.partition), s.from.offset, s.end
 	}
 	return r, nil
 }
 
-func (b *memoryBackend) openReader(topic string, c consumerConfig) (*memoryReader, error) {
+func (b *memoryBackend) findPositions(_ context.Context, q positionQuery) (map[int32]logPosition, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	t, err := b.lookUpTopic("reading", topic)
+	t, err := b.lookUpTopic(fmt.Sprintf("looking up %v", q.at), q.topic)
 	if err != nil {
 		return nil, err
 	}
-	r := &memoryReader{backend: b, topicName: topic, topic: t, nextOffsets: t.startsFor(c.start, c.readCommitted),
-		followsNewPartitions: c.followsNewPartitions(), committed: c.readCommitted}
-	if r.partitions, err = selectPartitions(t.describe(topic), c.partitions); err != nil {
+	partitions, err := selectAmong(q.topic, len(t.partitions), q.partitions)
+	if err != nil {
 		return nil, err
 	}
-	if c.untilEnd {
-		r.endOffsets = t.endOffsets(c.readCommitted)
+	offsets, lastStable, positions := t.resolveOffsets(q.at), t.endOffsets(true), map[int32]logPosition{}
+	for _, p := range partitions {
+		positions[p] = logPosition{offset: offsets[p], lastStable: lastStable[p]}
 	}
-	return r, nil
+	return positions, nil
 }
 
 func (r *memoryReader) poll(ctx context.Context) ([]Message, error) {
 	for {
 		messages, done, changed, err := r.readAvailable()
+		if done {
+			return messages, io.EOF
+		}
 		if err != nil || len(messages) > 0 {
 			return messages, err
-		}
-		if done {
-			return nil, io.EOF
 		}
 		if err := waitForChange(ctx, changed); err != nil {
 			return nil, err
@@ -72,31 +76,26 @@ func (r *memoryReader) poll(ctx context.Context) ([]Message, error) {
 func (r *memoryReader) readAvailable() (messages []Message, done bool, changed <-chan struct{}, err error) {
 	r.backend.mu.Lock()
 	defer r.backend.mu.Unlock()
-	t, err := r.backend.lookUpTopic("reading", r.topicName)
+	t, err := r.backend.lookUpTopic("reading", r.topic)
+	if err == nil {
+		err = r.followChanges(t)
+	}
 	if err != nil {
 		return nil, false, nil, err
 	}
-	if t != r.topic {
-		r.topic = t
-		clear(r.nextOffsets)
-		clear(r.endOffsets) // the messages that were to be read are deleted
-	}
-	for r.followsNewPartitions && len(r.partitions) < len(t.partitions) {
-		r.partitions = append(r.partitions, int32(len(r.partitions)))
-	}
-	done = r.endOffsets != nil
-	for _, p := range r.partitions {
+	done = r.untilEnd
+	for _, p := range r.open {
 		end := int64(len(t.partitions[p]))
-		if r.endOffsets != nil {
+		if r.untilEnd {
 			end = r.endOffsets[p]
 		}
 		if next := r.nextOffsets[p]; next < min(t.starts[p], end) {
-			if err := r.backend.cfg.reportSkip("", TopicPartition{r.topicName, p}, next, t.starts[p]); err != nil {
+			if err := r.backend.cfg.reportSkip("", TopicPartition{r.topic, p}, next, t.starts[p]); err != nil {
 				return messages, false, nil, err
 			}
 		}
 		var read []Message
-		read, r.nextOffsets[p] = readLog(t.partitions[p], r.nextOffsets[p], end, r.committed, memoryTurnBytes/messageOverhead)
+		read, r.nextOffsets[p] = readLog(t.partitions[p], r.nextOffsets[p], end, r.readCommitted, memoryTurnBytes/messageOverhead)
 		if n := countWithin(read, memoryTurnBytes); n < len(read) {
 			read, r.nextOffsets[p] = read[:n], read[n].Offset
 		}
@@ -104,6 +103,25 @@ func (r *memoryReader) readAvailable() (messages []Message, done bool, changed <
 		done = done && r.nextOffsets[p] >= end
 	}
 	return messages, done, r.backend.changed, nil
+}
+
+// followChanges continues in a topic that was created again, and in added partitions. The caller holds mu.
+func (r *memoryReader) followChanges(t *memoryTopic) (err error) {
+	if t != r.log {
+		if err := r.reportReplaced(); err != nil {
+			return err
+		}
+		r.log, r.open, r.start = t, nil, Earliest()
+		clear(r.nextOffsets)
+		if !r.untilEnd {
+			r.open, err = selectAmong(r.topic, len(t.partitions), r.partitions)
+		}
+	}
+	for p := int32(len(r.open)); r.followsNewPartitions() && int(p) < len(t.partitions); p++ {
+		r.reportAdded(p)
+		r.open = append(r.open, p)
+	}
+	return err
 }
 
 func (r *memoryReader) close() {}

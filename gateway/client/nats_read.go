@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,7 +13,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -20,9 +20,8 @@ import (
 
 // natsReader reads each partition with a goroutine of its own, which fetches one response ahead of the application.
 type natsReader struct {
+	*topicRead
 	backend *natsBackend
-	topic   string
-	cfg     consumerConfig
 
 	results        chan fetchResult
 	ctx            context.Context
@@ -33,49 +32,27 @@ type natsReader struct {
 	advances atomic.Int64
 }
 
-// fetchResult is the result of a fetch. err says why a partition is no longer read; at its end it is io.EOF.
+// fetchResult is the result of a fetch. err says why a partition is no longer read; with its last messages it is io.EOF.
 type fetchResult struct {
 	messages []Message
 	err      error
 }
 
-func (b *natsBackend) newReader(ctx context.Context, topic string, c consumerConfig) (reader, error) {
-	a := natsAdmin{b}
-	info, err := a.Topic(ctx, topic)
+func (b *natsBackend) newReader(ctx context.Context, read *topicRead) (reader, error) {
+	spans, err := read.plan(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	partitions, err := selectPartitions(info, c.partitions)
-	if err != nil {
-		return nil, err
-	}
-	from, err := a.lookUpPositions(ctx, topic, c.partitions, c.start)
-	if err != nil {
-		return nil, err
-	}
-	var ends map[int32]natsPosition
-	if c.untilEnd {
-		if ends, err = a.lookUpPositions(ctx, topic, c.partitions, Latest()); err != nil {
-			return nil, err
-		}
-	}
-	r := &natsReader{backend: b, topic: topic, cfg: c, results: make(chan fetchResult), openPartitions: len(partitions)}
+	spans = slices.DeleteFunc(spans, readSpan.isEmpty)
+	r := &natsReader{topicRead: read, backend: b, results: make(chan fetchResult), openPartitions: len(spans)}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	for _, p := range partitions {
-		f := &natsFetcher{reader: r, partition: p, topicID: from[p].topicID, endOffset: -1,
-			nextOffset: from[p].startFor(c.start, c.readCommitted)}
-		f.behind = f.nextOffset < from[p].lastStable
-		if ends != nil {
-			f.endOffset = ends[p].offset
-			if c.readCommitted {
-				f.endOffset = ends[p].lastStable
-			}
-			c.onEnd(p, f.endOffset)
-		}
+	for _, s := range spans {
+		f := &natsFetcher{reader: r, partition: s.partition, topicID: model.TopicID(s.from.topicID), nextOffset: s.from.offset,
+			endOffset: s.end, behind: s.from.offset < s.from.lastStable}
 		r.running.Go(f.run)
 	}
-	if c.followsNewPartitions() {
-		r.running.Go(func() { r.followNewPartitions(len(partitions)) })
+	if read.followsNewPartitions() {
+		r.running.Go(func() { r.followNewPartitions(len(spans)) })
 	}
 	return r, nil
 }
@@ -88,7 +65,8 @@ func (r *natsReader) followNewPartitions(known int) {
 			continue // the fetches find out whether the topic is gone
 		}
 		for ; known < len(info.Partitions); known++ {
-			f := &natsFetcher{reader: r, partition: info.Partitions[known].Partition, endOffset: -1}
+			f := &natsFetcher{reader: r, partition: info.Partitions[known].Partition, endOffset: noEnd}
+			r.reportAdded(f.partition)
 			r.running.Go(f.run)
 		}
 	}
@@ -98,11 +76,15 @@ func (r *natsReader) poll(ctx context.Context) ([]Message, error) {
 	for r.openPartitions > 0 {
 		select {
 		case f := <-r.results:
-			if errors.Is(f.err, io.EOF) {
+			if f.err == io.EOF {
 				r.openPartitions--
-				continue
 			}
-			return f.messages, f.err
+			if f.err != io.EOF || r.openPartitions == 0 {
+				return f.messages, f.err
+			}
+			if len(f.messages) > 0 {
+				return f.messages, nil
+			}
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -124,34 +106,29 @@ type natsFetcher struct {
 	topicID    model.TopicID
 	deletedIDs []model.TopicID
 	nextOffset int64
-	endOffset  int64 // -1: none
+	endOffset  int64 // or noEnd
 	behind     bool  // the next fetch is likely to return a backlog
 	requester  *natsRequester
 }
 
 func (f *natsFetcher) run() {
 	r := f.reader
-	err := io.EOF
-	var fetchErr error
-	if f.requester, fetchErr = r.backend.newRequester(); fetchErr != nil {
-		err = fetchErr
-	} else {
-		defer f.requester.close()
-		for f.endOffset < 0 || f.nextOffset < f.endOffset {
-			messages, fetchErr := f.fetch()
-			if r.ctx.Err() != nil {
-				return
-			}
-			if fetchErr != nil {
-				err = fetchErr
-				break
-			}
-			if len(messages) > 0 && !r.deliver(fetchResult{messages: messages}) {
-				return
-			}
+	var err error
+	if f.requester, err = r.backend.newRequester(); err != nil {
+		r.deliver(fetchResult{err: err})
+		return
+	}
+	defer f.requester.close()
+	for err == nil {
+		var messages []Message
+		messages, err = f.fetch()
+		if err == nil && f.endOffset != noEnd && f.nextOffset >= f.endOffset {
+			err = io.EOF
+		}
+		if r.ctx.Err() != nil || (len(messages) > 0 || err != nil) && !r.deliver(fetchResult{messages, err}) {
+			return
 		}
 	}
-	r.deliver(fetchResult{err: err})
 }
 
 func (r *natsReader) deliver(f fetchResult) bool {
@@ -210,11 +187,11 @@ func (f *natsFetcher) fetch() ([]Message, error) {
 func (f *natsFetcher) fetchOnce() ([]Message, error) {
 	r := f.reader
 	request := model.FetchRequest{
-		TopicID: f.topicID, Start: model.Start{Offset: &f.nextOffset}, MaxBytes: int(r.cfg.maxBytes),
-		WaitMillis: int(r.cfg.maxWait.Milliseconds()),
+		TopicID: f.topicID, Start: model.Start{Offset: &f.nextOffset}, MaxBytes: int(r.maxBytes),
+		WaitMillis: int(r.maxWait.Milliseconds()),
 		Format:     model.FormatBatches, Isolation: model.IsolationUncommitted,
 	}
-	if r.cfg.readCommitted {
+	if r.readCommitted {
 		request.Isolation = model.IsolationCommitted
 	}
 	subject := protocol.LeaderFetchSubject
@@ -231,7 +208,7 @@ func (f *natsFetcher) fetchOnce() ([]Message, error) {
 		f.nextOffset = status.LogStart
 		return nil, r.backend.cfg.reportSkip("", TopicPartition{r.topic, f.partition}, missing, status.LogStart)
 	case status.Error.Code == kerr.UnknownTopicID.Code && !slices.Contains(f.deletedIDs, status.TopicID):
-		f.followNewTopic(&status)
+		err = cmp.Or(f.followNewTopic(&status), err)
 	}
 	if err != nil {
 		return nil, err
@@ -271,14 +248,14 @@ func (r *natsRequester) fetch(ctx context.Context, subject string, backlog bool,
 }
 
 // followNewTopic continues with the topic that has replaced the one that was read.
-func (f *natsFetcher) followNewTopic(status *model.FetchStatus) {
-	f.reader.backend.cfg.lossLog().Warn("the topic was deleted and created again; reading continues at its beginning",
-		"topic", f.reader.topic, "partition", f.partition, "next", f.nextOffset, "start", status.LogStart)
+func (f *natsFetcher) followNewTopic(status *model.FetchStatus) error {
+	err := f.reader.reportReplaced("partition", f.partition, "next", f.nextOffset, "start", status.LogStart)
 	f.deletedIDs = append(f.deletedIDs, f.topicID)
 	f.topicID, f.nextOffset = status.TopicID, status.LogStart
 	if f.endOffset >= 0 {
 		f.endOffset = 0 // the messages that were to be read are deleted
 	}
+	return err
 }
 
 // decodeMessages decodes the messages of a response, and sets the offset at which to continue.
@@ -300,103 +277,4 @@ func (f *natsFetcher) decodeMessages(runs []batchRun, next int64) ([]Message, er
 	}
 	f.nextOffset = next
 	return all, nil
-}
-
-// Offsets asks the leader of each partition.
-func (a natsAdmin) Offsets(ctx context.Context, topic string, at Start) (map[int32]int64, error) {
-	return a.offsets(ctx, topic, nil, at)
-}
-
-// natsPosition is an offset, and the id of the topic to which it belongs. lastStable is where the partition's first open
-// transaction begins, or its end if there is none.
-type natsPosition struct {
-	topicID            model.TopicID
-	offset, lastStable int64
-}
-
-// concurrentSearches is how many partitions are searched by time at once. Each may take several round trips to object storage, and all
-// share one timeout.
-const concurrentSearches = 64
-
-// lookUpPositions resolves at in the given partitions, or in all if there are none.
-func (a natsAdmin) lookUpPositions(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]natsPosition, error) {
-	ctx, cancel := a.backend.cfg.withTimeout(ctx)
-	defer cancel()
-	info, err := a.Topic(ctx, topic)
-	if err != nil {
-		return nil, err
-	}
-	if partitions, err = selectPartitions(info, partitions); err != nil {
-		return nil, err
-	}
-	found, workers := make([]natsPosition, len(partitions)), 1
-	if at.kind == atTime {
-		workers = min(len(partitions), concurrentSearches)
-	}
-	lookups, ctx := errgroup.WithContext(ctx)
-	for first := range workers {
-		lookups.Go(func() error {
-			requester, err := a.backend.newRequester()
-			if err != nil {
-				return err
-			}
-			defer requester.close()
-			for i := first; i < len(partitions) && err == nil; i += workers {
-				found[i], err = a.lookUpPosition(ctx, requester, topic, partitions[i], at)
-			}
-			return err
-		})
-	}
-	if err := lookups.Wait(); err != nil {
-		return nil, err
-	}
-	positions := map[int32]natsPosition{}
-	for i, p := range partitions {
-		positions[p] = found[i]
-	}
-	return positions, nil
-}
-
-func (a natsAdmin) lookUpPosition(ctx context.Context, requester *natsRequester, topic string, partition int32, at Start) (natsPosition,
-	error) {
-	at = at.in(partition)
-	operation := fmt.Sprintf("looking up %s in partition %d of %s", at, partition, topic)
-	request := model.FetchRequest{Start: protocolStart(at), MaxRecords: -1, Format: model.FormatBatches}
-	if at.kind == atOffset {
-		request.Start = model.Start{From: model.FromEarliest} // only the start and the end of the log matter
-	}
-	for n := 0; ; n++ {
-		_, end, err := requester.request(ctx, protocol.LeaderFetchSubject(topic, partition), request, 0)
-		var status model.FetchStatus
-		if err == nil {
-			if err = json.Unmarshal(end.Data, &status); err == nil && status.Error != nil {
-				err = status.Error
-			}
-		}
-		var protocolErr *model.Error
-		switch {
-		case err == nil:
-			offset := at.offsetWithin(status.LogStart, status.HighWatermark, status.Offset)
-			return natsPosition{topicID: status.TopicID, offset: offset, lastStable: status.LastStable}, nil
-		case errors.As(err, &protocolErr) && !protocolErr.Retriable:
-			return natsPosition{}, fromProtocolError(operation, protocolErr)
-		case a.backend.backOff(ctx, n) != nil:
-			return natsPosition{}, wrapNATSError(operation, errors.Join(ctx.Err(), err))
-		}
-	}
-}
-
-// protocolStart converts a Start into the form in which it is sent.
-func protocolStart(at Start) model.Start {
-	switch at.kind {
-	case atLatest:
-		return model.Start{From: model.FromLatest}
-	case atOffset:
-		return model.Start{Offset: &at.offset}
-	case atTime:
-		ms := at.millis()
-		return model.Start{Time: &ms}
-	default:
-		return model.Start{From: model.FromEarliest}
-	}
 }

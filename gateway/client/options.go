@@ -78,7 +78,8 @@ func WithSafeDefaults() Option { return func(c *config) { c.safe, c.strict = tru
 // WithStrictErrors turns three events into errors, which are otherwise only logged:
 //
 //   - A message of PublishAsync has failed: the publisher's next Flush or Close returns the error.
-//   - Messages were deleted before they were read: the consumer or group member ends with ErrOffsetOutOfRange.
+//   - Messages were deleted before they were read, or the log lacks the offset of AtOffset: the consumer or group member ends with
+//     ErrOffsetOutOfRange.
 //   - A topic to read does not exist: the group member or worker ends with ErrUnknownTopic, as a consumer always does.
 func WithStrictErrors() Option { return func(c *config) { c.strict = true } }
 

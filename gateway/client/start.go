@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"maps"
+	"math"
 	"time"
 )
 
@@ -30,8 +31,9 @@ func Earliest() Start { return Start{} }
 // Latest begins with the next message that is published.
 func Latest() Start { return Start{kind: atLatest} }
 
-// AtOffset begins at an offset. If the log does not have it any more, or not yet, reading begins at the nearest
-// offset that it has.
+// AtOffset begins at an offset. If the log does not have it any more, or not yet, reading begins at the nearest offset that it has, and
+// that is logged. With WithStrictErrors, it is ErrOffsetOutOfRange instead. A consumer takes offsets up to 0 for the start of the log and
+// math.MaxInt64 for its end, without a word. Admin.Offsets returns the nearest offset for any.
 func AtOffset(offset int64) Start { return Start{kind: atOffset, offset: offset} }
 
 // AtOffsets is AtOffset with an offset for each partition. In a partition without one, reading begins with the oldest message.
@@ -49,6 +51,12 @@ func (s Start) in(partition int32) Start {
 		return AtOffset(offset)
 	}
 	return Earliest()
+}
+
+// storedOffset returns the offset of a partition if it stands for one particular message, and not for either end of the log.
+func (s Start) storedOffset(partition int32) (offset int64, ok bool) {
+	s = s.in(partition)
+	return s.offset, s.kind == atOffset && 0 < s.offset && s.offset < math.MaxInt64
 }
 
 // AtTime begins with the first message whose timestamp is t or later, or at the end if there is none. Kafka's protocol

@@ -108,8 +108,13 @@ func (s *session) checkDrained(step, topic string) error {
 	} else if err != nil {
 		return sendError{err}
 	}
+	// A committed offset may lie outside the log, which a consumer would report.
+	starts, err := s.app.client.Admin().Offsets(s.base, topic, client.AtOffsets(s.groupOffsets[topic]))
+	if err != nil {
+		return sendError{err}
+	}
 	stable := true
-	rest := s.app.client.Consumer(topic, client.From(client.AtOffsets(s.groupOffsets[topic])), client.ReadCommitted(), client.UntilEnd(),
+	rest := s.app.client.Consumer(topic, client.From(client.AtOffsets(starts)), client.ReadCommitted(), client.UntilEnd(),
 		client.OnEndOffset(func(partition int32, end int64) { stable = stable && end >= ends[partition] }))
 	for m, err := range rest.Messages(s.base) {
 		if err != nil {

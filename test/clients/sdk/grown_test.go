@@ -32,10 +32,13 @@ func (m minutes) AfterFunc(d time.Duration, f func()) (stop func() bool) {
 // A topic gets another partition while it is consumed. Its records are read from the first one on, wherever the
 // consumer has started.
 func aConsumerReadsNewPartitionsFromTheirBeginning(t *testing.T, w *world) {
-	for _, start := range []client.Start{client.Earliest(), client.Latest(), client.AtTime(time.Now())} {
+	for _, start := range []client.Start{client.Earliest(), client.Latest(), client.AtTime(time.Now()), client.AtOffset(1),
+		client.AtOffsets(map[int32]int64{0: 1})} {
+		var log journal
 		clock := minutes{make(chan struct{})}
-		c := w.connect(client.WithClock(clock))
+		c := w.connect(client.WithClock(clock), client.WithLogger(log.logger()))
 		topic := w.topic(c, 1)
+		w.publish(c, topic, "old")
 		ctx, stop := context.WithCancel(w.ctx())
 		go func() { // until the consumer has begun
 			p := c.Publisher()
@@ -61,6 +64,7 @@ func aConsumerReadsNewPartitionsFromTheirBeginning(t *testing.T, w *world) {
 			}
 		}
 		same(t, "the first message of the new partition, from "+start.String(), first, "1/0 =new")
+		same(t, "whether there is a warning about "+start.String(), log.count("does not apply") > 0, start == client.AtOffset(1))
 		stop()
 	}
 }

@@ -1,0 +1,128 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// topicRead is one loop of a consumer. It decides for all protocols where the loop begins and ends, and reports what it leaves out.
+type topicRead struct {
+	consumerConfig
+	cfg   *config
+	topic string
+	// heldBack has the partitions in which the loop ends at an open transaction.
+	heldBack []int32
+}
+
+// noEnd is the end of a partition that is read without UntilEnd.
+const noEnd = -1
+
+// readSpan is what a loop reads of one partition.
+type readSpan struct {
+	partition int32
+	from      logPosition
+	end       int64
+}
+
+func (s readSpan) isEmpty() bool { return s.end != noEnd && s.from.offset >= s.end }
+
+// plan looks up what there is to read in each partition, in the order of their numbers.
+func (r *topicRead) plan(ctx context.Context, l locator) ([]readSpan, error) {
+	q := positionQuery{topic: r.topic, partitions: r.partitions, at: r.start, committed: r.readCommitted}
+	starts, err := l.findPositions(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	var spans []readSpan
+	for _, p := range slices.Sorted(maps.Keys(starts)) {
+		s := readSpan{partition: p, from: starts[p], end: noEnd}
+		s.from.offset = s.from.startFor(r.start, r.readCommitted)
+		if err := r.cfg.checkStart("", TopicPartition{r.topic, p}, r.start, s.from.offset); err != nil {
+			return nil, err
+		}
+		spans = append(spans, s)
+	}
+	if !r.untilEnd || len(spans) == 0 {
+		return spans, nil
+	}
+	q.partitions, q.at = slices.Collect(maps.Keys(starts)), Latest()
+	ends, err := l.findPositions(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	for i := range spans {
+		r.setEnd(&spans[i], ends[spans[i].partition])
+	}
+	return spans, nil
+}
+
+func (r *topicRead) setEnd(s *readSpan, latest logPosition) {
+	s.end = latest.startFor(Latest(), r.readCommitted && !r.awaitsTransactions)
+	if max(s.from.offset, s.end) < latest.offset {
+		r.heldBack = append(r.heldBack, s.partition)
+	}
+	r.onEnd(s.partition, s.end)
+}
+
+// reportOpenTransactions is called when the loop has reached its end. One that is left earlier has lost nothing by them.
+func (r *topicRead) reportOpenTransactions() {
+	if len(r.heldBack) > 0 {
+		r.cfg.lossLog().Warn("reading has ended at an open transaction, without the messages behind it", "topic", r.topic,
+			"partitions", r.heldBack)
+	}
+}
+
+// reportAdded is called for a partition that was added during the loop. All its messages are new, so it is read from its beginning.
+func (r *topicRead) reportAdded(partition int32) {
+	if offset, stored := r.start.storedOffset(partition); stored {
+		r.cfg.lossLog().Warn("the start does not apply to a partition that was added; reading begins with its first message",
+			"topic", r.topic, "partition", partition, "offset", offset)
+	}
+}
+
+// reportReplaced is called when the topic was deleted and created again. A loop with an end has nothing more to read then.
+func (r *topicRead) reportReplaced(about ...any) error {
+	const what = "the topic was deleted and created again"
+	log := r.cfg.lossLog().With("topic", r.topic)
+	switch {
+	case !r.untilEnd:
+		log.Warn(what+"; reading continues at its beginning", about...)
+	case r.cfg.strict:
+		return errorf(kerr.OffsetOutOfRange, "reading %s to its end: %s; read the new topic from its beginning", r.topic, what)
+	default:
+		log.Warn(what+"; reading ends without the rest of the old topic", about...)
+	}
+	return nil
+}
+
+// selectPartitions returns the partitions to read: those that were named, which must exist, or all.
+func selectPartitions(info TopicInfo, named []int32) ([]int32, error) {
+	return selectAmong(info.Name, len(info.Partitions), named)
+}
+
+// selectAmong is selectPartitions for a topic with count partitions.
+func selectAmong(topic string, count int, named []int32) ([]int32, error) {
+	if named == nil {
+		all := make([]int32, count)
+		for p := range all {
+			all[p] = int32(p)
+		}
+		return all, nil
+	}
+	for _, p := range named {
+		if p < 0 || int(p) >= count {
+			e := *ErrUnknownTopic
+			e.Message = fmt.Sprintf("reading partition %d of %s: it has %d, from 0 on", p, topic, count)
+			return nil, &e
+		}
+	}
+	return distinct(named), nil
+}
+
+func distinct(partitions []int32) []int32 {
+	return slices.Compact(slices.Sorted(slices.Values(partitions)))
+}

@@ -1,0 +1,115 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+)
+
+// Offsets asks the leader of each partition.
+func (a natsAdmin) Offsets(ctx context.Context, topic string, at Start) (map[int32]int64, error) {
+	return a.offsets(ctx, topic, nil, at)
+}
+
+// concurrentSearches is how many partitions are searched by time at once. Each may take several round trips to object storage, and all
+// share one timeout.
+const concurrentSearches = 64
+
+// findPositions describes the topic only if the query names no partitions, or if a leader fails to respond.
+func (b *natsBackend) findPositions(ctx context.Context, q positionQuery) (map[int32]logPosition, error) {
+	ctx, cancel := b.cfg.withTimeout(ctx)
+	defer cancel()
+	describe := sync.OnceValues(func() ([]int32, error) {
+		info, err := natsAdmin{b}.Topic(ctx, q.topic)
+		if err != nil {
+			return nil, err
+		}
+		return selectPartitions(info, q.partitions)
+	})
+	partitions := distinct(q.partitions)
+	if len(partitions) == 0 || partitions[0] < 0 || !protocol.ValidTopic(q.topic) {
+		var err error
+		if partitions, err = describe(); err != nil || len(partitions) == 0 {
+			return nil, err
+		}
+	}
+	found, workers := make([]logPosition, len(partitions)), 1
+	if q.at.kind == atTime {
+		workers = min(len(partitions), concurrentSearches)
+	}
+	lookups, lookupCtx := errgroup.WithContext(ctx)
+	for first := range workers {
+		lookups.Go(func() error {
+			requester, err := b.newRequester()
+			if err != nil {
+				return err
+			}
+			defer requester.close()
+			for i := first; i < len(partitions) && err == nil; i += workers {
+				found[i], err = requester.findPosition(lookupCtx, q, partitions[i], describe)
+			}
+			return err
+		})
+	}
+	if err := lookups.Wait(); err != nil {
+		return nil, err
+	}
+	positions := map[int32]logPosition{}
+	for i, p := range partitions {
+		positions[p] = found[i]
+	}
+	return positions, nil
+}
+
+// findPosition retries until ctx ends, unless describe finds that a partition of the query does not exist.
+func (r *natsRequester) findPosition(ctx context.Context, q positionQuery, partition int32, describe func() ([]int32, error),
+) (none logPosition, _ error) {
+	at, operation := q.at.in(partition), q.operationIn(partition)
+	request := model.FetchRequest{Start: protocolStart(at), MaxRecords: -1, Format: model.FormatBatches}
+	if at.kind == atOffset {
+		request.Start = model.Start{From: model.FromEarliest} // only the start and the end of the log matter
+	}
+	for n := 0; ; n++ {
+		_, end, err := r.request(ctx, protocol.LeaderFetchSubject(q.topic, partition), request, 0)
+		var status model.FetchStatus
+		if err == nil {
+			if err = json.Unmarshal(end.Data, &status); err == nil && status.Error != nil {
+				err = status.Error
+			}
+		}
+		if err == nil {
+			offset := at.offsetWithin(status.LogStart, status.HighWatermark, status.Offset)
+			return logPosition{topicID: TopicID(status.TopicID), offset: offset, lastStable: status.LastStable}, nil
+		}
+		if response, ok := errors.AsType[*model.Error](err); ok && !response.Retriable {
+			return none, fromProtocolError(operation, response)
+		}
+		if _, err := describe(); err != nil {
+			return none, err
+		}
+		if r.backend.backOff(ctx, n) != nil {
+			return none, wrapNATSError(operation, errors.Join(ctx.Err(), err))
+		}
+	}
+}
+
+// protocolStart converts a Start into the form in which it is sent.
+func protocolStart(at Start) model.Start {
+	switch at.kind {
+	case atLatest:
+		return model.Start{From: model.FromLatest}
+	case atOffset:
+		return model.Start{Offset: &at.offset}
+	case atTime:
+		ms := at.millis()
+		return model.Start{Time: &ms}
+	default:
+		return model.Start{From: model.FromEarliest}
+	}
+}

@@ -1,0 +1,187 @@
+package sdk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"testing"
+
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// load returns the values up to the end of a topic, and the error that ends the loop.
+func load(ctx context.Context, c client.Client, topic string, opts ...client.ConsumerOption) (values string, _ error) {
+	for m, err := range c.Consumer(topic, append(opts, client.UntilEnd())...).Messages(ctx) {
+		if err != nil {
+			return values, err
+		}
+		values += string(m.Value)
+	}
+	return values, nil
+}
+
+// manualDeadline is a context whose deadline passes when the test closes passed.
+type manualDeadline struct {
+	context.Context
+	passed chan struct{}
+}
+
+func (d manualDeadline) Done() <-chan struct{} { return d.passed }
+
+func (d manualDeadline) Err() error {
+	select {
+	case <-d.passed:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
+// holdTransaction publishes a message in a transaction that stays open.
+func (w *world) holdTransaction(c client.Client, topic, value string) *client.Transaction {
+	w.Helper()
+	tx, err := client.NewTransactionalPublisher(c, value+" "+topic, client.TransactionTimeout(patience)).Begin(w.ctx())
+	w.must(err)
+	_, err = tx.Publish(w.ctx(), message(topic, value))
+	w.must(err)
+	return tx
+}
+
+func aDeadlineBeforeTheEndIsAnError(t *testing.T, w *world) {
+	c := w.connect(quiet)
+	topic := w.topic(c, 1)
+	w.publish(c, topic, "a")
+	tx := w.holdTransaction(c, topic, "b")
+	awaiting := []client.ConsumerOption{client.ReadCommitted(), client.UntilEnd(), client.AwaitTransactions()}
+	for _, tt := range []struct {
+		name      string
+		opts      []client.ConsumerOption
+		cancelled bool
+		want      error
+	}{
+		{name: "a deadline before the end", opts: awaiting, want: context.DeadlineExceeded},
+		{name: "a deadline during the last message", opts: awaiting[:2]},
+		{name: "a deadline of a loop without an end", opts: awaiting[:1]},
+		{name: "a cancellation before the end", opts: awaiting, cancelled: true},
+	} {
+		deadline := manualDeadline{context.Background(), make(chan struct{})}
+		ctx, cancel := context.WithCancel(deadline)
+		var got error
+		for _, got = range c.Consumer(topic, tt.opts...).Messages(ctx) {
+			if got == nil && tt.cancelled {
+				cancel()
+			} else if got == nil {
+				close(deadline.passed)
+				<-ctx.Done()
+			}
+		}
+		cancel()
+		if !errors.Is(got, tt.want) || errors.Is(got, client.ErrTimedOut) != (tt.want != nil) {
+			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
+		}
+	}
+	w.must(tx.Abort(w.ctx()))
+}
+
+func aStartOutsideTheLogIsReported(t *testing.T, w *world) {
+	var log journal
+	c, strict := w.connect(client.WithLogger(log.logger())), w.connect(client.WithStrictErrors())
+	topic := w.topic(c, 1)
+	w.publish(c, topic, "a", "b", "c", "d")
+	w.deleteBefore(c, topic, 2)
+	for _, tt := range []struct {
+		offset        int64
+		want, warning string
+	}{
+		{-1, "cd", ""}, {0, "cd", ""}, {1, "cd", "offset=1 start=2"}, {2, "cd", ""}, {4, "", ""}, {5, "", "offset=5 end=4"},
+		{math.MaxInt64, "", ""},
+	} {
+		for _, start := range []client.Start{client.AtOffset(tt.offset), client.AtOffsets(map[int32]int64{0: tt.offset})} {
+			what, warnings, wantErr := fmt.Sprint("from offset ", tt.offset), log.count("WARN"), error(nil)
+			got, err := load(w.ctx(), c, topic, client.From(start))
+			w.must(err)
+			same(t, what, got, tt.want)
+			if tt.warning != "" {
+				warnings, wantErr = warnings+1, client.ErrOffsetOutOfRange
+				w.awaitText(&log, tt.warning)
+			}
+			same(t, what+": the number of warnings", log.count("WARN"), warnings)
+			_, err = load(w.ctx(), strict, topic, client.From(start))
+			w.failsWith(what+" with strict errors", err, wantErr)
+			_, err = strict.Admin().Offsets(w.ctx(), topic, start)
+			w.must(err)
+		}
+	}
+	for _, err := range strict.Consumer(topic, client.From(client.AtOffset(1))).Messages(w.ctx()) {
+		w.failsWith("a loop without an end", err, client.ErrOffsetOutOfRange)
+		break
+	}
+}
+
+func anOpenTransactionIsReportedOrAwaited(t *testing.T, w *world) {
+	var log journal
+	c := w.connect(client.WithSafeDefaults(), client.WithLogger(log.logger()))
+	for outcome, want := range map[string]string{"commit": "abc", "abort": "ac"} {
+		topic := w.topic(c, 1)
+		warning := `without the messages behind it" topic=` + topic + " partitions=[0]"
+		w.publish(c, topic, "a")
+		tx := w.holdTransaction(c, topic, "b")
+		w.publish(c, topic, "c")
+		same(t, "the messages before the transaction", w.read(c, topic), []string{"0/0 =a"})
+		same(t, "the messages from the end", w.read(c, topic, client.From(client.AtOffset(3))), []string{})
+		same(t, fmt.Sprint("the number of warnings in ", log.all()), log.count(warning), 1)
+
+		var later *client.Transaction
+		got, err := load(w.ctx(), c, topic, client.AwaitTransactions(), client.OnEndOffset(func(int32, int64) {
+			later = w.holdTransaction(c, topic, "later") // begins after the end, and before the marker
+			if outcome == "commit" {
+				w.must(tx.Commit(w.ctx()))
+			} else {
+				w.must(tx.Abort(w.ctx()))
+			}
+		}))
+		w.must(errors.Join(err, later.Abort(w.ctx())))
+		same(t, "the messages after waiting for the "+outcome, got, want)
+		same(t, "the number of warnings after waiting", log.count(warning), 1)
+	}
+}
+
+func aBoundedReadReportsThatItsTopicIsGone(t *testing.T, w *world) {
+	var log journal
+	c, strict := w.connect(client.WithLogger(log.logger())), w.connect(client.WithStrictErrors())
+	loadAfter := func(c client.Client, change func(client.Client, string)) error {
+		topic := w.topic(c, 1)
+		w.publish(c, topic, "old")
+		_, err := load(w.ctx(), c, topic, client.OnEndOffset(func(int32, int64) { change(c, topic) }))
+		return err
+	}
+	w.failsWith("a deleted topic", loadAfter(c, w.deleteTopic), client.ErrUnknownTopic)
+	w.failsWith("a replaced topic with strict errors", loadAfter(strict, w.makeAgain), client.ErrOffsetOutOfRange)
+	w.must(loadAfter(c, w.makeAgain))
+	same(t, "the number of warnings", log.count("without the rest of the old topic"), 1)
+}
+
+func eachBoundedReadSeesTheTopicAsItIsNow(t *testing.T, w *world) {
+	c := w.connect(client.WithStrictErrors())
+	topic := w.topic(c, 1)
+	check := func(what, want string, opts ...client.ConsumerOption) {
+		t.Helper()
+		got, err := load(w.ctx(), c, topic, opts...)
+		if got != want || err != nil {
+			t.Errorf("%s: got %q, %v, want %q", what, got, err, want)
+		}
+	}
+	w.publish(c, topic, "a")
+	check("the first read", "a", client.Partitions(0))
+	w.publish(c, topic, "b")
+	check("after a publish", "ab", client.Partitions(0))
+	w.makeAgain(c, topic)
+	w.publish(w.connect(), topic, "c")
+	check("in a new topic of that name", "c", client.Partitions(0))
+	w.grow(w.connect(), topic)
+	check("an added partition", "new", client.Partitions(1))
+	w.deleteTopic(c, topic)
+	_, err := load(w.ctx(), c, topic, client.Partitions(0))
+	w.failsWith("a deleted topic", err, client.ErrUnknownTopic)
+}
