@@ -24,6 +24,7 @@ const metadataMinAge = 500 * time.Millisecond
 type kafkaBackend struct {
 	cfg          *config
 	seeds        seeds
+	nodes        *liveNodes // nil for ConnectKafka
 	routes       kafkaRoutes
 	fetchClients fetchClients
 	adminClient  *kafkaAdmin
@@ -33,12 +34,15 @@ type kafkaBackend struct {
 
 func connectKafka(ctx context.Context, hosts []string, cfg *config) (backend, error) {
 	cfg.dial = renewingDeadlines(cfg.dial)
-	b := &kafkaBackend{cfg: cfg, seeds: seeds{all: hosts}}
+	b := &kafkaBackend{cfg: cfg, seeds: seeds{all: hosts}, nodes: newLiveNodes(*cfg)}
+	cfg.dial = b.nodes.dial
 	// Callers that change a topic often ask for its metadata right after.
 	cl, err := b.connect(ctx, kgo.MetadataMinAge(50*time.Millisecond))
 	if err != nil {
+		b.nodes.close()
 		return nil, err
 	}
+	b.nodes.start(cl)
 	b.adminClient = &kafkaAdmin{cfg: cfg, franz: cl, cl: kadm.NewClient(cl)}
 	b.adminClient.cl.SetTimeoutMillis(int32(cfg.timeout.Milliseconds()))
 	return b, nil
@@ -64,8 +68,12 @@ func (b *kafkaBackend) options(opts []kgo.Opt) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
+	addresses := b.seeds.current()
+	if b.nodes != nil {
+		addresses = b.nodes.withoutDown(addresses)
+	}
 	shared := append(login,
-		kgo.SeedBrokers(b.seeds.current()...),
+		kgo.SeedBrokers(addresses...),
 		kgo.ClientID(b.cfg.name),
 		kgo.Rack(b.cfg.rack),
 		kgo.RetryTimeout(b.cfg.timeout),
@@ -86,6 +94,7 @@ func (b *kafkaBackend) options(opts []kgo.Opt) ([]kgo.Opt, error) {
 func (b *kafkaBackend) admin() Admin { return b.adminClient }
 
 func (b *kafkaBackend) close() error {
+	b.nodes.close()
 	b.fetchClients.close()
 	b.adminClient.cl.Close()
 	return nil

@@ -37,10 +37,13 @@ func (s *seeds) current() []string {
 	return s.all
 }
 
-// restoreLater gives a client all addresses again when the pause is over.
+// restoreLater gives a client that has begun without some addresses all of them again after a pause.
 func (s *seeds) restoreLater(cl *kgo.Client) {
-	if len(cl.SeedBrokers()) < len(s.all) && !s.until.IsZero() {
-		time.AfterFunc(time.Until(s.until), func() { _ = cl.UpdateSeedBrokers(s.all...) }) // they were parsed before
+	named, _ := cl.OptValue(kgo.SeedBrokers).([]string)
+	isOwn := !slices.ContainsFunc(named, func(address string) bool { return !slices.Contains(s.all, address) })
+	if isOwn && len(cl.SeedBrokers()) < len(s.all) {
+		restore := time.AfterFunc(silentSeedPause, func() { _ = cl.UpdateSeedBrokers(s.all...) }) // they were parsed before
+		context.AfterFunc(cl.Context(), func() { restore.Stop() })
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -125,6 +126,72 @@ func TestLoadCostsTheSameInALargeTopic(t *testing.T) {
 	}
 }
 
+// failoverTime is how long a client may wait for a frozen node. franz-go's own timeouts are longer.
+const failoverTime = 9 * time.Second
+
+func freezeNodeOne(c *sim.Cluster) {
+	c.CreateTopic("events", 3, 3)
+	c.Suffer([]sim.Fault{{At: c.Now() + faultTime, Kind: "pause", A: 1, For: 30 * time.Second}})
+}
+
+func TestLoadsOverKafkaAvoidAFrozenNode(t *testing.T) {
+	withReadWorld(t, "kafka", freezeNodeOne, func(w *readWorld) error {
+		began := time.Now()
+		if err := w.fill("events", 3); err != nil {
+			return err
+		}
+		for i := int32(0); time.Since(began) < faultTime+45*time.Second; i++ {
+			at := time.Now()
+			if err := w.load("events", i%3); err != nil {
+				return err
+			}
+			took, want := time.Since(at), time.Second
+			if since := at.Sub(began) - faultTime; -time.Second < since && since < failoverTime {
+				want = failoverTime
+			}
+			if took > want {
+				w.Errorf("after %v: got a load that took %v, want at most %v", at.Sub(began), took, want)
+			}
+			time.Sleep(time.Second)
+		}
+		return nil
+	})
+}
+
+func TestMemberOverKafkaContinuesSoonAfterANodeFreezes(t *testing.T) {
+	withReadWorld(t, "kafka", freezeNodeOne, func(w *readWorld) error {
+		ctx, stop := context.WithTimeout(w.Context(), faultTime+30*time.Second)
+		defer stop()
+		var publishers sync.WaitGroup
+		defer publishers.Wait()
+		for partition := range int32(3) {
+			publishers.Go(func() {
+				p := w.Publisher(client.PartitionBy(client.ByPartition))
+				for ; ctx.Err() == nil; time.Sleep(500 * time.Millisecond) {
+					_, _ = p.Publish(ctx, client.Message{Topic: "events", Partition: partition}) // a failure shows as silence
+				}
+			})
+		}
+		last := [3]time.Time{time.Now(), time.Now(), time.Now()}
+		note := func(partition int32) {
+			if got, want := time.Since(last[partition]), failoverTime; got > want {
+				w.Errorf("partition %d: got no message for %v, want at most %v", partition, got, want)
+			}
+			last[partition] = time.Now()
+		}
+		for m, err := range w.Group("billing", []string{"events"}).Messages(ctx) {
+			if err != nil {
+				return err
+			}
+			note(m.Partition)
+		}
+		for partition := range int32(3) {
+			note(partition)
+		}
+		return nil
+	})
+}
+
 func TestBoundedReadOverKafkaFailsIfItsOnlyReplicaDies(t *testing.T) {
 	kill := func(c *sim.Cluster) {
 		c.CreateTopic("events", 1, 1)
@@ -143,5 +210,35 @@ func TestBoundedReadOverKafkaFailsIfItsOnlyReplicaDies(t *testing.T) {
 			w.Errorf("got %v after %v, want the partition's error after %v", err, took, timeout)
 		}
 		return nil
+	})
+}
+
+// A dial that takes seconds, as when the first DNS server is down, makes a node look frozen.
+func TestSlowNodeOverKafkaIsNotTakenForDead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := sim.New(t, sim.Seed(1), sim.Nodes(3))
+		c.CreateTopic("events", 3, 1)
+		dial, addresses := c.Dialer(), c.Brokers()
+		slowly := client.WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == addresses[2] {
+				select {
+				case <-time.After(6 * time.Second):
+				case <-ctx.Done():
+					return nil, ctx.Err()
+				}
+			}
+			return dial(ctx, network, address)
+		})
+		err := c.During(func() (err error) {
+			w := &readWorld{T: t}
+			if w.Client, err = client.Connect(t.Context(), "kafka://"+addresses[0], slowly, client.WithTimeout(time.Minute)); err != nil {
+				return err
+			}
+			defer w.Close()
+			return errors.Join(w.fill("events", 3), w.load("events", 0), w.load("events", 1), w.load("events", 2))
+		})
+		if err != nil {
+			t.Error(err)
+		}
 	})
 }
