@@ -92,12 +92,6 @@ var exceptions = []*exception{
 		known: "SDK batches over NATS/seed=4", reason: "over NATS, a client stays with a node that is cut off"},
 
 	// HTTP
-	{ways: []string{"REST assignments"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
-		known: "REST assignments/seed=12", reason: "each request waits 3 s for an offline partition before it returns other records"},
-	{ways: []string{"HTTP stream"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
-		known: "HTTP stream/seed=3", reason: "a resumed stream delivers nothing while one partition is offline"},
-	{ways: []string{"HTTP stream"}, symptoms: []symptom{givesUp}, detail: "503 (50003)",
-		known: "HTTP stream/seed=83", reason: "the 503 of a node that starts or stops ends an EventSource for good"},
 	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, after: []string{opRestart}, only: worksLong,
 		reason: "a consumer ends with its node, whose stop can't wait for the records in hand within the 10 s that Docker allows"},
 	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, during: []string{opCutOff},
