@@ -225,6 +225,13 @@ func (m *Member) Assignment() []model.Partitions {
 	return m.status.Assignment
 }
 
+// Unavailable returns those of its partitions that can't be read at the moment.
+func (m *Member) Unavailable() []model.Partitions {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.status.Unavailable
+}
+
 // Touch keeps the member in its group while its client processes records, and gives up the partitions that others are to have.
 func (m *Member) Touch(ctx context.Context, c *auth.Client) error {
 	reply := m.client.exchange(ctx, m.newRequest(c, model.VerbCredit, &model.CreditRequest{Member: m.id}), requestTimeout, nil)

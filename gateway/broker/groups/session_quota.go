@@ -1,15 +1,9 @@
 package groups
 
 import (
-	"time"
-
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/quota"
 )
-
-// maxThrottle is after how long a throttled member tries again, even if its client must pause for longer: the quota may have
-// been raised.
-const maxThrottle = time.Second
 
 // checkQuota returns member.Throttled while the client's quota is overdrawn.
 func (s *session) checkQuota() error {
@@ -18,7 +12,7 @@ func (s *session) checkQuota() error {
 		return nil
 	}
 	s.g.o.Activity.Caller(s.from.Client, s.latestReply).Throttled(s.g.o.Clock.Now(), pause)
-	return member.Throttled(min(pause, maxThrottle))
+	return member.Throttled(pause)
 }
 
 // holdBack fails a read in the background if the quota has been overdrawn since it began.

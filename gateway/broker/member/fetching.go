@@ -205,6 +205,11 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 	m.forgetFetch(p)
 	p.tried, p.outOfRange = true, false
 	action, pause := reading.Judge(err)
+	if action != reading.Wait {
+		p.failingSince, p.failedAt = time.Time{}, time.Time{}
+	} else if p.failedAt = now; p.failingSince.IsZero() {
+		p.failingSince = now
+	}
 	switch code := kerr.TypedErrorForCode(msg.Code(err)); {
 	case err == nil && resolveOnly:
 		m.resolved(p, began)
@@ -225,4 +230,10 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 		p.retryAt, p.hasMore = now.Add(pause), action == reading.Retry
 	}
 	m.settle()
+}
+
+// isUnavailable reports whether a partition's fetches have failed for longer than a failover takes, and still do. One that has recovered
+// may be waiting for records, so only a recent failure counts.
+func (m *Member) isUnavailable(p *partition) bool {
+	return p.failedAt.Sub(p.failingSince) >= reading.Retries*reading.RetryDelay && m.now.Sub(p.failedAt) <= time.Second
 }

@@ -1,7 +1,7 @@
 package member
 
-// A client that has timed out and keeps its inbox stays one response behind: each of its pulls acknowledges deliveries that the previous one
-// has rewound. Such a late acknowledgement counts, or the client would get the same records for ever. It counts only for the response
+// A client that has timed out and keeps its inbox stays one response behind: each of its pulls acknowledges deliveries that the previous
+// one has rewound. Such a late acknowledgement counts, or the client would get the same records for ever. It counts only for the response
 // that it names, since the client may have missed those before.
 
 // maxRewound is how many responses a client can be behind.

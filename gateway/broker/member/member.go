@@ -131,6 +131,8 @@ type partition struct {
 	// tried means that the partition was read since the current pull or push began, hasMore that it has more records.
 	tried, hasMore bool
 	retryAt        time.Time
+	// Its leader has been unavailable from failingSince until failedAt. Both are zero after a fetch has succeeded.
+	failingSince, failedAt time.Time
 	// err is the reason why the partition can't be read until the client seeks.
 	err error
 }
@@ -358,6 +360,9 @@ func (m *Member) status(subject, kind string) SendStatus {
 			s.Revoking, p.revocationSent = withPlace(s.Revoking, p.place, msg.TopicID{}), true
 		} else {
 			s.Assignment, p.assignmentSent = withPlace(s.Assignment, p.place, p.id.Topic), true
+		}
+		if m.isUnavailable(p) {
+			s.Unavailable = withPlace(s.Unavailable, p.place, msg.TopicID{})
 		}
 	}
 	if d := m.demand; d != nil && subject == d.subject {

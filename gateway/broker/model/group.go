@@ -249,6 +249,8 @@ type Status struct {
 	Gaps []Position `json:"gaps,omitempty"`
 	// Resets lists the partitions whose positions were out of range since the previous status of a pull or push.
 	Resets []Reset `json:"resets,omitempty"`
+	// Unavailable lists the member's partitions that can't be read at the moment. Their records come later.
+	Unavailable []Partitions `json:"unavailable,omitempty"`
 	// UnconfirmedMillis is set while the node can't reach the group's coordinator: it is the time since the last heartbeat that
 	// succeeded. Once it reaches the group's session timeout, other members may have the partitions of Assignment.
 	UnconfirmedMillis int64 `json:"unconfirmed_ms,omitempty"`

@@ -101,6 +101,11 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 		for _, r := range m.Resets() {
 			q.warn("partition %d of %s has no offset %d: continued at the %s one, %d", r.Partition, r.Topic, r.Missing, c.reset, r.Offset)
 		}
+		for _, t := range m.Unavailable() {
+			for _, partition := range t.Partitions {
+				q.warn("partition %d of %s is unavailable, so its records come later", partition, t.Topic)
+			}
+		}
 		read, failed = c.deliver(q, records)
 		return failed == nil
 	})

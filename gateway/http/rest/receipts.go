@@ -11,7 +11,7 @@ import (
 const deliveryHeader = "Troupe-Delivery"
 
 var afterDelivery = parameter{Name: "after", In: "query", Schema: aNumber,
-	Description: "acknowledges the response with this " + deliveryHeader + ", or none with 0; from then on, only such records count as read"}
+	Description: "acknowledges the response with this " + deliveryHeader + ", or none with 0; from then on, only such records are read"}
 
 // receipts decides when a consumer's client has received a response: once it is sent or, if the client acknowledges, when it says so.
 type receipts struct {
