@@ -94,8 +94,6 @@ var exceptions = []*exception{
 	// HTTP
 	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, after: []string{opRestart}, only: worksLong,
 		reason: "a consumer ends with its node, whose stop can't wait for the records in hand within the 10 s that Docker allows"},
-	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, during: []string{opCutOff},
-		known: "REST subscription/seed=45", reason: "a member that the group has removed gets its old partitions' records again"},
 	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opCutOff},
 		known: "HTTP stream/seed=5", reason: "a node that is cut off stays ready and keeps its streams, so its clients stay with it"},
 	{ways: restConsumers, symptoms: []symptom{skips, skipsFirst}, during: []string{opLate, opRetention, opBalance, opKillClient},

@@ -283,8 +283,8 @@ func (c *consumer) commit(ctx context.Context, from *auth.Client, offsets []mode
 				"request records to join again (%v)", c.id.group, failed)
 		}
 	case m != nil && len(offsets) == 0:
-		return "", fail(codeIllegal, "the consumer has left group %s, as its credentials or permissions were withdrawn or its "+
-			"requests went to another node; nothing was committed: request records to join again", c.id.group)
+		return "", fail(codeIllegal, "the consumer has left group %s, as its access was withdrawn, its requests went to another "+
+			"node, or this node was cut off; nothing was committed: request records to join again", c.id.group)
 	case len(offsets) == 0:
 		return "", c.commitRead(ctx, from)
 	default:

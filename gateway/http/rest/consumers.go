@@ -164,6 +164,7 @@ func (q *request) useWith(v any) (c *consumer, done func(), err error) {
 // watch keeps a consumer in its group, and removes it when its client has disappeared.
 func (a *API) watch(c *consumer) {
 	a.o.Clock.AfterFunc(touchInterval, func() {
+		c.excludeIfStranded()
 		select {
 		case c.busy <- struct{}{}:
 		default: // it has a request, which keeps it in its group while it waits for records

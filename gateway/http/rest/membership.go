@@ -16,6 +16,8 @@ type membership struct {
 	// excluded is set when the client has lost access, or has moved to another node. It is final: the next permitted request for records
 	// gets a new membership.
 	excluded atomic.Bool
+	// cutOffRound belongs to the consumer's watch (stranded.go).
+	cutOffRound <-chan struct{}
 
 	mu sync.Mutex
 	// access and subscribed are those of the last permitted request for records.
@@ -96,7 +98,7 @@ func (c *consumer) renewMembership(q *request) (*membership, error) {
 		if err != nil {
 			return nil, err
 		}
-		m = &membership{Member: member}
+		m = &membership{Member: member, cutOffRound: c.broker.NextCutOffRound()}
 	}
 	m.renew(q.call.Access, c.topics)
 	c.joined.Store(m)

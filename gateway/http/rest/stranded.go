@@ -1,6 +1,10 @@
 package rest
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+)
 
 // nextCutOffRound returns broker.NextCutOffRound, or nil before a stream's headers: an error status would end a browser's stream for good.
 func (r *reader) nextCutOffRound() <-chan struct{} {
@@ -16,4 +20,28 @@ func (r *reader) endIfStranded() error {
 		return nil
 	}
 	return errStreamEnded
+}
+
+// excludeIfStranded ends the consumer's membership if the node has had a round of being cut off since the last call, and can serve it
+// nothing. The group removes such a member, which would deliver the records of its former partitions when the cut ends.
+func (c *consumer) excludeIfStranded() {
+	m := c.member()
+	if m == nil {
+		return
+	}
+	select {
+	case <-m.cutOffRound:
+		m.cutOffRound = c.broker.NextCutOffRound()
+	default:
+		return
+	}
+	isReached := func(t model.Partitions) bool {
+		return slices.ContainsFunc(t.Partitions, func(partition int32) bool { return c.broker.ReachesLeader(t.Topic, partition) })
+	}
+	if c.broker.ReachesCoordinator(c.id.group) || slices.ContainsFunc(m.Assignment(), isReached) {
+		return
+	}
+	if m.excluded.CompareAndSwap(false, true) {
+		go c.leave(m)
+	}
 }
