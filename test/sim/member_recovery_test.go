@@ -31,7 +31,7 @@ func TestProcessingDoesNotWaitForItsOwnDeadMember(t *testing.T) {
 			topology := streams.NewTopology("billing")
 			orders := streams.From(topology, serde.Topic[[]byte, []byte]{Name: "orders", Key: serde.Bytes(), Value: serde.Bytes()})
 			orders.ForEach(func(context.Context, streams.Record[[]byte, []byte]) error { handle(); return nil })
-			return streams.New(app, topology).Run(ctx)
+			return streams.New(app, topology, streams.SessionTimeout(45*time.Second)).Run(ctx)
 		},
 	}
 	for name, run := range ways {
