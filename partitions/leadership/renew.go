@@ -65,6 +65,9 @@ func (c *Core) renewLease(now time.Time) {
 	c.lease.renew(heard.Add(msg.LeaseTicks * c.TickInterval))
 }
 
+// NoteFirstFollowers is called when the only member has got others. It had no ticks to renew its lease, which it needs from now on.
+func (c *Core) NoteFirstFollowers(now time.Time) { c.renewLease(now) }
+
 // LeaseExpired reports whether the lease has expired, so that another replica may lead by now.
 func (c *Core) LeaseExpired(now time.Time) bool {
 	return !c.replica.OnlyMember() && c.lease != nil && !now.Before(c.lease.Until())

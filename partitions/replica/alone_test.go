@@ -5,6 +5,7 @@ package replica
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -60,6 +61,18 @@ func TestLeaderAloneGetsMembers(t *testing.T) {
 		t.Fatalf("the next record got offset %d, %v", last.Base, last.Err)
 	}
 	g.checkSame()
+}
+
+func TestLeaderAloneKeepsServingWhenItGetsALearner(t *testing.T) {
+	g := newGroup(t, 1)
+	g.lead()
+	g.now = g.now.Add(time.Minute) // without ticks, which it does not need
+	g.join(2)
+	g.assign(1, 2)
+	g.flush(1, -1)
+	if s := g.members[1].core.State(g.now); len(s.Replicas) != 2 || !s.ServesAsLeader(s.Leader, g.now) {
+		t.Errorf("got the replicas %v and an expired lease: %v; want two replicas and a lease", s.Replicas, s.Expired(g.now))
+	}
 }
 
 // A replica that has left the group doesn't know that, and asks for votes.

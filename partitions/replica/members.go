@@ -152,10 +152,14 @@ func (c *Core) handleMemberChange(now time.Time) {
 	if c.transfer.to != 0 && !c.members.votes(c.transfer.to) {
 		c.endTransfer(now) // raft ends the transfer, too, but not while a vote of the outgoing configuration counts
 	}
+	wasOnlyMember := c.onlyMember
 	c.onlyMember = c.members.isOnlyMember(c.Self)
 	if c.peers != nil {
 		c.leadership.SetMembers(c.members.places)
 		c.updatePeers()
+	}
+	if wasOnlyMember && !c.onlyMember {
+		c.leadership.NoteFirstFollowers(now)
 	}
 }
 
