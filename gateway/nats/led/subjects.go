@@ -16,7 +16,7 @@ import (
 )
 
 // handoverDelay is how long a former leader stays subscribed, and answers that it no longer leads. By then the new
-// leader has subscribed.
+// leader has subscribed. It is also the time that other nodes get to learn that a subscription has ended.
 const handoverDelay = 20 * time.Millisecond
 
 // Options of a Subjects.
@@ -41,6 +41,8 @@ type Subjects struct {
 	mu     sync.Mutex
 	closed bool
 	topics map[msg.TopicID]*topic
+	// lingering counts the local subscriptions of partitions that were left (withdraw.go).
+	lingering map[msg.TopicPartition]int
 	// image is that of the last call of Changed. added are the topics that are new here since, which that image may lack.
 	image *metadata.Image
 	added map[msg.TopicID]bool
@@ -58,7 +60,7 @@ type topic struct {
 
 // NewSubjects returns a Subjects without subscriptions.
 func NewSubjects(o Options) *Subjects {
-	return &Subjects{o: o, topics: map[msg.TopicID]*topic{}, added: map[msg.TopicID]bool{}}
+	return &Subjects{o: o, topics: map[msg.TopicID]*topic{}, added: map[msg.TopicID]bool{}, lingering: map[msg.TopicPartition]int{}}
 }
 
 // Lead subscribes for partitions that this node leads. If the image does not have their topic yet, that is done by Changed.
@@ -99,7 +101,7 @@ func (s *Subjects) Subscribes(id msg.TopicPartition) (subscribed bool) {
 	if t := s.topics[id.Topic]; t != nil {
 		_, subscribed = t.led[id.Partition]
 	}
-	return subscribed
+	return subscribed || s.lingering[id] > 0
 }
 
 func (s *Subjects) end(id msg.TopicPartition) {
@@ -110,6 +112,9 @@ func (s *Subjects) end(id msg.TopicPartition) {
 		return
 	}
 	if leads, subscribed := t.led[id.Partition]; subscribed && !leads {
+		if (t.all != nil || t.each[id.Partition] != nil) && !s.closed {
+			s.linger(id, t.known.Name)
+		}
 		delete(t.led, id.Partition)
 		s.conform(id.Topic, t, []int32{id.Partition})
 		if len(t.led) == 0 {
@@ -201,25 +206,30 @@ func (s *Subjects) conform(id msg.TopicID, t *topic, changed []int32) {
 	}
 }
 
-// partitionToken is the position of the partition in a subject: troupe.$leader.TOPIC.pN.
-const partitionToken = 3
+// The positions of the topic and the partition in a subject: troupe.topic.TOPIC.pN.
+const topicToken, partitionToken = 2, 3
 
 // wildcard returns the subject for all partitions, given that of one.
-func wildcard(subject string) string {
+func wildcard(subject string) string { return withWildcard(subject, partitionToken) }
+
+func withWildcard(subject string, position int) string {
 	tokens := strings.Split(subject, ".")
-	tokens[partitionToken] = "*"
+	tokens[position] = "*"
 	return strings.Join(tokens, ".")
+}
+
+func token(subject []byte, position int) []byte {
+	for range position {
+		_, subject, _ = bytes.Cut(subject, []byte{'.'})
+	}
+	subject, _, _ = bytes.Cut(subject, []byte{'.'})
+	return subject
 }
 
 // receive passes a message on if its subject names a partition of the topic.
 func (s *Subjects) receive(id msg.TopicID, name string, m *wire.Message) {
-	rest := m.Subject
-	for range partitionToken {
-		_, rest, _ = bytes.Cut(rest, []byte{'.'})
-	}
-	token, _, _ := bytes.Cut(rest, []byte{'.'})
 	t, exists := s.o.Image().TopicByID(id)
-	number, err := strconv.ParseInt(strings.TrimPrefix(string(token), "p"), 10, 32)
+	number, err := strconv.ParseInt(strings.TrimPrefix(string(token(m.Subject, partitionToken)), "p"), 10, 32)
 	if err != nil || exists && !t.Has(int32(number)) {
 		s.o.Unknown(m)
 		return

@@ -52,7 +52,8 @@ func TestMessagesArriveForLedPartitions(t *testing.T) {
 	}{
 		{"the topic is not known yet", func() { s.Lead(partition(0), partition(1), partition(2)) }, nil},
 		{"all are led", func() { now = metadatatest.New(t).Topic("t", topicID, 3).Image(); s.Changed() }, []int32{-1, 0, 1, 2}},
-		{"one was moved away", func() { s.Leave(partition(1)); virtual.Advance(time.Second) }, []int32{0, 2}},
+		{"other nodes may not know that one was moved", func() { s.Leave(partition(1)); virtual.Advance(handoverDelay) }, []int32{0, 1, 2}},
+		{"one was moved away", func() { virtual.Advance(time.Second) }, []int32{0, 2}},
 		{"another one, too", func() { s.Leave(partition(0)); virtual.Advance(time.Second) }, []int32{2}},
 		{"the first one is back", func() { s.Lead(partition(1)) }, []int32{1, 2}},
 		{"all are back", func() { s.Lead(partition(0)) }, []int32{-1, 0, 1, 2}},
