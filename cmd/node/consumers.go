@@ -94,25 +94,11 @@ func (n *Node) receiveMembers(_ msg.NodeID, data []byte) {
 	}
 }
 
-// closeConsumers lets the consumers of HTTP clients leave their groups. Then it stops the sessions of all members, and the consumers' part
-// of the NATS gateway.
-func (n *Node) closeConsumers(ctx context.Context) {
-	b := n.gateways.broker.Load()
-	if b == nil {
-		return
+// closeHTTPConsumers lets the consumers of HTTP clients leave their groups.
+func (n *Node) closeHTTPConsumers(ctx context.Context) {
+	if n.gateways.broker.Load() != nil && n.gateways.http != nil {
+		within(ctx, requestGrace, n.gateways.http.CloseConsumers)
 	}
-	if n.gateways.http != nil {
-		leaving, cancel := context.WithTimeout(ctx, requestGrace)
-		defer cancel()
-		n.gateways.http.CloseConsumers(leaving)
-	}
-	b.CloseGroups(ctx)
-	if c := n.gateways.consumers.Load(); c != nil {
-		responding, cancel := context.WithTimeout(ctx, requestGrace)
-		defer cancel()
-		c.Close(responding)
-	}
-	b.Decoder().Wait()
 }
 
 // closeTails ends the tails of NATS clients. The partitions must have stopped, since they wait for their tails.

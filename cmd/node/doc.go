@@ -73,7 +73,7 @@
 //   - Drain and stop. Leaderships move to followers that have caught up (partitions/host_stop.go), those of idle partitions in turn, as far
 //     as a second allows. Each transfer waits until records with acks=1 are committed (partitions/replica/transfer.go). A stopping node
 //     also gives legacy Kafka clients time to find the new leaders, has itself fenced, answers requests in flight, and closes its logs
-//     (stop.go).
+//     (stop.go). It stops reading from NATS clients before it responds to their last requests (stop_nats.go).
 //   - A failed disk. The partitions of its data directory go offline, and their groups elect other leaders at once (partitions/offline.go).
 //     After a start with another disk in its place, they get new replicas (partitions/directories). If it is the first or only directory,
 //     the node ends.

@@ -80,6 +80,7 @@ type NATS interface {
 	Pace(flush func(done func()))
 	// CloseStranded closes the connections of the clients for whose subjects isStranded is true, and returns their number.
 	CloseStranded(isStranded func(subjects []string) bool) int
+	natsListener
 }
 
 // Store holds the node's logs.
@@ -214,8 +215,9 @@ func (i *Simulated) CloseNATS() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	i.n.closeConsumers(ctx)
-	_ = i.n.closePublishers(ctx) // the error only reports that it did not wait
+	i.n.closeHTTPConsumers(ctx)
+	i.n.gateways.broker.Load().CloseGroups(ctx)
+	_ = i.n.closeNATSGateway(ctx) // the error only reports that it did not wait
 	i.n.gateways.broker.Load().CloseAppends()
 	i.n.closeTails(ctx)
 }

@@ -37,8 +37,12 @@ func (n *Node) Stop(ctx context.Context) error {
 		s.fenceSelf,
 		s.closeAdmin, // not earlier: its requests outlast the handover of the metadata log
 		s.closeKafka,
-		n.closeConsumers,
-		s.closePublishers,
+		n.closeHTTPConsumers,
+		s.finishNATSRequests,
+		s.endWaits,
+		s.disconnectNATSClients,
+		s.withdrawFromRoutes,
+		s.closeNATSGateway,
 		s.closeBroker,
 		s.closeListeners,
 		s.stopActors,
@@ -92,10 +96,6 @@ func (s *shutdown) closeKafka(ctx context.Context) {
 	if server := s.n.gateways.kafka.Load(); server != nil {
 		s.closeWithin(ctx, s.kafkaGrace, "Kafka", server.Shutdown)
 	}
-}
-
-func (s *shutdown) closePublishers(ctx context.Context) {
-	s.closeWithin(ctx, requestGrace, "NATS", s.n.closePublishers)
 }
 
 // closeBroker ends the broker's requests. The protocols have responded to theirs, as far as they wait for that.
@@ -169,12 +169,7 @@ func (s *shutdown) transferLeaderships(ctx context.Context) {
 	if n.stage() >= actorsStarted {
 		n.actors.schedulers.Drain(ctx)
 	}
-	handed := make(chan struct{})
-	n.actors.host.TransferLeaderships(func() { close(handed) })
-	select {
-	case <-handed:
-	case <-ctx.Done():
-	}
+	await(ctx, n.actors.host.TransferLeaderships)
 }
 
 // lingerTime covers the longest interval at which a legacy client contacts a node with its default settings: kafka-go refreshes its

@@ -25,7 +25,7 @@ const (
 	natsBackoff = 200 * time.Millisecond
 )
 
-// natsClient uses nats.go with its defaults, so it reconnects silently, and a request that is lost with a connection waits for its timeout.
+// natsClient uses nats.go with its defaults, so it reconnects silently. As the manual says, it then repeats the requests that had no response.
 type natsClient struct {
 	*dayClient
 	conn *nats.Conn
@@ -80,12 +80,34 @@ func mayRetry(err error) bool {
 	return isTroupe && e.Retriable || errors.Is(err, errNoResponse) || errors.Is(err, nats.ErrNoResponders)
 }
 
+// untilDisconnect returns a context that ends with errNoResponse when the connection is lost. Call it before sending a request.
+func (n natsClient) untilDisconnect(ctx context.Context) (_ context.Context, end func()) {
+	connected, cancel := context.WithCancelCause(ctx)
+	statuses := n.conn.StatusChanged(nats.RECONNECTING)
+	go func() {
+		select {
+		case <-statuses:
+			cancel(errNoResponse)
+		case <-connected.Done():
+		}
+	}()
+	return connected, func() {
+		cancel(nil)
+		n.conn.RemoveStatusListener(statuses)
+	}
+}
+
 // next returns the next message of a subscription, or else the error that it carries.
 func (n natsClient) next(ctx context.Context, inbox *nats.Subscription, timeout time.Duration, what string) (*nats.Msg, error) {
 	since := time.Now()
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	m, err := inbox.NextMsgWithContext(limited)
+	if err != nil && errors.Is(context.Cause(ctx), errNoResponse) {
+		if m, err = inbox.NextMsg(0); err != nil { // what has arrived before the disconnect still counts
+			return nil, errNoResponse
+		}
+	}
 	switch {
 	case err != nil && ctx.Err() == nil && limited.Err() != nil:
 		n.waited("a response to "+what, since)
@@ -130,6 +152,8 @@ func (n natsClient) requestOnce(ctx context.Context, m *nats.Msg, what string) (
 	}
 	defer inbox.Unsubscribe()
 	m.Reply = inbox.Subject
+	ctx, end := n.untilDisconnect(ctx)
+	defer end()
 	if err := n.conn.PublishMsg(m); err != nil {
 		return nil, err
 	}
@@ -153,6 +177,8 @@ func (n natsClient) call(ctx context.Context, subject string, request, response 
 
 // read sends a request for records, and returns those that precede the status, also with the status's error.
 func (n natsClient) read(ctx context.Context, inbox *nats.Subscription, subject string, request, status any) ([]*nats.Msg, error) {
+	ctx, end := n.untilDisconnect(ctx)
+	defer end()
 	if err := n.send(subject, inbox.Subject, request); err != nil {
 		return nil, err
 	}

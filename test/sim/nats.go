@@ -64,6 +64,8 @@ type natsServer struct {
 	// heard are the node's own subscriptions on the bus.
 	heard   map[string]func(subject string, data []byte)
 	gateway natsGateway
+	// ignoresClients is set by StopReading.
+	ignoresClients bool
 }
 
 var _ inside.NATS = (*natsServer)(nil)
@@ -218,6 +220,28 @@ func (s *natsServer) CloseStranded(isStranded func(subjects []string) bool) (clo
 		}
 	}
 	return closed
+}
+
+// StopReading implements inside.NATS.
+func (s *natsServer) StopReading(done func(hasClients bool)) {
+	s.node.cluster.guests.ask(0, func() {
+		s.life.do(func() { s.listen(false) }) // the address may belong to the next process by now
+		s.ignoresClients = true
+		done(slices.ContainsFunc(s.conns, func(n *natsConn) bool { return !n.internal }))
+	})
+}
+
+// Disconnect implements inside.NATS.
+func (s *natsServer) Disconnect() {
+	c := s.node.cluster
+	c.guests.ask(0, func() {
+		for _, n := range slices.Clone(s.conns) {
+			if !n.internal {
+				n.end(c.clients.travel())
+				n.leave()
+			}
+		}
+	})
 }
 
 // HasClientSubscribers implements inside.NATS.

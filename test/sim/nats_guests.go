@@ -73,7 +73,7 @@ func (s *natsServer) admit(m *Machine, take func([]byte), end func()) *natsLine 
 		func(p []byte) { arrive(c.clients.travel(), func() { take(p) }) },
 		func(after time.Duration) { arrive(after, func() { l.closed = true; end() }) })
 	l.conn.machine = m
-	if s.life.dead {
+	if s.life.dead || s.ignoresClients {
 		l.conn.end(c.clients.travel())
 	}
 	return l
@@ -85,7 +85,13 @@ func (l *natsLine) send(f func()) {
 	c.clients.in(l.sent-c.Now(), func() { l.conn.server.life.do(f) })
 }
 
-func (l *natsLine) hear(p []byte) { l.send(func() { l.conn.hear(p) }) }
+func (l *natsLine) hear(p []byte) {
+	l.send(func() {
+		if !l.conn.server.ignoresClients {
+			l.conn.hear(p)
+		}
+	})
+}
 
 func (l *natsLine) close() {
 	l.closed = true

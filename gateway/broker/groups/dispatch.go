@@ -122,7 +122,7 @@ func (g *Groups) open(key memberKey, from *Caller, out Output) (*session, error)
 // forget removes a session that has ended.
 func (g *Groups) forget(s *session) {
 	g.mu.Lock()
-	if g.sessions[s.key] == s {
+	if g.sessions[s.key] == s && !g.closed { // after Close, its requests are to be sent again, and not served without a session
 		delete(g.sessions, s.key)
 	}
 	s.slot.Release()

@@ -14,6 +14,7 @@
 //	coordinator.go    heartbeats and retries; commits.go keeps a retried commit from undoing a later one
 //	offsets.go        commits, and the requests without a session; sessionless_commit.go has their commits
 //	rights.go         what each request needs, and the end of what a client may no longer do
+//	stop.go           what a node's stop does to sessions, and to requests that wait for coordinators
 //
 // A member's session lives on the node that gets its requests. A node that takes over a member notifies the others, so that the previous
 // one drops its session (takeover.go). The notification has a version, so that a late one spares a newer session, and is repeated to a

@@ -2,9 +2,6 @@ package groups
 
 import (
 	"cmp"
-	"context"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -68,6 +65,9 @@ type Groups struct {
 	members, queued, retrying, unacknowledged *budget.Budget
 
 	delivered atomic.Uint64
+	// coordinating counts the requests that are at coordinators, and givingUp means that they are not retried any more (stop.go).
+	coordinating atomic.Int64
+	givingUp     atomic.Bool
 
 	// opening is held from the search for a member's session until it has one, so that it never gets two. It is locked before mu.
 	opening sync.Mutex
@@ -88,27 +88,9 @@ func New(o Options) *Groups {
 	o.Members = cmp.Or(o.Members, maxMembers)
 	g := &Groups{o: o, sessions: map[memberKey]*session{}, unacknowledged: budget.New(2 * maxUnacknowledgedBytes),
 		members: budget.New(2 * o.Members), queued: budget.New(2 * MaxQueuedBytes), retrying: budget.New(2 * maxRetryingBytes)}
+	g.o.Coordinate = g.watchForStop(o.Coordinate)
 	o.Authority.OnChange(g.rightsChanged)
 	return g
-}
-
-// Close stops all sessions, and waits for them until ctx ends. Members stay in their groups until their sessions time out there, so that
-// another node can take them over.
-func (g *Groups) Close(ctx context.Context) {
-	g.mu.Lock()
-	g.closed = true
-	all := slices.Collect(maps.Values(g.sessions))
-	g.mu.Unlock()
-	stopped := make(chan struct{}, len(all))
-	for _, s := range all {
-		g.o.System.Stop(s.ref, func() { stopped <- struct{}{} })
-	}
-	for range all {
-		select {
-		case <-stopped:
-		case <-ctx.Done():
-		}
-	}
 }
 
 // find returns a member's session on this node, or nil.

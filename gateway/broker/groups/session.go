@@ -169,6 +169,9 @@ func (s *session) Receive(c *actors.Context, m msg.Message) {
 	case takenOver:
 		s.commits.stop()
 		s.member.TakenOver(now)
+	case nodeStopping:
+		s.member.TakenOver(now)
+		m.handled()
 	case rightsChanged:
 		s.recheck(now)
 	case timerFired:

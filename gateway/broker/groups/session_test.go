@@ -108,10 +108,16 @@ func TestSessionServesOnlyThePrincipalThatOpenedIt(t *testing.T) {
 // blockedActor handles no further message until over is closed.
 type blockedActor struct{ over chan struct{} }
 
-func (blockedActor) Started(*actors.Context) error          { return nil }
-func (blockedActor) Idle(*actors.Context)                   {}
-func (blockedActor) Stopped(*actors.Context)                {}
-func (b blockedActor) Receive(*actors.Context, msg.Message) { <-b.over }
+func (blockedActor) Started(*actors.Context) error { return nil }
+func (blockedActor) Idle(*actors.Context)          {}
+func (blockedActor) Stopped(*actors.Context)       {}
+
+func (b blockedActor) Receive(_ *actors.Context, m msg.Message) {
+	<-b.over
+	if stop, is := m.(nodeStopping); is {
+		stop.handled()
+	}
+}
 
 // block gives ann's member a a session that handles nothing until the test ends.
 func (w *testNode) block(mailboxBytes int) *session {

@@ -195,24 +195,18 @@ func (a *API) flush(done func()) {
 	a.mu.Lock()
 	all := a.listed
 	a.listed = nil
+	var conns []*wire.Conn
 	for _, acc := range all {
+		conns = append(conns, acc.conn)
 		// An account that was active is waited for once more: its connection may be about to read what has arrived since.
 		if acc.listed = acc.active.Swap(false); acc.listed {
 			a.listed = append(a.listed, acc)
 		}
 	}
 	a.mu.Unlock()
-	var left atomic.Int64
-	left.Store(int64(len(all)) + 1)
-	one := func() {
-		if left.Add(-1) == 0 {
-			a.relay.Flush(func() { a.o.Published(done) })
-		}
-	}
-	for _, acc := range all {
-		acc.conn.Flush(one)
-	}
-	one()
+	flushAll(conns, func() {
+		a.relay.Flush(func() { a.o.Published(done) })
+	})
 }
 
 type counters struct{ refused, dropped atomic.Int64 }

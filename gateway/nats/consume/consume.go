@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"sync"
@@ -67,6 +66,8 @@ type Consumers struct {
 	led        *led.Subjects
 	dispatcher actors.Ref
 	encoding   atomic.Pointer[defaultEncoding]
+	// saving counts the requests of workers that wait for their outcomes to be saved.
+	saving atomic.Int64
 
 	mu           sync.Mutex
 	closed       bool
@@ -78,7 +79,7 @@ type Consumers struct {
 	// unusedEnds has the log ends of the open partitions that nobody writes to, from their last checks. Such a partition has no reader
 	// until the check after its next write, and a tail that has begun meanwhile must include that write.
 	unusedEnds map[msg.TopicPartition]int64
-	// lastTails are the readers that continue tails after Close.
+	// lastTails are the readers that continue tails after EndReads.
 	lastTails map[msg.TopicPartition]*reader
 	// image is that of the last forgetDeletedEnds.
 	image *metadata.Image
@@ -120,49 +121,6 @@ func (c *Consumers) connect() (err error) {
 		c.conn.Close()
 	}
 	return err
-}
-
-// Close stops all actors, waits for them until ctx ends, and closes the connection for requests. Call it after Broker.CloseGroups,
-// whose last responses need that. Tails continue until CloseTails.
-func (c *Consumers) Close(ctx context.Context) {
-	c.mu.Lock()
-	c.closed = true
-	if c.checkTimer != nil {
-		c.checkTimer.Stop()
-	}
-	all := []actors.Ref{c.dispatcher}
-	for _, r := range c.readers {
-		all = append(all, r.ref)
-	}
-	for _, r := range c.rackReaders {
-		all = append(all, r.ref)
-	}
-	c.mu.Unlock()
-	stopped := make(chan struct{}, len(all))
-	for _, ref := range all {
-		c.o.System.Stop(ref, func() { stopped <- struct{}{} })
-	}
-	for range all {
-		select {
-		case <-stopped:
-		case <-ctx.Done():
-		}
-	}
-	closeFlushed(ctx, c.conn)
-	if ctx.Err() == nil { // otherwise a reader may still run
-		c.resumeTails()
-	}
-}
-
-// closeFlushed closes a connection when the server has its messages, or ctx ends. Clients of other nodes stay connected, and wait for them.
-func closeFlushed(ctx context.Context, conn *wire.Conn) {
-	flushed := make(chan struct{})
-	conn.Flush(func() { close(flushed) })
-	select {
-	case <-flushed:
-	case <-ctx.Done():
-	}
-	conn.Close()
 }
 
 // Lead subscribes for partitions that this node already leads.

@@ -19,6 +19,7 @@
 //	shares    shares.go has what is limited for each principal, and tells leaders whose fetch they serve
 //	stranded  stranded.go finds the clients that a cut-off node can serve nothing
 //	quotas    quotas.go charges what clients fetch
+//	stop      stop.go has the steps of a node's stop
 //
 // Any node can answer a group request; NATS prefers the one that the client is connected to, and the member's session lives there.
 //

@@ -29,6 +29,10 @@ func (dispatcher) Stopped(*actors.Context)       {}
 
 // Receive implements actors.Actor.
 func (d dispatcher) Receive(_ *actors.Context, m msg.Message) {
+	if done, is := m.(dispatched); is {
+		done()
+		return
+	}
 	q := m.(undecodedRequest)
 	if d.consumers.serveWorker(q) {
 		return

@@ -76,7 +76,9 @@ func (c *Consumers) acknowledge(q undecodedRequest) error {
 		return err
 	}
 	request := q.Request // its reservation counts the receipts and reasons until they are saved
+	c.saving.Add(1)
 	c.o.Broker.Shares().AcknowledgeReceipts(q.From.Client, q.Group, body.Acks, func(errs []error, err error) {
+		defer c.saving.Add(-1)
 		results := model.AckResults{Failed: []model.FailedAck{}, Error: model.ErrorOf(err)}
 		for i, err := range errs {
 			if failure := model.ErrorOf(err); failure != nil {
@@ -109,7 +111,9 @@ func (c *Consumers) leaveQueue(q undecodedRequest) error {
 		return err
 	}
 	reply := q.Reply
+	c.saving.Add(1)
 	c.o.Broker.Shares().Leave(q.worker(body.Worker), func(err error) {
+		defer c.saving.Add(-1)
 		if err != nil {
 			refuse(c.conn, reply, err)
 			return

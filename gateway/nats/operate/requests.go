@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -50,6 +51,8 @@ type API struct {
 	conn *wire.Conn
 	// turns lets few requests at a time describe topics. Principals take turns at it.
 	turns *budget.Budget
+	// unanswered counts the requests that have no response yet.
+	unanswered atomic.Int64
 }
 
 // Open connects to the NATS server and begins to answer requests.
@@ -65,6 +68,12 @@ func Open(o Options) (*API, error) {
 	api.conn.Sync()
 	return api, nil
 }
+
+// Flush calls done when the requests that the server has passed on are received, and the responses so far have reached it.
+func (api *API) Flush(done func()) { api.conn.Flush(done) }
+
+// Busy reports whether a request has no response yet.
+func (api *API) Busy() bool { return api.unanswered.Load() > 0 }
 
 // Close closes the connection. Requests in flight are not answered.
 func (api *API) Close() { api.conn.Close() }
@@ -101,6 +110,7 @@ func (api *API) Receive(from *auth.Client, listens func(reply string) bool, m *w
 	}
 	r := &request{api: api, from: from, verb: protocol.Parse(string(m.Subject)).Verb, reply: bytes.Clone(m.Reply),
 		body: bytes.Clone(m.Payload)}
+	api.unanswered.Add(1)
 	r.waiter = &inbox{r.reply, listens}
 	principal := auth.PrincipalOf(from)
 	r.memory, r.turn = api.o.Expansion.For(principal), api.turns.For(principal)
@@ -192,6 +202,7 @@ func (r *request) tooLarge() error {
 
 func (r *request) answer(header []byte, body any) {
 	r.once.Do(func() {
+		defer r.api.unanswered.Add(-1)
 		if r.slot != nil {
 			r.slot.Release()
 		}

@@ -37,6 +37,9 @@ const (
 	// Mark makes the receiving node send an empty reply when it reaches this message, which is not a record. Nodes use
 	// it for flow control when they forward messages to each other.
 	Mark = "Troupe-Mark"
+	// MarkAnswered, as the value of Mark, asks for the reply only after those to all earlier messages. A node that has waited for them
+	// sends it as the payload.
+	MarkAnswered = "answered"
 	// MessageID deduplicates messages: one with the id of an earlier message in the topic's window is not stored again.
 	// This is NATS's own header, and it is kept as a header of the record.
 	MessageID = msg.MessageIDHeader

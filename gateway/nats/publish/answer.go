@@ -13,6 +13,18 @@ import (
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
+// answer answers the messages of a completed append.
+func (api *API) answer(q *pendingAppend) {
+	switch {
+	case q.identified():
+		api.answerEach(q)
+	case q.Err != nil:
+		api.refuse(q, q.Err)
+	default:
+		api.acknowledge(q)
+	}
+}
+
 // acknowledge answers the messages of a successful append.
 func (api *API) acknowledge(q *pendingAppend) {
 	api.stats.acknowledged.Add(int64(len(q.answers)))

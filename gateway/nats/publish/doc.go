@@ -28,4 +28,5 @@
 //	load.go           stops reading while too much is in flight
 //	pending.go        receives the partition's answer
 //	answer.go         answers the publishers
+//	stop.go           lets a node that stops wait for these answers (unanswered.go), also for those of other leaders
 package publish

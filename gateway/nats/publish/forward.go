@@ -79,7 +79,11 @@ func (api *API) requestAck(to msg.NodeID, p *peer, subject string) {
 	}
 	p.requested, p.requestedAt = p.sent, api.now
 	reply := fmt.Appendf(nil, "%s%d.%d", api.inbox, to, p.sent)
-	api.conn.PublishReply([]byte(subject), reply, wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.Mark, "1")), nil)
+	api.conn.PublishReply([]byte(subject), reply, markHeader("1"), nil)
+}
+
+func markHeader(value string) []byte {
+	return wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.Mark, value))
 }
 
 // openReplies connects for acknowledgements. They need a connection of their own, because the main one does not read

@@ -33,7 +33,8 @@ type parsedMessage struct {
 	// transactionalID is set if the record, or the batches, are part of a transaction.
 	transactionalID string
 	// mark means that this is not a record, but a flow control message: see protocol.Mark.
-	mark bool
+	mark      bool
+	markValue []byte
 	// batch means that the payload is record batches, and record is not used.
 	batch bool
 	// conditional means that the record has conditions, or that the batches are declared to.
@@ -141,7 +142,7 @@ func (p *parsedMessage) field(f wire.Field, headers []record.Header) (own bool, 
 			err = p.bad(f, "record batches have magic "+protocol.BatchMagic)
 		}
 	case protocol.Mark:
-		p.mark = true
+		p.mark, p.markValue = true, f.Value
 	case protocol.MessageID:
 		if p.id = f.Value; len(p.id) == 0 || len(p.id) > maxIDLength {
 			err = p.bad(f, "an id has 1 to 255 bytes")

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"bytes"
+	"container/list"
 	"sync"
 	"time"
 
@@ -31,6 +32,8 @@ type pendingAppend struct {
 	mu       sync.Mutex
 	answered bool // answered, or timed out
 	timer    clock.Timer
+	// listed is its place in API.unanswered, or nil.
+	listed *list.Element
 }
 
 // answer describes where to send the answer for one record. The reply subjects are in the append's replies.
@@ -85,14 +88,21 @@ func (q *pendingAppend) begin() {
 	defer q.mu.Unlock()
 	if !q.answered {
 		q.timer = q.appender.api.o.Clock.AfterFunc(q.timeout, q.expire)
+		q.listed = q.appender.api.unanswered.add(q)
 	}
 }
 
 func (q *pendingAppend) expire() {
-	if q.markAnswered() {
-		q.appender.api.refuse(q, msg.Errorf(kerr.RequestTimedOut,
-			"publishing to partition %d of %s: it was not committed within %v; whether it will be is unknown", q.appender.id.Partition,
-			q.appender.topic, q.timeout))
+	q.giveUp(msg.Errorf(kerr.RequestTimedOut,
+		"publishing to partition %d of %s: it was not committed within %v; whether it will be is unknown", q.appender.id.Partition,
+		q.appender.topic, q.timeout))
+}
+
+// giveUp responds with err, unless the append has had its response.
+func (q *pendingAppend) giveUp(err error) {
+	if api := q.appender.api; q.markAnswered() {
+		api.refuse(q, err)
+		api.unanswered.remove(q.listed)
 	}
 }
 
@@ -114,14 +124,9 @@ func (q *pendingAppend) Completed() {
 	api, a := q.appender.api, q.appender
 	q.leaveBacklog()
 	q.countProduced()
-	switch {
-	case !q.markAnswered():
-	case q.identified():
-		api.answerEach(q)
-	case q.Err != nil:
-		api.refuse(q, q.Err)
-	default:
-		api.acknowledge(q)
+	if q.markAnswered() {
+		api.answer(q)
+		api.unanswered.remove(q.listed)
 	}
 	a.remove(q.size, api.o.Clock.Now())
 	api.release(q.size)

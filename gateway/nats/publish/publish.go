@@ -1,10 +1,10 @@
 package publish
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -88,6 +88,10 @@ type API struct {
 	// validating has what is in backlogs, which is not in flight yet.
 	validating *budget.Budget
 
+	// unanswered and parked, the number of messages that wait for their topics, tell a stop what it has to wait for.
+	unanswered unanswered
+	parked     atomic.Int64
+
 	closing  chan struct{}
 	interest interest
 }
@@ -124,42 +128,6 @@ func Open(o Options) (*API, error) {
 	return api, nil
 }
 
-// closePollInterval is the interval at which Close checks whether everything is answered.
-const closePollInterval = 2 * time.Millisecond
-
-// Close stops accepting messages, waits until those in flight are answered or ctx ends, and closes the connections.
-func (api *API) Close(ctx context.Context) error {
-	api.interest.close()
-	api.conn.CloseSubscriptions()
-	taken := make(chan struct{})
-	api.conn.Flush(func() { close(taken) })
-	err := wait(ctx, taken)
-	if err == nil {
-		answered := make(chan struct{})
-		deadline, _ := ctx.Deadline()
-		clock.Until(api.o.Clock, deadline, closePollInterval,
-			func() bool { return api.held() <= 0 && api.conn.Pending() == 0 }, func() { close(answered) })
-		err = wait(ctx, answered)
-	}
-	close(api.closing)
-	api.conn.Close()
-	if api.replies != nil {
-		api.replies.Close()
-	}
-	if err != nil {
-		return fmt.Errorf("closing the NATS API for publishing: %w", err)
-	}
-	return nil
-}
-
-func wait(ctx context.Context, done chan struct{}) error {
-	select {
-	case <-done:
-	case <-ctx.Done():
-	}
-	return context.Cause(ctx) // done may have been closed by the deadline
-}
-
 // connectionLost counts lost connections. Messages that were in flight on them are lost.
 func (api *API) connectionLost() { api.stats.broken.Add(1) }
 
@@ -186,7 +154,7 @@ func (api *API) read(m *wire.Message) *parsedMessage {
 		return nil
 	}
 	if api.parsed.mark {
-		api.conn.Publish(m.Reply, nil, nil)
+		api.answerMark(m, api.parsed.markValue)
 		return nil
 	}
 	return &api.parsed
@@ -207,7 +175,9 @@ func (api *API) park(m *wire.Message, f func(*parsedMessage)) func() {
 	size := sizeOf(m)
 	api.inFlight.add(size, api.now)
 	kept := m.Clone()
+	api.parked.Add(1)
 	return func() {
+		defer api.parked.Add(-1)
 		api.release(size)
 		if p := api.read(kept); p != nil {
 			f(p)

@@ -104,7 +104,7 @@ func StartLoginServer(o LoginOptions) (*LoginServer, error) {
 	s := &LoginServer{o: o, clock: o.Clock, pace: newPace(o.Clock), admission: newAdmission(o.Clock, cmp.Or(o.Connections, maxClients))}
 	s.limited = loglimit.New(o.Log, o.Clock)
 	s.pace.usages.reportTo(o.Activity)
-	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: o.Accepts, wrap: s.admit}
+	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: s.accepts, wrap: s.admit}
 	if err := s.start(); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("starting the NATS server for clients that authenticate: %w", err)
@@ -134,13 +134,17 @@ func (s *LoginServer) start() error {
 type loginListeners struct{ *LoginServer }
 
 func (l loginListeners) Listen(s *server.Server) error {
-	return listenFor(s, l.o.Clients, l.o.Accepts, l.admit)
+	return listenFor(s, l.o.Clients, l.accepts, l.admit)
 }
 func (l loginListeners) IsListening() bool { return l.server.Addr() != nil }
 
 // maxControlLine limits a line of the protocol, such as CONNECT, which is all that a client can send before its login. It
 // has room for a token, and for a subject of 4 KiB.
 const maxControlLine = 32 << 10
+
+func (s *LoginServer) accepts(from netip.Addr) bool {
+	return !s.pace.stop.readsEnded.Load() && (s.o.Accepts == nil || s.o.Accepts(from))
+}
 
 func (s *LoginServer) admit(c net.Conn) net.Conn { return s.admission.admit(c, s.pace) }
 

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"math"
 	"net/netip"
 	"sync"
 
@@ -98,7 +97,7 @@ func (s *NodeServer) accepts(from netip.Addr) bool {
 		clock.Until(s.pace.clock, s.pace.clock.Now().Add(maxHold), minHold, ready, func() { close(waited) })
 		<-waited
 	}
-	return ready() && (s.o.Accepts == nil || s.o.Accepts(from))
+	return ready() && !s.pace.stop.readsEnded.Load() && (s.o.Accepts == nil || s.o.Accepts(from))
 }
 
 func (s *NodeServer) admits() bool { return s.o.Admits == nil || s.o.Admits() }
@@ -108,15 +107,8 @@ func (s *NodeServer) DisconnectClients() {
 	if s.admits() {
 		return
 	}
-	all, err := s.server.Connz(&server.ConnzOptions{Limit: math.MaxInt32})
-	if err != nil {
+	if err := disconnectClients(s.server); err != nil {
 		s.o.Bus.Log.Warn().Err(err).Msg("the NATS server does not say which clients are connected")
-		return
-	}
-	for _, c := range all.Conns {
-		if c.Port != 0 { // not an internal connection of this node
-			_ = s.server.DisconnectClientByID(c.Cid) // an error means that it has gone
-		}
 	}
 }
 

@@ -44,12 +44,15 @@ type pace struct {
 	limit atomic.Pointer[Limit]
 	// usages has the paced connections.
 	usages usages
+	stop   stopping
 
 	mu       sync.Mutex
 	progress chan struct{} // closed and replaced whenever processed changes
 }
 
-func newPace(c clock.Clock) *pace { return &pace{clock: c, progress: make(chan struct{})} }
+func newPace(c clock.Clock) *pace {
+	return &pace{clock: c, progress: make(chan struct{}), stop: stopping{disconnected: make(chan struct{})}}
+}
 
 // Pace limits clients to the speed of the native gateway. flush must call done once the gateway has processed, or lost,
 // everything that had been sent to it by then.
@@ -104,6 +107,7 @@ type pacedConn struct {
 
 // Read implements net.Conn.
 func (c *pacedConn) Read(b []byte) (int, error) {
+	c.usage.parsing.Store(false)
 	c.usage.beforeRead()
 	if subjects := c.usage.subjects.Load(); subjects != nil {
 		subjects.checkIfGrown()
@@ -113,6 +117,11 @@ func (c *pacedConn) Read(b []byte) (int, error) {
 		most = minPortion
 	}
 	n, err := c.TCPConn.Read(b[:min(len(b), most)])
+	c.usage.parsing.Store(true) // before the check, so that stopReading waits for these bytes if they pass it
+	if c.pace.stop.readsEnded.Load() {
+		c.usage.parsing.Store(false)
+		return 0, c.discardInput()
+	}
 	c.pace.count(n)
 	c.sent = n
 	return n, err
@@ -121,6 +130,9 @@ func (c *pacedConn) Read(b []byte) (int, error) {
 // Close implements net.Conn.
 func (c *pacedConn) Close() error {
 	c.usage.close()
+	if c.pace.stop.disconnecting.Load() {
+		return c.TCPConn.CloseWrite()
+	}
 	return c.TCPConn.Close()
 }
 

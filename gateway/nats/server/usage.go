@@ -29,6 +29,8 @@ type usages struct {
 type usage struct {
 	of     *usages
 	socket net.Conn
+	// parsing is set from a read of the socket until the next one begins, by when the server has passed on all complete messages.
+	parsing atomic.Bool
 	// server is nil until the client is admitted. client is set by then.
 	server atomic.Pointer[internals]
 	// subjects is nil unless they are watched.
@@ -56,6 +58,13 @@ func (us *usages) open(socket net.Conn) *usage {
 	u := &usage{of: us, socket: socket}
 	us.all.Store(socket.RemoteAddr(), u)
 	return u
+}
+
+func (us *usages) sockets() (all []net.Conn) {
+	for _, u := range us.all.Range {
+		all = append(all, u.(*usage).socket)
+	}
+	return all
 }
 
 // admit begins to count for a client. Further calls do nothing.
