@@ -10,9 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// boundedPartitionBytes is how much a fetch returns of one partition, as in Kafka's clients.
-const boundedPartitionBytes = 1 << 20
-
 // boundedFetch is one fetch of a kafkaBoundedReader. It shares nothing with the reader, so it can run beside it.
 type boundedFetch struct {
 	request    *kmsg.FetchRequest
@@ -54,7 +51,7 @@ func (r *kafkaBoundedReader) newFetch(partitions []*boundedPartition) boundedFet
 	topic := kmsg.FetchRequestTopic{Topic: r.topic, TopicID: r.topicID}
 	for _, p := range partitions {
 		at := kmsg.NewFetchRequestTopicPartition()
-		at.Partition, at.FetchOffset, at.PartitionMaxBytes = p.number, p.next, boundedPartitionBytes
+		at.Partition, at.FetchOffset, at.PartitionMaxBytes = p.number, p.next, partitionFetchBytes
 		topic.Partitions, f.partitions[p.number] = append(topic.Partitions, at), *p
 	}
 	q.Topics = []kmsg.FetchRequestTopic{topic}
@@ -69,17 +66,26 @@ func (f boundedFetch) send(ctx context.Context, cl *fetchClient, node int32) fet
 	if err != nil {
 		return fetchResults{failed: err}
 	}
+	slab := recordSlabs.Get().(*recordSlab)
+	defer slab.release()
+	f.options.Pools = []kgo.Pool{slab}
 	results := fetchResults{partitions: map[int32]partitionResult{}}
+	var records []*kgo.Record
 	for _, t := range response.Topics {
 		for i := range t.Partitions {
-			f.decode(&t.Partitions[i], cl.decompressor, &results)
+			read, result := f.decode(&t.Partitions[i], cl.decompressor)
+			records, results.partitions[t.Partitions[i].Partition] = append(records, read...), result
 		}
+	}
+	results.messages = make([]Message, len(records))
+	for i, record := range records {
+		results.messages[i] = messageFromRecord(record)
 	}
 	return results
 }
 
-// decode adds the response for one partition to the results.
-func (f boundedFetch) decode(response *kmsg.FetchResponseTopicPartition, decompressor kgo.Decompressor, results *fetchResults) {
+// decode returns the records of one partition that lie before its end.
+func (f boundedFetch) decode(response *kmsg.FetchResponseTopicPartition, decompressor kgo.Decompressor) ([]*kgo.Record, partitionResult) {
 	p, options := f.partitions[response.Partition], f.options
 	options.Partition, options.Offset = p.number, p.next
 	read, next := kgo.ProcessFetchPartition(options, response, decompressor, nil)
@@ -89,13 +95,6 @@ func (f boundedFetch) decode(response *kmsg.FetchResponseTopicPartition, decompr
 		result.err = kerr.ErrorForCode(response.ErrorCode)
 	case read.Err != nil && next <= p.next: // the batches before a corrupt one are delivered first
 		result.err = fmt.Errorf("%w: from offset %d: %w", errUnreadable, p.next, read.Err)
-	default:
-		results.messages = slices.Grow(results.messages, len(read.Records))
-		for _, record := range read.Records {
-			if record.Offset < p.end {
-				results.messages = append(results.messages, messageFromRecord(record))
-			}
-		}
 	}
-	results.partitions[response.Partition] = result
+	return slices.DeleteFunc(read.Records, func(r *kgo.Record) bool { return r.Offset >= p.end }), result
 }
