@@ -125,3 +125,38 @@ func TestTailOfAPartitionThatNeverHadAReaderBeginsWithItsNextRecord(t *testing.T
 		})
 	}
 }
+
+func TestTailOfANewLeaderBeginsAtTheLastStableOffsetOfItsElection(t *testing.T) {
+	id, elected := msg.TopicPartition{Topic: testTopic}, &msg.State{Role: msg.Leader, Leader: 1, LastStable: 1, HighWatermark: 2, LogEnd: 2}
+	for name, lead := range map[string]func(*testNode){
+		"elected while the API is open": func(w *testNode) { w.api.LeadershipChanged(id, elected) },
+		"elected before the API was opened": func(w *testNode) {
+			w.api.o.Starts.LeadershipChanged(1, id, elected)
+			w.api.Lead(id)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTestNode(t)
+			w.api.stopReader(id)
+			w.partition.put("sent by the former leader")
+			w.partition.put("held back by a transaction")
+			tail, err := w.conn.SubscribeSync(protocol.TailSubject("t"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := w.conn.FlushTimeout(patience); err != nil {
+				t.Fatal(err)
+			}
+			lead(w)
+			w.partition.put("later")
+			w.clock.Advance(tailCheckInterval)
+			m, err := tail.NextMsg(patience)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, want := string(m.Data), "held back by a transaction"; got != want {
+				t.Errorf("got %q first, want %q", got, want)
+			}
+		})
+	}
+}
