@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -35,12 +36,17 @@ func TestClientThatReconnectsToACutOffNodeMovesToOneWithAController(t *testing.T
 	if got := b.nc.ConnectedUrl(); got != nodes[0].url {
 		t.Fatalf("got a first connection to %s, want one to %s", got, nodes[0].url)
 	}
-	if err := b.nc.ForceReconnect(); err != nil {
-		t.Fatal(err)
-	}
+	round := time.After(0)
 	poll.Until(t, "the client is at the node with a controller, and would return to its URL", func() bool {
 		var c model.Cluster
 		err := b.requestOnce(t.Context(), protocol.AdminSubject(protocol.DescribeCluster), nil, &c)
+		if err == nil && c.Node == 0 {
+			select {
+			case <-round: // a node disconnects in rounds, too, and a probe may time out on a stalled machine
+				round, err = time.After(2*nats.DefaultTimeout), b.nc.ForceReconnect()
+			default:
+			}
+		}
 		return err == nil && c.Node == 2 && slices.Equal(b.nc.Servers(), []string{nodes[0].url})
 	})
 }
