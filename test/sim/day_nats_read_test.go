@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"sync"
 	"time"
@@ -93,12 +94,22 @@ func (n natsClient) take(ctx context.Context) error {
 			if err := n.handleAll(ctx, job); err != nil {
 				return err
 			}
-			accept := model.JobAcks{Acks: []model.JobAck{{Receipt: job.Header.Get(protocol.ReceiptHeader), Outcome: model.OutcomeAccept}}}
-			if err := n.call(ctx, groupSubject(protocol.VerbAck), accept, nil); !errors.Is(err, kerr.InvalidRecordState) {
-				n.backOff(ctx, err)
-			}
+			n.accept(ctx, job)
 		}
 		n.backOff(ctx, err)
 	}
 	return n.call(ctx, groupSubject(protocol.VerbLeaveQueue), worker, nil)
+}
+
+// accept acknowledges a job, also after ctx has ended. Its retries outlast a clean stop, but not a partition that stays offline, for which
+// the worker's other jobs would wait.
+func (n natsClient) accept(ctx context.Context, job *nats.Msg) {
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanStop.silence)
+	defer cancel()
+	acks := model.JobAcks{Acks: []model.JobAck{{Receipt: job.Header.Get(protocol.ReceiptHeader), Outcome: model.OutcomeAccept}}}
+	payload, _ := json.Marshal(acks) // it has nothing that could fail
+	_, err := n.request(limited, &nats.Msg{Subject: groupSubject(protocol.VerbAck), Data: payload}, groupSubject(protocol.VerbAck))
+	if limited.Err() == nil && !errors.Is(err, kerr.InvalidRecordState) {
+		n.backOff(ctx, err)
+	}
 }
