@@ -12,7 +12,7 @@ func (n *Node) closeStrandedClients() {
 		closed += logins.CloseStranded(isStranded)
 	}
 	if closed > 0 {
-		n.log.Warn().Int("clients", closed).Msg("disconnected NATS clients so that they try another node: this node reaches no controller, " +
-			"and none of their leaders; check the other nodes and the network")
+		n.log.Warn().Int("clients", closed).Msg("disconnected NATS clients so that they try another node: this node reaches no " +
+			"controller, and none of their leaders; check the other nodes and the network")
 	}
 }

@@ -44,7 +44,8 @@ func (c *Consumers) useOf(subject string) subjectUse {
 	case address.Kind == protocol.GroupRequest:
 		reached = b.ReachesCoordinator(address.Group)
 	case subject == protocol.TailSubject("*") || subject == protocol.ASCIITailSubject("*"):
-		reached = slices.ContainsFunc(c.o.Image().Topics(), func(t *metadata.Topic) bool { return !t.Internal && b.ReachesLeader(t.Name, -1) })
+		isServed := func(t *metadata.Topic) bool { return !t.Internal && b.ReachesLeader(t.Name, -1) }
+		reached = slices.ContainsFunc(c.o.Image().Topics(), isServed)
 	default:
 		return needsNoLeader
 	}

@@ -43,7 +43,8 @@ func (c *Consumers) resumeTails() {
 		if !here || !old.lastCheck.on || c.lastTails[id] != nil {
 			continue
 		}
-		if r := c.spawnReader(c.lastTails, old.at.Topic, &reader{id: id, lastCheck: tailCheck{highWatermark: old.tailSent.Load()}}); r != nil {
+		r := c.spawnReader(c.lastTails, old.at.Topic, &reader{id: id, lastCheck: tailCheck{highWatermark: old.tailSent.Load()}})
+		if r != nil {
 			r.checkTail(true, p.View().State())
 		}
 	}

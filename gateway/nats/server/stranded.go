@@ -1,10 +1,6 @@
 package server
 
-import (
-	"bytes"
-
-	"github.com/troupe/troupe/gateway/nats/protocol"
-)
+import "bytes"
 
 // CloseStranded closes the connections of the clients for which isStranded is true, and returns their number. isStranded gets the subjects
 // to which a client has published lately, and its tails. A client gets no error, since NATS's libraries take some for final.
@@ -39,7 +35,7 @@ func (in *internals) usedSubjects() (all []string) {
 		}
 	}
 	in.subjects(maxSubscriptions, func(subject []byte) {
-		if bytes.HasPrefix(subject, []byte(protocol.Prefix)) { // clientPermissions allow only tails there
+		if bytes.HasPrefix(subject, []byte("troupe.")) { // clientPermissions allow only tails there
 			all = append(all, string(subject))
 		}
 	})
