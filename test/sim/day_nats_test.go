@@ -25,7 +25,7 @@ const (
 	natsBackoff = 200 * time.Millisecond
 )
 
-// natsClient uses nats.go with its defaults, so it reconnects silently. As the manual says, it then repeats the requests that had no response.
+// natsClient uses nats.go with its defaults, so it reconnects silently. As the manual says, it then repeats requests without a response.
 type natsClient struct {
 	*dayClient
 	conn *nats.Conn
