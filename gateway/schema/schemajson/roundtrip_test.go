@@ -4,8 +4,11 @@ package schemajson
 
 import (
 	"bytes"
+	"encoding/json"
 	"math/rand/v2"
+	"reflect"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/gateway/schema"
@@ -125,12 +128,26 @@ func FuzzRoundTrip(f *testing.F) {
 			// The standard rendering shows the padding of decimals, which encoding drops.
 			want, _ := c.Readable().Decode(p, WithLength, maxJSON, new(schema.Meter))
 			got, err := c.Readable().Decode(schemaid.Part{Data: data}, WithLength, maxJSON, new(schema.Meter))
-			if err != nil || !bytes.Equal(got, want) {
+			// So does the readable one for a decimal that is too long for a number.
+			dropsPadding := kind == schema.Avro && len(data) < len(p.Data) && strings.Contains(g.Text, `decimal"`)
+			if err != nil || !dropsPadding && !reflect.DeepEqual(parsed(t, got), parsed(t, want)) {
 				t.Fatalf("the copy of %s of %s:\ngot  %s, %v\nwant %s", text, g.Text, got, err, want)
 			}
 		}
 	})
 }
 
-// invalidForSchema matches the errors for values that decoding shows although their schema does not allow them.
-var invalidForSchema = regexp.MustCompile(`digits before the point|overflows int32|occurs twice|required field`)
+// parsed returns JSON in a form in which a map's repeated entry counts once.
+func parsed(t *testing.T, text []byte) (v any) {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if err := d.Decode(&v); err != nil {
+		t.Fatalf("parsing %s: %v", text, err)
+	}
+	return v
+}
+
+// invalidForSchema matches the errors for values that decoding shows although their schema does not allow them, such as a decimal
+// without any byte, or a big-decimal without its scale.
+var invalidForSchema = regexp.MustCompile(
+	`digits before the point|the decimal "" |type bytes, as a text|overflows int32|occurs twice|required field`)
