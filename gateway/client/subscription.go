@@ -202,8 +202,10 @@ func (s *subscription) seek(ctx context.Context, tp TopicPartition, to Start, di
 		return notAssigned
 	}
 	offsets, err := s.locate(ctx, tp.Topic, []int32{tp.Partition}, to)
-	if to = to.in(tp.Partition); err == nil && to.kind == atOffset && 0 <= to.offset && to.offset < offsets[tp.Partition] {
-		err = s.group.client.cfg.reportSkip(s.group.name, tp, to.offset, offsets[tp.Partition])
+	if err == nil && to.in(tp.Partition) == AtOffset(0) { // unlike a consumer, a member takes 0 for a stored offset
+		err = s.group.client.cfg.reportSkip(s.group.name, tp, 0, offsets[tp.Partition])
+	} else if err == nil {
+		err = s.group.client.cfg.checkStart(s.group.name, tp, to, offsets[tp.Partition])
 	}
 	if err != nil {
 		return err

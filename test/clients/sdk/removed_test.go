@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync/atomic"
 	"testing"
 
@@ -75,6 +76,9 @@ func aSeekReportsDeletedMessages(t *testing.T, w *world) {
 	var g client.Group
 	g = c.Group(topic, []string{topic}, client.OnAssigned(func(ctx context.Context, assigned []client.TopicPartition) {
 		w.failsWith("seeking to 1", g.Seek(ctx, assigned[0], client.AtOffset(1)), client.ErrOffsetOutOfRange)
+		w.failsWith("seeking to 0", g.Seek(ctx, assigned[0], client.AtOffset(0)), client.ErrOffsetOutOfRange)
+		w.failsWith("seeking beyond the end", g.Seek(ctx, assigned[0], client.AtOffset(5)), client.ErrOffsetOutOfRange)
+		w.failsWith("seeking to the greatest offset", g.Seek(ctx, assigned[0], client.AtOffset(math.MaxInt64)), nil)
 		w.failsWith("seeking to 2", g.Seek(ctx, assigned[0], client.AtOffset(2)), nil)
 	}))
 	same(t, "the message", w.take(g, 1), []string{"0/2 =c"})
