@@ -27,6 +27,9 @@ type kafkaGroupSession struct {
 	ctx            context.Context // of all requests of cl
 	cancelRequests context.CancelFunc
 
+	// committer sends the requests of transactions. For Transact it is a client of its own: while a consumer's quota delays a fetch,
+	// franz-go holds back all requests to that broker, and the commit would time out.
+	committer       *kgo.Client
 	transactional   bool
 	requestsWritten requestCounter
 	// limits is nil for a member that reads nothing.
@@ -62,10 +65,20 @@ func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []strin
 	defer close(s.ready)
 	s.transactional = c.transactional()
 	s.limits = &kafkaFetchLimits{session: s, sizer: c.sizer, maxBytes: int(c.maxBytes)}
-	opts := slices.Concat(s.options(topics, &c), s.limits.options(), []kgo.Opt{kgo.MaxVersions(versionsWithoutEpochBump())})
+	opts := slices.Concat(s.options(topics, &c), s.limits.options())
 	var err error
+	if s.transactional {
+		s.committer, err = b.newKafkaClient(kgo.MaxVersions(versionsWithoutEpochBump()), kgo.WithHooks(&s.requestsWritten))
+		if err != nil {
+			s.cancelRequests()
+			return nil, err
+		}
+	}
 	if s.cl, err = b.newKafkaClient(opts...); err != nil {
 		s.cancelRequests()
+		if s.transactional {
+			s.committer.Close()
+		}
 		return nil, err
 	}
 	s.renewLease = func(at time.Time) { c.renewLease(at.Add(leaseOf(c.sessionTimeout))) }
@@ -96,7 +109,7 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 		kgo.ConsumeStartOffset(kafkaStart(c.sessionStart())), kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.KeepControlRecords(),
 		kgo.Balancers(lossDetector{kgo.CooperativeStickyBalancer(), s}),
 		kgo.DisableAutoCommit(), kgo.SessionTimeout(c.sessionTimeout),
-		kgo.RebalanceTimeout(max(c.rebalanceTimeout(), c.transactionTimeout+commitTimeout)), kgo.WithHooks(&s.requestsWritten),
+		kgo.RebalanceTimeout(max(c.rebalanceTimeout(), c.transactionTimeout+commitTimeout)),
 		kgo.HeartbeatInterval(min(c.sessionTimeout/3, kafkaHeartbeatInterval)),
 		kgo.OnPartitionsAssigned(callback(s.addPartitions)),
 		kgo.OnPartitionsRevoked(callback(func(all []TopicPartition) { s.listener.partitionsRevoked(s.removePartitions(all)) })),

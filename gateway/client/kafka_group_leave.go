@@ -18,6 +18,7 @@ func (s *kafkaGroupSession) leave(ctx context.Context) error {
 	defer s.confirming.Wait()
 	defer s.cancelRequests()
 	if s.transactional {
+		s.committer.Close()
 		s.noteRemoval(ctx)
 	}
 	keepRequests := context.AfterFunc(ctx, s.cancelRequests) // a running callback may wait for a response

@@ -96,7 +96,7 @@ func (s *kafkaGroupSession) commitIn(ctx context.Context, t *kafkaTransactions, 
 // requestInTransaction repeats a request while its coordinator is busy with the previous transaction.
 func (s *kafkaGroupSession) requestInTransaction(ctx context.Context, q kmsg.Request) (coordinator int32, err error) {
 	for {
-		response := s.cl.RequestSharded(ctx, q)[0]
+		response := s.committer.RequestSharded(ctx, q)[0]
 		if response.Err != nil {
 			return 0, response.Err
 		}
@@ -135,7 +135,7 @@ func (s *kafkaGroupSession) checkTopicIDs(ctx context.Context, coordinator int32
 	if len(read) == 0 {
 		return nil
 	}
-	r, err := q.RequestWith(ctx, s.cl.Broker(int(coordinator))) // another node may lag behind it
+	r, err := q.RequestWith(ctx, s.committer.Broker(int(coordinator))) // another node may lag behind it
 	if err != nil {
 		return err
 	}

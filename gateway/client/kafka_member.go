@@ -21,11 +21,12 @@ func (b *kafkaBackend) joinWithoutReading(_ context.Context, group string, topic
 	versions.SetMaxKeyVersion(int16(kmsg.OffsetFetch), lastWithTopicNames)
 	defer close(m.ready)
 	var err error
-	m.cl, err = b.newKafkaClient(append(m.options(topics, &c), kgo.MaxVersions(versions))...)
+	m.cl, err = b.newKafkaClient(append(m.options(topics, &c), kgo.MaxVersions(versions), kgo.WithHooks(&m.requestsWritten))...)
 	if err != nil {
 		m.cancelRequests()
 		return nil, err
 	}
+	m.committer = m.cl
 	m.cl.PauseFetchTopics(topics...)
 	return m, nil
 }
