@@ -73,7 +73,9 @@ func runOnce(t *testing.T, scenario func(*sim.Scenario)) {
 func connectToNode(t *testing.T, s *sim.Scenario, node int) *nats.Conn {
 	var address string
 	var dial natsDialer
-	s.Cluster(func(c *sim.Cluster) { address, dial = strings.Split(c.ServeNATS(), ",")[node-1], natsDialer(c.Dialer()) })
+	s.Cluster(func(c *sim.Cluster) {
+		address, dial = strings.Split(c.ServeNATS(), ",")[node-1], natsDialer(c.Dialer())
+	})
 	conn, err := nats.Connect(address, nats.SkipHostLookup(), nats.SetCustomDialer(dial), nats.SyncQueueLen(1024),
 		nats.ReconnectWait(100*time.Millisecond))
 	if err != nil {
