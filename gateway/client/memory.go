@@ -210,15 +210,12 @@ func (s *memorySender) append(m Message) (Ack, error) {
 	if m.Time.IsZero() {
 		m.Time = s.backend.cfg.clock.Now()
 	}
-	batch, err := record.BuildTimed([]record.Record{m.record()}).Recompress(s.cfg.compression, 0)
-	if err != nil {
-		return Ack{}, wrapError(operation, err)
-	}
 	p := s.cfg.partitioner(&m, s.backend.partitionCount(m.Topic)) // without the lock, as it may call the client
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
 	var transaction *memoryTransaction
 	if s.transaction != nil {
+		var err error
 		if transaction, err = s.transaction(); err != nil {
 			return Ack{}, fmt.Errorf("%s: %w", operation, err)
 		}
@@ -244,6 +241,12 @@ func (s *memorySender) append(m Message) (Ack, error) {
 	}
 	if int(p) >= n {
 		return Ack{}, errorf(kerr.UnknownTopicOrPartition, "%s: it has %d partitions, and no %d", operation, n, p)
+	}
+	batch := record.BuildTimed([]record.Record{m.record()})
+	if len(batch) > t.parsed.MaxMessageBytes { // an encoder is expensive, and can enlarge a batch that fits
+		if batch, err = batch.Recompress(s.cfg.compression, 0); err != nil {
+			return Ack{}, wrapError(operation, err)
+		}
 	}
 	if err := s.backend.checkMessages(operation, p, batch, m); err != nil {
 		return Ack{}, err

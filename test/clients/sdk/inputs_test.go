@@ -2,6 +2,7 @@ package sdk
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -93,6 +94,14 @@ var inputs = []struct {
 	{"a batch of one byte more", kerr.MessageTooLarge, publishing(client.Message{Value: make([]byte, 931)}, "max.message.bytes=1000")},
 	{"a batch that fits once it is compressed", nil, func(a attempt) error {
 		return a.create("max.message.bytes=1000").publish(client.Message{Value: make([]byte, 5000)}, client.Compress("gzip"))
+	}},
+	{"a batch that fits unless it is compressed", nil, func(a attempt) error {
+		if !a.is("memory") && !a.isKafka() {
+			a.Skip("over NATS a batch is compressed even if that enlarges it")
+		}
+		noise := make([]byte, 930)
+		_, _ = rand.Read(noise) // never fails
+		return a.create("max.message.bytes=1000").publish(client.Message{Value: noise}, client.Compress("gzip"))
 	}},
 	{"a misplaced key", kerr.InvalidRecord, func(a attempt) error { return a.create(placed).publish(ann(), inPartition1) }},
 	{"a misplaced key in a conditional write", kerr.InvalidRecord, func(a attempt) error {
