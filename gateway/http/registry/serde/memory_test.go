@@ -103,3 +103,17 @@ func TestConversionEndsWithItsRequest(t *testing.T) {
 		t.Errorf("got %d bytes of JSON and the error %v, want %v", len(text), err, context.Canceled)
 	}
 }
+
+// A request can end while its client waits, which would drop a record that is called invalid.
+func TestEndOfRequestIsNoMismatch(t *testing.T) {
+	s := withSchemas(t, registry.NewSchema{Schema: `{"type":"array","items":"null"}`})
+	ctx, cancel := context.WithCancel(t.Context())
+	value := []byte("[" + strings.Repeat("null,", 100_000) + "null]")
+	if _, err := s.Encode(ctx, nil, 1, value, Options{}); err != nil {
+		t.Fatal(err)
+	}
+	cancel()
+	if _, err := s.Encode(ctx, nil, 1, value, Options{}); !errors.Is(err, context.Canceled) || errors.As(err, new(*Mismatch)) {
+		t.Errorf("got the error %v, want only %v", err, context.Canceled)
+	}
+}

@@ -88,6 +88,9 @@ func (s *Serde) Encode(ctx context.Context, c *auth.Client, id int, text json.Ra
 	}
 	data, err := codec.Encode(text, o.Framing, &m.Meter)
 	if err != nil && !errors.As(err, new(*registry.Error)) {
+		if ctx.Err() != nil { // endWith may have stopped a value that fits
+			return nil, ctx.Err()
+		}
 		err = &Mismatch{id, err}
 	}
 	kept = len(data)
