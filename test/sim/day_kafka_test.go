@@ -158,6 +158,10 @@ func kafkaProduce(ctx context.Context, c *dayClient) error {
 	defer cl.Close()
 	defer context.AfterFunc(ctx, cl.Close)() // an idempotent producer waits for a response whatever its context says
 	return c.publishEach(ctx, func(o order) error {
-		return cl.ProduceSync(ctx, &kgo.Record{Topic: dayTopic, Partition: o.partition, Key: o.key, Value: o.value}).FirstErr()
+		err := cl.ProduceSync(ctx, &kgo.Record{Topic: dayTopic, Partition: o.partition, Key: o.key, Value: o.value}).FirstErr()
+		if errors.Is(err, kerr.UnknownTopicID) { // franz-go keeps the id that it has seen first
+			cl.PurgeTopicsFromClient(dayTopic)
+		}
+		return err
 	})
 }

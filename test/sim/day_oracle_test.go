@@ -240,7 +240,7 @@ func (o *oracle) judgeSkip(l *partitionLog, before *storedRecord, missed []*stor
 		s = skipsInHandover
 	case before == nil && l.isAdded:
 		s = skipsAdded
-	case before == nil:
+	case before == nil, o.plan.latest && o.plan.way.position == groupPosition && l.committedAt(last.storedAt) == 0:
 		s = skipsFirst
 	}
 	o.find(s, l.number, at, "offsets %d to %d", first.offset, last.offset)
