@@ -78,7 +78,6 @@ func TestResponseWithBadBatchIsRejectedWhole(t *testing.T) {
 	}
 }
 
-// A member that stops before its group exists leaves without an error.
 func TestTinySessionTimeoutDoesNotFloodTheNodeWithHeartbeats(t *testing.T) {
 	s := &natsGroupSession{}
 	s.cfg.sessionTimeout = 30 // without its unit
@@ -87,9 +86,10 @@ func TestTinySessionTimeoutDoesNotFloodTheNodeWithHeartbeats(t *testing.T) {
 	}
 }
 
+// A member that stops before its group exists leaves without an error.
 func TestLeavingUnknownGroupSucceeds(t *testing.T) {
 	node, c, ctx := connectToFakeNode(t, 1)
-	node.subscribe(t, protocol.GroupAny, func(m *nats.Msg) { respond(m, refusal(kerr.GroupIDNotFound)) })
+	node.subscribe(t, protocol.GroupSubject("g", protocol.VerbLeave), func(m *nats.Msg) { respond(m, refusal(kerr.GroupIDNotFound)) })
 	if err := node.nc.FlushTimeout(time.Minute); err != nil {
 		t.Fatal(err)
 	}
