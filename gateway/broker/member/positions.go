@@ -106,6 +106,10 @@ func (m *Member) Commit(now time.Time, q *model.CommitRequest, reply string) {
 		// managed client is sure to know the epoch of a partition before it gets its records.
 		epoch = q.MemberEpoch
 	}
+	if len(q.Offsets) > 0 {
+		m.storeStarts(q.Offsets)
+		m.hasCommitted = true
+	}
 	c := Commit{Reply: reply}
 	if q.After != nil && m.ownsDelivery(*q.After) {
 		m.acknowledge(*q.After)
@@ -116,10 +120,6 @@ func (m *Member) Commit(now time.Time, q *model.CommitRequest, reply string) {
 	} else {
 		if q.After != nil {
 			c.Warning = unknownAfter
-		}
-		if len(q.Offsets) > 0 {
-			m.storeStarts(q.Offsets)
-			m.hasCommitted = true
 		}
 		m.commit(c, epoch, Commits(q.Offsets))
 	}
