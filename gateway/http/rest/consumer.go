@@ -192,20 +192,27 @@ func (c *consumer) keepStarts(starts []int64) {
 	}
 }
 
-// storeStarts commits the starts, except in the partitions of named. If that fails, the next commit or request for records tries again.
+// storeStarts commits the starts, except in the partitions of named, and where somebody else has committed meanwhile: no member epoch
+// fences assigned partitions. If that fails, the next commit or request for records tries again.
 func (c *consumer) storeStarts(ctx context.Context, from *auth.Client, named []model.Position) {
 	for _, o := range named {
 		delete(c.starts, Place{o.Topic, o.Partition})
 	}
-	var all []model.Position
-	for _, at := range slices.SortedFunc(maps.Keys(c.starts), comparePlaces) {
-		all = append(all, model.Position{Topic: at.Topic, TopicID: c.topicIDs[at.Topic], Partition: at.Partition, Offset: c.starts[at]})
-	}
-	if len(all) == 0 {
+	if len(c.starts) == 0 {
 		return
 	}
-	answer, err := c.broker.GroupClient().Commit(ctx, from, c.id.group, all)
-	c.noteCommitted(answer.Offsets)
+	committed, err := c.committed(ctx, from)
+	var all []model.Position
+	for _, at := range slices.SortedFunc(maps.Keys(c.starts), comparePlaces) {
+		if _, exists := committed[at]; !exists {
+			all = append(all, model.Position{Topic: at.Topic, TopicID: c.topicIDs[at.Topic], Partition: at.Partition, Offset: c.starts[at]})
+		}
+	}
+	if err == nil && len(all) > 0 {
+		var answer model.OffsetsAnswer
+		answer, err = c.broker.GroupClient().Commit(ctx, from, c.id.group, all)
+		c.noteCommitted(answer.Offsets)
+	}
 	if err == nil || !model.ErrorOf(err).Retriable { // such as in a group with members, where the client's own commits fail too
 		clear(c.starts)
 	}

@@ -21,3 +21,19 @@ func TestNewAssignmentsLeaveTheOffsetOfARemovedPartitionToItsNextConsumer(t *tes
 	h.want(http.StatusNoContent, "", "POST", one.path+"/offsets", "")
 	h.want(http.StatusOK, `"offset":9,`, "GET", one.path+"/offsets", firstPartition)
 }
+
+func TestStoredStartsKeepTheCommitsOfOthers(t *testing.T) {
+	t.Parallel()
+	c := start(t, 1)
+	create(t, connect(t, c), "t", 3)
+	h := call(t, c.Node(1))
+	const path = "/consumers/g/instances/c"
+	h.want(http.StatusOK, "", "POST", "/consumers/g", `{"name":"c","auto.offset.reset":"latest","auto.commit.enable":false}`)
+	h.want(http.StatusNoContent, "", "POST", path+"/assignments",
+		`{"partitions":[{"topic":"t","partition":0},{"topic":"t","partition":1},{"topic":"t","partition":2}]}`)
+	h.want(http.StatusOK, "[]", "GET", path+"/records?timeout=0", "")
+	h.commitAsAnother("g", 7)
+	h.want(http.StatusNoContent, "", "POST", path+"/offsets", `{"offsets":[{"topic":"t","partition":1,"offset":0}]}`)
+	h.want(http.StatusOK, `"offset":7,`, "GET", path+"/offsets", firstPartition)
+	h.want(http.StatusOK, `"offset":0,`, "GET", path+"/offsets", `{"partitions":[{"topic":"t","partition":2}]}`)
+}
