@@ -135,7 +135,7 @@ func (m *Member) free(s *sent) {
 func (m *Member) rewindToUnacknowledged() {
 	m.rememberRewound()
 	for i := len(m.unacknowledged) - 1; i >= 0; i-- {
-		if s := &m.unacknowledged[i]; s.partition != nil && !s.partition.revoking {
+		if s := &m.unacknowledged[i]; s.partition != nil { // also one that is being revoked, since it may stay
 			m.forgetFetch(s.partition)
 			s.partition.position, s.partition.hasMore = s.offset, true
 		}
@@ -146,7 +146,7 @@ func (m *Member) rewindToUnacknowledged() {
 // rewindToCommitted rewinds to the committed offsets.
 func (m *Member) rewindToCommitted() {
 	for _, p := range m.partitions {
-		if p.committed >= 0 && p.position >= 0 && p.position != p.committed && !p.revoking {
+		if p.committed >= 0 && p.position >= 0 && p.position != p.committed {
 			m.forgetFetch(p)
 			p.position, p.hasMore = p.committed, true
 		}
