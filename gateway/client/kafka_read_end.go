@@ -77,6 +77,7 @@ func (b *kafkaBackend) newBoundedReader(ctx context.Context, read *topicRead) (r
 }
 
 func (r *kafkaBoundedReader) poll(ctx context.Context) (messages []Message, err error) {
+	r.failingSince = time.Time{} // the last poll has advanced, and nothing was retried while the application handled its messages
 	for err == nil {
 		r.open = slices.DeleteFunc(r.open, func(p *boundedPartition) bool { return p.next >= p.end })
 		if len(r.open) == 0 {

@@ -25,7 +25,7 @@ func (r *kafkaRoute) leader(partition int32) (int32, error) {
 }
 
 // kafkaRoutes remembers routes, since a topic's metadata grows with its partitions. A node rejects a request that a stale route has sent to
-// it, so routes only expire to free their memory.
+// it, unless it has not heard that it was replaced. It would then report an old end, so routes expire.
 type kafkaRoutes struct {
 	mu      sync.Mutex
 	byTopic map[string]*kafkaRoute
@@ -36,6 +36,9 @@ type kafkaRoutes struct {
 func (c *kafkaRoutes) cached(topic string) *kafkaRoute {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if time.Now().After(c.expires) {
+		return nil
+	}
 	return c.byTopic[topic]
 }
 
