@@ -36,7 +36,7 @@ func overKafka(run sdkProgram) program {
 
 func withSDK(ctx context.Context, c *dayClient, url string, run sdkProgram) error {
 	opts := []client.Option{client.WithName(c.Name), client.WithDialer(c.Dial), client.WithLogger(slog.New(skipLog{c}))}
-	if c.plan.readCommitted && !c.plan.way.readsCommitted { // Transact can't seek past deleted messages after a strict error
+	if c.plan.readCommitted {
 		opts = append(opts, client.WithSafeDefaults())
 	}
 	sdk, err := client.Connect(ctx, url, opts...)
@@ -144,10 +144,11 @@ func sdkMember(run func(sdkClient, context.Context, client.Group) error, opts ..
 	return func(s sdkClient, ctx context.Context) error {
 		var group client.Group
 		var starts map[int32]int64
+		var startsOf int // the topic's incarnation: the application forgets its positions in a deleted one
 		// After a strict error about deleted messages, the member seeks as that error says.
 		seek := client.OnAssigned(func(ctx context.Context, assigned []client.TopicPartition) {
 			for _, p := range assigned {
-				if start := starts[p.Partition]; start > s.checkpoint()[p.Partition] {
+				if start := starts[p.Partition]; start > s.checkpoint()[p.Partition] && startsOf == s.incarnation() {
 					_ = group.Seek(ctx, p, client.AtOffset(start)) // or else the error comes again
 				}
 			}
@@ -161,12 +162,18 @@ func sdkMember(run func(sdkClient, context.Context, client.Group) error, opts ..
 		}
 		for {
 			group = s.sdk.Group(dayGroup, []string{dayTopic}, all...)
-			err := s.skipDeleted(ctx, run(s, ctx, group), func(found map[int32]int64) { starts = found })
+			err := s.skipDeleted(ctx, run(s, ctx, group), func(found map[int32]int64) { starts, startsOf = found, s.incarnation() })
 			if !errors.Is(err, errSkipped) {
 				return err
 			}
 		}
 	}
+}
+
+// incarnation changes when the topic is created again.
+func (s sdkClient) incarnation() (firstID int) {
+	s.day.locked(func() { firstID = s.day.firstID })
+	return firstID
 }
 
 // runHandler also commits the messages of quiet partitions itself, if the day has explicit commits. With several handlers that would say
