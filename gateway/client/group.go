@@ -65,6 +65,8 @@ type groupConfig struct {
 	limits         handlerLimits
 	// transactionTimeout is 0 except in Transact.
 	transactionTimeout time.Duration
+	// createsTopics makes Transact over Kafka's protocol create the topics that it reads, as it does those to which it publishes.
+	createsTopics bool
 	// renewLease tells the member until when no other one can have its partitions. It is nil for Join, whose work the coordinator fences.
 	renewLease func(until time.Time)
 	// drain begins no further handler for partitions, and reports whether they can be revoked without a wait. It is nil for Transact and

@@ -51,15 +51,27 @@ func (s *fetchSizer) observe(compressed, memory int) {
 	s.batches, s.compressed, s.memory = s.batches+1, s.compressed+float64(compressed), s.memory+float64(memory)
 }
 
-// sizes returns the limits of the next fetch, from 1 to maxBytes.
-func (s *fetchSizer) sizes(maxBytes int) fetchSizes {
+// compressedSize returns about how many bytes of a fetch expand to so much memory, and at least 1.
+func (s *fetchSizer) compressedSize(memory int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.compress(memory)
+}
+
+// compress is compressedSize for a caller that holds mu.
+func (s *fetchSizer) compress(memory int) int {
 	ratio := 1.0 / firstExpansion
 	if s.memory > 0 {
 		ratio = min(1, s.compressed/s.memory)
 	}
-	limit := func(memory int) int { return min(int(float64(memory)*ratio)+1, maxBytes) }
+	return int(float64(memory)*ratio) + 1
+}
+
+// sizes returns the limits of the next fetch, from 1 to maxBytes.
+func (s *fetchSizer) sizes(maxBytes int) fetchSizes {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	limit := func(memory int) int { return min(s.compress(memory), maxBytes) }
 	return fetchSizes{total: limit(fetchMemory), partition: limit(cmp.Or(s.share, maxPartitionMemory)),
 		meanBatch: int(s.compressed / max(1, s.batches)), rationed: s.share > 0}
 }

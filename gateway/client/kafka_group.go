@@ -127,6 +127,9 @@ func (s *kafkaGroupSession) options(topics []string, c *groupConfig) []kgo.Opt {
 		s.instanceID = new(c.instanceID)
 		opts = append(opts, kgo.InstanceID(c.instanceID))
 	}
+	if c.createsTopics {
+		opts = append(opts, kgo.AllowAutoTopicCreation())
+	}
 	if c.memberName != "" {
 		opts = append(opts, kgo.ClientID(c.memberName))
 	}

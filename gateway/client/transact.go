@@ -154,6 +154,7 @@ func (p *processor) runSession(ctx, application context.Context) error {
 	defer calls.close()
 	defer p.group.subscription.Store(nil)
 	t := newTransactor(ctx, p.group, p.cfg.timeout, calls)
+	t.cfg.createsTopics = p.publisher.createsTopics
 	t.subscription.missing = p.missing
 	return t.participate(ctx, func(ctx context.Context, _ *member) {
 		for batch := t.take(ctx); batch != nil; batch = t.take(ctx) {

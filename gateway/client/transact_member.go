@@ -94,14 +94,14 @@ const backlogsPerTransaction = 64
 // divide returns how many messages each partition has in the next transaction. The partitions whose turn it is get even parts, and what one
 // leaves goes to the others. The caller holds mu.
 func (t *transactor) divide() map[TopicPartition]int {
-	room := min(t.group.cfg.maxBuffered, max(1, maxPartitionMemory/max(1, t.ahead.messageSize)))
+	room, partitionRoom := t.room()
 	counts, leastPart, promised := map[TopicPartition]int{}, max(1, room/backlogsPerTransaction), 0
 	var chosen []TopicPartition
 	for _, tp := range t.turns {
 		if promised >= room {
 			break
 		}
-		if n := t.queue.Waiting(partitionOf(tp)); n > 0 {
+		if n := min(t.queue.Waiting(partitionOf(tp)), partitionRoom); n > 0 {
 			chosen, counts[tp], promised = append(chosen, tp), n, promised+min(n, leastPart)
 		}
 	}
@@ -111,6 +111,18 @@ func (t *transactor) divide() map[TopicPartition]int {
 		room -= counts[tp]
 	}
 	return counts
+}
+
+// room returns how many messages a transaction may have, in all and of one partition. It is no more than one fetch can return, however much
+// was read ahead, since a handler's time for them is limited. The caller holds mu.
+func (t *transactor) room() (total, perPartition int) {
+	memory := max(1, t.ahead.messageSize)
+	compressed := t.ahead.sizer.compressedSize(memory)
+	total = max(1, min(t.group.cfg.maxBuffered, maxPartitionMemory/memory, int(t.cfg.maxBytes)/compressed))
+	if _, limitsPartitions := t.group.client.backend.(*kafkaBackend); limitsPartitions {
+		return total, max(1, partitionFetchBytes/compressed)
+	}
+	return total, total
 }
 
 // finish records the outcome of a transaction. A failure ends the membership.

@@ -57,7 +57,7 @@ func runInTransactions(ctx context.Context, g client.Group, handle func(client.M
 			handle(m)
 		}
 		return nil
-	})
+	}, client.PublishWith(client.ExistingTopicsOnly())) // or it could create a deleted topic before the test does
 }
 
 // In a round, each partition has one of the publisher's batches handled. The backlog is more than a member holds, so it has to read again.

@@ -140,6 +140,16 @@ func aGroupReportsAMissingTopic(t *testing.T, w *world, run runner) {
 	same(t, "the number of warnings", log.count("a topic does not exist"), 1)
 }
 
+func transactOverKafkaCreatesAMissingTopic(t *testing.T, w *world) {
+	if !w.is("kafka") {
+		t.Skip("only publishers create topics")
+	}
+	t.Parallel()
+	c, topic := w.connect(quiet), fmt.Sprint("late.", w.number.Add(1))
+	w.consume(runners["Transact"], c.Group(topic, []string{topic}), new(journal))
+	poll.NoError(w, func() error { return errorOf(c.Admin().Topic(w.ctx(), topic)) })
+}
+
 func strictMembersAndWorkersEndWhenTheirTopicIsDeleted(t *testing.T, w *world) {
 	t.Parallel()
 	clock := minutes{make(chan struct{})}

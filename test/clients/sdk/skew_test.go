@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -152,4 +153,33 @@ func TestGracefulRestartWithAHotKeyRepeatsLessThanMaxBuffered(t *testing.T) {
 			w.Errorf("got %d repeated messages, want 0 to 99", got)
 		}
 	})
+}
+
+// A slow handler of large messages would run out of time with all that was read ahead.
+func aTransactionGetsNoMoreBytesThanAFetch(t *testing.T, w *world) {
+	if w.is("memory") {
+		t.Skip("its fetches have no size")
+	}
+	t.Parallel()
+	const messages, size = 32, 256 << 10
+	c, limit := w.connect(), 4<<20
+	if w.is("kafka") {
+		limit = 1 << 20
+	}
+	topic := w.topic(c, 1)
+	w.put(c, topic, 0, slices.Repeat([]string{strings.Repeat("x", size)}, messages)...)
+	g, first := c.Group(topic, []string{topic}), true
+	w.start(func(ctx context.Context) error {
+		return client.Transact(ctx, g, func(_ context.Context, _ *client.Transaction, all []client.Message) error {
+			if got := len(all) * size; got > limit {
+				t.Errorf("got %d bytes, want at most %d", got, limit)
+			}
+			if first {
+				first = false
+				time.Sleep(300 * time.Millisecond) // the member reads ahead
+			}
+			return nil
+		})
+	})
+	w.awaitOffsets(c, topic, messages)
 }
