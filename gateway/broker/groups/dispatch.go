@@ -135,6 +135,8 @@ func (g *Groups) serveWithoutSession(q *Request) error {
 	switch body := q.Body.(type) {
 	case *model.CommitRequest:
 		return g.commitFor(body, q)
+	case *model.CreditRequest:
+		return g.renewFor(body, q)
 	case *model.SeekRequest:
 		return g.seekFor(body, q)
 	case *model.LeaveRequest:

@@ -12,7 +12,7 @@
 //	session_fetch.go  reads partitions of this node from their views, and others from their leaders
 //	session_quota.go  the quota of its client
 //	coordinator.go    heartbeats and retries; commits.go keeps a retried commit from undoing a later one
-//	offsets.go        commits, and the requests without a session; sessionless_commit.go has their commits
+//	offsets.go        commits, and the requests without a session; sessionless.go has their commits and heartbeats
 //	rights.go         what each request needs, and the end of what a client may no longer do
 //	stop.go           what a node's stop does to sessions, and to requests that wait for coordinators
 //

@@ -17,6 +17,13 @@ func (g *Groups) shows(to *Caller, topic string) bool {
 	return rights.ListedTopic.Shows(g.o.Authority, to.checked(), topic)
 }
 
+// identify names the client in a heartbeat, so that a pattern matches only the topics that it may describe.
+func (g *Groups) identify(q *msg.HeartbeatConsumer, from *Caller) {
+	if !from.Unchecked {
+		q.Principal, q.PrincipalGroups = from.principal().String(), g.o.Authority.GroupsNow(from.Client).Encode()
+	}
+}
+
 // hideTopics removes the topics from an assignment that the client has not named and may not describe. The coordinator assigns
 // them if it is of release 28375a93, or if the member had another principal before.
 func (s *session) hideTopics(q *msg.HeartbeatConsumer) {

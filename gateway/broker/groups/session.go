@@ -292,10 +292,7 @@ func (s *session) execute(now time.Time, e member.Effect) {
 	switch e := e.(type) {
 	case member.Heartbeat:
 		s.addTopicIDs(e.Request)
-		if !s.from.Unchecked {
-			e.Request.Principal = s.from.Client.Principal.String()
-			e.Request.PrincipalGroups = s.g.o.Authority.GroupsNow(s.acting.Client).Encode()
-		}
+		s.g.identify(e.Request, s.acting)
 		s.g.heartbeat(s.key.group, e.Request, s.leaveAgain,
 			func(q *msg.HeartbeatConsumer, err error) { _ = s.ref.Post(heartbeatAnswered{q, err}) })
 	case member.Leave:

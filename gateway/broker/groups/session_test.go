@@ -191,6 +191,12 @@ func TestCommitIsNotRetriedAfterTakeover(t *testing.T) {
 	w.expectCommitted(map[int32]int64{0: 200})
 }
 
+func TestHeartbeatWithoutSessionKeepsTheMemberInItsGroup(t *testing.T) {
+	w := newTestNode(t, 10)
+	w.expect("ann", model.VerbCredit, `{"member":"moved"}`, "UNKNOWN_MEMBER_ID")
+	w.expectEpochs("moved", 4)
+}
+
 func TestMemberWithoutSessionCommitsThePartitionsThatItStillHas(t *testing.T) {
 	w := newTestNode(t, 10)
 	const body = `{"member":%q,"offsets":[{"topic":"t","partition":0,"offset":5},{"topic":"t","partition":1,"offset":6}]}`

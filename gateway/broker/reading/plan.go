@@ -221,6 +221,9 @@ func (p *Plan) Ready(now time.Time) (bool, error) {
 	return p.opened && late, nil
 }
 
+// IsOpen reports whether Ready has found that no partition holds up the others any more.
+func (p *Plan) IsOpen() bool { return p.opened }
+
 // holdsUp reports whether the records of the other partitions wait for this one's first result.
 func (p *Plan) holdsUp(now time.Time, index int) bool {
 	switch l := &p.lanes[index]; {

@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	instance  = "/consumers/{group}/instances/{consumer}"
-	readGroup = "Read on group"
-	readBoth  = "Read on group and on its topics"
+	instance      = "/consumers/{group}/instances/{consumer}"
+	commitPattern = "POST " + instance + "/offsets"
+	readGroup     = "Read on group"
+	readBoth      = "Read on group and on its topics"
 )
 
 var consumeRoutes = []route{
@@ -29,7 +30,7 @@ var consumeRoutes = []route{
 	{"DELETE " + instance + "/subscription", readGroup, typesV2, nil, nil, unsubscribe},
 	{"GET " + instance + "/records", readBoth, typesV2, nil, []ReadRecord{}, readRecords},
 	{"GET " + instance + "/offsets", "Describe on group and on its topics", typesV2, Places{}, CommittedOffsets{}, getCommitted},
-	{"POST " + instance + "/offsets", readBoth, typesV2, CommittedOffsets{}, nil, commitOffsets},
+	{commitPattern, readBoth, typesV2, CommittedOffsets{}, nil, commitOffsets},
 }
 
 // newConsumer is the body of the request that creates a consumer. Values may come as text.
@@ -233,7 +234,7 @@ func readRecords(q *request) (any, error) {
 		read = c.pull
 	}
 	c.receipts.begin(q)
-	ctx, end := c.poll.begin(q.Context(), q.api.o.Clock)
+	ctx, end := c.poll.begin(q.Context())
 	defer end()
 	q.Request = q.WithContext(ctx)
 	err = read(q, time.Duration(timeout)*time.Millisecond, max(size, 1))

@@ -92,6 +92,7 @@ func (c *consumer) pull(q *request, wait time.Duration, maxBytes int) error {
 			Isolation: c.isolation},
 		Batch: model.MaxBatch, MaxBytes: maxBytes, WaitMillis: int(wait.Milliseconds()),
 	}
+	c.poll.beginGrace(q.api.o.Clock)
 	var failed error
 	var read map[Place]int64
 	err = m.Pull(q.Context(), q.client, ask, func(records fetch.Records) bool {
@@ -141,7 +142,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	c.forgetDeleted()
 	c.warnOfDeleted(q)
 	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: model.Start{From: c.reset}, reset: c.fallback,
-		isolation: c.isolation, topicIDs: c.topicIDs, partial: true}
+		isolation: c.isolation, topicIDs: c.topicIDs, partial: true, waiting: func() { c.poll.beginGrace(q.api.o.Clock) }}
 	defer r.close()
 	records, err := r.collect(wait, model.MaxBatch, maxBytes)
 	if c.keepStarts(r.next); c.hasCommitted {
@@ -220,7 +221,7 @@ func (c *consumer) storeStarts(ctx context.Context, from *auth.Client, named []m
 
 // deliver responds with records, and returns the offsets behind them.
 func (c *consumer) deliver(q *request, records fetch.Records) (map[Place]int64, error) {
-	c.poll.respond()
+	c.receipts.isOvertaken = c.poll.respond()
 	read := map[Place]int64{}
 	if err := q.deliver(c.format, func(visit func(*fetch.Record) bool) error {
 		return records(func(one *fetch.Record) bool {

@@ -124,12 +124,14 @@ func (q *request) use() (c *consumer, done func(), err error) {
 	if c, err = q.find(); err != nil {
 		return nil, nil, err
 	}
-	defer c.poll.queue(q.Method)()
+	dequeue := c.poll.queue(q.Method)
 	select {
 	case c.busy <- struct{}{}:
 	case <-q.Context().Done():
+		dequeue()
 		return nil, nil, q.Context().Err()
 	}
+	isEarly := dequeue()
 	if c.closed {
 		<-c.busy
 		return nil, nil, q.noConsumer()
@@ -139,7 +141,7 @@ func (q *request) use() (c *consumer, done func(), err error) {
 		c.used = q.api.o.Clock.Now()
 		<-c.busy
 	}
-	if err := c.receipts.acknowledge(q); err != nil {
+	if err := c.receipts.acknowledge(q, isEarly); err != nil {
 		done()
 		return nil, nil, err
 	}

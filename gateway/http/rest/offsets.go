@@ -44,7 +44,7 @@ func commitOffsets(q *request) (any, error) {
 	if given.Offsets == nil {
 		c.forgetDeleted()
 		c.warnOfDeleted(q)
-		c.receipts.warnOfUnacknowledged(q)
+		c.receipts.warnOfUnread(q)
 		if err := c.commitGiven(q, c.movedPositions(q)); err != nil {
 			return nil, err
 		}

@@ -38,6 +38,8 @@ type reader struct {
 	reset string
 	// partial means that a response may leave out unavailable partitions, as it promises no order between partitions.
 	partial bool
+	// waiting, if it is set, is called whenever the reader has found no records, and waits for new ones.
+	waiting func()
 	plan    reading.Plan
 	// open means that the headers of a stream were sent. pingAt is when its next comment is due.
 	open   bool
@@ -256,6 +258,9 @@ func (r *reader) await(step func() error) error {
 	for {
 		if ready, err := r.plan.Ready(r.now()); ready || err != nil {
 			return err
+		}
+		if r.waiting != nil && r.plan.IsOpen() {
+			r.waiting()
 		}
 		if err := step(); err != nil {
 			return err

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"math"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -13,51 +14,56 @@ const deliveryHeader = "Troupe-Delivery"
 var afterDelivery = parameter{Name: "after", In: "query", Schema: aNumber,
 	Description: "acknowledges the response with this " + deliveryHeader + ", or none with 0; from then on, only such records are read"}
 
-// receipts decides when a consumer's client has received a response: once it is sent or, if the client acknowledges, when it says so.
+// receipts decides when a consumer's client has received a response. If it acknowledges, that is when it says so. Otherwise it is once the
+// response is sent, unless a request has overtaken it: then the client may have given up the poll, and has to show that it carries on.
 type receipts struct {
-	acknowledges bool
+	acknowledges, isOvertaken bool
 	// last is the number of the last response, and accept counts its records as read. It is nil if that has happened, or is not to happen.
 	last   int64
 	accept func()
+	// isUnread means that the last response has records which don't count as read.
+	isUnread bool
 }
 
 // newReceipts begins at a number that the client has not had from an earlier consumer.
 func newReceipts(now time.Time) receipts { return receipts{last: now.UnixMilli() * 1000} }
 
-// acknowledge applies the request's parameter after, if it has one and its route takes it.
-func (r *receipts) acknowledge(q *request) error {
-	if !q.URL.Query().Has(afterDelivery.Name) || !slices.Contains(queryNames(q.Pattern), afterDelivery.Name) {
-		return nil
+// acknowledge applies what a request shows. isEarly means that it arrived before the last response began.
+func (r *receipts) acknowledge(q *request, isEarly bool) error {
+	received := !r.acknowledges && q.Method != http.MethodDelete && !(isEarly && q.Pattern == commitPattern)
+	if q.URL.Query().Has(afterDelivery.Name) && slices.Contains(queryNames(q.Pattern), afterDelivery.Name) {
+		after, err := q.number(afterDelivery.Name, 0, math.MaxInt)
+		if err != nil {
+			return err
+		}
+		r.acknowledges, received = true, int64(after) == r.last
 	}
-	after, err := q.number(afterDelivery.Name, 0, math.MaxInt)
-	if err != nil {
-		return err
-	}
-	if r.acknowledges = true; r.accept != nil && int64(after) == r.last {
+	if received && r.accept != nil {
 		r.accept()
-		r.accept = nil
+		r.accept, r.isUnread = nil, false
 	}
 	return nil
 }
 
-// warnOfUnacknowledged is for a client that has forgotten the parameter.
-func (r *receipts) warnOfUnacknowledged(q *request) {
-	if r.accept != nil && !q.URL.Query().Has(afterDelivery.Name) {
-		q.warn("the last response is not acknowledged, so its records count as unread: add after, with its %s", deliveryHeader)
+// warnOfUnread is for a poll, which gets those records again, and for a commit, which leaves them out.
+func (r *receipts) warnOfUnread(q *request) {
+	if r.isUnread && r.acknowledges {
+		q.warn("the records of the last response count as unread: acknowledge each response in the next request, with after=%d for "+
+			"that one", r.last)
 	}
 }
 
-// begin numbers the next response. The records of the last one come again unless they were acknowledged.
+// begin numbers the next response. The records of the last one come again unless they count as read.
 func (r *receipts) begin(q *request) {
-	r.warnOfUnacknowledged(q)
-	r.last, r.accept = r.last+1, nil
+	r.warnOfUnread(q)
+	r.last, r.accept, r.isUnread = r.last+1, nil, false
 	q.call.Header().Set(deliveryHeader, strconv.FormatInt(r.last, 10))
 }
 
 // sent is called after a response with records, with the function that counts them as read.
 func (r *receipts) sent(accept func()) {
-	if r.acknowledges {
-		r.accept = accept
+	if r.acknowledges || r.isOvertaken {
+		r.accept, r.isUnread = accept, true
 	} else {
 		accept()
 	}

@@ -47,8 +47,10 @@ func checkAcknowledgements(h caller, k client.Client, way string) {
 	first := c.pollFor("1", "0")
 	h.publish(name, 1, "2")
 	c.pollFor("2", first) // so is this one
-	if got := c.want(http.StatusNoContent, "", "POST", c.path+"/offsets", "").header.Get("Warning"); !strings.Contains(got, "add after") {
-		h.Errorf("a commit without after: got the warning %q, want one that names it", got)
+	for _, query := range []string{"", "?after=" + first} {
+		if got := c.want(http.StatusNoContent, "", "POST", c.path+"/offsets"+query, "").header.Get("Warning"); !strings.Contains(got, "unread") {
+			h.Errorf("a commit with the query %q: got the warning %q, want one of unread records", query, got)
+		}
 	}
 	c.want(http.StatusNoContent, "", "DELETE", c.path+"?after="+first, "")
 

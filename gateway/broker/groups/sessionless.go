@@ -52,18 +52,13 @@ func (g *Groups) commitAlone(q *msg.CommitOffsets, r *Request) {
 // commitOwned commits for a member whose epoch neither its client nor this node knows, as after a reconnect. The coordinator would accept
 // any partition in the current epoch, so those that the member no longer has are rejected here.
 func (g *Groups) commitOwned(q *msg.CommitOffsets, r *Request) {
-	build := func() *msg.DescribeGroup { return &msg.DescribeGroup{Group: q.Group, Consumer: true} }
-	coordinateWithRetry(g, r.From, q.Group, sizeOfRequest(q), build, func(d *msg.DescribeGroup, err error) {
-		i := slices.IndexFunc(d.Members, func(m msg.DescribedMember) bool { return m.ID == q.MemberID && !m.Classic && m.Epoch > 0 })
-		if err == nil && i < 0 || errors.Is(err, kerr.GroupIDNotFound) {
-			err = msg.Errorf(kerr.UnknownMemberID, "group %s has no such member; nothing was committed: pull or push first", q.Group)
-		}
+	g.lookUpMember(r, q.MemberID, sizeOfRequest(q), func(m *msg.DescribedMember, err error) {
 		if err != nil {
 			r.Out.Refuse(r.Reply, err)
 			return
 		}
 		owned := map[member.Place]bool{}
-		for _, t := range d.Members[i].Assigned {
+		for _, t := range m.Assigned {
 			for _, n := range t.Partitions {
 				owned[member.Place{Topic: t.Name, Partition: n}] = true
 			}
@@ -74,7 +69,41 @@ func (g *Groups) commitOwned(q *msg.CommitOffsets, r *Request) {
 					o.Topic)
 			}
 		}
-		q.Epoch = d.Members[i].Epoch
+		q.Epoch = m.Epoch
 		g.commitAlone(q, r)
+	})
+}
+
+// renewFor passes the heartbeat of a member without a session to its coordinator, so that a client which has reconnected keeps its
+// partitions while it processes records. The response is still an error, by which the client of a push learns that it has ended.
+func (g *Groups) renewFor(q *model.CreditRequest, r *Request) error {
+	if q.After != nil || r.Reply == "" { // not a pull's heartbeat, or that of a Go client, whose epoch must not change unnoticed
+		return unknownMember(r.Group)
+	}
+	g.lookUpMember(r, q.Member, 0, func(m *msg.DescribedMember, err error) {
+		if err != nil {
+			r.Out.Refuse(r.Reply, unknownMember(r.Group))
+			return
+		}
+		beat := &msg.HeartbeatConsumer{Group: r.Group, MemberID: m.ID, Epoch: m.Epoch, InstanceID: m.InstanceID, ClientID: m.ClientID,
+			ClientHost: r.From.host(), RebalanceTimeout: -1, Owned: m.Assigned}
+		g.identify(beat, r.From)
+		g.heartbeat(r.Group, beat, func() {}, func(*msg.HeartbeatConsumer, error) { r.Out.Refuse(r.Reply, unknownMember(r.Group)) })
+	})
+	return nil
+}
+
+// lookUpMember gets a member from its coordinator. kept is the size of what done refers to.
+func (g *Groups) lookUpMember(r *Request, id string, kept int, done func(*msg.DescribedMember, error)) {
+	build := func() *msg.DescribeGroup { return &msg.DescribeGroup{Group: r.Group, Consumer: true} }
+	coordinateWithRetry(g, r.From, r.Group, kept, build, func(d *msg.DescribeGroup, err error) {
+		switch i := slices.IndexFunc(d.Members, func(m msg.DescribedMember) bool { return m.ID == id && !m.Classic && m.Epoch > 0 }); {
+		case err == nil && i >= 0:
+			done(&d.Members[i], nil)
+		case err == nil || errors.Is(err, kerr.GroupIDNotFound):
+			done(nil, msg.Errorf(kerr.UnknownMemberID, "group %s has no such member, so nothing was done: pull or push first", r.Group))
+		default:
+			done(nil, err)
+		}
 	})
 }
