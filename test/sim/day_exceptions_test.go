@@ -42,9 +42,10 @@ var exceptions = []*exception{
 		reason: "a plain publish has no acknowledgement, and may be lost while its partition has no leader or changes it"},
 	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesConfirmed}, during: crashes,
 		reason: "a plain publish has no acknowledgement, and may be lost when a node fails"},
-	{ways: append(overOne("NATS", "SDK consumer", "SDK bounded read"), "NATS fetch", "NATS tail"), symptoms: []symptom{isSilent},
-		during: []string{opCutOff}, only: losesPartitions,
-		reason: "a node that is cut off keeps the clients of the partitions that it still leads"},
+	{ways: slices.Concat(natsMembers, []string{"NATS fetch", "NATS tail"},
+		overOne("NATS", "SDK consumer", "SDK bounded read", "SDK member", "SDK concurrent member", "SDK batches", "SDK transactions")),
+		symptoms: []symptom{isSilent}, during: []string{opCutOff}, only: losesPartitions,
+		reason: "a node that is cut off keeps the clients of the partitions that it still leads, and of the groups that it coordinates"},
 
 	// The SDK
 	{ways: sdkMembers, symptoms: []symptom{skipsAdded}, only: func(p dayPlan) bool { return p.latest && !p.earliestInNew },
@@ -72,6 +73,8 @@ var exceptions = []*exception{
 		reason: "a consumer without requests gives up partitions within seconds, so their next owner gets the records in hand again"},
 	{ways: []string{"HTTP take", "REST assignments"}, symptoms: []symptom{skipsAdded}, only: func(p dayPlan) bool { return p.latest },
 		reason: "the reset that the client has chosen also applies to a new partition"},
+	{ways: []string{"HTTP pages", "HTTP stream"}, symptoms: []symptom{skipsAdded}, after: []string{opRecreate},
+		reason: "the positions of /events name no topic id"},
 	{ways: []string{"HTTP pages"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
 		reason: "a page is ordered by timestamp, so it needs all partitions"},
 	{ways: []string{"HTTP take"}, symptoms: []symptom{losesAttempt}, during: []string{opHide},

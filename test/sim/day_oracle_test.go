@@ -228,6 +228,9 @@ func (o *oracle) judgeSkip(l *partitionLog, before *storedRecord, missed []*stor
 	if o.plan.way.position == queuePosition && (l.exists.to != never || last.deletedAt != never) {
 		return // jobs have no order, so these may have waited until they were deleted, of which no worker is told
 	}
+	if o.plan.way.isConcurrent && l.exists.to != never {
+		return // these may have waited for a slow record with their key until the topic was deleted
+	}
 	s := skips
 	switch {
 	case o.wasNotified(l.number, span{min(at.from, first.deletedAt), at.to + time.Second}):
@@ -386,7 +389,7 @@ const longTimer = 3 * time.Second
 // checkReports judges what a client has noticed itself. A topic that is deleted takes its offsets with it, and that error is final.
 func (o *oracle) checkReports(c *clientHistory) {
 	for _, r := range c.failures {
-		if !o.isDuring(r.span, opRecreate) {
+		if !o.isDuring(r.span, opRecreate) && !o.worksOnDeletedTopic(c, r.from) {
 			o.findIn(c.way, givesUp, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
@@ -405,6 +408,20 @@ func (o *oracle) checkReports(c *clientHistory) {
 			o.findIn(c.way, waitsForTimer, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
+}
+
+// worksOnDeletedTopic reports whether the last record that a client had handled by then is of a topic that was deleted meanwhile. A slow
+// client learns of the deletion only after its records in hand.
+func (o *oracle) worksOnDeletedTopic(c *clientHistory, at time.Duration) bool {
+	var last *receipt
+	for _, got := range c.receipts {
+		if got.to <= at {
+			last = got
+		}
+	}
+	return slices.ContainsFunc(o.logs, func(l *partitionLog) bool {
+		return l.exists.to < at && slices.ContainsFunc(l.records, func(r *storedRecord) bool { return slices.Contains(r.receipts, last) })
+	})
 }
 
 // checkPublisherRecovers finds a publisher that gets nothing acknowledged after the last operation.
