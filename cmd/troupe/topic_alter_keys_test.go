@@ -10,7 +10,9 @@ import (
 func TestKeyIndexForATopicWithRecordsWarns(t *testing.T) {
 	t.Parallel()
 	kafka, _, _ := serveNodeWith(t, func(*node.Options) {})
-	run := func(in, line string) string { return runShell(t, nil, in, append(strings.Fields(line), "-b", kafka)...) }
+	run := func(in, line string) string {
+		return runShell(t, nil, in, append(strings.Fields(line), "-b", kafka)...)
+	}
 	for _, line := range []string{"topic create empty -p 2", "topic create single -p 1", "topic create grown -p 1", "produce single -k a",
 		"produce grown -k a", "topic alter grown -p 4"} {
 		if got := run("1\n", line); strings.Contains(got, "exit") {
