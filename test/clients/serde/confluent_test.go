@@ -161,14 +161,14 @@ func checkCommandLineVectors(w *world) {
 		{"proto-header", "", `{"cents":"-1230","currency":"EUR"}`, ""},
 	} {
 		_, p := vector(c.topic)
-		got, id, err := decoder.Decode(w.Context(), p)
-		if err != nil || string(got) != c.printed {
-			w.Errorf("decoding %s: got %s, %v; want %s", c.topic, got, err, c.printed)
+		got, err := decoder.Decode(w.Context(), p)
+		if err != nil || string(got.JSON) != c.printed {
+			w.Errorf("decoding %s: got %s, %v; want %s", c.topic, got.JSON, err, c.printed)
 		}
 		if p.Header != nil {
 			continue
 		}
-		stored := must(w.client().ByID(w.Context(), id, "", schemaclient.AsText))
+		stored := must(w.client().ByID(w.Context(), got.Schema, "", schemaclient.AsText))
 		e := must(schemajson.NewEncoder(w.Context(), w.client(), stored, c.message))
 		for _, text := range []string{c.printed, c.typed} {
 			if got, err := e.Encode([]byte(text)); text != "" && (err != nil || !bytes.Equal(got, p.Data)) {

@@ -28,7 +28,8 @@ func TestReadableRenderingIsWhatPythonDeserializes(t *testing.T) {
 	decoder, encoders := schemajson.Decoder{Registry: w.client(), Readable: true}, map[schemaid.ID]*schemajson.Encoder{}
 	for line := range strings.Lines(string(out)) {
 		written, want, _ := strings.Cut(strings.TrimSpace(line), " ")
-		got, id, err := decoder.Decode(t.Context(), schemaid.Part{Data: must(hex.DecodeString(written))})
+		decoded, err := decoder.Decode(t.Context(), schemaid.Part{Data: must(hex.DecodeString(written))})
+		got, id := decoded.JSON, decoded.Schema
 		if err != nil || string(got) != want {
 			t.Fatalf("decoding %s:\ngot  %s, %v\nwant %s", written, got, err, want)
 		}
