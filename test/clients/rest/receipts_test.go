@@ -48,7 +48,8 @@ func checkAcknowledgements(h caller, k client.Client, way string) {
 	h.publish(name, 1, "2")
 	c.pollFor("2", first) // so is this one
 	for _, query := range []string{"", "?after=" + first} {
-		if got := c.want(http.StatusNoContent, "", "POST", c.path+"/offsets"+query, "").header.Get("Warning"); !strings.Contains(got, "unread") {
+		got := c.want(http.StatusNoContent, "", "POST", c.path+"/offsets"+query, "").header.Get("Warning")
+		if !strings.Contains(got, "unread") {
 			h.Errorf("a commit with the query %q: got the warning %q, want one of unread records", query, got)
 		}
 	}
