@@ -57,6 +57,20 @@ func TestRetriableErrorDoesNotChangeTheResultOfAnAbort(t *testing.T) {
 	}
 }
 
+// The previous transaction can't end while one of its partitions is offline.
+func TestBusyCoordinatorIsTransient(t *testing.T) {
+	t.Parallel()
+	n := newFakeNode(t, 1)
+	n.subscribe(t, protocol.AdminSubject(protocol.InitTransactions), func(m *nats.Msg) { respond(m, refusal(kerr.ConcurrentTransactions)) })
+	_, begin := NewTransactionalPublisher(n.connectPatiently(t), "id").Begin(t.Context())
+	commit := rejectedTransaction(t, []*kerr.Error{kerr.ConcurrentTransactions}).end(t.Context(), true)
+	for _, err := range []error{begin, commit} {
+		if !errors.Is(err, kerr.ConcurrentTransactions) || !IsTransient(err) {
+			t.Errorf("got %v, transient: %v; want a transient %v", err, IsTransient(err), kerr.ConcurrentTransactions.Message)
+		}
+	}
+}
+
 // rejectedTransaction returns an open transaction. The requests to end it get these responses, of which the last one is repeated.
 func rejectedTransaction(t *testing.T, responses []*kerr.Error) *natsTransactions {
 	n := newFakeNode(t, 1)

@@ -254,7 +254,7 @@ func endsSession(code int16) bool {
 	case kerr.ProducerFenced.Code, kerr.InvalidProducerEpoch.Code, kerr.InvalidProducerIDMapping.Code, kerr.UnknownProducerID.Code,
 		kerr.InvalidTxnState.Code, kerr.TransactionAbortable.Code, kerr.OutOfOrderSequenceNumber.Code, kerr.UnknownMemberID.Code,
 		kerr.IllegalGeneration.Code, kerr.StaleMemberEpoch.Code, kerr.RebalanceInProgress.Code, kerr.UnknownTopicID.Code,
-		kerr.OperationNotAttempted.Code:
+		kerr.OperationNotAttempted.Code, kerr.ConcurrentTransactions.Code:
 		return true
 	}
 	return false
