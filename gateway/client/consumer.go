@@ -26,7 +26,7 @@ type consumerConfig struct {
 	readCommitted bool
 	maxBytes      int32
 	maxWait       time.Duration
-	// awaitsTransactions makes the end that of the log, also with readCommitted.
+	// awaitsTransactions moves the end behind the transactions that are open at first.
 	awaitsTransactions bool
 }
 
@@ -57,7 +57,11 @@ func Partitions(p ...int32) ConsumerOption { return func(c *consumerConfig) { c.
 func UntilEnd() ConsumerOption { return func(c *consumerConfig) { c.untilEnd = true } }
 
 // AwaitTransactions makes UntilEnd with ReadCommitted wait for the transactions that are open when reading begins, so that the loop
-// yields every message that was acknowledged before. If a publisher has died, that takes until its transaction times out.
+// yields every message that was acknowledged before. The wait precedes the first message. If a publisher has died, it takes until the
+// transaction times out.
+//
+// The loop then ends before the first transaction that is still open. So it has each transaction of a partition whole or not at all, unless
+// transactions overlap there: as without this option, it lacks what a committed one has written behind the first message of an open one.
 func AwaitTransactions() ConsumerOption {
 	return func(c *consumerConfig) { c.awaitsTransactions = true }
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -37,6 +38,9 @@ func (r *topicRead) plan(ctx context.Context, l locator) ([]readSpan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := r.checkMissingPartitions(len(starts)); err != nil {
+		return nil, err
+	}
 	var spans []readSpan
 	for _, p := range slices.Sorted(maps.Keys(starts)) {
 		s := readSpan{partition: p, from: starts[p], end: noEnd}
@@ -54,14 +58,77 @@ func (r *topicRead) plan(ctx context.Context, l locator) ([]readSpan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.readCommitted && r.awaitsTransactions {
+		if err := r.awaitTransactions(ctx, l, q, spans, ends); err != nil {
+			return nil, err
+		}
+	}
 	for i := range spans {
 		r.setEnd(&spans[i], ends[spans[i].partition])
 	}
 	return spans, nil
 }
 
+// checkMissingPartitions logs the stored offsets of partitions beyond the count that the topic has, or returns the first as an error.
+func (r *topicRead) checkMissingPartitions(count int) error {
+	if r.partitions != nil || r.start.offsets == nil {
+		return nil
+	}
+	for _, p := range slices.Sorted(maps.Keys(*r.start.offsets)) {
+		offset, stored := r.start.storedOffset(p)
+		if !stored || 0 <= p && int(p) < count {
+			continue
+		}
+		if r.cfg.strict {
+			return errorf(kerr.OffsetOutOfRange, "reading %v at offset %d: the topic has no such partition; "+
+				"check that the offset is one of this topic", TopicPartition{r.topic, p}, offset)
+		}
+		r.cfg.lossLog().Warn("the start has an offset for a partition that does not exist", "topic", r.topic, "partition", p,
+			"offset", offset)
+	}
+	return nil
+}
+
+// The first and the longest interval at which a read looks whether the transactions that it waits for have ended.
+const minAwaitInterval, maxAwaitInterval = 5 * time.Millisecond, 250 * time.Millisecond
+
+// awaitTransactions waits until the last stable offset of each partition has reached its end, and moves the end there: the transactions
+// may have written more meanwhile. That still splits one which overlaps a later open one, but there may be no offset that does not.
+func (r *topicRead) awaitTransactions(ctx context.Context, l locator, q positionQuery, spans []readSpan, ends map[int32]logPosition) error {
+	q.partitions = nil
+	for _, s := range spans {
+		if end := ends[s.partition]; max(s.from.offset, end.lastStable) < end.offset {
+			q.partitions = append(q.partitions, s.partition)
+		}
+	}
+	if len(q.partitions) > 0 {
+		r.cfg.log.Debug("waiting for open transactions", "topic", r.topic, "partitions", q.partitions)
+	}
+	for interval := minAwaitInterval; len(q.partitions) > 0; interval = min(2*interval, maxAwaitInterval) {
+		if !sleepRealTime(ctx, interval) {
+			return ctx.Err()
+		}
+		latest, err := l.findPositions(ctx, q)
+		if err != nil {
+			return err
+		}
+		var open []int32
+		for _, p := range q.partitions {
+			end, now := ends[p], latest[p]
+			if now.lastStable < min(end.offset, now.offset) { // the reader reports a log that has become shorter
+				open = append(open, p)
+				continue
+			}
+			end.lastStable = max(end.offset, now.lastStable)
+			ends[p] = end
+		}
+		q.partitions = open
+	}
+	return nil
+}
+
 func (r *topicRead) setEnd(s *readSpan, latest logPosition) {
-	s.end = latest.startFor(Latest(), r.readCommitted && !r.awaitsTransactions)
+	s.end = latest.startFor(Latest(), r.readCommitted)
 	if max(s.from.offset, s.end) < latest.offset {
 		r.heldBack = append(r.heldBack, s.partition)
 	}

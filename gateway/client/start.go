@@ -36,7 +36,8 @@ func Latest() Start { return Start{kind: atLatest} }
 // math.MaxInt64 for its end, without a word. Admin.Offsets returns the nearest offset for any.
 func AtOffset(offset int64) Start { return Start{kind: atOffset, offset: offset} }
 
-// AtOffsets is AtOffset with an offset for each partition. In a partition without one, reading begins with the oldest message.
+// AtOffsets is AtOffset with an offset for each partition. In a partition without one, reading begins with the oldest message. For
+// a consumer of a whole topic, a positive offset of a partition that does not exist is one that the log does not have.
 func AtOffsets(offsets map[int32]int64) Start {
 	own := maps.Clone(offsets)
 	return Start{kind: atOffset, offsets: &own}

@@ -4,8 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 )
@@ -51,27 +55,30 @@ func (w *world) holdTransaction(c client.Client, topic, value string) *client.Tr
 func aDeadlineBeforeTheEndIsAnError(t *testing.T, w *world) {
 	c := w.connect(quiet)
 	topic := w.topic(c, 1)
-	w.publish(c, topic, "a")
+	w.publish(c, topic, slices.Repeat([]string{strings.Repeat("a", 700_000)}, 7)...) // more than one fetch returns
 	tx := w.holdTransaction(c, topic, "b")
-	awaiting := []client.ConsumerOption{client.ReadCommitted(), client.UntilEnd(), client.AwaitTransactions()}
+	bounded := []client.ConsumerOption{client.ReadCommitted(), client.UntilEnd()}
 	for _, tt := range []struct {
 		name      string
 		opts      []client.ConsumerOption
+		at        int64
 		cancelled bool
 		want      error
 	}{
-		{name: "a deadline before the end", opts: awaiting, want: context.DeadlineExceeded},
-		{name: "a deadline during the last message", opts: awaiting[:2]},
-		{name: "a deadline of a loop without an end", opts: awaiting[:1]},
-		{name: "a cancellation before the end", opts: awaiting, cancelled: true},
+		{name: "a deadline before the end", opts: bounded, want: context.DeadlineExceeded},
+		{name: "a deadline during the last message", opts: bounded, at: 6},
+		{name: "a deadline of a loop without an end", opts: bounded[:1]},
+		{name: "a cancellation before the end", opts: bounded, cancelled: true},
 	} {
 		deadline := manualDeadline{context.Background(), make(chan struct{})}
 		ctx, cancel := context.WithCancel(deadline)
 		var got error
-		for _, got = range c.Consumer(topic, tt.opts...).Messages(ctx) {
-			if got == nil && tt.cancelled {
+		for m, err := range c.Consumer(topic, tt.opts...).Messages(ctx) {
+			switch got = err; {
+			case err != nil || m.Offset != tt.at:
+			case tt.cancelled:
 				cancel()
-			} else if got == nil {
+			default:
 				close(deadline.passed)
 				<-ctx.Done()
 			}
@@ -81,6 +88,10 @@ func aDeadlineBeforeTheEndIsAnError(t *testing.T, w *world) {
 			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
 		}
 	}
+	ctx, cancel := context.WithTimeout(w.ctx(), 50*time.Millisecond)
+	defer cancel()
+	_, err := load(ctx, c, topic, client.ReadCommitted(), client.AwaitTransactions())
+	w.failsWith("a deadline while a transaction is awaited", err, client.ErrTimedOut)
 	w.must(tx.Abort(w.ctx()))
 }
 
@@ -119,10 +130,27 @@ func aStartOutsideTheLogIsReported(t *testing.T, w *world) {
 	}
 }
 
+func aStartInAMissingPartitionIsReported(t *testing.T, w *world) {
+	var log journal
+	c, strict := w.connect(client.WithLogger(log.logger())), w.connect(client.WithStrictErrors())
+	topic := w.topic(c, 1)
+	w.publish(c, topic, "a", "b")
+	start := client.From(client.AtOffsets(map[int32]int64{0: 1, 1: 0, 2: 7}))
+	got, err := load(w.ctx(), c, topic, start)
+	w.must(err)
+	same(t, "the messages", got, "b")
+	same(t, fmt.Sprint("the warnings in ", log.all()), []int{log.count("WARN"), log.count("partition=2 offset=7")}, []int{1, 1})
+	_, err = load(w.ctx(), strict, topic, start)
+	w.failsWith("strict errors", err, client.ErrOffsetOutOfRange)
+	_, err = load(w.ctx(), strict, topic, start, client.Partitions(0))
+	w.failsWith("an offset of a partition that is not read", err, nil)
+}
+
 func anOpenTransactionIsReportedOrAwaited(t *testing.T, w *world) {
 	var log journal
-	c := w.connect(client.WithSafeDefaults(), client.WithLogger(log.logger()))
-	for outcome, want := range map[string]string{"commit": "abc", "abort": "ac"} {
+	debug := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	c := w.connect(client.WithSafeDefaults(), client.WithLogger(debug))
+	for outcome, want := range map[string]string{"commit": "abcd", "abort": "ac"} {
 		topic := w.topic(c, 1)
 		warning := `without the messages behind it" topic=` + topic + " partitions=[0]"
 		w.publish(c, topic, "a")
@@ -132,16 +160,23 @@ func anOpenTransactionIsReportedOrAwaited(t *testing.T, w *world) {
 		same(t, "the messages from the end", w.read(c, topic, client.From(client.AtOffset(3))), []string{})
 		same(t, fmt.Sprint("the number of warnings in ", log.all()), log.count(warning), 1)
 
-		var later *client.Transaction
-		got, err := load(w.ctx(), c, topic, client.AwaitTransactions(), client.OnEndOffset(func(int32, int64) {
-			later = w.holdTransaction(c, topic, "later") // begins after the end, and before the marker
-			if outcome == "commit" {
-				w.must(tx.Commit(w.ctx()))
-			} else {
-				w.must(tx.Abort(w.ctx()))
-			}
-		}))
-		w.must(errors.Join(err, later.Abort(w.ctx())))
+		var got string
+		loaded := make(chan error, 1)
+		go func(ctx context.Context) {
+			var err error
+			got, err = load(ctx, c, topic, client.AwaitTransactions())
+			loaded <- err
+		}(w.ctx())
+		w.awaitText(&log, `waiting for open transactions" topic=`+topic)
+		_, err := tx.Publish(w.ctx(), message(topic, "d"))
+		w.must(err)
+		later := w.holdTransaction(c, topic, "later") // begins after the read, and before the marker
+		if outcome == "commit" {
+			w.must(tx.Commit(w.ctx()))
+		} else {
+			w.must(tx.Abort(w.ctx()))
+		}
+		w.must(errors.Join(<-loaded, later.Abort(w.ctx())))
 		same(t, "the messages after waiting for the "+outcome, got, want)
 		same(t, "the number of warnings after waiting", log.count(warning), 1)
 	}

@@ -47,6 +47,7 @@ var behaviour = []struct {
 	{"a consumer reads new partitions from their beginning", aConsumerReadsNewPartitionsFromTheirBeginning},
 	{"a deadline before the end is an error", aDeadlineBeforeTheEndIsAnError},
 	{"a start outside the log is reported", aStartOutsideTheLogIsReported},
+	{"a start in a missing partition is reported", aStartInAMissingPartitionIsReported},
 	{"an open transaction is reported or awaited", anOpenTransactionIsReportedOrAwaited},
 	{"a bounded read reports that its topic is gone", aBoundedReadReportsThatItsTopicIsGone},
 	{"each bounded read sees the topic as it is now", eachBoundedReadSeesTheTopicAsItIsNow},
