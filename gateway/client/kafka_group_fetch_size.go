@@ -18,12 +18,13 @@ type kafkaFetchLimits struct {
 	maxBytes int
 
 	mu sync.Mutex
-	// widest is the highest limit of a partition that a broker may still have.
-	widest int
+	// narrowest and widest are the lowest and the highest limit of a partition that a broker may still have.
+	narrowest, widest int
 }
 
 func (l *kafkaFetchLimits) options() []kgo.Opt {
 	l.widest = l.sizer.sizes(l.maxBytes).total
+	l.narrowest = l.widest
 	return []kgo.Opt{kgo.WithHooks(l), kgo.FetchMaxBytes(int32(l.widest))}
 }
 
@@ -41,20 +42,23 @@ func (l *kafkaFetchLimits) apply() fetchSizes {
 	sizes := l.sizer.sizes(l.maxBytes)
 	sizes.partition = min(max(sizes.partition, sizes.meanBatch*3/2), sizes.total, partitionFetchBytes)
 	l.session.cl.UpdateFetchMaxBytes(int32(sizes.total), int32(sizes.partition))
-	l.widest = max(l.widest, sizes.partition)
+	l.narrowest, l.widest = min(l.narrowest, sizes.partition), max(l.widest, sizes.partition)
 	return sizes
 }
 
 // afterPoll takes the positions of a poll, before any of its partitions can be assigned anew.
 //
 // In a fetch session (KIP-227), franz-go sends a partition's limit only when its offset has changed, so each partition would get one more
-// fetch of the old size. A seek, here to where a partition is anyway, makes it begin new sessions.
+// fetch of the old size. If that is less than a batch, only one of them does per response, and the others starve. A seek, here to where a
+// partition is anyway, makes franz-go begin new sessions.
 func (l *kafkaFetchLimits) afterPoll(next map[TopicPartition]int64) {
 	l.mu.Lock()
 	sizes := l.apply()
-	outdated := sizes.rationed && l.widest > 3*sizes.partition && len(next) > 0
+	tooWide := sizes.rationed && l.widest > 3*sizes.partition
+	tooNarrow := l.narrowest < sizes.meanBatch && sizes.meanBatch <= sizes.partition
+	outdated := (tooWide || tooNarrow) && len(next) > 0
 	if outdated {
-		l.widest = sizes.partition
+		l.narrowest, l.widest = sizes.partition, sizes.partition
 	}
 	l.mu.Unlock() // the seek waits for the hook
 	if outdated {
