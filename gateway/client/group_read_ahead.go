@@ -201,11 +201,23 @@ func memoryOf(messages []Message) (n int) {
 	return n
 }
 
+// cloneMessages copies messages that are freed together, so their keys and values share an allocation.
 func cloneMessages(messages []Message) []Message {
-	clones := slices.Clone(messages)
+	size := 0
+	for i := range messages {
+		size += len(messages[i].Key) + len(messages[i].Value)
+	}
+	clones, all := slices.Clone(messages), make([]byte, 0, size)
+	clone := func(b []byte) []byte {
+		if b == nil {
+			return nil
+		}
+		all = append(all, b...)
+		return slices.Clip(all[len(all)-len(b):])
+	}
 	for i := range clones {
 		m := &clones[i]
-		m.Key, m.Value, m.Headers = bytes.Clone(m.Key), bytes.Clone(m.Value), slices.Clone(m.Headers)
+		m.Key, m.Value, m.Headers = clone(m.Key), clone(m.Value), slices.Clone(m.Headers)
 		for j, h := range m.Headers {
 			m.Headers[j] = Header{strings.Clone(h.Key), bytes.Clone(h.Value)}
 		}
