@@ -57,10 +57,22 @@ func (s *kafkaGroupSession) commitOffsets(ctx context.Context, in transactionalS
 	return commitResponseError(r)
 }
 
-func (s *kafkaGroupSession) commitIn(ctx context.Context, t *kafkaTransactions, id string, generation int32, offsets kadm.Offsets) error {
+// addedGroup is a group that a producer has added to its transaction.
+type addedGroup struct {
+	name     string
+	producer int64
+	epoch    int16
+}
+
+// addTo adds the group to the current transaction of t, unless it has been added.
+func (s *kafkaGroupSession) addTo(ctx context.Context, t *kafkaTransactions) error {
 	producer, epoch, err := t.cl.ProducerID(ctx)
 	if err != nil {
 		return transactionError(err)
+	}
+	group := addedGroup{s.group, producer, epoch}
+	if t.added == group {
+		return nil
 	}
 	t.endUnpublished = func(ctx context.Context, commit bool) (int64, error) {
 		sent := s.requestsWritten.endTransaction.Load()
@@ -68,7 +80,26 @@ func (s *kafkaGroupSession) commitIn(ctx context.Context, t *kafkaTransactions, 
 			Commit: commit})
 		return s.requestsWritten.endTransaction.Load() - sent, err
 	}
-	q := &kmsg.TxnOffsetCommitRequest{TransactionalID: t.id, Group: s.group, ProducerID: producer, ProducerEpoch: epoch,
+	_, err = s.requestInTransaction(ctx, &kmsg.AddOffsetsToTxnRequest{TransactionalID: t.id, ProducerID: producer, ProducerEpoch: epoch,
+		Group: s.group})
+	if err == nil {
+		t.added = group
+	}
+	return err
+}
+
+// addEarly adds the group while the transaction's messages are on their way, so that the coordinator's write does not delay the commit.
+func (s *kafkaGroupSession) addEarly(ctx context.Context, t *kafkaTransactions) {
+	ctx, cancel := s.backend.cfg.withTimeout(ctx)
+	defer cancel()
+	_ = s.addTo(ctx, t) // commitIn tries again
+}
+
+func (s *kafkaGroupSession) commitIn(ctx context.Context, t *kafkaTransactions, id string, generation int32, offsets kadm.Offsets) error {
+	if err := s.addTo(ctx, t); err != nil {
+		return err
+	}
+	q := &kmsg.TxnOffsetCommitRequest{TransactionalID: t.id, Group: s.group, ProducerID: t.added.producer, ProducerEpoch: t.added.epoch,
 		Generation: generation, MemberID: id, InstanceID: s.instanceID}
 	for topic, partitions := range offsets {
 		requested := kmsg.TxnOffsetCommitRequestTopic{Topic: topic}
@@ -77,11 +108,6 @@ func (s *kafkaGroupSession) commitIn(ctx context.Context, t *kafkaTransactions, 
 				kmsg.TxnOffsetCommitRequestTopicPartition{Partition: o.Partition, Offset: o.At, LeaderEpoch: -1, Metadata: &o.Metadata})
 		}
 		q.Topics = append(q.Topics, requested)
-	}
-	_, err = s.requestInTransaction(ctx, &kmsg.AddOffsetsToTxnRequest{TransactionalID: t.id, ProducerID: producer, ProducerEpoch: epoch,
-		Group: s.group})
-	if err != nil {
-		return err
 	}
 	sent := s.requestsWritten.transactionOffsets.Load()
 	coordinator, err := s.requestInTransaction(ctx, q)

@@ -26,6 +26,8 @@ type kafkaTransactions struct {
 	// offsets. It returns how many requests it has written.
 	published      atomic.Bool
 	endUnpublished func(ctx context.Context, commit bool) (int64, error)
+	// added is the last group that was added to the current transaction.
+	added addedGroup
 	// strayOffsets reports that a request with the current transaction's offsets may still be on its way.
 	strayOffsets bool
 	// unusable is set if a request of such a transaction may still arrive. The next one has the same epoch, so it would be ended, or get
@@ -51,7 +53,7 @@ func (s *kafkaTransactions) begin(ctx context.Context) error {
 		return s.unusable
 	}
 	s.published.Store(false)
-	s.endUnpublished, s.strayOffsets = nil, false
+	s.endUnpublished, s.added, s.strayOffsets = nil, addedGroup{}, false
 	// BeginTransaction would also get the producer id, but without ctx.
 	producer, epoch, failure := s.cl.ProducerID(ctx)
 	if failure != nil && ctx.Err() != nil {

@@ -214,6 +214,9 @@ func (p *processor) process(ctx context.Context, t *transactor, sender transacti
 		return handlerError{fmt.Errorf("%w: the handler of group %s took longer for %d messages than the transaction may take; raise "+
 			"TransactionTimeout (%v), or lower MaxBuffered", ErrAborted, p.group.name, len(messages), p.cfg.timeout)}
 	case err == nil:
+		if session, ok := t.subscription.session.(*kafkaGroupSession); ok && failure == nil {
+			session.addEarly(tx.ctx, sender.(*kafkaTransactions))
+		}
 		return tx.commitAfter(commitCtx, func() error {
 			// No partition is given up during a transaction, and the coordinator rejects those that were lost.
 			return p.group.commitOffsets(commitCtx, t.subscription.session, sender, batch.next, func() error { return nil })
