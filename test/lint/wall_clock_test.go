@@ -123,13 +123,16 @@ func (m *timing) inRealTime(f *ast.FuncDecl, visit func(n ast.Node, around []ast
 	})
 }
 
-// markBubbles marks the arguments of synctest.Test and sim.Test, and those of functions that call them.
+// markBubbles marks the arguments of synctest.Test and sim.Test, and those of functions that call them, directly or not.
 func (m *timing) markBubbles(funcs []*ast.FuncDecl) {
 	starters := map[string]bool{"synctest.Test": true, "sim.Test": true}
-	for _, f := range funcs {
-		for n := range ast.Preorder(f) {
-			if callee := calleeOf(n); callee == "synctest.Test" || callee == "sim.Test" {
-				starters[f.Name.Name] = true
+	for known := 0; known < len(starters); {
+		known = len(starters)
+		for _, f := range funcs {
+			for n := range ast.Preorder(f) {
+				if starters[calleeOf(n)] {
+					starters[f.Name.Name] = true
+				}
 			}
 		}
 	}
