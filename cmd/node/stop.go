@@ -189,17 +189,23 @@ func (s *shutdown) lingerForLegacyClients(ctx context.Context) {
 		return
 	}
 	s.n.log.Info().Dur("at_most_ms", lingerTime).Msg("waiting for legacy Kafka clients to find the new leaders and coordinators")
-	s.lingerWhile(ctx, needed)
+	s.lingerWhile(ctx, needed, func() { s.n.actors.host.TransferLeaderships(func() {}) })
 	s.transferLeaderships(ctx) // this node may have been elected meanwhile
 	if needed() {
 		s.kafkaGrace = responseGrace // the requests to former leaders have had all of lingerTime
 	}
 }
 
-// lingerWhile returns when needed is false, after lingerTime, or when ctx ends.
-func (s *shutdown) lingerWhile(ctx context.Context, needed func() bool) {
+// lingerWhile returns when needed is false, after lingerTime, or when ctx ends. It calls retryTransfers every second: a transfer fails if
+// its successor has only just started, and clients would have no time left to learn of one that is repeated after the wait.
+func (s *shutdown) lingerWhile(ctx context.Context, needed func() bool, retryTransfers func()) {
 	n := s.n
-	for end := n.o.Clock.Now().Add(lingerTime); n.o.Clock.Now().Before(end) && needed(); {
+	end, retryAt := n.o.Clock.Now().Add(lingerTime), n.o.Clock.Now()
+	for n.o.Clock.Now().Before(end) && needed() {
+		if now := n.o.Clock.Now(); !now.Before(retryAt) {
+			retryTransfers()
+			retryAt = now.Add(time.Second)
+		}
 		if n.sleep(ctx, lingerInterval) != nil {
 			return
 		}

@@ -85,7 +85,11 @@ func TestStopLingersOnlyWhileNeededAndWithinItsLimits(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 			defer cancel()
 			s, began := &shutdown{n: &Node{o: Options{Clock: clock.System()}}}, time.Now()
-			s.lingerWhile(ctx, func() bool { return time.Since(began) < tt.neededFor })
+			retries := 0
+			s.lingerWhile(ctx, func() bool { return time.Since(began) < tt.neededFor }, func() { retries++ })
+			if want := int(tt.want / time.Second); retries < want || retries > want+1 {
+				t.Errorf("%s: got %d retries of the transfers, want one for each of the %d seconds", name, retries, want)
+			}
 			if got := time.Since(began); got != tt.want {
 				t.Errorf("%s: lingered for %v, want %v", name, got, tt.want)
 			}
