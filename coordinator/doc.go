@@ -3,7 +3,7 @@
 //
 // The cluster, whose state is in __cluster_metadata:
 //
-//	metadata    the records of that log, and the image that every node builds from them; metadata/configs defines all configs
+//	metadata    the records of that log, and the image that every node builds from them; actors/configs defines all configs
 //	controller  decides every change of the cluster, and proposes it as records
 //	planner     plans where replicas and leaders move, for the controller
 //	bootstrap   decides whether a starting node founds a cluster or joins one

@@ -1,8 +1,8 @@
 package node
 
 import (
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/partitions"
 )
 

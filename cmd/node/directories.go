@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/coordinator/bootstrap"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/partitions/directories"
 	"github.com/troupe/troupe/wal"

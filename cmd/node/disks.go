@@ -4,9 +4,9 @@ import (
 	"context"
 	"strings"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/node/disks"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // disks returns what looks after the data directories. The actors must have started.

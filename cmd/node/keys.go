@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/partitions/keyindex"
 )
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/node/replicas"
@@ -17,7 +18,6 @@ import (
 	"github.com/troupe/troupe/coordinator/controller"
 	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/partitions/replica"
 )

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/network/leaders"
@@ -17,7 +18,6 @@ import (
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	"github.com/troupe/troupe/coordinator/group"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/txn"
 	"github.com/troupe/troupe/gateway/nats/server"

@@ -9,12 +9,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/cmd/node/certs"
 	"github.com/troupe/troupe/cmd/node/objectstore"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/audit"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/redact"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // shownSetting is a setting in force, and the source of its value.

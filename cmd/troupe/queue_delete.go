@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/queues"

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/ops/configcheck"
 )
 

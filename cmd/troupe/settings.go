@@ -8,12 +8,12 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/cmd/troupe/providers"
 	"github.com/troupe/troupe/cmd/troupe/settingsfile"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // settings are all settings of serve. Each is a flag, an environment variable TROUPE_NAME and a key of the YAML file,

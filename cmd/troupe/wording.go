@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 var (

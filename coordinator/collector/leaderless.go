@@ -4,9 +4,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // leaderOf returns the leader of a partition, if that lives. Nobody announces that the last replica is gone.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/coordinator/points"
 	"github.com/troupe/troupe/wal/objects"

@@ -3,9 +3,9 @@ package controller
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // checkConditions checks a topic that turns on conditional writes or misplaced.keys, which a leader of an earlier release would ignore.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 func TestGroupRemembersWhoDirectsItsDeadLetters(t *testing.T) {

@@ -3,8 +3,8 @@ package controller
 import (
 	"testing"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 

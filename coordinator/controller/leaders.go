@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // transfer is a request to the leader of a partition to transfer leadership to another node.

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // pinning is what the controller remembers about topics whose leaders are pinned to racks. Raft elects whichever replica it can, so

@@ -1,9 +1,9 @@
 package controller
 
 import (
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // checkPointConfigs checks the overrides that a resource is to have for restore points.

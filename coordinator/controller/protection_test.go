@@ -3,9 +3,9 @@ package controller
 import (
 	"testing"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 

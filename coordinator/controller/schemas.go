@@ -3,8 +3,8 @@ package controller
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // hasSoundRegistry reports whether the schema registry's topic has one partition and keeps its records. A copy does not count, since it

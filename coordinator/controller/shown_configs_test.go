@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 )
 
 func TestSessionTimeoutMatchesConfigs(t *testing.T) {

@@ -3,9 +3,9 @@ package controller
 import (
 	"time"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // Health is the part of nodehealth.Monitor that the controller uses.

@@ -3,9 +3,9 @@ package controller
 import (
 	"maps"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // load is the estimated memory of replicas, in bytes.

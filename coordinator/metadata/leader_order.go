@@ -3,8 +3,8 @@ package metadata
 import (
 	"slices"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // LeaderOrder returns replicas in the order in which they should lead: by the rank of their racks, and then as they are listed. The first

@@ -1,9 +1,9 @@
 package planner
 
 import (
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // Cluster is what a plan is made from. Make does not change it.

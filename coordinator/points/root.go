@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/redact"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/record"
 	"github.com/troupe/troupe/wal/remote"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/redact"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 const createTopic = "create-topic"

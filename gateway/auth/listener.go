@@ -3,8 +3,8 @@ package auth
 import (
 	"strings"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // ListenerConfig returns the value of a static broker config for a listener and a SASL mechanism, "" for any. The most

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // Mode is whether the cluster enforces its rules (authorizer.mode).

@@ -3,7 +3,7 @@ package auth
 import (
 	"fmt"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 )
 
 // parseScrapers parses configs.Scrapers, which has the form of super.users.

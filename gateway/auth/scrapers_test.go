@@ -3,7 +3,7 @@ package auth
 import (
 	"testing"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 )
 
 func TestScrapersAreSingleUsers(t *testing.T) {

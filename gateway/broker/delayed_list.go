@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"

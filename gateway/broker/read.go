@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 )
 

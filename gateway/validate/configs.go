@@ -4,9 +4,9 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // Configs resolves the configs that are in force at a node. The parsed configs of topics are cached for the current

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"

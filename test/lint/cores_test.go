@@ -17,7 +17,7 @@ var cores = []string{
 	"coordinator/bootstrap/*.go",
 	"coordinator/collector/*.go", "!coordinator/collector/perform.go",
 	"coordinator/metadata/*.go",
-	"coordinator/metadata/configs/*.go",
+	"actors/configs/*.go",
 	"coordinator/controller/*.go", "!coordinator/controller/actor.go", "coordinator/planner/*.go",
 	"coordinator/group/*.go", "coordinator/txn/*.go", "coordinator/statelog/core.go",
 	"partitions/leadership/*.go", "partitions/repair/*.go", "partitions/replica/*.go",

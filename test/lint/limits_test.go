@@ -26,7 +26,7 @@ const (
 )
 
 // clientFolders hold the code that clients' requests pass through.
-var clientFolders = []string{"gateway", "coordinator", "wal/record", "actors/network/bus", "actors/msg"}
+var clientFolders = []string{"gateway", "coordinator", "wal/record", "actors/network/bus", "actors/msg", "actors/configs"}
 
 // limitRow matches a row of the manual's table: what is limited, the number with its unit, the rest of the row, and the constant.
 var limitRow = regexp.MustCompile("(?m)^(\\|[^|]+\\| )([0-9,]+(?: (?:bytes|KiB|MiB|GiB|ms|s|min|h)\\b)?)(.*\\| `([a-z0-9/]+\\.\\w+)` \\|)$")

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/releasetest"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 func TestReleasedConfigKeysStay(t *testing.T) {

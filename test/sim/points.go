@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // The seeds from pointSeeds up to pointSeedsEnd take restore points.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/wal/record"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
 )

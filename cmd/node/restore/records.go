@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/coordinator/points"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/mirror/kinds"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/wal/remote"
 )
 

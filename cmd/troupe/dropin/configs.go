@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/cmd/troupe/providers"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
 )
 

@@ -8,9 +8,9 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // ListKey is the config that lists the providers.

@@ -14,10 +14,10 @@ import (
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/cmd/troupe/providers"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // File is the content of the file of --config.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/cmd/troupe/providers"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // startsWithProperty matches a text whose first line, after comments, is KEY=VALUE. No YAML file with settings is like that.

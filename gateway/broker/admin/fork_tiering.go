@@ -3,9 +3,9 @@ package admin
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // checkUntieredFork rejects the configs that a fork can't have because its history stays in the objects of its source. The controller

@@ -3,9 +3,9 @@ package admin
 import (
 	"fmt"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/route"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/catalog"

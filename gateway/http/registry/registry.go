@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/gateway/audit"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 )
 
 func TestOnlyAHigherLowestSchemaIDOfTheSourceIsADifference(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 )
 
 // describedConfigs returns the configs of a topic in Troupe. KEY=VALUE is its own, and KEY~VALUE a default of its cluster.

@@ -1,6 +1,6 @@
 package kinds
 
-import "github.com/troupe/troupe/coordinator/metadata/configs"
+import "github.com/troupe/troupe/actors/configs"
 
 // Operation is a way in which records get into another topic, or in which a copy takes over.
 type Operation int

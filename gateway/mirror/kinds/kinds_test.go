@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write docs/reference/copies.md")

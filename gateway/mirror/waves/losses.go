@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/wal/record"
 )

@@ -1,8 +1,8 @@
 package consume
 
 import (
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/validate"
 )

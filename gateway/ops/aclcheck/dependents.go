@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/shellword"
 )

@@ -1,3 +1,3 @@
 // Package bounds reads and changes the bounds of topic prefixes, and compares them with the topics. They are broker configs
-// (coordinator/metadata/configs), so it needs only Kafka's API. The controller enforces them.
+// (actors/configs), so it needs only Kafka's API. The controller enforces them.
 package bounds

@@ -3,9 +3,9 @@ package clusterhealth
 import (
 	"slices"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // Compare judges every node and replica of the metadata. A healthy partition costs no allocation.

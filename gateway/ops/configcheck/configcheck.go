@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata/configs"
 )
 
 // NoEffect begins the Effect of a config that has none.

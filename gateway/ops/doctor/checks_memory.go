@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 )
 
 // checkReplicaMemory warns of nodes whose replicas don't fit into their memory, and of a cluster that would accept such replicas.

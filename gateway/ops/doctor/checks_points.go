@@ -3,7 +3,7 @@ package doctor
 import (
 	"slices"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 )
 
 // RestorePoints is what a node knows of the cluster's restore points.

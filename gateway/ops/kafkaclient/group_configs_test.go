@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/troupe/troupe/coordinator/metadata/configs"
+	"github.com/troupe/troupe/actors/configs"
 )
 
 func TestDeadLetterConfigsAreCopiedOnlyWithTheirPrincipal(t *testing.T) {
