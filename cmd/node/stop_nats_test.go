@@ -69,7 +69,8 @@ func checkStopFinishesNATSRequests(t *testing.T, n *Node, url string, trust *tls
 
 	confirmed, stopped := 0, make(chan struct{})
 	for c.PublishRequest("troupe.orders", "_INBOX.acks", nil) == nil && c.FlushTimeout(hangAfter) == nil {
-		if confirmed++; confirmed == 20 {
+		confirmed++
+		if confirmed == 20 {
 			go func() {
 				defer close(stopped)
 				stop(t, n)

@@ -101,7 +101,8 @@ func (n natsClient) pull(ctx context.Context) error {
 		}
 		var status model.Status
 		records, err := n.read(ctx, inbox, groupSubject(protocol.VerbPull), q, &status)
-		if m.noteResets(&status); len(records) == status.Messages {
+		m.noteResets(&status)
+		if len(records) == status.Messages {
 			if err := m.process(ctx, records...); err != nil {
 				return err
 			}

@@ -207,8 +207,8 @@ func (m *Member) Fetched(now time.Time, token, began, end int64, err error) {
 	action, pause := reading.Judge(err)
 	if action != reading.Wait {
 		p.failingSince, p.failedAt = time.Time{}, time.Time{}
-	} else if p.failedAt = now; p.failingSince.IsZero() {
-		p.failingSince = now
+	} else {
+		p.failingSince, p.failedAt = cmp.Or(p.failingSince, now), now
 	}
 	switch code := kerr.TypedErrorForCode(msg.Code(err)); {
 	case err == nil && resolveOnly:

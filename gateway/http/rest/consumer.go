@@ -145,7 +145,8 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		isolation: c.isolation, topicIDs: c.topicIDs, partial: true, waiting: func() { c.poll.beginGrace(q.api.o.Clock) }}
 	defer r.close()
 	records, err := r.collect(wait, model.MaxBatch, maxBytes)
-	if c.keepStarts(r.next); c.hasCommitted {
+	c.keepStarts(r.next)
+	if c.hasCommitted {
 		c.storeStarts(q.Context(), q.client, nil)
 	}
 	if err != nil {
@@ -171,7 +172,8 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 // noteSent is called after a response, with the offsets behind its records. advance moves the consumer past them, which happens as soon as
 // the client counts as having them.
 func (c *consumer) noteSent(read map[Place]int64, advance func()) {
-	if c.noteRead(read); len(read) == 0 {
+	c.noteRead(read)
+	if len(read) == 0 {
 		advance()
 		return
 	}

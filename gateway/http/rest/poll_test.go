@@ -60,10 +60,12 @@ func TestOvertakenResponseCountsOnlyIfItsClientCarriesOn(t *testing.T) {
 		dequeue := p.queue(http.MethodPost)
 		r.isOvertaken = p.respond()
 		r.sent(func() { isRead = true })
-		if send(http.MethodPost, dequeue()); isRead {
+		send(http.MethodPost, dequeue())
+		if isRead {
 			t.Fatal("got the records counted as read by a commit that was sent before them, want them unread")
 		}
-		if send(next, p.queue(next)()); isRead != want {
+		send(next, p.queue(next)())
+		if isRead != want {
 			t.Errorf("after a %s: got read %t, want %t", next, isRead, want)
 		}
 	}

@@ -81,7 +81,8 @@ func (api *API) awaitLeaders(ctx context.Context) {
 		}
 	}
 	count := func() { // on the reading goroutine
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			end()
 		}
 	}
