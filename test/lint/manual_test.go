@@ -158,7 +158,8 @@ func TestManualHasTheTermsThatPeopleSearchFor(t *testing.T) {
 		}
 	}
 	for _, term := range []string{"authentication", "authorization", "failover", "ISR", "replication factor", "rolling upgrade",
-		"mutual TLS", "OIDC", "CSRF", "DNS rebinding", "audit log", "readiness probe", "JBOD", "retention", "corruption"} {
+		"mutual TLS", "OIDC", "CSRF", "DNS rebinding", "audit log", "readiness probe", "JBOD", "retention", "corruption",
+		"disaster recovery"} {
 		if !strings.Contains(text.String(), term) {
 			t.Errorf("the manual never says %q", term)
 		}
