@@ -108,7 +108,7 @@ func TestCommandsInTheManualsTextExist(t *testing.T) {
 
 // foreignFlags are the flags of other programs that a page names.
 var foreignFlags = map[string][]string{
-	"docs/deploy/kubernetes.md":    {"set-string", "no-hooks", "atomic"},
+	"docs/deploy/kubernetes.md":    {"no-hooks", "atomic"},
 	"docs/reference/containers.md": {"add-config", "add-config-file", "feature", "bootstrap-controller"},
 	"docs/start/drop-in.md":        {"zookeeper", "authorizer-properties"},
 }

@@ -40,6 +40,7 @@ func meaningOf(t *testing.T, line string) string {
 
 func TestSpellingsInTheManualWorkOrNameOurs(t *testing.T) {
 	_, section, _ := strings.Cut(manual.Read(t, "docs/reference/other-tools.md").Prose, "\n## Coming from")
+	section += manual.Read(t, "cmd/troupe/testdata/rejected-spellings.txt").Text
 	rows := regexp.MustCompile("(?m)^\\| (?:all|rpk|kcat|Kafka) \\| `([^`]+)` \\| `([^`]+)` \\|").FindAllStringSubmatch(section, -1)
 	if len(rows) < 30 {
 		t.Fatalf("got %d rows, want at least 30", len(rows))

@@ -12,6 +12,34 @@
 // required of all but the probes (plaintext.go). A node whose users and ACLs are stale serves only probes and metrics (stale.go).
 // One that is starting calls no credentials wrong, and denies nothing (starting.go).
 //
+// # The admin API
+//
+// The commands of troupe use these routes. Those that take long are repeated, or polled, until they are done.
+//
+// POST /admin/backup requests a restore point. Its response has a number in "since". Repeat the request with ?since=NUMBER every second
+// until the response has "point". Until then, "uploaded" and "partitions" show the progress, and "failures" grows with each failed
+// attempt, whose reason is in "failure".
+//
+// POST /admin/topics/NAME/restore begins to create the topic NAME from a restore point. Its JSON body has "source", and optionally "at",
+// "configs", "allow_gaps" and "groups". GET on the same path and node returns the progress until "done" is true, or the error. The node
+// gives up after a minute without such a request. With "groups", the last response lists the groups with their offsets and configs, for
+// the client to set.
+//
+// GET /admin/storage has the "id" of the object store and "marker_missing". POST /admin/storage/replace replaces an unused store.
+//
+// GET /admin/groups/GROUP/queue returns the states of a queue's jobs, with "expiring", "lost", and the first 100 bytes of each partition's
+// "blocked_key". POST to purge finishes all jobs. POST to redrive sends dead letters back for about a second. To republish them, begin with
+// the body {"republish": true}. Send "next" of each response as the body of the following request, until "remaining" is 0. If a response
+// has "waiting", pause first.
+//
+// GET /admin/balance/status returns whether the balancer is paused, and up to ten obstacles for each node. GET /admin/balance/plan returns
+// the dry run, without the moves that need space which other moves free. POST /admin/balance balances now, and is rejected during a pause.
+// The routes that end in release hand placed partitions back to the balancer, and replication-factor takes ?to=N.
+//
+// GET /admin/lost-partitions lists the lost partitions, and recover-lost starts one empty, without aborting any transactions.
+// A partition's recover-unsafe?node=NODE recovers it from one replica. If a majority of the replicas is on running nodes, it first waits
+// until no partition has elected a leader for 10 s. After 12 s it fails without a change, and can be repeated.
+//
 // # Rights
 //
 // If the cluster enforces ACLs (authorizer.mode), a client needs these rights. A refusal does not depend on whether the resource

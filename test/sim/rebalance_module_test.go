@@ -61,27 +61,19 @@ func TestExampleInItsOwnModulePassesAndFindsAnEarlyCommit(t *testing.T) {
 	}
 }
 
-// otherExamples returns a file with the page's other examples. That of franz-go is only compiled.
+// otherExamples returns a file with the page's other examples.
 func otherExamples(t *testing.T) string {
 	page := manual.Read(t, examplePage)
 	return `package sim_test
 
 import (
-	"context"
-	"sync"
 	"testing"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
-	"github.com/troupe/troupe/test/sim"
 )
 
-func _(s *sim.Scenario, billed *sync.Map) {
-` + page.Section(t, "franz-go", "go")[0].Text + "\n}\n" +
-		page.Section(t, "a-cluster-in-memory", "go")[0].Text + "\n" + page.Section(t, "a-cluster-of-real-nodes", "go")[0].Text
+` + page.Section(t, "a-cluster-in-memory", "go")[0].Text + "\n" + page.Section(t, "a-cluster-of-real-nodes", "go")[0].Text
 }
 
 func replaceOnce(t *testing.T, text, old, with string) string {

@@ -35,8 +35,16 @@
 // Reading order: topology.go and stream.go; task.go and state.go; the steps in table.go, windows.go, window_sessions.go, join.go,
 // join_window.go and processor.go; then app.go, session.go, assignment.go, restore.go and commit.go.
 //
-// # Smaller differences from Kafka Streams
+// # Differences from Kafka Streams
 //
+//   - Exactly-once is the default, and no cache swallows updates, so results don't depend on when commits happen. Changelogs get each key
+//     once per commit.
+//   - Steps are named, and repartitioning is explicit, since generated names shift when a topology changes.
+//   - The stream time of windows and joins survives a restart. Kafka Streams begins anew, and may open a closed window again.
+//   - Closed windows can't be queried, so that the grace period bounds the state. Write their results to a topic.
+//   - WindowKeys writes start and end for all windows, and output is partitioned by all its bytes. Use MapKey for another format.
+//   - Merged streams must be co-partitioned. A step with state would otherwise see a key in two tasks.
+//   - Watermarks orders records across instances. In Kafka Streams, the fastest instance makes the records of the others late.
 //   - A join waits for records that its instance has yet to repartition. Otherwise one side would run ahead on a backlog, and lose pairs.
 //   - A table from a topic has a changelog of its own, so that it is committed with the offsets.
 //   - Final results and records without a partner come as soon as stream time allows. Kafka Streams emits them at most once a second, and
