@@ -3,4 +3,6 @@
 //
 // No timer fires before its time. A virtual clock moves only when it is advanced, and fires its timers in the order of
 // their times, then of their creation. State machines never hold a Clock: they are passed the time with each event.
+//
+// Work that an idle node repeats more than once a second takes its delay from Period, so that the process wakes once for all of it.
 package clock

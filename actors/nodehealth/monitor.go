@@ -144,7 +144,7 @@ func (m *Monitor) Stopping(node msg.NodeID) bool {
 }
 
 func (m *Monitor) repeat(f func()) {
-	m.clocks.AfterFunc(checkInterval, func() {
+	m.clocks.AfterFunc(clock.Period(&m.clocks, checkInterval), func() {
 		if !m.closed.Load() {
 			f()
 			m.repeat(f)

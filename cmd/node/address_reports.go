@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/endpoint"
 	"github.com/troupe/troupe/cmd/node/joining"
@@ -59,7 +60,7 @@ func (n *Node) reportAddress(round int) {
 	for _, address := range slices.Compact(addresses) {
 		n.lifetime.served.Go(func() { n.reportAddressTo(address, isolated) })
 	}
-	n.o.Clock.AfterFunc(addressReportInterval, func() { n.reportAddress(round + 1) })
+	n.o.Clock.AfterFunc(clock.Period(n.o.Clock, addressReportInterval), func() { n.reportAddress(round + 1) })
 }
 
 // reportAddressTo reports to each IP address of a name, since the first may be this node's own.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -75,7 +76,7 @@ func (b *Broker) WatchCutOff(round func()) {
 			close(*b.cutOffRound.Swap(new(make(chan struct{}))))
 			round()
 		}
-		b.o.Clock.AfterFunc(cutOffCheckInterval, check)
+		b.o.Clock.AfterFunc(clock.Period(b.o.Clock, cutOffCheckInterval), check)
 	}
 	b.o.Clock.AfterFunc(cutOffCheckInterval, check)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus/presence"
 )
@@ -44,7 +45,7 @@ func (b *Bus) beat() {
 		pause = shortBeatInterval
 	}
 	b.shortBeatsLeft = max(0, b.shortBeatsLeft-1)
-	b.nextBeat = b.clock.AfterFunc(pause, b.beat)
+	b.nextBeat = b.clock.AfterFunc(clock.Period(b.clock, pause), b.beat)
 }
 
 // speedUpBeats shortens the interval of the next beats, as a route is about to be established.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -35,7 +36,7 @@ func (d *Detours) Faults() (bypassed, missing []msg.NodeID) {
 
 // Watch compares the routes that should exist with those that do, from now until the node stops.
 func (d *Detours) Watch(b Bus) {
-	d.o.Clock.AfterFunc(checkInterval, func() {
+	d.o.Clock.AfterFunc(clock.Period(d.o.Clock, checkInterval), func() {
 		if !d.o.Stopping() {
 			d.checkRoutes(b)
 			d.Watch(b)

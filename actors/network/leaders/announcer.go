@@ -264,7 +264,7 @@ func (a *Announcer) sendHeartbeats() {
 		}
 		a.sendFrame(peer, flags, []byte{formatVersion})
 	}
-	a.clock.AfterFunc(heartbeatInterval, a.sendHeartbeats)
+	a.clock.AfterFunc(clock.Period(a.clock, heartbeatInterval), a.sendHeartbeats)
 }
 
 // scheduleResend schedules another sendAll for a peer, if that is still connected.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -130,7 +131,7 @@ func (s *session) checkAndPing() {
 		return
 	}
 	s.ping()
-	s.setTimer(s.o.PingInterval, s.checkAndPing)
+	s.setTimer(clock.Period(s.o.Clock, s.o.PingInterval), s.checkAndPing)
 }
 
 func (s *session) ping() {

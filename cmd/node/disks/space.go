@@ -31,7 +31,7 @@ type Keeper struct {
 func (k Keeper) WatchSpace(ctx context.Context) { k.watchSpace(ctx, time.Time{}) }
 
 func (k Keeper) watchSpace(ctx context.Context, warnedAt time.Time) {
-	k.Clock.AfterFunc(lowSpaceInterval, func() {
+	k.Clock.AfterFunc(clock.Period(k.Clock, lowSpaceInterval), func() {
 		if ctx.Err() != nil {
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
@@ -81,7 +82,7 @@ func (c *Consumers) runChecks() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed {
-		c.checkTimer = c.o.Clock.AfterFunc(tailCheckInterval, c.runChecks)
+		c.checkTimer = c.o.Clock.AfterFunc(clock.Period(c.o.Clock, tailCheckInterval), c.runChecks)
 	}
 }
 

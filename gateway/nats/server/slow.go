@@ -53,7 +53,7 @@ func (r *slowReaders) check() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.stopped {
-		r.timer = r.clock.AfterFunc(checkInterval, r.check)
+		r.timer = r.clock.AfterFunc(clock.Period(r.clock, checkInterval), r.check)
 	}
 }
 
