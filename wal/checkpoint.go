@@ -10,6 +10,8 @@ const (
 	checkpointPause = 5 * time.Millisecond
 	// maxCheckpointStep is the most files that one step syncs. Votes and large appends wait for them.
 	maxCheckpointStep = 32
+	// cheapCheckpoint is how many syncs of large tails there must have been for each sync that an early checkpoint would add.
+	cheapCheckpoint = 8
 )
 
 // checkpoint frees the commit log up to where it ended when the checkpoint began. It syncs the files of all logs that have used the
@@ -42,6 +44,12 @@ func (y *syncer) countTick() (due bool) {
 	return y.checkpoint.ticks >= checkpointTicks
 }
 
+// isCheckpointCheap reports whether the files are synced so often anyway that a checkpoint adds little. The commit log of a few busy logs
+// then stays small, instead of growing to its limit while their producers wait. The caller must hold y.mu.
+func (y *syncer) isCheckpointCheap() bool {
+	return y.largeTails >= cheapCheckpoint*(len(y.committed)+1) // it syncs the journal, too
+}
+
 // beginCheckpoint begins a checkpoint, unless one is running.
 func (y *syncer) beginCheckpoint() {
 	y.mu.Lock()
@@ -54,7 +62,7 @@ func (y *syncer) beginCheckpoint() {
 	for _, g := range y.committed {
 		g.isCommitted = false
 	}
-	y.committed = nil
+	y.committed, y.largeTails = nil, 0
 	y.mu.Unlock()
 	y.stepCheckpoint()
 }

@@ -142,3 +142,32 @@ func TestCleanStopSyncsTheFilesOfARunningCheckpoint(t *testing.T) {
 	r.wantResult("a request during the stop", result, nil)
 	r.checkPowerFailures()
 }
+
+//troupe:norace
+func TestCommitLogOfOneBusyLogStaysSmall(t *testing.T) {
+	const limit, written = 64 << 20, 24 << 20
+	r := startedRig(t, limit, 1)
+	for l := r.logs[0]; l.Size() < written; r.settle() {
+		r.write(l, 100<<10)
+	}
+	// It grows to twice what is written between two checkpoints.
+	if got, want := r.store.syncer.commitLog.ring.size, int64(written); got >= want {
+		t.Errorf("got a commit log of %d bytes, want less than the %d that were written", got, want)
+	}
+}
+
+//troupe:norace
+func TestBusyLogCausesNoEarlySyncsOfManyQuietOnes(t *testing.T) {
+	r := startedRig(t, 64<<20, 20)
+	r.growCommitLog(32 << 20)
+	before := r.store.Stats().Checkpoints
+	for _, l := range r.logs {
+		r.write(l, 100)
+	}
+	for l := r.logs[0]; l.Size() < 12<<20; r.settle() {
+		r.write(l, 100<<10)
+	}
+	if got := r.store.Stats().Checkpoints - before; got != 0 {
+		t.Errorf("got %d checkpoints, want none", got)
+	}
+}

@@ -92,7 +92,10 @@ func (y *syncer) commit(g *logSyncs, tail *tailWriter, h *handle, end position, 
 	}
 	g.dirtyBytes += len(entries)
 	large := g.dirtyBytes >= maxDirtyBytes && !y.hasLargeTail
-	y.hasLargeTail = y.hasLargeTail || large
+	if large {
+		y.hasLargeTail = true
+		y.largeTails++
+	}
 	y.mu.Unlock()
 	h.release()
 	y.commits.trigger()
@@ -134,7 +137,7 @@ func (y *syncer) runCommits(c *commitCycle) {
 	y.mu.Lock()
 	y.scheduleTick()
 	step := y.commitLog.growthStep(!written)
-	due := y.commitLog.needsCheckpoint(!written)
+	due := y.commitLog.needsCheckpoint(!written) || y.isCheckpointCheap()
 	y.mu.Unlock()
 	if due {
 		y.beginCheckpoint()

@@ -7,6 +7,8 @@ import "time"
 type cycleRunner[C any] struct {
 	take func(*C) bool // moves the work that waits into a cycle, and reports whether there is any
 	run  func(*C)
+	// woken runs before the first cycle after a pause, unless there is a driver.
+	woken func()
 
 	wake       chan struct{}
 	quit, done chan struct{}
@@ -16,8 +18,8 @@ type cycleRunner[C any] struct {
 	current *C
 }
 
-func startCycles[C any](d Driver, take func(*C) bool, run func(*C), takes func(*C) time.Duration) *cycleRunner[C] {
-	r := &cycleRunner[C]{take: take, run: run, driver: d, takes: takes}
+func startCycles[C any](d Driver, take func(*C) bool, run func(*C), woken func(), takes func(*C) time.Duration) *cycleRunner[C] {
+	r := &cycleRunner[C]{take: take, run: run, woken: woken, driver: d, takes: takes}
 	if d == nil {
 		r.wake, r.quit, r.done = make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
 		go r.loop()
@@ -31,6 +33,7 @@ func (r *cycleRunner[C]) loop() {
 	for last := false; !last; {
 		select {
 		case <-r.wake:
+			r.woken()
 		case <-r.quit:
 			last = true
 		}

@@ -30,7 +30,8 @@
 //     more than 128 KiB waiting for a response, or has a backlog on a saturated disk (48 KiB waiting, and 512 KiB of all logs), whose
 //     throughput a second write would halve. All do while the commit log is full, or has no room to grow.
 //   - A checkpoint begins after about 30 s, or when the commit log is half full and can't grow. It syncs a few files at a time. A file
-//     that has received 512 KiB is synced earlier, by itself.
+//     that has received 512 KiB is synced earlier, by itself. After eight of those syncs for each file, a checkpoint adds little. It
+//     then begins early, so that the commit log need not grow for a few busy logs.
 //   - A log is acknowledged only up to its first hole. Responses are in order per log, whichever way the requests took (log_syncs.go).
 //     After a write without a sync (SyncLater), the next request syncs the file.
 //   - A log's name and the names of its files are used again after a removal, an installation or a move. So each opening of a log gets

@@ -36,6 +36,9 @@ type Options struct {
 	Fatal func(error)
 	// Damaged, if set, is called with the damage that is found in a log. It must not block or call the log's methods.
 	Damaged func(log string, d Damage)
+	// AwaitRound, if set, is called before a write of the commit log that follows a pause. It yields to the goroutines that are about to
+	// append, so that the partitions of one request share that write. It must not wait for them.
+	AwaitRound func()
 	// Boot identifies the boot of the kernel. By default it is the kernel's own id.
 	Boot string
 	// Disk replaces the real disk, to inject faults.
@@ -66,6 +69,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.Fatal == nil {
 		o.Fatal = func(error) {}
+	}
+	if o.AwaitRound == nil {
+		o.AwaitRound = func() {}
 	}
 	if o.Boot == "" {
 		o.Boot = kernelBoot()

@@ -44,6 +44,7 @@ type syncer struct {
 	waitingBytes int  // of all logs
 	dirtyLogs    int  // that have a dirty tail
 	hasLargeTail bool // the next cycle of file syncs has a tail with maxDirtyBytes
+	largeTails   int  // how many such tails there were since the last checkpoint began
 }
 
 func startSyncer(s *Store, c *commitLog) error {
@@ -56,8 +57,9 @@ func startSyncer(s *Store, c *commitLog) error {
 	d := s.opts.Driver
 	y.plan.inOrder = d != nil
 	y.group.isEnabled = d == nil && isOnExt4(root) // a write-back takes none of a driver's time
-	y.syncs = startCycles(d, y.takeSyncs, y.runSyncs, func(c *syncCycle) time.Duration { return d.SyncTakes(c.countFiles()) })
-	y.commits = startCycles(d, y.takeCommits, y.runCommits, func(c *commitCycle) time.Duration { return d.WriteTakes(len(c.buf)) })
+	y.syncs = startCycles(d, y.takeSyncs, y.runSyncs, func() {}, func(c *syncCycle) time.Duration { return d.SyncTakes(c.countFiles()) })
+	y.commits = startCycles(d, y.takeCommits, y.runCommits, s.opts.AwaitRound,
+		func(c *commitCycle) time.Duration { return d.WriteTakes(len(c.buf)) })
 	s.syncer = y
 	if c != nil && c.ring.size > 0 { // it has the records of the last process
 		y.mu.Lock()

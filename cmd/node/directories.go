@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/node/datadir"
@@ -23,7 +24,7 @@ func (n *Node) openStore(dir string, failed func(error)) (*wal.Store, error) {
 	store, err := wal.OpenStore(wal.Options{
 		Dir: dir, TailMemory: n.o.TailMemory / int64(count), SegmentBytes: n.o.SegmentBytes, Reserve: n.o.Reserve, Stores: count,
 		Log: n.log, Now: n.o.Clock.Now, Fatal: failed, Disk: n.o.Disk, Boot: n.o.Boot, CommitLogBytes: n.o.CommitLogBytes,
-		Damaged: n.failOnCorruptMetadata,
+		Damaged: n.failOnCorruptMetadata, AwaitRound: actors.AwaitRound,
 	})
 	if err != nil {
 		return nil, openError(dir, err)
