@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -163,33 +162,34 @@ func (t trial) produceAndCommit(ctx context.Context) ([]figure, error) {
 	return bulkFigures(float64(res.Acknowledged)*float64(t.size)/(1<<20), u), nil
 }
 
-// crowd measures eight producers that send as fast as the broker accepts.
-func (t trial) crowd(ctx context.Context) ([]figure, error) {
-	ctx, stop := context.WithCancel(ctx)
-	g, ctx := errgroup.WithContext(ctx)
-	var acknowledged atomic.Int64
-	start := func() {
-		for range 8 {
-			g.Go(func() error { return t.flood(ctx, &acknowledged) })
-		}
-		for acknowledged.Load() == 0 && ctx.Err() == nil {
-			time.Sleep(t.span / 4)
-		}
+// crowd measures a crowd beside a light client.
+func (t trial) crowd(ctx context.Context) (all []figure, err error) {
+	producers, err := t.startCrowd(ctx)
+	if err != nil {
+		return nil, err
 	}
-	all, err := t.besideLightClient(ctx, start, func() ([]figure, error) {
-		var records int64
-		u, err := t.observe(func() error {
-			acknowledged.Store(0)
-			for records == 0 && ctx.Err() == nil { // a response may take longer than a short span
-				time.Sleep(t.span)
-				records = acknowledged.Load()
-			}
-			return ctx.Err()
+	defer func() { err = errors.Join(err, producers.stop()) }()
+	// progress returns how much was acknowledged in one span, or in several: a response may take longer than a short one.
+	progress := func(span time.Duration) (float64, error) {
+		before, err := producers.acknowledgedMiB()
+		after := before
+		for after == before && err == nil {
+			time.Sleep(span)
+			after, err = producers.acknowledgedMiB()
+		}
+		return after - before, err
+	}
+	if _, err := progress(t.span / 4); err != nil {
+		return nil, err
+	}
+	return t.besideLightClient(ctx, func() {}, func() ([]figure, error) {
+		var mib float64
+		u, err := t.observe(func() (err error) {
+			mib, err = progress(t.span)
+			return err
 		})
-		return bulkFigures(float64(records)*float64(t.size)/(1<<20), u), err
+		return bulkFigures(mib, u), err
 	})
-	stop()
-	return all, cmp.Or(g.Wait(), err)
 }
 
 // saturateVolume measures producers that wait for their responses. Alone with small batches, they depend on group commit. Then they

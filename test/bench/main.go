@@ -40,6 +40,7 @@ import (
 func main() {
 	actAsBareNode()
 	actAsSlowDevice()
+	actAsCrowd()
 	var o figures.Options
 	o.Flags(3, 40*time.Minute)
 	kafka := flag.Bool("kafka", true, "run Apache Kafka beside Troupe")

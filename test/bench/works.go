@@ -29,7 +29,7 @@ func works(scale float64, nodes int) []work {
 			{"produce 100 B", throughput(100, count(4_000_000))},
 			{"produce and consume 1 KiB", throughput(1024, count(800_000))},
 			{"latency at 1000/s", pace(1000, span)},
-			{"bystander", bystander(8, span)},
+			{"bystander", bystander(span)},
 		}
 	}
 	return []work{
@@ -38,7 +38,7 @@ func works(scale float64, nodes int) []work {
 		{"latency at 1000/s", pace(1000, span)},
 		{"latency at 5000/s", pace(5000, span)},
 		{"latency at 20000/s", pace(20_000, span)},
-		{"bystander", bystander(8, span)},
+		{"bystander", bystander(span)},
 		{"transactions of one producer", transactions(1, 1, span)},
 		{"transactions of 10 records", transactions(1, 10, span)},
 		{"transactions of 100 records", transactions(1, 100, span)},
