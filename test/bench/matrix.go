@@ -59,7 +59,8 @@ func (m *matrix) run(ctx context.Context, dir string) (err error) {
 	tables, one, three := matrixRows()
 	one, three = m.selected(one), m.selected(three)
 	if len(one)+len(three) == 0 {
-		return fmt.Errorf("-only %q selects nothing: try latency, stream, shapes, Producer, durability, transactions, crowd or three", m.Only)
+		return fmt.Errorf("-only %q selects nothing: try latency, stream, shapes, Producer, durability, transactions, crowd or three",
+			m.Only)
 	}
 	if m.troupe, err = trio.Build(ctx, dir); err != nil {
 		return err

@@ -42,7 +42,8 @@ func producerPerformanceRow(t *comparedTable, name string, size int, perSecond f
 		}
 		rate, err := strconv.ParseFloat(summary[2], 64)
 		latency, latencyErr := strconv.ParseFloat(summary[3], 64)
-		return result{[]figure{{"MiB/s", rate * float64(size) / (1 << 20)}, {"average latency ms", latency}}, u}, errors.Join(err, latencyErr)
+		measured := []figure{{"MiB/s", rate * float64(size) / (1 << 20)}, {"average latency ms", latency}}
+		return result{measured, u}, errors.Join(err, latencyErr)
 	}
 	return row{name, partitions, brief, t, run}
 }
