@@ -14,6 +14,8 @@ import (
 
 const (
 	checkInterval = msg.HealthCheck
+	// checkJitter is by how much a number of checks may take less than their intervals, because the first one was late (clock.Period).
+	checkJitter = 50 * time.Millisecond
 	// actInterval is the least time between two calls of Hooks.Act.
 	actInterval = 2 * checkInterval
 	// warnAfter is how long a clock may be unconfirmed before that is logged. It is at every start.
@@ -227,15 +229,15 @@ func (m *Monitor) check() {
 	now, before, paths := m.clocks.Clock.Now(), m.status, m.network.states
 	symptoms := m.examine(now)
 	m.status.Corrupt = m.hooks.Corrupt != nil && m.hooks.Corrupt()
-	if m.status != before || m.network.states != paths || !m.KnowsTime() || now.Sub(m.reported) >= msg.HealthReport {
+	if m.status != before || m.network.states != paths || !m.KnowsTime() || now.Sub(m.reported) >= msg.HealthReport-checkJitter {
 		m.report(now)
 	}
 	handover := Handover{CutOff: m.network.cutOff()}
 	// A node on probation keeps what it has. Otherwise the first to recover from a common cause would get all leaders.
-	if now.Sub(m.recovery.changed) >= msg.HandoverDelay {
+	if now.Sub(m.recovery.changed) >= msg.HandoverDelay-checkJitter {
 		handover.Causes = symptoms &^ msg.BrokenNetwork
 	}
-	acts := now.Sub(m.acted) >= actInterval && m.anyOther(func(s Status) bool {
+	acts := now.Sub(m.acted) >= actInterval-checkJitter && m.anyOther(func(s Status) bool {
 		return handover.Causes != 0 || handover.CutOff != nil || m.status.Strained || s.Sick&msg.SlowDisk != 0
 	})
 	if acts {

@@ -179,3 +179,32 @@ func TestOtherNodesKnowOfAStopForAsLongAsItLasts(t *testing.T) {
 		}
 	}
 }
+
+// improvingClock fires each timer a little less late than the one before.
+type improvingClock struct {
+	*clock.Virtual
+	timers time.Duration
+}
+
+func (c *improvingClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	c.timers++
+	return c.Virtual.AfterFunc(d+time.Millisecond-c.timers, f)
+}
+
+func TestJitterOfTimersDelaysNoReport(t *testing.T) {
+	const want = 60
+	c, got := &improvingClock{Virtual: clock.NewVirtual(time.Unix(1000, 0))}, 0
+	m := New(1, c, time.Minute, zerolog.Nop())
+	m.Start(Hooks{DiskFull: func() bool { return false }, Act: func(Handover) {}, Send: func(_ msg.NodeID, frame []byte) {
+		got++
+		r, _ := decodeReport(frame)
+		r.response = true
+		c.Virtual.AfterFunc(0, func() { m.Receive(2, r.encode()) })
+	}})
+	m.SetCluster([]msg.NodeID{2})
+	c.Advance(10 * time.Second)
+	got = 0
+	if c.Advance(want * msg.HealthReport); got != want {
+		t.Errorf("got %d reports in a minute, want %d", got, want)
+	}
+}

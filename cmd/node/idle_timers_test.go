@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"runtime"
@@ -52,7 +53,11 @@ func TestFrequentTimersOfAnIdleNodeFireTogether(t *testing.T) {
 	poll.NoError(t, func() error { // until the start is over
 		census.take()
 		time.Sleep(span)
-		for name, got := range census.take() {
+		counts := census.take()
+		if len(counts) == 0 {
+			return errors.New("got no timer, want those that fire once a second or less")
+		}
+		for name, got := range counts {
 			if got > most {
 				return fmt.Errorf("got %d timers of %s in %v, want at most %d, or delays from clock.Period", got, name, span, most)
 			}

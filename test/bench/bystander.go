@@ -23,12 +23,11 @@ func bystander(span time.Duration) measurement {
 		if err := heavy.create(ctx, heavyPartitions, nil); err != nil {
 			return err
 		}
-		began := time.Now()
 		producers, err := heavy.startCrowd(ctx)
 		if err != nil {
 			return err
 		}
-		stolen := figures.StolenSeconds()
+		began, stolen := time.Now(), figures.StolenSeconds()
 		// Without Observe nothing is synced first, which would take as long as the heavy clients write.
 		res, _, err := light.atRate(ctx, bystanderRate, span, func(l *perf.Latency) { l.Observe = nil })
 		mib, progressErr := producers.acknowledgedMiB()

@@ -33,7 +33,7 @@ type crowd struct {
 	responses io.Reader
 }
 
-// startCrowd starts a crowd that writes to the load's topic.
+// startCrowd starts a crowd that writes to the load's topic, without TLS or SASL.
 func (l load) startCrowd(ctx context.Context) (*crowd, error) {
 	self, err := os.Executable()
 	if err != nil {

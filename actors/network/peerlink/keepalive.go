@@ -98,6 +98,19 @@ func (p *keepalive) check(now time.Time, steps [lanes]uint64, deadAfter, patienc
 	return nil
 }
 
+// deadline returns when check fails unless the other side is heard.
+func (p *keepalive) deadline(deadAfter, patience time.Duration) time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	first := p.lastAlive.Add(msg.PongTimeouts*deadAfter + pongsPatience*patience)
+	for _, h := range p.reads {
+		if silent := h.at.Add(deadAfter + patience); silent.Before(first) {
+			first = silent
+		}
+	}
+	return first
+}
+
 // isBehind reports whether the urgent lane's reader has hardly waited for bytes lately.
 func (p *keepalive) isBehind() bool {
 	const busyChecks = 6
@@ -131,7 +144,9 @@ func (s *session) checkAndPing() {
 		return
 	}
 	s.ping()
-	s.setTimer(clock.Period(s.o.Clock, s.o.PingInterval), s.checkAndPing)
+	// A beat may come a moment before the deadline, which must not add a whole interval to a failover.
+	left := s.keepalive.deadline(s.o.DeadAfter, patience).Sub(s.o.Clock.Now())
+	s.setTimer(min(clock.Period(s.o.Clock, s.o.PingInterval), left), s.checkAndPing)
 }
 
 func (s *session) ping() {

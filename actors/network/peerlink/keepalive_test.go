@@ -247,3 +247,26 @@ func TestLinkEndsSoonerForSilenceThanForLatePongs(t *testing.T) {
 		}
 	}
 }
+
+// improvingClock fires each timer a little less late than the one before.
+type improvingClock struct {
+	clock.Clock
+	timers atomic.Int64
+}
+
+func (c *improvingClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return c.Clock.AfterFunc(d+time.Millisecond-time.Duration(c.timers.Add(1)), f)
+}
+
+func TestJitterOfTimersDoesNotDelayTheEndOfALink(t *testing.T) {
+	linkedInVirtualTime(t, func(t *testing.T, a, b *node, _ *tcpproxy.Proxy) {
+		time.Sleep(time.Second)
+		defer b.blockHandler()()
+		a.Send(2, Urgent, blockedKind)
+		time.Sleep(time.Second)
+		time.Sleep(time.Until(a.Echo(2).Add(msg.PongTimeouts*msg.LinkTimeout + 2*time.Millisecond)))
+		if got, _, _ := a.observed(); got != "up 2, down 2" {
+			t.Errorf("got the events %q just after the deadline, want the end of the link", got)
+		}
+	}, func(o *Options) { o.Clock, o.PingInterval = &improvingClock{Clock: clock.System()}, msg.Tick })
+}
