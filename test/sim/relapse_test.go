@@ -38,7 +38,7 @@ func TestNodeThatKeepsRelapsingGetsItsLeadersBackMoreAndMoreRarely(t *testing.T)
 		t.Run(name, func(t *testing.T) {
 			c := ward(t, false, nil, nil)
 			c.ProduceEvery("orders", 3, time.Second)
-			id, before := c.Leader("orders", 0), c.epochsOf("orders")[0]
+			id, before := c.Leader("orders", 0), c.electionsWon("orders", 0)
 			for begun := c.Now(); c.Now() < begun+lasts; {
 				fault.once(c, id)
 				s, _ := c.node(id%3 + 1).inside.Monitor().Status(msg.NodeID(id))
@@ -46,7 +46,7 @@ func TestNodeThatKeepsRelapsingGetsItsLeadersBackMoreAndMoreRarely(t *testing.T)
 					t.Fatalf("after %v: got the status %+v, want a defect and no sickness", c.Now()-begun, s)
 				}
 			}
-			if got := c.epochsOf("orders")[0] - before; got > 2*fault.returns+1 {
+			if got := c.electionsWon("orders", 0) - before; got > 2*fault.returns+1 {
 				t.Errorf("got %d changes of the leader in %v, want at most %d", got, lasts, 2*fault.returns+1)
 			}
 			c.Heal()
@@ -57,6 +57,16 @@ func TestNodeThatKeepsRelapsingGetsItsLeadersBackMoreAndMoreRarely(t *testing.T)
 			c.Check()
 		})
 	}
+}
+
+// electionsWon counts the epochs in which a partition has had a leader. An election may use up an epoch without one.
+func (c *Cluster) electionsWon(topic string, partition int) (n int32) {
+	for term := range c.checks.oneLeader.leaders {
+		if term.id == c.topicNamed(topic).partitions[partition] {
+			n++
+		}
+	}
+	return n
 }
 
 func TestNodeThatSendsLessThanItGetsIsNamedAndKeepsItsLeaders(t *testing.T) {
