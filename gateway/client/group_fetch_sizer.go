@@ -8,6 +8,8 @@ import (
 const (
 	// fetchMemory is how much memory the messages of a fetch should take at most, and maxPartitionMemory those of one partition.
 	fetchMemory, maxPartitionMemory = 16 << 20, 8 << 20
+	// serialFetchMemory replaces fetchMemory if messages are handled one by one. Larger fetches would only wait in the queue.
+	serialFetchMemory = 6 << 20
 	// firstExpansion is assumed until the first messages have arrived.
 	firstExpansion = 64
 )
@@ -15,6 +17,9 @@ const (
 // fetchSizer converts the memory that a member has for a fetch into the compressed bytes in which the protocols state their limits. It
 // assumes that the next batches expand as the recent ones did.
 type fetchSizer struct {
+	// total is the memory for a fetch, or 0 for fetchMemory.
+	total int
+
 	mu sync.Mutex
 	// share is the memory for each partition of a fetch, or 0 if it is not rationed.
 	share int
@@ -72,6 +77,6 @@ func (s *fetchSizer) sizes(maxBytes int) fetchSizes {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit := func(memory int) int { return min(s.compress(memory), maxBytes) }
-	return fetchSizes{total: limit(fetchMemory), partition: limit(cmp.Or(s.share, maxPartitionMemory)),
+	return fetchSizes{total: limit(cmp.Or(s.total, fetchMemory)), partition: limit(cmp.Or(s.share, maxPartitionMemory)),
 		meanBatch: int(s.compressed / max(1, s.batches)), rationed: s.share > 0}
 }

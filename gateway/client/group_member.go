@@ -89,6 +89,9 @@ func newMember(ctx context.Context, g *group, cfg groupConfig, mode order.Mode, 
 	m.queue.SetWindow(m.window)
 	m.ahead = readAhead{window: m.window, handlers: cfg.concurrency, batchSize: batchSize, sizer: new(fetchSizer),
 		held: map[TopicPartition]*heldPartition{}, backlog: func(tp TopicPartition) int { return m.queue.Backlog(partitionOf(tp)) }}
+	if cfg.concurrency == 1 && batchSize == 0 && !cfg.transactional() {
+		m.ahead.sizer.total = serialFetchMemory
+	}
 	cfg.renewLease, cfg.drain, cfg.sizer = m.renewLease, m.drain, m.ahead.sizer
 	m.subscription = newSubscription(g, m)
 	m.changed = sync.NewCond(&m.mu)
