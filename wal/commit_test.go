@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/scratch"
@@ -489,34 +488,30 @@ func writeAsOwner(s *Store, name string, w *model, rng *rand.Rand) error {
 }
 
 func TestAppendsOfOneRoundShareAWrite(t *testing.T) {
-	var roundIsOpen sync.Mutex
-	s := openStore(t, t.TempDir(), func(o *Options) {
-		o.AwaitRound = func() {
-			roundIsOpen.Lock()
-			defer roundIsOpen.Unlock()
+	synctest.Test(t, func(t *testing.T) {
+		roundEnded := make(chan struct{})
+		s := openStore(t, t.TempDir(), func(o *Options) { o.AwaitRound = func() { <-roundEnded } })
+		withoutTicks(s)
+		s.syncer.growCommitLog(maxGrowthStep)
+		logs := []*Log{openLog(t, s, "p-0"), openLog(t, s, "p-1")}
+		for _, l := range logs { // a log's first append syncs its files
+			appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, []byte("x")))
+			syncLog(t, l, nil)
+		}
+		results := make(chan error, len(logs))
+		for _, l := range logs {
+			appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, []byte("x")))
+			l.Sync(nil, func(err error) { results <- err })
+			synctest.Wait()
+		}
+		close(roundEnded)
+		for range logs {
+			if err := <-results; err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := s.Stats().CommitWrites; got != 1 {
+			t.Errorf("got %d writes of the commit log, want 1", got)
 		}
 	})
-	withoutTicks(s)
-	s.syncer.growCommitLog(maxGrowthStep)
-	logs := []*Log{openLog(t, s, "p-0"), openLog(t, s, "p-1")}
-	for _, l := range logs { // a log's first append syncs its files
-		appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, []byte("x")))
-		syncLog(t, l, nil)
-	}
-	roundIsOpen.Lock()
-	results := make(chan error, len(logs))
-	for _, l := range logs {
-		appendTo(t, l, recordsFrame(1, l.NextOffset(), 1, 1, []byte("x")))
-		l.Sync(nil, func(err error) { results <- err })
-		time.Sleep(20 * time.Millisecond) // for a write that should not begin
-	}
-	roundIsOpen.Unlock()
-	for range logs {
-		if err := <-results; err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := s.Stats().CommitWrites; got != 1 {
-		t.Errorf("got %d writes of the commit log, want 1", got)
-	}
 }

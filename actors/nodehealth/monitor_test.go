@@ -204,7 +204,8 @@ func TestJitterOfTimersDelaysNoReport(t *testing.T) {
 	m.SetCluster([]msg.NodeID{2})
 	c.Advance(10 * time.Second)
 	got = 0
-	if c.Advance(want * msg.HealthReport); got != want {
+	c.Advance(want * msg.HealthReport)
+	if got != want {
 		t.Errorf("got %d reports in a minute, want %d", got, want)
 	}
 }
