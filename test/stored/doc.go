@@ -19,6 +19,7 @@
 // 9957b8f6 adds bounds, an application that has moved from the link's source, and two restore points, which have a deleted topic.
 // 64298db6 adds a log with manifest.more, and a result of the garbage collector below garbage/.
 // 052baf3f has feature level 12, and adds a queue with finished.retention.ms.
+// 54cbcb11 adds a committed offset with the count of records that its group has lost to retention.
 //
 // The release's own binary writes them, driven by the function write:
 //

@@ -29,12 +29,13 @@ import (
 )
 
 const (
-	firstRelease  = "8522001" // has stored nothing of what is in this file
-	secondRelease = "28375a93"
-	thirdRelease  = "5b429363"
-	fourthRelease = "9afeb794"
-	fifthRelease  = "9957b8f6"
-	sixthRelease  = "64298db6"
+	firstRelease   = "8522001" // has stored nothing of what is in this file
+	secondRelease  = "28375a93"
+	thirdRelease   = "5b429363"
+	fourthRelease  = "9afeb794"
+	fifthRelease   = "9957b8f6"
+	sixthRelease   = "64298db6"
+	seventhRelease = "052baf3f"
 )
 
 // hasQueues reports whether the directory of a release has a share group, delays, conditional writes, a link and a commit log.
@@ -60,6 +61,11 @@ func hasHandover(release string) bool {
 // hasKeptJobs reports whether the directory of a release has feature level 12, and a queue that keeps its unfinished jobs.
 func hasKeptJobs(release string) bool {
 	return hasHandover(release) && filepath.Base(release) != sixthRelease
+}
+
+// hasLosses reports whether it has a committed offset with the records that its group has lost.
+func hasLosses(release string) bool {
+	return hasKeptJobs(release) && filepath.Base(release) != seventhRelease
 }
 
 // dirsWith returns the data directories that match a name, of the releases that have a feature.

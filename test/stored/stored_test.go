@@ -57,6 +57,9 @@ func TestDirectoriesOfEarlierReleasesOpenWhole(t *testing.T) {
 				if hasHandover(release) {
 					checkLongLog(t, n)
 				}
+				if hasLosses(release) {
+					checkLoss(t, n)
+				}
 			}
 			checkAll(1)
 			if hasQueues(release) {
@@ -102,6 +105,7 @@ func write(t *testing.T) {
 	writeLink(t, n)
 	writeBackups(t, n)
 	writeBounds(t, n)
+	writeLoss(t, n) // it waits for the coordinator, and a delay would become due meanwhile
 	writeDelays(t, n)
 	writePoints(t, n)
 	writeLongLog(t, n)
