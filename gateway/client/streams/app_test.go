@@ -148,6 +148,25 @@ func TestInstancesShareTasksAndAnswerForTheirKeys(t *testing.T) {
 	})
 }
 
+// The group lists the member of a crashed instance until its session ends. A request that is forwarded there would go round in a circle.
+func TestLocateNamesAnInstanceToItselfOnlyIfItCanAnswer(t *testing.T) {
+	inWorld(t, []string{"lines", "counts"}, func(w world) {
+		topology, counts := wordCount()
+		listed, stop := w.start(topology, streams.Address("a"))
+		w.publish("lines", "1=be")
+		restarted, other := streams.New(w.Client, topology, streams.Address("a")), streams.New(w.Client, topology, streams.Address("b"))
+		if address, err := streams.Locate(w.Context(), restarted, counts, "be"); !errors.Is(err, streams.ErrNotHere) {
+			w.Errorf("an instance without the task: got %q, %v; want ErrNotHere", address, err)
+		}
+		for _, app := range []*streams.App{listed, other} {
+			if address, err := streams.Locate(w.Context(), app, counts, "be"); address != "a" || err != nil {
+				w.Errorf("got %q, %v; want a", address, err)
+			}
+		}
+		w.must(stop())
+	})
+}
+
 func TestProcessedRecordsLeaveRepartitionTopics(t *testing.T) {
 	inWorld(t, []string{"lines", "counts"}, func(w world) {
 		topology, _ := wordCount()

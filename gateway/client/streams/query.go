@@ -51,6 +51,12 @@ func (a *App) serve(spec *storeSpec, partition, partitions int32, store Store) {
 	}
 }
 
+func (a *App) serves(spec *storeSpec, partition int32) bool {
+	a.mu.RLock()
+	defer a.mu.RUnlock()
+	return a.stores[spec].stores[partition] != nil
+}
+
 func (a *App) unserveAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -235,7 +241,8 @@ func (table WindowTable[K, V]) locate(ctx context.Context, key K) (*storeSpec, [
 	return table.state.spec, encoded, err
 }
 
-// Locate asks the cluster which instance has a key, and returns its Address. During a rebalance, the error may be ErrNotHere.
+// Locate asks the cluster which instance has a key, and returns its Address. The error is ErrNotHere during a rebalance, and if the
+// address is this instance's own but it can't answer yet: its task is restoring, or the group still lists the member from before a crash.
 func Locate[K any](ctx context.Context, a *App, table Partitioned[K], key K) (address string, err error) {
 	spec, encoded, err := table.locate(ctx, key)
 	if err != nil {
@@ -257,6 +264,9 @@ func Locate[K any](ctx context.Context, a *App, table Partitioned[K], key K) (ad
 		address, found := strings.CutPrefix(m.ClientID, a.topology.name+addressSeparator)
 		if !found {
 			return "", fmt.Errorf("the instance that has %v has no address: run it with the option Address", tp)
+		}
+		if address == a.config.address && !a.serves(spec, tp.Partition) {
+			return "", fmt.Errorf("%v is assigned to this instance's address, but does not run here yet: %w", tp, ErrNotHere)
 		}
 		return address, nil
 	}
