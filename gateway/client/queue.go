@@ -43,6 +43,8 @@ const (
 	defaultBatchBytes, letterRoom = 1048588, 4 << 10
 	// newTopicPause is the pause before asking again for a topic that another client has just created.
 	newTopicPause = 50 * time.Millisecond
+	// withdrawalTimeout is how long a call that has failed or was cancelled tries to undo its last step.
+	withdrawalTimeout = 2 * time.Second
 )
 
 // CreateQueue sets up a queue: a topic and a share group with its name, the topic dlq.NAME, and the staging topic NAME.delayed. Unlike
@@ -124,10 +126,33 @@ func (s queueSetup) run(ctx context.Context) error {
 		return nil // it has another staging topic, or can have none
 	}
 	staged := map[string]string{due.TargetConfig: s.name, "max.message.bytes": roomy}
-	if err := s.ensureTopicWithRole(ctx, staging, TopicConfig{jobs.Partitions, jobs.Replicas, staged}, due.TargetConfig); err != nil {
-		return err
+	return s.ensureStaging(ctx, staging, TopicConfig{jobs.Partitions, jobs.Replicas, staged}, jobs.Configs)
+}
+
+// ensureStaging gives the topic of the jobs, which has these configs, its staging topic.
+//
+// A staging partition's leader rejects jobs until it knows the consent of their topic. Nodes apply changes in order, so a new staging topic
+// comes second. Programs take the consent as the sign of a whole queue, so it is withdrawn if the creation fails.
+func (s queueSetup) ensureStaging(ctx context.Context, name string, wanted TopicConfig, jobConfigs map[string]string) error {
+	consent := map[string]string{due.SourceConfig: name}
+	if _, err := DescribeTopic(ctx, s.client, name); !errors.Is(err, ErrUnknownTopic) || jobConfigs[due.SourceConfig] == name {
+		if err := s.ensureTopicWithRole(ctx, name, wanted, due.TargetConfig); err != nil {
+			return err
+		}
+		return s.changeJobTopic(ctx, jobConfigs, consent)
 	}
-	return s.changeJobTopic(ctx, jobs.Configs, map[string]string{due.SourceConfig: staging})
+	err := s.changeJobTopic(ctx, jobConfigs, consent)
+	if err == nil {
+		err = s.ensureTopicWithRole(ctx, name, wanted, due.TargetConfig)
+	}
+	if err != nil {
+		withdrawal, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawalTimeout)
+		defer cancel()
+		if t, _ := DescribeTopic(withdrawal, s.client, name); t.Configs[due.TargetConfig] != s.name { // another instance may have made it
+			_ = s.changeJobTopic(withdrawal, consent, map[string]string{due.SourceConfig: ""}) // a repeat completes the queue either way
+		}
+	}
+	return err
 }
 
 // groupConfigs returns the configs that were set for the group, or nil if a node of release 0.6.0 can't tell them over NATS.

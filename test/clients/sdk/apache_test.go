@@ -17,7 +17,7 @@ var onlyInTroupe = map[string]string{
 	"conditional writers lose no update":       "conditional writes",
 	"a cancelled write concerns no other call": "conditional writes",
 	"errors of an outage name no other cause":  "conditional writes",
-	"a queue names its staging topic last":     "staging topics",
+	"half a queue names no staging topic":      "staging topics",
 	"streams pass on only valid headers":       "staging topics",
 	"no condition is dropped":                  "conditional writes",
 	"a handler's result decides about its job": "dead letters",

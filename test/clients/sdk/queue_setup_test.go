@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 
@@ -12,7 +13,7 @@ import (
 )
 
 // Programs that were written for release 0.6.0 rely on this to skip CreateQueue.
-func aQueueNamesItsStagingTopicLast(t *testing.T, w *world) {
+func halfAQueueNamesNoStagingTopic(t *testing.T, w *world) {
 	t.Parallel()
 	c := w.connect()
 	name := w.topic(c, 1)
@@ -25,8 +26,26 @@ func aQueueNamesItsStagingTopicLast(t *testing.T, w *world) {
 	w.failsWith("a queue whose last topic is taken", client.CreateQueue(w.ctx(), c, name, client.QueueConfig{}), client.ErrTopicExists)
 	same(t, "the staging topic of half a queue", staging(), "")
 	w.deleteTopic(c, name+".delayed")
+	w.failsWith("a queue whose last topic is refused", client.CreateQueue(w.ctx(), refusingStaging{c}, name, client.QueueConfig{}),
+		client.ErrInvalidConfig)
+	same(t, "the staging topic after a refusal", staging(), "")
 	w.must(client.CreateQueue(w.ctx(), c, name, client.QueueConfig{}))
 	same(t, "the staging topic of the queue", staging(), name+".delayed")
+}
+
+// refusingStaging is a client that can't create staging topics.
+type refusingStaging struct{ client.Client }
+
+type refusingAdmin struct{ client.Admin }
+
+func (c refusingStaging) Unwrap() client.Client { return c.Client }
+func (c refusingStaging) Admin() client.Admin   { return refusingAdmin{c.Client.Admin()} }
+
+func (a refusingAdmin) CreateTopic(ctx context.Context, name string, c client.TopicConfig) error {
+	if strings.HasSuffix(name, ".delayed") {
+		c.Configs = map[string]string{"retention.ms": "invalid"}
+	}
+	return a.Admin.CreateTopic(ctx, name, c)
 }
 
 func aQueueIsCreatedByManyAndKeepsAnOperatorsConfigs(t *testing.T, w *world) {

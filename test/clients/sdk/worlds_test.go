@@ -150,7 +150,7 @@ var behaviour = []struct {
 	{"a slow job occupies only its handler", aSlowJobOccupiesOnlyItsHandler},
 	{"workers keep the order of keys", workersKeepTheOrderOfKeys},
 	{"large jobs arrive whole", largeJobsArriveWhole},
-	{"a queue names its staging topic last", aQueueNamesItsStagingTopicLast},
+	{"half a queue names no staging topic", halfAQueueNamesNoStagingTopic},
 	{"streams pass on only valid headers", streamsPassOnOnlyTheHeadersThatAnOutputTakes},
 	{"a queue is created by many and keeps an operator's configs", aQueueIsCreatedByManyAndKeepsAnOperatorsConfigs},
 	{"a queue that keeps its jobs limits only the finished ones", aQueueThatKeepsItsJobsLimitsOnlyTheFinishedOnes},
