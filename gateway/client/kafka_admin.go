@@ -6,9 +6,10 @@ import (
 	"sort"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 // kafkaAdmin implements Admin over Kafka's protocol.
@@ -27,47 +28,49 @@ func wrapBrokerError(operation string, err error, message string) error {
 	return err
 }
 
+// Topics does not use franz-go's cache of metadata, for the reasons of describe.
 func (a *kafkaAdmin) Topics(ctx context.Context) ([]TopicInfo, error) {
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
-	topics, err := a.cl.ListTopics(ctx)
+	r, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, a.franz)
 	if err != nil {
 		return nil, wrapError("listing topics", err)
 	}
 	var all []TopicInfo
-	for _, t := range topics.Sorted() {
-		if t.Err == nil {
-			all = append(all, topicInfo(t))
+	for _, t := range r.Topics {
+		if t.ErrorCode == 0 && !t.IsInternal && t.Topic != nil {
+			all = append(all, topicInfo(*t.Topic, t))
 		}
 	}
+	sort.Slice(all, func(i, j int) bool { return all[i].Name < all[j].Name })
 	return all, nil
 }
 
-func topicInfo(t kadm.TopicDetail) TopicInfo {
-	info := TopicInfo{Name: t.Topic}
-	for _, p := range t.Partitions.Sorted() {
+func topicInfo(name string, t kmsg.MetadataResponseTopic) TopicInfo {
+	info := TopicInfo{Name: name}
+	for _, p := range t.Partitions {
 		info.Partitions = append(info.Partitions, PartitionInfo{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas,
 			InSync: p.ISR})
 	}
+	sort.Slice(info.Partitions, func(i, j int) bool { return info.Partitions[i].Partition < info.Partitions[j].Partition })
 	return info
 }
 
 func (a *kafkaAdmin) Topic(ctx context.Context, name string) (TopicInfo, error) {
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
-	operation := "looking up topic " + name
-	topics, err := a.cl.ListTopicsWithInternal(ctx, name)
+	d, err := a.describe(ctx, name)
+	return d.TopicInfo, wrapError("looking up topic "+name, err)
+}
+
+// describe returns a topic without its configs. It does not use franz-go's cache of metadata, which may say that a new topic is missing, or
+// have an earlier topic with the name.
+func (a *kafkaAdmin) describe(ctx context.Context, name string) (TopicDetails, error) {
+	t, err := requestTopic(ctx, a.franz, name)
 	if err != nil {
-		return TopicInfo{}, wrapError(operation, err)
+		return TopicDetails{}, err
 	}
-	t, ok := topics[name]
-	if !ok {
-		return TopicInfo{}, wrapError(operation, kerr.UnknownTopicOrPartition)
-	}
-	if t.Err != nil {
-		return TopicInfo{}, wrapError(operation, t.Err)
-	}
-	return topicInfo(t), nil
+	return TopicDetails{TopicInfo: topicInfo(name, t), ID: t.TopicID}, nil
 }
 
 func (a *kafkaAdmin) CreateTopic(ctx context.Context, name string, c TopicConfig) error {
@@ -87,6 +90,9 @@ func (a *kafkaAdmin) CreateTopic(ctx context.Context, name string, c TopicConfig
 	response, err := changeDetached(ctx, func(ctx context.Context) (kadm.CreateTopicResponse, error) {
 		return a.cl.CreateTopic(ctx, partitions, replicas, configs, name)
 	})
+	if err == nil {
+		propagation.AwaitTopics(ctx, a.franz, name)
+	}
 	return wrapBrokerError("creating topic "+name, err, response.ErrMessage)
 }
 
@@ -109,6 +115,9 @@ func (a *kafkaAdmin) AddPartitions(ctx context.Context, topic string, total int3
 	if err != nil {
 		return wrapError(operation, err)
 	}
+	if responses[topic].Err == nil {
+		propagation.AwaitTopics(ctx, a.franz, topic)
+	}
 	return wrapBrokerError(operation, responses[topic].Err, responses[topic].ErrMessage)
 }
 
@@ -130,6 +139,7 @@ func (a *kafkaAdmin) SetTopicConfigs(ctx context.Context, topic string, configs 
 			return wrapBrokerError(operation, response.Err, response.ErrMessage)
 		}
 	}
+	propagation.AwaitConfigs(ctx, a.franz, kmsg.ConfigResourceTypeTopic, topic)
 	return nil
 }
 

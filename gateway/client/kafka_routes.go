@@ -54,18 +54,23 @@ func (c *kafkaRoutes) request(ctx context.Context, cl *kgo.Client, topic string)
 	return route, err
 }
 
-func requestRoute(ctx context.Context, cl *kgo.Client, topic string) (*kafkaRoute, error) {
+// requestTopic asks any node for the metadata of a topic.
+func requestTopic(ctx context.Context, cl *kgo.Client, topic string) (none kmsg.MetadataResponseTopic, _ error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 	response, err := request.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	if len(response.Topics) != 1 {
-		return nil, kerr.UnknownTopicOrPartition
+		return none, kerr.UnknownTopicOrPartition
 	}
-	t := &response.Topics[0]
-	if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+	return response.Topics[0], kerr.ErrorForCode(response.Topics[0].ErrorCode)
+}
+
+func requestRoute(ctx context.Context, cl *kgo.Client, topic string) (*kafkaRoute, error) {
+	t, err := requestTopic(ctx, cl, topic)
+	if err != nil {
 		return nil, err
 	}
 	byNumber := map[int32]leaderOrError{}

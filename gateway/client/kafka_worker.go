@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/ops/anygroup"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 const (
@@ -146,6 +147,9 @@ func (b *kafkaBackend) setGroupConfigs(ctx context.Context, operation, group str
 	r, err := q.RequestWith(ctx, b.adminClient.franz)
 	if err != nil || len(r.Resources) != 1 {
 		return wrapError(operation, cmp.Or(err, error(kerr.UnknownServerError)))
+	}
+	if r.Resources[0].ErrorCode == 0 {
+		propagation.AwaitConfigs(ctx, b.adminClient.franz, kmsg.ConfigResourceTypeGroupConfig, group)
 	}
 	return wrapBrokerError(operation, kerr.ErrorForCode(r.Resources[0].ErrorCode), *cmp.Or(r.Resources[0].ErrorMessage, new("")))
 }

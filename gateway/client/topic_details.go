@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -62,26 +61,12 @@ func DeleteMessages(ctx context.Context, c Client, before map[TopicPartition]int
 	return wrapError("deleting messages", inner.backend.admin().(topicAdmin).deleteMessages(ctx, before))
 }
 
-// details does not use franz-go's cache of metadata, which may have an earlier topic with the name.
 func (a *kafkaAdmin) details(ctx context.Context, name string) (TopicDetails, error) {
-	q := kmsg.NewPtrMetadataRequest()
-	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	r, err := q.RequestWith(ctx, a.franz)
+	d, err := a.describe(ctx, name)
 	if err != nil {
 		return TopicDetails{}, err
 	}
-	if len(r.Topics) != 1 {
-		return TopicDetails{}, kerr.UnknownTopicOrPartition
-	}
-	t := r.Topics[0]
-	if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
-		return TopicDetails{}, err
-	}
-	d := TopicDetails{TopicInfo: TopicInfo{Name: name}, ID: t.TopicID, Configs: map[string]string{}}
-	for _, p := range t.Partitions {
-		d.Partitions = append(d.Partitions, PartitionInfo{Partition: p.Partition, Leader: p.Leader, Replicas: p.Replicas, InSync: p.ISR})
-	}
-	slices.SortFunc(d.Partitions, func(p, q PartitionInfo) int { return int(p.Partition - q.Partition) })
+	d.Configs = map[string]string{}
 	described, err := a.cl.DescribeTopicConfigs(ctx, name)
 	for _, resource := range described {
 		err = errors.Join(err, resource.Err)

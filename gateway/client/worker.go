@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/queue"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 // Job is a message that is locked for one worker of a share group.
@@ -95,7 +96,12 @@ func RunWorker(ctx context.Context, c Client, group string, topics []string, han
 // joinQueue fails for a missing topic, for which Kafka's protocol would wait without a word. Other errors show when the worker takes jobs.
 func joinQueue(ctx context.Context, c *client, cfg *workerConfig) (workerSession, error) {
 	for _, topic := range cfg.topics {
-		if _, err := c.Admin().Topic(ctx, topic); errors.Is(err, ErrUnknownTopic) {
+		_, err := c.Admin().Topic(ctx, topic)
+		if kafka, ok := c.backend.admin().(*kafkaAdmin); ok && errors.Is(err, ErrUnknownTopic) {
+			propagation.AwaitTopics(ctx, kafka.franz, topic) // CreateQueue may have found another instance's new topic on a faster node
+			_, err = c.Admin().Topic(ctx, topic)
+		}
+		if errors.Is(err, ErrUnknownTopic) {
 			return nil, err
 		}
 	}
