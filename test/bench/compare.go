@@ -35,7 +35,8 @@ type comparison struct {
 func runComparison(ctx context.Context, o figures.Options, commit, troupe, dir string) error {
 	loads := slices.DeleteFunc(mixedLoads(), func(l mixedLoad) bool { return !o.Selects(l) })
 	if len(loads) == 0 {
-		return fmt.Errorf("-only %q selects nothing: try commits, crowd, transactions, cold, SDK, rest, slow volume or 3 nodes", o.Only)
+		return fmt.Errorf("-only %q selects nothing: try commits, crowd, transactions, cold, SDK, 30 ms, rest, slow volume or 3 nodes",
+			o.Only)
 	}
 	if o.Rounds < 1 || o.Scale <= 0 {
 		return fmt.Errorf("got -rounds %d and -scale %g, want both above 0", o.Rounds, o.Scale)
@@ -132,7 +133,7 @@ func (c *comparison) turn(ctx context.Context, l mixedLoad, side int, dir string
 		troupe = c.builds[checkout].troupe
 	}
 	syncAll()
-	cluster, err := trio.Launch(dir, troupe, l.nodes, "group.initial.rebalance.delay.ms=0")
+	cluster, err := l.launch(dir, troupe)
 	defer cluster.Kill()
 	if err != nil {
 		return nil, err
@@ -140,7 +141,7 @@ func (c *comparison) turn(ctx context.Context, l mixedLoad, side int, dir string
 	if err := cluster.AwaitNodes(ctx); err != nil {
 		return nil, err
 	}
-	t := trial{load{contenderOf(cluster), "main", l.recordSize}, dir, c.builds[side].handler, c.Scale, span}
+	t := trial{load{contenderOf(cluster), "main", l.recordSize}, dir, c.builds[side].handler, cluster.Far, c.Scale, span}
 	if err := t.create(ctx, l.partitions, nil); err != nil {
 		return nil, err
 	}

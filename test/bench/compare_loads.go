@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/perf"
 	"github.com/troupe/troupe/test/bench/figures"
+	"github.com/troupe/troupe/test/bench/trio"
 )
 
 // mixedLoad is one load of a comparison.
@@ -23,14 +23,23 @@ type mixedLoad struct {
 	nodes, partitions, recordSize int
 	sdk                           bool // both sides use the checkout's broker, so that only the SDK differs
 	onSlowVolume                  bool
+	far                           bool // its one node can be reached across farRoundTrip
 	// run returns the same figures each time. More is better if a figure's name ends in "/s", and otherwise less.
 	run func(trial, context.Context) ([]figure, error)
 }
 
 func (l mixedLoad) Title() string { return l.name }
 
+func (l mixedLoad) launch(dir, troupe string) (*trio.Cluster, error) {
+	const noDelay = "group.initial.rebalance.delay.ms=0"
+	if l.far {
+		return trio.LaunchFar(dir, troupe, farRoundTrip, noDelay)
+	}
+	return trio.Launch(dir, troupe, l.nodes, noDelay)
+}
+
 func mixedLoads() []mixedLoad {
-	return []mixedLoad{
+	return append([]mixedLoad{
 		{name: "at rest", nodes: 1, partitions: 100, run: trial.rest},
 		{name: "SDK", nodes: 1, partitions: 6, recordSize: 100, sdk: true, run: trial.handle},
 		{name: "transactions", nodes: 1, partitions: partitions, recordSize: 100, run: trial.transactions},
@@ -40,14 +49,15 @@ func mixedLoads() []mixedLoad {
 		{name: "bulk and commits, 3 nodes", nodes: 3, partitions: 6, recordSize: 1024, run: trial.produceAndCommit},
 		{name: "crowd", nodes: 1, partitions: heavyPartitions, recordSize: heavyRecord, run: trial.crowd},
 		{name: "slow volume", nodes: 1, partitions: 6, recordSize: 1000, onSlowVolume: true, run: trial.saturateVolume},
-	}
+	}, farLoads()...)
 }
 
 // trial is one run of a mixedLoad. Its topic exists, and is empty.
 type trial struct {
 	load
-	dir     string // has the nodes' files
-	handler string // the binary of the SDK program
+	dir     string            // has the nodes' files
+	handler string            // the binary of the SDK program
+	farURLs map[string]string // by scheme
 	scale   float64
 	span    time.Duration
 }
@@ -64,21 +74,31 @@ func (t trial) handle(ctx context.Context) ([]figure, error) {
 	if _, err := t.produce(ctx, records); err != nil {
 		return nil, err
 	}
-	cmd := exec.CommandContext(ctx, t.handler, "kafka://"+t.contender.bootstrap, t.topic, fmt.Sprint(records))
+	u, err := t.runHandler(ctx, "kafka://"+t.contender.bootstrap, "Run", records)
+	return []figure{{"CPU µs per record", u.cpu * 1e6 / float64(records)}, {"peak MiB", u.peakMiB}}, err
+}
+
+// handlerUsage is what the SDK program took. seconds is the time that it reports.
+type handlerUsage struct{ seconds, cpu, peakMiB float64 }
+
+// runHandler runs the SDK program until it has handled so many records in one of its ways.
+func (t trial) runHandler(ctx context.Context, url, way string, records int) (u handlerUsage, _ error) {
+	cmd := exec.CommandContext(ctx, t.handler, url, t.topic, fmt.Sprint(records), way)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
-		return nil, err
+		return u, err
 	}
 	if err := cmd.Start(); err != nil {
-		return nil, err
+		return u, err
 	}
-	if !bufio.NewScanner(out).Scan() {
-		return nil, fmt.Errorf("the SDK program exited before it had handled %d records: %w", records, cmd.Wait())
+	if _, err := fmt.Fscanln(out, &u.seconds); err != nil {
+		return u, fmt.Errorf("the SDK program exited before it had handled %d records: %w", records, cmd.Wait())
 	}
 	defer cmd.Wait()
 	defer cmd.Process.Kill()
-	return []figure{{"CPU µs per record", figures.CPUSeconds(cmd) * 1e6 / float64(records)}, {"peak MiB", figures.PeakMiB(cmd)}}, nil
+	u.cpu, u.peakMiB = figures.CPUSeconds(cmd), figures.PeakMiB(cmd)
+	return u, nil
 }
 
 // transactions measures four producers with ten records in each transaction.

@@ -23,7 +23,7 @@ type world struct {
 // region is a cluster of one node. Clients near it use Kafka and HTTP, and those in other regions farKafka.
 type region struct {
 	trio.Cluster
-	distance
+	trio.Distance
 	farKafka string
 	client   *kgo.Client
 	admin    *kadm.Client
@@ -44,14 +44,15 @@ func (w *world) start(ctx context.Context, command nodeCommand) (*region, error)
 	if err != nil {
 		return nil, err
 	}
-	r := &region{Cluster: trio.Cluster{Name: "node", Kafka: at[:1], HTTP: at[1:2]}, distance: distance{rtt: roundTrip}, farKafka: at[2]}
+	r := &region{Cluster: trio.Cluster{Name: "node", Kafka: at[:1], HTTP: at[1:2]}, Distance: trio.Distance{RTT: roundTrip},
+		farKafka: at[2]}
 	if r.client, err = r.connect(kgo.ProducerBatchCompression(kgo.NoCompression())); err != nil {
 		return nil, err
 	}
 	w.regions, r.admin = append(w.regions, r), kadm.NewClient(r.client)
 	dir, err := os.MkdirTemp(w.dir, "region")
 	if err == nil {
-		err = r.forward(r.farKafka, at[3])
+		err = r.Forward(r.farKafka, at[3])
 	}
 	if err != nil {
 		return nil, err

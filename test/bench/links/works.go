@@ -35,9 +35,9 @@ func (c *copier) Measure(ctx context.Context, add func(string, float64)) error {
 func (c *copier) copyBacklog(ctx context.Context) (rate, cpu float64, err error) {
 	records, before, value := int64(1e6*c.scale), c.target.offsets(ctx, topic), make([]byte, recordBytes)
 	_, _ = rand.Read(value) // never fails
-	c.source.gate.Lock()
+	c.source.Gate.Lock()
 	err = trio.ProduceAll(ctx, c.source.client, int(records), func(int) *kgo.Record { return &kgo.Record{Topic: topic, Value: value} })
-	c.source.gate.Unlock()
+	c.source.Gate.Unlock()
 	if err == nil {
 		err = c.await(ctx, before+records/10)
 	}

@@ -27,6 +27,8 @@ type Cluster struct {
 	Processes []*exec.Cmd
 	// NATS, Kafka and HTTP are the addresses for clients. Only Troupe has all of them.
 	NATS, Kafka, HTTP []string
+	// Far has the SDK's URLs that lead across the distance of LaunchFar, by scheme.
+	Far map[string]string
 }
 
 // Start starts one more node. Its output goes to a file beside its data.

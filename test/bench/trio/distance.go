@@ -1,4 +1,4 @@
-package main
+package trio
 
 import (
 	"net"
@@ -12,28 +12,28 @@ const (
 	packetBytes = 64 << 10
 )
 
-// distance forwards connections with a delay. It loses nothing.
-type distance struct {
-	rtt time.Duration
-	// gate stops all traffic while it is locked.
-	gate sync.RWMutex
+// Distance forwards connections with a delay. It loses nothing.
+type Distance struct {
+	RTT time.Duration
+	// Gate stops all traffic while it is locked.
+	Gate sync.RWMutex
 }
 
-// forward accepts connections at an address until the process ends.
-func (d *distance) forward(from, to string) error {
+// Forward accepts connections at an address until the process ends.
+func (d *Distance) Forward(from, to string) error {
 	l, err := net.Listen("tcp", from)
 	if err != nil {
 		return err
 	}
 	go func() {
 		for near, err := l.Accept(); err == nil; near, err = l.Accept() {
-			time.AfterFunc(d.rtt, func() { d.connect(near, to) }) // the handshake
+			time.AfterFunc(d.RTT, func() { d.connect(near, to) }) // the handshake
 		}
 	}()
 	return nil
 }
 
-func (d *distance) connect(near net.Conn, to string) {
+func (d *Distance) connect(near net.Conn, to string) {
 	far, err := net.Dial("tcp", to)
 	if err != nil {
 		near.Close()
@@ -49,12 +49,12 @@ type packet struct {
 	sent  time.Time
 }
 
-func (d *distance) carry(to, from net.Conn) {
+func (d *Distance) carry(to, from net.Conn) {
 	packets := make(chan packet, windowBytes/64)
 	defer close(packets)
 	go func() {
 		for p := range packets {
-			time.Sleep(time.Until(p.sent.Add(d.rtt / 2)))
+			time.Sleep(time.Until(p.sent.Add(d.RTT / 2)))
 			if _, err := to.Write(p.bytes); err != nil {
 				from.Close()
 			}
@@ -63,17 +63,17 @@ func (d *distance) carry(to, from net.Conn) {
 	}()
 	var unacknowledged []packet
 	for buffer, inFlight := make([]byte, packetBytes), 0; ; {
-		for len(unacknowledged) > 0 && (inFlight >= windowBytes || time.Since(unacknowledged[0].sent) >= d.rtt) {
-			time.Sleep(time.Until(unacknowledged[0].sent.Add(d.rtt)))
+		for len(unacknowledged) > 0 && (inFlight >= windowBytes || time.Since(unacknowledged[0].sent) >= d.RTT) {
+			time.Sleep(time.Until(unacknowledged[0].sent.Add(d.RTT)))
 			inFlight, unacknowledged = inFlight-len(unacknowledged[0].bytes), unacknowledged[1:]
 		}
 		n, err := from.Read(buffer)
 		if err != nil {
 			return
 		}
-		d.gate.RLock()
+		d.Gate.RLock()
 		p := packet{append([]byte(nil), buffer[:n]...), time.Now()}
-		d.gate.RUnlock()
+		d.Gate.RUnlock()
 		inFlight, unacknowledged = inFlight+n, append(unacknowledged, p)
 		packets <- p
 	}
