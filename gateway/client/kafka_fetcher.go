@@ -235,7 +235,8 @@ func (f *kafkaFetcher) decode(ctx context.Context, p *readPartition, offset int6
 		return fetched{}, err
 	}
 	slab := recordSlabs.Get().(*recordSlab)
-	defer slab.release()
+	defer recordSlabs.Put(slab)
+	defer slab.reset()
 	read, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: p.Topic, Partition: p.Partition,
 		IsolationLevel: kgo.ReadCommitted(), Pools: []kgo.Pool{slab}}, r, f.decompressor, nil)
 	if read.Err != nil {
@@ -251,21 +252,31 @@ func (f *kafkaFetcher) decode(ctx context.Context, p *readPartition, offset int6
 }
 
 // recordSlab is a kgo.PoolRecords for one call of kgo.ProcessFetchPartition, whose records are larger than most messages and are needed
-// only until they are packed.
-type recordSlab struct{ used []kgo.Record }
+// only until they are packed. It grows only between calls, since records would keep each earlier copy in memory.
+type recordSlab struct {
+	records []kgo.Record
+	// taken counts the records of this call, also those that did not fit.
+	taken int
+}
 
 var recordSlabs = sync.Pool{New: func() any { return &recordSlab{} }}
 
 func (s *recordSlab) GetRecords(n int) []kgo.Record {
-	at := len(s.used)
-	s.used = slices.Grow(s.used, n)[:at+n]
-	return s.used[at : at+n : at+n]
+	s.taken += n
+	if s.taken > len(s.records) {
+		return make([]kgo.Record, n)
+	}
+	return s.records[s.taken-n : s.taken : s.taken]
 }
 
 func (*recordSlab) PutRecords([]kgo.Record) {}
 
-func (s *recordSlab) release() {
-	clear(s.used)
-	s.used = s.used[:0]
-	recordSlabs.Put(s)
+// reset ends a call.
+func (s *recordSlab) reset() {
+	if s.taken > len(s.records) {
+		s.records = make([]kgo.Record, s.taken+s.taken/4)
+	} else {
+		clear(s.records[:s.taken])
+	}
+	s.taken = 0
 }

@@ -194,7 +194,7 @@ func (r *kafkaBoundedReader) startFetch(node int32, partitions []*boundedPartiti
 					failed = cmp.Or(failed, r.applyStandstill(ctx, p, result, took))
 				}
 			}
-			return results.messages, failed
+			return results.messages(), failed
 		}
 	})
 }

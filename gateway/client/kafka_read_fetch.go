@@ -17,9 +17,9 @@ type boundedFetch struct {
 	options    kgo.ProcessFetchPartitionOpts
 }
 
-// fetchResults has the messages before the ends, and the result of each partition. failed is the error of the whole fetch.
+// fetchResults has the records before the ends, and the result of each partition. failed is the error of the whole fetch.
 type fetchResults struct {
-	messages   []Message
+	records    []*kgo.Record
 	partitions map[int32]partitionResult
 	failed     error
 }
@@ -39,6 +39,15 @@ func (r fetchResults) of(partition int32) partitionResult {
 		return result
 	}
 	return partitionResult{highWatermark: -1, preferred: -1, err: r.failed}
+}
+
+// messages converts the records. It is called once the application is done with the last messages, to need less memory at a time.
+func (r fetchResults) messages() []Message {
+	messages := make([]Message, len(r.records))
+	for i, record := range r.records {
+		messages[i] = messageFromRecord(record)
+	}
+	return messages
 }
 
 func (r *kafkaBoundedReader) newFetch(partitions []*boundedPartition) boundedFetch {
@@ -66,20 +75,12 @@ func (f boundedFetch) send(ctx context.Context, cl *fetchClient, node int32) fet
 	if err != nil {
 		return fetchResults{failed: err}
 	}
-	slab := recordSlabs.Get().(*recordSlab)
-	defer slab.release()
-	f.options.Pools = []kgo.Pool{slab}
 	results := fetchResults{partitions: map[int32]partitionResult{}}
-	var records []*kgo.Record
 	for _, t := range response.Topics {
 		for i := range t.Partitions {
 			read, result := f.decode(&t.Partitions[i], cl.decompressor)
-			records, results.partitions[t.Partitions[i].Partition] = append(records, read...), result
+			results.records, results.partitions[t.Partitions[i].Partition] = append(results.records, read...), result
 		}
-	}
-	results.messages = make([]Message, len(records))
-	for i, record := range records {
-		results.messages[i] = messageFromRecord(record)
 	}
 	return results
 }
