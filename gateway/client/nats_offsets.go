@@ -17,9 +17,9 @@ func (a natsAdmin) Offsets(ctx context.Context, topic string, at Start) (map[int
 	return a.offsets(ctx, topic, nil, at)
 }
 
-// concurrentSearches is how many partitions are searched by time at once. Each may take several round trips to object storage, and all
-// share one timeout.
-const concurrentSearches = 64
+// concurrentLookups is how many partitions are asked at once. Each takes a round trip, a search by time also several to object storage, and
+// all share one timeout. The responses have no records, so they need no room in the fetchWindow.
+const concurrentLookups = 64
 
 // findPositions describes the topic only if the query names no partitions, or if a leader fails to respond.
 func (b *natsBackend) findPositions(ctx context.Context, q positionQuery) (map[int32]logPosition, error) {
@@ -39,10 +39,7 @@ func (b *natsBackend) findPositions(ctx context.Context, q positionQuery) (map[i
 			return nil, err
 		}
 	}
-	found, workers := make([]logPosition, len(partitions)), 1
-	if q.at.kind == atTime {
-		workers = min(len(partitions), concurrentSearches)
-	}
+	found, workers := make([]logPosition, len(partitions)), min(len(partitions), concurrentLookups)
 	lookups, lookupCtx := errgroup.WithContext(ctx)
 	for first := range workers {
 		lookups.Go(func() error {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -87,5 +88,32 @@ func TestReaderWithAnEndWaitsForAPartitionWhileOthersAdvance(t *testing.T) {
 	}
 	if got := clock.seconds.Load(); failure == nil || ctx.Err() != nil || got < stalledAt {
 		t.Errorf("got %v at second %d, want the partition's error after second %d", failure, got, stalledAt)
+	}
+}
+
+// The node responds to no lookup before it has those of all partitions, which a client that waits for each response never sends.
+func TestOffsetsOfPartitionsAreLookedUpTogether(t *testing.T) {
+	const partitions = 20
+	node, c, ctx := connectToFakeNode(t, 0)
+	node.mu.Lock()
+	node.logs = make([]fakeLog, partitions)
+	node.mu.Unlock()
+	var mu sync.Mutex
+	waiting := map[int]*nats.Msg{}
+	for p := range partitions {
+		node.subscribe(t, protocol.LeaderFetchSubject("orders", int32(p)), func(m *nats.Msg) {
+			mu.Lock()
+			defer mu.Unlock()
+			waiting[p] = m
+			if len(waiting) == partitions {
+				for p, m := range waiting {
+					node.handleFetch(p, m)
+				}
+				clear(waiting)
+			}
+		})
+	}
+	if got := readAll(ctx, t, c); len(got) != 0 {
+		t.Errorf("got %d messages of an empty topic, want none", len(got))
 	}
 }
