@@ -85,7 +85,7 @@ func (m *member) capacityFor(size int) int {
 // enqueue adds messages of one partition.
 func (m *member) enqueue(messages []Message) {
 	tp := TopicPartition{messages[0].Topic, messages[0].Partition}
-	a := m.assignments[tp]
+	a := &arrival{m.assignments[tp], m.ahead.sizer.takeCompression(tp)}
 	m.queue.Add(partitionOf(tp), len(messages), func(i int) (int64, []byte, queued) {
 		return messages[i].Offset, messages[i].Key, queued{&messages[i], a}
 	})

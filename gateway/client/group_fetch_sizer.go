@@ -25,7 +25,16 @@ type fetchSizer struct {
 	share int
 	// These are sums over the recent batches.
 	batches, compressed, memory float64
+	arrived                     map[TopicPartition]batchSums
 }
+
+// batchSums has the bytes of some batches, with and without compression.
+type batchSums struct {
+	compressed, encoded int
+	taken               bool
+}
+
+func newFetchSizer() *fetchSizer { return &fetchSizer{arrived: map[TopicPartition]batchSums{}} }
 
 // fetchSizes are in compressed bytes.
 type fetchSizes struct {
@@ -56,14 +65,29 @@ func (s *fetchSizer) observe(compressed, memory int) {
 	s.batches, s.compressed, s.memory = s.batches+1, s.compressed+float64(compressed), s.memory+float64(memory)
 }
 
-// compressedSize returns about how many bytes of a fetch expand to so much memory, and at least 1.
-func (s *fetchSizer) compressedSize(memory int) int {
+// observeCompression takes the sizes of a partition's batch that has arrived.
+func (s *fetchSizer) observeCompression(tp TopicPartition, compressed, encoded int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.compress(memory)
+	sums := s.arrived[tp]
+	if sums.taken {
+		sums = batchSums{}
+	}
+	s.arrived[tp] = batchSums{compressed: sums.compressed + compressed, encoded: sums.encoded + encoded}
 }
 
-// compress is compressedSize for a caller that holds mu.
+// takeCompression returns to what part a partition's batches were compressed that have arrived since the last call. Without any it repeats
+// its result, since franz-go may have decoded them before the last poll was passed on.
+func (s *fetchSizer) takeCompression(tp TopicPartition) float64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sums := s.arrived[tp]
+	sums.taken = true
+	s.arrived[tp] = sums
+	return min(1, float64(sums.compressed)/float64(max(1, sums.encoded)))
+}
+
+// compress returns about how many bytes of a fetch expand to so much memory, and at least 1. The caller holds mu.
 func (s *fetchSizer) compress(memory int) int {
 	ratio := 1.0 / firstExpansion
 	if s.memory > 0 {

@@ -66,10 +66,18 @@ type assignment struct {
 	batchDue              time.Time // zero while no batch waits
 }
 
-// queued is a message in the queue. It has its assignment, which saves a lookup for each message.
+// queued is a message in the queue.
 type queued struct {
-	message    *Message
+	message *Message
+	*arrival
+}
+
+// arrival is what the messages of one poll and partition share.
+type arrival struct {
+	// assignment saves a lookup for each message.
 	assignment *assignment
+	// compression is the size of their batches in a fetch, divided by that without compression. It is 0 in memory, which has no fetches.
+	compression float64
 }
 
 func newMember(ctx context.Context, g *group, cfg groupConfig, mode order.Mode, batchSize int, calls *handlerCalls) *member {
@@ -87,7 +95,7 @@ func newMember(ctx context.Context, g *group, cfg groupConfig, mode order.Mode, 
 		full: map[TopicPartition]*fullPartition{}, cancelPoll: func() {},
 	}
 	m.queue.SetWindow(m.window)
-	m.ahead = readAhead{window: m.window, handlers: cfg.concurrency, batchSize: batchSize, sizer: new(fetchSizer),
+	m.ahead = readAhead{window: m.window, handlers: cfg.concurrency, batchSize: batchSize, sizer: newFetchSizer(),
 		held: map[TopicPartition]*heldPartition{}, backlog: func(tp TopicPartition) int { return m.queue.Backlog(partitionOf(tp)) }}
 	if cfg.concurrency == 1 && batchSize == 0 && !cfg.transactional() {
 		m.ahead.sizer.total = serialFetchMemory

@@ -17,6 +17,8 @@ const (
 	rationingTime = 5 * time.Second
 	// messageOverhead is about the size of a Message and its entry in the queue.
 	messageOverhead = 256
+	// usualRecordOverhead is about what a record takes in a batch beside its key, value and headers.
+	usualRecordOverhead = 8
 )
 
 // readAhead bounds the memory of a member. It can't stop reading at a limit, as stuck partitions could use all of that up. Beyond
@@ -33,9 +35,9 @@ type readAhead struct {
 	held map[TopicPartition]*heldPartition
 	// bytes is the size of all blocks that have portions.
 	bytes int
-	// messages is the sum of the backlogs.
-	messages int
-	// messageSize is the mean of the last poll.
+	// messages is the sum of the backlogs, and backlogBytes about their size.
+	messages, backlogBytes int
+	// messageSize is the mean of the last poll, or of the backlogs if that is less: one large message must not stop reading ahead.
 	messageSize int
 	// shares is 0 unless memory is rationed.
 	shares        int
@@ -74,11 +76,12 @@ func (r *readAhead) limits(tp TopicPartition) (soft, hard int) {
 
 // update forgets the portions that have left the queue, and begins or ends rationing.
 func (r *readAhead) update(now time.Time, assigned int) {
-	r.messages = 0
+	r.messages, r.backlogBytes = 0, 0
 	for tp, h := range r.held {
 		backlog := r.backlog(tp)
 		r.messages += backlog
 		r.release(h, backlog)
+		r.backlogBytes += h.backlogBytes(backlog)
 		if backlog == 0 {
 			delete(r.held, tp)
 		}
@@ -137,7 +140,7 @@ func (r *readAhead) add(got polled, enqueue func([]Message)) {
 		enqueue(messages)
 		rest, total = rest[p.messages:], total+p.bytes
 	}
-	r.messageSize = total / len(got.messages)
+	r.messageSize = min(total/len(got.messages), r.backlogBytes/r.messages)
 }
 
 // copyingBytes is how much the member holds before it copies messages. Outside of rounds, one handler finishes a poll before the next.
@@ -161,7 +164,7 @@ func (r *readAhead) hold(tp TopicPartition, p portion) {
 	p.block.portions++
 	p.block.bytes += p.bytes
 	r.bytes += p.bytes
-	r.messages += p.messages
+	r.messages, r.backlogBytes = r.messages+p.messages, r.backlogBytes+p.bytes
 	if r.rationed() {
 		h.soft = max(h.newestWithin(r.fetchShare())+1, r.leastShare())
 		h.hard = max(h.newestWithin(2*r.fetchShare())+1, h.soft)
@@ -176,6 +179,15 @@ func (r *readAhead) leastShare() int {
 		return min(least, r.window/r.shares)
 	}
 	return least
+}
+
+// backlogBytes estimates the size of the newest messages.
+func (h *heldPartition) backlogBytes(backlog int) (bytes int) {
+	for _, p := range slices.Backward(h.portions) {
+		n := min(backlog, p.messages)
+		bytes, backlog = bytes+p.bytes/p.messages*n, backlog-n
+	}
+	return bytes
 }
 
 // newestWithin returns the number of messages in the newest portions that fit into room. It always counts the last one, so that the next
@@ -194,9 +206,12 @@ func (h *heldPartition) newestWithin(room int) (messages int) {
 // memory returns about how many bytes a message takes while a member holds it.
 func (m *Message) memory() int { return m.size() + messageOverhead }
 
-func memoryOf(messages []Message) (n int) {
+// encodedSize returns about how many bytes a message takes in a batch without compression.
+func (m *Message) encodedSize() int { return m.size() - recordOverhead + usualRecordOverhead }
+
+func sumOf(messages []Message, size func(*Message) int) (n int) {
 	for i := range messages {
-		n += messages[i].memory()
+		n += size(&messages[i])
 	}
 	return n
 }

@@ -28,9 +28,10 @@ func (l *kafkaFetchLimits) options() []kgo.Opt {
 	return []kgo.Opt{kgo.WithHooks(l), kgo.FetchMaxBytes(int32(l.widest))}
 }
 
-func (l *kafkaFetchLimits) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
+func (l *kafkaFetchLimits) OnFetchBatchRead(_ kgo.BrokerMetadata, topic string, partition int32, batch kgo.FetchBatchMetrics) {
 	<-l.session.ready
 	l.sizer.observe(record.HeaderSize+batch.CompressedBytes, batch.UncompressedBytes+batch.NumRecords*messageOverhead)
+	l.sizer.observeCompression(TopicPartition{topic, partition}, batch.CompressedBytes, batch.UncompressedBytes)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.apply()

@@ -42,7 +42,7 @@ func joinFakeGroup(t *testing.T) (*fakeCoordinator, *natsGroupSession, context.C
 		t.Fatal(err)
 	}
 	cfg := configureGroup(nil)
-	cfg.sizer = new(fetchSizer)
+	cfg.sizer = newFetchSizer()
 	s, err := c.(*client).backend.joinGroup(ctx, "billing", []string{"orders"}, cfg, noopListener{})
 	if err != nil {
 		t.Fatal(err)

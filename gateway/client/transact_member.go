@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -91,38 +90,47 @@ func (t *transactor) collect() *transactionBatch {
 // backlogsPerTransaction is about how many partitions with a backlog share a transaction. Each costs the coordinator an offset.
 const backlogsPerTransaction = 64
 
-// divide returns how many messages each partition has in the next transaction. The partitions whose turn it is get even parts, and what one
-// leaves goes to the others. The caller holds mu.
+// divide returns how many messages each partition has in the next transaction. The partitions whose turn it is get one message after the
+// other, each until its next one does not fit. The caller holds mu.
 func (t *transactor) divide() map[TopicPartition]int {
-	room, partitionRoom := t.room()
-	counts, leastPart, promised := map[TopicPartition]int{}, max(1, room/backlogsPerTransaction), 0
-	var chosen []TopicPartition
-	for _, tp := range t.turns {
-		if promised >= room {
-			break
+	room, counts := t.room(), map[TopicPartition]int{}
+	for parts := t.chooseParts(); len(parts) > 0; {
+		open := parts[:0]
+		for _, p := range parts {
+			if p.taken < len(p.waiting) && room.admit(p) {
+				open = append(open, p)
+			} else {
+				counts[p.TopicPartition] = p.taken
+			}
 		}
-		if n := min(t.queue.Waiting(partitionOf(tp)), partitionRoom); n > 0 {
-			chosen, counts[tp], promised = append(chosen, tp), n, promised+min(n, leastPart)
-		}
-	}
-	slices.SortStableFunc(chosen, func(a, b TopicPartition) int { return cmp.Compare(counts[a], counts[b]) })
-	for i, tp := range chosen {
-		counts[tp] = min(counts[tp], room/(len(chosen)-i))
-		room -= counts[tp]
+		parts = open
 	}
 	return counts
 }
 
-// room returns how many messages a transaction may have, in all and of one partition. It is no more than one fetch can return, however much
-// was read ahead, since a handler's time for them is limited. The caller holds mu.
-func (t *transactor) room() (total, perPartition int) {
-	memory := max(1, t.ahead.messageSize)
-	compressed := t.ahead.sizer.compressedSize(memory)
-	total = max(1, min(t.group.cfg.maxBuffered, maxPartitionMemory/memory, int(t.cfg.maxBytes)/compressed))
-	if _, limitsPartitions := t.group.client.backend.(*kafkaBackend); limitsPartitions {
-		return total, max(1, partitionFetchBytes/compressed)
+// chooseParts returns the partitions whose turn it is. The caller holds mu.
+func (t *transactor) chooseParts() (parts []*transactionPart) {
+	left := t.group.cfg.maxBuffered
+	leastPart := max(1, left/backlogsPerTransaction)
+	for _, tp := range t.turns {
+		if left <= 0 {
+			break
+		}
+		if waiting := t.queue.Peek(partitionOf(tp)); len(waiting) > 0 {
+			parts, left = append(parts, &transactionPart{TopicPartition: tp, waiting: waiting}), left-min(len(waiting), leastPart)
+		}
 	}
-	return total, total
+	return parts
+}
+
+// room returns the limits of a transaction. They are those of one fetch, however much was read ahead, since a handler's time is limited.
+func (t *transactor) room() transactionRoom {
+	room := transactionRoom{messages: t.group.cfg.maxBuffered, memory: maxPartitionMemory, compressed: int(t.cfg.maxBytes),
+		perPartition: math.MaxInt}
+	if _, limitsPartitions := t.group.client.backend.(*kafkaBackend); limitsPartitions {
+		room.perPartition = partitionFetchBytes
+	}
+	return room
 }
 
 // finish records the outcome of a transaction. A failure ends the membership.

@@ -229,6 +229,14 @@ func (q *Queue[M]) Waiting(p Partition) int {
 	return 0
 }
 
+// Peek returns the messages that are Waiting. The result is valid until the queue changes.
+func (q *Queue[M]) Peek(p Partition) []*Entry[M] {
+	if n := q.Waiting(p); n > 0 {
+		return q.partitions[p].entries[:n]
+	}
+	return nil
+}
+
 // Take hands out the next n messages of a partition, which must be Waiting.
 func (q *Queue[M]) Take(p Partition, n int) []*Entry[M] {
 	state := q.partitions[p]

@@ -155,31 +155,105 @@ func TestGracefulRestartWithAHotKeyRepeatsLessThanMaxBuffered(t *testing.T) {
 	})
 }
 
-// A slow handler of large messages would run out of time with all that was read ahead.
+// A slow handler of large messages would run out of time with all that was read ahead. What another partition gets last must not matter.
 func aTransactionGetsNoMoreBytesThanAFetch(t *testing.T, w *world) {
-	if w.is("memory") {
-		t.Skip("its fetches have no size")
-	}
 	t.Parallel()
-	const messages, size = 32, 256 << 10
+	const messages, size = 48, 256 << 10
 	c, limit := w.connect(), 4<<20
 	if w.is("kafka") {
 		limit = 1 << 20
+	} else if w.is("memory") { // its fetches have no compressed size
+		limit = 8 << 20
 	}
-	topic := w.topic(c, 1)
-	w.put(c, topic, 0, slices.Repeat([]string{strings.Repeat("x", size)}, messages)...)
-	g, first := c.Group(topic, []string{topic}), true
-	w.start(func(ctx context.Context) error {
-		return client.Transact(ctx, g, func(_ context.Context, _ *client.Transaction, all []client.Message) error {
-			if got := len(all) * size; got > limit {
-				t.Errorf("got %d bytes, want at most %d", got, limit)
-			}
-			if first {
+	for last, values := range map[string][][]byte{
+		"nothing": nil, "a short message": {{1}}, "messages that compress well": slices.Repeat([][]byte{make([]byte, size)}, messages),
+	} {
+		topic := w.topic(c, 2)
+		w.put(c, topic, 0, slices.Repeat([]string{strings.Repeat("x", size)}, messages)...)
+		g, p, first := c.Group(topic, []string{topic}), c.Publisher(client.PartitionBy(client.ByPartition), client.Compress("zstd")), true
+		member := w.start(func(ctx context.Context) error {
+			return client.Transact(ctx, g, func(ctx context.Context, _ *client.Transaction, all []client.Message) error {
+				if got := countIn(0, all) * size; got > limit || len(all)*size > 8<<20+size {
+					t.Errorf("after %s: got %d messages, with %d uncompressed bytes, want at most %d bytes", last, len(all), got, limit)
+				}
+				if !first {
+					return nil
+				}
 				first = false
-				time.Sleep(300 * time.Millisecond) // the member reads ahead
-			}
-			return nil
+				time.Sleep(200 * time.Millisecond) // the member reads ahead
+				defer time.Sleep(200 * time.Millisecond)
+				for _, value := range values {
+					p.PublishAsync(ctx, client.Message{Topic: topic, Partition: 1, Value: value})
+				}
+				return p.Close(ctx)
+			})
 		})
+		w.awaitOffsets(c, topic, messages)
+		w.must(member.stop())
+	}
+}
+
+func countIn(partition int32, messages []client.Message) (n int) {
+	for _, m := range messages {
+		if m.Partition == partition {
+			n++
+		}
+	}
+	return n
+}
+
+func TestLargeMessagesLeaveTransactionsOfShortOnesFull(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		const backlog, maxBuffered = 20_000, 1000
+		c := w.connect()
+		topic := w.topic(c, 2)
+		w.fill(c, topic, 0, nil, backlog)
+		var sizes []int
+		member := w.start(func(ctx context.Context) error {
+			return client.Transact(ctx, c.Group(topic, []string{topic}, client.MaxBuffered(maxBuffered)),
+				func(_ context.Context, _ *client.Transaction, all []client.Message) error {
+					sizes = append(sizes, len(all))
+					time.Sleep(3 * time.Second)
+					return nil
+				})
+		})
+		for range 4 {
+			time.Sleep(10 * time.Second)
+			w.put(c, topic, 1, strings.Repeat("x", 900_000))
+		}
+		time.Sleep(time.Minute)
+		w.must(member.stop())
+		if len(sizes) != backlog/maxBuffered+1 || slices.Min(sizes[:len(sizes)-1]) != maxBuffered {
+			w.Errorf("got transactions of %v messages, want %d in all but the last", sizes, maxBuffered)
+		}
 	})
-	w.awaitOffsets(c, topic, messages)
+}
+
+// Large messages use up a transaction's bytes, and short ones its count. Neither may keep a partition from its turn.
+func TestPartitionsWithMixedSizesTakeTurnsInTransactions(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		const large, each = 12, 3
+		c := w.connect()
+		topic := w.topic(c, large+1)
+		w.fill(c, topic, large, nil, 20_000)
+		for p := range int32(large) {
+			w.put(c, topic, p, slices.Repeat([]string{strings.Repeat("x", 900_000)}, each)...)
+		}
+		var handled [large + 1]int
+		member := w.start(func(ctx context.Context) error {
+			return client.Transact(ctx, c.Group(topic, []string{topic}),
+				func(_ context.Context, _ *client.Transaction, all []client.Message) error {
+					for _, m := range all {
+						handled[m.Partition]++
+					}
+					time.Sleep(5 * time.Second)
+					return nil
+				})
+		})
+		time.Sleep(18 * time.Second)
+		w.must(member.stop())
+		if slices.Min(handled[:]) == 0 {
+			w.Errorf("got %v messages of the partitions in four transactions, want some of each", handled)
+		}
+	})
 }
