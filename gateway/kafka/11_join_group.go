@@ -40,6 +40,30 @@ func (s *Server) joinGroup(c *conn.Call, req *kmsg.JoinGroupRequest) {
 		q.Protocols = append(q.Protocols, msg.GroupProtocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)})
 	}
 	c.ReleaseFrame(0) // the request's bytes are copied, and the answer may take long
+	if wait := s.waitBeforeJoin(c, req); wait > 0 {
+		s.Clock.AfterFunc(wait, func() { c.Resume(func() { s.askToJoin(c, req, q) }) })
+		return
+	}
+	s.askToJoin(c, req, q)
+}
+
+// timeForMetadata is how long a client with joinsBeforeMetadata must not become the leader of a group.
+const timeForMetadata = 150 * time.Millisecond
+
+// waitBeforeJoin returns the time that a new member needs beyond the group's initial delay. It passes before the coordinator hears of the
+// member, so no other member waits for it.
+func (s *Server) waitBeforeJoin(c *conn.Call, req *kmsg.JoinGroupRequest) time.Duration {
+	if req.MemberID != "" {
+		return 0
+	}
+	wait := timeForMetadata - time.Duration(s.configs.BrokerNumber(s.Image(), "group.initial.rebalance.delay.ms"))*time.Millisecond
+	if wait <= 0 || !s.hasQuirk(c.Connection(), joinsBeforeMetadata) {
+		return 0
+	}
+	return wait
+}
+
+func (s *Server) askToJoin(c *conn.Call, req *kmsg.JoinGroupRequest, q *msg.JoinGroup) {
 	s.askGroup(c, req.Group, q, func(err error) {
 		resp := req.ResponseKind().(*kmsg.JoinGroupResponse)
 		resp.ErrorCode, resp.Generation = msg.Code(err), -1

@@ -38,6 +38,8 @@
 //   - When a member of a consumer group has revoked partitions and must revoke more, it moves to a new member epoch.
 //     Kafka leaves it in the old epoch, in which a late commit of the member would overwrite the offsets that the
 //     partitions' new owners have committed.
+//   - If group.initial.rebalance.delay.ms is below 150 ms, the first JoinGroup of kafka-python waits for the difference. Otherwise
+//     that client may join before it has metadata, and stay without partitions.
 //   - JoinGroup to a consumer group accepts only member ids that the coordinator has issued, and otherwise fails with
 //     UNKNOWN_MEMBER_ID. Kafka accepts any id, so that a removed member continues with partitions that other members
 //     own by now.

@@ -23,6 +23,7 @@ const (
 	ignoresPreferredReplica
 	sticksToOneNode
 	waitsForDroppedCoordinator
+	joinsBeforeMetadata
 )
 
 // quirks has, for each quirk, how it is detected, what we do, and the upstream report if one is known.
@@ -80,6 +81,12 @@ var quirks = [...]struct {
 		detect:     with(librdkafka),
 		workaround: "a connection that is silent after AddOffsetsToTxn is closed once for each coordinator", // stale_coordinator.go
 		report:     "https://github.com/confluentinc/librdkafka/issues/5511",
+	},
+	// kafka-python 3.0 joins before it has the metadata of its topics, and as the leader assigns nothing. It joins again 100 ms later,
+	// and loses that result if a poll has just ended. It then has no partitions for good.
+	joinsBeforeMetadata: {
+		detect:     with(kafkaPython),
+		workaround: "its first JoinGroup waits, if group.initial.rebalance.delay.ms is too short for its metadata", // 11_join_group.go
 	},
 }
 
