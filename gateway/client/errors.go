@@ -93,6 +93,11 @@ func newTimeoutError(operation string) error {
 	return e
 }
 
+// noCommonAssignor explains INCONSISTENT_GROUP_PROTOCOL, which comes without a message.
+const noCommonAssignor = "the group's members have no assignor in common with this one, or are no consumers: join another group, or give " +
+	"all members the same assignor; this client has cooperative-sticky, or range with the option Copartitioned, and Kafka's clients " +
+	"choose theirs with partition.assignment.strategy"
+
 // wrapError turns an error with a Kafka code into an *Error that says which operation failed. Other errors keep their
 // type.
 func wrapError(operation string, err error) error {
@@ -105,6 +110,9 @@ func wrapError(operation string, err error) error {
 	}
 	if errors.Is(err, kgo.ErrClientClosed) {
 		return ErrClosed
+	}
+	if errors.Is(err, kerr.InconsistentGroupProtocol) {
+		return errorf(kerr.InconsistentGroupProtocol, "%s: %s", operation, noCommonAssignor)
 	}
 	var k *kerr.Error
 	if errors.As(err, &k) {
