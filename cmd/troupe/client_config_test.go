@@ -15,6 +15,18 @@ func TestIgnoredPropertiesThatWereMeantToCountGetAWarning(t *testing.T) {
 		"SECURITY_PROTOCOL=SSL":     "did you mean security.protocol?",
 		"ssl.truststore.loaction=a": "did you mean ssl.truststore.location?",
 		"sasl.username=ann":         "need security.protocol",
+
+		"spring.kafka.bootstrap-servers=a:9092":                      "has no effect",
+		"\uFEFF# my cluster\r\nkafka.bootstrap.servers = a:9092\r\n": "has no effect",
+		"[default]\nbroker: a:9092":                                  "has no effect",
+		"bootstrap.servers=":                                         "has no effect",
+		"# bootstrap.servers=a:9092":                                 "has no effect",
+		"":                                                           "has no effect",
+		"spring.application.name=a\nbootstrap.servers=a:9092": "",
+		"schema.registry.url=http://a":                        "",
+		"security.protocol=PLAINTEXT":                         "",
+		"ssl.endpoint.identification.algorithm=":              "",
+
 		"acks=all\nhunter2\nsasl.mechanism=PLAIN\nssl.keystore.type=PEM\nssl.ca.location=a\nssl.crl.location=b": "",
 	} {
 		file := filepath.Join(t.TempDir(), "client.properties")

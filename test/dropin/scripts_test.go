@@ -109,6 +109,23 @@ func TestScriptsRejectWhatTheyLackByName(t *testing.T) {
 	}
 }
 
+func TestScriptsWarnOfAFileWithoutASetting(t *testing.T) {
+	t.Parallel()
+	at := ports.Free(t, 1)[0]
+	startServer(t, "KAFKA_LISTENERS=PLAINTEXT://"+at)(started)
+	for text, warns := range map[string]bool{
+		"spring.kafka.security.protocol=SSL": true, "": true,
+		"security.protocol=PLAINTEXT": false, "acks=all": false, "group.id=g": false, "linger.ms=5": false, "request.timeout.ms=1": true,
+	} {
+		var complaints strings.Builder
+		c := command(t, "kafka-topics --list --bootstrap-server "+at+" --command-config "+writeFile(t, text))
+		c.Stderr = &complaints
+		if out, err := c.Output(); err != nil || string(out) != "\n" || strings.Contains(complaints.String(), "has no effect") != warns {
+			t.Errorf("%q: got %v, %q and %q on standard error; want success, no topics, and a warning: %v", text, err, out, &complaints, warns)
+		}
+	}
+}
+
 func TestACLsAreRemovedOnlyWithConsent(t *testing.T) {
 	t.Parallel()
 	at := ports.Free(t, 1)[0]

@@ -73,6 +73,7 @@ func parseWith(text string, readLogin func(c *Config, get func(names ...string) 
 		return nil, err
 	}
 	c, resolver := &Config{}, providers.Resolver{Configs: p, LookupEnv: os.LookupEnv}
+	hasSetting := false
 	get := func(names ...string) string {
 		for _, name := range names {
 			// As in Kafka's clients, an unresolved placeholder stays: it may be the password that a cluster has.
@@ -81,6 +82,7 @@ func parseWith(text string, readLogin func(c *Config, get func(names ...string) 
 				c.Warnings = append(c.Warnings, fmt.Sprintf("%s: %v", name, err))
 			}
 			if value != "" {
+				hasSetting = true
 				return value
 			}
 		}
@@ -93,6 +95,7 @@ func parseWith(text string, readLogin func(c *Config, get func(names ...string) 
 	const nameCheck = "ssl.endpoint.identification.algorithm"
 	if _, set := p[nameCheck]; set {
 		check := get(nameCheck)
+		hasSetting = true // an empty value is one, too
 		c.AnyName = !strings.EqualFold(check, "https") && !providers.HasPlaceholder(check)
 	}
 	login, err := c.readProtocol(get("security.protocol"))
@@ -111,6 +114,9 @@ func parseWith(text string, readLogin func(c *Config, get func(names ...string) 
 	}
 	if get("sasl.jaas.config", "sasl.username", "sasl.oauthbearer.token.endpoint.url") != "" {
 		c.Warnings = append(c.Warnings, "the SASL credentials are ignored: they need security.protocol=SASL_SSL or SASL_PLAINTEXT")
+	}
+	if !hasSetting {
+		c.Warnings = append(c.Warnings, input.NoClientProperty)
 	}
 	return c, nil
 }

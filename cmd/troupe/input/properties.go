@@ -11,6 +11,10 @@ import (
 	"github.com/magiconair/properties"
 )
 
+// NoClientProperty is the warning for a Kafka client's file of which nothing is used. It names no key, which may be a stray password.
+const NoClientProperty = "the file has no effect, as it sets none of the properties that Troupe reads: write lines such as " +
+	"bootstrap.servers=HOST:PORT, with Kafka's names and without a prefix such as spring.kafka"
+
 // escapedPair matches a character beyond U+FFFF as Java escapes it, or else an escaped backslash, which begins no such escape.
 var escapedPair = regexp.MustCompile(`\\\\|\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}`)
 

@@ -100,7 +100,7 @@ func (c *call) consumerOptions() ([]kgo.Opt, error) {
 		return nil, fmt.Errorf("invalid isolation level: got %q, want read_committed or read_uncommitted", level)
 	}
 	return opts, cmp.Or(err, c.onlyWith("topic", "partition"), c.onlyWith("partition", "offset"),
-		c.checkClientProperties("group.id", "auto.offset.reset", "isolation.level", "enable.auto.commit", "allow.auto.create.topics"))
+		c.checkClientProperties(consumerProperties...))
 }
 
 // printRecords prints up to limit records, or all if that is negative.

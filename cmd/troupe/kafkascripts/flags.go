@@ -197,15 +197,40 @@ var harmlessProperties = []string{
 	"max.poll.records", "key.serializer", "value.serializer", "key.deserializer", "value.deserializer",
 }
 
+// The properties that all scripts read, besides those for TLS and SASL, and those of the consumer and the producer.
+var (
+	commonProperties   = []string{"bootstrap.servers", "client.id", "default.api.timeout.ms", "security.protocol"}
+	consumerProperties = []string{"group.id", "auto.offset.reset", "isolation.level", "enable.auto.commit", "allow.auto.create.topics"}
+	producerProperties = []string{"acks", "compression.type", "max.request.size", "enable.idempotence"}
+)
+
+func isKnownProperty(key string, known []string) bool {
+	return slices.Contains(known, key) || slices.Contains(harmlessProperties, key) || strings.HasPrefix(key, "sasl.") ||
+		strings.HasPrefix(key, "ssl.")
+}
+
+// readClientProperties reads --command-config and --command-property. It warns of a file from which no script would take anything.
+func (c *call) readClientProperties() (map[string]string, error) {
+	all, err := c.readProperties("command-config", "")
+	if err != nil {
+		return nil, err
+	}
+	known := slices.Concat(commonProperties, consumerProperties, producerProperties)
+	isSetting := func(key string) bool { return all[key] != "" && isKnownProperty(key, known) }
+	if c.has("command-config") && !slices.ContainsFunc(slices.Collect(maps.Keys(all)), isSetting) {
+		fmt.Fprintf(c.Err, "WARN %s: %s\n", c.text("command-config"), input.NoClientProperty)
+	}
+	overrides, err := c.readProperties("", "command-property")
+	maps.Copy(all, overrides)
+	return all, err
+}
+
 // checkClientProperties rejects the client properties on the command line that would have no effect. A file may be an application's.
 func (a *arguments) checkClientProperties(known ...string) error {
-	known = append(known, "bootstrap.servers", "client.id", "default.api.timeout.ms", "security.protocol")
+	known = slices.Concat(known, commonProperties)
 	for _, pair := range a.values["command-property"] {
 		key, _, _ := strings.Cut(pair, "=")
-		if slices.Contains(harmlessProperties, key) {
-			continue
-		}
-		if !slices.Contains(known, key) && !strings.HasPrefix(key, "sasl.") && !strings.HasPrefix(key, "ssl.") {
+		if !isKnownProperty(key, known) {
 			return fmt.Errorf("%s is not a recognized client property in Troupe: want sasl.*, ssl.*, %s", key, strings.Join(known, ", "))
 		}
 	}

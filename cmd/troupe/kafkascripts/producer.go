@@ -96,7 +96,7 @@ func (c *call) producerOptions() ([]kgo.Opt, error) {
 	if c.isDisabled("enable.idempotence") {
 		opts = append(opts, kgo.DisableIdempotentWrite())
 	}
-	return opts, c.checkClientProperties("acks", "compression.type", "max.request.size", "enable.idempotence")
+	return opts, c.checkClientProperties(producerProperties...)
 }
 
 // eachLine visits the lines of standard input until that or ctx ends.

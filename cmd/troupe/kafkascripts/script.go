@@ -97,7 +97,7 @@ func (c *call) run(ctx context.Context, name string, args []string) (err error) 
 	case c.has("help") || len(args) == 0:
 		return fmt.Errorf("%s is Troupe's, and takes these options:%s", name, listFlags(s.flags))
 	}
-	if c.properties, err = c.readProperties("command-config", "command-property"); err != nil {
+	if c.properties, err = c.readClientProperties(); err != nil {
 		return err
 	}
 	if c.has("bootstrap-server") {
