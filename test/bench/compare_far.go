@@ -15,7 +15,7 @@ import (
 const farRoundTrip = 30 * time.Millisecond
 
 // transactedRecords is where Transact is stopped, since each thousand takes several round trips. Its backlog is longer, to be read ahead.
-const transactedRecords = 12_000
+const transactedRecords = 20_000
 
 // backlog is a kind of messages.
 type backlog struct {
