@@ -68,9 +68,11 @@ func (m *member) buffer(got polled) {
 		return
 	}
 	now := m.group.client.cfg.clock.Now()
+	awaited := !m.pace.pausedSince.IsZero()
 	m.pace.endPause(now)
 	m.ahead.update(now, len(m.assignments))
 	m.ahead.add(got, m.enqueue)
+	m.ahead.sizer.observePoll(len(got.messages)*m.ahead.messageSize, awaited)
 	m.capacity = m.capacityFor(m.ahead.messageSize)
 }
 

@@ -3,13 +3,18 @@ package client
 import (
 	"cmp"
 	"sync"
+	"time"
 )
 
 const (
 	// fetchMemory is how much memory the messages of a fetch should take at most, and maxPartitionMemory those of one partition.
 	fetchMemory, maxPartitionMemory = 16 << 20, 8 << 20
-	// serialFetchMemory replaces fetchMemory if messages are handled one by one. Larger fetches would only wait in the queue.
-	serialFetchMemory = 6 << 20
+	// serialFetchMemory replaces fetchMemory if messages are handled one by one. Larger fetches would only wait in the queue, unless the
+	// handler is done with one before the next has crossed the network. From farRoundTrip on, they then grow to farFetchMemory.
+	serialFetchMemory, farFetchMemory = 6 << 20, 24 << 20
+	farRoundTrip                      = 5 * time.Millisecond
+	// minTransactionMemory is what the fetches of Transact assume for a transaction, however few and short its messages are.
+	minTransactionMemory = 512 << 10
 	// firstExpansion is assumed until the first messages have arrived.
 	firstExpansion = 64
 )
@@ -17,15 +22,18 @@ const (
 // fetchSizer converts the memory that a member has for a fetch into the compressed bytes in which the protocols state their limits. It
 // assumes that the next batches expand as the recent ones did.
 type fetchSizer struct {
-	// total is the memory for a fetch, or 0 for fetchMemory.
-	total int
-
 	mu sync.Mutex
+	// serial is the memory for a fetch if messages are handled one by one, and otherwise 0.
+	serial int
+	// roundTrip is the shortest time that a request has taken, or 0 if the session does not measure it.
+	roundTrip time.Duration
+	// perTransaction is how many messages a transaction may have, or 0 if fetches don't depend on that.
+	perTransaction int
 	// share is the memory for each partition of a fetch, or 0 if it is not rationed.
 	share int
 	// These are sums over the recent batches.
-	batches, compressed, memory float64
-	arrived                     map[TopicPartition]batchSums
+	batches, messages, compressed, memory float64
+	arrived                               map[TopicPartition]batchSums
 }
 
 // batchSums has the bytes of some batches, with and without compression.
@@ -56,13 +64,41 @@ func (s *fetchSizer) partitionMemory() int {
 }
 
 // observe takes the sizes of a batch that has arrived.
-func (s *fetchSizer) observe(compressed, memory int) {
+func (s *fetchSizer) observe(messages, compressed, memory int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.memory > fetchMemory {
-		s.batches, s.compressed, s.memory = s.batches/2, s.compressed/2, s.memory/2
+		s.batches, s.messages, s.compressed, s.memory = s.batches/2, s.messages/2, s.compressed/2, s.memory/2
 	}
-	s.batches, s.compressed, s.memory = s.batches+1, s.compressed+float64(compressed), s.memory+float64(memory)
+	s.batches, s.messages = s.batches+1, s.messages+float64(messages)
+	s.compressed, s.memory = s.compressed+float64(compressed), s.memory+float64(memory)
+}
+
+func (s *fetchSizer) observeRoundTrip(took time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.roundTrip = min(cmp.Or(s.roundTrip, took), took)
+}
+
+// observePoll takes the memory of a poll, and whether all handlers were waiting for it. A small poll has not been cut short by the limit.
+func (s *fetchSizer) observePoll(memory int, awaited bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.serial == 0:
+	case awaited && s.roundTrip >= farRoundTrip && memory >= s.serial/4:
+		s.serial = min(2*s.serial, farFetchMemory)
+	default:
+		s.serial = max(s.serial*3/4, serialFetchMemory)
+	}
+}
+
+// fetchForTransactions limits a fetch to two transactions of so many messages, and each partition to one. A transaction takes several round
+// trips, so more would only wait in memory.
+func (s *fetchSizer) fetchForTransactions(messages int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.perTransaction = messages
 }
 
 // observeCompression takes the sizes of a partition's batch that has arrived.
@@ -101,6 +137,15 @@ func (s *fetchSizer) sizes(maxBytes int) fetchSizes {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit := func(memory int) int { return min(s.compress(memory), maxBytes) }
-	return fetchSizes{total: limit(cmp.Or(s.total, fetchMemory)), partition: limit(cmp.Or(s.share, maxPartitionMemory)),
+	total, partition := limit(fetchMemory), maxPartitionMemory
+	switch {
+	case s.serial > 0:
+		// The member holds one fetch while the next arrives, so growing to maxBytes would cost more memory than it gains speed.
+		total, partition = max(limit(serialFetchMemory), min(limit(s.serial), maxBytes/4*3)), max(partition, s.serial)
+	case s.perTransaction > 0 && s.messages > 0:
+		partition = int(min(max(float64(s.perTransaction)*s.memory/s.messages, minTransactionMemory), maxPartitionMemory))
+		total = limit(2 * partition)
+	}
+	return fetchSizes{total: total, partition: limit(min(cmp.Or(s.share, partition), partition)),
 		meanBatch: int(s.compressed / max(1, s.batches)), rationed: s.share > 0}
 }

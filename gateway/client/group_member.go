@@ -98,7 +98,7 @@ func newMember(ctx context.Context, g *group, cfg groupConfig, mode order.Mode, 
 	m.ahead = readAhead{window: m.window, handlers: cfg.concurrency, batchSize: batchSize, sizer: newFetchSizer(),
 		held: map[TopicPartition]*heldPartition{}, backlog: func(tp TopicPartition) int { return m.queue.Backlog(partitionOf(tp)) }}
 	if cfg.concurrency == 1 && batchSize == 0 && !cfg.transactional() {
-		m.ahead.sizer.total = serialFetchMemory
+		m.ahead.sizer.serial = serialFetchMemory
 	}
 	cfg.renewLease, cfg.drain, cfg.sizer = m.renewLease, m.drain, m.ahead.sizer
 	m.subscription = newSubscription(g, m)

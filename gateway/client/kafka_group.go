@@ -68,6 +68,7 @@ func (b *kafkaBackend) joinGroup(_ context.Context, group string, topics []strin
 	opts := slices.Concat(s.options(topics, &c), s.limits.options())
 	var err error
 	if s.transactional {
+		c.sizer.fetchForTransactions(c.maxBuffered / 2) // the other half is for the next transaction
 		s.committer, err = b.newKafkaClient(kgo.MaxVersions(versionsWithoutEpochBump()), kgo.WithHooks(&s.requestsWritten))
 		if err != nil {
 			s.cancelRequests()
@@ -294,6 +295,7 @@ func (s *kafkaGroupSession) deliver(ctx context.Context, fetches kgo.Fetches, ad
 		if n := len(p.Records); n > 0 {
 			got.next[TopicPartition{p.Topic, p.Partition}] = p.Records[n-1].Offset + 1
 		}
+		clear(p.Records) // they take as much memory as their messages
 	})
 	for _, tp := range takeOutOfRange(fetches) {
 		got.outOfRange[tp] = s.position(tp)

@@ -30,11 +30,17 @@ func (l *kafkaFetchLimits) options() []kgo.Opt {
 
 func (l *kafkaFetchLimits) OnFetchBatchRead(_ kgo.BrokerMetadata, topic string, partition int32, batch kgo.FetchBatchMetrics) {
 	<-l.session.ready
-	l.sizer.observe(record.HeaderSize+batch.CompressedBytes, batch.UncompressedBytes+batch.NumRecords*messageOverhead)
+	l.sizer.observe(batch.NumRecords, record.HeaderSize+batch.CompressedBytes, batch.UncompressedBytes+batch.NumRecords*messageOverhead)
 	l.sizer.observeCompression(TopicPartition{topic, partition}, batch.CompressedBytes, batch.UncompressedBytes)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.apply()
+}
+
+func (l *kafkaFetchLimits) OnBrokerE2E(_ kgo.BrokerMetadata, _ int16, request kgo.BrokerE2E) {
+	if request.Err() == nil {
+		l.sizer.observeRoundTrip(request.DurationE2E())
+	}
 }
 
 // apply sets the limits. A partition gets room for a usual batch, since only the first partition of a response may exceed its limit. The

@@ -335,7 +335,7 @@ func (s *natsGroupSession) acceptMessages(runs []batchRun) (polled, error) {
 		if decoded[i], err = run.decodeMessages(); err != nil {
 			return polled{}, err
 		}
-		s.cfg.sizer.observe(len(run.batches), sumOf(decoded[i], (*Message).memory))
+		s.cfg.sizer.observe(len(decoded[i]), len(run.batches), sumOf(decoded[i], (*Message).memory))
 		s.cfg.sizer.observeCompression(run.partition, len(run.batches), sumOf(decoded[i], (*Message).encodedSize))
 	}
 	got := newPolled()

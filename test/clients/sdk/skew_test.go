@@ -257,3 +257,31 @@ func TestPartitionsWithMixedSizesTakeTurnsInTransactions(t *testing.T) {
 		}
 	})
 }
+
+// The fetches are sized for the short messages, and only the first batch of a response may exceed its limit.
+func aLargeMessageGetsItsTurnBesideBacklogsOfShortOnes(t *testing.T, w *world) {
+	t.Parallel()
+	const partitions, each = 4, 40_000
+	c, ctx := w.connect(), w.ctx()
+	topic := w.topic(c, partitions+1)
+	p := c.Publisher(client.PartitionBy(client.ByPartition), client.BatchBytes(32<<10))
+	for i := range int32(partitions * each) {
+		p.PublishAsync(ctx, client.Message{Topic: topic, Partition: i % partitions, Value: []byte("x")})
+	}
+	w.must(p.Close(ctx))
+	handled := 0
+	w.failsWith("Transact", client.Transact(ctx, c.Group(topic, []string{topic}),
+		func(_ context.Context, _ *client.Transaction, all []client.Message) error {
+			if handled == 0 {
+				w.put(c, topic, partitions, strings.Repeat("x", 900_000))
+			}
+			handled += len(all)
+			if countIn(partitions, all) > 0 {
+				return errHandler
+			}
+			return nil
+		}), errHandler)
+	if handled > partitions*each*3/4 {
+		t.Errorf("got the large message after %d short ones, want it long before the end of their backlog", handled)
+	}
+}

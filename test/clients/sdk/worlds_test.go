@@ -89,6 +89,7 @@ var behaviour = []struct {
 	{"handlers work on all partitions of a backlog", handlersWorkOnAllPartitionsOfABacklog},
 	{"a transaction gets at most MaxBuffered messages", aTransactionGetsAtMostMaxBufferedMessages},
 	{"a transaction gets no more bytes than a fetch", aTransactionGetsNoMoreBytesThanAFetch},
+	{"a large message gets its turn beside backlogs of short ones", aLargeMessageGetsItsTurnBesideBacklogsOfShortOnes},
 	{"a member that is cut off begins no handler", aMemberThatIsCutOffBeginsNoHandler},
 	{"a failed message is committed only after its dead letter", aFailedMessageIsCommittedOnlyAfterItsDeadLetter},
 	{"a shutdown ends retries without a dead letter", aShutdownEndsRetriesWithoutADeadLetter},
