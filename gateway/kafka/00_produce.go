@@ -220,6 +220,7 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 		p.setError(out, refusal)
 		return
 	}
+	noteServed(p.call, topic, requested.Partition)
 	config := p.server.configs.Topic(image, topic)
 	if config.StoredBatches {
 		p.validateStored(partition, target, config, requested, out)

@@ -305,6 +305,7 @@ func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchP
 	case !f.canRead(view.State()):
 		return kerr.NotLeaderForPartition
 	}
+	noteServed(f.call, topic, p.partition)
 	if f.version < 10 && f.server.configs.Topic(image, topic).Compression == record.Zstd {
 		return kerr.UnsupportedCompressionType
 	}

@@ -128,6 +128,9 @@ func (a *shareFetchAnswer) finish(x *shareExchange, r *share.Response) {
 		p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = msg.Code(o.ackErr), errorText(o.ackErr)
 		x.call.Failed(p.ErrorCode)
 		x.call.Failed(p.AcknowledgeErrorCode)
+		if topic, exists := x.Image().TopicByID(id.Topic); exists && o.Err == nil && o.ackErr == nil {
+			noteServed(x.call, topic, id.Partition)
+		}
 		if p.Records = []byte{}; len(o.Batches) == 1 {
 			p.Records = o.Batches[0]
 		} else if len(o.Batches) > 1 {

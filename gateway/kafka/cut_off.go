@@ -7,12 +7,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 // A node that is cut off from its peers knows no leaders, while the others may have elected new ones. A client that keeps asking this node
 // stalls until its connection closes (sticksToOneNode). The node can't tell its cut from a failure of the other machines, and may
 // still lead partitions with one replica. So it closes only the connections that it keeps telling "no leader", after the response.
+//
+// A partition can keep its majority while the controller has lost its own. Each close would then interrupt a client that works, for a
+// backoff that grows. So a connection stays while the node reaches the leader of the replicated partition that it was last served. A
+// partition with one replica proves nothing, since it also works on a node that is alone.
 
 const (
 	// noLeaderPatience is for how long a connection is told "no leader" before it is closed. The next connection of its client gets as
@@ -26,14 +31,19 @@ const (
 
 // noLeaderSeries is when a connection was first and last told "no leader", and when it last brought records with acks=0. Only the
 // connection's current call uses it.
-type noLeaderSeries struct{ first, last, unacknowledged time.Time }
+type noLeaderSeries struct {
+	first, last, unacknowledged time.Time
+	// topic and partition are those of the last noteServed. The topic is empty before.
+	topic     string
+	partition int32
+}
 
 // noteNoLeader must be called before a response that lacks a leader or a coordinator.
 func (s *Server) noteNoLeader(c *conn.Call) {
 	state, now := stateOf(c.Connection()), s.Clock.Now()
 	series := &state.noLeader
 	switch {
-	case !s.Broker.IsCutOff():
+	case !s.Broker.IsCutOff() || s.Broker.ReachesLeader(series.topic, series.partition):
 		series.last = time.Time{}
 		return
 	case now.Sub(series.last) > noLeaderGap:
@@ -52,6 +62,14 @@ func (s *Server) noteNoLeader(c *conn.Call) {
 // noteUnacknowledgedRecords keeps a connection open while it brings records with acks=0.
 func (s *Server) noteUnacknowledgedRecords(c *conn.Call) {
 	stateOf(c.Connection()).noLeader.unacknowledged = s.Clock.Now()
+}
+
+// noteServed notes that this node has accepted a connection's batch for a partition, or its fetch.
+func noteServed(c *conn.Call, topic *metadata.Topic, partition int32) {
+	if topic.Has(partition) && len(topic.Partitions[partition].Replicas) > 1 {
+		series := &stateOf(c.Connection()).noLeader
+		series.topic, series.partition = topic.Name, partition
+	}
 }
 
 // lacksLeader reports whether a topic has a partition without a leader.

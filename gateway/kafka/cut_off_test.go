@@ -100,6 +100,40 @@ func TestCutOffNodeClosesOnlyConnectionsThatKeepAskingForALeader(t *testing.T) {
 	}
 }
 
+// Without a controller, the other partitions of a topic can lack a leader for long, and librdkafka doubles its backoff at each close.
+func TestCutOffNodeKeepsAConnectionWhileItsReplicatedPartitionHasALeader(t *testing.T) {
+	shared := msg.TopicPartition{Topic: topicID("shared")}
+	produce, fetch := ownRecord(-1), newFetchRequest(11, "shared", 0, 0)
+	produce.Topics[0].Topic, fetch.MaxWaitMillis = "shared", 0
+	take := &kmsg.ShareFetchRequest{Version: 1, GroupID: new("g"), MemberID: new("m"), Topics: []kmsg.ShareFetchRequestTopic{
+		{TopicID: shared.Topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{{}}}}}
+	for name, requests := range map[string][]kmsg.Request{
+		"a producer":                {produce},
+		"a consumer":                {fetch},
+		"a share consumer":          {take},
+		"a single replica after it": {produce, ownRecord(-1)},
+		"a failed fetch after it":   {fetch, newFetchRequest(11, "far", 0, 0)},
+	} {
+		for leader, wantClosed := range map[msg.NodeID]bool{1: false, 3: false, 2: true, msg.NoNode: true} {
+			env, s, virtual, _ := startCutOff(t)
+			env.createRemoteTopic("shared", 1, 2, 3)
+			env.createTopic("shared", 1)
+			c := newTalk(t, s, virtual, "librdkafka")
+			for _, request := range requests {
+				c.ask(request)
+			}
+			env.setLeader(leader, 8, shared)
+			for i := 0; i < 8 && !c.closed; i++ {
+				c.ask(newMetadataRequest(12, "shared", "far"))
+				virtual.Advance(time.Second)
+			}
+			if c.closed != wantClosed {
+				t.Errorf("%s, whose partition is now led by %d: got closed: %v, want %v", name, leader, c.closed, wantClosed)
+			}
+		}
+	}
+}
+
 func TestCutOffNodeKeepsAConnectionForAMinuteAfterARecordWithAcksZero(t *testing.T) {
 	_, s, virtual, _ := startCutOff(t)
 	c := newTalk(t, s, virtual, "wrapper")
