@@ -2,8 +2,11 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // NATS clients reconnect silently, and wait for their own timeouts if a response is missing. They also take a flush for a confirmation. So
@@ -21,7 +24,8 @@ const (
 
 // natsListener is a NATS server that clients connect to. Its methods have the contracts of those of server.NodeServer.
 type natsListener interface {
-	StopReading(done func(hasClients bool))
+	HasClients(done func(bool))
+	StopReading(done func())
 	Disconnect()
 }
 
@@ -40,27 +44,61 @@ func (s *shutdown) finishNATSRequests(ctx context.Context) {
 	if listener == nil {
 		return
 	}
+	var silent []msg.NodeID
+	if g.consumers.Load() != nil && hasClients(ctx, listener) {
+		silent = s.findSilentPeers(ctx)
+	}
 	s.awaitCoordinators(ctx) // they have just moved, and a commit that is retried would prolong the time in which nothing is read
 	s.closeWithin(ctx, requestGrace, "NATS", func(ctx context.Context) (err error) {
-		var hasClients atomic.Bool
-		await(ctx, func(done func()) {
-			listener.StopReading(func(has bool) {
-				hasClients.Store(has)
-				done()
-			})
-		})
+		await(ctx, listener.StopReading)
 		consumers := g.consumers.Load() // the last part to be opened
 		if consumers == nil {
 			return nil
 		}
 		s.flushLogins(ctx)
 		s.flushGateway(ctx)
-		if hasClients.Load() {
-			err = g.publishers.Load().Finish(ctx)
+		if hasClients(ctx, listener) {
+			err = g.publishers.Load().Finish(ctx, silent)
 		}
 		s.waitWhile(ctx, func() bool { return consumers.Busy() || g.operators.Busy() })
 		return err
 	})
+}
+
+func hasClients(ctx context.Context, listener natsListener) bool {
+	var has atomic.Bool
+	await(ctx, func(done func()) {
+		listener.HasClients(func(connected bool) {
+			has.Store(connected)
+			done()
+		})
+	})
+	return has.Load()
+}
+
+// findSilentPeers returns the nodes that are out of reach, or respond to no new ping, as one does that has just frozen. The wait for
+// that must come while clients are still read: afterwards their sockets take plain publishes, which are lost. Pings don't queue behind
+// records, so a node that is only busy is not silent. Neither is one that is reached through a relay, which has no pings.
+func (s *shutdown) findSilentPeers(ctx context.Context) (silent []msg.NodeID) {
+	n := s.n
+	began, echo := n.o.Clock.Now(), n.deps.transport.Echo
+	var linked []msg.NodeID
+	for _, other := range n.image.Load().Nodes() {
+		switch {
+		case other.ID == n.o.ID:
+		case !echo(other.ID).IsZero():
+			linked = append(linked, other.ID)
+		case !n.network.announcer.Reaches(other.ID):
+			silent = append(silent, other.ID)
+		}
+	}
+	within(ctx, msg.LinkTimeout, func(ctx context.Context) {
+		s.waitWhile(ctx, func() bool {
+			linked = slices.DeleteFunc(linked, func(id msg.NodeID) bool { return !echo(id).Before(began) })
+			return slices.ContainsFunc(linked, n.network.announcer.Reaches)
+		})
+	})
+	return append(silent, linked...)
 }
 
 // endWaits responds to the pulls, takes and fetches that wait, and to the last commits. It also hands share groups over.

@@ -222,12 +222,17 @@ func (s *natsServer) CloseStranded(isStranded func(subjects []string) bool) (clo
 	return closed
 }
 
+// HasClients implements inside.NATS.
+func (s *natsServer) HasClients(done func(bool)) {
+	s.node.cluster.guests.ask(0, func() { done(slices.ContainsFunc(s.conns, func(n *natsConn) bool { return !n.internal })) })
+}
+
 // StopReading implements inside.NATS.
-func (s *natsServer) StopReading(done func(hasClients bool)) {
+func (s *natsServer) StopReading(done func()) {
 	s.node.cluster.guests.ask(0, func() {
 		s.life.do(func() { s.listen(false) }) // the address may belong to the next process by now
 		s.ignoresClients = true
-		done(slices.ContainsFunc(s.conns, func(n *natsConn) bool { return !n.internal }))
+		done()
 	})
 }
 

@@ -103,6 +103,12 @@ func (s natsStop) sendDuringStop(c stopClient, message func(n int) *nats.Msg) (c
 	return confirmed
 }
 
+func (s natsStop) countRecords() (stored int) {
+	_, partitions := s.Probe("orders")
+	partitions[0].Read(0, func(record.Record) { stored++ })
+	return stored
+}
+
 func errorsOf(responses []*nats.Msg) map[string]int {
 	count := map[string]int{}
 	for _, m := range responses {
@@ -145,13 +151,34 @@ func TestCleanStopStoresThePlainPublishesThatItHasConfirmed(t *testing.T) {
 		s.withClient(1, func(c stopClient) {
 			confirmed = s.sendDuringStop(c, func(int) *nats.Msg { return nats.NewMsg(subjects.PublishSubject("orders")) })
 		})
-		stored := 0
-		_, partitions := s.Probe("orders")
-		partitions[0].Read(0, func(record.Record) { stored++ })
-		if stored < confirmed {
+		if stored := s.countRecords(); stored < confirmed {
 			s.t.Errorf("got %d records, want the %d that were confirmed", stored, confirmed)
 		}
 	})
+}
+
+// Sockets take what a client sends after the node has ceased to read, so the stop must not wait for a frozen node then.
+func TestCleanStopBesideAFrozenNodeLosesThePlainPublishesOfAMomentAtMost(t *testing.T) {
+	const interval, moment = 5 * time.Millisecond, 100 * time.Millisecond
+	for _, frozenFor := range []time.Duration{0, 300 * time.Millisecond, 950 * time.Millisecond, 1500 * time.Millisecond} {
+		runNATSStop(t, []int{2}, func(s natsStop) {
+			s.CreateTopic("others", 1, 1)
+			s.Move("others", 0, 3)
+			s.Run(5 * time.Second)
+			sent := 0
+			s.withClient(1, func(c stopClient) {
+				time.AfterFunc(time.Second-frozenFor, func() { s.onSimulation(func() { s.Pause(3, time.Minute) }) })
+				time.AfterFunc(time.Second, s.stop)
+				for c.Publish(subjects.PublishSubject("orders"), nil) == nil {
+					sent++
+					time.Sleep(interval)
+				}
+			})
+			if lost := sent - s.countRecords(); lost > int(moment/interval) {
+				s.t.Errorf("frozen for %v: got %d of %d publishes lost, want at most those of %v", frozenFor, lost, sent, moment)
+			}
+		})
+	}
 }
 
 func TestCleanStopRespondsToTheNATSRequestsThatItHasRead(t *testing.T) {

@@ -6,8 +6,11 @@ import (
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
+// HasClients has the contract of server.NodeServer.HasClients.
+func (a *API) HasClients(done func(bool)) { a.server.HasClients(done) }
+
 // StopReading has the contract of server.NodeServer.StopReading.
-func (a *API) StopReading(done func(hasClients bool)) { a.server.StopReading(done) }
+func (a *API) StopReading(done func()) { a.server.StopReading(done) }
 
 // Disconnect has the contract of server.NodeServer.Disconnect.
 func (a *API) Disconnect() { a.server.Disconnect() }

@@ -28,9 +28,9 @@ const (
 	lastFlushTimeout = 100 * time.Millisecond
 )
 
-// Finish waits until the messages that the server has passed on have their responses, also those of other nodes' leaders. When ctx ends,
-// it responds with an error where this node is the leader.
-func (api *API) Finish(ctx context.Context) error {
+// Finish waits until the messages that the server has passed on have their responses, also those of leaders on other nodes that are
+// not silent. When ctx ends, it responds with an error where this node is the leader.
+func (api *API) Finish(ctx context.Context, silent []msg.NodeID) error {
 	err := await(ctx, api.conn.Flush)
 	if err == nil {
 		err = api.awaitCondition(ctx, func() bool { return api.parked.Load() == 0 })
@@ -42,7 +42,7 @@ func (api *API) Finish(ctx context.Context) error {
 				close(answered)
 			}
 		})
-		api.awaitLeaders(ctx)
+		api.awaitLeaders(ctx, silent)
 		err = wait(ctx, answered)
 	}
 	if err != nil {
@@ -68,8 +68,8 @@ func (api *API) answerMark(m *wire.Message, value []byte) {
 }
 
 // awaitLeaders waits until other nodes have responded to what was sent to them so far.
-func (api *API) awaitLeaders(ctx context.Context) {
-	subjects := api.subjectsOfOtherNodes()
+func (api *API) awaitLeaders(ctx context.Context, silent []msg.NodeID) {
+	subjects := api.subjectsOfOtherNodes(silent)
 	if len(subjects) == 0 {
 		return
 	}
@@ -101,9 +101,12 @@ func (api *API) awaitLeaders(ctx context.Context) {
 	_ = wait(ctx, over) // the caller sees the end of ctx, too
 }
 
-// subjectsOfOtherNodes returns the subject of one partition for each other node that leads any.
-func (api *API) subjectsOfOtherNodes() (subjects []string) {
+// subjectsOfOtherNodes returns the subject of one partition for each other node that leads any, and is not omitted.
+func (api *API) subjectsOfOtherNodes(omitted []msg.NodeID) (subjects []string) {
 	image, found := api.o.Image(), map[msg.NodeID]bool{api.o.Node: true}
+	for _, id := range omitted {
+		found[id] = true
+	}
 	nodes := len(image.Nodes())
 	for _, t := range image.Topics() {
 		for p := int32(0); t.Has(p) && len(found) < nodes; p++ {

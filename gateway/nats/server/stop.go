@@ -33,22 +33,29 @@ type stopping struct {
 	timer      clock.Timer
 }
 
+// HasClients calls done with whether any client is connected.
+func (s *NodeServer) HasClients(done func(bool)) { s.pace.hasClients(done) }
+
 // StopReading makes the server ignore all that clients send from now on, and accept no new ones. Clients still receive messages. done is
-// called when the server has passed on all that it has read, with whether any client is connected. Disconnect must follow.
-func (s *NodeServer) StopReading(done func(hasClients bool)) { s.pace.stopReading(done) }
+// called when the server has passed on all that it has read. Disconnect must follow.
+func (s *NodeServer) StopReading(done func()) { s.pace.stopReading(done) }
 
 // Disconnect ends the connections of all clients after the messages that are queued for them. It does not wait for that; Close does.
 func (s *NodeServer) Disconnect() { s.pace.disconnect(s.server) }
 
+// HasClients has the contract of NodeServer.HasClients.
+func (s *LoginServer) HasClients(done func(bool)) { s.pace.hasClients(done) }
+
 // StopReading has the contract of NodeServer.StopReading.
-func (s *LoginServer) StopReading(done func(hasClients bool)) { s.pace.stopReading(done) }
+func (s *LoginServer) StopReading(done func()) { s.pace.stopReading(done) }
 
 // Disconnect has the contract of NodeServer.Disconnect.
 func (s *LoginServer) Disconnect() { s.pace.disconnect(s.server) }
 
-func (p *pace) stopReading(done func(hasClients bool)) {
+func (p *pace) hasClients(done func(bool)) { done(len(p.usages.sockets()) > 0) }
+
+func (p *pace) stopReading(done func()) {
 	p.stop.readsEnded.Store(true)
-	hasClients := len(p.usages.sockets()) > 0
 	parsed := func() bool {
 		for _, u := range p.usages.all.Range {
 			if u.(*usage).parsing.Load() {
@@ -57,7 +64,7 @@ func (p *pace) stopReading(done func(hasClients bool)) {
 		}
 		return true
 	}
-	clock.Until(p.clock, p.clock.Now().Add(parseTimeout), stopPollInterval, parsed, func() { done(hasClients) })
+	clock.Until(p.clock, p.clock.Now().Add(parseTimeout), stopPollInterval, parsed, done)
 }
 
 // disconnect only half-closes the sockets. Closing one with unread data would reset the connection, which discards the last responses.
