@@ -19,6 +19,9 @@ type Append struct {
 	Batches []record.Batch
 	// Acks is Kafka's acks: -1, 0 or 1.
 	Acks int16
+	// Unheard is set if the sender of some record would not learn of an error although Acks is not 0, as for a NATS message without a
+	// reply subject.
+	Unheard bool
 	// LeaderEpoch is the leader epoch that the sender expects, or -1 for any. If it differs from the current one, the
 	// request is refused with FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH.
 	LeaderEpoch int32

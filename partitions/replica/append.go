@@ -192,13 +192,15 @@ func (d *draft) add(a *msg.Append) {
 		c.next = own.LastOffset() + 1
 		d.maxTimestamp = max(d.maxTimestamp, own.MaxTimestamp())
 	}
+	if isNeverRepeated(a) {
+		c.pauseHolds(time.UnixMilli(d.now))
+	}
 	switch a.Acks {
 	case -1:
 		d.proposal.appends = append(d.proposal.appends, a)
 	case 1:
 		d.addAcksOne(a)
 	default:
-		c.pauseHolds(time.UnixMilli(d.now))
 		c.succeed(a)
 	}
 }

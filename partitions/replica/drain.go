@@ -14,8 +14,8 @@ import (
 //   - After a long hold in vain, the producers get msg.DrainPause, in which transfers keep their usual limit.
 //   - The held requests then leave in one burst, behind which the node's links may bring no acknowledgement for seconds. A resignation
 //     would lose records with acks=0 or 1, so for that pause no leader on the node resigns for such a silence.
-//   - Held requests are rejected once the successor leads, and nobody would repeat those with acks=0. So a partition is not held within
-//     msg.DrainPause of such a request, and one that arrives ends the hold.
+//   - Held requests are rejected once the successor leads, and nobody would repeat those with acks=0, or plain NATS publishes with
+//     any acks. So a partition is not held within msg.DrainPause of such a request, and one that arrives ends the hold.
 //
 // A stop does not hold, since its time is limited, and neither does a leader whose node stays in service.
 
@@ -51,8 +51,10 @@ func (c *Core) newHold(now time.Time) hold {
 
 func (c *Core) mayHold() bool {
 	return c.Drain != nil && c.Drain.Active() && (c.Stopping == nil || !c.Stopping()) &&
-		!slices.ContainsFunc(c.queue.waiting(), func(a *msg.Append) bool { return a.Acks == 0 })
+		!slices.ContainsFunc(c.queue.waiting(), isNeverRepeated)
 }
+
+func isNeverRepeated(a *msg.Append) bool { return a.Acks == 0 || a.Unheard }
 
 // holds reports whether a transfer waits for its successor to catch up.
 func (c *Core) holds() bool { return c.transfer.waits && !c.transfer.hold.began.IsZero() }

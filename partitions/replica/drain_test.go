@@ -48,9 +48,11 @@ func (g *narrowGroup) fallBehind(by time.Duration) {
 	}
 }
 
-func (g *narrowGroup) write(acks int16) *request {
-	r := &request{}
-	r.Append = msg.Append{Batches: []record.Batch{replicatest.Batch(-1, -1, -1, 1, 1)}, Acks: acks, LeaderEpoch: -1, Sink: r}
+func (g *narrowGroup) write(acks int16) *request { return g.post(msg.Append{Acks: acks}) }
+
+func (g *narrowGroup) post(a msg.Append) *request {
+	r := &request{Append: a}
+	r.Batches, r.LeaderEpoch, r.Sink = []record.Batch{replicatest.Batch(-1, -1, -1, 1, 1)}, -1, r
 	g.members[1].core.Append(&r.Append)
 	g.drive(1)
 	return r
@@ -188,6 +190,8 @@ func TestOtherTransfersKeepTheirLimit(t *testing.T) {
 		"preferred election":     func(g *narrowGroup) { g.inService = true },
 		"stop of a drained node": func(g *narrowGroup) { g.stopping = true },
 		"producer with acks=0":   func(g *narrowGroup) { g.write(0) },
+		"plain publish, acks=1":  func(g *narrowGroup) { g.post(msg.Append{Acks: 1, Unheard: true}) },
+		"plain publish, acks=-1": func(g *narrowGroup) { g.post(msg.Append{Acks: -1, Unheard: true}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newNarrowGroup(t, 5*time.Second)
@@ -198,13 +202,18 @@ func TestOtherTransfersKeepTheirLimit(t *testing.T) {
 }
 
 func TestRecordWithoutAcknowledgementEndsAHoldAndIsStored(t *testing.T) {
-	g := newNarrowGroup(t, 5*time.Second)
-	h := g.transfer(1, 2)
-	g.step()
-	r := g.write(0)
-	g.wantFailure(h, 0, tickTime)
-	if !r.answered || r.Err != nil {
-		t.Errorf("got appended: %v, and %v, want the record appended", r.answered, r.Err)
+	for _, a := range []msg.Append{{Acks: 0}, {Acks: 1, Unheard: true}, {Acks: -1, Unheard: true}} {
+		g := newNarrowGroup(t, 5*time.Second)
+		h := g.transfer(1, 2)
+		g.step()
+		r := g.post(a)
+		g.wantFailure(h, 0, tickTime)
+		for i := 0; a.Acks == -1 && !r.answered && i < 100; i++ { // until the followers have caught up
+			g.step()
+		}
+		if !r.answered || r.Err != nil {
+			t.Errorf("acks=%d: got appended: %v, and %v, want the record appended", a.Acks, r.answered, r.Err)
+		}
 	}
 }
 

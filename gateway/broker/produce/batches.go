@@ -74,7 +74,7 @@ func ValidatesInBackground(batches []byte, config *msg.TopicConfig) bool {
 
 // maxValidationWait is how long a message waits for the validation of its partition's earlier ones, or its publisher's there. Then it
 // is rejected with a retriable error. A few MiB of batches can take minutes, during which they would hold the room for further
-// messages. See Entry.Unheard for the exception.
+// messages. An entry that is Unheard waits without a limit, since nobody would repeat it.
 const maxValidationWait = 5 * time.Second
 
 // validate validates the batches of a message in the background. Other messages get their turn after each batch.

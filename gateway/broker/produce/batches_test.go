@@ -18,7 +18,7 @@ func TestMessageThatWaitedTooLongForValidationIsRejected(t *testing.T) {
 	all := New(Options{Clock: clock.NewVirtual(now)})
 	q := &Queue{all: all, validations: make(chan struct{}, 1)}
 	for waited, want := range map[time.Duration]error{maxValidationWait: nil, 2 * maxValidationWait: kerr.ThrottlingQuotaExceeded} {
-		e := &Entry{memory: all.newMemory(nil), config: &msg.TopicConfig{}, now: now.Add(-waited), Unheard: true}
+		e := &Entry{memory: all.newMemory(nil), config: &msg.TopicConfig{}, now: now.Add(-waited), Append: msg.Append{Unheard: true}}
 		if err := q.validate(e, nil); err != nil {
 			t.Errorf("after %v, without a reply subject: got %v, want no error", waited, err)
 		}

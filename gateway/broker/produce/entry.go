@@ -16,8 +16,6 @@ type Entry struct {
 	Records []msg.AppendedRecord
 	// Done is called once, on any goroutine, possibly before the entry's Add returns.
 	Done Sink
-	// Unheard means that nobody would learn of an error, so the entry waits for its validation without a limit.
-	Unheard bool
 	// Conditional means that records have conditions, so that they are rejected if the topic does not evaluate these.
 	Conditional bool
 	// Publisher is nil if the entry's principal is unknown. Otherwise Queued is called when the entry no longer waits for a validation,

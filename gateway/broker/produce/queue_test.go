@@ -108,13 +108,18 @@ func (v leaderView) Read(msg.ReadRequest) (r msg.ReadResult, _ error) {
 	return r, nil
 }
 
-// send appends a record for each letter, with that as its value and its id, and returns where the outcomes arrive.
-func (l *leader) send(t *testing.T, letters string, identified bool) chan string {
+// recordsOf returns a record for each letter, with that as its value and its id.
+func recordsOf(letters string) record.Batch {
 	var records []record.Record
 	for _, id := range strings.Split(letters, "") {
 		records = append(records, record.Record{Value: []byte(id), Headers: []record.Header{{Key: msg.MessageIDHeader, Value: []byte(id)}}})
 	}
-	b, got := record.Build(records, time.Now()), make(chan string, 1)
+	return record.Build(records, time.Now())
+}
+
+// send appends recordsOf(letters), and returns where the outcomes arrive.
+func (l *leader) send(t *testing.T, letters string, identified bool) chan string {
+	b, got := recordsOf(letters), make(chan string, 1)
 	r, err := l.all.Accept(msg.AppendRecords{Partition: msg.TopicPartition{Topic: msg.TopicID{1}}, LeaderEpoch: -1, Identified: identified},
 		len(b))
 	if err != nil {
@@ -160,6 +165,45 @@ func TestKnownAndInFlightIDsAreLeftOut(t *testing.T) {
 		want(t, "outcomes", strings.Join([]string{<-stored, <-inFlight, <-mixed, <-repeated}, ", "), "0, 1, =0 2 =1 =2 3, =3 =1")
 		want(t, "held bytes", l.all.held, 0)
 	})
+}
+
+// endedLease is that of a leader that transfers its leadership, or else has lost its majority.
+type endedLease struct{ moves bool }
+
+func (endedLease) Until() time.Time { return time.Time{} }
+func (l endedLease) Moves() bool    { return l.moves }
+
+func TestOnlyUnheardRecordsWithAnIDWaitForATransfer(t *testing.T) {
+	for name, tt := range map[string]struct {
+		role           msg.Role
+		moves, unheard bool
+		want           int
+	}{
+		"a plain publish":                     {msg.Leader, true, true, 1},
+		"a request":                           {msg.Leader, true, false, 0},
+		"a leader without a majority":         {msg.Leader, false, true, 0},
+		"a successor that lacks some records": {msg.Follower, true, true, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLeader(t)
+			l.send(t, "a", true)
+			l.decide(true, nil)
+			var requests []*Request
+			for range 2 {
+				given := msg.AppendRecords{Partition: msg.TopicPartition{Topic: msg.TopicID{1}}, LeaderEpoch: -1, Identified: true}
+				r, err := l.all.Accept(given, 0)
+				if err != nil {
+					t.Fatal(err)
+				}
+				r.Unheard, requests = tt.unheard, append(requests, r)
+			}
+			l.change(func() { l.state.Role, l.state.Lease = tt.role, endedLease{tt.moves} })
+			for i, id := range []string{"a", "b"} {
+				requests[i].Append(recordsOf(id), func(msg.AppendedRecords, error) {})
+			}
+			want(t, name+": appends for a duplicate and a new record", l.countPosted(), tt.want)
+		})
+	}
 }
 
 func TestWindowIsReadAgainAfterAnUnknownOutcomeAndInANewEpoch(t *testing.T) {

@@ -159,7 +159,7 @@ func (q *Queue) lookUp(e *Entry) (view msg.View, fresh int, err error) {
 	w, now := &q.window, q.all.o.Clock.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if view, err = q.leaderView(now); err != nil { // under mu, so that it has all that is no longer in flight
+	if view, err = q.leaderView(e, now); err != nil { // under mu, so that it has all that is no longer in flight
 		return nil, 0, err
 	}
 	state := view.State()
@@ -217,9 +217,13 @@ func (q *Queue) checkWindow(e *Entry, state *msg.State, now time.Time) error {
 }
 
 // leaderView returns the partition's view if this node leads it, and otherwise an error.
-func (q *Queue) leaderView(now time.Time) (msg.View, error) {
+//
+// A leader that begins a transfer ends its lease. Nobody would repeat an unheard entry, so that waits in the partition, in case the
+// transfer fails. It needs no lease: its duplicates are committed records, and its append is refused in any other epoch.
+func (q *Queue) leaderView(e *Entry, now time.Time) (msg.View, error) {
 	if to, hosted := q.all.o.Directory.Partition(q.id); hosted {
-		if view := to.View(); view.State().ServesAsLeader(q.all.o.Node, now) {
+		view, node := to.View(), q.all.o.Node
+		if s := view.State(); s.ServesAsLeader(node, now) || e.Unheard && s.Leads(node) && s.LeadershipMoves() {
 			return view, nil
 		}
 	}

@@ -100,7 +100,7 @@ func (a *appender) acceptBatches(p *parsedMessage) error {
 		timestamp = first.BaseTimestamp()
 	}
 	q.answerTo(p, 0, timestamp)
-	q.count, q.Unheard = 1, len(q.answers) == 0
+	q.count = 1
 	q.charge(size)
 	q.begin()
 	a.queue.AddBatches(&q.Entry, bytes.Clone(p.message.Payload), a.config, a.api.now)

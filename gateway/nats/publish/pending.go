@@ -47,6 +47,7 @@ type answer struct {
 // answerTo requests an answer for the record at index. Without a reply subject, its warning goes to the log instead.
 func (q *pendingAppend) answerTo(p *parsedMessage, index int, timestamp int64) {
 	if len(p.reply) == 0 {
+		q.Unheard = true
 		q.appender.logWarning(p.warning)
 		return
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/server"
+	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
 // patience is how long a test waits for a response that must come.
@@ -28,6 +29,8 @@ const patience = 30 * time.Second
 // Directory that has only itself.
 type damagedPartition struct {
 	reads atomic.Int64
+	// unheard counts the records of appends that are Unheard.
+	unheard atomic.Int64
 }
 
 // damagedView is the partition's view.
@@ -50,6 +53,9 @@ func (d damagedView) Read(msg.ReadRequest) (msg.ReadResult, error) {
 }
 func (d *damagedPartition) Post(m msg.Message) error {
 	a := m.(*msg.Append)
+	if a.Unheard {
+		d.unheard.Add(int64(a.Batches[0].Count()))
+	}
 	a.Base, a.AppendTime = 5, -1
 	a.Answer()
 	return nil
@@ -187,5 +193,36 @@ func TestPartitionMessageIsReceivedOnce(t *testing.T) {
 	}
 	if n := api.stats.messages.Load(); n != 20 {
 		t.Errorf("20 messages were taken %d times", n)
+	}
+}
+
+// A drain must not hold such an append, whatever its acks are, and also if it has the records of requests.
+func TestAppendWithARecordWithoutAReplySubjectIsUnheard(t *testing.T) {
+	log := &damagedPartition{}
+	_, api, _ := open(t, log)
+	t.Cleanup(func() { api.Close(context.Background()) })
+	for _, tt := range []struct {
+		replies []string
+		want    int64
+	}{
+		{[]string{"_INBOX.a", "_INBOX.b"}, 0},
+		{[]string{""}, 1},
+		{[]string{"", "_INBOX.a"}, 2},
+		{[]string{"_INBOX.a", ""}, 2},
+	} {
+		done := make(chan struct{})
+		api.onReader(func() { // so that they share an append
+			defer close(done)
+			for _, reply := range tt.replies {
+				header := wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), protocol.Acks, "all"))
+				m := &wire.Message{Subject: []byte("troupe.t.p0"), Reply: []byte(reply), Header: header}
+				api.receiveAsLeader(msg.TopicPartition{Topic: msg.TopicID{1}}, "t", m)
+			}
+			api.postCollected()
+		})
+		<-done
+		if got := log.unheard.Swap(0); got != tt.want {
+			t.Errorf("reply subjects %q: got %d records in unheard appends, want %d", tt.replies, got, tt.want)
+		}
 	}
 }
