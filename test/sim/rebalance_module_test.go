@@ -41,14 +41,13 @@ func TestExampleInItsOwnModulePassesAndFindsAnEarlyCommit(t *testing.T) {
 	const work = "if err := sim.Work("
 	bug := manual.Read(t, examplePage).Section(t, "read-a-failure", "go")[0].Text
 	planted := replaceOnce(t, replaceOnce(t, correct, work, bug+"\n"+work), "TestEveryOrderIsBilled", "TestEarlyCommit")
-	planted = replaceOnce(t, planted, "sim.Test(t, 10,", "sim.Test(t, 100,") // it stops at the first seed that fails
 	out := testInOwnModule(t, map[string]string{"correct_test.go": correct, "planted_test.go": planted, "other_test.go": otherExamples(t)})
 
 	if got := strings.Count(out, "--- PASS: TestEveryOrderIsBilled/seed="); got != 10 {
 		t.Errorf("the example passed %d seeds, want 10", got)
 	}
 	for _, want := range []string{
-		`--- PASS: TestOrderIsRead `, `--- PASS: TestOrderSurvivesANode `,
+		`--- PASS: TestOrderIsRead `, `--- PASS: TestOrderSurvivesANode `, `--- PASS: TestOrderSurvivesANodeOverKafka `,
 		`--- PASS: TestEveryOrderIsBilled `, `--- FAIL: TestEarlyCommit/seed=\d+ `, `order \d+ is not billed`,
 		`-run '\^TestEarlyCommit\$/\^seed=\d+\$'`, `s  a is killed`, `group billing, topic orders: b owns 0,1,2,3 \(committed 0@`,
 	} {
@@ -61,9 +60,11 @@ func TestExampleInItsOwnModulePassesAndFindsAnEarlyCommit(t *testing.T) {
 	}
 }
 
-// otherExamples returns a file with the page's other examples.
+// otherExamples returns a file with the page's other examples. That with real nodes is repeated with the address for Kafka's protocol.
 func otherExamples(t *testing.T) string {
 	page := manual.Read(t, examplePage)
+	overNATS := page.Section(t, "a-cluster-of-real-nodes", "go")[0].Text
+	overKafka := replaceOnce(t, replaceOnce(t, overNATS, "c.NATS()", `"kafka://"+c.Bootstrap()[0]`), "ANode(", "ANodeOverKafka(")
 	return `package sim_test
 
 import (
@@ -73,7 +74,7 @@ import (
 	"github.com/troupe/troupe/test/cluster"
 )
 
-` + page.Section(t, "a-cluster-in-memory", "go")[0].Text + "\n" + page.Section(t, "a-cluster-of-real-nodes", "go")[0].Text
+` + page.Section(t, "a-cluster-in-memory", "go")[0].Text + overNATS + overKafka
 }
 
 func replaceOnce(t *testing.T, text, old, with string) string {
