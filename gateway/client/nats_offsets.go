@@ -25,13 +25,19 @@ const concurrentLookups = 64
 func (b *natsBackend) findPositions(ctx context.Context, q positionQuery) (map[int32]logPosition, error) {
 	ctx, cancel := b.cfg.withTimeout(ctx)
 	defer cancel()
-	describe := sync.OnceValues(func() ([]int32, error) {
+	describeOnce := sync.OnceValues(func() ([]int32, error) {
 		info, err := natsAdmin{b}.Topic(ctx, q.topic)
 		if err != nil {
 			return nil, err
 		}
 		return selectPartitions(info, q.partitions)
 	})
+	describing := make(chan struct{}, 1) // lookups that waited for the mutex of describeOnce would stop a simulation's virtual time
+	describe := func() ([]int32, error) {
+		describing <- struct{}{}
+		defer func() { <-describing }()
+		return describeOnce()
+	}
 	partitions := distinct(q.partitions)
 	if len(partitions) == 0 || partitions[0] < 0 || !protocol.ValidTopic(q.topic) {
 		var err error
