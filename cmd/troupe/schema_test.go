@@ -15,7 +15,6 @@ import (
 
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaclient"
-	"github.com/troupe/troupe/test/manual"
 )
 
 func savedAs(t *testing.T, name, text string) string {
@@ -112,7 +111,13 @@ func TestSchemasOnANode(t *testing.T) {
 	t.Parallel()
 	kafka, address, _ := serveNode(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, registryVariable: address}
-	t.Run("the manual's example prints what it says", func(t *testing.T) { runSchemasManual(t, env) })
+	payment := savedAs(t, "payment.avsc", `{"type": "record", "name": "Payment", "fields": [{"name": "id", "type": "long"},
+		{"name": "note", "type": ["null", "string"], "default": null}]}`)
+	got := runShell(t, env, "", "schema", "register", "payments-value", payment) +
+		runShell(t, env, `{"id": 1, "note": "rent"}`, "produce", "payments", "--schema", "latest")
+	if want := "produced 1 record to payments\n"; !strings.Contains(got, want) {
+		t.Fatalf("got %q, want %q in it", got, want)
+	}
 	t.Run("input may have a byte-order mark, CRLF and blank lines", func(t *testing.T) {
 		utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String("{\"id\":2,\"note\":\"ö\"}\r\n\r\n")
 		got := runShell(t, env, utf16, "produce", "payments", "--schema", "latest") +
@@ -153,24 +158,4 @@ func TestSchemasOnANode(t *testing.T) {
 			t.Errorf("got %q, want a failure at offset 0", got)
 		}
 	})
-}
-
-func runSchemasManual(t *testing.T, env map[string]string) {
-	page := manual.Read(t, "docs/build/schemas.md")
-	file := savedAs(t, "payment.avsc", page.Section(t, "command-line", "json")[0].Text)
-	got := ""
-	for _, line := range page.Section(t, "command-line", "sh")[0].Lines() {
-		in, args := "", line.Calls("troupe")[0]
-		if echo := line.Calls("echo"); len(echo) > 0 {
-			in = echo[0][0] + "\n"
-		}
-		if last := &args[len(args)-1]; *last == filepath.Base(file) {
-			*last = file
-		}
-		stdout, _, _ := strings.Cut(runShell(t, env, in, args...), "! created topic")
-		got += stdout
-	}
-	if want := page.Section(t, "command-line", "text")[0].Text; got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/test/internal/terminal"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/process"
@@ -22,24 +23,24 @@ func TestManualSetsUpATeam(t *testing.T) {
 	node := process.Start(t, process.Listeners("SASL_PLAINTEXT="+listener), process.Args("--users", users, "--super-users", "admin",
 		"--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1",
 		"--set", "max.transactional.ids.per.coordinator=4", "--set", "max.schema.subjects=8"))
-	m := newTerminal(t, []string{"TROUPE_BOOTSTRAP=" + listener, "TROUPE_OPERATOR=" + node.HTTP, "TROUPE_REGISTRY=http://" + node.HTTP,
+	m := terminal.New(t, []string{"TROUPE_BOOTSTRAP=" + listener, "TROUPE_OPERATOR=" + node.HTTP, "TROUPE_REGISTRY=http://" + node.HTTP,
 		"TROUPE_USER=admin", "TROUPE_PASSWORD=password-of-all", "TROUPE_NEW_PASSWORD=password-of-all"}, nil)
 	recipe := example(t, "secure/teams", "set-up-a-team", "sh")
 	recipe = strings.ReplaceAll(recipe, "replication.factor=3", "replication.factor=1") // for a single node
-	m.run(t, recipe+strings.ReplaceAll(recipe, "shop", "hr"))
+	m.Run(t, recipe+strings.ReplaceAll(recipe, "shop", "hr"))
 
-	m.env = append(m.env, "TROUPE_USER=shop")
-	m.run(t, example(t, "secure/teams", "work-as-the-team", "sh"))
-	m.expect(t, "grep -r shop.orders-value backup", "backup")
+	m.Env = append(m.Env, "TROUPE_USER=shop")
+	m.Run(t, example(t, "secure/teams", "work-as-the-team", "sh"))
+	m.Expect(t, "grep -r shop.orders-value backup", "backup")
 	const (
 		transact = `echo hello | kcat -P -b $TROUPE_BOOTSTRAP -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -m 60 ` +
 			`-X sasl.username=$TROUPE_USER -X sasl.password=$TROUPE_PASSWORD -t $TROUPE_USER.emails -X transactional.id=`
 		queue = `curl -u shop:$TROUPE_PASSWORD -X POST $TROUPE_OPERATOR/queues/shop.emails/`
 	)
-	m.run(t, transact+"shop.first")
-	m.run(t, `until receipt=$(`+queue+`"take/shop.emails?wait=5&worker=w" | jq -er '.jobs[0].receipt'); do sleep 0.2; done; `+
+	m.Run(t, transact+"shop.first")
+	m.Run(t, `until receipt=$(`+queue+`"take/shop.emails?wait=5&worker=w" | jq -er '.jobs[0].receipt'); do sleep 0.2; done; `+
 		queue+`reject/$receipt`)
-	m.expect(t, "troupe consume dlq.shop.emails --count 1", "hello")
+	m.Expect(t, "troupe consume dlq.shop.emails --count 1", "hello")
 
 	for command, want := range map[string]string{
 		"troupe topic create shop.large --partitions 200":                          "POLICY_VIOLATION",
@@ -49,12 +50,12 @@ func TestManualSetsUpATeam(t *testing.T) {
 		"troupe bounds remove shop.":                                               "CLUSTER_AUTHORIZATION_FAILED",
 		"for n in 1 2; do troupe schema register shop.$n order.avsc || exit; done": "have used their 25 %",
 	} {
-		m.expect(t, "! ("+command+") 2>&1", want)
+		m.Expect(t, "! ("+command+") 2>&1", want)
 	}
 
-	m.env = append(m.env, "TROUPE_USER=hr")
-	m.run(t, "troupe topic create hr.emails; troupe schema register hr.first order.avsc; "+transact+"hr.first")
-	if got := m.run(t, "troupe topic list; troupe group list; troupe schema list"); strings.Contains(got, "shop") {
+	m.Env = append(m.Env, "TROUPE_USER=hr")
+	m.Run(t, "troupe topic create hr.emails; troupe schema register hr.first order.avsc; "+transact+"hr.first")
+	if got := m.Run(t, "troupe topic list; troupe group list; troupe schema list"); strings.Contains(got, "shop") {
 		t.Errorf("the lists of another team: got %s, want nothing of shop", got)
 	}
 	const line = `"principal":"User:shop","client":"127.0.0.1","client_id":"troupe","action":"create-topic"`

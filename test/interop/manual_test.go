@@ -6,14 +6,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/test/internal/kafka"
+	"github.com/troupe/troupe/test/internal/terminal"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/manual"
 	"github.com/troupe/troupe/test/poll"
@@ -28,12 +27,16 @@ func TestExamplesOfTheManualWork(t *testing.T) {
 		"--set", "transaction.state.log.num.partitions=1", "--set", "group.initial.rebalance.delay.ms=0"))
 	env := []string{"TROUPE_BOOTSTRAP=" + node.Bootstrap, "TROUPE_OPERATOR=" + node.HTTP, "NATS_URL=nats://" + nats,
 		"TROUPE_NEW_PASSWORD=a long password"}
-	m := newTerminal(t, env, []string{"localhost:9092", node.Bootstrap, "localhost:8080", node.HTTP, "localhost:4222", nats})
-	t.Run("clients", func(t *testing.T) { runClientPrograms(t, m) })
-	t.Run("rest-api", func(t *testing.T) { runRESTExamples(t, m.apart("rest")) })
-	t.Run("nats-api", func(t *testing.T) { runNATSExamples(t, m.apart("nats")) })
-	t.Run("transactions", func(t *testing.T) { runTransactionExample(t, m.apart("txn")) })
+	m := terminal.New(t, env, []string{"localhost:9092", node.Bootstrap, "localhost:8080", node.HTTP, "localhost:4222", nats})
+	t.Run("rest-api", func(t *testing.T) { runRESTExamples(t, apart(m, "rest")) })
+	t.Run("nats-api", func(t *testing.T) { runNATSExamples(t, apart(m, "nats")) })
 	t.Run("recipes", func(t *testing.T) { runRecipes(t, m) })
+}
+
+// apart returns a terminal whose examples have a topic and a group of their own.
+func apart(m terminal.Terminal, suffix string) terminal.Terminal {
+	m.Renames = append([]string{"orders", "orders_" + suffix, "billing", "billing_" + suffix}, m.Renames...)
+	return m
 }
 
 // example returns the text of a section's first example in a language.
@@ -42,66 +45,9 @@ func example(t *testing.T, page, section, language string) string {
 	return manual.Read(t, "docs/"+page+".md").Section(t, section, language)[0].Text
 }
 
-func runClientPrograms(t *testing.T, m terminal) {
-	const want = "ann: two apples"
-	// The group must get the offset, so a NATS program runs until it has committed.
-	const untilCommitted = `
-		until nats req troupe.group.billing.describe '' 2>&1 | grep -q '"offset":1'; do kill -0 $!; sleep 0.5; done; cat out; kill $!`
-	t.Run("nats-from-java", func(t *testing.T) {
-		long.NeedPython(t, "nats")
-		m, jars := m.apart("by_jnats"), kafka.NeedLibrary(t, "io.nats", "jnats", "2.26.4")
-		source := m.save(t, "NatsOrders.java", example(t, "build/clients", "nats-from-java", "java"))
-		run := fmt.Sprintf("LC_ALL=C.UTF-8 java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp %q %q > out &", jars, source)
-		m.start(t, run+untilCommitted, "Zoë: two apples")()
-	})
-	// Each function saves the section's program, and returns the command that runs it.
-	for section, prepare := range map[string]func(t *testing.T, m terminal) string{
-		"java": func(t *testing.T, m terminal) string {
-			jars := filepath.Dir(kafka.Need(t))
-			return fmt.Sprintf(`java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(printf %%s: %[1]q/kafka-clients-* %[1]q/slf4j-api-*)" %q`,
-				jars, m.save(t, "Orders.java", example(t, "build/clients", "java", "java")))
-		},
-		"python": func(t *testing.T, m terminal) string {
-			long.NeedPython(t, "confluent_kafka")
-			return "python3 - <<'END'\n" + example(t, "build/clients", "python", "python") + "END"
-		},
-		"nodejs": func(t *testing.T, _ terminal) string {
-			long.NeedJavaScript(t, "kafkajs")
-			return "NODE_PATH=$(npm root -g) node - <<'END'\n" + example(t, "build/clients", "nodejs", "js") + "END"
-		},
-		"go": func(t *testing.T, m terminal) string {
-			return m.buildGo(t, example(t, "build/clients", "go", "go"))
-		},
-		"nats": func(t *testing.T, _ terminal) string {
-			long.NeedPython(t, "nats")
-			return "python3 - > out <<'END' &\n" + example(t, "build/clients", "nats", "python") + "END" + untilCommitted
-		},
-		"http": func(t *testing.T, _ terminal) string { return example(t, "build/clients", "http", "sh") },
-	} {
-		t.Run(section, func(t *testing.T) {
-			m := m.apart("by_" + section)
-			m.start(t, prepare(t, m), want)()
-		})
-	}
-}
-
-// buildGo compiles a program, and returns the command that runs it.
-func (m terminal) buildGo(t *testing.T, source string) string {
-	t.Helper()
-	shell(t, "", "go", "build", "-ldflags=-s -w", "-o", filepath.Join(m.dir, "program"), m.save(t, "main.go", source))
-	return "./program"
-}
-
-func runTransactionExample(t *testing.T, m terminal) {
-	const page, section = "build/transactions", "process-each-record-exactly-once"
-	scripts := manual.Read(t, "docs/"+page+".md").Section(t, section, "sh")
-	m.run(t, scripts[0].Text)
-	m.expect(t, m.buildGo(t, example(t, page, section, "go"))+" &\n"+scripts[1].Text+"kill $!", example(t, page, section, "text"))
-}
-
 // runPage runs the shell examples of a page in their order. Where JSON follows one, that is its output. The examples of the sections in
 // special are passed to those functions instead.
-func runPage(t *testing.T, m terminal, path string, special map[string]func(script string)) {
+func runPage(t *testing.T, m terminal.Terminal, path string, special map[string]func(script string)) {
 	t.Helper()
 	page := manual.Read(t, path)
 	for section := range special {
@@ -113,9 +59,9 @@ func runPage(t *testing.T, m terminal, path string, special map[string]func(scri
 		case e.Language == "sh" && special[e.Section] != nil:
 			special[e.Section](e.Text)
 		case e.Language == "sh":
-			output = m.run(t, e.Text)
+			output = m.Run(t, e.Text)
 		case e.Language == "json":
-			if got, want := withoutTimes(t, output), withoutTimes(t, m.renamed(e.Text)); !reflect.DeepEqual(got, want) {
+			if got, want := withoutTimes(t, output), withoutTimes(t, m.Renamed(e.Text)); !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: got %s, want %s", e, output, e.Text)
 			}
 		}
@@ -133,64 +79,62 @@ func withoutTimes(t *testing.T, text string) (value any) {
 	return value
 }
 
-func runRESTExamples(t *testing.T, m terminal) {
+func runRESTExamples(t *testing.T, m terminal.Terminal) {
 	stored := func(topic, want string) func(string) {
 		return func(script string) {
-			m.expect(t, script+"troupe consume "+topic+" --until-end --format '<%o %k %v %h>'", want)
+			m.Expect(t, script+"troupe consume "+topic+" --until-end --format '<%o %k %v %h>'", want)
 		}
 	}
 	runPage(t, m, "docs/reference/rest-api.md", map[string]func(string){
-		"server-sent-events":                 func(script string) { m.start(t, script, `"apples":`)() },
+		"server-sent-events":                 func(script string) { m.Start(t, script, `"apples":`).Kill() },
 		"copy-events-to-another-topic":       stored("orders-copy", `<0 ann {"apples":`),
 		"rest-proxy-v2-produce-and-describe": stored("orders", `<1 "bob" {"pears":`),
 		"headers":                            stored("traced", "trace-id=1f>"),
 		"retry-without-duplicates": func(script string) {
-			m.run(t, script)
-			m.expect(t, script, `"offset":2`)
+			m.Run(t, script)
+			m.Expect(t, script, `"offset":2`)
 		},
 		"consumer-groups": func(script string) {
 			// A request for records waits for the group only briefly, so the first consumers may get none.
-			if !slices.ContainsFunc(make([]int, 20), func(int) bool { return strings.Contains(m.run(t, script), `"pears":`) }) {
+			if !slices.ContainsFunc(make([]int, 20), func(int) bool { return strings.Contains(m.Run(t, script), `"pears":`) }) {
 				t.Fatal("got no records in 20 consumers, want those of the topic")
 			}
-			m.expect(t, "troupe group describe billing", "orders")
+			m.Expect(t, "troupe group describe billing", "orders")
 		},
-		"records-with-schemas": func(script string) { m.expect(t, script+"curl localhost:8080/subjects", "parcels-value") },
+		"records-with-schemas": func(script string) { m.Expect(t, script+"curl localhost:8080/subjects", "parcels-value") },
 	})
 }
 
-func runNATSExamples(t *testing.T, m terminal) {
+func runNATSExamples(t *testing.T, m terminal.Terminal) {
 	long.NeedPython(t, "nats")
 	byHand := strings.ReplaceAll(example(t, "reference/nats-api", "connect", "text"), "\n", "\r\n")
-	host, port, _ := net.SplitHostPort(m.renamed("localhost:4222"))
-	m.start(t, fmt.Sprintf("exec 3<>/dev/tcp/%s/%s; printf %%s '%s' >&3; cat <&3", host, port, byHand), `"offset":0`)()
-	printsRecord := func(script string) { m.expect(t, script, "two apples") }
+	host, port, _ := net.SplitHostPort(m.Renamed("localhost:4222"))
+	m.Start(t, fmt.Sprintf("exec 3<>/dev/tcp/%s/%s; printf %%s '%s' >&3; cat <&3", host, port, byHand), `"offset":0`).Kill()
+	printsRecord := func(script string) { m.Expect(t, script, "two apples") }
 	runPage(t, m, "docs/reference/nats-api.md", map[string]func(string){
 		"read-a-partition": printsRecord,
 		"pull":             printsRecord,
 		"tail-a-topic": func(script string) {
-			m.start(t, "while echo plums | troupe produce orders > /dev/null; do sleep 0.5; done &\n"+script+"kill $!", "plums")()
+			m.Start(t, "while echo plums | troupe produce orders > /dev/null; do sleep 0.5; done &\n"+script+"kill $!", "plums").Kill()
 		},
 		"seek-and-describe": func(script string) {
 			// A member that leaves waits for its coordinator only briefly.
-			m.run(t, `until nats req troupe.group.billing.describe '' | jq -e '.members == []'; do sleep 0.5; done`)
-			m.expect(t, script, `"offset":0`)
+			m.Run(t, `until nats req troupe.group.billing.describe '' | jq -e '.members == []'; do sleep 0.5; done`)
+			m.Expect(t, script, `"offset":0`)
 		},
 		"transactions": func(script string) {
-			m.run(t, script)
-			m.start(t, "curl -N 'localhost:8080/events/orders?from=earliest' -H 'Accept: text/event-stream'", "three pears")()
+			m.Run(t, script)
+			m.Start(t, "curl -N 'localhost:8080/events/orders?from=earliest' -H 'Accept: text/event-stream'", "three pears").Kill()
 		},
 		"authentication": func(string) {}, // test/interop/logins has clients with credentials
 	})
 }
 
-func runRecipes(t *testing.T, m terminal) {
+func runRecipes(t *testing.T, m terminal.Terminal) {
 	const untilHealthy = "until troupe cluster check localhost:8080; do sleep 0.5; done"
 	const untilScraped = `until curl localhost:8080/metrics | grep 'troupe_group_lag.*"billing"' >/dev/null; do sleep 0.5; done`
+	m.Run(t, "troupe topic create orders --partitions 4; echo kept | troupe produce orders")
 	for _, r := range []struct{ page, section, then, want string }{
-		{"build/topics", "create-and-change-a-topic", "echo kept | troupe produce orders; troupe topic describe orders",
-			"retention.bytes"},
-		{"build/topics", "compaction", "troupe topic describe balances --configs", "compact"},
 		{"recover/backups", "fork-a-topic", "troupe consume orders-test --until-end", "kept"},
 		{"recover/backups", "back-up-a-topic", "ls backup/orders", "backup.json"},
 		{"recover/backups", "restore-a-topic", "troupe consume orders-yesterday --until-end; " + untilHealthy, "kept"},
@@ -205,10 +149,10 @@ func runRecipes(t *testing.T, m terminal) {
 		{"secure/authentication", "client-certificates", "ls tls", "ann.pem"},
 		{"secure/securing", "renew-a-certificate", "", "node.pem"},
 	} {
-		m.expect(t, example(t, r.page, r.section, "sh")+r.then, r.want)
+		m.Expect(t, example(t, r.page, r.section, "sh")+r.then, r.want)
 	}
-	m.save(t, "troupe.yaml", example(t, "deploy/configuration", "the-config-file", "yaml"))
-	m.expect(t, "troupe config --config troupe.yaml", "set.num.partitions")
+	m.Save(t, "troupe.yaml", example(t, "deploy/configuration", "the-config-file", "yaml"))
+	m.Expect(t, "troupe config --config troupe.yaml", "set.num.partitions")
 }
 
 // The steps for a new cluster are taken with the command for a single node. Then clients connect with the manual's settings.
@@ -218,20 +162,20 @@ func TestManualSecuresANode(t *testing.T) {
 	listener, http := strings.Replace(free[0], "127.0.0.1", "localhost", 1), strings.Replace(free[1], "127.0.0.1", "localhost", 1)
 	env := []string{"TROUPE_HTTP=" + free[1], "TROUPE_PEER=off", "TROUPE_NATS=off", "TROUPE_NATS_ROUTES=off",
 		"TROUPE_PASSWORD=PASSWORD", "TROUPE_NEW_PASSWORD=PASSWORD"}
-	m := newTerminal(t, env, []string{"localhost:9092", listener, "a:9092", listener, "a:8080", http})
+	m := terminal.New(t, env, []string{"localhost:9092", listener, "a:9092", listener, "a:8080", http})
 	steps := manual.Read(t, "docs/secure/securing.md").Section(t, "secure-a-new-cluster", "sh")
-	m.run(t, steps[0].Text)
-	defer m.start(t, steps[3].Text, "ready ")()
-	m.run(t, steps[2].Text)
+	m.Run(t, steps[0].Text)
+	defer m.Start(t, steps[3].Text, "ready ").Kill()
+	m.Run(t, steps[2].Text)
 
-	m.env = append(m.env, "TROUPE_PASSWORD=")
-	m.save(t, "java.properties", example(t, "secure/authentication", "java-kafkas-tools-and-troupe", "properties"))
-	m.save(t, "kcat.properties", example(t, "secure/authentication", "librdkafka", "properties"))
-	m.run(t, "export TROUPE_CLIENT_CONFIG=java.properties; troupe topic create orders; echo 7777777 | troupe produce orders")
-	m.expect(t, "kcat -F kcat.properties -C -t orders -e -m 60", "7777777")
-	m.expect(t, "curl --cacert tls/ca.pem --user ann:PASSWORD https://a:8080/events/orders", `"value":7777777`)
+	m.Env = append(m.Env, "TROUPE_PASSWORD=")
+	m.Save(t, "java.properties", example(t, "secure/authentication", "java-kafkas-tools-and-troupe", "properties"))
+	m.Save(t, "kcat.properties", example(t, "secure/authentication", "librdkafka", "properties"))
+	m.Run(t, "export TROUPE_CLIENT_CONFIG=java.properties; troupe topic create orders; echo 7777777 | troupe produce orders")
+	m.Expect(t, "kcat -F kcat.properties -C -t orders -e -m 60", "7777777")
+	m.Expect(t, "curl --cacert tls/ca.pem --user ann:PASSWORD https://a:8080/events/orders", `"value":7777777`)
 	withToken := example(t, "secure/authentication", "delegation-tokens", "sh")
-	m.start(t, "export TROUPE_CLIENT_CONFIG=java.properties\n"+withToken, "7777777")()
+	m.Start(t, "export TROUPE_CLIENT_CONFIG=java.properties\n"+withToken, "7777777").Kill()
 }
 
 func TestManualSecuresAClusterThatTheDoctorFindsClean(t *testing.T) {
@@ -239,9 +183,9 @@ func TestManualSecuresAClusterThatTheDoctorFindsClean(t *testing.T) {
 	const nodes = 3
 	free := slices.Collect(slices.Chunk(ports.Free(t, 5*nodes), nodes))
 	listeners, peers, nats, routes, http := free[0], free[1], free[2], free[3], free[4]
-	m := newTerminal(t, []string{"TROUPE_PASSWORD=PASSWORD", "TROUPE_NEW_PASSWORD=PASSWORD"}, []string{"a:9092", listeners[0]})
+	m := terminal.New(t, []string{"TROUPE_PASSWORD=PASSWORD", "TROUPE_NEW_PASSWORD=PASSWORD"}, []string{"a:9092", listeners[0]})
 	steps := manual.Read(t, "docs/secure/securing.md").Section(t, "secure-a-new-cluster", "sh")
-	m.run(t, steps[0].Text)
+	m.Run(t, steps[0].Text)
 	var script string
 	for i := range nodes {
 		own := strings.NewReplacer("--node-id 1", fmt.Sprint("--node-id ", i+1), "--data data", fmt.Sprint("--data data", i),
@@ -249,14 +193,14 @@ func TestManualSecuresAClusterThatTheDoctorFindsClean(t *testing.T) {
 			"a:9093", peers[i], "0.0.0.0:9092", listeners[i], "a:9092", listeners[i], "0.0.0.0:4222", nats[i], "0.0.0.0:8080", http[i])
 		script += own.Replace(strings.TrimSpace(steps[1].Text)) + " --nats-routes " + routes[i] + " &\n"
 	}
-	defer m.start(t, "{ "+script+"} | grep -c -m 3 '^ready '", "3")()
-	m.run(t, steps[2].Text)
+	defer m.Start(t, "{ "+script+"} | grep -c -m 3 '^ready '", "3").Kill()
+	m.Run(t, steps[2].Text)
 
 	// This leaves out the findings about the test's machine, which the nodes share. The exit code may be about its disk.
 	const examine = `{ troupe cluster doctor --json --bootstrap a:9092 --tls-ca tls/ca.pem --user admin || true; } |
 		jq -c 'map(.check + ": " + .text | select(test("^disks|^limits|share the host name|the advertised host") | not))'`
 	poll.NoError(t, func() error {
-		got := m.run(t, examine)
+		got := m.Run(t, examine)
 		return poll.Want(got == "[]\n", "got the findings %s, want none", got)
 	})
 }

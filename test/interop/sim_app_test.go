@@ -181,9 +181,7 @@ func consumerCommand(t *testing.T, path string) []string {
 }
 
 func checkSimApp(t *testing.T, flags string, command []string, code int, want string) {
-	if command[0] != "node" { // its test sets NODE_PATH
-		t.Parallel()
-	}
+	t.Parallel()
 	cmd := exec.Command(program.Troupe(t), slices.Concat(strings.Fields("sim app --topic orders "+flags), command)...)
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState.ExitCode() != code || !regexp.MustCompile(want).Match(out) {

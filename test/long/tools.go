@@ -46,7 +46,10 @@ func NeedJavaScript(t testing.TB, modules ...string) {
 	if err != nil {
 		Missing(t, fmt.Errorf("install node and npm for this test: %w", err))
 	}
-	t.Setenv("NODE_PATH", strings.TrimSpace(string(root)))
+	// The value is the same for all tests, and t.Setenv would keep them from running in parallel.
+	if err := os.Setenv("NODE_PATH", strings.TrimSpace(string(root))); err != nil {
+		t.Fatal(err)
+	}
 	for _, module := range modules {
 		if out, err := exec.Command("node", "-e", fmt.Sprintf("require(%q)", module)).CombinedOutput(); err != nil {
 			Missing(t, fmt.Errorf("run `npm install -g %s` for this test: %w\n%s", module, err, out))

@@ -4,6 +4,7 @@ package manual
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -46,6 +47,22 @@ func TestLinesAreSplitAsByAShell(t *testing.T) {
 		}
 		if typed, comment, _ := strings.Cut(text, " # "); lines[0].Text != typed || lines[0].Comment != comment {
 			t.Errorf("got %q with the comment %q, want %q and %q", lines[0].Text, lines[0].Comment, typed, comment)
+		}
+	}
+}
+
+func TestStatedOutputMatchesOnlyWhatItDescribes(t *testing.T) {
+	const stated = "a.b  PID2\nid …\n…\nend\n"
+	for output, want := range map[string][]string{
+		"a.b 17\nid x y\nend\n":        {"PID2", "17"},
+		" a.b   17\nid x\n1\n2\nend\n": {"PID2", "17"},
+		"axb 17\nid x\nend\n":          nil,
+		"a.b none\nid x\nend\n":        nil,
+		"a.b 17\nid x\nend\nmore\n":    nil,
+		"warning\na.b 17\nid x\nend\n": nil,
+	} {
+		if got, ok := MatchOutput(output, stated); ok != (want != nil) || !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, %t, want %q", output, got, ok, want)
 		}
 	}
 }

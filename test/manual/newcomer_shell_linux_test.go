@@ -28,8 +28,7 @@ const hangAfter = 7 * time.Minute
 //
 //   - An `sh` example must succeed. A `text` example after it is its output, with standard error.
 //   - A `go` example begins with `// Save as /tmp/FILE`, or with `// From FILE` if it quotes a file of the repository.
-//   - In output, the number of blanks does not count. … stands for any text in a line, and on a line of its own for any lines.
-//   - PID1 to PID9 in output stand for numbers, which replace them in later commands.
+//   - Output is compared by MatchOutput. The numbers for PID1 to PID9 replace these names in later commands.
 //   - `troupe serve`, `troupe local` and `make demo` run until their ready line, and continue in the background. They get a Ctrl-C when the
 //     next one starts or the page ends. Their output is standard output only.
 type newcomer struct {
@@ -50,7 +49,7 @@ func (n *newcomer) follow(examples []Example) {
 	for _, e := range examples {
 		switch {
 		case e.Language == "text" && last.Language == "sh":
-			pids, ok := matchOutput(printed, e.Text)
+			pids, ok := MatchOutput(printed, e.Text)
 			if !ok {
 				n.t.Fatalf("%s: got\n%swant\n%s", e, printed, e.Text)
 			}
@@ -86,7 +85,7 @@ func (n *newcomer) saveOrCompare(e Example) {
 	if err != nil {
 		n.t.Fatalf("%s: %v", e, err)
 	}
-	if _, ok := matchOutput(string(source), "…\n"+code+"…\n"); !ok {
+	if _, ok := MatchOutput(string(source), "…\n"+code+"…\n"); !ok {
 		n.t.Fatalf("%s: got\n%swant lines of %s", e, code, name)
 	}
 }
@@ -156,46 +155,4 @@ func (n *newcomer) start(e Example) (printed string, interrupt func()) {
 	err = cmd.Wait()
 	n.t.Fatalf("%s: %s: got %v, want a ready line:\n%s%s", e, e.Text, err, printed, &log)
 	return "", nil
-}
-
-var pidName = regexp.MustCompile(`\bPID\d\b`)
-
-// matchOutput reports whether output is what a page states, and returns the names of process ids, each followed by its number.
-func matchOutput(output, stated string) (pids []string, ok bool) {
-	squeeze := func(line string) string { return strings.Join(strings.Fields(line), " ") + "\n" }
-	var got, want strings.Builder
-	for line := range strings.Lines(output) {
-		got.WriteString(squeeze(line))
-	}
-	for line := range strings.Lines(stated) {
-		if line = squeeze(line); line == "…\n" {
-			want.WriteString(`(?:.*\n)*`)
-		} else {
-			want.WriteString(pidName.ReplaceAllString(strings.ReplaceAll(regexp.QuoteMeta(line), "…", ".*"), `(\d+)`))
-		}
-	}
-	found := regexp.MustCompile(`\A` + want.String() + `\z`).FindStringSubmatch(got.String())
-	if found == nil {
-		return nil, false
-	}
-	for i, name := range pidName.FindAllString(stated, -1) {
-		pids = append(pids, name, found[i+1])
-	}
-	return pids, true
-}
-
-func TestStatedOutputMatchesOnlyWhatItDescribes(t *testing.T) {
-	const stated = "a.b  PID2\nid …\n…\nend\n"
-	for output, want := range map[string][]string{
-		"a.b 17\nid x y\nend\n":        {"PID2", "17"},
-		" a.b   17\nid x\n1\n2\nend\n": {"PID2", "17"},
-		"axb 17\nid x\nend\n":          nil,
-		"a.b none\nid x\nend\n":        nil,
-		"a.b 17\nid x\nend\nmore\n":    nil,
-		"warning\na.b 17\nid x\nend\n": nil,
-	} {
-		if got, ok := matchOutput(output, stated); ok != (want != nil) || !slices.Equal(got, want) {
-			t.Errorf("%q: got %q, %t, want %q", output, got, ok, want)
-		}
-	}
 }

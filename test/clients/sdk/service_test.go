@@ -6,16 +6,47 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/manual"
 	"github.com/troupe/troupe/test/poll"
+	"github.com/troupe/troupe/test/program"
 )
 
 // Each round has one poison record, and half of its orders are of one customer.
 const ordersPerRound = 200
+
+func TestManualsServiceSurvivesKills(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	binary := buildService(t)
+	for name, url := range map[string]func(*cluster.Cluster) string{
+		"nats":  (*cluster.Cluster).NATS,
+		"kafka": func(c *cluster.Cluster) string { return "kafka://" + strings.Join(c.Bootstrap(), ",") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel() // it waits for the session timeout of the killed instance
+			c := cluster.Start(t, cluster.Nodes(3), cluster.Direct(), cluster.Room(0), cluster.LogLevel("warn"),
+				cluster.Set("group.initial.rebalance.delay.ms", "0"))
+			killUnderService(&world{T: t, dial: dialer(url(c))}, c, binary, url(c))
+		})
+	}
+}
+
+// buildService compiles the manual's service, which takes its cluster's URL from its first argument instead.
+func buildService(t *testing.T) (binary string) {
+	printed := manual.Read(t, "docs/build/go-sdk.md").Section(t, "a-whole-service", "go")[0].Text
+	return program.FromSource(t, map[string]string{
+		"main.go": strings.Replace(printed, `"kafka://localhost:9092"`, "url", 1),
+		"url.go":  "package main\n\nimport \"os\"\n\nvar url = os.Args[1]\n",
+	})
+}
 
 // killUnderService runs instances of the manual's service as processes. Each fault strikes just after a round of orders.
 func killUnderService(w *world, nodes *cluster.Cluster, binary, url string) {
@@ -24,7 +55,7 @@ func killUnderService(w *world, nodes *cluster.Cluster, binary, url string) {
 		w.create(c, topic, client.TopicConfig{Partitions: 3, Replicas: 3})
 	}
 	start := func() *exec.Cmd {
-		instance := exec.CommandContext(w.Context(), binary, url, "service")
+		instance := exec.CommandContext(w.Context(), binary, url)
 		instance.Stderr = os.Stderr
 		w.must(instance.Start())
 		w.Cleanup(func() { _ = instance.Wait() })

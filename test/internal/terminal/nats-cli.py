@@ -18,6 +18,8 @@ async def request(nc, args):
                 break
             if "Troupe-Error" in (m.headers or {}) or b'"error"' in m.data:
                 sys.exit(f"{args.subject}: {m.data.decode()}")
+            for name, value in (m.headers or {}).items():
+                print(f"{name}: {value}", file=sys.stderr)
             print(m.data.decode(), flush=True)
             if args.replies == 1:
                 return
