@@ -255,9 +255,14 @@ func (b *natsBackend) requestOnce(ctx context.Context, subject string, payload [
 }
 
 func (b *natsBackend) requestOnceWithin(ctx context.Context, timeout time.Duration, subject string, payload []byte, result any) error {
+	return b.exchange(ctx, timeout-attemptTimeout, attemptTimeout, subject, payload, result)
+}
+
+// exchange sends a request once, whose response is one message. wait and grace are as for withResponseTimeout.
+func (b *natsBackend) exchange(ctx context.Context, wait, grace time.Duration, subject string, payload []byte, result any) error {
 	ctx, end := b.whileConnected(ctx)
 	defer end()
-	ctx, cancel := b.withResponseTimeout(ctx, timeout-attemptTimeout, attemptTimeout)
+	ctx, cancel := b.withResponseTimeout(ctx, wait, grace)
 	defer cancel()
 	m, err := b.nc.RequestWithContext(ctx, subject, payload)
 	if err != nil {

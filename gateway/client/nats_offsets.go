@@ -45,18 +45,12 @@ func (b *natsBackend) findPositions(ctx context.Context, q positionQuery) (map[i
 			return nil, err
 		}
 	}
-	found, workers := make([]logPosition, len(partitions)), min(len(partitions), concurrentLookups)
+	found := make([]logPosition, len(partitions))
 	lookups, lookupCtx := errgroup.WithContext(ctx)
-	for first := range workers {
-		lookups.Go(func() error {
-			requester, err := b.newRequester()
-			if err != nil {
-				return err
-			}
-			defer requester.close()
-			for i := first; i < len(partitions) && err == nil; i += workers {
-				found[i], err = requester.findPosition(lookupCtx, q, partitions[i], describe)
-			}
+	lookups.SetLimit(concurrentLookups)
+	for i, p := range partitions {
+		lookups.Go(func() (err error) {
+			found[i], err = b.findPosition(lookupCtx, q, p, describe)
 			return err
 		})
 	}
@@ -71,20 +65,23 @@ func (b *natsBackend) findPositions(ctx context.Context, q positionQuery) (map[i
 }
 
 // findPosition retries until ctx ends, unless describe finds that a partition of the query does not exist.
-func (r *natsRequester) findPosition(ctx context.Context, q positionQuery, partition int32, describe func() ([]int32, error),
+func (b *natsBackend) findPosition(ctx context.Context, q positionQuery, partition int32, describe func() ([]int32, error),
 ) (none logPosition, _ error) {
 	at, operation := q.at.in(partition), q.operationIn(partition)
 	request := model.FetchRequest{Start: protocolStart(at), MaxRecords: -1, Format: model.FormatBatches}
 	if at.kind == atOffset {
 		request.Start = model.Start{From: model.FromEarliest} // only the start and the end of the log matter
 	}
+	payload, err := json.Marshal(request)
+	if err != nil {
+		return none, err
+	}
 	for n := 0; ; n++ {
-		_, end, err := r.request(ctx, protocol.LeaderFetchSubject(q.topic, partition), request, 0)
+		// The status is the whole response, so this needs no natsRequester, whose subscription takes half a MiB.
 		var status model.FetchStatus
-		if err == nil {
-			if err = json.Unmarshal(end.Data, &status); err == nil && status.Error != nil {
-				err = status.Error
-			}
+		err := b.exchange(ctx, 0, maxResponseGap, protocol.LeaderFetchSubject(q.topic, partition), payload, &status)
+		if err == nil && status.Error != nil {
+			err = status.Error
 		}
 		if err == nil {
 			offset := at.offsetWithin(status.LogStart, status.HighWatermark, status.Offset)
@@ -96,7 +93,7 @@ func (r *natsRequester) findPosition(ctx context.Context, q positionQuery, parti
 		if _, err := describe(); err != nil {
 			return none, err
 		}
-		if r.backend.backOff(ctx, n) != nil {
+		if b.backOff(ctx, n) != nil {
 			return none, wrapNATSError(operation, errors.Join(ctx.Err(), err))
 		}
 	}

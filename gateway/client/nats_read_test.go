@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -113,7 +114,13 @@ func TestOffsetsOfPartitionsAreLookedUpTogether(t *testing.T) {
 			}
 		})
 	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
 	if got := readAll(ctx, t, c); len(got) != 0 {
 		t.Errorf("got %d messages of an empty topic, want none", len(got))
+	}
+	runtime.ReadMemStats(&after)
+	if got := (after.TotalAlloc - before.TotalAlloc) / partitions; got > 256<<10 {
+		t.Errorf("got %d bytes allocated for each partition, want far less than a subscription's 512 KiB", got)
 	}
 }
