@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/aclcheck"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 func (s shell) acl() *cobra.Command {
@@ -87,6 +88,7 @@ func (s shell) aclAdd() *cobra.Command {
 			failed = errors.Join(failed, fmt.Errorf("adding `%s`: %w", showACL(acls[i]), err))
 		}
 		if len(added) > 0 {
+			propagation.AwaitACLs(c.Context(), cl)
 			failed = errors.Join(printACLs(c, r.asJSON, added), failed)
 			printWarnings(c.ErrOrStderr(), warnings)
 		}

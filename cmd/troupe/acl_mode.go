@@ -9,10 +9,12 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 const modeConfig = "authorizer.mode"
@@ -73,6 +75,7 @@ func setMode(ctx context.Context, cl *kgo.Client, mode string, force bool) error
 	if err != nil {
 		return fmt.Errorf("setting %s: %w", modeConfig, err)
 	}
+	propagation.AwaitConfigs(ctx, cl, kmsg.ConfigResourceTypeBroker, "")
 	return nil
 }
 

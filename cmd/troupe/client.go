@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/redact"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 // remote holds the flags with which the client commands connect to a cluster.
@@ -148,6 +149,16 @@ func (r *remote) asAdmin(cl *kgo.Client, err error) (*kadm.Client, error) {
 	admin := kadm.NewClient(cl)
 	admin.SetTimeoutMillis(int32(r.timeout.Milliseconds()))
 	return admin, nil
+}
+
+// awaitTopic lets all nodes learn of a new topic, for a command that can do without Kafka's protocol. So it is no error if that fails.
+func (r *remote) awaitTopic(ctx context.Context, name string) {
+	connecting, cancel := context.WithTimeout(ctx, propagation.Limit)
+	defer cancel()
+	if cl, err := r.connect(connecting); err == nil {
+		defer cl.Close()
+		propagation.AwaitTopics(ctx, cl, name)
+	}
 }
 
 // softwareVersion returns the version with only the characters that KIP-511 permits.

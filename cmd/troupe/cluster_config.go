@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/configcheck"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 // brokerConfig is a broker config that is in force with the same value and source on some nodes.
@@ -78,7 +79,8 @@ func (o *clusterConfigs) run(c *cobra.Command) error {
 	if err := convertUnits(c.ErrOrStderr(), o.set); err != nil {
 		return err
 	}
-	admin, err := o.admin(c.Context())
+	cl, err := o.connect(c.Context())
+	admin, err := o.asAdmin(cl, err)
 	if err != nil {
 		return err
 	}
@@ -92,7 +94,11 @@ func (o *clusterConfigs) run(c *cobra.Command) error {
 		return fmt.Errorf("node %s is down or does not exist; `troupe cluster status` lists the nodes", o.node)
 	}
 	if len(o.set)+len(o.unset) > 0 {
-		return o.alter(c, admin, only, nodes)
+		err := o.alter(c, admin, only, nodes)
+		if err == nil && only == nil {
+			propagation.AwaitConfigs(c.Context(), cl, kmsg.ConfigResourceTypeBroker, "")
+		}
+		return err
 	}
 	shown, err := describeBrokers(c.Context(), admin, nodes)
 	if len(shown) == 0 {

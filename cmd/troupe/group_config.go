@@ -7,9 +7,11 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 // alteredGroup is the output of group alter.
@@ -49,6 +51,7 @@ func (s shell) groupAlter() *cobra.Command {
 		if err := kafkaclient.AlterGroupConfigs(c.Context(), cl, args[0], set, unset); err != nil {
 			return fmt.Errorf("altering group %s: %w", args[0], err)
 		}
+		propagation.AwaitConfigs(c.Context(), cl, kmsg.ConfigResourceTypeGroupConfig, args[0])
 		if r.asJSON {
 			return printJSON(c.OutOrStdout(), alteredGroup{args[0], pairs(set), unset})
 		}

@@ -112,12 +112,13 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 	if !exists && p.json.keepPartition { // the default number of partitions may be too low
 		return kafkaclient.NoTopic(topic)
 	}
-	return p.produceAll(c, cl.Publisher(opts...), topic, exists, files)
+	return p.produceAll(c, cl, opts, topic, exists, files)
 }
 
 // produceAll appends the input record by record, and reports what is stored.
-func (p *producing) produceAll(c *cobra.Command, publisher client.Publisher, topic string, exists bool, files []string) error {
-	d := newDelivery(c.Context(), publisher, topic)
+func (p *producing) produceAll(c *cobra.Command, cl client.Client, opts []client.PublisherOption, topic string, exists bool,
+	files []string) error {
+	d := newDelivery(c.Context(), cl.Publisher(opts...), topic)
 	defer d.cancel()
 	in := c.InOrStdin()
 	if len(files) == 0 { // a failure is reported without waiting for the next line
@@ -137,7 +138,7 @@ func (p *producing) produceAll(c *cobra.Command, publisher client.Publisher, top
 		if err := d.send(m, from); err != nil || exists {
 			return err
 		}
-		exists, notCreated = true, p.reportCreation(c, topic, d.flush())
+		exists, notCreated = true, p.reportCreation(c, cl, topic, d.flush())
 		return notCreated
 	})
 	if notCreated != nil {

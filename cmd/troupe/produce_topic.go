@@ -29,8 +29,9 @@ func (p *producing) checkTopic(ctx context.Context, cl client.Client, topic stri
 
 // reportCreation says what became of a missing topic, given the outcome of its first record. The producer leaves the creation to the
 // cluster, as CreateTopics would bypass auto.create.topics.enable.
-func (p *producing) reportCreation(c *cobra.Command, topic string, produced error) error {
-	t, lookup := p.lookUpAgain(c.Context(), topic)
+func (p *producing) reportCreation(c *cobra.Command, cl client.Client, topic string, produced error) error {
+	p.awaitTopic(c.Context(), topic)
+	t, lookup := cl.Admin().Topic(c.Context(), topic)
 	switch {
 	case lookup == nil:
 		partitions := counted(int64(len(t.Partitions)), "partition")
@@ -52,14 +53,4 @@ func (p *producing) reportCreation(c *cobra.Command, topic string, produced erro
 			"create it with `troupe topic create %s`", topic, shellWord(topic))
 	}
 	return nil // the caller reports the record's own error
-}
-
-// lookUpAgain looks up a topic with a new client, as franz-go caches that it was missing.
-func (p *producing) lookUpAgain(ctx context.Context, topic string) (client.TopicInfo, error) {
-	cl, err := p.open(ctx)
-	if err != nil {
-		return client.TopicInfo{}, err
-	}
-	defer cl.Close()
-	return cl.Admin().Topic(ctx, topic)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 func (s shell) quota() *cobra.Command {
@@ -146,7 +147,8 @@ func (s shell) quotaChange(c *cobra.Command, done string, parse func(string) (ka
 			}
 			entry.Ops = append(entry.Ops, op)
 		}
-		admin, err := r.admin(c.Context())
+		cl, err := r.connect(c.Context())
+		admin, err := r.asAdmin(cl, err)
 		if err != nil {
 			return err
 		}
@@ -158,6 +160,7 @@ func (s shell) quotaChange(c *cobra.Command, done string, parse func(string) (ka
 		if err != nil {
 			return fmt.Errorf("changing the quotas of %s: %w", entityText(entity), err)
 		}
+		propagation.AwaitQuotas(c.Context(), cl)
 		fmt.Fprintf(c.OutOrStdout(), "%s %s for %s\n", done, counted(int64(len(entry.Ops)), "limit"), printable(entityText(entity), ""))
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 func (s shell) token() *cobra.Command {
@@ -93,7 +94,8 @@ func (s shell) tokenCreate() *cobra.Command {
 }
 
 func (r *remote) createToken(c *cobra.Command, request kadm.CreateDelegationToken, out io.Writer) (token kadm.DelegationToken, err error) {
-	admin, err := r.admin(c.Context())
+	cl, err := r.connect(c.Context())
+	admin, err := r.asAdmin(cl, err)
 	if err != nil {
 		return token, err
 	}
@@ -101,6 +103,7 @@ func (r *remote) createToken(c *cobra.Command, request kadm.CreateDelegationToke
 	if token, err = admin.CreateDelegationToken(c.Context(), request); err != nil {
 		return token, fmt.Errorf("creating a delegation token: %w", err)
 	}
+	propagation.AwaitTokens(c.Context(), cl)
 	security, err := r.securityProperties()
 	if err != nil {
 		return token, err

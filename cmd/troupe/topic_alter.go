@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/gateway/ops/queues"
 )
 
@@ -67,7 +68,7 @@ func (s shell) topicAlter() *cobra.Command {
 			return err
 		}
 		warning := keyIndexWarning(c.Context(), admin, topic, set)
-		if err := alterConfigs(c.Context(), admin, args[0], set, unset); err != nil {
+		if err := alterConfigs(c.Context(), cl, args[0], set, unset); err != nil {
 			return err
 		}
 		fmt.Fprint(c.ErrOrStderr(), warning)
@@ -80,6 +81,7 @@ func (s shell) topicAlter() *cobra.Command {
 		}
 		if partitions > 0 {
 			changed = append(changed, "partitions")
+			propagation.AwaitTopics(c.Context(), cl, args[0])
 			warnOfSkippedRecords(c.Context(), cl, args[0], c.ErrOrStderr())
 			warnOfMovedKeys(c.Context(), cl, args[0], c.ErrOrStderr())
 		}
@@ -157,12 +159,12 @@ func configChanges(set map[string]string, unset []string) (changes []kadm.AlterC
 	return changes
 }
 
-func alterConfigs(ctx context.Context, admin *kadm.Client, topic string, set map[string]string, unset []string) error {
+func alterConfigs(ctx context.Context, cl *kgo.Client, topic string, set map[string]string, unset []string) error {
 	changes := configChanges(set, unset)
 	if len(changes) == 0 {
 		return nil
 	}
-	answers, err := admin.AlterTopicConfigs(ctx, changes, topic)
+	answers, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, changes, topic)
 	if err != nil {
 		return fmt.Errorf("altering topic %s: %w", topic, err)
 	}
@@ -171,6 +173,7 @@ func alterConfigs(ctx context.Context, admin *kadm.Client, topic string, set map
 			return fmt.Errorf("altering topic %s: %w", topic, kafkaclient.SayWhy(a.Err, a.ErrMessage))
 		}
 	}
+	propagation.AwaitConfigs(ctx, cl, kmsg.ConfigResourceTypeTopic, topic)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 // createdTopic is the output of topic create for one topic.
@@ -46,7 +47,8 @@ func (s shell) topicCreate() *cobra.Command {
 		if err := prepareConfigs(c.ErrOrStderr(), msg.TopicResource, configs); err != nil {
 			return err
 		}
-		admin, err := r.admin(c.Context())
+		cl, err := r.connect(c.Context())
+		admin, err := r.asAdmin(cl, err)
 		if err != nil {
 			return err
 		}
@@ -66,6 +68,9 @@ func (s shell) topicCreate() *cobra.Command {
 			}
 		}
 		made, err := created(answers, ifNotExists, validateOnly)
+		if len(made) > 0 && !validateOnly {
+			propagation.AwaitTopics(c.Context(), cl, names...)
+		}
 		warnOfMisplacedKeys(c.ErrOrStderr(), configs, made)
 		return errors.Join(printCreated(c, r.asJSON, made), err)
 	}

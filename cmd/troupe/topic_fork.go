@@ -87,6 +87,8 @@ func (f *forking) run(ctx context.Context, out io.Writer, source, name string) e
 			}
 			forked.Partitions[p].LogStart = r.Log.Start
 		}
+	} else if f.namesBootstrap() || !f.namesListener() { // otherwise the default of --bootstrap may be another cluster
+		f.awaitTopic(ctx, name)
 	}
 	if f.asJSON {
 		return printJSON(out, forked)

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/mirror/backup"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 // restoring has the flags of a restore, and its backup.
@@ -129,11 +130,15 @@ func (r *restoring) create(ctx context.Context) error {
 		return err
 	}
 	defer cl.Close()
-	return r.backup.Restore(ctx, backup.RestoreOptions{
+	err = r.backup.Restore(ctx, backup.RestoreOptions{
 		Options: backup.Options{Client: cl, Dir: r.dir, Says: r.says, Quiet: r.asJSON},
 		Name:    r.name, ReplicationFactor: r.replicas, Configs: r.configs, Groups: r.groups, Timeout: r.timeout, Fork: r.fork,
 		SkipSchemas: r.skipSchemas, SchemaContext: r.schemaContext,
 	})
+	if err == nil {
+		propagation.AwaitTopics(ctx, cl, r.name)
+	}
+	return err
 }
 
 // fork implements backup.RestoreOptions.Fork.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/ops/aclcheck"
 	"github.com/troupe/troupe/gateway/ops/doctor"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/gateway/ops/scram"
 )
 
@@ -121,6 +122,7 @@ func (s shell) userChange(use, short, done string, exists bool) *cobra.Command {
 		if err := scram.SetPassword(c.Context(), admin, name, password); err != nil {
 			return err
 		}
+		propagation.AwaitUsers(c.Context(), cl)
 		fmt.Fprintf(c.OutOrStdout(), done, printable(name, ""))
 		printWarnings(c.ErrOrStderr(), static)
 		return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/kraft"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/gateway/ops/scram"
 )
 
@@ -138,6 +139,9 @@ func (u *userImport) store(ctx context.Context, users map[string][]msg.ScramCred
 			}
 		}
 		done = append(done, one)
+	}
+	if !u.dryRun {
+		propagation.AwaitUsers(ctx, cl)
 	}
 	return done, nil
 }

@@ -2,7 +2,8 @@ package client
 
 import "context"
 
-// Admin describes and changes a cluster. A change has been made when its call returns.
+// Admin describes and changes a cluster. A change has been made when its call returns. Over Kafka's protocol, a call that creates
+// or configures something also waits until all nodes show that, for up to a second.
 type Admin interface {
 	// Topics lists all topics except internal ones, sorted by name.
 	Topics(ctx context.Context) ([]TopicInfo, error)

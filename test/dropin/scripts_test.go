@@ -121,7 +121,7 @@ func TestScriptsWarnOfAFileWithoutASetting(t *testing.T) {
 		c := command(t, "kafka-topics --list --bootstrap-server "+at+" --command-config "+writeFile(t, text))
 		c.Stderr = &complaints
 		if out, err := c.Output(); err != nil || string(out) != "\n" || strings.Contains(complaints.String(), "has no effect") != warns {
-			t.Errorf("%q: got %v, %q and %q on standard error; want success, no topics, and a warning: %v", text, err, out, &complaints, warns)
+			t.Errorf("%q: got %v, %q and the errors %q; want success, no topics, and a warning: %v", text, err, out, &complaints, warns)
 		}
 	}
 }

@@ -76,7 +76,7 @@ var arrows = []struct {
 	{"gateway/mirror/linkapi", []string{"actors/msg"}},
 	{"gateway/mirror", append([]string{"gateway/mirror", "gateway/ops", "gateway/client", "gateway/schema"}, belowProtocols...)},
 	{"gateway/ops/anygroup", nil},
-	{"gateway/ops/propagation", nil},
+	{"gateway/ops/propagation", []string{"actors/clock"}},
 	{"gateway/ops/shellword", nil},
 	{"gateway/ops/deletion", append([]string{"gateway/ops/kafkaclient", "gateway/schema/catalog"}, belowProtocols...)},
 	{"gateway/ops/clusterhealth", []string{"actors/msg", "actors/configs", "actors/nodehealth", "coordinator/metadata",

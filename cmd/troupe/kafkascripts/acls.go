@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/aclcheck"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 // aclResource is the resource of an ACL, or a filter for resources.
@@ -170,6 +171,9 @@ func (c *call) addACLs(ctx context.Context, given aclSet) error {
 	}
 	for _, result := range response.Results {
 		err = cmp.Or(err, responseError(result.ErrorCode, result.ErrorMessage))
+	}
+	if err == nil {
+		propagation.AwaitACLs(ctx, c.client)
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 const configsFlags = "describe alter all entity-type= entity-name= entity-default topic= broker= group= user= client= add-config= " +
@@ -151,6 +152,9 @@ func (c *call) alterConfigs(ctx context.Context, e entity, changes map[string]*s
 	}
 	for _, r := range response.Resources {
 		err = cmp.Or(err, responseError(r.ErrorCode, r.ErrorMessage))
+	}
+	if ofOneNode := strings.HasPrefix(e.kind, "broker") && e.name != ""; err == nil && !ofOneNode {
+		propagation.AwaitConfigs(ctx, c.client, resource.ResourceType, e.name)
 	}
 	return err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/gateway/ops/scram"
 )
 
@@ -57,6 +58,7 @@ func (c *call) alterClient(ctx context.Context, e entity, changes map[string]*st
 		if err := c.alterCredential(ctx, e.name, m, value); err != nil {
 			return err
 		}
+		propagation.AwaitUsers(ctx, c.client)
 	}
 	return nil
 }
@@ -68,6 +70,9 @@ func (c *call) alterQuotas(ctx context.Context, quotas kadm.AlterClientQuotaEntr
 	results, err := c.admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{quotas})
 	for _, r := range results {
 		err = cmp.Or(err, brokerError(r.Err, r.ErrMessage))
+	}
+	if err == nil {
+		propagation.AwaitQuotas(ctx, c.client)
 	}
 	return err
 }

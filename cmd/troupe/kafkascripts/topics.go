@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
 const topicsFlags = "list describe create alter delete topic= partitions= replication-factor= config= if-exists if-not-exists " +
@@ -86,6 +87,7 @@ func (c *call) createTopic(ctx context.Context) error {
 		ReplicationFactor: int16(replicas), ReplicaAssignment: assignment}, configs)
 	switch {
 	case err == nil:
+		propagation.AwaitTopics(ctx, c.client, name)
 		c.printf("Created topic %s.\n", name)
 	case !errors.Is(err, kerr.TopicAlreadyExists):
 		return err
@@ -170,6 +172,7 @@ func (c *call) visitTopics(ctx context.Context, action string) error {
 		case "alter":
 			r, failed := c.admin.UpdatePartitions(ctx, partitions, t.Topic)
 			err = cmp.Or(err, failed, brokerError(r[t.Topic].Err, r[t.Topic].ErrMessage))
+			propagation.AwaitTopics(ctx, c.client, t.Topic)
 		case "delete":
 			r, failed := c.admin.DeleteTopic(ctx, t.Topic)
 			err = cmp.Or(err, brokerError(failed, r.ErrMessage))

@@ -5,5 +5,5 @@
 // that has acknowledged the change.
 //
 // They never fail, since the change has been made, and need no controller. A node that returns an error is left out, and one that hangs
-// or stays behind costs a second. The SDK and the commands share the package, so it imports nothing of this repository.
+// or stays behind costs a second. The SDK and the commands share the package.
 package propagation

@@ -8,11 +8,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
+// Limit bounds each wait.
+const Limit = time.Second
+
 const (
-	// limit bounds the whole wait, and pause separates its rounds.
-	limit, pause = time.Second, 5 * time.Millisecond
+	// pause separates the rounds of a wait.
+	pause = 5 * time.Millisecond
 	// requestTimeout ends a request that has outlasted the wait. To cancel it, franz-go closes a connection that other calls share.
 	requestTimeout = 30 * time.Second
 )
@@ -59,15 +64,50 @@ func AwaitConfigs(ctx context.Context, cl *kgo.Client, kind kmsg.ConfigResourceT
 	})
 }
 
+// AwaitACLs waits until the nodes agree on all ACLs.
+func AwaitACLs(ctx context.Context, cl *kgo.Client) {
+	awaitSameResponse(ctx, cl, func() kmsg.Request {
+		return &kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
+	})
+}
+
+// AwaitUsers waits until the nodes agree on the SCRAM users and their mechanisms. No response shows that a password has changed.
+func AwaitUsers(ctx context.Context, cl *kgo.Client) {
+	awaitSameResponse(ctx, cl, func() kmsg.Request { return kmsg.NewPtrDescribeUserSCRAMCredentialsRequest() })
+}
+
+// AwaitTokens waits until the nodes agree on the delegation tokens that the client may see.
+func AwaitTokens(ctx context.Context, cl *kgo.Client) {
+	awaitSameResponse(ctx, cl, func() kmsg.Request { return kmsg.NewPtrDescribeDelegationTokenRequest() })
+}
+
+// AwaitQuotas waits until the nodes agree on all quotas.
+func AwaitQuotas(ctx context.Context, cl *kgo.Client) {
+	awaitSameResponse(ctx, cl, func() kmsg.Request { return kmsg.NewPtrDescribeClientQuotasRequest() })
+}
+
+// awaitSameResponse is for responses that have nothing of the node itself, and whose lists are sorted.
+func awaitSameResponse(ctx context.Context, cl *kgo.Client, request func() kmsg.Request) {
+	await(ctx, cl, func(ctx context.Context, node *kgo.Broker) ([]string, error) {
+		r, err := node.Request(ctx, request())
+		if err != nil {
+			return nil, err
+		}
+		r.SetVersion(r.MaxVersion()) // nodes of different releases may use different ones
+		return []string{string(r.AppendTo(nil))}, nil
+	})
+}
+
 // question returns what a node knows, in any order.
 type question func(ctx context.Context, node *kgo.Broker) (facts []string, _ error)
 
 func await(ctx context.Context, cl *kgo.Client, ask question) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, Limit)
 	defer cancel()
 	nodes := cl.DiscoveredBrokers()
 	for len(nodes) > 1 && ctx.Err() == nil && !agree(ctx, nodes, ask) {
-		time.Sleep(pause)
+		clock.Sleep(ctx, clock.System(), pause)
 	}
 }
 

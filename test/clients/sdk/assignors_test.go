@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 )
 
-func aMemberWithoutACommonAssignorIsToldWhatToDo(t *testing.T, w *world) {
+func aMemberWithoutACommonAssignorGetsTheRemedy(t *testing.T, w *world) {
 	if !w.isKafka() {
 		t.Skip("only the members of Kafka's classic protocol have to agree on an assignor")
 	}

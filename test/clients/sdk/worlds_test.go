@@ -114,7 +114,7 @@ var behaviour = []struct {
 	{"a publisher goes on with a topic that is made again", aPublisherGoesOnWithATopicThatIsMadeAgain},
 	{"a topic is deleted", aTopicIsDeleted},
 	{"a deleted topic holds nobody up", aDeletedTopicHoldsNobodyUp},
-	{"a member without a common assignor is told what to do", aMemberWithoutACommonAssignorIsToldWhatToDo},
+	{"a member without a common assignor gets the remedy", aMemberWithoutACommonAssignorGetsTheRemedy},
 	{"what no group can be", whatNoGroupCanBe},
 	{"options that are not positive are the defaults", optionsThatAreNotPositiveAreTheDefaults},
 	{"a transaction is seen as a whole", aTransactionIsSeenAsAWhole},
