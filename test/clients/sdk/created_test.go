@@ -180,6 +180,32 @@ func (c creation) try(u user, change func(user) error, late bool) (waited time.D
 	return waited, err
 }
 
+// CreateQueue changes nothing, and so waits for no node, if it finds the topics that another instance has just created.
+func TestWorkerFindsTheNewTopicOfAnotherInstance(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	l := startLagging(t)
+	u, other := l.user(t, "kafka://"+l.fast.Kafka, "new"), l.user(t, "nats://"+l.fast.NATS, "new")
+	u.must(client.SetGroupConfigs(u.ctx(), u.Client, u.name, map[string]string{"share.auto.offset.reset": "earliest"}))
+	u.must(createTopic(other))
+	ctx, stop := context.WithCancel(u.ctx())
+	defer stop()
+	ended := make(chan error)
+	const workers = 6 // their lookups go to all nodes
+	for range workers {
+		go func() {
+			ended <- client.RunWorker(ctx, u.Client, u.name, []string{u.name},
+				func(context.Context, client.Job) error { stop(); return nil })
+		}()
+	}
+	u.must(publishOne(other))
+	for range workers {
+		if err := <-ended; err != nil {
+			t.Errorf("got %v, want a worker that runs", err)
+		}
+	}
+}
+
 // The cluster of the table creates no topics by itself, as a use that comes too early would do that.
 func TestTopicThatProduceHasCreatedCanBeReadAtOnce(t *testing.T) {
 	long.Test(t)
