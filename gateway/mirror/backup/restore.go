@@ -19,6 +19,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -121,6 +122,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	}
 	r.staging = kadm.TopicDetail{Topic: staging, ID: responses[staging].ID}
 	defer func() { err = errors.Join(err, r.deleteStaging(ctx)) }()
+	propagation.AwaitTopics(ctx, r.Client, staging)
 	if err := r.lookUpStaging(ctx); err != nil {
 		return err
 	}

@@ -98,6 +98,8 @@ var creations = []creation{
 		return u.shows("topic describe known --configs", "987654"+u.number())
 	}},
 	{name: "a fork is described", given: []string{"topic create NAME.source"}, command: "topic fork NAME.source NAME", use: describeTopic},
+	{name: "a restored topic is described", given: []string{"topic backup known --to DIR/NAME"},
+		command: "topic restore DIR/NAME --as NAME", use: describeTopic},
 	{name: "a schema is found", command: "schema register NAME-value DIR/text.avsc", use: func(u user) error {
 		return u.run(u.slow, "schema get NAME-value")
 	}},
