@@ -27,6 +27,8 @@ type reader struct {
 	printed string
 	// jobs has the programs that a later step needs.
 	jobs []terminal.Job
+	// atEnd runs after the page, while its jobs are not killed yet.
+	atEnd func()
 }
 
 type settings struct {
@@ -60,10 +62,11 @@ func newReader(t *testing.T, s settings) *reader {
 	env := []string{"TROUPE_BOOTSTRAP=" + clients[0], "TROUPE_OPERATOR=" + http[0], "TROUPE_REGISTRY=http://" + http[0],
 		"NATS_URL=nats://" + nats[0], "LC_ALL=C.UTF-8"}
 	renames := []string{"localhost:9092", clients[0], "localhost:4222", nats[0], "localhost:8080", http[0]}
-	return &reader{Terminal: terminal.New(t, env, renames), t: t, settings: s}
+	return &reader{Terminal: terminal.New(t, env, renames), t: t, settings: s, atEnd: func() {}}
 }
 
 func (r *reader) follow(blocks []Block) {
+	defer func() { r.atEnd() }()
 	for _, b := range blocks {
 		if b.step != nil {
 			r.t.Log(b)

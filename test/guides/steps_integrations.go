@@ -68,6 +68,7 @@ func (r *reader) startPostgreSQL() {
 		if [ $UID = 0 ]; then chown nobody .; as="setpriv --reuid=nobody"; fi # PostgreSQL does not run as root
 		$as $bin/initdb --username postgres --no-sync data
 		exec $as $bin/postgres -D data -h $PGHOST -k '' -c wal_level=logical`, dir), "")
+	r.atEnd = func() { r.interrupt(server) } // a kill would leave its shared memory behind
 	r.await(server, "psql postgres -c 'CREATE DATABASE shop'")
 }
 
