@@ -5,6 +5,7 @@ package interop
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -16,17 +17,21 @@ import (
 
 func TestManualSetsUpATeam(t *testing.T) {
 	long.NeedCommands(t, "kcat")
-	users, listener := filepath.Join(t.TempDir(), "users"), ports.Free(t, 1)[0]
+	users, listeners, peers := filepath.Join(t.TempDir(), "users"), ports.Free(t, 3), ports.Free(t, 3)
 	if err := os.WriteFile(users, []byte("admin:password-of-all"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	node := process.Start(t, process.Listeners("SASL_PLAINTEXT="+listener), process.Args("--users", users, "--super-users", "admin",
-		"--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1",
-		"--set", "max.transactional.ids.per.coordinator=4", "--set", "max.schema.subjects=8"))
+	var nodes []*process.Node // the recipe requires three replicas
+	for i, listener := range listeners {
+		nodes = append(nodes, process.Start(t, process.Listeners("SASL_PLAINTEXT="+listener), process.Args("--node-id", strconv.Itoa(i+1),
+			"--peer", peers[i], "--seeds", peers[0], "--users", users, "--super-users", "admin",
+			"--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1",
+			"--set", "max.transactional.ids.per.coordinator=4", "--set", "max.schema.subjects=8")))
+	}
+	node, listener := nodes[0], listeners[0]
 	m := terminal.New(t, []string{"TROUPE_BOOTSTRAP=" + listener, "TROUPE_OPERATOR=" + node.HTTP, "TROUPE_REGISTRY=http://" + node.HTTP,
 		"TROUPE_USER=admin", "TROUPE_PASSWORD=password-of-all", "TROUPE_NEW_PASSWORD=password-of-all"}, nil)
 	recipe := example(t, "secure/teams", "set-up-a-team", "sh")
-	recipe = strings.ReplaceAll(recipe, "replication.factor=3", "replication.factor=1") // for a single node
 	m.Run(t, recipe+strings.ReplaceAll(recipe, "shop", "hr"))
 
 	m.Env = append(m.Env, "TROUPE_USER=shop")
@@ -59,7 +64,7 @@ func TestManualSetsUpATeam(t *testing.T) {
 		t.Errorf("the lists of another team: got %s, want nothing of shop", got)
 	}
 	const line = `"principal":"User:shop","client":"127.0.0.1","client_id":"troupe","action":"create-topic"`
-	if got := node.Log(); !strings.Contains(got, line) {
+	if got := nodes[0].Log() + nodes[1].Log() + nodes[2].Log(); !strings.Contains(got, line) {
 		t.Errorf("got the log %s, want %s in it", got, line)
 	}
 }

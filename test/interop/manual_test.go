@@ -22,21 +22,18 @@ import (
 
 func TestExamplesOfTheManualWork(t *testing.T) {
 	long.Test(t)
-	nats := ports.Free(t, 1)[0]
-	node := process.Start(t, process.Args("--nats", nats, "--set", "offsets.topic.num.partitions=1",
-		"--set", "transaction.state.log.num.partitions=1", "--set", "group.initial.rebalance.delay.ms=0"))
-	env := []string{"TROUPE_BOOTSTRAP=" + node.Bootstrap, "TROUPE_OPERATOR=" + node.HTTP, "NATS_URL=nats://" + nats,
-		"TROUPE_NEW_PASSWORD=a long password"}
-	m := terminal.New(t, env, []string{"localhost:9092", node.Bootstrap, "localhost:8080", node.HTTP, "localhost:4222", nats})
-	t.Run("rest-api", func(t *testing.T) { runRESTExamples(t, apart(m, "rest")) })
-	t.Run("nats-api", func(t *testing.T) { runNATSExamples(t, apart(m, "nats")) })
-	t.Run("recipes", func(t *testing.T) { runRecipes(t, m) })
-}
-
-// apart returns a terminal whose examples have a topic and a group of their own.
-func apart(m terminal.Terminal, suffix string) terminal.Terminal {
-	m.Renames = append([]string{"orders", "orders_" + suffix, "billing", "billing_" + suffix}, m.Renames...)
-	return m
+	for name, run := range map[string]func(*testing.T, terminal.Terminal){
+		"rest-api": runRESTExamples, "nats-api": runNATSExamples, "recipes": runRecipes,
+	} {
+		t.Run(name, func(t *testing.T) {
+			nats := ports.Free(t, 1)[0]
+			node := process.Start(t, process.Args("--nats", nats, "--set", "offsets.topic.num.partitions=1",
+				"--set", "transaction.state.log.num.partitions=1", "--set", "group.initial.rebalance.delay.ms=0"))
+			env := []string{"TROUPE_BOOTSTRAP=" + node.Bootstrap, "TROUPE_OPERATOR=" + node.HTTP, "NATS_URL=nats://" + nats,
+				"TROUPE_NEW_PASSWORD=a long password"}
+			run(t, terminal.New(t, env, []string{"localhost:9092", node.Bootstrap, "localhost:8080", node.HTTP, "localhost:4222", nats}))
+		})
+	}
 }
 
 // example returns the text of a section's first example in a language.
@@ -61,7 +58,7 @@ func runPage(t *testing.T, m terminal.Terminal, path string, special map[string]
 		case e.Language == "sh":
 			output = m.Run(t, e.Text)
 		case e.Language == "json":
-			if got, want := withoutTimes(t, output), withoutTimes(t, m.Renamed(e.Text)); !reflect.DeepEqual(got, want) {
+			if got, want := withoutTimes(t, output), withoutTimes(t, e.Text); !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: got %s, want %s", e, output, e.Text)
 			}
 		}
