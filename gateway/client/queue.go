@@ -43,8 +43,8 @@ const (
 	defaultBatchBytes, letterRoom = 1048588, 4 << 10
 	// newTopicPause is the pause before asking again for a topic that another client has just created.
 	newTopicPause = 50 * time.Millisecond
-	// withdrawalTimeout is how long a call that has failed or was cancelled tries to undo its last step.
-	withdrawalTimeout = 2 * time.Second
+	// lastStepsGrace is how long a call that was cancelled between its last two steps tries to finish them.
+	lastStepsGrace = 2 * time.Second
 )
 
 // CreateQueue sets up a queue: a topic and a share group with its name, the topic dlq.NAME, and the staging topic NAME.delayed. Unlike
@@ -132,7 +132,8 @@ func (s queueSetup) run(ctx context.Context) error {
 // ensureStaging gives the topic of the jobs, which has these configs, its staging topic.
 //
 // A staging partition's leader rejects jobs until it knows the consent of their topic. Nodes apply changes in order, so a new staging topic
-// comes second. Programs take the consent as the sign of a whole queue, so it is withdrawn if the creation fails.
+// comes second. Programs take the consent as the sign of a whole queue, so a cancelled call finishes both steps. The consent is withdrawn
+// only if the creation is rejected, since another instance that succeeds relies on it.
 func (s queueSetup) ensureStaging(ctx context.Context, name string, wanted TopicConfig, jobConfigs map[string]string) error {
 	consent := map[string]string{due.SourceConfig: name}
 	if _, err := DescribeTopic(ctx, s.client, name); !errors.Is(err, ErrUnknownTopic) || jobConfigs[due.SourceConfig] == name {
@@ -141,15 +142,16 @@ func (s queueSetup) ensureStaging(ctx context.Context, name string, wanted Topic
 		}
 		return s.changeJobTopic(ctx, jobConfigs, consent)
 	}
-	err := s.changeJobTopic(ctx, jobConfigs, consent)
-	if err == nil {
-		err = s.ensureTopicWithRole(ctx, name, wanted, due.TargetConfig)
+	steps, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { s.cfg.clock.AfterFunc(lastStepsGrace, cancel) })()
+	if err := s.changeJobTopic(steps, jobConfigs, consent); err != nil {
+		return err
 	}
-	if err != nil {
-		withdrawal, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawalTimeout)
-		defer cancel()
-		if t, _ := DescribeTopic(withdrawal, s.client, name); t.Configs[due.TargetConfig] != s.name { // another instance may have made it
-			_ = s.changeJobTopic(withdrawal, consent, map[string]string{due.SourceConfig: ""}) // a repeat completes the queue either way
+	err := s.ensureTopicWithRole(steps, name, wanted, due.TargetConfig)
+	if rejection, ok := errors.AsType[*Error](err); ok && !rejection.Retriable {
+		if t, _ := DescribeTopic(steps, s.client, name); t.Configs[due.TargetConfig] != s.name { // another instance may have made it
+			_ = s.changeJobTopic(steps, consent, map[string]string{due.SourceConfig: ""}) // a repeat completes the queue either way
 		}
 	}
 	return err

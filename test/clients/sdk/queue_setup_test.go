@@ -26,24 +26,36 @@ func halfAQueueNamesNoStagingTopic(t *testing.T, w *world) {
 	w.failsWith("a queue whose last topic is taken", client.CreateQueue(w.ctx(), c, name, client.QueueConfig{}), client.ErrTopicExists)
 	same(t, "the staging topic of half a queue", staging(), "")
 	w.deleteTopic(c, name+".delayed")
-	w.failsWith("a queue whose last topic is refused", client.CreateQueue(w.ctx(), refusingStaging{c}, name, client.QueueConfig{}),
+	refused := beforeStaging{c, func(topic *client.TopicConfig) { topic.Configs = map[string]string{"retention.ms": "invalid"} }}
+	w.failsWith("a queue whose last topic is refused", client.CreateQueue(w.ctx(), refused, name, client.QueueConfig{}),
 		client.ErrInvalidConfig)
 	same(t, "the staging topic after a refusal", staging(), "")
+	// A cancelled call that undid its steps would also undo those of another instance.
+	ctx, cancel := context.WithCancel(w.ctx())
+	defer cancel()
+	_ = client.CreateQueue(ctx, beforeStaging{c, func(*client.TopicConfig) { cancel() }}, name, client.QueueConfig{})
+	same(t, "the staging topic after a late cancellation", staging(), name+".delayed")
 	w.must(client.CreateQueue(w.ctx(), c, name, client.QueueConfig{}))
 	same(t, "the staging topic of the queue", staging(), name+".delayed")
 }
 
-// refusingStaging is a client that can't create staging topics.
-type refusingStaging struct{ client.Client }
+// beforeStaging is a client that calls a function before it creates a staging topic.
+type beforeStaging struct {
+	client.Client
+	do func(*client.TopicConfig)
+}
 
-type refusingAdmin struct{ client.Admin }
+type stagingAdmin struct {
+	client.Admin
+	before func(*client.TopicConfig)
+}
 
-func (c refusingStaging) Unwrap() client.Client { return c.Client }
-func (c refusingStaging) Admin() client.Admin   { return refusingAdmin{c.Client.Admin()} }
+func (c beforeStaging) Unwrap() client.Client { return c.Client }
+func (c beforeStaging) Admin() client.Admin   { return stagingAdmin{c.Client.Admin(), c.do} }
 
-func (a refusingAdmin) CreateTopic(ctx context.Context, name string, c client.TopicConfig) error {
+func (a stagingAdmin) CreateTopic(ctx context.Context, name string, c client.TopicConfig) error {
 	if strings.HasSuffix(name, ".delayed") {
-		c.Configs = map[string]string{"retention.ms": "invalid"}
+		a.before(&c)
 	}
 	return a.Admin.CreateTopic(ctx, name, c)
 }
