@@ -2,10 +2,14 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sort"
+	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,7 +21,14 @@ type kafkaAdmin struct {
 	cfg   *config
 	franz *kgo.Client
 	cl    *kadm.Client // uses franz
+	// changed is when the last change of a topic's existence or size ended, by the machine's clock, as franz-go's cache has it.
+	changed atomic.Pointer[time.Time]
 }
+
+// adminMetadataAge is how old the metadata may be that an admin call uses.
+const adminMetadataAge = 50 * time.Millisecond
+
+func (a *kafkaAdmin) noteChange() { a.changed.Store(new(time.Now())) }
 
 // wrapBrokerError returns wrapError(operation, err), with the broker's own error message if there is one.
 func wrapBrokerError(operation string, err error, message string) error {
@@ -56,11 +67,21 @@ func topicInfo(name string, t kmsg.MetadataResponseTopic) TopicInfo {
 	return info
 }
 
+// Topic uses franz-go's cache, since programs call it for each message or query, but not for a missing topic or after its own change.
 func (a *kafkaAdmin) Topic(ctx context.Context, name string) (TopicInfo, error) {
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
+	operation := "looking up topic " + name
+	if changed := a.changed.Load(); changed == nil || time.Since(*changed) > adminMetadataAge {
+		t, err := onlyTopic(a.franz.RequestCachedMetadata(ctx, topicRequest(name), adminMetadataAge))
+		if err == nil {
+			return topicInfo(name, t), nil
+		} else if !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			return TopicInfo{}, wrapError(operation, err)
+		}
+	}
 	d, err := a.describe(ctx, name)
-	return d.TopicInfo, wrapError("looking up topic "+name, err)
+	return d.TopicInfo, wrapError(operation, err)
 }
 
 // describe returns a topic without its configs. It does not use franz-go's cache of metadata, which may say that a new topic is missing, or
@@ -74,6 +95,7 @@ func (a *kafkaAdmin) describe(ctx context.Context, name string) (TopicDetails, e
 }
 
 func (a *kafkaAdmin) CreateTopic(ctx context.Context, name string, c TopicConfig) error {
+	defer a.noteChange()
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
 	partitions, replicas := c.Partitions, c.Replicas
@@ -97,6 +119,7 @@ func (a *kafkaAdmin) CreateTopic(ctx context.Context, name string, c TopicConfig
 }
 
 func (a *kafkaAdmin) DeleteTopic(ctx context.Context, name string) error {
+	defer a.noteChange()
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
 	response, err := changeDetached(ctx, func(ctx context.Context) (kadm.DeleteTopicResponse, error) {
@@ -106,6 +129,7 @@ func (a *kafkaAdmin) DeleteTopic(ctx context.Context, name string) error {
 }
 
 func (a *kafkaAdmin) AddPartitions(ctx context.Context, topic string, total int32) error {
+	defer a.noteChange()
 	ctx, cancel := a.cfg.withTimeout(ctx)
 	defer cancel()
 	operation := fmt.Sprintf("giving topic %s %d partitions", topic, total)

@@ -37,7 +37,7 @@ func connectKafka(ctx context.Context, hosts []string, cfg *config) (backend, er
 	b := &kafkaBackend{cfg: cfg, seeds: seeds{all: hosts}, nodes: newLiveNodes(*cfg)}
 	cfg.dial = b.nodes.dial
 	// Callers that change a topic often ask for its metadata right after.
-	cl, err := b.connect(ctx, kgo.MetadataMinAge(50*time.Millisecond))
+	cl, err := b.connect(ctx, kgo.MetadataMinAge(adminMetadataAge))
 	if err != nil {
 		b.nodes.close()
 		return nil, err

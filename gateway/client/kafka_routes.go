@@ -55,10 +55,18 @@ func (c *kafkaRoutes) request(ctx context.Context, cl *kgo.Client, topic string)
 }
 
 // requestTopic asks any node for the metadata of a topic.
-func requestTopic(ctx context.Context, cl *kgo.Client, topic string) (none kmsg.MetadataResponseTopic, _ error) {
+func requestTopic(ctx context.Context, cl *kgo.Client, topic string) (kmsg.MetadataResponseTopic, error) {
+	return onlyTopic(topicRequest(topic).RequestWith(ctx, cl))
+}
+
+func topicRequest(topic string) *kmsg.MetadataRequest {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-	response, err := request.RequestWith(ctx, cl)
+	return request
+}
+
+// onlyTopic returns the topic of the response to a topicRequest.
+func onlyTopic(response *kmsg.MetadataResponse, err error) (none kmsg.MetadataResponseTopic, _ error) {
 	if err != nil {
 		return none, err
 	}
