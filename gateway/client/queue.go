@@ -132,11 +132,11 @@ func (s queueSetup) run(ctx context.Context) error {
 // ensureStaging gives the topic of the jobs, which has these configs, its staging topic.
 //
 // A staging partition's leader rejects jobs until it knows the consent of their topic. Nodes apply changes in order, so a new staging topic
-// comes second. Programs take the consent as the sign of a whole queue, so a cancelled call finishes both steps. The consent is withdrawn
-// only if the creation is rejected, since another instance that succeeds relies on it.
+// comes second. Programs take the consent as the sign of a whole queue, so a cancelled call finishes both steps, and a rejected one
+// withdraws the consent. Another instance may succeed meanwhile, so each looks at the other's change after it has made its own.
 func (s queueSetup) ensureStaging(ctx context.Context, name string, wanted TopicConfig, jobConfigs map[string]string) error {
 	consent := map[string]string{due.SourceConfig: name}
-	if _, err := DescribeTopic(ctx, s.client, name); !errors.Is(err, ErrUnknownTopic) || jobConfigs[due.SourceConfig] == name {
+	if _, err := DescribeTopic(ctx, s.client, name); !errors.Is(err, ErrUnknownTopic) {
 		if err := s.ensureTopicWithRole(ctx, name, wanted, due.TargetConfig); err != nil {
 			return err
 		}
@@ -149,9 +149,18 @@ func (s queueSetup) ensureStaging(ctx context.Context, name string, wanted Topic
 		return err
 	}
 	err := s.ensureTopicWithRole(steps, name, wanted, due.TargetConfig)
-	if rejection, ok := errors.AsType[*Error](err); ok && !rejection.Retriable {
-		if t, _ := DescribeTopic(steps, s.client, name); t.Configs[due.TargetConfig] != s.name { // another instance may have made it
-			_ = s.changeJobTopic(steps, consent, map[string]string{due.SourceConfig: ""}) // a repeat completes the queue either way
+	if err == nil {
+		jobs, err := s.awaitTopic(steps, s.name)
+		if err != nil {
+			return err
+		}
+		return s.changeJobTopic(steps, jobs.Configs, consent)
+	}
+	if rejection, ok := errors.AsType[*Error](err); ok && !rejection.Retriable && jobConfigs[due.SourceConfig] != name {
+		// If one of these steps fails, a repeat completes the queue.
+		_ = s.changeJobTopic(steps, consent, map[string]string{due.SourceConfig: ""})
+		if t, _ := DescribeTopic(steps, s.client, name); t.Configs[due.TargetConfig] == s.name {
+			_ = s.changeJobTopic(steps, nil, consent)
 		}
 	}
 	return err

@@ -39,6 +39,31 @@ func halfAQueueNamesNoStagingTopic(t *testing.T, w *world) {
 	same(t, "the staging topic of the queue", staging(), name+".delayed")
 }
 
+func aRejectedQueueLeavesThatOfAnotherInstanceWhole(t *testing.T, w *world) {
+	t.Parallel()
+	c, name := w.connect(), fmt.Sprint("queue.", w.number.Add(1))
+	hasConsented, isRejected := make(chan struct{}), make(chan struct{})
+	var instances sync.WaitGroup
+	late := beforeStaging{w.connect(), func(*client.TopicConfig) {
+		close(hasConsented)
+		<-isRejected
+	}}
+	var lateErr error
+	invalid := beforeStaging{c, func(topic *client.TopicConfig) {
+		instances.Go(func() { lateErr = client.CreateQueue(w.ctx(), late, name, client.QueueConfig{}) })
+		<-hasConsented
+		topic.Configs = map[string]string{"retention.ms": "invalid"}
+	}}
+	rejection := client.CreateQueue(w.ctx(), invalid, name, client.QueueConfig{})
+	close(isRejected)
+	instances.Wait()
+	w.failsWith("the instance with an invalid config", rejection, client.ErrInvalidConfig)
+	w.must(lateErr)
+	topic, err := client.DescribeTopic(w.ctx(), c, name)
+	w.must(err)
+	same(t, "the staging topic of the queue", topic.Configs["troupe.delay.source"], name+".delayed")
+}
+
 // beforeStaging is a client that calls a function before it creates a staging topic.
 type beforeStaging struct {
 	client.Client
