@@ -151,19 +151,30 @@ func (s queueSetup) ensureStaging(ctx context.Context, name string, wanted Topic
 	err := s.ensureTopicWithRole(steps, name, wanted, due.TargetConfig)
 	if err == nil {
 		jobs, err := s.awaitTopic(steps, s.name)
-		if err != nil {
+		if err != nil || len(jobs.Configs) == 0 { // without DescribeConfigs, it can't tell
 			return err
 		}
 		return s.changeJobTopic(steps, jobs.Configs, consent)
 	}
 	if rejection, ok := errors.AsType[*Error](err); ok && !rejection.Retriable && jobConfigs[due.SourceConfig] != name {
-		// If one of these steps fails, a repeat completes the queue.
-		_ = s.changeJobTopic(steps, consent, map[string]string{due.SourceConfig: ""})
-		if t, _ := DescribeTopic(steps, s.client, name); t.Configs[due.TargetConfig] == s.name {
-			_ = s.changeJobTopic(steps, nil, consent)
-		}
+		s.withdrawConsent(steps, name)
 	}
 	return err
+}
+
+// withdrawConsent undoes the consent unless another instance has made the staging topic. If a step fails, a repeat completes the queue.
+func (s queueSetup) withdrawConsent(ctx context.Context, staging string) {
+	isWhole := func() bool {
+		t, _ := DescribeTopic(ctx, s.client, staging)
+		return t.Configs[due.TargetConfig] == s.name
+	}
+	if isWhole() {
+		return
+	}
+	_ = s.changeJobTopic(ctx, nil, map[string]string{due.SourceConfig: ""})
+	if isWhole() {
+		_ = s.changeJobTopic(ctx, nil, map[string]string{due.SourceConfig: staging})
+	}
 }
 
 // groupConfigs returns the configs that were set for the group, or nil if a node of release 0.6.0 can't tell them over NATS.
