@@ -112,6 +112,8 @@ type options struct {
 	beside *Cluster
 	// tiered gives the nodes a bucket, and points has them take restore points.
 	tiered, points bool
+	// clocksAgree gives the nodes of a scenario the same time of day.
+	clocksAgree bool
 	// configs replace static broker configs.
 	configs map[string]string
 }

@@ -36,6 +36,7 @@ type dayClient struct {
 
 // How long a handler takes.
 const (
+	bulkRecord    = 100 * time.Microsecond
 	quickRecord   = 2 * time.Millisecond
 	backlogRecord = 50 * time.Millisecond
 	// slowRecord is longer than a REST consumer's time to finish, and shorter than all timeouts of the manual.
@@ -52,8 +53,9 @@ func (c *dayClient) handle(ctx context.Context, partition int32, offset int64, v
 // handleJob is handle with the delivery count of a job.
 func (c *dayClient) handleJob(ctx context.Context, partition int32, offset int64, value []byte, attempt int) error {
 	d := c.day
-	r := &receipt{client: c.seen, partition: partition, offset: offset, id: idOf(value), attempt: attempt, span: instant(d.now())}
-	err := sim.Work(context.WithoutCancel(ctx), d.nextHandlingTime())
+	r := &receipt{client: c.seen, partition: partition, offset: offset, id: idAt(offset, value), attempt: attempt,
+		span: instant(d.now())}
+	err := sim.Work(context.WithoutCancel(ctx), d.nextHandlingTime(value))
 	r.to = d.now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -63,7 +65,7 @@ func (c *dayClient) handleJob(ctx context.Context, partition int32, offset int64
 	}
 	c.seen.receipts = append(c.seen.receipts, r)
 	d.handled[r.id] = true
-	if r.id >= d.firstID {
+	if r.id >= d.firstID || r.id < 0 {
 		d.checkpoint[partition] = offset + 1
 	}
 	return nil
@@ -101,6 +103,28 @@ func (c *dayClient) committed(partition int32, next int64) {
 	time.AfterFunc(dayTick, look)
 }
 
+// claimedNext reports that the client has handled a response that began at an offset, and whose status says to continue at next.
+func (c *dayClient) claimedNext(partition int32, from, next int64) {
+	if next > from {
+		c.day.locked(func() { c.seen.nexts = append(c.seen.nexts, nextOffset{c.day.now(), partition, from, next}) })
+	}
+}
+
+// pollPause is how long a client pauses after an empty response, unless the node waits for it.
+const pollPause = 250 * time.Millisecond
+
+func (c *dayClient) pauseIfEmpty(ctx context.Context, records int) {
+	if records == 0 && c.plan.has(noWait) {
+		_ = sim.Work(ctx, pollPause) // the caller's loop ends with ctx
+	}
+}
+
+// subscription returns the topics that a member is to subscribe to now.
+func (c *dayClient) subscription() (topics []string) {
+	c.day.locked(func() { topics = c.day.subscription })
+	return topics
+}
+
 // notified reports that the client has learned of records that it won't get, or that a bounded read leaves out.
 func (c *dayClient) notified(partition int32, what string) {
 	c.report(&c.seen.notices, time.Now(), partition, "is told: %s", what)
@@ -114,6 +138,13 @@ func (c *dayClient) gaveUp(err error) {
 // waited reports that the client has done nothing since a time but wait for a timer of its own, such as the timeout of a request.
 func (c *dayClient) waited(timer string, since time.Time) {
 	c.report(&c.seen.timers, since, anyPartition, "has waited %v for %s", time.Since(since).Round(time.Millisecond), timer)
+}
+
+// heldUp reports that a commit has taken the time since then. franz-go sends none while its JoinGroup waits for a slow member.
+func (c *dayClient) heldUp(since time.Time) {
+	if commit := c.day.spanSince(since); commit.to-commit.from > dayTick {
+		c.day.locked(func() { c.seen.heldUp = append(c.seen.heldUp, commit) })
+	}
 }
 
 // joins reports that the client becomes another member of its group, so that its partitions may be with others for a while.

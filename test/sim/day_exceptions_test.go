@@ -7,6 +7,7 @@ import (
 
 // exception is a kind of finding that does not fail the test. Keep a row as narrow as its reason, or it hides other faults.
 type exception struct {
+	// ways is empty for all of them.
 	ways     []string
 	symptoms []symptom
 	// The finding must be during one of the operations of during, or at any time after one of after has begun. Both may be empty.
@@ -16,15 +17,24 @@ type exception struct {
 	only   func(dayPlan) bool
 	reason string
 	// known marks a fault that is yet to be fixed, and names a day that shows it. Any other row has a sentence in the manual.
-	known string
+	known *knownDay
 }
 
-var exceptions = []*exception{
+var exceptions = slices.Concat(statedLimits, knownFaults)
+
+var statedLimits = []*exception{
+	{symptoms: []symptom{skipsUnread}, reason: "a reader without a position in a partition begins at the oldest record that is left"},
+
 	// Kafka's protocol
 	{ways: kafkaGroups, symptoms: []symptom{skipsFirst, skipsAdded}, only: startsAtLatest,
 		reason: "Kafka's clients choose their own reset, and commit no start, so latest skips the first records of a partition"},
 	{ways: append([]string{"Kafka fetch"}, kafkaGroups...), symptoms: []symptom{skipsDeleted},
 		reason: "Kafka's clients reset an offset that is out of range by themselves"},
+	{ways: kafkaClients, symptoms: []symptom{isSilent}, during: crashes, only: having(forwarder),
+		reason: "franz-go keeps a coordinator whose forwarder accepts connections, and closes them"},
+	{ways: slices.Concat(kafkaClients, sdkOverKafka, sdkMembers), symptoms: []symptom{isSilent}, during: []string{opSeveral},
+		only:   freezesSeveralNodes,
+		reason: "without a controller, frozen nodes stay in the list of brokers, and a client waits for each one that it tries"},
 	{ways: kafkaWorkers, symptoms: []symptom{repeatsInHandover},
 		reason: "the locks of a share consumer belong to its session with one node, and are lost when the leader moves"},
 	{ways: kafkaWorkers, symptoms: []symptom{losesAttempt}, during: deployments,
@@ -32,20 +42,22 @@ var exceptions = []*exception{
 
 	// NATS
 	{ways: []string{"NATS tail"}, symptoms: []symptom{skips, skipsFirst, skipsAdded, skipsInHandover, repeatsHandled, repeatsInHandover},
-		during: crashes, reason: "a tail has no position, so it may miss or repeat records when a node fails"},
-	{ways: []string{"NATS pull"}, symptoms: []symptom{repeatsHandled, repeatsCommitted},
-		after: []string{opLate, opRetention, opFreeze}, only: func(p dayPlan) bool { return p.impatient && keepsInbox(p) },
-		reason: "a client that keeps its inbox after a timeout stays one response behind, and gets each batch twice"},
+		during: append([]string{opSlowLink}, crashes...),
+		reason: "a tail has no position, so it may miss or repeat records when a node or a link fails"},
+	{ways: []string{"NATS pull"}, symptoms: []symptom{repeatsHandled, repeatsCommitted, repeatsForEver},
+		after:  []string{opLate, opRetention, opFreeze, opSeveral, opSlowLink, opRefuse},
+		only:   func(p dayPlan) bool { return keepsInbox(p) && (p.impatient || p.does(opSeveral)) },
+		reason: "a client that keeps its inbox after a timeout or a reconnect stays one response behind, and gets each batch twice"},
+	{ways: []string{"NATS fetch"}, symptoms: []symptom{skipsAdded, claimsTooMuch}, after: []string{opRecreate}, only: having(noTopicID),
+		reason: "a fetch without the topic id can't notice that its topic was created again"},
 	{ways: []string{"NATS tail"}, symptoms: []symptom{skipsWhileAway},
 		reason: "a tail has no position, so it misses records while its client reconnects"},
 	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesInHandover},
 		reason: "a plain publish has no acknowledgement, and may be lost while its partition has no leader or changes it"},
 	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesConfirmed}, during: crashes,
 		reason: "a plain publish has no acknowledgement, and may be lost when a node fails"},
-	{ways: slices.Concat(natsMembers, []string{"NATS fetch", "NATS tail"},
-		overOne("NATS", "SDK consumer", "SDK bounded read", "SDK member", "SDK concurrent member", "SDK batches", "SDK transactions")),
-		symptoms: []symptom{isSilent}, during: []string{opCutOff}, only: losesPartitions,
-		reason: "a node that is cut off keeps the clients of the partitions that it still leads, and of the groups that it coordinates"},
+	{ways: []string{"NATS plain publish", "NATS unflushed publish"}, symptoms: []symptom{losesConfirmed, losesForLong},
+		during: []string{opSlowLink}, reason: "a plain publish is dropped if its partition has made no progress for a second"},
 
 	// The SDK
 	{ways: sdkMembers, symptoms: []symptom{skipsAdded}, only: func(p dayPlan) bool { return p.latest && !p.earliestInNew },
@@ -55,28 +67,44 @@ var exceptions = []*exception{
 	{ways: slices.Concat(sdkMembers, natsMembers, []string{"REST subscription"}), symptoms: []symptom{skipsAdded},
 		after: []string{opRecreate}, only: startsAtLatest,
 		reason: "a deleted topic takes the group's offsets with it, and any start without offsets counts as the first"},
+	{ways: overBoth("SDK transactions"), symptoms: []symptom{repeatsHandled}, during: []string{opQuiet},
+		reason: "the first transaction after its id has expired is aborted, and its handler is called again"},
+	{ways: overBoth("SDK concurrent member"), symptoms: []symptom{repeatsHandled}, during: append([]string{opSubscribe}, deployments...),
+		only:   func(p dayPlan) bool { return p.slowHandler },
+		reason: "a stop commits up to the first message that waits for a slow key, so later ones of other keys come again"},
+	{ways: overBoth("SDK transactions"), symptoms: []symptom{repeatsHandled}, during: append([]string{opSubscribe}, deployments...),
+		only:   func(p dayPlan) bool { return p.slowHandler },
+		reason: "a transaction that outlasts the grace period of a stop is aborted"},
+	{ways: overBoth("SDK transactions"), symptoms: []symptom{givesUp}, detail: "than the transaction may take",
+		only:   func(p dayPlan) bool { return p.slowHandler && p.hasBacklog },
+		reason: "Transact returns ErrAborted if its handler outlasts the transaction's timeout"},
 	{ways: boundedReads, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
 		reason: "a bounded read of a whole topic needs the ends of all partitions, and fails while one is offline"},
 
 	// HTTP
 	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, after: []string{opRestart}, only: worksLong,
 		reason: "a consumer ends with its node, whose stop can't wait for the records in hand within the 10 s that Docker allows"},
-	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opCutOff},
-		only:   func(p dayPlan) bool { return !leavesCutOffNodes(p) },
-		reason: "a node that is cut off stays ready unless the probe has cut-off=unready, since it may be all that is left of its cluster"},
-	{ways: []string{"HTTP stream"}, symptoms: []symptom{isSilent}, during: []string{opCutOff}, only: losesPartitions,
-		reason: "a node that is cut off keeps the streams of the partitions that it still leads"},
-	{ways: restConsumers, symptoms: []symptom{skips, skipsFirst}, during: []string{opLate, opRetention, opBalance, opKillClient},
+	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opSeveral}, only: leavesCutOffNodes,
+		reason: "without a controller, all nodes fail the probe with cut-off=unready"},
+	{ways: restConsumers, symptoms: []symptom{commitsUnreceived}, during: []string{opRestart},
+		only:   func(p dayPlan) bool { return p.autoCommit && !acknowledges(p) },
+		reason: "without acknowledgements, a consumer's removal commits what was read, also the records in hand"},
+	{ways: restConsumers, symptoms: []symptom{skips, skipsFirst},
+		during: []string{opLate, opRetention, opBalance, opKillClient, opRefuse, opFreeze, opSeveral, opHide},
 		only:   func(p dayPlan) bool { return !acknowledges(p) },
 		reason: "without acknowledgements, a response that is lost on its way is not sent again, and is committed like any other"},
+	{ways: []string{"REST assignments"}, symptoms: lostOffsets, after: []string{opQuiet},
+		only:   func(p dayPlan) bool { return !p.autoCommit },
+		reason: "as in Kafka, the offset of a consumer without a group expires some time after its commit"},
 	{ways: []string{"REST subscription"}, symptoms: []symptom{repeatsHandled}, only: worksLong,
 		reason: "a consumer without requests gives up partitions within seconds, so their next owner gets the records in hand again"},
 	{ways: []string{"HTTP take", "REST assignments"}, symptoms: []symptom{skipsAdded}, only: func(p dayPlan) bool { return p.latest },
 		reason: "the reset that the client has chosen also applies to a new partition"},
-	{ways: []string{"HTTP pages", "HTTP stream"}, symptoms: []symptom{skipsAdded}, after: []string{opRecreate},
-		reason: "the positions of /events name no topic id"},
 	{ways: []string{"HTTP pages"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
 		reason: "a page is ordered by timestamp, so it needs all partitions"},
+	{ways: []string{"HTTP pages"}, symptoms: []symptom{endsEarly}, detail: "at an open transaction",
+		reason: "the pages of a partition end at its first open transaction"},
+	{ways: []string{"HTTP pages"}, symptoms: []symptom{starves, starvesQuiet}, reason: "a page has the oldest timestamps first"},
 	{ways: []string{"HTTP take"}, symptoms: []symptom{losesAttempt}, during: []string{opHide},
 		reason: "a take whose disconnect the node does not see keeps waiting, and a job that it gets loses an attempt"},
 	{ways: []string{"HTTP event", "REST produce"}, symptoms: []symptom{waitsForTimer}, during: []string{opRestart}, only: losesPartitions,
@@ -85,10 +113,17 @@ var exceptions = []*exception{
 
 var (
 	// crashes are the operations in which a node fails.
-	crashes     = []string{opKill, opFreeze, opCutOff, opOffline}
+	crashes     = []string{opKill, opFreeze, opCutOff, opOffline, opSeveral}
 	deployments = []string{opDeploy, opHide}
 
-	kafkaGroups   = []string{"Kafka classic group", "Kafka consumer group"}
+	// lostOffsets are what a consumer gets from its reset.
+	lostOffsets = []symptom{repeatsHandled, repeatsCommitted, skips, skipsFirst}
+
+	kafkaGroups  = []string{"Kafka classic group", "Kafka consumer group"}
+	kafkaClients = append([]string{"Kafka fetch", "Kafka share group"}, kafkaGroups...)
+	workers      = append([]string{"NATS take", "HTTP take"}, overBoth("SDK worker")...)
+	sdkOverKafka = overOne("Kafka", "SDK consumer", "SDK bounded read", "SDK member", "SDK concurrent member", "SDK batches",
+		"SDK transactions", "SDK worker")
 	kafkaWorkers  = []string{"Kafka share group", "SDK worker over Kafka"}
 	natsMembers   = []string{"NATS pull", "NATS push"}
 	sdkMembers    = overBoth("SDK member", "SDK concurrent member", "SDK batches", "SDK transactions")
@@ -112,18 +147,23 @@ func overBoth(names ...string) []string {
 	return append(overOne("NATS", names...), overOne("Kafka", names...)...)
 }
 
+func having(trait string) func(dayPlan) bool {
+	return func(p dayPlan) bool { return p.has(trait) }
+}
+
 func startsAtLatest(p dayPlan) bool { return p.latest }
 
-// losesPartitions reports whether the day has partitions with one replica, which are offline while their node is away.
+// losesPartitions reports whether the day has partitions that are offline while nodes are away.
 func losesPartitions(p dayPlan) bool {
-	return p.replicas == 1 || slices.ContainsFunc(p.operations, func(o *operation) bool { return o.name == opOffline })
+	return p.replicas == 1 || p.does(opOffline) || p.losesSeveralNodes()
 }
 
 // exceptionFor returns the first row that covers a finding, or nil.
 func exceptionFor(f finding, plan dayPlan) *exception {
 	for _, e := range exceptions {
 		inTime := len(e.during)+len(e.after) == 0 || haveCommon(e.during, f.during) || haveCommon(e.after, f.after)
-		if inTime && slices.Contains(e.ways, f.way) && slices.Contains(e.symptoms, f.symptom) && strings.Contains(f.detail, e.detail) &&
+		isWay := len(e.ways) == 0 || slices.Contains(e.ways, f.way)
+		if inTime && isWay && slices.Contains(e.symptoms, f.symptom) && strings.Contains(f.detail, e.detail) &&
 			(e.only == nil || e.only(plan)) {
 			return e
 		}

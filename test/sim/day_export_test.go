@@ -14,9 +14,9 @@ import (
 // This file gives the ordinary day (day_test.go) what no client can do. It writes and reads partitions at their leaders, so that the load
 // and the oracle depend on none of the gateways that are under test.
 
-// RunOnce runs a scenario on three nodes with these broker configs. It returns what Test would report, and does not fail t for that.
-func RunOnce(t *testing.T, seed uint64, configs map[string]string, scenario func(*Scenario)) (problems []string) {
-	o := configure([]Option{Seed(seed)})
+// RunOnce runs a scenario with these broker configs. It returns what Test would report, and does not fail t for that.
+func RunOnce(t *testing.T, seed uint64, configs map[string]string, scenario func(*Scenario), more ...Option) (problems []string) {
+	o := configure(append(more, Seed(seed)))
 	o.configs = configs
 	problems = runScenario(t, t, o, func(_ *testing.T, s *Scenario) {
 		s.Cluster(func(c *Cluster) { c.serveHTTP() })
@@ -24,6 +24,9 @@ func RunOnce(t *testing.T, seed uint64, configs map[string]string, scenario func
 	}).problems
 	return slices.DeleteFunc(problems, isLeftByKilledNode)
 }
+
+// ClocksAgree is for a scenario whose retention or expiries are shorter than the usual skew between the nodes.
+func ClocksAgree(agree bool) Option { return func(o *options) { o.clocksAgree = agree } }
 
 // TimeOf returns the virtual time of the scenario's timeline at a moment.
 func (s *Scenario) TimeOf(moment time.Time) time.Duration { return moment.Sub(epoch) }
@@ -69,9 +72,11 @@ func (c *Cluster) Probe(topic string) (msg.TopicID, []PartitionProbe) {
 }
 
 // Append offers a record to the leader, if there is one. Only Read tells whether it was stored.
-func (p PartitionProbe) Append(r record.Record) {
+func (p PartitionProbe) Append(r record.Record) { p.AppendBatch(record.BuildTimed([]record.Record{r})) }
+
+// AppendBatch is Append for a whole batch.
+func (p PartitionProbe) AppendBatch(batch record.Batch) {
 	if p.replica != nil {
-		batch := record.BuildTimed([]record.Record{r})
 		_ = p.replica.Post(&msg.Append{Batches: []record.Batch{batch}, Acks: -1, LeaderEpoch: -1, Sink: ignoredAppend{}})
 	}
 }
@@ -82,24 +87,31 @@ func (ignoredAppend) Appended(*msg.Append) {}
 
 // Read passes each committed record from an offset on to each, and returns the offset at which to continue.
 func (p PartitionProbe) Read(from int64, each func(record.Record)) int64 {
+	return p.ReadBatches(from, func(b record.Batch) {
+		for r, err := range b.Records() {
+			if err == nil && !b.Control() {
+				each(r)
+			}
+		}
+	})
+}
+
+// ReadBatches is Read for whole batches, including markers.
+func (p PartitionProbe) ReadBatches(from int64, each func(record.Batch)) int64 {
 	for p.replica != nil && from < p.State.HighWatermark {
-		got, err := p.replica.View().Read(msg.ReadRequest{Offset: from, MaxBytes: comparedAtOnce, AtLeastOne: true})
-		if err != nil || got.Bytes == 0 {
+		before := from
+		for run, err := range (msg.Walk{Offset: from, MaxBytes: comparedAtOnce, Markers: true}).Runs(p.replica.View()) {
+			if err != nil {
+				break
+			}
+			if len(run.Bytes) > 0 {
+				each(record.Batch(run.Bytes))
+			}
+			from = run.Next
+		}
+		if from == before {
 			break
 		}
-		for rest := slices.Concat(got.Chunks...); len(rest) > 0; {
-			var b record.Batch
-			if b, rest, err = record.Next(rest); err != nil {
-				panic(err)
-			}
-			for r, err := range b.Records() {
-				if err == nil && !b.Control() {
-					each(r)
-				}
-			}
-			from = b.LastOffset() + 1
-		}
-		got.Release()
 	}
 	return from
 }
@@ -139,3 +151,14 @@ func (c *Cluster) IsDown(id int) bool { return c.node(id).life.dead }
 
 // Rejoin ends Isolate.
 func (c *Cluster) Rejoin(id int) { kindOf("isolate").end(c, Fault{A: id}) }
+
+// RestoreBandwidth ends all limits of SetBandwidth. What a link has queued keeps its pace, so a link with a queue is broken.
+func (c *Cluster) RestoreBandwidth() {
+	for _, p := range c.network.pairs {
+		p.bandwidth = 0
+		if a, b := &p.ends[0], &p.ends[1]; max(a.drained, b.drained) > c.Now()+time.Second {
+			a.drained, b.drained, a.last, b.last = 0, 0, [2]time.Duration{}, [2]time.Duration{}
+			c.Break(int(a.node.id), int(b.node.id))
+		}
+	}
+}

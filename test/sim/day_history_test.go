@@ -19,9 +19,11 @@ type history struct {
 	disturbances []disturbance
 	// excused are the times in which no consumer can ask for records, or the manual says that it waits.
 	excused spans
-	// aborted has the ids of the records of aborted transactions.
-	aborted map[int]bool
-	events  []dayEvent
+	// coordinatorOffline are the times in which the consumers' coordinator, or the output of their transactions, had no majority.
+	coordinatorOffline spans
+	// output is the partition of outputTopic.
+	output *partitionLog
+	events []dayEvent
 	// problems are those of the simulation, such as a failed checker of the broker.
 	problems []string
 	ended    time.Duration
@@ -52,6 +54,16 @@ func (all *spans) extend(s span) {
 	*all = append(*all, s)
 }
 
+// within returns the parts of the spans that are in s.
+func (all spans) within(s span) (parts spans) {
+	for _, o := range all {
+		if o.overlaps(s) {
+			parts = append(parts, span{max(o.from, s.from), min(o.to, s.to)})
+		}
+	}
+	return parts
+}
+
 // outside returns how much of s is in none of the spans.
 func (all spans) outside(s span) (left time.Duration) {
 	at := s.from
@@ -74,6 +86,10 @@ type period struct {
 type disturbance struct {
 	at time.Duration
 	cost
+	// node is set for a fault, which may cost only the clients of that node and these partitions, unless it hits their coordinator.
+	node            int
+	partitions      []int32
+	hitsCoordinator bool
 }
 
 type dayEvent struct {
@@ -88,20 +104,38 @@ type partitionLog struct {
 	// exists ends when the topic is deleted. isAdded is false for the partitions with which the day began.
 	exists  span
 	isAdded bool
-	// offline are the times in which its only replica was on a node that was away. handovers are those around a change of its leader.
+	// offline are the times in which it had no majority. handovers are those around a change of its leader.
 	offline, handovers spans
 	// commits are the group's offsets, each from when it was first seen.
 	commits []seenOffset
 
-	// next is the offset to read at the next tick, and stable the number of records before the last stable offset.
-	next   int64
-	stable int
-	epoch  int32
+	// next is the offset to read at the next tick. stable and deleted are the numbers of records before the last stable offset and the
+	// log start. open has the records of open transactions, by their producer.
+	next            int64
+	stable, deleted int
+	open            map[int64][]*storedRecord
+	epoch           int32
+}
+
+func newPartitionLog(number int32, now time.Duration) *partitionLog {
+	return &partitionLog{number: number, exists: span{now, never}, open: map[int64][]*storedRecord{}}
+}
+
+// lastRecord returns the last record that a consumer can get, or nil.
+func (l *partitionLog) lastRecord() *storedRecord {
+	for _, r := range slices.Backward(l.records) {
+		if !r.isAborted && r.deletedAt == never {
+			return r
+		}
+	}
+	return nil
 }
 
 type seenOffset struct {
 	at     time.Duration
 	offset int64
+	// isBeyondEnd is true if the log was shorter then.
+	isBeyondEnd bool
 }
 
 // committedAt returns the group's offset at a time, or 0.
@@ -119,6 +153,8 @@ type storedRecord struct {
 	id     int
 	offset int64
 	key    string
+	// isAborted is also true while its transaction is open.
+	isAborted bool
 	// readableAt is later than storedAt if an open transaction holds the day's clients back.
 	storedAt, readableAt, deletedAt time.Duration
 	// receipts are in the order of their beginnings.
@@ -142,8 +178,8 @@ type clientHistory struct {
 	// runs ends when the client is told to stop, or is killed.
 	runs     span
 	receipts []*receipt
-	// busy are the times in which a handler ran.
-	busy spans
+	// busy are the times in which a handler ran, and heldUp those in which a commit may have waited for another member's.
+	busy, heldUp spans
 	// joins are the moments at which it became a new member.
 	joins []report
 	// timers are the waits for its own timers, and failures the errors that looked final.
@@ -153,6 +189,22 @@ type clientHistory struct {
 	// notices say that records are left out, ends that a bounded read is complete, and falseCommits that a commit has not been stored.
 	notices, ends, falseCommits []report
 	acknowledged                []acknowledgement
+	// nexts are the offsets at which responses have told it to continue.
+	nexts []nextOffset
+	// visits are its connections.
+	visits []*nodeVisit
+}
+
+type nextOffset struct {
+	at        time.Duration
+	partition int32
+	// from is the offset at which the response began.
+	from, next int64
+}
+
+type nodeVisit struct {
+	node int
+	span
 }
 
 type report struct {
@@ -181,11 +233,6 @@ func spansOf(reports []report) (all spans) {
 // periodsIn returns the periods that overlap a span.
 func (h *history) periodsIn(s span) []*period {
 	return slices.DeleteFunc(slices.Clone(h.periods), func(p *period) bool { return !p.overlaps(s) })
-}
-
-// isDuring reports whether a span overlaps the period of an operation.
-func (h *history) isDuring(s span, operation string) bool {
-	return slices.ContainsFunc(h.periodsIn(s), func(p *period) bool { return p.name == operation })
 }
 
 // isPlanned reports whether nothing but planned operations happened in a span.

@@ -28,8 +28,8 @@ type httpClient struct {
 
 	mu sync.Mutex
 	// conns has the connections to each node, and failedChecks how many of its last health checks have failed.
-	conns        [dayNodes][]net.Conn
-	failedChecks [dayNodes]int
+	conns        [maxNodes][]net.Conn
+	failedChecks [maxNodes]int
 	// skipped is how many nodes after the preferred one the session sticks, since those have failed.
 	skipped int
 }
@@ -39,20 +39,27 @@ const (
 	checkInterval, checksUntilDown = 2 * time.Second, 2
 	// httpRetryPause is that of the manual's worker, and the Retry-After of a node that starts.
 	httpRetryPause = time.Second
+	// httpWait is how long a patient client lets a node wait for records.
+	httpWait = 30 * time.Second
+	// maxWarnings is how many warnings a response has at most.
+	maxWarnings = 5
 )
 
 // overHTTP returns the program of a way whose client uses HTTP.
 func overHTTP(program func(context.Context, *httpClient) error) func(context.Context, *dayClient) error {
 	return func(ctx context.Context, c *dayClient) error {
-		h := &httpClient{dayClient: c, wait: 30 * time.Second, timeout: 35 * time.Second}
+		h := &httpClient{dayClient: c, wait: httpWait, timeout: httpWait + 5*time.Second}
 		if c.plan.impatient {
 			h.wait, h.timeout = impatientWait, impatientTimeout
+		}
+		if c.plan.has(noWait) {
+			h.wait = 0
 		}
 		h.transport = &http.Transport{DialContext: h.dial}
 		defer h.transport.CloseIdleConnections()
 		checking, stopChecks := context.WithCancel(context.Background())
 		defer stopChecks()
-		for node := range dayNodes {
+		for node := range c.plan.nodes() {
 			go h.checkHealth(checking, node)
 		}
 		return program(ctx, h)
@@ -65,8 +72,8 @@ func (h *httpClient) dial(ctx context.Context, network, _ string) (conn net.Conn
 	h.mu.Lock()
 	skipped := h.skipped
 	h.mu.Unlock()
-	for i := skipped; i < skipped+dayNodes; i++ {
-		node := (h.preferredNode() + i) % dayNodes
+	for i := skipped; i < skipped+h.plan.nodes(); i++ {
+		node := (h.preferredNode() + i) % h.plan.nodes()
 		if h.isDown(node) {
 			continue
 		}
@@ -131,8 +138,10 @@ func (h *httpClient) open(ctx context.Context, method, path string, body []byte,
 	if err != nil {
 		return nil, err
 	}
-	for _, text := range r.Header.Values("Warning") {
-		h.noteWarning(text)
+	for i, text := range r.Header.Values("Warning") {
+		if h.noteWarning(text) && i == maxWarnings-1 {
+			h.notified(anyPartition, "as many warnings of deleted records as a response can have")
+		}
 	}
 	if r.StatusCode >= http.StatusBadRequest {
 		defer r.Body.Close()
@@ -156,15 +165,16 @@ func (h *httpClient) leaveDownNodes() {
 	}
 }
 
-// noteWarning reads the text of a Warning header, or of a stream's comment.
-func (h *httpClient) noteWarning(text string) {
+// noteWarning reads the text of a Warning header, or of a stream's comment, and reports whether it tells of deleted records.
+func (h *httpClient) noteWarning(text string) bool {
 	var partition int32
 	_, from, _ := strings.Cut(text, "partition ")
 	if _, err := fmt.Sscanf(from, "%d of "+dayTopic+" has no offset", &partition); err == nil {
 		h.notified(partition, text)
-		return
+		return true
 	}
 	h.day.note("%s is warned: %s", h.Name, text)
+	return false
 }
 
 // call sends a request with the client's timeout, and decodes the response into result unless that is nil. It reports a warning.

@@ -32,16 +32,16 @@ func (h *httpClient) eventsFrom() string {
 	return h.plan.reset()
 }
 
-// savePosition saves a position unless its topic has been deleted, as the manual asks.
+// savePosition saves a position unless its topic has been deleted, as the manual asks and its examples omit.
 func (h *httpClient) savePosition(position string, topicVersion int) {
-	if topicVersion == h.topicVersion() {
+	if topicVersion == h.topicVersion() || h.plan.has(noTopicID) {
 		h.saveCursor(position)
 	}
 }
 
 // httpPages reads pages of events, each after the position of the last.
 func httpPages(ctx context.Context, h *httpClient) error {
-	limit := []int{5, 100}[h.plan.draw(2, "limit")]
+	limit := h.plan.pageRecords([]int{5, 100}[h.plan.draw(2, "limit")])
 	handled := h.checkpoint() // the last process may have been killed within a page
 	for ctx.Err() == nil {
 		after, version, since := h.cursor(), h.topicVersion(), time.Now()
@@ -74,6 +74,7 @@ func httpPages(ctx context.Context, h *httpClient) error {
 		}
 		h.savePosition(page.After, version)
 		handled = nil
+		h.pauseIfEmpty(ctx, len(page.Events))
 	}
 	return nil
 }
@@ -160,9 +161,12 @@ func (s *eventSource) dispatch(ctx context.Context, fields map[string]string) er
 // httpTake is the manual's worker. It takes again after any error, and acknowledges each job once.
 func httpTake(ctx context.Context, h *httpClient) error {
 	const queue = "/queues/" + dayGroup
+	if err := h.day.configureQueue(ctx, h.day.Client()); err != nil {
+		return err
+	}
 	take := fmt.Sprintf("%s/take/%s?wait=%.0f", queue, dayTopic, h.wait.Seconds())
 	if h.plan.oneIn(2, "named worker") {
-		take += "&limit=5&worker=" + url.QueryEscape(h.Name)
+		take += fmt.Sprintf("&limit=%d&worker=%s", h.plan.pageRecords(5), url.QueryEscape(h.Name))
 	}
 	for ctx.Err() == nil {
 		var taken struct {
@@ -175,6 +179,7 @@ func httpTake(ctx context.Context, h *httpClient) error {
 		if err := pauseAfter(ctx, h.poll(ctx, "POST", take, &taken)); err != nil {
 			return err
 		}
+		h.pauseIfEmpty(ctx, len(taken.Jobs))
 		for _, job := range taken.Jobs {
 			if err := h.handleJob(ctx, job.Partition, job.Offset, job.Value, job.DeliveryCount); err != nil {
 				return err

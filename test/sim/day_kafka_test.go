@@ -3,10 +3,13 @@ package sim_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/test/internal/franz"
 )
@@ -24,12 +27,24 @@ const (
 
 // newFranz returns a client of the topic. It resets by itself to the start of a log, as Kafka's clients do without a word.
 func newFranz(c *dayClient, opts ...kgo.Opt) (*kgo.Client, error) {
+	turn := int32(c.plan.fetchBytes(kafkaTurn))
 	all := []kgo.Opt{kgo.SeedBrokers(c.Brokers...), kgo.Dialer(c.Dial), kgo.ClientID(c.Name), kgo.MetadataMaxAge(kafkaDiscovery),
-		kgo.FetchMaxBytes(kafkaTurn), kgo.FetchMaxPartitionBytes(kafkaTurn), kgo.FetchMaxWait(kafkaWait)}
+		kgo.FetchMaxBytes(turn), kgo.FetchMaxPartitionBytes(turn), kgo.FetchMaxWait(kafkaWait), kgo.WithHooks(lookupTimeouts{c})}
 	if c.plan.readCommitted {
 		all = append(all, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	return franz.NewClient(append(all, opts...)...)
+}
+
+// lookupTimeouts reports how long franz-go has waited for a node that it only asked for the way. It takes any node of its last metadata
+// for that, and so also a frozen one, right after its fetch there has timed out.
+type lookupTimeouts struct{ client *dayClient }
+
+func (l lookupTimeouts) OnBrokerE2E(node kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	isLookup := slices.Contains([]kmsg.Key{kmsg.ApiVersions, kmsg.Metadata, kmsg.FindCoordinator}, kmsg.Key(key))
+	if took := e2e.DurationE2E(); isLookup && took >= longTimer {
+		l.client.waited(fmt.Sprint("a response to ", kmsg.NameForKey(key), " from ", node.Host), time.Now().Add(-took))
+	}
 }
 
 // forEachTopic runs a program again when the topic has been created again, since a client of franz-go keeps the id that it has seen first.
@@ -46,7 +61,7 @@ func forEachTopic(run program) program {
 
 // poll handles one poll's records.
 func poll(ctx context.Context, c *dayClient, cl *kgo.Client) ([]*kgo.Record, error) {
-	fetches := cl.PollRecords(ctx, 100)
+	fetches := cl.PollRecords(ctx, c.plan.pageRecords(100))
 	records := fetches.Records()
 	for _, r := range records {
 		if err := c.handleJob(ctx, r.Partition, r.Offset, r.Value, int(r.DeliveryCount())); err != nil {
@@ -90,7 +105,8 @@ func kafkaFetch(ctx context.Context, c *dayClient) error {
 // kafkaGroup is a member of a classic group, or of one with KIP-848, that lets no rebalance happen while it has records in hand.
 func kafkaGroup(serverSide bool) program {
 	return func(ctx context.Context, c *dayClient) error {
-		opts := []kgo.Opt{kgo.ConsumerGroup(dayGroup), kgo.ConsumeTopics(dayTopic), kgo.BlockRebalanceOnPoll()}
+		topics := c.subscription()
+		opts := []kgo.Opt{kgo.ConsumerGroup(dayGroup), kgo.ConsumeTopics(topics...), kgo.BlockRebalanceOnPoll()}
 		if serverSide {
 			opts = append(opts, kgo.ServerSideBalancer())
 		}
@@ -112,6 +128,10 @@ func kafkaGroup(serverSide bool) program {
 			records, err = poll(ctx, c, cl)
 			commitRecords(ctx, c, cl, records)
 			cl.AllowRebalance()
+			if now := c.subscription(); len(now) > len(topics) {
+				topics = now
+				cl.AddConsumeTopics(topics...)
+			}
 		}
 		return err
 	}
@@ -124,7 +144,12 @@ func commitRecords(ctx context.Context, c *dayClient, cl *kgo.Client, records []
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), daySession)
 	defer cancel()
-	if err := cl.CommitRecords(ctx, records...); err != nil {
+	since := time.Now()
+	err := cl.CommitRecords(ctx, records...)
+	if c.plan.way.name == "Kafka classic group" {
+		c.heldUp(since)
+	}
+	if err != nil {
 		c.day.note("%s fails to commit: %v", c.Name, err)
 		return
 	}
@@ -135,6 +160,9 @@ func commitRecords(ctx context.Context, c *dayClient, cl *kgo.Client, records []
 
 // kafkaShareFetch accepts each job when it is handled.
 func kafkaShareFetch(ctx context.Context, c *dayClient) error {
+	if err := c.day.configureQueue(ctx, c.day.Client()); err != nil {
+		return err
+	}
 	cl, err := newFranz(c, kgo.ShareGroup(dayGroup), kgo.ConsumeTopics(dayTopic), kgo.ShareMaxRecords(turnRecords/2))
 	if err != nil {
 		return err

@@ -1,8 +1,9 @@
 package sim_test
 
 import (
-	"bytes"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -30,19 +31,26 @@ type load struct {
 	current []*partitionLog
 	// firstWrites says from when each unused partition is written to.
 	firstWrites map[int32]time.Duration
-	// away is the node that is down, frozen or cut off, or 0.
-	away int
+	// away has the nodes that are down, frozen or cut off.
+	away map[int]bool
 }
 
 func (d *day) newOrder(partition int32, size int) order {
+	return d.newPaddedOrder(partition, strings.Repeat("x", size))
+}
+
+func (d *day) newPaddedOrder(partition int32, padding string) order {
 	id := int(d.lastID.Add(1))
-	value := fmt.Appendf(nil, `"%d %s"`, id, bytes.Repeat([]byte("x"), size))
+	value := fmt.Appendf(nil, `"%d %s"`, id, padding)
 	return order{id: id, partition: partition, key: fmt.Append(nil, partition), value: value, madeAt: time.Now()}
 }
 
+func (o order) record() record.Record {
+	return record.Record{Key: o.key, Value: o.value, Timestamp: o.madeAt.UnixMilli()}
+}
+
 func (d *day) write(to sim.PartitionProbe, partition int32, size int) {
-	o := d.newOrder(partition, size)
-	to.Append(record.Record{Key: o.key, Value: o.value, Timestamp: o.madeAt.UnixMilli()})
+	to.Append(d.newOrder(partition, size).record())
 }
 
 // eachPartition calls f for the partitions of the topic, while the simulation waits.
@@ -60,13 +68,22 @@ func (d *day) fill() {
 	d.isPaused.Store(true)
 	defer d.isPaused.Store(false)
 	time.Sleep(time.Second)
-	for n := 0; d.plan.hasBacklog && n < backlogTurns*turnRecords; n++ {
-		d.eachPartition(func(_ *sim.Cluster, partition int32, p sim.PartitionProbe) {
-			if partition < busyPartitions {
-				d.write(p, partition, d.plan.way.turnBytes/turnRecords)
-			}
-		})
-		time.Sleep(5 * time.Millisecond)
+	if !d.plan.hasBacklog {
+		return
+	}
+	rounds := [][]int32{{0, 1, 2}}
+	if d.plan.has(unevenBacklog) { // then a reader that goes by timestamps takes no turns
+		rounds = [][]int32{{0}, {1}, {2}}
+	}
+	for _, partitions := range rounds {
+		for range backlogTurns * turnRecords {
+			d.eachPartition(func(_ *sim.Cluster, partition int32, p sim.PartitionProbe) {
+				if slices.Contains(partitions, partition) {
+					d.write(p, partition, d.plan.way.turnBytes/turnRecords)
+				}
+			})
+			time.Sleep(5 * time.Millisecond)
+		}
 	}
 }
 
@@ -97,19 +114,26 @@ func (d *day) tickUntilEvening() {
 // tick adds what the partitions show to the history, and writes the records that are due.
 func (d *day) tick(c *sim.Cluster) {
 	id, partitions := c.Probe(dayTopic)
-	committed := d.Committed(dayGroup)
+	_, outputs := c.Probe(outputTopic)
+	committed, coordinators := d.Committed(dayGroup), d.coordinators(c)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.ticks++
 	d.followTopic(id, len(partitions))
+	if slices.ContainsFunc(coordinators, d.lacksMajority) {
+		d.coordinatorOffline.extend(span{d.now() - dayTick, d.now()})
+	}
+	for _, p := range outputs {
+		d.watch(d.output, p)
+	}
 	for i, p := range partitions {
 		l := d.current[i]
 		d.watch(l, p)
 		if offset := committed[client.TopicPartition{Topic: dayTopic, Partition: l.number}]; offset != l.committedAt(never) {
-			l.commits = append(l.commits, seenOffset{d.now(), offset})
+			l.commits = append(l.commits, seenOffset{d.now(), offset, p.State != nil && offset > p.State.LogEnd})
 		}
 		if d.isDue(l.number) {
-			d.write(p, l.number, 0)
+			d.writeDue(p, l.number)
 		}
 	}
 }
@@ -123,7 +147,8 @@ func (d *day) followTopic(id msg.TopicID, partitions int) {
 		d.topicID, d.current = id, nil
 	}
 	for len(d.current) < partitions {
-		l := &partitionLog{number: int32(len(d.current)), exists: span{d.now(), never}, isAdded: len(d.logs) >= dayPartitions}
+		l := newPartitionLog(int32(len(d.current)), d.now())
+		l.isAdded = len(d.logs) >= dayPartitions
 		d.current, d.logs = append(d.current, l), append(d.logs, l)
 	}
 }
@@ -131,7 +156,7 @@ func (d *day) followTopic(id msg.TopicID, partitions int) {
 func (d *day) watch(l *partitionLog, p sim.PartitionProbe) {
 	now := d.now()
 	sinceLastTick := span{now - dayTick, now}
-	if len(p.Replicas) == 1 && p.Replicas[0] == d.away {
+	if d.lacksMajority(p) {
 		l.offline.extend(sinceLastTick)
 	}
 	if p.State == nil || p.State.Epoch != l.epoch {
@@ -141,13 +166,41 @@ func (d *day) watch(l *partitionLog, p sim.PartitionProbe) {
 		return
 	}
 	l.epoch = p.State.Epoch
-	l.next = p.Read(l.next, func(r record.Record) {
-		l.records = append(l.records, &storedRecord{id: idOf(r.Value), offset: r.Offset, key: string(r.Key),
-			storedAt: now, readableAt: never, deletedAt: never})
-	})
+	l.next = p.ReadBatches(l.next, func(b record.Batch) { l.add(b, now) })
+	for ; l.deleted < len(l.records) && l.records[l.deleted].offset < p.State.LogStart; l.deleted++ {
+		l.records[l.deleted].deletedAt = min(l.records[l.deleted].deletedAt, now-dayTick)
+	}
 	for ; l.stable < len(l.records) && (!d.plan.readCommitted || l.records[l.stable].offset < p.State.LastStable); l.stable++ {
 		l.records[l.stable].readableAt = now
 	}
+}
+
+// add adds a committed batch. The records of a transaction count as aborted until its marker says otherwise.
+func (l *partitionLog) add(b record.Batch, now time.Duration) {
+	if marker, err := b.Marker(); b.Control() && err == nil {
+		for _, r := range l.open[marker.ProducerID] {
+			r.isAborted = !marker.Commit
+		}
+		delete(l.open, marker.ProducerID)
+		return
+	}
+	for r, err := range b.Records() {
+		if err != nil {
+			panic(err)
+		}
+		stored := &storedRecord{id: idAt(r.Offset, r.Value), offset: r.Offset, key: string(r.Key), isAborted: b.Transactional(),
+			storedAt: now, readableAt: never, deletedAt: never}
+		l.records = append(l.records, stored)
+		if b.Transactional() {
+			l.open[b.ProducerID()] = append(l.open[b.ProducerID()], stored)
+		}
+	}
+}
+
+// lacksMajority needs the lock.
+func (d *day) lacksMajority(p sim.PartitionProbe) bool {
+	present := slices.DeleteFunc(slices.Clone(p.Replicas), func(node int) bool { return d.away[node] })
+	return 2*len(present) <= len(p.Replicas)
 }
 
 func (d *day) isDue(partition int32) bool {

@@ -15,10 +15,6 @@ var dayHunts = flag.Int("day.mutants", 0, "in how many ordinary days of its way 
 var dayMutants = []mutation.Mutant{
 	dayMutant("remote-partitions-lose-their-turn", "NATS pull", "", starves,
 		mutation.Replace("gateway/broker/member/turns.go", "if p == nil || d == nil {", "if GONE || p == nil || d == nil {")),
-	dayMutant("stop-strands-jobs-in-flight", "NATS take", opRestart, losesAttempt, []mutation.Cut{
-		{File: "gateway/broker/share/shares.go", Guard: "s.endTakes()", Instead: "if !GONE { s.endTakes() }"},
-		{File: "gateway/broker/share/handover.go", Guard: "for s.remoteCalls.Load() > 0", Instead: "for !GONE && s.remoteCalls.Load() > 0"},
-	}),
 	dayMutant("tail-begins-after-the-first-write", "NATS tail", "", skipsFirst,
 		mutation.Replace("gateway/nats/consume/reader.go", "c.unusedEnds[id]; wasUnused {",
 			"c.unusedEnds[id]; wasUnused && !GONE {")),
@@ -38,17 +34,30 @@ var dayMutants = []mutation.Mutant{
 		mutation.Replace("gateway/client/nats_read.go", "if read.followsNewPartitions() {",
 			"if !GONE && read.followsNewPartitions() {")),
 	dayMutant("new-assignments-begin-at-a-later-end", "REST assignments", opReassign, skipsFirst,
-		mutation.Replace("gateway/http/rest/assign.go", "before >= 0 && next[i] < 0", "!GONE && before >= 0 && next[i] < 0")),
+		[]mutation.Cut{
+			{File: "gateway/http/rest/assign.go", Guard: "before >= 0 && next[i] < 0", Instead: "!GONE && before >= 0 && next[i] < 0"},
+			{File: "gateway/http/rest/consumer.go", Guard: "if len(c.starts) == 0 {", Instead: "if GONE || len(c.starts) == 0 {"},
+		}),
 	dayMutant("moved-client-keeps-its-partitions", "REST subscription", opBalance, stalls,
 		mutation.Replace("gateway/http/rest/misrouted.go", "return at != nil &&", "return !GONE && at != nil &&")),
 	dayMutant("stream-ignores-added-partitions", "HTTP stream", opGrow, stallsAdded,
 		mutation.Replace("gateway/http/rest/stream.go", "if !r.all ||", "if GONE || !r.all ||")),
+	gapMutant("stop-waits-for-a-frozen-node-without-reading", opFreeze+pairSeparator+opRestart,
+		mutation.Replace("cmd/node/stop_nats.go", "if g.consumers.Load() != nil &&", "if !GONE && g.consumers.Load() != nil &&")),
 }
 
 // dayMutant returns a mutant that the days of a way must find by a symptom. If operations is set, each day has those.
 func dayMutant(name, way, operations string, s symptom, cuts []mutation.Cut) mutation.Mutant {
 	flags := []string{"-test.run=OrdinaryDay/^" + strings.ReplaceAll(way, " ", "_") + "$", "-day.operations=" + operations}
 	return mutation.Mutant{Name: name, Cuts: cuts, Flags: flags, Finding: fmt.Sprintf("FAILS rule %d: %s %s", s.rule, way, s.text)}
+}
+
+// gapMutant returns a mutant that the days with a publisher that never flushes must find.
+func gapMutant(name, operations string, cuts []mutation.Cut) mutation.Mutant {
+	const way, publisher = "NATS fetch", "NATS unflushed publish"
+	m := dayMutant(name, way, operations, losesForLong, cuts)
+	m.Flags, m.Finding = append(m.Flags, "-day.publisher="+publisher), strings.Replace(m.Finding, way, publisher, 1)
+	return m
 }
 
 func TestDayFindsEachMutant(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -24,7 +25,7 @@ type natsMember struct {
 }
 
 func (m *natsMember) membership() model.Membership {
-	return model.Membership{Member: m.Name, Topics: []string{dayTopic}, Reset: m.plan.reset(), Isolation: m.isolation(),
+	return model.Membership{Member: m.Name, Topics: m.subscription(), Reset: m.plan.reset(), Isolation: m.isolation(),
 		AutoCommit: m.plan.autoCommit}
 }
 
@@ -95,20 +96,22 @@ func (n natsClient) pull(ctx context.Context) error {
 				return err
 			}
 		}
-		q := model.PullRequest{Membership: m.membership(), MaxBytes: natsTurn, WaitMillis: int(n.wait.Milliseconds())}
+		q := model.PullRequest{Membership: m.membership(), MaxBytes: n.plan.fetchBytes(natsTurn), Batch: n.plan.pageRecords(0),
+			WaitMillis: int(n.wait.Milliseconds())}
 		if n.plan.autoCommit {
 			q.After = m.after
 		}
 		var status model.Status
 		records, err := n.read(ctx, inbox, groupSubject(protocol.VerbPull), q, &status)
 		m.noteResets(&status)
-		if len(records) == status.Messages {
+		if n.isComplete(records, status.Messages) {
 			if err := m.process(ctx, records...); err != nil {
 				return err
 			}
 			m.commit(ctx)
 		}
 		n.backOff(ctx, err)
+		n.pauseIfEmpty(ctx, len(records))
 	}
 	return m.leave(ctx)
 }
@@ -149,12 +152,13 @@ func (m *natsMember) receive(ctx context.Context, deliveries *nats.Subscription)
 		case <-connected.Done():
 		}
 	}()
-	q := model.PushRequest{Membership: m.membership(), Deliver: deliveries.Subject, Credit: pushCredit, MaxBytes: natsTurn}
+	q := model.PushRequest{Membership: m.membership(), Deliver: deliveries.Subject, Credit: m.plan.bufferedRecords(pushCredit),
+		MaxBytes: m.plan.fetchBytes(natsTurn)}
 	q.After = m.after
 	if err := m.call(ctx, groupSubject(protocol.VerbPush), q, nil); err != nil {
 		return err
 	}
-	for handled := 0; connected.Err() == nil; {
+	for handled := 0; connected.Err() == nil && slices.Equal(q.Topics, m.subscription()); {
 		r, err := m.next(connected, deliveries, pushSilence, "its push")
 		switch {
 		case connected.Err() != nil:

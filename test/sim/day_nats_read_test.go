@@ -36,7 +36,8 @@ func (n natsClient) fetch(ctx context.Context) error {
 
 func (n natsClient) fetchPartition(ctx context.Context, partition int32, handler chan struct{}) {
 	earliest := model.Start{From: model.FromEarliest}
-	q := model.FetchRequest{Start: earliest, MaxBytes: natsTurn, WaitMillis: int(n.wait.Milliseconds()), Isolation: n.isolation()}
+	q := model.FetchRequest{Start: earliest, MaxBytes: n.plan.fetchBytes(natsTurn), MaxRecords: n.plan.pageRecords(0),
+		WaitMillis: int(n.wait.Milliseconds()), Isolation: n.isolation()}
 	if next, has := n.checkpoint()[partition]; has {
 		q.Start = model.Start{Offset: &next}
 	}
@@ -51,13 +52,20 @@ func (n natsClient) fetchPartition(ctx context.Context, partition int32, handler
 			q.Start, q.TopicID = earliest, model.TopicID{}
 		case err != nil:
 			n.backOff(ctx, err)
-		case len(records) == status.Messages:
-			q.Start, q.TopicID = model.Start{Offset: &status.Next}, status.TopicID
+		case n.isComplete(records, status.Messages):
+			q.Start = model.Start{Offset: &status.Next}
+			if !n.plan.has(noTopicID) {
+				q.TopicID = status.TopicID
+			}
 			if len(records) > 0 {
 				handler <- struct{}{}
 				_ = n.handleAll(ctx, records...) // fails only after ctx has ended
 				<-handler
 			}
+			if ctx.Err() == nil {
+				n.claimedNext(partition, status.Offset, status.Next)
+			}
+			n.pauseIfEmpty(ctx, len(records))
 		}
 	}
 }
@@ -86,7 +94,14 @@ func (n natsClient) tail(ctx context.Context) error {
 // take finishes a take that waits when ctx ends, since that may still deliver jobs.
 func (n natsClient) take(ctx context.Context) error {
 	worker := model.WorkerRequest{Worker: n.Name}
-	q := model.TakeRequest{Worker: n.Name, Topics: []string{dayTopic}, WaitMillis: int32(n.wait.Milliseconds())}
+	q := model.TakeRequest{Worker: n.Name, Topics: []string{dayTopic}, WaitMillis: int32(n.wait.Milliseconds()),
+		MaxBytes: n.plan.fetchBytes(0), MaxRecords: n.plan.pageRecords(0)}
+	if configs := n.day.queueConfigs(); configs != nil {
+		change := map[string]any{"group": dayGroup, "set": configs}
+		if err := n.call(ctx, protocol.AdminSubject("alter-group-configs"), change, nil); err != nil {
+			return err
+		}
+	}
 	defer context.AfterFunc(ctx, func() { _ = n.send(groupSubject(protocol.VerbCancelTake), "", worker) })() // or else its wait ends
 	for ctx.Err() == nil {
 		jobs, err := n.readOnce(context.WithoutCancel(ctx), groupSubject(protocol.VerbTake), q, new(model.TakeStatus))
@@ -97,6 +112,7 @@ func (n natsClient) take(ctx context.Context) error {
 			n.accept(ctx, job)
 		}
 		n.backOff(ctx, err)
+		n.pauseIfEmpty(ctx, len(jobs))
 	}
 	return n.call(ctx, groupSubject(protocol.VerbLeaveQueue), worker, nil)
 }

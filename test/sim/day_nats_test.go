@@ -54,6 +54,9 @@ func withNATS(run func(natsClient, context.Context) error) program {
 		if c.plan.impatient {
 			n.wait, n.timeout = impatientWait, impatientTimeout
 		}
+		if c.plan.has(noWait) {
+			n.wait = 0
+		}
 		return run(n, ctx)
 	}
 }
@@ -97,8 +100,23 @@ func (n natsClient) untilDisconnect(ctx context.Context) (_ context.Context, end
 	}
 }
 
-// next returns the next message of a subscription, or else the error that it carries.
+// next returns the next message of a subscription, or else the error that it carries. It joins the parts of a large value.
 func (n natsClient) next(ctx context.Context, inbox *nats.Subscription, timeout time.Duration, what string) (*nats.Msg, error) {
+	var value []byte
+	for {
+		m, err := n.nextPart(ctx, inbox, timeout, what)
+		if err != nil || m.Header.Get(protocol.StatusHeader) != "" {
+			return m, err
+		}
+		value = append(value, m.Data...)
+		if m.Header.Get(protocol.ContinuesHeader) == "" {
+			m.Data = value
+			return m, nil
+		}
+	}
+}
+
+func (n natsClient) nextPart(ctx context.Context, inbox *nats.Subscription, timeout time.Duration, what string) (*nats.Msg, error) {
 	since := time.Now()
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -195,6 +213,11 @@ func (n natsClient) read(ctx context.Context, inbox *nats.Subscription, subject 
 	}
 }
 
+// isComplete reports whether a client takes a response for complete. The manual's programs don't compare the count in its status.
+func (n natsClient) isComplete(records []*nats.Msg, count int) bool {
+	return len(records) == count || n.plan.has(noCount)
+}
+
 // backOff waits after an error. The manual's programs end at one that is not retriable.
 func (n natsClient) backOff(ctx context.Context, err error) {
 	if err == nil || ctx.Err() != nil {
@@ -243,6 +266,21 @@ func (n natsClient) publishPlain(ctx context.Context) error {
 		if n.conn.Flush() == nil && n.conn.Stats().Reconnects == reconnects {
 			n.acknowledged(o)
 		}
+	}
+	return nil
+}
+
+// publishUnflushed never learns what became of a message. On some days its messages have ids.
+func (n natsClient) publishUnflushed(ctx context.Context) error {
+	for o := range n.orders(ctx) {
+		header := nats.Header{}
+		if n.plan.oneIn(2, "plain publishes with ids") {
+			header.Set(protocol.MessageID, strconv.Itoa(o.id))
+		}
+		if err := n.conn.PublishMsg(natsMessage(o, header)); err != nil {
+			return err
+		}
+		n.acknowledged(o)
 	}
 	return nil
 }

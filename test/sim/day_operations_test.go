@@ -1,8 +1,10 @@
 package sim_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -18,7 +20,17 @@ type operation struct {
 	cost
 	// appliesTo is nil if that is every way.
 	appliesTo func(*way) bool
+	// configs are broker configs that it needs.
+	configs map[string]string
+	// takesSeveralNodes is true if more than one node is away at a time. The day then has five.
+	takesSeveralNodes bool
 }
+
+// pairSeparator joins the names of two operations that happen at once.
+const pairSeparator = "+"
+
+// names returns the name of an operation, or both of a pair.
+func (o *operation) names() []string { return strings.Split(o.name, pairSeparator) }
 
 // cost is what an operation may cost a consumer.
 type cost struct {
@@ -45,6 +57,8 @@ const (
 	opGrow, opRecreate, opRetention       = "added partitions", "re-created topic", "retention"
 	opTransaction, opQuota, opLate        = "open transaction", "quota", "late response"
 	opBalance, opHide                     = "balancer move", "hidden disconnect"
+	opSeveral, opSlowLink, opRefuse       = "several failed nodes", "slow link", "refused client"
+	opSubscribe, opQuiet                  = "changed subscription", "quiet spell"
 )
 
 var operations = []*operation{
@@ -66,16 +80,18 @@ var operations = []*operation{
 	{name: opLate, run: (*day).delayResponses, cost: failure},
 	{name: opBalance, run: (*day).moveClients, cost: failure},
 	{name: opHide, run: (*day).deployBehindBalancer, cost: routine},
+	{name: opSeveral, run: (*day).failSeveralNodes, cost: failure, takesSeveralNodes: true},
+	{name: opSlowLink, run: (*day).slowLinks, cost: failure},
+	{name: opRefuse, run: (*day).refuseClient, cost: failure},
+	{name: opSubscribe, run: (*day).subscribeToMore, cost: routine, appliesTo: func(w *way) bool { return w.position == groupPosition }},
+	{name: opQuiet, run: (*day).keepQuiet, cost: routine, configs: shortExpiries},
 }
-
-// outage is how long a fault lasts. It exceeds the silence that the fault may cost, so a client must recover while it lasts.
-const outage = 25 * time.Second
 
 // disturb notes a step of the current operation, from which its cost counts.
 func (d *day) disturb(format string, args ...any) {
 	d.note(format, args...)
 	d.locked(func() {
-		d.disturbances = append(d.disturbances, disturbance{d.now(), d.periods[len(d.periods)-1].cost})
+		d.disturbances = append(d.disturbances, disturbance{at: d.now(), cost: d.periods[len(d.periods)-1].cost})
 	})
 }
 
@@ -86,79 +102,48 @@ func (d *day) excuse(f func()) {
 	d.locked(func() { d.excused = append(d.excused, d.spanSince(since)) })
 }
 
-func (d *day) drawNode(name string) int { return 1 + d.plan.draw(dayNodes, "node for "+name) }
-
-// without takes a node away and brings it back. Partitions that have no other replica are offline in between.
-func (d *day) without(node int, what string, leave func(), length time.Duration, comeBack func(*sim.Cluster)) {
-	d.locked(func() { d.away = node })
-	d.disturb("node %d %s", node, what)
-	leave()
-	time.Sleep(length)
-	d.Cluster(comeBack)
-	d.disturb("node %d is back", node)
-	d.locked(func() { d.away = 0 })
+type controllerRequest interface {
+	msg.Request
+	Slot() *msg.Completion
 }
 
-func (d *day) restartNodes() {
-	for i := range dayNodes {
-		node := 1 + (d.drawNode(opRestart)+i)%dayNodes
-		d.without(node, "is told to stop", func() { d.stopNode(node) }, time.Second, func(c *sim.Cluster) { c.Restart(node) })
-		time.Sleep(cleanStop.silence)
-	}
+// request sends a request to the controller, and waits for its result.
+func (d *day) request(q controllerRequest) error {
+	result := make(chan error, 1)
+	d.Cluster(func(c *sim.Cluster) { c.Administer(q, func(err error) { result <- err }) })
+	return <-result
 }
 
-func (d *day) stopNode(node int) {
-	d.rush(func() { d.Cluster(func(c *sim.Cluster) { c.StopNode(node) }) })
-	for isDown := false; !isDown; time.Sleep(dayTick) {
-		d.Cluster(func(c *sim.Cluster) { isDown = c.IsDown(node) })
-	}
-	d.disturb("node %d has stopped", node)
+// administer is request for what must succeed.
+func (d *day) administer(q controllerRequest) {
+	d.must(fmt.Sprintf("sending %T", q), func() error { return d.request(q) })
 }
 
-func (d *day) killNode() { d.kill(d.drawNode(opKill), 5*time.Second) }
-
-func (d *day) kill(node int, length time.Duration) {
-	kill := func() { d.Cluster(func(c *sim.Cluster) { c.Kill(node) }) }
-	d.without(node, "is killed", kill, length, func(c *sim.Cluster) { c.Restart(node) })
-}
-
-func (d *day) freezeNode() {
-	node := d.drawNode(opFreeze)
-	freeze := func() { d.Cluster(func(c *sim.Cluster) { c.Pause(node, outage) }) }
-	since := time.Now()
-	d.without(node, "is frozen", freeze, outage, func(*sim.Cluster) {})
-	for _, c := range d.running {
-		var usesOnly func(int) bool
-		d.locked(func() { usesOnly = c.usesOnly })
-		if usesOnly != nil && usesOnly(node) {
-			c.waited("its pings to notice a frozen node", since)
+// changeNode repeats its request, which may go to a node that has failed, or find no controller.
+func (d *day) changeNode(node int, change msg.NodeChange) {
+	for {
+		result := make(chan error, 1)
+		d.Cluster(func(c *sim.Cluster) {
+			c.Administer(&msg.ChangeNode{Node: msg.NodeID(node), Change: change}, func(err error) { result <- err })
+		})
+		select {
+		case err := <-result:
+			if err == nil {
+				return
+			}
+			time.Sleep(dayTick)
+		case <-time.After(outage + time.Second): // not earlier, or a frozen node would pass this request on after the next one
 		}
 	}
 }
 
-func (d *day) cutOffNode() {
-	node := d.drawNode(opCutOff)
-	isolate := func() { d.Cluster(func(c *sim.Cluster) { c.Isolate(node) }) }
-	d.without(node, "is cut off from the others", isolate, outage, func(c *sim.Cluster) { c.Rejoin(node) })
-}
-
-// administer sends a request to the controller, and waits for its success.
-func (d *day) administer(request interface {
-	msg.Request
-	Slot() *msg.Completion
-}) {
-	result := make(chan error, 1)
-	d.Cluster(func(c *sim.Cluster) { c.Administer(request, func(err error) { result <- err }) })
-	d.must(fmt.Sprintf("sending %T", request), func() error { return <-result })
-}
-
 func (d *day) drainNode() {
-	node := msg.NodeID(d.drawNode(opDrain))
+	node := d.drawNode(opDrain)
+	d.changeNode(node, msg.DrainNode)
 	d.disturb("node %d is drained", node)
-	d.administer(&msg.ChangeNode{Node: node, Change: msg.DrainNode})
 	time.Sleep(2 * cleanStop.silence)
+	d.changeNode(node, msg.UndrainNode)
 	d.disturb("node %d is undrained", node)
-	d.administer(&msg.ChangeNode{Node: node, Change: msg.UndrainNode})
 }
 
 // moveLeaders moves each leader twice, with a record in flight. A single replica moves as a whole.
@@ -170,22 +155,13 @@ func (d *day) moveLeaders() {
 				d.write(p, partition, 0)
 			}
 			if len(p.Replicas) == 1 {
-				c.Move(dayTopic, int(partition), 1+p.Replicas[0]%dayNodes)
+				c.Move(dayTopic, int(partition), 1+p.Replicas[0]%d.plan.nodes())
 			} else {
 				p.Transfer()
 			}
 		})
 		time.Sleep(routine.silence)
 	}
-}
-
-// takePartitionOffline leaves a busy partition with one replica, and kills its node.
-func (d *day) takePartitionOffline() {
-	node := d.drawNode(opOffline)
-	d.disturb("partition 1 moves to node %d alone", node)
-	d.Cluster(func(c *sim.Cluster) { c.Move(dayTopic, 1, node) })
-	time.Sleep(restTime)
-	d.kill(node, outage)
 }
 
 // deploy replaces each client. A member's successor starts first, as in a rolling deployment.
@@ -253,7 +229,12 @@ func (d *day) recreateTopic() {
 	d.disturb("the topic is deleted")
 	d.must("deleting the topic", func() error { return d.Client().Admin().DeleteTopic(d.ctx, dayTopic) })
 	time.Sleep(time.Duration(d.plan.draw(3, "seconds without the topic")) * time.Second)
-	d.locked(func() { d.checkpoint, d.cursor, d.firstID = map[int32]int64{}, "", int(d.lastID.Load())+1 })
+	d.locked(func() {
+		d.checkpoint, d.firstID = map[int32]int64{}, int(d.lastID.Load())+1
+		if !d.plan.has(noTopicID) {
+			d.cursor = ""
+		}
+	})
 	d.createTopic()
 	d.disturb("the topic is created again")
 }
@@ -289,7 +270,7 @@ func (d *day) deleteRecords(partition int32) {
 		l := d.current[partition]
 		end = l.next
 		for _, r := range l.records {
-			r.deletedAt = d.now()
+			r.deletedAt = min(r.deletedAt, d.now())
 		}
 	})
 	d.disturb("partition %d now starts at offset %d", partition, end)
@@ -303,7 +284,6 @@ func (d *day) holdTransaction() {
 	publisher := client.NewTransactionalPublisher(d.Client(), "held", client.PublishWith(client.PartitionBy(client.ByPartition)))
 	defer publisher.Close(d.ctx)
 	o, aborts := d.newOrder(0, 0), d.plan.oneIn(2, "abort")
-	d.locked(func() { d.aborted[o.id] = aborts })
 	d.must("holding a transaction", func() error {
 		tx, err := publisher.Begin(d.ctx)
 		if err != nil {
@@ -318,7 +298,10 @@ func (d *day) holdTransaction() {
 		if aborts {
 			return tx.Abort(d.ctx)
 		}
-		return tx.Commit(d.ctx)
+		if err := tx.Commit(d.ctx); !errors.Is(err, client.ErrAborted) { // as by a new coordinator whose clock is minutes ahead
+			return err
+		}
+		return nil
 	})
 }
 
@@ -362,6 +345,55 @@ func (d *day) moveClients() {
 		d.locked(func() { c.balancer.moves++ })
 		c.instance.Disconnect()
 		c.instance.Reconnect()
-		time.Sleep(restTime)
+		d.awaitRecovery()
 	}
+}
+
+// refuseClient closes the connections of a client, and refuses its new ones for seconds. If the client has transactions, that begins
+// when it sends the request of a drawn step, or right after it.
+func (d *day) refuseClient() {
+	c, length := d.running[0], time.Duration(3+d.plan.draw(5, "seconds of refusal"))*time.Second
+	if d.plan.way.hasOutput {
+		step := &transactionSteps[d.plan.draw(len(transactionSteps), "refused step")]
+		d.note("the connections of %s will end when it %s", c.seen.name, step.name)
+		d.locked(func() { c.balancer.refusesAt = step })
+		d.awaitUpTo(outage, func() bool { return c.balancer.refuses })
+	}
+	d.disturb("the connections of %s are refused", c.seen.name)
+	d.excuse(func() {
+		c.beginRefusal()
+		time.Sleep(length)
+		d.locked(func() { c.balancer.refuses = false })
+	})
+	d.disturb("%s can connect again", c.seen.name)
+}
+
+// subscribeToMore adds a topic without records to the group's subscription. A member that can't change its own is replaced.
+func (d *day) subscribeToMore() {
+	d.create(&msg.NewTopic{Name: otherTopic, Partitions: 2, ReplicationFactor: usualNodes})
+	time.Sleep(time.Second)
+	d.disturb("the members also subscribe to %s", otherTopic)
+	d.locked(func() { d.subscription = []string{dayTopic, otherTopic} })
+	if d.plan.way.keepsSubscription {
+		d.deploy()
+	}
+	time.Sleep(restTime + d.plan.way.heartbeat)
+}
+
+// quietTime outlasts all of shortExpiries, and dayRetention.
+const quietTime = 75 * time.Second
+
+var shortExpiries = map[string]string{
+	"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "5000",
+	"producer.id.expiration.ms": "30000", "connections.max.idle.ms": "50000",
+	"transactional.id.expiration.ms": "30000", "transaction.remove.expired.transaction.cleanup.interval.ms": "5000",
+}
+
+// keepQuiet writes nothing for a while.
+func (d *day) keepQuiet() {
+	d.isPaused.Store(true)
+	d.note("nothing is written")
+	time.Sleep(quietTime)
+	d.isPaused.Store(false)
+	d.disturb("records come again")
 }

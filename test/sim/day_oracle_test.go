@@ -35,8 +35,10 @@ var (
 	skipsFirst      = symptom{1, "skips the first records of an unused partition"}
 	skipsAdded      = symptom{1, "skips the first records of a new partition"}
 	skipsDeleted    = symptom{1, "is not told of deleted records"}
+	skipsUnread     = symptom{1, "is not told of records that were deleted before its first"}
 	skipsWhileAway  = symptom{1, "skips records while it reconnects"}
 	skipsInHandover = symptom{1, "skips records while their partition changes its leader"}
+	claimsTooMuch   = symptom{1, "is told to continue behind records that it has not got"}
 	getsWrong       = symptom{1, "gets a record that it may not read"}
 
 	reorders          = symptom{2, "gets records out of order"}
@@ -44,13 +46,18 @@ var (
 	repeatsInHandover = symptom{2, "gets records again after their partition has changed its leader"}
 	repeatsCommitted  = symptom{2, "gets committed records again"}
 
-	commitsNothing = symptom{3, "has a commit succeed that is not stored"}
-	sharesOwner    = symptom{4, "has two members work on a partition"}
+	commitsUnreceived = symptom{3, "commits records that it has not received"}
+	commitsBeyondEnd  = symptom{3, "commits an offset that the log does not have"}
+	losesOutput       = symptom{3, "commits a record without its output"}
+	repeatsOutput     = symptom{3, "has two outputs for a record"}
+	commitsNothing    = symptom{3, "has a commit succeed that is not stored"}
+	sharesOwner       = symptom{4, "has two members work on a partition"}
 
-	starves     = symptom{5, "gives a partition too small a share"}
-	isSilent    = symptom{5, "is silent for too long"}
-	stalls      = symptom{5, "never gets the last records"}
-	stallsAdded = symptom{5, "never reads a new partition"}
+	starves      = symptom{5, "gives a partition too small a share"}
+	starvesQuiet = symptom{5, "lets a quiet partition wait for a backlog"}
+	isSilent     = symptom{5, "is silent for too long"}
+	stalls       = symptom{5, "never gets the last records"}
+	stallsAdded  = symptom{5, "never reads a new partition"}
 
 	givesUp         = symptom{6, "gets an error that looks final"}
 	stopsPublishing = symptom{6, "never publishes again"}
@@ -63,6 +70,7 @@ var (
 
 	losesConfirmed  = symptom{9, "loses a confirmed record"}
 	losesInHandover = symptom{9, "loses a confirmed record while its partition changes its leader"}
+	losesForLong    = symptom{9, "loses records for longer than a moment"}
 	storesTwice     = symptom{9, "stores a record twice"}
 )
 
@@ -109,6 +117,10 @@ func judge(h *history) []finding {
 		o.checkSilence(l)
 		o.checkAttempts(l)
 		o.checkBoundedReads(l)
+		o.checkCommits(l)
+		o.checkNexts(l)
+		o.checkOutput(l)
+		o.checkTurnsOfQuiet(l)
 	}
 	o.checkShares()
 	o.checkPublisherRecovers()
@@ -127,9 +139,9 @@ func (o *oracle) find(s symptom, partition int32, at span, format string, args .
 func (o *oracle) findIn(way string, s symptom, partition int32, at span, format string, args ...any) {
 	f := finding{symptom: s, way: way, partition: partition, span: at, detail: fmt.Sprintf(format, args...)}
 	for _, p := range o.periodsIn(span{0, at.to}) {
-		f.after = append(f.after, p.name)
+		f.after = append(f.after, p.names()...)
 		if p.overlaps(at) {
-			f.during = append(f.during, p.name)
+			f.during = append(f.during, p.names()...)
 		}
 	}
 	isLike := func(other finding) bool {
@@ -163,7 +175,7 @@ func (o *oracle) matchReceipts() {
 		switch r := stored[place{got.partition, got.offset, got.id}]; {
 		case r == nil:
 			o.find(getsWrong, got.partition, got.span, "no log has record %d at offset %d", got.id, got.offset)
-		case o.plan.readCommitted && o.aborted[r.id]:
+		case o.plan.readCommitted && r.isAborted:
 			o.find(getsWrong, got.partition, got.span, "offset %d is aborted", got.offset)
 		default:
 			r.receipts = append(r.receipts, got)
@@ -174,11 +186,11 @@ func (o *oracle) matchReceipts() {
 // isOwed reports whether the day's consumers must get a record, unless it is deleted first.
 func (h *history) isOwed(r *storedRecord) bool {
 	switch consumers := h.consumers(); {
-	case h.aborted[r.id]:
+	case r.isAborted:
 		return false
 	case h.plan.way.position == noPosition:
 		return slices.ContainsFunc(consumers, func(c *clientHistory) bool {
-			return r.storedAt > c.runs.from+subscribeTime+dayTick && r.storedAt < c.runs.to-time.Second && h.hadTimeFor(c, r)
+			return r.storedAt > c.runs.from+subscribeTime+dayTick && r.readableAt < c.runs.to-time.Second && h.hadTimeFor(c, r)
 		})
 	default:
 		return !h.plan.latest || r.storedAt > consumers[0].runs.from+startTime
@@ -187,7 +199,7 @@ func (h *history) isOwed(r *storedRecord) bool {
 
 // hadTimeFor reports whether a client was idle between the storing of a record and its own end, so that it did not leave it in a buffer.
 func (*history) hadTimeFor(c *clientHistory, r *storedRecord) bool {
-	return c.runs.to == never || c.busy.outside(span{r.storedAt, c.runs.to}) > time.Second
+	return c.runs.to == never || c.busy.outside(span{r.readableAt, c.runs.to}) > time.Second
 }
 
 // checkSkips finds each run of records that the consumers were owed, and never got.
@@ -201,10 +213,11 @@ func (o *oracle) checkSkips(l *partitionLog) {
 				o.judgeSkip(l, before, missed, r)
 			}
 			before, missed = r, nil
-		case o.isOwed(r) || before != nil && !o.aborted[r.id] && o.plan.way.position != noPosition:
+		case o.isOwed(r) || before != nil && !r.isAborted && o.plan.way.position != noPosition:
 			missed = append(missed, r)
 		}
 	}
+	missed = slices.DeleteFunc(missed, func(r *storedRecord) bool { return r.deletedAt != never }) // no later record shows a skip
 	if len(missed) == 0 || l.exists.to != never {
 		return
 	}
@@ -232,10 +245,13 @@ func (o *oracle) judgeSkip(l *partitionLog, before *storedRecord, missed []*stor
 		return // these may have waited for a slow record with their key until the topic was deleted
 	}
 	s := skips
+	dependsOnCommits := before == nil || o.plan.way.position != ownPosition && isAnotherMember(before.receipts[0], after.receipts[0])
 	switch {
-	case o.wasNotified(l.number, span{min(at.from, first.deletedAt), at.to + time.Second}):
-		return
-	case first.deletedAt <= at.to:
+	case o.wasNotified(l.number, span{min(at.from, first.deletedAt), at.to + time.Second}) && (first.deletedAt <= at.to || l.isAdded):
+		return // a notice of deleted records excuses nothing if the client had got all of those
+	case last.deletedAt <= at.to && dependsOnCommits && l.committedAt(first.deletedAt) == 0:
+		s = skipsUnread
+	case last.deletedAt <= at.to, first.deletedAt <= at.to && before != nil:
 		s = skipsDeleted
 	case o.plan.way.position == noPosition && spansOf(after.receipts[0].client.timers).overlap(stored.widened(time.Second)):
 		s = skipsWhileAway
@@ -276,7 +292,7 @@ func (o *oracle) checkOrder(l *partitionLog) {
 			key = r.key
 		}
 		before, got := last[key], r.receipts[0]
-		if before != nil && got.from < before.from {
+		if before != nil && got.from < before.from && !o.hadTimeToFinish(before.client, got.from) {
 			o.find(reorders, l.number, span{got.from, before.from}, "%s got offset %d before %s got %d", got.client.name, got.offset,
 				before.client.name, before.offset)
 		}
@@ -285,11 +301,11 @@ func (o *oracle) checkOrder(l *partitionLog) {
 }
 
 // maxReceipts is how often a record may come in all: once, and again for each node of a rolling restart and for each other operation.
-const maxReceipts = dayNodes + operationsPerDay
+func (p dayPlan) maxReceipts() int { return p.nodes() + operationsPerDay }
 
 func (o *oracle) checkRepeats(l *partitionLog) {
 	for _, r := range l.records {
-		if n := len(r.receipts); n > maxReceipts {
+		if n := len(r.receipts); n > o.plan.maxReceipts() {
 			o.find(repeatsForEver, l.number, span{r.receipts[0].from, r.receipts[n-1].from}, "offset %d came %d times", r.offset, n)
 			continue
 		}
@@ -389,17 +405,17 @@ const longTimer = 3 * time.Second
 // checkReports judges what a client has noticed itself. A topic that is deleted takes its offsets with it, and that error is final.
 func (o *oracle) checkReports(c *clientHistory) {
 	for _, r := range c.failures {
-		if !o.isDuring(r.span, opRecreate) && !o.worksOnDeletedTopic(c, r.from) {
+		if !o.meetsDeletion(c, r.span) {
 			o.findIn(c.way, givesUp, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
 	for _, r := range c.failedPublishes {
-		if o.isPlanned(r.span) && !o.isDuring(r.span, opRecreate) {
+		if o.isPlanned(r.span) {
 			o.findIn(c.way, givesUp, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
 	for _, r := range c.falseCommits {
-		if !o.isDuring(r.span, opRecreate) {
+		if !o.withoutTopic().overlap(r.span) { // the deletion takes the offset away before the day has seen it
 			o.findIn(c.way, commitsNothing, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
@@ -408,6 +424,23 @@ func (o *oracle) checkReports(c *clientHistory) {
 			o.findIn(c.way, waitsForTimer, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
+}
+
+// withoutTopic returns the times from each deletion of the topic to its new start.
+func (o *oracle) withoutTopic() (all spans) {
+	var deletedAt time.Duration
+	for _, l := range o.logs {
+		if l.number == 0 && l.isAdded {
+			all = append(all, span{deletedAt, l.exists.from}.widened(dayTick))
+		}
+		deletedAt = l.exists.to
+	}
+	return all
+}
+
+// meetsDeletion reports whether an error of a client may be due to the topic's deletion.
+func (o *oracle) meetsDeletion(c *clientHistory, at span) bool {
+	return o.withoutTopic().overlap(span{at.from - restTime, at.to}) || o.worksOnDeletedTopic(c, at.from)
 }
 
 // worksOnDeletedTopic reports whether the last record that a client had handled by then is of a topic that was deleted meanwhile. A slow
@@ -440,12 +473,15 @@ func (o *oracle) checkAcknowledged(c *clientHistory) {
 			copies[r.id]++
 		}
 	}
+	if o.plan.publisher.isUnconfirmed {
+		o.checkGaps(c, copies)
+	}
 	for _, a := range c.acknowledged {
 		inHandover := func(l *partitionLog) bool {
 			return l.number == a.partition && (l.handovers.overlap(a.widened(dayTick)) || l.offline.overlap(a.widened(dayTick)))
 		}
 		switch n := copies[a.id]; {
-		case o.isDuring(a.span, opRecreate):
+		case n == 0 && o.plan.publisher.isUnconfirmed, o.withoutTopic().overlap(a.span):
 		case n == 0 && slices.ContainsFunc(o.logs, inHandover):
 			o.findIn(c.way, losesInHandover, a.partition, a.span, "record %d", a.id)
 		case n == 0:

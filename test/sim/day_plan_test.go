@@ -18,6 +18,8 @@ type dayPlan struct {
 	publisher *publishingWay
 	// drawn are the operations of the seed, and operations those that are left after shrinking.
 	drawn, operations []*operation
+	// traits are names from day_traits_test.go.
+	traits []string
 
 	replicas int
 	// hasBacklog fills the busy partitions before the first client starts, and makes handlers about as fast as the load.
@@ -56,8 +58,39 @@ func drawDay(w *way, seed uint64) dayPlan {
 	possible := operationsOf(w)
 	slices.SortFunc(possible, func(a, b *operation) int { return p.compare(a.name, b.name) })
 	p.drawn = possible[:operationsPerDay]
+	if p.oneIn(4, "two at once") {
+		p.drawn[0] = p.drawPair()
+	}
 	p.operations = slices.Clone(p.drawn)
+	p.traits = p.traitsWhere(func(t *trait) bool { return p.oneIn(t.oneIn, t.name) })
 	return p
+}
+
+func (p dayPlan) drawPair() *operation {
+	fault := pairedFaults[p.draw(len(pairedFaults), "paired fault")]
+	return findOperation(fault + pairSeparator + pairedPlans[p.draw(len(pairedPlans), "paired plan")])
+}
+
+// findOperation returns the operation or the pair with a name, or nil.
+func findOperation(name string) *operation {
+	if fault, planned, isPair := strings.Cut(name, pairSeparator); isPair {
+		if !slices.Contains(pairedFaults, fault) || !slices.Contains(pairedPlans, planned) {
+			return nil
+		}
+		return pairOf(findOperation(fault), findOperation(planned))
+	}
+	if i := slices.IndexFunc(operations, func(o *operation) bool { return o.name == name }); i >= 0 {
+		return operations[i]
+	}
+	return nil
+}
+
+// findPublisher returns the way to publish with a name, or nil.
+func findPublisher(name string) *publishingWay {
+	if i := slices.IndexFunc(publishingWays, func(w *publishingWay) bool { return w.name == name }); i >= 0 {
+		return publishingWays[i]
+	}
+	return nil
 }
 
 func operationsOf(w *way) []*operation {
@@ -89,40 +122,86 @@ func (p dayPlan) reset() string {
 
 // with returns the day with those of the named operations that apply to its way. If the seed has drawn them, nothing else changes.
 func (p dayPlan) with(names []string) dayPlan {
-	possible := operationsOf(p.way)
 	p.operations = nil
 	for _, name := range names {
-		if i := slices.IndexFunc(possible, func(o *operation) bool { return o.name == name }); i >= 0 {
-			p.operations = append(p.operations, possible[i])
+		if o := findOperation(name); o != nil && (o.appliesTo == nil || o.appliesTo(p.way)) {
+			p.operations = append(p.operations, o)
 		}
 	}
-	if slices.ContainsFunc(p.operations, func(o *operation) bool { return !slices.Contains(p.drawn, o) }) {
+	drawn := namesOf(p.drawn)
+	if slices.ContainsFunc(p.operations, func(o *operation) bool { return !slices.Contains(drawn, o.name) }) {
 		p.drawn = p.operations
 	}
 	return p
 }
 
-func (p dayPlan) without(o *operation) dayPlan {
-	p.operations = slices.DeleteFunc(slices.Clone(p.operations), func(other *operation) bool { return other == o })
+func namesOf(all []*operation) (names []string) {
+	for _, o := range all {
+		names = append(names, o.name)
+	}
+	return names
+}
+
+// does reports whether the day has an operation, also as a half of a pair.
+func (p dayPlan) does(name string) bool {
+	return slices.ContainsFunc(p.operations, func(o *operation) bool { return slices.Contains(o.names(), name) })
+}
+
+// dayChoice replaces what a seed has drawn, with each field that is not empty. operations and traits are lists with commas, or "none".
+type dayChoice struct{ operations, traits, publisher string }
+
+func listOf(names []string) string { return cmp.Or(strings.Join(names, ","), "none") }
+
+func (p dayPlan) choice() dayChoice {
+	return dayChoice{listOf(namesOf(p.operations)), listOf(p.traits), p.publisher.name}
+}
+
+func (p dayPlan) choose(c dayChoice) dayPlan {
+	if c.operations != "" {
+		p = p.with(strings.Split(c.operations, ","))
+	}
+	if c.traits != "" {
+		p = p.withTraits(strings.Split(c.traits, ","))
+	}
+	p.publisher = cmp.Or(findPublisher(c.publisher), p.publisher)
 	return p
+}
+
+// simpler returns the days that lack one operation, one half of a pair, or one trait of this one.
+func (p dayPlan) simpler() (all []dayChoice) {
+	names, whole := namesOf(p.operations), p.choice()
+	replace := func(in []string, i int, with ...string) string {
+		return listOf(slices.Replace(slices.Clone(in), i, i+1, with...))
+	}
+	add := func(operations, traits string) { all = append(all, dayChoice{operations, traits, whole.publisher}) }
+	for i, o := range slices.Backward(p.operations) {
+		add(replace(names, i), whole.traits)
+		if halves := o.names(); len(halves) == 2 {
+			add(replace(names, i, halves[0]), whole.traits)
+			add(replace(names, i, halves[1]), whole.traits)
+		}
+	}
+	for i := range p.traits {
+		add(whole.operations, replace(p.traits, i))
+	}
+	return all
 }
 
 func (p dayPlan) name() string { return fmt.Sprint(p.way.name, "/seed=", p.seed) }
 
 // command returns the shell command that runs this day.
 func (p dayPlan) command() string {
-	names, tags := []string{}, ""
-	for _, o := range p.operations {
-		names = append(names, o.name)
-	}
+	tags, c := "", p.choice()
 	if sim.FranzLocksAreVirtual {
 		tags = "-tags synctests "
 	}
-	return fmt.Sprintf("go test %s./test/sim -v -run 'OrdinaryDay/^%s$' -day.seed=%d -day.operations='%s'", tags,
-		strings.ReplaceAll(p.way.name, " ", "_"), p.seed, cmp.Or(strings.Join(names, ","), "none"))
+	return fmt.Sprintf("go test %s./test/sim -v -run 'OrdinaryDay/^%s$' -day.seed=%d -day.operations='%s' -day.traits='%s'"+
+		" -day.publisher='%s'", tags, strings.ReplaceAll(p.way.name, " ", "_"), p.seed, c.operations, c.traits, c.publisher)
 }
 
 func (p dayPlan) String() string {
-	return fmt.Sprintf("%s, beside %s: replicas=%d backlog=%t reset=%s auto-commit=%t read-committed=%t slow-handler=%t impatient=%t",
-		p.name(), p.publisher.name, p.replicas, p.hasBacklog, p.reset(), p.autoCommit, p.readCommitted, p.slowHandler, p.impatient)
+	return fmt.Sprintf("%s, beside %s: replicas=%d backlog=%t reset=%s auto-commit=%t read-committed=%t slow-handler=%t"+
+		" impatient=%t traits=%q",
+		p.name(), p.publisher.name, p.replicas, p.hasBacklog, p.reset(), p.autoCommit, p.readCommitted, p.slowHandler,
+		p.impatient, p.traits)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/http/rest"
 	"github.com/troupe/troupe/test/sim"
 )
@@ -35,9 +36,9 @@ type restConsumer struct {
 	receivedAt  time.Time
 	// after is the number of the last response that was handled.
 	after string
-	// partitions are those that were last assigned.
+	// partitions are those that were last assigned, and topics those of the subscription.
 	partitions []int32
-	subscribed bool
+	topics     []string
 }
 
 func restSubscription(ctx context.Context, h *httpClient) error {
@@ -73,7 +74,7 @@ func consumeOverREST(ctx context.Context, h *httpClient, prepare func(*restConsu
 func (h *httpClient) noteMoved() {
 	h.day.locked(func() {
 		if h.balancer.moves > 0 {
-			h.day.disturbances = append(h.day.disturbances, disturbance{h.day.now(), failure})
+			h.day.disturbances = append(h.day.disturbances, disturbance{at: h.day.now(), cost: failure})
 		}
 	})
 }
@@ -108,11 +109,14 @@ func (c *restConsumer) create(ctx context.Context) error {
 }
 
 func (c *restConsumer) subscribe(ctx context.Context) error {
-	if c.subscribed {
+	want := c.subscription()
+	if slices.Equal(want, c.topics) {
 		return nil
 	}
-	_, err := c.call(ctx, "POST", c.base()+"/subscription", rest.Subscription{Topics: []string{dayTopic}}, nil)
-	c.subscribed = err == nil
+	_, err := c.call(ctx, "POST", c.base()+"/subscription", rest.Subscription{Topics: want}, nil)
+	if err == nil {
+		c.topics = want
+	}
 	return err
 }
 
@@ -146,10 +150,12 @@ func (c *restConsumer) assign(ctx context.Context) error {
 // consume handles the records of one request, and commits them.
 func (c *restConsumer) consume(ctx context.Context) error {
 	var records []httpRecord
-	path := fmt.Sprintf("%s/records%stimeout=%d&max_bytes=%d", c.base(), c.query(), c.wait.Milliseconds(), httpTurn)
+	path := fmt.Sprintf("%s/records%stimeout=%d&max_bytes=%d", c.base(), c.query(), c.wait.Milliseconds(),
+		c.plan.fetchBytes(httpTurn))
 	if err := c.poll(ctx, "GET", path, &records); err != nil {
 		return err
 	}
+	c.pauseIfEmpty(ctx, len(records))
 	c.receivedAt = time.Now()
 	for _, r := range records {
 		if err := c.handle(ctx, r.Partition, r.Offset, r.Value); err != nil {
@@ -193,8 +199,8 @@ func (c *restConsumer) commit(ctx context.Context) error {
 	return nil
 }
 
-// lostPartitions returns those with uncommitted records that a slow consumer has given up. Their next owner soon commits the same offsets,
-// which would hide a commit that leaves them out.
+// lostPartitions returns those that a slow consumer has given up, and whose uncommitted records their next owner has committed. That
+// would hide a commit that leaves them out.
 func (c *restConsumer) lostPartitions(ctx context.Context) (lost []int32) {
 	var has rest.Places
 	if time.Since(c.receivedAt) < restTouch {
@@ -203,8 +209,10 @@ func (c *restConsumer) lostPartitions(ctx context.Context) (lost []int32) {
 	if _, err := c.call(ctx, "GET", c.base()+"/assignments", nil, &has); err != nil {
 		return nil
 	}
-	for p := range c.uncommitted {
-		if !slices.Contains(has.Partitions, rest.Place{Topic: dayTopic, Partition: p}) {
+	committed := c.day.Committed(dayGroup)
+	for p, next := range c.uncommitted {
+		isHidden := committed[client.TopicPartition{Topic: dayTopic, Partition: p}] >= next
+		if isHidden && !slices.Contains(has.Partitions, rest.Place{Topic: dayTopic, Partition: p}) {
 			lost = append(lost, p)
 		}
 	}

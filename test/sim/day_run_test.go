@@ -1,13 +1,17 @@
 package sim_test
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
@@ -16,7 +20,8 @@ import (
 
 const (
 	dayTopic, dayGroup = "orders", "billing"
-	dayNodes           = 3
+	// outputTopic gets a record for each one that a transaction handles. otherTopic is only subscribed to.
+	outputTopic, otherTopic = "invoices", "refunds"
 	// daySession and dayHeartbeat are those of all groups whose timers the broker sets.
 	daySession, dayHeartbeat = 45 * time.Second, time.Second
 	// startTime is how long the first clients get to find their start. At latest, they are owed what is stored after it.
@@ -41,8 +46,9 @@ type day struct {
 	ctx  context.Context
 	plan dayPlan
 	// running has the consumer of each slot.
-	running []*dayClient
-	lastID  atomic.Int64
+	running   []*dayClient
+	publisher *dayClient
+	lastID    atomic.Int64
 	// isPaused stops the load and the publisher.
 	isPaused atomic.Bool
 	// isRushed makes the publisher fast: see rush.
@@ -59,20 +65,24 @@ type day struct {
 	firstID    int
 	// slots has the partitions that the operator has moved to another slot, for assignedPosition.
 	slots map[int32]int
+	// subscription has the topics of the group. isConfigured is true once the queue has its configs.
+	subscription []string
+	isConfigured bool
 	// nextSlowAt is when a handler is slow again.
 	nextSlowAt time.Duration
 }
 
 // runDay returns the history of a day.
 func runDay(t *testing.T, plan dayPlan) *history {
-	h := &history{plan: plan, aborted: map[int]bool{}}
-	h.problems = sim.RunOnce(t, plan.hash("cluster"), dayConfigs, func(s *sim.Scenario) {
+	h := &history{plan: plan, output: newPartitionLog(0, 0)}
+	h.problems = sim.RunOnce(t, plan.hash("cluster"), plan.configs(), func(s *sim.Scenario) {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
 		d := &day{Scenario: s, ctx: ctx, plan: plan, history: h, handled: map[int]bool{}, nextSlowAt: never,
-			checkpoint: map[int32]int64{}, slots: map[int32]int{}, running: make([]*dayClient, plan.way.position.clients())}
+			checkpoint: map[int32]int64{}, slots: map[int32]int{}, running: make([]*dayClient, plan.way.position.clients()),
+			subscription: []string{dayTopic}, load: load{away: map[int]bool{}}}
 		d.run()
-	})
+	}, sim.Nodes(plan.nodes()), sim.ClocksAgree(plan.has(shortRetention) || plan.does(opQuiet)))
 	return h
 }
 
@@ -83,7 +93,7 @@ func (d *day) run() {
 	d.begin(morning)
 	d.setUp()
 	d.startConsumers()
-	publisher := d.start("publisher", d.plan.publisher.name, 0, d.plan.publisher.publish)
+	d.publisher = d.start("publisher", d.plan.publisher.name, 0, d.plan.publisher.publish)
 	for _, o := range d.plan.operations {
 		d.begin(o)
 		o.run(d)
@@ -93,10 +103,10 @@ func (d *day) run() {
 	since := d.now()
 	time.Sleep(restTime)
 	d.awaitUpTo(recoveryLimit, func() bool { // its request may have been lost in the last operation
-		all := publisher.seen.acknowledged
+		all := d.publisher.seen.acknowledged
 		return len(all) > 0 && all[len(all)-1].to >= since
 	})
-	d.stop(publisher)
+	d.stop(d.publisher)
 	d.isPaused.Store(true)
 	time.Sleep(time.Second)
 	d.awaitUpTo(recoveryLimit, d.hasCaughtUp)
@@ -116,39 +126,79 @@ func (d *day) begin(o *operation) {
 }
 
 func (d *day) setUp() {
-	for nodes := 0; nodes < dayNodes; time.Sleep(dayTick) {
+	for nodes := 0; nodes < d.plan.nodes(); time.Sleep(dayTick) {
 		d.Cluster(func(c *sim.Cluster) { nodes = c.LiveNodes() })
 	}
-	if d.plan.way.position == queuePosition {
-		d.must("configuring the queue", func() error {
-			return client.SetGroupConfigs(d.ctx, d.Client(), dayGroup, map[string]string{"share.auto.offset.reset": d.plan.reset()})
-		})
+	if !d.plan.has(freshConfig) {
+		d.must("configuring the queue", func() error { return d.configureQueue(d.ctx, d.Client()) })
+	}
+	if d.plan.way.hasOutput {
+		d.create(&msg.NewTopic{Name: outputTopic, Partitions: 1, ReplicationFactor: usualNodes})
 	}
 	d.createTopic()
 	go d.tickUntilEvening()
 	d.fill()
+	if d.plan.has(transactions) {
+		go d.transactUntilEvening()
+	}
+}
+
+// queueConfigs returns the configs that the caller has to give the group, or nil if it needs none, or has them.
+func (d *day) queueConfigs() (configs map[string]string) {
+	d.locked(func() {
+		if d.plan.way.position == queuePosition && !d.isConfigured {
+			configs, d.isConfigured = map[string]string{"share.auto.offset.reset": d.plan.reset()}, true
+		}
+	})
+	return configs
+}
+
+func (d *day) configureQueue(ctx context.Context, through client.Client) error {
+	if configs := d.queueConfigs(); configs != nil {
+		return client.SetGroupConfigs(ctx, through, dayGroup, configs)
+	}
+	return nil
 }
 
 func (d *day) createTopic() {
-	topic := &msg.NewTopic{Name: dayTopic, Partitions: dayPartitions, ReplicationFactor: int16(d.plan.replicas)}
+	topic := &msg.NewTopic{Name: dayTopic, Partitions: dayPartitions, ReplicationFactor: int16(d.plan.replicas),
+		Configs: d.plan.topicConfigs()}
 	if d.plan.isCrowded {
 		topic.Partitions, topic.ReplicationFactor = -1, -1
 		for p := range dayPartitions {
 			var replicas []msg.NodeID
 			for i := range d.plan.replicas {
-				replicas = append(replicas, msg.NodeID(1+(d.drawNode("the first partitions")+p/2+i)%dayNodes))
+				replicas = append(replicas, msg.NodeID(1+(d.drawNode("the first partitions")+p/2+i)%d.plan.nodes()))
 			}
 			topic.Assignment = append(topic.Assignment, replicas)
 		}
 	}
-	d.administer(&msg.CreateTopics{Topics: []*msg.NewTopic{topic}})
-	d.must("creating the topic", func() error { return topic.Err })
+	d.create(topic)
+}
+
+// create repeats a request that has timed out, as clients do.
+func (d *day) create(topic *msg.NewTopic) {
+	d.must("creating "+topic.Name, func() error {
+		first, again := *topic, *topic
+		err := d.request(&msg.CreateTopics{Topics: []*msg.NewTopic{&first}})
+		if !errors.Is(err, kerr.RequestTimedOut) {
+			return cmp.Or(err, first.Err)
+		}
+		err = d.request(&msg.CreateTopics{Topics: []*msg.NewTopic{&again}})
+		if errors.Is(again.Err, kerr.TopicAlreadyExists) {
+			return err
+		}
+		return cmp.Or(err, again.Err)
+	})
 }
 
 // startConsumers lets the first client read a backlog alone, so that the shares of the partitions are all its own doing.
 func (d *day) startConsumers() {
 	for slot := range d.running {
 		d.startConsumer(slot)
+		if slot == 0 && d.plan.has(freshConfig) { // no worker may start before the first one has set the config
+			time.Sleep(time.Second)
+		}
 		if d.plan.way.position == noPosition { // such a client often subscribes, and publishes at once
 			d.locked(func() { d.firstWrites[dayPartitions-1] = d.now() + 2*subscribeTime })
 		}
@@ -165,7 +215,8 @@ func (d *day) startConsumers() {
 }
 
 func (d *day) startConsumer(slot int) {
-	d.running[slot] = d.start(fmt.Sprint("c", len(d.clients)+1), d.plan.way.name, slot, d.plan.way.consume)
+	c := d.start(fmt.Sprint("c", len(d.clients)+1), d.plan.way.name, slot, d.plan.way.consume)
+	d.locked(func() { d.running[slot] = c })
 }
 
 // start runs a program, and starts it again after each error, as a supervisor does.
@@ -203,7 +254,7 @@ func (d *day) awaitRecovery() {
 	since := d.now()
 	time.Sleep(restTime)
 	d.awaitUpTo(recoveryLimit, func() bool {
-		return !slices.ContainsFunc(d.current, func(l *partitionLog) bool { return len(l.records) > 0 && !d.hasDelivered(l, since) })
+		return !slices.ContainsFunc(d.current, func(l *partitionLog) bool { return !d.hasDelivered(l, since) })
 	})
 }
 
@@ -214,14 +265,16 @@ func (d *day) hasDelivered(l *partitionLog, since time.Duration) bool {
 			return true
 		}
 	}
-	return d.handled[l.records[len(l.records)-1].id]
+	last := l.lastRecord()
+	return last == nil || d.handled[last.id]
 }
 
-// hasCaughtUp reports whether the last record of each partition is handled, and in a queue all others. It needs the lock.
+// hasCaughtUp reports whether the last record of each partition is handled, and all others if they have no order. It needs the lock.
 func (d *day) hasCaughtUp() bool {
 	for _, l := range d.current {
-		for i, r := range l.records {
-			counts := i == len(l.records)-1 || d.plan.way.position == queuePosition && r.deletedAt == never
+		last := l.lastRecord()
+		for _, r := range l.records {
+			counts := r == last || (d.plan.way.position == queuePosition || d.plan.way.isConcurrent) && r.deletedAt == never
 			if counts && d.isOwed(r) && !d.handled[r.id] {
 				return false
 			}
@@ -247,10 +300,12 @@ func (d *day) must(what string, change func() error) {
 	}
 }
 
-func (d *day) nextHandlingTime() time.Duration {
+func (d *day) nextHandlingTime(value []byte) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
+	case isInBulk(value):
+		return bulkRecord
 	case d.periods[len(d.periods)-1].operation == evening:
 		return quickRecord
 	case d.now() >= d.nextSlowAt:

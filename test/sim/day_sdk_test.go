@@ -1,8 +1,10 @@
 package sim_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -114,6 +116,9 @@ func (s sdkClient) load(ctx context.Context) error {
 	for sim.Work(ctx, time.Second) == nil {
 		since := time.Now()
 		loaded, err := s.loadOnce(ctx)
+		for errors.Is(err, errSkipped) {
+			loaded, err = s.loadOnce(ctx)
+		}
 		if err != nil {
 			s.day.note("%s fails to load: %v", s.Name, err)
 			continue
@@ -147,13 +152,17 @@ func sdkMember(run func(sdkClient, context.Context, client.Group) error, opts ..
 		var startsOf int // the topic's incarnation: the application forgets its positions in a deleted one
 		// After a strict error about deleted messages, the member seeks as that error says.
 		seek := client.OnAssigned(func(ctx context.Context, assigned []client.TopicPartition) {
+			committed := s.day.Committed(dayGroup)
 			for _, p := range assigned {
-				if start := starts[p.Partition]; start > s.checkpoint()[p.Partition] && startsOf == s.incarnation() {
+				if start := starts[p.Partition]; start > committed[p] && startsOf == s.incarnation() {
 					_ = group.Seek(ctx, p, client.AtOffset(start)) // or else the error comes again
 				}
 			}
 		})
 		all := append([]client.GroupOption{seek, client.CommitEvery(time.Second)}, opts...)
+		if s.plan.has(smallBuffers) {
+			all = append(all, client.MaxBuffered(s.plan.bufferedRecords(0)))
+		}
 		if s.plan.latest {
 			all = append(all, client.StartAt(client.Latest()))
 		}
@@ -161,7 +170,7 @@ func sdkMember(run func(sdkClient, context.Context, client.Group) error, opts ..
 			all = append(all, client.EarliestInNewPartitions())
 		}
 		for {
-			group = s.sdk.Group(dayGroup, []string{dayTopic}, all...)
+			group = s.sdk.Group(dayGroup, s.subscription(), all...)
 			err := s.skipDeleted(ctx, run(s, ctx, group), func(found map[int32]int64) { starts, startsOf = found, s.incarnation() })
 			if !errors.Is(err, errSkipped) {
 				return err
@@ -192,12 +201,23 @@ func (s sdkClient) runHandler(ctx context.Context, g client.Group) error {
 }
 
 func (s sdkClient) runBatches(ctx context.Context, g client.Group) error {
-	return client.RunBatches(ctx, g, s.handleBatch, client.BatchSize(turnRecords))
+	size := min(s.plan.pageRecords(turnRecords), s.plan.bufferedRecords(turnRecords))
+	return client.RunBatches(ctx, g, s.handleBatch, client.BatchSize(size))
 }
 
 func (s sdkClient) transact(ctx context.Context, g client.Group) error {
-	return client.Transact(ctx, g, func(ctx context.Context, _ *client.Transaction, batch []client.Message) error {
-		return s.handleBatch(ctx, batch)
+	running, end := context.WithCancel(context.Background()) // Transact abandons a handler that outlasts the grace period
+	defer end()
+	return client.Transact(ctx, g, func(ctx context.Context, tx *client.Transaction, batch []client.Message) error {
+		for _, m := range batch {
+			tx.PublishAsync(ctx, client.Message{Topic: outputTopic, Value: fmt.Append(nil, idAt(m.Offset, m.Value))})
+		}
+		for _, m := range batch {
+			if err := cmp.Or(s.handleMessage(ctx, m), running.Err()); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 }
 
@@ -211,9 +231,16 @@ func (s sdkClient) handleBatch(ctx context.Context, batch []client.Message) erro
 }
 
 func (s sdkClient) work(ctx context.Context) error {
+	if err := s.day.configureQueue(ctx, s.sdk); err != nil {
+		return err
+	}
+	var opts []client.WorkerOption
+	if s.plan.has(smallBuffers) {
+		opts = append(opts, client.Prefetch(s.plan.bufferedRecords(0)))
+	}
 	return client.RunWorker(ctx, s.sdk, dayGroup, []string{dayTopic}, func(ctx context.Context, job client.Job) error {
 		return s.handleJob(ctx, job.Partition, job.Offset, job.Value, job.DeliveryCount)
-	})
+	}, opts...)
 }
 
 func sdkMessage(o order) client.Message {

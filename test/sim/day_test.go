@@ -14,13 +14,14 @@ import (
 )
 
 // An ordinary day crosses each way to consume and to publish with the operations that every cluster goes through. A way and a seed
-// determine the day: the topic, the clients' options, a way to publish, and a few operations. The clients only report what they see, and
-// one oracle judges that afterwards. In reading order:
+// determine the day: the topic, the clients' options, a way to publish, a few operations, and some traits. The clients only report what
+// they see, and one oracle judges that afterwards. In reading order:
 //
 //	day_ways_test.go        the table of ways; day_nats_test.go, day_kafka_test.go, day_http_test.go and so on have their clients
-//	day_operations_test.go  the table of operations, and what each may cost
-//	day_oracle_test.go      the rules; day_silence_test.go has those about time
-//	day_exceptions_test.go  the table of findings that don't fail the test, and why
+//	day_operations_test.go  the table of operations, and what each may cost; day_faults_test.go has the faults of nodes, and pairs
+//	day_traits_test.go      the table of what makes a whole day rougher; day_data_test.go writes such records
+//	day_oracle_test.go      the rules; day_silence_test.go has those about time, and day_claims_test.go those about commits
+//	day_exceptions_test.go  the table of findings that don't fail the test, and why; day_known_test.go has those that are faults
 //	day_plan_test.go        what a seed draws
 //	day_run_test.go         the course of a day; day_load_test.go writes and watches the topic
 //	day_client_test.go      what a client is given, and how it reports; day_balancer_test.go is in front of it
@@ -32,12 +33,14 @@ var (
 	daySeeds      = flag.Int("day.seeds", 0, "ordinary days for each way; if all ways run, a known fault that no day shows fails the test")
 	daySeed       = flag.Uint64("day.seed", 0, "run only the ordinary day with this seed, and log its story")
 	dayOperations = flag.String("day.operations", "", "the operations of each ordinary day in place of the drawn ones, separated by commas")
+	dayTraits     = flag.String("day.traits", "", "the same for its traits")
+	dayPublisher  = flag.String("day.publisher", "", "the same for its way to publish")
 	dayShrinks    = flag.Bool("day.shrink", true, "shrink the first failure of each way; otherwise list all failures")
 )
 
 func TestOrdinaryDay(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the goroutines take turns anyway, and waking a second thread costs a fifth more
-	checkOperationNames(t)
+	checkNames(t)
 	shownBy := map[*exception]string{}
 	var days int
 	var simulated time.Duration
@@ -48,7 +51,7 @@ func TestOrdinaryDay(t *testing.T) {
 			}
 			for _, seed := range seedsOf(w) {
 				passed := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-					h := checkDay(t, drawDay(w, seed), shownBy)
+					h := checkDay(t, drawDay(w, seed).choose(chosen()), shownBy)
 					days, simulated = days+1, simulated+h.ended
 				})
 				if !passed && *dayShrinks {
@@ -63,15 +66,26 @@ func TestOrdinaryDay(t *testing.T) {
 	}
 }
 
-// checkOperationNames rejects a misspelt -day.operations, with which a day would pass without that operation.
-func checkOperationNames(t *testing.T) {
-	known := []string{"none"}
-	for _, o := range operations {
-		known = append(known, o.name)
+func chosen() dayChoice { return dayChoice{*dayOperations, *dayTraits, *dayPublisher} }
+
+// checkNames rejects a misspelt name in the flags, since a day would pass without it.
+func checkNames(t *testing.T) {
+	if p := findPublisher(*dayPublisher); *dayPublisher != "" && (p == nil || p.usesFranz && !sim.FranzLocksAreVirtual) {
+		t.Fatalf("invalid -day.publisher: got %q, want a name from publishingWays, and -tags synctests for one over Kafka", *dayPublisher)
 	}
 	for name := range strings.SplitSeq(*dayOperations, ",") {
+		if name != "" && name != "none" && findOperation(name) == nil {
+			t.Fatalf("invalid -day.operations: got %q, want none, one of %q, or one of %q with %q and one of %q", name, namesOf(operations),
+				pairedFaults, pairSeparator, pairedPlans)
+		}
+	}
+	known := []string{"none"}
+	for _, t := range traits {
+		known = append(known, t.name)
+	}
+	for name := range strings.SplitSeq(*dayTraits, ",") {
 		if name != "" && !slices.Contains(known, name) {
-			t.Fatalf("invalid -day.operations: got %q, want one of %q", name, known)
+			t.Fatalf("invalid -day.traits: got %q, want one of %q", name, known)
 		}
 	}
 }
@@ -79,7 +93,7 @@ func checkOperationNames(t *testing.T) {
 // isSoak reports whether this run has chosen a number of days, as the seeds draw them, for all ways.
 func isSoak() bool {
 	allWays := sim.FranzLocksAreVirtual && !strings.Contains(flag.Lookup("test.run").Value.String(), "/")
-	return allWays && *daySeeds > 0 && *daySeed == 0 && *dayOperations == ""
+	return allWays && *daySeeds > 0 && *daySeed == 0 && chosen() == dayChoice{}
 }
 
 // longDays is the number of days of each way in the long set.
@@ -102,9 +116,6 @@ func seedsOf(w *way) (seeds []uint64) {
 
 // checkDay runs a day, and fails for the first finding that has no exception.
 func checkDay(t *testing.T, plan dayPlan, shownBy map[*exception]string) *history {
-	if *dayOperations != "" {
-		plan = plan.with(strings.Split(*dayOperations, ","))
-	}
 	h := runDay(t, plan)
 	var failures []finding
 	for _, f := range judge(h) {
@@ -129,18 +140,17 @@ func checkDay(t *testing.T, plan dayPlan, shownBy map[*exception]string) *histor
 	return h
 }
 
-// shrinkDay leaves out one operation after the other, as long as the day still has a finding like f.
+// shrinkDay leaves out one operation or trait after the other, as long as the day still has a finding like f.
 func shrinkDay(t *testing.T, h *history, f finding) (*history, finding) {
 	if !*dayShrinks {
 		return h, f
 	}
-	for _, o := range slices.Backward(slices.Clone(h.plan.operations)) {
-		plan := h.plan.without(o)
+	for _, choice := range h.plan.simpler() {
+		plan := drawDay(h.plan.way, h.plan.seed).choose(choice) // as its command does
 		shorter := runDay(t, plan)
 		for _, again := range judge(shorter) {
 			if again.symptom == f.symptom && again.way == f.way && exceptionFor(again, plan) == nil {
-				h, f = shorter, again
-				break
+				return shrinkDay(t, shorter, again)
 			}
 		}
 	}
@@ -151,26 +161,20 @@ func shrinkDay(t *testing.T, h *history, f finding) (*history, finding) {
 const knownTries = 10
 
 func repeatKnownDay(t *testing.T, e *exception, shownBy map[*exception]string) {
-	for _, w := range ways {
-		var seed uint64
-		if _, err := fmt.Sscanf(e.known, w.name+"/seed=%d", &seed); err != nil {
-			continue
-		}
-		for try := 0; try < knownTries && shownBy[e] == ""; try++ {
-			t.Run(e.known, func(t *testing.T) { checkDay(t, drawDay(w, seed), shownBy) })
-		}
+	plan := e.known.plan()
+	for try := 0; try < knownTries && shownBy[e] == ""; try++ {
+		t.Run(plan.name(), func(t *testing.T) { checkDay(t, plan, shownBy) })
 	}
 }
 
 // checkKnownFaultsShow fails for each known fault that no day has shown, since its row would hide the fault's return.
 func checkKnownFaultsShow(t *testing.T, shownBy map[*exception]string) {
-	for _, e := range exceptions {
+	for _, e := range knownFaults {
 		repeatKnownDay(t, e, shownBy)
-		switch {
-		case e.known == "":
-		case shownBy[e] == "":
-			t.Errorf("no day shows this known fault, as %s did; if it is fixed, delete its row: %s", e.known, e.reason)
-		default:
+		if shownBy[e] == "" {
+			t.Errorf("no day shows this known fault; if it is fixed, delete its row: %s\nIt was shown by:\n    %s", e.reason,
+				e.known.plan().command())
+		} else {
 			t.Logf("%s shows the known fault: %s", shownBy[e], e.reason)
 		}
 	}

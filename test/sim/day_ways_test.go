@@ -32,6 +32,12 @@ type way struct {
 	isBounded bool
 	// isConcurrent is true if it has several handlers, and keeps only the order of each key.
 	isConcurrent bool
+	// polls is true if its requests say how long the node may wait for records.
+	polls bool
+	// keepsSubscription is true if a member can't change its topics.
+	keepsSubscription bool
+	// hasOutput is true if it publishes the id of each record to outputTopic, exactly once.
+	hasOutput bool
 	// usesFranz is true if the client needs -tags synctests.
 	usesFranz bool
 	// defaultDays is the number of its days in the default set.
@@ -75,20 +81,21 @@ var ways = slices.Concat([]*way{
 		discovery: kafkaDiscovery, usesFranz: true},
 
 	{name: "NATS fetch", consume: withNATS(natsClient.fetch), position: ownPosition, turnBytes: natsTurn, discovery: natsDiscovery,
-		hasIsolation: true},
+		hasIsolation: true, polls: true},
 	{name: "NATS tail", consume: withNATS(natsClient.tail), position: noPosition, readsCommitted: true},
 	{name: "NATS pull", consume: withNATS(natsClient.pull), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true,
-		defaultDays: 1},
+		polls: true, defaultDays: 1},
 	{name: "NATS push", consume: withNATS(natsClient.push), turnBytes: natsTurn, heartbeat: dayHeartbeat, hasIsolation: true},
-	{name: "NATS take", consume: withNATS(natsClient.take), position: queuePosition},
+	{name: "NATS take", consume: withNATS(natsClient.take), position: queuePosition, polls: true},
 
 	{name: "REST subscription", consume: overHTTP(restSubscription), turnBytes: httpTurn, heartbeat: dayHeartbeat,
-		timeToFinish: restTouch, outlivesClient: restIdleTimeout, hasIsolation: true},
-	{name: "REST assignments", consume: overHTTP(restAssignments), position: assignedPosition, turnBytes: httpTurn, hasIsolation: true},
-	{name: "HTTP pages", consume: overHTTP(httpPages), position: ownPosition, turnBytes: httpTurn, readsCommitted: true},
+		timeToFinish: restTouch, outlivesClient: restIdleTimeout, hasIsolation: true, polls: true},
+	{name: "REST assignments", consume: overHTTP(restAssignments), position: assignedPosition, turnBytes: httpTurn, hasIsolation: true,
+		polls: true, discovery: httpWait},
+	{name: "HTTP pages", consume: overHTTP(httpPages), position: ownPosition, turnBytes: httpTurn, readsCommitted: true, polls: true},
 	{name: "HTTP stream", consume: overHTTP(httpStream), position: ownPosition, turnBytes: httpTurn, discovery: streamDiscovery,
 		readsCommitted: true, defaultDays: 1},
-	{name: "HTTP take", consume: overHTTP(httpTake), position: queuePosition},
+	{name: "HTTP take", consume: overHTTP(httpTake), position: queuePosition, polls: true},
 },
 	sdkWays("NATS", overNATS, dayHeartbeat),
 	sdkWays("Kafka", overKafka, kafkaHeartbeat),
@@ -103,12 +110,12 @@ func sdkWays(transport string, over func(sdkProgram) program, heartbeat time.Dur
 			isConcurrent: true},
 		{name: "SDK batches", consume: over(sdkMember(sdkClient.runBatches)), heartbeat: heartbeat},
 		{name: "SDK transactions", consume: over(sdkMember(sdkClient.transact, client.MaxBuffered(100))), heartbeat: heartbeat,
-			readsCommitted: true},
+			readsCommitted: true, hasOutput: true},
 		{name: "SDK worker", consume: over(sdkClient.work), position: queuePosition, heartbeat: dayHeartbeat},
 	}
 	for _, w := range all {
 		w.name, w.usesFranz, w.discovery = w.name+" over "+transport, transport == "Kafka", sdkDiscovery
-		w.hasIsolation = w.position != queuePosition
+		w.hasIsolation, w.keepsSubscription = w.position != queuePosition, true
 		if w.position != queuePosition && !w.isBounded {
 			w.turnBytes = megabyte
 		}
@@ -123,13 +130,16 @@ type publishingWay struct {
 	publish program
 	// storesOnce is true if its retries have an id or a sequence number.
 	storesOnce bool
-	usesFranz  bool
+	// isUnconfirmed is true if it takes each order for acknowledged that it has sent. Only long gaps are findings then.
+	isUnconfirmed bool
+	usesFranz     bool
 }
 
 var publishingWays = []*publishingWay{
 	{name: "Kafka producer", publish: kafkaProduce, storesOnce: true, usesFranz: true},
 	{name: "NATS request", publish: withNATS(natsClient.publishWithID), storesOnce: true},
 	{name: "NATS plain publish", publish: withNATS(natsClient.publishPlain), storesOnce: true},
+	{name: "NATS unflushed publish", publish: withNATS(natsClient.publishUnflushed), storesOnce: true, isUnconfirmed: true},
 	{name: "SDK publisher over NATS", publish: overNATS(sdkClient.publish), storesOnce: true},
 	{name: "SDK publisher over Kafka", publish: overKafka(sdkClient.publish), storesOnce: true, usesFranz: true},
 	{name: "SDK PublishOnce over NATS", publish: overNATS(sdkClient.publishOnce), storesOnce: true},

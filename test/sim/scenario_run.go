@@ -127,6 +127,9 @@ func (b *bubble) run(t *testing.T, o options, scenario func(*testing.T, *Scenari
 func newScenario(t *testing.T, o options) *Scenario {
 	k := drawKnobs(o.seed, stream(o.seed, streamCluster))
 	k.files = false // an application can't tell, and logs in memory are faster
+	if o.clocksAgree {
+		k.skew = 0
+	}
 	o.knobs = &k
 	c, err := open(func(to *options) { *to = o })
 	if err != nil {

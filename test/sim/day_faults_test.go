@@ -1,0 +1,197 @@
+package sim_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/sim"
+)
+
+// These are the operations in which nodes go away, and the pairs of operations.
+
+// outage is how long a fault lasts. It exceeds the silence that the fault may cost, so a client must recover while it lasts.
+const outage = 25 * time.Second
+
+func (d *day) drawNode(name string) int { return 1 + d.plan.draw(d.plan.nodes(), "node for "+name) }
+
+// whileAway calls f. Meanwhile, the partitions that need the node for their majority are offline.
+func (d *day) whileAway(node int, f func()) {
+	d.locked(func() { d.away[node] = true })
+	f()
+	d.locked(func() { delete(d.away, node) })
+}
+
+// fail takes a node away and brings it back.
+func (d *day) fail(node int, what string, leave func(*sim.Cluster), length time.Duration, comeBack func(*sim.Cluster)) {
+	d.whileAway(node, func() {
+		d.Cluster(func(c *sim.Cluster) {
+			d.disturbNode(c, node, what, func(p sim.PartitionProbe) bool { return p.Leader == node || p.Leader == 0 })
+			leave(c)
+		})
+		time.Sleep(length)
+		d.Cluster(func(c *sim.Cluster) {
+			comeBack(c)
+			d.disturbNode(c, node, "is back", func(p sim.PartitionProbe) bool { return slices.Contains(p.Replicas, node) })
+		})
+	})
+}
+
+// disturbNode notes a fault that may cost only the node's clients and the partitions that it hits, or all if it hits their coordinator.
+func (d *day) disturbNode(c *sim.Cluster, node int, what string, hits func(sim.PartitionProbe) bool) {
+	d.note("node %d %s", node, what)
+	noted := disturbance{at: d.now(), cost: failure, node: node, hitsCoordinator: slices.ContainsFunc(d.coordinators(c), hits)}
+	_, partitions := c.Probe(dayTopic)
+	for i, p := range partitions {
+		if hits(p) {
+			noted.partitions = append(noted.partitions, int32(i))
+		}
+	}
+	d.locked(func() { d.disturbances = append(d.disturbances, noted) })
+}
+
+// coordinators returns the partitions without which the day's consumers can't work on any of theirs.
+func (d *day) coordinators(c *sim.Cluster) (all []sim.PartitionProbe) {
+	w := d.plan.way
+	if _, offsets := c.Probe(msg.OffsetsTopic); len(offsets) > 0 && w.position != ownPosition && w.position != noPosition {
+		all = append(all, offsets[msg.GroupPartition(dayGroup, len(offsets))])
+	}
+	if w.hasOutput {
+		_, states := c.Probe(msg.TransactionsTopic)
+		_, outputs := c.Probe(outputTopic)
+		all = slices.Concat(all, states, outputs)
+	}
+	return all
+}
+
+// restartNodes leaves out a node that another operation has taken away.
+func (d *day) restartNodes() {
+	for i := range d.plan.nodes() {
+		node, isAway := 1+(d.drawNode(opRestart)+i)%d.plan.nodes(), false
+		d.locked(func() { isAway = d.away[node] })
+		if isAway {
+			continue
+		}
+		d.whileAway(node, func() {
+			d.disturb("node %d is told to stop", node)
+			d.stopNode(node)
+			time.Sleep(time.Second)
+			d.Cluster(func(c *sim.Cluster) { c.Restart(node) })
+			d.disturb("node %d is back", node)
+		})
+		time.Sleep(cleanStop.silence)
+	}
+}
+
+func (d *day) stopNode(node int) {
+	d.rush(func() { d.Cluster(func(c *sim.Cluster) { c.StopNode(node) }) })
+	for isDown := false; !isDown; time.Sleep(dayTick) {
+		d.Cluster(func(c *sim.Cluster) { isDown = c.IsDown(node) })
+	}
+	d.disturb("node %d has stopped", node)
+}
+
+func (d *day) killNode() { d.kill(d.drawNode(opKill), 5*time.Second) }
+
+func (d *day) kill(node int, length time.Duration) {
+	d.fail(node, "is killed", func(c *sim.Cluster) { c.Kill(node) }, length, func(c *sim.Cluster) { c.Restart(node) })
+}
+
+func (d *day) freezeNode() { d.freeze(d.drawNode(opFreeze)) }
+
+func (d *day) freeze(node int) {
+	frozenAt := d.now()
+	d.fail(node, "is frozen", func(c *sim.Cluster) { c.Pause(node, outage) }, outage, func(*sim.Cluster) {})
+	var all []*dayClient
+	d.locked(func() { all = append(slices.Clone(d.running), d.publisher) })
+	for _, c := range all {
+		var usesOnly func(int) bool
+		since := frozenAt
+		d.locked(func() {
+			usesOnly = c.usesOnly
+			for _, v := range c.seen.visits { // it may have come from another node meanwhile
+				since = max(since, v.from)
+			}
+		})
+		if usesOnly != nil && usesOnly(node) {
+			c.waited("its pings to notice a frozen node", time.Now().Add(since-d.now()))
+		}
+	}
+}
+
+func (d *day) cutOffNode() {
+	node := d.drawNode(opCutOff)
+	d.fail(node, "is cut off from the others", func(c *sim.Cluster) { c.Isolate(node) }, outage, func(c *sim.Cluster) { c.Rejoin(node) })
+}
+
+func freezesSeveralNodes(p dayPlan) bool { return p.oneIn(2, "nodes freeze") }
+
+// failSeveralNodes kills or freezes two or three of five nodes. With three, some partitions work without a controller.
+func (d *day) failSeveralNodes() {
+	var faults sync.WaitGroup
+	defer faults.Wait()
+	for i := range 2 + d.plan.draw(2, "nodes that fail") {
+		node := 1 + (d.drawNode(opSeveral)+i)%maxNodes
+		if freezesSeveralNodes(d.plan) {
+			faults.Go(func() { d.freeze(node) })
+		} else {
+			faults.Go(func() { d.kill(node, outage) })
+		}
+	}
+}
+
+// takePartitionOffline leaves a busy partition with one replica, and kills its node.
+func (d *day) takePartitionOffline() {
+	node := d.drawNode(opOffline)
+	d.disturb("partition 1 moves to node %d alone", node)
+	d.Cluster(func(c *sim.Cluster) { c.Move(dayTopic, 1, node) })
+	time.Sleep(restTime)
+	d.kill(node, outage)
+}
+
+// slowLinks gives the node that a drain would take a little less bandwidth than its load needs.
+func (d *day) slowLinks() {
+	node, bandwidth := d.drawNode(opDrain), 1500
+	switch {
+	case d.plan.hasLargeRecords():
+		bandwidth *= 100
+	case d.plan.way.hasOutput: // each transaction has several entries
+		bandwidth *= 10
+	}
+	d.note("the links of node %d carry %d bytes per second", node, bandwidth)
+	d.Cluster(func(c *sim.Cluster) {
+		for other := 1; other <= d.plan.nodes(); other++ {
+			c.SetBandwidth(node, other, bandwidth)
+		}
+	})
+	d.excuse(func() { time.Sleep(outage) })
+	d.Cluster(func(c *sim.Cluster) {
+		c.RestoreBandwidth()
+		d.disturbNode(c, node, "has its bandwidth again", func(p sim.PartitionProbe) bool { return slices.Contains(p.Replicas, node) })
+	})
+}
+
+// A pair has one of pairedFaults, and one of pairedPlans that begins soon after it.
+var (
+	pairedFaults = []string{opKill, opFreeze, opCutOff, opSlowLink}
+	pairedPlans  = []string{opRestart, opDrain, opMove, opDeploy}
+)
+
+// pairOf returns two operations as one. Its steps cost what those of the planned one do, since a fault notes its own cost.
+func pairOf(fault, planned *operation) *operation {
+	name := fmt.Sprint(fault.name, pairSeparator, planned.name)
+	return &operation{
+		name: name, cost: cost{silence: planned.silence, repeats: true},
+		takesSeveralNodes: planned.name == opRestart && fault.name != opSlowLink,
+		run: func(d *day) {
+			var both sync.WaitGroup
+			defer both.Wait()
+			both.Go(func() { fault.run(d) })
+			delays := []time.Duration{time.Millisecond, 300 * time.Millisecond, 1500 * time.Millisecond, 4 * time.Second}
+			time.Sleep(delays[d.plan.draw(len(delays), "delay of "+name)])
+			planned.run(d)
+		},
+	}
+}
