@@ -37,7 +37,7 @@ type transactionStep struct {
 
 var transactionSteps = []transactionStep{
 	{"publishes", kmsg.Produce, protocol.PublishSubject(outputTopic)},
-	{"commits its offsets", kmsg.TxnOffsetCommit, groupSubject(protocol.VerbCommit)},
+	{"commits its offsets", kmsg.TxnOffsetCommit, protocol.GroupSubject(dayGroup, protocol.VerbCommit)},
 	{"ends a transaction", kmsg.EndTxn, protocol.AdminSubject("end-transaction")},
 }
 

@@ -11,17 +11,16 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/sim"
 )
 
 // dayClient is one process of an application: what it is given, and how it reports what it sees. Its methods are safe for concurrent use.
 type dayClient struct {
-	// Endpoint has the addresses and the client's name. Its Dial passes the load balancer.
-	sim.Endpoint
+	// endpoint's Dial passes the load balancer.
+	endpoint
 	plan dayPlan
 
 	day      *day
-	instance *sim.Instance
+	instance instance
 	// slot is the client's place among those that run at a time. Its successor inherits it.
 	slot int
 
@@ -32,6 +31,19 @@ type dayClient struct {
 	usesOnly func(node int) bool
 	// applied is the assignment that the client has confirmed last.
 	applied []int32
+}
+
+// endpoint is how a client reaches the cluster.
+type endpoint struct {
+	// Brokers are the addresses for Kafka clients, and NATS is the URL for NATS clients.
+	Brokers    []string
+	NATS, Name string
+	// Dial opens all connections but those to a node's HTTP listener.
+	Dial, DialHTTP client.Dialer
+}
+
+func (c *dayClient) sleep(ctx context.Context, length time.Duration) error {
+	return c.day.sleep(ctx, length)
 }
 
 // How long a handler takes.
@@ -55,7 +67,7 @@ func (c *dayClient) handleJob(ctx context.Context, partition int32, offset int64
 	d := c.day
 	r := &receipt{client: c.seen, partition: partition, offset: offset, id: idAt(offset, value), attempt: attempt,
 		span: instant(d.now())}
-	err := sim.Work(context.WithoutCancel(ctx), d.nextHandlingTime(value))
+	err := c.sleep(context.WithoutCancel(ctx), d.nextHandlingTime(value))
 	r.to = d.now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -76,7 +88,7 @@ func (c *dayClient) handleJob(ctx context.Context, partition int32, offset int64
 func (c *dayClient) committed(partition int32, next int64) {
 	since := time.Now()
 	stored := func() int64 {
-		offset, has := c.day.Committed(dayGroup)[client.TopicPartition{Topic: dayTopic, Partition: partition}]
+		offset, has := c.day.Committed(c.plan.group())[client.TopicPartition{Topic: c.plan.topic(), Partition: partition}]
 		if !has {
 			return -1
 		}
@@ -115,7 +127,7 @@ const pollPause = 250 * time.Millisecond
 
 func (c *dayClient) pauseIfEmpty(ctx context.Context, records int) {
 	if records == 0 && c.plan.has(noWait) {
-		_ = sim.Work(ctx, pollPause) // the caller's loop ends with ctx
+		_ = c.sleep(ctx, pollPause) // the caller's loop ends with ctx
 	}
 }
 
@@ -220,7 +232,7 @@ func idOf(value []byte) int {
 // orders yields what a publisher has to publish, until ctx ends.
 func (c *dayClient) orders(ctx context.Context) iter.Seq[order] {
 	return func(yield func(order) bool) {
-		for n := int32(0); sim.Work(ctx, c.day.publishPause()) == nil; n++ {
+		for n := int32(0); c.sleep(ctx, c.day.publishPause()) == nil; n++ {
 			if !c.day.isPaused.Load() && !yield(c.day.newOrder(n%busyPartitions, 0)) {
 				return
 			}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/sim"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -40,7 +39,7 @@ func (p dayPlan) hasLargeRecords() bool {
 }
 
 // writeDue writes the record of a partition that is due.
-func (d *day) writeDue(to sim.PartitionProbe, partition int32) {
+func (d *day) writeDue(to appender, partition int32) {
 	switch {
 	case partition == sizesPartition && d.plan.has(mixedSizes):
 		d.writeAnySize(to)
@@ -52,7 +51,7 @@ func (d *day) writeDue(to sim.PartitionProbe, partition int32) {
 	}
 }
 
-func (d *day) writeAnySize(to sim.PartitionProbe) {
+func (d *day) writeAnySize(to appender) {
 	switch n := d.plan.draw(100, fmt.Sprint("size at tick ", d.ticks)); {
 	case n == 0 && d.plan.way.position == noPosition:
 		d.write(to, sizesPartition, largestInTail)
@@ -71,18 +70,17 @@ func (d *day) writeAnySize(to sim.PartitionProbe) {
 	}
 }
 
+var codecs = []record.Compression{record.Gzip, record.Snappy, record.Lz4}
+
 // bulkPadding marks the records of full batches, which a handler takes next to no time for.
 const bulkPadding = "in bulk"
 
-func (d *day) writeFullBatch(to sim.PartitionProbe) {
+func (d *day) writeFullBatch(to appender) {
 	records := make([]record.Record, fullBatchRecords)
 	for i := range records {
 		records[i] = d.newPaddedOrder(batchesPartition, bulkPadding).record()
 	}
-	codecs := []record.Compression{record.Gzip, record.Snappy, record.Lz4}
-	batch, err := record.BuildTimed(records).Recompress(codecs[d.plan.draw(len(codecs), "codec")], 1)
-	d.must("compressing a batch", func() error { return err })
-	to.AppendBatch(batch)
+	to.AppendAll(records, codecs[d.plan.draw(len(codecs), "codec")])
 }
 
 func isInBulk(value []byte) bool { return bytes.HasSuffix(value, []byte(bulkPadding+`"`)) }
@@ -104,7 +102,7 @@ const (
 
 // transactUntilEvening is another application. Its errors don't matter, since the partitions tell what became of each transaction.
 func (d *day) transactUntilEvening() {
-	publisher := client.NewTransactionalPublisher(d.Client(), "ordinary", client.TransactionTimeout(transactionTimeout),
+	publisher := client.NewTransactionalPublisher(d.Client(), d.plan.own("ordinary"), client.TransactionTimeout(transactionTimeout),
 		client.PublishWith(client.PartitionBy(client.ByPartition)))
 	defer publisher.Close(d.ctx)
 	for n := 0; d.ctx.Err() == nil; time.Sleep(transactionPause) {
@@ -125,15 +123,15 @@ func (d *day) transactOnce(publisher *client.TransactionalPublisher, n int) {
 	if n%abortEvery == 0 {
 		partition := int32(transactionsPartition + d.plan.draw(2, fmt.Sprint("partition of abort ", n)))
 		for range turnRecords + turnRecords/2 { // more than a fetch
-			tx.PublishAsync(ctx, sdkMessage(d.newOrder(partition, max(d.plan.way.turnBytes, natsTurn)/turnRecords)))
+			tx.PublishAsync(ctx, d.plan.sdkMessage(d.newOrder(partition, max(d.plan.way.turnBytes, natsTurn)/turnRecords)))
 		}
-		_, _ = tx.Publish(ctx, sdkMessage(d.newOrder(partition, 0))) // an abort would drop what is not sent yet
+		_, _ = tx.Publish(ctx, d.plan.sdkMessage(d.newOrder(partition, 0))) // an abort would drop what is not sent yet
 		_ = tx.Abort(ctx)
 		return
 	}
-	tx.PublishAsync(ctx, sdkMessage(d.newOrder(transactionsPartition, 0)))
+	tx.PublishAsync(ctx, d.plan.sdkMessage(d.newOrder(transactionsPartition, 0)))
 	if n%quietEvery == 1 {
-		tx.PublishAsync(ctx, sdkMessage(d.newOrder(quietPartition, 0)))
+		tx.PublishAsync(ctx, d.plan.sdkMessage(d.newOrder(quietPartition, 0)))
 	}
 	if tx.Commit(ctx) != nil {
 		_ = tx.Abort(ctx)

@@ -72,10 +72,18 @@ func (c *Cluster) Probe(topic string) (msg.TopicID, []PartitionProbe) {
 }
 
 // Append offers a record to the leader, if there is one. Only Read tells whether it was stored.
-func (p PartitionProbe) Append(r record.Record) { p.AppendBatch(record.BuildTimed([]record.Record{r})) }
+func (p PartitionProbe) Append(r record.Record) { p.appendBatch(record.BuildTimed([]record.Record{r})) }
 
-// AppendBatch is Append for a whole batch.
-func (p PartitionProbe) AppendBatch(batch record.Batch) {
+// AppendAll is Append for a compressed batch.
+func (p PartitionProbe) AppendAll(records []record.Record, codec record.Compression) {
+	batch, err := record.BuildTimed(records).Recompress(codec, 1)
+	if err != nil {
+		panic(err)
+	}
+	p.appendBatch(batch)
+}
+
+func (p PartitionProbe) appendBatch(batch record.Batch) {
 	if p.replica != nil {
 		_ = p.replica.Post(&msg.Append{Batches: []record.Batch{batch}, Acks: -1, LeaderEpoch: -1, Sink: ignoredAppend{}})
 	}

@@ -15,17 +15,19 @@ import (
 // outage is how long a fault lasts. It exceeds the silence that the fault may cost, so a client must recover while it lasts.
 const outage = 25 * time.Second
 
-func (d *day) drawNode(name string) int { return 1 + d.plan.draw(d.plan.nodes(), "node for "+name) }
+func (d *simulatedDay) drawNode(name string) int {
+	return 1 + d.plan.draw(d.plan.nodes(), "node for "+name)
+}
 
 // whileAway calls f. Meanwhile, the partitions that need the node for their majority are offline.
-func (d *day) whileAway(node int, f func()) {
+func (d *simulatedDay) whileAway(node int, f func()) {
 	d.locked(func() { d.away[node] = true })
 	f()
 	d.locked(func() { delete(d.away, node) })
 }
 
 // fail takes a node away and brings it back.
-func (d *day) fail(node int, what string, leave func(*sim.Cluster), length time.Duration, comeBack func(*sim.Cluster)) {
+func (d *simulatedDay) fail(node int, what string, leave func(*sim.Cluster), length time.Duration, comeBack func(*sim.Cluster)) {
 	d.whileAway(node, func() {
 		d.Cluster(func(c *sim.Cluster) {
 			d.disturbNode(c, node, what, func(p sim.PartitionProbe) bool { return p.Leader == node || p.Leader == 0 })
@@ -40,7 +42,7 @@ func (d *day) fail(node int, what string, leave func(*sim.Cluster), length time.
 }
 
 // disturbNode notes a fault that may cost only the node's clients and the partitions that it hits, or all if it hits their coordinator.
-func (d *day) disturbNode(c *sim.Cluster, node int, what string, hits func(sim.PartitionProbe) bool) {
+func (d *simulatedDay) disturbNode(c *sim.Cluster, node int, what string, hits func(sim.PartitionProbe) bool) {
 	d.note("node %d %s", node, what)
 	noted := disturbance{at: d.now(), cost: failure, node: node, hitsCoordinator: slices.ContainsFunc(d.coordinators(c), hits)}
 	_, partitions := c.Probe(dayTopic)
@@ -53,7 +55,7 @@ func (d *day) disturbNode(c *sim.Cluster, node int, what string, hits func(sim.P
 }
 
 // coordinators returns the partitions without which the day's consumers can't work on any of theirs.
-func (d *day) coordinators(c *sim.Cluster) (all []sim.PartitionProbe) {
+func (d *simulatedDay) coordinators(c *sim.Cluster) (all []sim.PartitionProbe) {
 	w := d.plan.way
 	if _, offsets := c.Probe(msg.OffsetsTopic); len(offsets) > 0 && w.position != ownPosition && w.position != noPosition {
 		all = append(all, offsets[msg.GroupPartition(dayGroup, len(offsets))])
@@ -67,7 +69,7 @@ func (d *day) coordinators(c *sim.Cluster) (all []sim.PartitionProbe) {
 }
 
 // restartNodes leaves out a node that another operation has taken away.
-func (d *day) restartNodes() {
+func (d *simulatedDay) restartNodes() {
 	for i := range d.plan.nodes() {
 		node, isAway := 1+(d.drawNode(opRestart)+i)%d.plan.nodes(), false
 		d.locked(func() { isAway = d.away[node] })
@@ -85,7 +87,7 @@ func (d *day) restartNodes() {
 	}
 }
 
-func (d *day) stopNode(node int) {
+func (d *simulatedDay) stopNode(node int) {
 	d.rush(func() { d.Cluster(func(c *sim.Cluster) { c.StopNode(node) }) })
 	for isDown := false; !isDown; time.Sleep(dayTick) {
 		d.Cluster(func(c *sim.Cluster) { isDown = c.IsDown(node) })
@@ -93,15 +95,15 @@ func (d *day) stopNode(node int) {
 	d.disturb("node %d has stopped", node)
 }
 
-func (d *day) killNode() { d.kill(d.drawNode(opKill), 5*time.Second) }
+func (d *simulatedDay) killNode() { d.kill(d.drawNode(opKill), 5*time.Second) }
 
-func (d *day) kill(node int, length time.Duration) {
+func (d *simulatedDay) kill(node int, length time.Duration) {
 	d.fail(node, "is killed", func(c *sim.Cluster) { c.Kill(node) }, length, func(c *sim.Cluster) { c.Restart(node) })
 }
 
-func (d *day) freezeNode() { d.freeze(d.drawNode(opFreeze)) }
+func (d *simulatedDay) freezeNode() { d.freeze(d.drawNode(opFreeze)) }
 
-func (d *day) freeze(node int) {
+func (d *simulatedDay) freeze(node int) {
 	frozenAt := d.now()
 	d.fail(node, "is frozen", func(c *sim.Cluster) { c.Pause(node, outage) }, outage, func(*sim.Cluster) {})
 	var all []*dayClient
@@ -121,7 +123,7 @@ func (d *day) freeze(node int) {
 	}
 }
 
-func (d *day) cutOffNode() {
+func (d *simulatedDay) cutOffNode() {
 	node := d.drawNode(opCutOff)
 	d.fail(node, "is cut off from the others", func(c *sim.Cluster) { c.Isolate(node) }, outage, func(c *sim.Cluster) { c.Rejoin(node) })
 }
@@ -129,7 +131,7 @@ func (d *day) cutOffNode() {
 func freezesSeveralNodes(p dayPlan) bool { return p.oneIn(2, "nodes freeze") }
 
 // failSeveralNodes kills or freezes two or three of five nodes. With three, some partitions work without a controller.
-func (d *day) failSeveralNodes() {
+func (d *simulatedDay) failSeveralNodes() {
 	var faults sync.WaitGroup
 	defer faults.Wait()
 	for i := range 2 + d.plan.draw(2, "nodes that fail") {
@@ -143,7 +145,7 @@ func (d *day) failSeveralNodes() {
 }
 
 // takePartitionOffline leaves a busy partition with one replica, and kills its node.
-func (d *day) takePartitionOffline() {
+func (d *simulatedDay) takePartitionOffline() {
 	node := d.drawNode(opOffline)
 	d.disturb("partition 1 moves to node %d alone", node)
 	d.Cluster(func(c *sim.Cluster) { c.Move(dayTopic, 1, node) })
@@ -152,7 +154,7 @@ func (d *day) takePartitionOffline() {
 }
 
 // slowLinks gives the node that a drain would take a little less bandwidth than its load needs.
-func (d *day) slowLinks() {
+func (d *simulatedDay) slowLinks() {
 	node, bandwidth := d.drawNode(opDrain), 1500
 	switch {
 	case d.plan.hasLargeRecords():
@@ -185,7 +187,7 @@ func pairOf(fault, planned *operation) *operation {
 	return &operation{
 		name: name, cost: cost{silence: planned.silence, repeats: true},
 		takesSeveralNodes: planned.name == opRestart && fault.name != opSlowLink,
-		run: func(d *day) {
+		run: func(d *simulatedDay) {
 			var both sync.WaitGroup
 			defer both.Wait()
 			both.Go(func() { fault.run(d) })

@@ -29,6 +29,8 @@ type history struct {
 	ended    time.Duration
 }
 
+func newHistory(plan dayPlan) *history { return &history{plan: plan, output: newPartitionLog(0, 0)} }
+
 // never is the time of what has not happened.
 const never = time.Duration(math.MaxInt64 / 2)
 

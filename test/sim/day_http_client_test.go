@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/http/rest"
-	"github.com/troupe/troupe/test/sim"
 )
 
 // httpClient is Go's HTTP client behind a load balancer with sticky sessions and health checks.
@@ -169,7 +168,7 @@ func (h *httpClient) leaveDownNodes() {
 func (h *httpClient) noteWarning(text string) bool {
 	var partition int32
 	_, from, _ := strings.Cut(text, "partition ")
-	if _, err := fmt.Sscanf(from, "%d of "+dayTopic+" has no offset", &partition); err == nil {
+	if _, err := fmt.Sscanf(from, "%d of "+h.plan.topic()+" has no offset", &partition); err == nil {
 		h.notified(partition, text)
 		return true
 	}
@@ -234,9 +233,9 @@ func hasCode(err error, code int) bool {
 }
 
 // pauseAfter returns a final error. After any other, it waits before the retry. That is no excuse for silence, as the node has caused it.
-func pauseAfter(ctx context.Context, err error) error {
+func (h *httpClient) pauseAfter(ctx context.Context, err error) error {
 	if err != nil && !isFinal(err) {
-		return sim.Work(ctx, httpRetryPause)
+		return h.sleep(ctx, httpRetryPause)
 	}
 	return err
 }

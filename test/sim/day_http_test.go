@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/http/rest"
-	"github.com/troupe/troupe/test/sim"
 )
 
 // streamDiscovery is the time within which added partitions join a stream.
@@ -55,8 +54,8 @@ func httpPages(ctx context.Context, h *httpClient) error {
 			Events []httpRecord `json:"events"`
 			After  string       `json:"after"`
 		}
-		if err := h.poll(ctx, "GET", "/events/"+dayTopic+"?"+query.Encode(), &page); err != nil {
-			if err := pauseAfter(ctx, err); err != nil {
+		if err := h.poll(ctx, "GET", "/events/"+h.plan.topic()+"?"+query.Encode(), &page); err != nil {
+			if err := h.pauseAfter(ctx, err); err != nil {
 				return err
 			}
 			continue
@@ -97,7 +96,7 @@ func httpStream(ctx context.Context, h *httpClient) error {
 			return err
 		}
 		since := time.Now()
-		if err := sim.Work(ctx, s.retry); err != nil {
+		if err := h.sleep(ctx, s.retry); err != nil {
 			return err
 		}
 		h.waited("the reconnection", since)
@@ -110,7 +109,7 @@ func (s *eventSource) read(ctx context.Context) error {
 	if s.lastID != "" {
 		headers = append(headers, "Last-Event-ID", s.lastID)
 	}
-	r, err := s.open(ctx, "GET", "/events/"+dayTopic+"?from="+s.eventsFrom(), nil, headers...)
+	r, err := s.open(ctx, "GET", "/events/"+s.plan.topic()+"?from="+s.eventsFrom(), nil, headers...)
 	if err != nil {
 		return err
 	}
@@ -160,11 +159,11 @@ func (s *eventSource) dispatch(ctx context.Context, fields map[string]string) er
 
 // httpTake is the manual's worker. It takes again after any error, and acknowledges each job once.
 func httpTake(ctx context.Context, h *httpClient) error {
-	const queue = "/queues/" + dayGroup
+	queue := "/queues/" + h.plan.group()
 	if err := h.day.configureQueue(ctx, h.day.Client()); err != nil {
 		return err
 	}
-	take := fmt.Sprintf("%s/take/%s?wait=%.0f", queue, dayTopic, h.wait.Seconds())
+	take := fmt.Sprintf("%s/take/%s?wait=%.0f", queue, h.plan.topic(), h.wait.Seconds())
 	if h.plan.oneIn(2, "named worker") {
 		take += fmt.Sprintf("&limit=%d&worker=%s", h.plan.pageRecords(5), url.QueryEscape(h.Name))
 	}
@@ -176,7 +175,7 @@ func httpTake(ctx context.Context, h *httpClient) error {
 				DeliveryCount int    `json:"delivery_count"`
 			} `json:"jobs"`
 		}
-		if err := pauseAfter(ctx, h.poll(ctx, "POST", take, &taken)); err != nil {
+		if err := h.pauseAfter(ctx, h.poll(ctx, "POST", take, &taken)); err != nil {
 			return err
 		}
 		h.pauseIfEmpty(ctx, len(taken.Jobs))
@@ -193,14 +192,14 @@ func httpTake(ctx context.Context, h *httpClient) error {
 // httpPublishEvent retries each order with its Idempotency-Key.
 func httpPublishEvent(ctx context.Context, h *httpClient) error {
 	for o := range h.orders(ctx) {
-		path := fmt.Sprintf("/events/%s?key=%s&partition=%d", dayTopic, o.key, o.partition)
+		path := fmt.Sprintf("/events/%s?key=%s&partition=%d", h.plan.topic(), o.key, o.partition)
 		for {
 			_, err := h.call(ctx, "POST", path, json.RawMessage(o.value), nil, "Idempotency-Key", fmt.Sprint("order-", o.id))
 			if err == nil {
 				h.acknowledged(o)
 				break
 			}
-			if err := pauseAfter(ctx, err); err != nil {
+			if err := h.pauseAfter(ctx, err); err != nil {
 				return err
 			}
 		}
@@ -215,7 +214,7 @@ func restProduce(ctx context.Context, h *httpClient) error {
 		var produced struct {
 			Offsets []rest.ProducedOffset `json:"offsets"`
 		}
-		_, err := h.call(ctx, "POST", "/topics/"+dayTopic, body, &produced, "Content-Type", "application/vnd.kafka.json.v2+json")
+		_, err := h.call(ctx, "POST", "/topics/"+h.plan.topic(), body, &produced, "Content-Type", "application/vnd.kafka.json.v2+json")
 		const retriable = 2
 		switch {
 		case isFinal(err):

@@ -87,7 +87,7 @@ func kafkaFetch(ctx context.Context, c *dayClient) error {
 	for p, next := range c.checkpoint() {
 		starts[p] = kgo.NewOffset().At(next)
 	}
-	opts := []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{dayTopic: starts})}
+	opts := []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{c.plan.topic(): starts})}
 	if !c.plan.isCrowded && c.plan.oneIn(2, "no fetch session") {
 		opts = append(opts, kgo.DisableFetchSessions())
 	}
@@ -106,7 +106,7 @@ func kafkaFetch(ctx context.Context, c *dayClient) error {
 func kafkaGroup(serverSide bool) program {
 	return func(ctx context.Context, c *dayClient) error {
 		topics := c.subscription()
-		opts := []kgo.Opt{kgo.ConsumerGroup(dayGroup), kgo.ConsumeTopics(topics...), kgo.BlockRebalanceOnPoll()}
+		opts := []kgo.Opt{kgo.ConsumerGroup(c.plan.group()), kgo.ConsumeTopics(topics...), kgo.BlockRebalanceOnPoll()}
 		if serverSide {
 			opts = append(opts, kgo.ServerSideBalancer())
 		}
@@ -163,7 +163,7 @@ func kafkaShareFetch(ctx context.Context, c *dayClient) error {
 	if err := c.day.configureQueue(ctx, c.day.Client()); err != nil {
 		return err
 	}
-	cl, err := newFranz(c, kgo.ShareGroup(dayGroup), kgo.ConsumeTopics(dayTopic), kgo.ShareMaxRecords(turnRecords/2))
+	cl, err := newFranz(c, kgo.ShareGroup(c.plan.group()), kgo.ConsumeTopics(c.plan.topic()), kgo.ShareMaxRecords(turnRecords/2))
 	if err != nil {
 		return err
 	}
@@ -186,9 +186,9 @@ func kafkaProduce(ctx context.Context, c *dayClient) error {
 	defer cl.Close()
 	defer context.AfterFunc(ctx, cl.Close)() // an idempotent producer waits for a response whatever its context says
 	return c.publishEach(ctx, func(o order) error {
-		err := cl.ProduceSync(ctx, &kgo.Record{Topic: dayTopic, Partition: o.partition, Key: o.key, Value: o.value}).FirstErr()
+		err := cl.ProduceSync(ctx, &kgo.Record{Topic: c.plan.topic(), Partition: o.partition, Key: o.key, Value: o.value}).FirstErr()
 		if errors.Is(err, kerr.UnknownTopicID) { // franz-go keeps the id that it has seen first
-			cl.PurgeTopicsFromClient(dayTopic)
+			cl.PurgeTopicsFromClient(c.plan.topic())
 		}
 		return err
 	})

@@ -25,14 +25,11 @@ const (
 
 // load is the state of the goroutine that writes to the topic and watches it.
 type load struct {
-	ticks   int
-	topicID msg.TopicID
+	ticks int
 	// current are the partitions of the topic that exists now.
 	current []*partitionLog
 	// firstWrites says from when each unused partition is written to.
 	firstWrites map[int32]time.Duration
-	// away has the nodes that are down, frozen or cut off.
-	away map[int]bool
 }
 
 func (d *day) newOrder(partition int32, size int) order {
@@ -49,12 +46,19 @@ func (o order) record() record.Record {
 	return record.Record{Key: o.key, Value: o.value, Timestamp: o.madeAt.UnixMilli()}
 }
 
-func (d *day) write(to sim.PartitionProbe, partition int32, size int) {
+// appender writes to one partition. Only a reader of the partition can tell what was stored.
+type appender interface {
+	Append(record.Record)
+	// AppendAll writes one compressed batch.
+	AppendAll([]record.Record, record.Compression)
+}
+
+func (d *day) write(to appender, partition int32, size int) {
 	to.Append(d.newOrder(partition, size).record())
 }
 
 // eachPartition calls f for the partitions of the topic, while the simulation waits.
-func (d *day) eachPartition(f func(c *sim.Cluster, partition int32, p sim.PartitionProbe)) {
+func (d *simulatedDay) eachPartition(f func(c *sim.Cluster, partition int32, p sim.PartitionProbe)) {
 	d.Cluster(func(c *sim.Cluster) {
 		_, partitions := c.Probe(dayTopic)
 		for i, p := range partitions {
@@ -64,10 +68,21 @@ func (d *day) eachPartition(f func(c *sim.Cluster, partition int32, p sim.Partit
 }
 
 // fill writes the backlog, if the day has one, once the partitions have leaders.
-func (d *day) fill() {
+func (d *simulatedDay) fill() {
 	d.isPaused.Store(true)
 	defer d.isPaused.Store(false)
 	time.Sleep(time.Second)
+	d.writeBacklog(func(partitions []int32, size int) {
+		d.eachPartition(func(_ *sim.Cluster, partition int32, p sim.PartitionProbe) {
+			if slices.Contains(partitions, partition) {
+				d.write(p, partition, size)
+			}
+		})
+	})
+}
+
+// writeBacklog calls write for each round of the backlog, which has one record for each of some partitions.
+func (d *day) writeBacklog(write func(partitions []int32, size int)) {
 	if !d.plan.hasBacklog {
 		return
 	}
@@ -77,18 +92,14 @@ func (d *day) fill() {
 	}
 	for _, partitions := range rounds {
 		for range backlogTurns * turnRecords {
-			d.eachPartition(func(_ *sim.Cluster, partition int32, p sim.PartitionProbe) {
-				if slices.Contains(partitions, partition) {
-					d.write(p, partition, d.plan.way.turnBytes/turnRecords)
-				}
-			})
+			write(partitions, d.plan.way.turnBytes/turnRecords)
 			time.Sleep(5 * time.Millisecond)
 		}
 	}
 }
 
 // planFirstWrites picks the moments in an operation at which unused partitions get their first records. It needs the lock.
-func (d *day) planFirstWrites(o *operation) {
+func (d *simulatedDay) planFirstWrites(o *operation) {
 	const within = 8000 // milliseconds
 	if o == morning {
 		d.firstWrites = map[int32]time.Duration{}
@@ -105,14 +116,14 @@ func (d *day) planFirstWrites(o *operation) {
 	}
 }
 
-func (d *day) tickUntilEvening() {
+func (d *simulatedDay) tickUntilEvening() {
 	for ; d.ctx.Err() == nil; time.Sleep(dayTick) {
 		d.Cluster(d.tick)
 	}
 }
 
 // tick adds what the partitions show to the history, and writes the records that are due.
-func (d *day) tick(c *sim.Cluster) {
+func (d *simulatedDay) tick(c *sim.Cluster) {
 	id, partitions := c.Probe(dayTopic)
 	_, outputs := c.Probe(outputTopic)
 	committed, coordinators := d.Committed(dayGroup), d.coordinators(c)
@@ -139,7 +150,7 @@ func (d *day) tick(c *sim.Cluster) {
 }
 
 // followTopic notices a deleted topic and added partitions.
-func (d *day) followTopic(id msg.TopicID, partitions int) {
+func (d *simulatedDay) followTopic(id msg.TopicID, partitions int) {
 	if id != d.topicID {
 		for _, l := range d.current {
 			l.exists.to = d.now()
@@ -153,7 +164,7 @@ func (d *day) followTopic(id msg.TopicID, partitions int) {
 	}
 }
 
-func (d *day) watch(l *partitionLog, p sim.PartitionProbe) {
+func (d *simulatedDay) watch(l *partitionLog, p sim.PartitionProbe) {
 	now := d.now()
 	sinceLastTick := span{now - dayTick, now}
 	if d.lacksMajority(p) {
@@ -167,38 +178,52 @@ func (d *day) watch(l *partitionLog, p sim.PartitionProbe) {
 	}
 	l.epoch = p.State.Epoch
 	l.next = p.ReadBatches(l.next, func(b record.Batch) { l.add(b, now) })
-	for ; l.deleted < len(l.records) && l.records[l.deleted].offset < p.State.LogStart; l.deleted++ {
-		l.records[l.deleted].deletedAt = min(l.records[l.deleted].deletedAt, now-dayTick)
-	}
+	l.noteStart(p.State.LogStart, now-dayTick)
 	for ; l.stable < len(l.records) && (!d.plan.readCommitted || l.records[l.stable].offset < p.State.LastStable); l.stable++ {
 		l.records[l.stable].readableAt = now
 	}
 }
 
-// add adds a committed batch. The records of a transaction count as aborted until its marker says otherwise.
+// add adds a committed batch.
 func (l *partitionLog) add(b record.Batch, now time.Duration) {
 	if marker, err := b.Marker(); b.Control() && err == nil {
-		for _, r := range l.open[marker.ProducerID] {
-			r.isAborted = !marker.Commit
-		}
-		delete(l.open, marker.ProducerID)
+		l.endTransaction(marker.ProducerID, marker.Commit)
 		return
 	}
 	for r, err := range b.Records() {
 		if err != nil {
 			panic(err)
 		}
-		stored := &storedRecord{id: idAt(r.Offset, r.Value), offset: r.Offset, key: string(r.Key), isAborted: b.Transactional(),
-			storedAt: now, readableAt: never, deletedAt: never}
-		l.records = append(l.records, stored)
-		if b.Transactional() {
-			l.open[b.ProducerID()] = append(l.open[b.ProducerID()], stored)
-		}
+		l.addRecord(r, now, b.Transactional(), b.ProducerID())
+	}
+}
+
+// addRecord adds a record. That of a transaction counts as aborted until its marker says otherwise.
+func (l *partitionLog) addRecord(r record.Record, at time.Duration, isTransactional bool, producer int64) {
+	stored := &storedRecord{id: idAt(r.Offset, r.Value), offset: r.Offset, key: string(r.Key), isAborted: isTransactional,
+		storedAt: at, readableAt: never, deletedAt: never}
+	l.records = append(l.records, stored)
+	if isTransactional {
+		l.open[producer] = append(l.open[producer], stored)
+	}
+}
+
+func (l *partitionLog) endTransaction(producer int64, commits bool) {
+	for _, r := range l.open[producer] {
+		r.isAborted = !commits
+	}
+	delete(l.open, producer)
+}
+
+// noteStart notes that the records before the log's start were deleted at some time after a moment.
+func (l *partitionLog) noteStart(start int64, after time.Duration) {
+	for ; l.deleted < len(l.records) && l.records[l.deleted].offset < start; l.deleted++ {
+		l.records[l.deleted].deletedAt = min(l.records[l.deleted].deletedAt, after)
 	}
 }
 
 // lacksMajority needs the lock.
-func (d *day) lacksMajority(p sim.PartitionProbe) bool {
+func (d *simulatedDay) lacksMajority(p sim.PartitionProbe) bool {
 	present := slices.DeleteFunc(slices.Clone(p.Replicas), func(node int) bool { return d.away[node] })
 	return 2*len(present) <= len(p.Replicas)
 }
@@ -231,7 +256,7 @@ func (d *day) publishPause() time.Duration {
 }
 
 // rush calls f amid many records. What is lost within milliseconds would otherwise need thousands of days to show.
-func (d *day) rush(f func()) {
+func (d *simulatedDay) rush(f func()) {
 	d.isRushed.Store(true)
 	defer d.isRushed.Store(false)
 	time.Sleep(rushLead)

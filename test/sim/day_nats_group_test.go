@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
-func groupSubject(verb string) string { return protocol.GroupSubject(dayGroup, verb) }
+func (p dayPlan) groupSubject(verb string) string { return protocol.GroupSubject(p.group(), verb) }
 
 // natsMember is an unmanaged member of the group.
 type natsMember struct {
@@ -47,10 +47,10 @@ func (m *natsMember) commit(ctx context.Context) {
 	}
 	q := model.CommitRequest{Member: m.Name}
 	for partition, next := range m.uncommitted {
-		q.Offsets = append(q.Offsets, model.Position{Topic: dayTopic, Partition: partition, Offset: next})
+		q.Offsets = append(q.Offsets, model.Position{Topic: m.plan.topic(), Partition: partition, Offset: next})
 	}
 	var response model.OffsetsAnswer
-	if err := m.call(ctx, groupSubject(protocol.VerbCommit), q, &response); err != nil {
+	if err := m.call(ctx, m.plan.groupSubject(protocol.VerbCommit), q, &response); err != nil {
 		m.backOff(ctx, err)
 		return
 	}
@@ -72,9 +72,9 @@ func (m *natsMember) leave(ctx context.Context) error {
 	var err error
 	m.commit(ctx)
 	if m.plan.autoCommit && m.after != nil {
-		err = m.call(ctx, groupSubject(protocol.VerbCommit), model.CommitRequest{Member: m.Name, After: m.after}, nil)
+		err = m.call(ctx, m.plan.groupSubject(protocol.VerbCommit), model.CommitRequest{Member: m.Name, After: m.after}, nil)
 	}
-	return errors.Join(err, m.call(ctx, groupSubject(protocol.VerbLeave), model.LeaveRequest{Member: m.Name}, nil))
+	return errors.Join(err, m.call(ctx, m.plan.groupSubject(protocol.VerbLeave), model.LeaveRequest{Member: m.Name}, nil))
 }
 
 // keepsInbox reports whether a member has one inbox for all its pulls, as the programs of earlier manuals have.
@@ -102,7 +102,7 @@ func (n natsClient) pull(ctx context.Context) error {
 			q.After = m.after
 		}
 		var status model.Status
-		records, err := n.read(ctx, inbox, groupSubject(protocol.VerbPull), q, &status)
+		records, err := n.read(ctx, inbox, n.plan.groupSubject(protocol.VerbPull), q, &status)
 		m.noteResets(&status)
 		if n.isComplete(records, status.Messages) {
 			if err := m.process(ctx, records...); err != nil {
@@ -155,7 +155,7 @@ func (m *natsMember) receive(ctx context.Context, deliveries *nats.Subscription)
 	q := model.PushRequest{Membership: m.membership(), Deliver: deliveries.Subject, Credit: m.plan.bufferedRecords(pushCredit),
 		MaxBytes: m.plan.fetchBytes(natsTurn)}
 	q.After = m.after
-	if err := m.call(ctx, groupSubject(protocol.VerbPush), q, nil); err != nil {
+	if err := m.call(ctx, m.plan.groupSubject(protocol.VerbPush), q, nil); err != nil {
 		return err
 	}
 	for handled := 0; connected.Err() == nil && slices.Equal(q.Topics, m.subscription()); {
@@ -182,7 +182,7 @@ func (m *natsMember) receive(ctx context.Context, deliveries *nats.Subscription)
 		if waiting, _, _ := deliveries.Pending(); waiting == 0 || handled%(pushCredit/4) == 0 {
 			m.commit(ctx)
 			credit := model.CreditRequest{Member: m.Name, Receipt: model.Receipt{After: m.after}}
-			if err := m.send(groupSubject(protocol.VerbCredit), "", credit); err != nil {
+			if err := m.send(m.plan.groupSubject(protocol.VerbCredit), "", credit); err != nil {
 				return err
 			}
 		}

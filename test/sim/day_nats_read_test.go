@@ -12,7 +12,6 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/test/sim"
 )
 
 // natsDiscovery is how often a client that fetches looks for added partitions.
@@ -23,9 +22,9 @@ func (n natsClient) fetch(ctx context.Context) error {
 	var readers sync.WaitGroup
 	defer readers.Wait()
 	handler := make(chan struct{}, 1)
-	for known := int32(0); ctx.Err() == nil; _ = sim.Work(ctx, natsDiscovery) {
+	for known := int32(0); ctx.Err() == nil; _ = n.sleep(ctx, natsDiscovery) {
 		var described struct{ Topics []model.TopicInfo }
-		err := n.call(ctx, protocol.AdminSubject("describe-topics"), map[string][]string{"names": {dayTopic}}, &described)
+		err := n.call(ctx, protocol.AdminSubject("describe-topics"), map[string][]string{"names": {n.plan.topic()}}, &described)
 		for n.backOff(ctx, err); err == nil && int(known) < len(described.Topics[0].Partitions); known++ {
 			partition := known
 			readers.Go(func() { n.fetchPartition(ctx, partition, handler) })
@@ -43,7 +42,7 @@ func (n natsClient) fetchPartition(ctx context.Context, partition int32, handler
 	}
 	for ctx.Err() == nil {
 		var status model.FetchStatus
-		records, err := n.readOnce(ctx, protocol.FetchSubject(dayTopic, partition), q, &status)
+		records, err := n.readOnce(ctx, protocol.FetchSubject(n.plan.topic(), partition), q, &status)
 		switch {
 		case errors.Is(err, kerr.OffsetOutOfRange):
 			n.notified(partition, err.Error())
@@ -81,7 +80,7 @@ func (n natsClient) readOnce(ctx context.Context, subject string, request, statu
 }
 
 func (n natsClient) tail(ctx context.Context) error {
-	tail, err := n.conn.SubscribeSync(protocol.TailSubject(dayTopic))
+	tail, err := n.conn.SubscribeSync(protocol.TailSubject(n.plan.topic()))
 	for err == nil {
 		var m *nats.Msg
 		if m, err = tail.NextMsgWithContext(ctx); err == nil {
@@ -94,17 +93,17 @@ func (n natsClient) tail(ctx context.Context) error {
 // take finishes a take that waits when ctx ends, since that may still deliver jobs.
 func (n natsClient) take(ctx context.Context) error {
 	worker := model.WorkerRequest{Worker: n.Name}
-	q := model.TakeRequest{Worker: n.Name, Topics: []string{dayTopic}, WaitMillis: int32(n.wait.Milliseconds()),
+	q := model.TakeRequest{Worker: n.Name, Topics: []string{n.plan.topic()}, WaitMillis: int32(n.wait.Milliseconds()),
 		MaxBytes: n.plan.fetchBytes(0), MaxRecords: n.plan.pageRecords(0)}
 	if configs := n.day.queueConfigs(); configs != nil {
-		change := map[string]any{"group": dayGroup, "set": configs}
+		change := map[string]any{"group": n.plan.group(), "set": configs}
 		if err := n.call(ctx, protocol.AdminSubject("alter-group-configs"), change, nil); err != nil {
 			return err
 		}
 	}
-	defer context.AfterFunc(ctx, func() { _ = n.send(groupSubject(protocol.VerbCancelTake), "", worker) })() // or else its wait ends
+	defer context.AfterFunc(ctx, func() { _ = n.send(n.plan.groupSubject(protocol.VerbCancelTake), "", worker) })() // or else its wait ends
 	for ctx.Err() == nil {
-		jobs, err := n.readOnce(context.WithoutCancel(ctx), groupSubject(protocol.VerbTake), q, new(model.TakeStatus))
+		jobs, err := n.readOnce(context.WithoutCancel(ctx), n.plan.groupSubject(protocol.VerbTake), q, new(model.TakeStatus))
 		for _, job := range jobs {
 			if err := n.handleAll(ctx, job); err != nil {
 				return err
@@ -114,7 +113,7 @@ func (n natsClient) take(ctx context.Context) error {
 		n.backOff(ctx, err)
 		n.pauseIfEmpty(ctx, len(jobs))
 	}
-	return n.call(ctx, groupSubject(protocol.VerbLeaveQueue), worker, nil)
+	return n.call(ctx, n.plan.groupSubject(protocol.VerbLeaveQueue), worker, nil)
 }
 
 // accept acknowledges a job, also after ctx has ended. Its retries outlast a clean stop, but not a partition that stays offline, for which
@@ -124,7 +123,7 @@ func (n natsClient) accept(ctx context.Context, job *nats.Msg) {
 	defer cancel()
 	acks := model.JobAcks{Acks: []model.JobAck{{Receipt: job.Header.Get(protocol.ReceiptHeader), Outcome: model.OutcomeAccept}}}
 	payload, _ := json.Marshal(acks) // it has nothing that could fail
-	_, err := n.request(limited, &nats.Msg{Subject: groupSubject(protocol.VerbAck), Data: payload}, groupSubject(protocol.VerbAck))
+	_, err := n.request(limited, &nats.Msg{Subject: n.plan.groupSubject(protocol.VerbAck), Data: payload}, n.plan.groupSubject(protocol.VerbAck))
 	if limited.Err() == nil && !errors.Is(err, kerr.InvalidRecordState) {
 		n.backOff(ctx, err)
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/nats/protocol"
-	"github.com/troupe/troupe/test/sim"
 )
 
 const (
@@ -157,7 +156,7 @@ func (n natsClient) request(ctx context.Context, m *nats.Msg, what string) (*nat
 		if !mayRetry(err) {
 			return response, err
 		}
-		if err := sim.Work(ctx, natsBackoff); err != nil {
+		if err := n.sleep(ctx, natsBackoff); err != nil {
 			return nil, err
 		}
 	}
@@ -226,7 +225,7 @@ func (n natsClient) backOff(ctx context.Context, err error) {
 	if !mayRetry(err) {
 		n.gaveUp(err)
 	}
-	_ = sim.Work(ctx, natsBackoff) // the caller's loop ends with ctx
+	_ = n.sleep(ctx, natsBackoff) // the caller's loop ends with ctx
 }
 
 func number(m *nats.Msg, header string) int64 {
@@ -248,7 +247,7 @@ func (n natsClient) handleAll(ctx context.Context, records ...*nats.Msg) error {
 
 func (n natsClient) publishWithID(ctx context.Context) error {
 	for o := range n.orders(ctx) {
-		if _, err := n.request(ctx, natsMessage(o, nats.Header{protocol.MessageID: {strconv.Itoa(o.id)}}), "publish"); err != nil {
+		if _, err := n.request(ctx, n.plan.natsMessage(o, nats.Header{protocol.MessageID: {strconv.Itoa(o.id)}}), "publish"); err != nil {
 			return err
 		}
 		n.acknowledged(o)
@@ -260,7 +259,7 @@ func (n natsClient) publishWithID(ctx context.Context) error {
 func (n natsClient) publishPlain(ctx context.Context) error {
 	for o := range n.orders(ctx) {
 		reconnects := n.conn.Stats().Reconnects
-		if err := n.conn.PublishMsg(natsMessage(o, nats.Header{})); err != nil {
+		if err := n.conn.PublishMsg(n.plan.natsMessage(o, nats.Header{})); err != nil {
 			return err
 		}
 		if n.conn.Flush() == nil && n.conn.Stats().Reconnects == reconnects {
@@ -277,7 +276,7 @@ func (n natsClient) publishUnflushed(ctx context.Context) error {
 		if n.plan.oneIn(2, "plain publishes with ids") {
 			header.Set(protocol.MessageID, strconv.Itoa(o.id))
 		}
-		if err := n.conn.PublishMsg(natsMessage(o, header)); err != nil {
+		if err := n.conn.PublishMsg(n.plan.natsMessage(o, header)); err != nil {
 			return err
 		}
 		n.acknowledged(o)
@@ -285,7 +284,7 @@ func (n natsClient) publishUnflushed(ctx context.Context) error {
 	return nil
 }
 
-func natsMessage(o order, header nats.Header) *nats.Msg {
+func (p dayPlan) natsMessage(o order, header nats.Header) *nats.Msg {
 	header.Set("Troupe-Key", string(o.key))
-	return &nats.Msg{Subject: protocol.PartitionSubject(dayTopic, o.partition), Header: header, Data: o.value}
+	return &nats.Msg{Subject: protocol.PartitionSubject(p.topic(), o.partition), Header: header, Data: o.value}
 }

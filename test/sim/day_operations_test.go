@@ -16,7 +16,7 @@ import (
 type operation struct {
 	name string
 	// run returns when the operation is over, and all nodes run again. It calls disturb at each moment that may cost something.
-	run func(*day)
+	run func(*simulatedDay)
 	cost
 	// appliesTo is nil if that is every way.
 	appliesTo func(*way) bool
@@ -62,29 +62,29 @@ const (
 )
 
 var operations = []*operation{
-	{name: opRestart, run: (*day).restartNodes, cost: cleanStop},
-	{name: opKill, run: (*day).killNode, cost: failure},
-	{name: opFreeze, run: (*day).freezeNode, cost: failure},
-	{name: opCutOff, run: (*day).cutOffNode, cost: failure},
-	{name: opDrain, run: (*day).drainNode, cost: cleanStop},
-	{name: opMove, run: (*day).moveLeaders, cost: routine},
-	{name: opOffline, run: (*day).takePartitionOffline, cost: failure},
-	{name: opDeploy, run: (*day).deploy, cost: routine},
-	{name: opKillClient, run: (*day).killClient, cost: lostSession},
-	{name: opReassign, run: (*day).reassign, cost: routine, appliesTo: func(w *way) bool { return w.position == assignedPosition }},
-	{name: opGrow, run: (*day).addPartitions, cost: routine},
-	{name: opRecreate, run: (*day).recreateTopic, cost: failure},
-	{name: opRetention, run: (*day).overtake, cost: failure, appliesTo: func(w *way) bool { return w.position != noPosition }},
-	{name: opTransaction, run: (*day).holdTransaction, cost: routine},
-	{name: opQuota, run: (*day).limitConsumers, cost: cost{silence: failure.silence, planned: true}},
-	{name: opLate, run: (*day).delayResponses, cost: failure},
-	{name: opBalance, run: (*day).moveClients, cost: failure},
-	{name: opHide, run: (*day).deployBehindBalancer, cost: routine},
-	{name: opSeveral, run: (*day).failSeveralNodes, cost: failure, takesSeveralNodes: true},
-	{name: opSlowLink, run: (*day).slowLinks, cost: failure},
-	{name: opRefuse, run: (*day).refuseClient, cost: failure},
-	{name: opSubscribe, run: (*day).subscribeToMore, cost: routine, appliesTo: func(w *way) bool { return w.position == groupPosition }},
-	{name: opQuiet, run: (*day).keepQuiet, cost: routine, configs: shortExpiries},
+	{name: opRestart, run: (*simulatedDay).restartNodes, cost: cleanStop},
+	{name: opKill, run: (*simulatedDay).killNode, cost: failure},
+	{name: opFreeze, run: (*simulatedDay).freezeNode, cost: failure},
+	{name: opCutOff, run: (*simulatedDay).cutOffNode, cost: failure},
+	{name: opDrain, run: (*simulatedDay).drainNode, cost: cleanStop},
+	{name: opMove, run: (*simulatedDay).moveLeaders, cost: routine},
+	{name: opOffline, run: (*simulatedDay).takePartitionOffline, cost: failure},
+	{name: opDeploy, run: (*simulatedDay).deploy, cost: routine},
+	{name: opKillClient, run: (*simulatedDay).killClient, cost: lostSession},
+	{name: opReassign, run: (*simulatedDay).reassign, cost: routine, appliesTo: func(w *way) bool { return w.position == assignedPosition }},
+	{name: opGrow, run: (*simulatedDay).addPartitions, cost: routine},
+	{name: opRecreate, run: (*simulatedDay).recreateTopic, cost: failure},
+	{name: opRetention, run: (*simulatedDay).overtake, cost: failure, appliesTo: func(w *way) bool { return w.position != noPosition }},
+	{name: opTransaction, run: (*simulatedDay).holdTransaction, cost: routine},
+	{name: opQuota, run: (*simulatedDay).limitConsumers, cost: cost{silence: failure.silence, planned: true}},
+	{name: opLate, run: (*simulatedDay).delayResponses, cost: failure},
+	{name: opBalance, run: (*simulatedDay).moveClients, cost: failure},
+	{name: opHide, run: (*simulatedDay).deployBehindBalancer, cost: routine},
+	{name: opSeveral, run: (*simulatedDay).failSeveralNodes, cost: failure, takesSeveralNodes: true},
+	{name: opSlowLink, run: (*simulatedDay).slowLinks, cost: failure},
+	{name: opRefuse, run: (*simulatedDay).refuseClient, cost: failure},
+	{name: opSubscribe, run: (*simulatedDay).subscribeToMore, cost: routine, appliesTo: func(w *way) bool { return w.position == groupPosition }},
+	{name: opQuiet, run: (*simulatedDay).keepQuiet, cost: routine, configs: shortExpiries},
 }
 
 // disturb notes a step of the current operation, from which its cost counts.
@@ -108,19 +108,19 @@ type controllerRequest interface {
 }
 
 // request sends a request to the controller, and waits for its result.
-func (d *day) request(q controllerRequest) error {
+func (d *simulatedDay) request(q controllerRequest) error {
 	result := make(chan error, 1)
 	d.Cluster(func(c *sim.Cluster) { c.Administer(q, func(err error) { result <- err }) })
 	return <-result
 }
 
 // administer is request for what must succeed.
-func (d *day) administer(q controllerRequest) {
+func (d *simulatedDay) administer(q controllerRequest) {
 	d.must(fmt.Sprintf("sending %T", q), func() error { return d.request(q) })
 }
 
 // changeNode repeats its request, which may go to a node that has failed, or find no controller.
-func (d *day) changeNode(node int, change msg.NodeChange) {
+func (d *simulatedDay) changeNode(node int, change msg.NodeChange) {
 	for {
 		result := make(chan error, 1)
 		d.Cluster(func(c *sim.Cluster) {
@@ -137,7 +137,7 @@ func (d *day) changeNode(node int, change msg.NodeChange) {
 	}
 }
 
-func (d *day) drainNode() {
+func (d *simulatedDay) drainNode() {
 	node := d.drawNode(opDrain)
 	d.changeNode(node, msg.DrainNode)
 	d.disturb("node %d is drained", node)
@@ -147,7 +147,7 @@ func (d *day) drainNode() {
 }
 
 // moveLeaders moves each leader twice, with a record in flight. A single replica moves as a whole.
-func (d *day) moveLeaders() {
+func (d *simulatedDay) moveLeaders() {
 	for range 2 {
 		d.disturb("the leaders move")
 		d.eachPartition(func(c *sim.Cluster, partition int32, p sim.PartitionProbe) {
@@ -180,18 +180,18 @@ func (d *day) deploy() {
 	}
 }
 
-func (d *day) deployBehindBalancer() {
+func (d *simulatedDay) deployBehindBalancer() {
 	for _, c := range d.running {
 		d.locked(func() { c.balancer.hidesDisconnects = true })
 	}
 	d.deploy()
 }
 
-func (d *day) killClient() {
+func (d *simulatedDay) killClient() {
 	c := d.running[0]
 	d.disturb("%s is killed", c.seen.name)
 	d.locked(func() { c.seen.runs.to = d.now() })
-	c.instance.Kill()
+	d.machineOf(c).Kill()
 	d.startConsumer(0)
 	d.excuse(func() { time.Sleep(d.plan.way.outlivesClient) })
 	if d.plan.way.position.clients() > 1 {
@@ -200,7 +200,7 @@ func (d *day) killClient() {
 }
 
 // reassign moves a busy partition to the other client, and back. The next owner gets it when the last one has given it up.
-func (d *day) reassign() {
+func (d *simulatedDay) reassign() {
 	const partition, nobody = 0, -1
 	for _, slot := range []int{nobody, 1, nobody, 0} {
 		d.disturb("partition %d is assigned to slot %d", partition, slot)
@@ -216,13 +216,13 @@ func (d *day) reassign() {
 	}
 }
 
-func (d *day) addPartitions() {
+func (d *simulatedDay) addPartitions() {
 	d.disturb("the topic gets %d more partitions", addedPartitions)
 	d.must("adding partitions", func() error { return d.Client().Admin().AddPartitions(d.ctx, dayTopic, dayPartitions+addedPartitions) })
 }
 
 // recreateTopic is done as an operator would: the publishers pause, and the application forgets its own positions.
-func (d *day) recreateTopic() {
+func (d *simulatedDay) recreateTopic() {
 	d.isPaused.Store(true)
 	defer d.isPaused.Store(false)
 	time.Sleep(time.Second)
@@ -241,14 +241,14 @@ func (d *day) recreateTopic() {
 
 // overtake deletes records that the clients have not read, while these are stalled or stopped. It moves the start of the log as retention
 // does, which only deletes whole segments.
-func (d *day) overtake() {
+func (d *simulatedDay) overtake() {
 	stops := d.plan.oneIn(2, "clients stop for retention")
 	d.excuse(func() {
 		for _, c := range d.running {
 			if stops {
 				d.stop(c)
 			} else {
-				c.instance.Pause()
+				d.machineOf(c).Pause()
 			}
 		}
 		time.Sleep(2 * time.Second)
@@ -257,14 +257,14 @@ func (d *day) overtake() {
 			if stops {
 				d.startConsumer(slot)
 			} else {
-				c.instance.Resume()
+				d.machineOf(c).Resume()
 			}
 		}
 	})
 	d.disturb("the clients go on")
 }
 
-func (d *day) deleteRecords(partition int32) {
+func (d *simulatedDay) deleteRecords(partition int32) {
 	var end int64
 	d.locked(func() {
 		l := d.current[partition]
@@ -280,7 +280,7 @@ func (d *day) deleteRecords(partition int32) {
 }
 
 // holdTransaction keeps a transaction open in a busy partition for longer than any silence.
-func (d *day) holdTransaction() {
+func (d *simulatedDay) holdTransaction() {
 	publisher := client.NewTransactionalPublisher(d.Client(), "held", client.PublishWith(client.PartitionBy(client.ByPartition)))
 	defer publisher.Close(d.ctx)
 	o, aborts := d.newOrder(0, 0), d.plan.oneIn(2, "abort")
@@ -306,7 +306,7 @@ func (d *day) holdTransaction() {
 }
 
 // limitConsumers sets a quota far below the load, for longer than its burst lasts.
-func (d *day) limitConsumers() {
+func (d *simulatedDay) limitConsumers() {
 	set := func(rate *float64) {
 		d.administer(&msg.AlterQuotas{Entities: []*msg.AlteredQuotas{
 			{Entity: msg.QuotaEntity{ClientID: new("")}, Ops: []msg.QuotaOp{{Key: "consumer_byte_rate", Value: rate}}},
@@ -322,15 +322,15 @@ func (d *day) limitConsumers() {
 }
 
 // delayResponses holds back the traffic of the consumers for longer than an impatient one waits.
-func (d *day) delayResponses() {
+func (d *simulatedDay) delayResponses() {
 	d.disturb("the network holds back the consumers' traffic")
 	d.excuse(func() {
 		for _, c := range d.running {
-			c.instance.Pause()
+			d.machineOf(c).Pause()
 		}
 		time.Sleep(impatientTimeout + time.Second)
 		for _, c := range d.running {
-			c.instance.Resume()
+			d.machineOf(c).Resume()
 		}
 	})
 	d.disturb("the traffic arrives")
@@ -339,19 +339,19 @@ func (d *day) delayResponses() {
 // impatientTimeout is how long an impatient client waits for a response, and impatientWait how long it lets a node wait for records.
 const impatientTimeout, impatientWait = 4 * time.Second, time.Second
 
-func (d *day) moveClients() {
+func (d *simulatedDay) moveClients() {
 	for _, c := range d.running {
 		d.disturb("the balancer closes the connections of %s", c.seen.name)
 		d.locked(func() { c.balancer.moves++ })
-		c.instance.Disconnect()
-		c.instance.Reconnect()
+		d.machineOf(c).Disconnect()
+		d.machineOf(c).Reconnect()
 		d.awaitRecovery()
 	}
 }
 
 // refuseClient closes the connections of a client, and refuses its new ones for seconds. If the client has transactions, that begins
 // when it sends the request of a drawn step, or right after it.
-func (d *day) refuseClient() {
+func (d *simulatedDay) refuseClient() {
 	c, length := d.running[0], time.Duration(3+d.plan.draw(5, "seconds of refusal"))*time.Second
 	if d.plan.way.hasOutput {
 		step := &transactionSteps[d.plan.draw(len(transactionSteps), "refused step")]
@@ -369,7 +369,7 @@ func (d *day) refuseClient() {
 }
 
 // subscribeToMore adds a topic without records to the group's subscription. A member that can't change its own is replaced.
-func (d *day) subscribeToMore() {
+func (d *simulatedDay) subscribeToMore() {
 	d.create(&msg.NewTopic{Name: otherTopic, Partitions: 2, ReplicationFactor: usualNodes})
 	time.Sleep(time.Second)
 	d.disturb("the members also subscribe to %s", otherTopic)
@@ -390,7 +390,7 @@ var shortExpiries = map[string]string{
 }
 
 // keepQuiet writes nothing for a while.
-func (d *day) keepQuiet() {
+func (d *simulatedDay) keepQuiet() {
 	d.isPaused.Store(true)
 	d.note("nothing is written")
 	time.Sleep(quietTime)

@@ -34,7 +34,15 @@ type dayPlan struct {
 	slowHandler bool
 	// impatient clients have timeouts of a few seconds, and the others those of the manual.
 	impatient bool
+	// suffix ends the names of the day's topics and its group, if other days share the cluster.
+	suffix string
 }
+
+func (p dayPlan) own(name string) string { return name + p.suffix }
+
+func (p dayPlan) topic() string  { return p.own(dayTopic) }
+func (p dayPlan) group() string  { return p.own(dayGroup) }
+func (p dayPlan) output() string { return p.own(outputTopic) }
 
 const operationsPerDay = 3
 

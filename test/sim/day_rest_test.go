@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/http/rest"
-	"github.com/troupe/troupe/test/sim"
 )
 
 const (
@@ -59,7 +58,7 @@ func consumeOverREST(ctx context.Context, h *httpClient, prepare func(*restConsu
 			if err == nil {
 				err = c.consume(ctx)
 			}
-			err = pauseAfter(ctx, err)
+			err = h.pauseAfter(ctx, err)
 		}
 		if !hasCode(err, codeNoConsumer) {
 			c.close(context.WithoutCancel(ctx))
@@ -79,7 +78,7 @@ func (h *httpClient) noteMoved() {
 	})
 }
 
-func (c *restConsumer) base() string { return "/consumers/" + dayGroup + "/instances/" + c.name }
+func (c *restConsumer) base() string { return "/consumers/" + c.plan.group() + "/instances/" + c.name }
 
 // query returns a query with the acknowledgement, if the client sends one.
 func (c *restConsumer) query() string {
@@ -97,12 +96,12 @@ func (c *restConsumer) create(ctx context.Context) error {
 		settings["isolation.level"] = "read_committed"
 	}
 	for {
-		_, err := c.call(ctx, "POST", "/consumers/"+dayGroup, settings, nil)
+		_, err := c.call(ctx, "POST", "/consumers/"+c.plan.group(), settings, nil)
 		if err == nil || hasCode(err, codeConsumerExists) { // the response to the first attempt was lost
 			c.joins("as the consumer " + c.name)
 			return nil
 		}
-		if err := pauseAfter(ctx, err); err != nil {
+		if err := c.pauseAfter(ctx, err); err != nil {
 			return err
 		}
 	}
@@ -124,7 +123,7 @@ func (c *restConsumer) subscribe(ctx context.Context) error {
 func (c *restConsumer) assign(ctx context.Context) error {
 	want := c.assignment()
 	for len(want) == 0 { // the topic does not exist
-		if err := sim.Work(ctx, httpRetryPause); err != nil {
+		if err := c.sleep(ctx, httpRetryPause); err != nil {
 			return err
 		}
 		want = c.assignment()
@@ -137,7 +136,7 @@ func (c *restConsumer) assign(ctx context.Context) error {
 	}
 	var body rest.Places
 	for _, p := range want {
-		body.Partitions = append(body.Partitions, rest.Place{Topic: dayTopic, Partition: p})
+		body.Partitions = append(body.Partitions, rest.Place{Topic: c.plan.topic(), Partition: p})
 	}
 	if _, err := c.call(ctx, "POST", c.base()+"/assignments"+c.query(), body, nil); err != nil {
 		return err
@@ -174,7 +173,7 @@ func (c *restConsumer) commit(ctx context.Context) error {
 	if namesOffsets(c.plan) {
 		var named rest.CommittedOffsets
 		for p, next := range c.uncommitted {
-			named.Offsets = append(named.Offsets, rest.CommittedOffset{Place: rest.Place{Topic: dayTopic, Partition: p}, Offset: next - 1})
+			named.Offsets = append(named.Offsets, rest.CommittedOffset{Place: rest.Place{Topic: c.plan.topic(), Partition: p}, Offset: next - 1})
 		}
 		if len(named.Offsets) == 0 {
 			return nil
@@ -209,10 +208,10 @@ func (c *restConsumer) lostPartitions(ctx context.Context) (lost []int32) {
 	if _, err := c.call(ctx, "GET", c.base()+"/assignments", nil, &has); err != nil {
 		return nil
 	}
-	committed := c.day.Committed(dayGroup)
+	committed := c.day.Committed(c.plan.group())
 	for p, next := range c.uncommitted {
-		isHidden := committed[client.TopicPartition{Topic: dayTopic, Partition: p}] >= next
-		if isHidden && !slices.Contains(has.Partitions, rest.Place{Topic: dayTopic, Partition: p}) {
+		isHidden := committed[client.TopicPartition{Topic: c.plan.topic(), Partition: p}] >= next
+		if isHidden && !slices.Contains(has.Partitions, rest.Place{Topic: c.plan.topic(), Partition: p}) {
 			lost = append(lost, p)
 		}
 	}

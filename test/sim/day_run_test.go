@@ -1,21 +1,15 @@
 package sim_test
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/sim"
 )
 
 const (
@@ -40,9 +34,32 @@ var dayConfigs = map[string]string{
 	"group.share.min.heartbeat.interval.ms": fmt.Sprint(dayHeartbeat.Milliseconds()),
 }
 
-// day is one run of a plan. The scenario's goroutine is the operator.
+// stage is where a day happens: in the simulator, or on real nodes.
+type stage interface {
+	// TimeOf returns the time from the start of the day to a moment.
+	TimeOf(time.Time) time.Duration
+	// Client is the operator's.
+	Client() client.Client
+	// Committed returns the offsets that a group has stored. On real nodes they may be out of date.
+	Committed(group string) map[client.TopicPartition]int64
+	// HTTPAddress and HTTPClient are for the probes of a load balancer.
+	HTTPAddress(node int) string
+	HTTPClient() *http.Client
+	// launch runs a client's process, which returns when its context ends.
+	launch(c *clientHistory, main func(context.Context, endpoint)) instance
+	// sleep lets time pass for a client. It fails when ctx ends, or the client is killed.
+	sleep(ctx context.Context, length time.Duration) error
+}
+
+// instance is the process of a client.
+type instance interface {
+	// Stop is like SIGTERM, and waits for the exit.
+	Stop() error
+}
+
+// day is one run of a plan: a way's clients, their topic, and what they have seen.
 type day struct {
-	*sim.Scenario
+	stage
 	ctx  context.Context
 	plan dayPlan
 	// running has the consumer of each slot.
@@ -72,46 +89,14 @@ type day struct {
 	nextSlowAt time.Duration
 }
 
-// runDay returns the history of a day.
-func runDay(t *testing.T, plan dayPlan) *history {
-	h := &history{plan: plan, output: newPartitionLog(0, 0)}
-	h.problems = sim.RunOnce(t, plan.hash("cluster"), plan.configs(), func(s *sim.Scenario) {
-		ctx, cancel := context.WithCancel(context.Background())
-		defer cancel()
-		d := &day{Scenario: s, ctx: ctx, plan: plan, history: h, handled: map[int]bool{}, nextSlowAt: never,
-			checkpoint: map[int32]int64{}, slots: map[int32]int{}, running: make([]*dayClient, plan.way.position.clients()),
-			subscription: []string{dayTopic}, load: load{away: map[int]bool{}}}
-		d.run()
-	}, sim.Nodes(plan.nodes()), sim.ClocksAgree(plan.has(shortRetention) || plan.does(opQuiet)))
-	return h
+func newDay(ctx context.Context, h *history, on stage) *day {
+	return &day{stage: on, ctx: ctx, plan: h.plan, history: h, handled: map[int]bool{}, nextSlowAt: never,
+		checkpoint: map[int32]int64{}, slots: map[int32]int{}, running: make([]*dayClient, h.plan.way.position.clients()),
+		subscription: []string{h.plan.topic()}}
 }
 
 // morning and evening are the periods without an operation.
 var morning, evening = &operation{name: "morning", cost: routine}, &operation{name: "evening", cost: routine}
-
-func (d *day) run() {
-	d.begin(morning)
-	d.setUp()
-	d.startConsumers()
-	d.publisher = d.start("publisher", d.plan.publisher.name, 0, d.plan.publisher.publish)
-	for _, o := range d.plan.operations {
-		d.begin(o)
-		o.run(d)
-		d.awaitRecovery()
-	}
-	d.begin(evening)
-	since := d.now()
-	time.Sleep(restTime)
-	d.awaitUpTo(recoveryLimit, func() bool { // its request may have been lost in the last operation
-		all := d.publisher.seen.acknowledged
-		return len(all) > 0 && all[len(all)-1].to >= since
-	})
-	d.stop(d.publisher)
-	d.isPaused.Store(true)
-	time.Sleep(time.Second)
-	d.awaitUpTo(recoveryLimit, d.hasCaughtUp)
-	d.locked(func() { d.ended = d.now() })
-}
 
 // begin ends the current period, and begins the next.
 func (d *day) begin(o *operation) {
@@ -122,25 +107,6 @@ func (d *day) begin(o *operation) {
 		d.periods[len(d.periods)-1].to = d.now() - 1
 	}
 	d.periods = append(d.periods, &period{o, span{d.now(), never}})
-	d.planFirstWrites(o)
-}
-
-func (d *day) setUp() {
-	for nodes := 0; nodes < d.plan.nodes(); time.Sleep(dayTick) {
-		d.Cluster(func(c *sim.Cluster) { nodes = c.LiveNodes() })
-	}
-	if !d.plan.has(freshConfig) {
-		d.must("configuring the queue", func() error { return d.configureQueue(d.ctx, d.Client()) })
-	}
-	if d.plan.way.hasOutput {
-		d.create(&msg.NewTopic{Name: outputTopic, Partitions: 1, ReplicationFactor: usualNodes})
-	}
-	d.createTopic()
-	go d.tickUntilEvening()
-	d.fill()
-	if d.plan.has(transactions) {
-		go d.transactUntilEvening()
-	}
 }
 
 // queueConfigs returns the configs that the caller has to give the group, or nil if it needs none, or has them.
@@ -155,63 +121,9 @@ func (d *day) queueConfigs() (configs map[string]string) {
 
 func (d *day) configureQueue(ctx context.Context, through client.Client) error {
 	if configs := d.queueConfigs(); configs != nil {
-		return client.SetGroupConfigs(ctx, through, dayGroup, configs)
+		return client.SetGroupConfigs(ctx, through, d.plan.group(), configs)
 	}
 	return nil
-}
-
-func (d *day) createTopic() {
-	topic := &msg.NewTopic{Name: dayTopic, Partitions: dayPartitions, ReplicationFactor: int16(d.plan.replicas),
-		Configs: d.plan.topicConfigs()}
-	if d.plan.isCrowded {
-		topic.Partitions, topic.ReplicationFactor = -1, -1
-		for p := range dayPartitions {
-			var replicas []msg.NodeID
-			for i := range d.plan.replicas {
-				replicas = append(replicas, msg.NodeID(1+(d.drawNode("the first partitions")+p/2+i)%d.plan.nodes()))
-			}
-			topic.Assignment = append(topic.Assignment, replicas)
-		}
-	}
-	d.create(topic)
-}
-
-// create repeats a request that has timed out, as clients do.
-func (d *day) create(topic *msg.NewTopic) {
-	d.must("creating "+topic.Name, func() error {
-		first, again := *topic, *topic
-		err := d.request(&msg.CreateTopics{Topics: []*msg.NewTopic{&first}})
-		if !errors.Is(err, kerr.RequestTimedOut) {
-			return cmp.Or(err, first.Err)
-		}
-		err = d.request(&msg.CreateTopics{Topics: []*msg.NewTopic{&again}})
-		if errors.Is(again.Err, kerr.TopicAlreadyExists) {
-			return err
-		}
-		return cmp.Or(err, again.Err)
-	})
-}
-
-// startConsumers lets the first client read a backlog alone, so that the shares of the partitions are all its own doing.
-func (d *day) startConsumers() {
-	for slot := range d.running {
-		d.startConsumer(slot)
-		if slot == 0 && d.plan.has(freshConfig) { // no worker may start before the first one has set the config
-			time.Sleep(time.Second)
-		}
-		if d.plan.way.position == noPosition { // such a client often subscribes, and publishes at once
-			d.locked(func() { d.firstWrites[dayPartitions-1] = d.now() + 2*subscribeTime })
-		}
-		if slot == 0 && d.plan.hasBacklog {
-			d.awaitUpTo(recoveryLimit, func() bool { return sharesOf(d.history) != nil })
-		}
-	}
-	time.Sleep(startTime)
-	d.awaitRecovery()
-	if d.plan.slowHandler {
-		d.locked(func() { d.nextSlowAt = d.now() - time.Second })
-		time.Sleep(time.Second)
-	}
 }
 
 func (d *day) startConsumer(slot int) {
@@ -219,24 +131,28 @@ func (d *day) startConsumer(slot int) {
 	d.locked(func() { d.running[slot] = c })
 }
 
+func (d *day) startPublisher() {
+	c := d.start("publisher", d.plan.publisher.name, 0, d.plan.publisher.publish)
+	d.locked(func() { d.publisher = c })
+}
+
 // start runs a program, and starts it again after each error, as a supervisor does.
 func (d *day) start(name, way string, slot int, run program) *dayClient {
 	c := &dayClient{plan: d.plan, day: d, slot: slot, seen: &clientHistory{name: name, way: way, runs: span{d.now(), never}}}
 	d.locked(func() { d.clients = append(d.clients, c.seen) })
 	d.note("%s starts", name)
-	c.instance = d.StartRaw(name, func(ctx context.Context, e sim.Endpoint) error {
-		c.Endpoint = e
+	c.instance = d.launch(c.seen, func(ctx context.Context, e endpoint) {
+		c.endpoint = e
 		c.Dial = c.throughBalancer(e.Dial)
 		for ctx.Err() == nil {
 			if err := run(ctx, c); ctx.Err() == nil {
 				c.gaveUp(err)
 				since := time.Now()
-				if sim.Work(ctx, time.Second) == nil {
+				if c.sleep(ctx, time.Second) == nil {
 					c.waited("its restart", since)
 				}
 			}
 		}
-		return nil
 	})
 	return c
 }
@@ -249,15 +165,6 @@ func (d *day) stop(c *dayClient) {
 	d.note("%s has stopped", c.seen.name)
 }
 
-// awaitRecovery waits until each partition in use has delivered again, so that what follows is not put down to the wrong operation.
-func (d *day) awaitRecovery() {
-	since := d.now()
-	time.Sleep(restTime)
-	d.awaitUpTo(recoveryLimit, func() bool {
-		return !slices.ContainsFunc(d.current, func(l *partitionLog) bool { return !d.hasDelivered(l, since) })
-	})
-}
-
 // hasDelivered reports whether the last record of a partition is handled, or any since a time. It needs the lock.
 func (d *day) hasDelivered(l *partitionLog, since time.Duration) bool {
 	for _, c := range d.clients {
@@ -267,6 +174,12 @@ func (d *day) hasDelivered(l *partitionLog, since time.Duration) bool {
 	}
 	last := l.lastRecord()
 	return last == nil || d.handled[last.id]
+}
+
+// hasPublished reports whether the publisher has had an acknowledgement since a time. It needs the lock.
+func (d *day) hasPublished(since time.Duration) bool {
+	all := d.publisher.seen.acknowledged
+	return len(all) > 0 && all[len(all)-1].to >= since
 }
 
 // hasCaughtUp reports whether the last record of each partition is handled, and all others if they have no order. It needs the lock.

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/sim"
 )
 
 // sdkClient is a program that uses the Go SDK. With dayPlan.readCommitted it has the safe defaults, and so strict errors.
@@ -75,7 +74,7 @@ func (s sdkClient) read(ctx context.Context, each func(context.Context, client.M
 	if next := s.checkpoint(); len(next) > 0 {
 		opts = append(opts, client.From(client.AtOffsets(next)))
 	}
-	for m, err := range s.sdk.Consumer(dayTopic, opts...).Messages(ctx) {
+	for m, err := range s.sdk.Consumer(s.plan.topic(), opts...).Messages(ctx) {
 		if err == nil {
 			err = each(ctx, m)
 		}
@@ -95,7 +94,7 @@ func (s sdkClient) skipDeleted(ctx context.Context, err error, skip func(starts 
 		return err
 	}
 	s.notified(anyPartition, err.Error())
-	starts, err := s.sdk.Admin().Offsets(ctx, dayTopic, client.Earliest())
+	starts, err := s.sdk.Admin().Offsets(ctx, s.plan.topic(), client.Earliest())
 	if err != nil {
 		return err
 	}
@@ -113,7 +112,7 @@ func (s sdkClient) consume(ctx context.Context) error {
 
 // load catches up again and again with a bounded read, as a service does for each command. It repeats one that fails.
 func (s sdkClient) load(ctx context.Context) error {
-	for sim.Work(ctx, time.Second) == nil {
+	for s.sleep(ctx, time.Second) == nil {
 		since := time.Now()
 		loaded, err := s.loadOnce(ctx)
 		for errors.Is(err, errSkipped) {
@@ -152,7 +151,7 @@ func sdkMember(run func(sdkClient, context.Context, client.Group) error, opts ..
 		var startsOf int // the topic's incarnation: the application forgets its positions in a deleted one
 		// After a strict error about deleted messages, the member seeks as that error says.
 		seek := client.OnAssigned(func(ctx context.Context, assigned []client.TopicPartition) {
-			committed := s.day.Committed(dayGroup)
+			committed := s.day.Committed(s.plan.group())
 			for _, p := range assigned {
 				if start := starts[p.Partition]; start > committed[p] && startsOf == s.incarnation() {
 					_ = group.Seek(ctx, p, client.AtOffset(start)) // or else the error comes again
@@ -170,7 +169,7 @@ func sdkMember(run func(sdkClient, context.Context, client.Group) error, opts ..
 			all = append(all, client.EarliestInNewPartitions())
 		}
 		for {
-			group = s.sdk.Group(dayGroup, s.subscription(), all...)
+			group = s.sdk.Group(s.plan.group(), s.subscription(), all...)
 			err := s.skipDeleted(ctx, run(s, ctx, group), func(found map[int32]int64) { starts, startsOf = found, s.incarnation() })
 			if !errors.Is(err, errSkipped) {
 				return err
@@ -210,7 +209,7 @@ func (s sdkClient) transact(ctx context.Context, g client.Group) error {
 	defer end()
 	return client.Transact(ctx, g, func(ctx context.Context, tx *client.Transaction, batch []client.Message) error {
 		for _, m := range batch {
-			tx.PublishAsync(ctx, client.Message{Topic: outputTopic, Value: fmt.Append(nil, idAt(m.Offset, m.Value))})
+			tx.PublishAsync(ctx, client.Message{Topic: s.plan.output(), Value: fmt.Append(nil, idAt(m.Offset, m.Value))})
 		}
 		for _, m := range batch {
 			if err := cmp.Or(s.handleMessage(ctx, m), running.Err()); err != nil {
@@ -238,26 +237,26 @@ func (s sdkClient) work(ctx context.Context) error {
 	if s.plan.has(smallBuffers) {
 		opts = append(opts, client.Prefetch(s.plan.bufferedRecords(0)))
 	}
-	return client.RunWorker(ctx, s.sdk, dayGroup, []string{dayTopic}, func(ctx context.Context, job client.Job) error {
+	return client.RunWorker(ctx, s.sdk, s.plan.group(), []string{s.plan.topic()}, func(ctx context.Context, job client.Job) error {
 		return s.handleJob(ctx, job.Partition, job.Offset, job.Value, job.DeliveryCount)
 	}, opts...)
 }
 
-func sdkMessage(o order) client.Message {
-	return client.Message{Topic: dayTopic, Partition: o.partition, Key: o.key, Value: o.value}
+func (p dayPlan) sdkMessage(o order) client.Message {
+	return client.Message{Topic: p.topic(), Partition: o.partition, Key: o.key, Value: o.value}
 }
 
 func (s sdkClient) publish(ctx context.Context) error {
 	publisher := s.sdk.Publisher(client.PartitionBy(client.ByPartition))
 	return s.publishEach(ctx, func(o order) error {
-		_, err := publisher.Publish(ctx, sdkMessage(o))
+		_, err := publisher.Publish(ctx, s.plan.sdkMessage(o))
 		return err
 	})
 }
 
 func (s sdkClient) publishOnce(ctx context.Context) error {
 	return s.publishEach(ctx, func(o order) error {
-		_, _, err := client.PublishOnce(ctx, s.sdk, strconv.Itoa(o.id), sdkMessage(o))
+		_, _, err := client.PublishOnce(ctx, s.sdk, strconv.Itoa(o.id), s.plan.sdkMessage(o))
 		return err
 	})
 }

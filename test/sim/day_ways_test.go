@@ -14,7 +14,7 @@ type program = func(ctx context.Context, c *dayClient) error
 // way is a way to consume. Its client behaves as the manual's example does, with the standard library of its protocol.
 type way struct {
 	name string
-	// consume is the program of a client. It reads dayTopic, and reports to c. When ctx ends, it finishes the records in hand, commits,
+	// consume is the program of a client. It reads the plan's topic, and reports to c. When ctx ends, it finishes the records in hand, commits,
 	// leaves and returns. An error before that is a finding, and the program is started again.
 	consume  program
 	position position
@@ -48,7 +48,7 @@ type way struct {
 type position int
 
 const (
-	// groupPosition is the committed offsets of dayGroup. Two members run at a time.
+	// groupPosition is the committed offsets of a group. Two members run at a time.
 	groupPosition position = iota
 	// assignedPosition is the same for two clients that read the partitions of dayClient.assignment.
 	assignedPosition
@@ -56,7 +56,7 @@ const (
 	ownPosition
 	// noPosition is that of a single client that gets what is published while it runs.
 	noPosition
-	// queuePosition is the state of the share group dayGroup. Two workers run at a time.
+	// queuePosition is the state of a share group. Two workers run at a time.
 	queuePosition
 )
 
