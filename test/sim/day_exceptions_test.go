@@ -22,6 +22,8 @@ type exception struct {
 
 var exceptions = slices.Concat(statedLimits, knownFaults)
 
+const oldestFirst = "a page has the oldest timestamps first"
+
 var statedLimits = []*exception{
 	{symptoms: []symptom{skipsUnread}, reason: "a reader without a position in a partition begins at the oldest record that is left"},
 
@@ -102,9 +104,12 @@ var statedLimits = []*exception{
 		reason: "the reset that the client has chosen also applies to a new partition"},
 	{ways: []string{"HTTP pages"}, symptoms: []symptom{isSilent}, during: crashes, only: losesPartitions,
 		reason: "a page is ordered by timestamp, so it needs all partitions"},
+	{ways: append([]string{"HTTP pages"}, boundedReads...), symptoms: []symptom{isSilent}, during: []string{opSlowLink},
+		reason: "a page or a bounded read needs all partitions, and so waits for the slowest"},
 	{ways: []string{"HTTP pages"}, symptoms: []symptom{endsEarly}, detail: "at an open transaction",
 		reason: "the pages of a partition end at its first open transaction"},
-	{ways: []string{"HTTP pages"}, symptoms: []symptom{starves, starvesQuiet}, reason: "a page has the oldest timestamps first"},
+	{ways: []string{"HTTP pages"}, symptoms: []symptom{starves}, only: having(unevenBacklog), reason: oldestFirst},
+	{ways: []string{"HTTP pages"}, symptoms: []symptom{starvesQuiet}, reason: oldestFirst},
 	{ways: []string{"HTTP take"}, symptoms: []symptom{losesAttempt}, during: []string{opHide},
 		reason: "a take whose disconnect the node does not see keeps waiting, and a job that it gets loses an attempt"},
 	{ways: []string{"HTTP event", "REST produce"}, symptoms: []symptom{waitsForTimer}, during: []string{opRestart}, only: losesPartitions,

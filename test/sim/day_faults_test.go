@@ -167,8 +167,10 @@ func (d *simulatedDay) slowLinks() {
 		for other := 1; other <= d.plan.nodes(); other++ {
 			c.SetBandwidth(node, other, bandwidth)
 		}
+		d.disturbNode(c, node, "is slow", func(p sim.PartitionProbe) bool { return p.Leader == node || p.Leader == 0 })
+		d.locked(func() { d.disturbances[len(d.disturbances)-1].silence += outage })
 	})
-	d.excuse(func() { time.Sleep(outage) })
+	time.Sleep(outage)
 	d.Cluster(func(c *sim.Cluster) {
 		c.RestoreBandwidth()
 		d.disturbNode(c, node, "has its bandwidth again", func(p sim.PartitionProbe) bool { return slices.Contains(p.Replicas, node) })

@@ -25,9 +25,13 @@ var knownFaults = []*exception{
 		reason: "a commit without a topic id is stored for the topic that was created again meanwhile",
 		known:  &knownDay{"NATS pull", 15, "re-created topic", "none"}},
 	{ways: []string{"HTTP pages", "HTTP stream"}, symptoms: []symptom{skipsAdded, endsEarly}, after: []string{opRecreate},
+		only:   having(noTopicID),
 		reason: "the positions of /events name no topic id",
 		known:  &knownDay{"HTTP pages", 3, "re-created topic", "no topic id"}},
-	{ways: []string{"HTTP pages"}, symptoms: []symptom{endsEarly}, only: having(noWait),
+	{ways: []string{"HTTP pages"}, symptoms: []symptom{endsEarly},
+		only: func(p dayPlan) bool {
+			return p.has(noWait) && (p.has(transactions) || p.does(opTransaction) || p.has(shortRetention))
+		},
 		reason: "without wait, a page is empty behind aborted records or at the end of a segment",
 		known:  &knownDay{"HTTP pages", 10, "deployment", "transactions,short retention,no wait"}},
 	{ways: []string{"REST assignments"}, symptoms: lostOffsets, after: []string{opQuiet},
@@ -42,7 +46,8 @@ var knownFaults = []*exception{
 		reason: "a worker gets only ten to twenty jobs per second of a backlog in one partition",
 		known: &knownDay{"SDK worker over Kafka", 174, "kill,open transaction,refused client",
 			"full batches,small fetches,small buffers"}},
-	{ways: []string{"NATS pull"}, symptoms: []symptom{starves, starvesQuiet}, only: having(transactions),
+	{ways: []string{"NATS pull"}, symptoms: []symptom{starves, starvesQuiet},
+		only:   func(p dayPlan) bool { return p.has(transactions) && !p.autoCommit }, // with auto commit, the client sends after
 		reason: "a pull without after begins again in front of a marker or aborted records, and then a backlog fills it",
 		known:  &knownDay{"NATS pull", 35, "none", "transactions,small fetches"}},
 	{ways: []string{"REST assignments"}, symptoms: []symptom{starves, starvesQuiet}, only: having(unevenBacklog),

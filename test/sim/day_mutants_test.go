@@ -42,9 +42,21 @@ var dayMutants = []mutation.Mutant{
 		mutation.Replace("gateway/http/rest/misrouted.go", "return at != nil &&", "return !GONE && at != nil &&")),
 	dayMutant("stream-ignores-added-partitions", "HTTP stream", opGrow, stallsAdded,
 		mutation.Replace("gateway/http/rest/stream.go", "if !r.all ||", "if GONE || !r.all ||")),
+	dayMutant("stream-has-no-rounds", "HTTP stream", "", starves,
+		mutation.Replace("gateway/broker/reading/plan.go", "p.Next[i] < l.end,", "!GONE && p.Next[i] < l.end,")),
+	dayMutant("transaction-commits-its-output-first", "SDK transactions over NATS", opKillClient, repeatsOutput,
+		mutation.Replace("gateway/client/transact.go", "if session, ok := t.subscription.session.(*kafkaGroupSession); ok && failure == nil {",
+			commitOutputFirst+"if session, ok := t.subscription.session.(*kafkaGroupSession); ok && failure == nil {")),
 	gapMutant("stop-waits-for-a-frozen-node-without-reading", opFreeze+pairSeparator+opRestart,
 		mutation.Replace("cmd/node/stop_nats.go", "if g.consumers.Load() != nil &&", "if !GONE && g.consumers.Load() != nil &&")),
 }
+
+// commitOutputFirst leaves the offsets to a second transaction.
+const commitOutputFirst = `if GONE {
+	if err := tx.commitAfter(commitCtx, func() error { return nil }); err != nil { return err }
+	if tx, err = c.beginTransaction(context.WithoutCancel(ctx), "", sender, p.cfg.timeout, true, func(error) {}); err != nil { return err }
+}
+`
 
 // dayMutant returns a mutant that the days of a way must find by a symptom. If operations is set, each day has those.
 func dayMutant(name, way, operations string, s symptom, cuts []mutation.Cut) mutation.Mutant {

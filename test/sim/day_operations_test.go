@@ -187,8 +187,10 @@ func (d *simulatedDay) deployBehindBalancer() {
 	d.deploy()
 }
 
+// killClient kills a client with transactions at a drawn step of one, since a random moment rarely falls between two steps.
 func (d *simulatedDay) killClient() {
 	c := d.running[0]
+	d.awaitStepOfTransaction(c)
 	d.disturb("%s is killed", c.seen.name)
 	d.locked(func() { c.seen.runs.to = d.now() })
 	d.machineOf(c).Kill()
@@ -353,12 +355,7 @@ func (d *simulatedDay) moveClients() {
 // when it sends the request of a drawn step, or right after it.
 func (d *simulatedDay) refuseClient() {
 	c, length := d.running[0], time.Duration(3+d.plan.draw(5, "seconds of refusal"))*time.Second
-	if d.plan.way.hasOutput {
-		step := &transactionSteps[d.plan.draw(len(transactionSteps), "refused step")]
-		d.note("the connections of %s will end when it %s", c.seen.name, step.name)
-		d.locked(func() { c.balancer.refusesAt = step })
-		d.awaitUpTo(outage, func() bool { return c.balancer.refuses })
-	}
+	d.awaitStepOfTransaction(c)
 	d.disturb("the connections of %s are refused", c.seen.name)
 	d.excuse(func() {
 		c.beginRefusal()
@@ -366,6 +363,17 @@ func (d *simulatedDay) refuseClient() {
 		d.locked(func() { c.balancer.refuses = false })
 	})
 	d.disturb("%s can connect again", c.seen.name)
+}
+
+// awaitStepOfTransaction returns when a client with transactions has lost its connections at a drawn step.
+func (d *simulatedDay) awaitStepOfTransaction(c *dayClient) {
+	if !d.plan.way.hasOutput {
+		return
+	}
+	step := &transactionSteps[d.plan.draw(len(transactionSteps), "refused step")]
+	d.note("the connections of %s will end when it %s", c.seen.name, step.name)
+	d.locked(func() { c.balancer.refusesAt = step })
+	d.awaitUpTo(outage, func() bool { return c.balancer.refuses })
 }
 
 // subscribeToMore adds a topic without records to the group's subscription. A member that can't change its own is replaced.

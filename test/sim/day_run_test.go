@@ -224,6 +224,8 @@ func (d *day) nextHandlingTime(value []byte) time.Duration {
 	case d.now() >= d.nextSlowAt:
 		d.nextSlowAt = d.now() + slowEvery
 		return slowRecord
+	case d.plan.has(quickHandler):
+		return time.Microsecond
 	case d.plan.hasBacklog:
 		return backlogRecord
 	}

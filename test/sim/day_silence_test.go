@@ -133,6 +133,8 @@ const (
 	// leastPercent is the part of an even share that each partition must get. Ways that take turns among nodes give less than an even
 	// share to the partitions of a node that has more of them.
 	leastPercent = 40
+	// leastPercentOfStream is higher, since a stream takes turns among partitions.
+	leastPercentOfStream = 75
 )
 
 // sharesOf returns how many records of each busy partition the first client had handled when one had had judgedTurns, or nil before that.
@@ -159,9 +161,13 @@ func (o *oracle) checkShares() {
 	for _, n := range counts {
 		total += n
 	}
-	if 100*least*len(counts) < leastPercent*total {
+	want := leastPercent
+	if o.plan.way.name == "HTTP stream" {
+		want = leastPercentOfStream
+	}
+	if 100*least*len(counts) < want*total {
 		o.find(starves, int32(slices.Index(counts, least)), o.periods[0].span, "got %v records, want %d %% of an even share for each",
-			counts, leastPercent)
+			counts, want)
 	}
 }
 

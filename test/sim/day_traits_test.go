@@ -27,6 +27,8 @@ const (
 	fiveNodes, forwarder, freshConfig = "five nodes", "forwarder", "fresh config"
 	// What clients leave out, as the manual's examples do.
 	noCount, noWait, noTopicID = "no count", "no wait", "no topic id"
+	// quickHandler reads a backlog faster than another node responds. Otherwise all partitions have records at each turn.
+	quickHandler = "quick handler"
 )
 
 var traits = []*trait{
@@ -49,6 +51,7 @@ var traits = []*trait{
 	{name: noTopicID, oneIn: 3, appliesTo: func(p dayPlan) bool {
 		return slices.Contains([]string{"NATS fetch", "HTTP pages", "HTTP stream"}, p.way.name)
 	}},
+	{name: quickHandler, oneIn: 2, appliesTo: func(p dayPlan) bool { return p.hasBacklog && p.way.name == "HTTP stream" }},
 }
 
 // traitsWhere returns the names of the traits that apply to the day, and are chosen.
