@@ -13,8 +13,8 @@ SIM_TAGS = $(E2E_TAGS),invariants,synctests
 # Followed by a set's name, this prints the set's packages and tests. Each test says for itself where it belongs: see `go doc ./test/sets`.
 SET = $(GO) run ./test/sets
 
-.PHONY: help demo build release test test-long soak sim race lint lint-js vulns fuzz interop bench loss faults copies guards grow upgrade \
-	figures compare chart screenshot clean simulated
+.PHONY: help demo build release test test-long soak sim race lint lint-js lint-py vulns fuzz interop bench loss faults copies guards grow \
+	upgrade figures compare chart screenshot clean simulated
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
@@ -63,6 +63,9 @@ lint: ## formatting, vet, staticcheck (pinned in go.mod), and the repository's o
 
 lint-js: ## ESLint; needs `npm install -g eslint@10 @eslint/js@10 globals@17`
 	NODE_PATH="$$(npm root -g)" eslint --max-warnings 0 .
+
+lint-py: ## Ruff; needs `pip install ruff`
+	ruff check --no-cache
 
 vulns: ## known vulnerabilities in the code that the binary uses, from vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/troupe
