@@ -48,11 +48,13 @@ func (s *transactionStep) isIn(written []byte) bool {
 
 // beginRefusal closes the client's connections, and refuses new ones.
 func (c *dayClient) beginRefusal() {
+	c.day.locked(func() { c.balancer.refuses, c.balancer.refusesAt = true, nil })
+	c.closeConnections()
+}
+
+func (c *dayClient) closeConnections() {
 	var conns []net.Conn
-	c.day.locked(func() {
-		b := &c.balancer
-		conns, b.conns, b.refuses, b.refusesAt = b.conns, nil, true, nil
-	})
+	c.day.locked(func() { conns, c.balancer.conns = c.balancer.conns, nil })
 	for _, conn := range conns {
 		conn.Close()
 	}

@@ -40,6 +40,7 @@ type endpoint struct {
 	NATS, Name string
 	// Dial opens all connections but those to a node's HTTP listener.
 	Dial, DialHTTP client.Dialer
+	login          *login
 }
 
 func (c *dayClient) sleep(ctx context.Context, length time.Duration) error {
@@ -86,6 +87,9 @@ func (c *dayClient) handleJob(ctx context.Context, partition int32, offset int64
 // committed reports that a commit of the offset next has succeeded without a warning. The day reads the offsets topic at its leaders, so
 // while one hands over, it sees a commit a moment after the client.
 func (c *dayClient) committed(partition int32, next int64) {
+	if c.plan.isReal() { // whose view of the offsets may be late
+		return
+	}
 	since := time.Now()
 	stored := func() int64 {
 		offset, has := c.day.Committed(c.plan.group())[client.TopicPartition{Topic: c.plan.topic(), Partition: partition}]

@@ -21,6 +21,8 @@ const (
 	fullBatchRecords, fullBatchTicks = 500, 120
 	// With shortRetention, records are kept for dayRetention. That outlasts each silence but that after a killed client.
 	dayRetention, daySegmentAge = 30 * time.Second, 5 * time.Second
+	// realRetention gives the super user's reader time to get past a frozen node.
+	realRetention = time.Minute
 )
 
 // topicConfigs returns those of the day's topic.
@@ -28,8 +30,12 @@ func (p dayPlan) topicConfigs() map[string]*string {
 	if !p.has(shortRetention) {
 		return nil
 	}
+	retention := dayRetention
+	if p.isReal() {
+		retention = realRetention
+	}
 	return map[string]*string{
-		"retention.ms": new(fmt.Sprint(dayRetention.Milliseconds())), "segment.ms": new(fmt.Sprint(daySegmentAge.Milliseconds())),
+		"retention.ms": new(fmt.Sprint(retention.Milliseconds())), "segment.ms": new(fmt.Sprint(daySegmentAge.Milliseconds())),
 	}
 }
 

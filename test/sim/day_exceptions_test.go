@@ -20,7 +20,7 @@ type exception struct {
 	known *knownDay
 }
 
-var exceptions = slices.Concat(statedLimits, knownFaults)
+var exceptions = slices.Concat(statedLimits, busyMachine, knownFaults, realFaults)
 
 const oldestFirst = "a page has the oldest timestamps first"
 
@@ -116,6 +116,14 @@ var statedLimits = []*exception{
 		reason: "a publish waits for a partition whose only replica restarts"},
 }
 
+// busyMachine has the stated limits of a failure. On a busy machine, a real node may look failed at any moment.
+var busyMachine = []*exception{
+	{ways: []string{"NATS tail"}, symptoms: []symptom{skipsInHandover}, only: dayPlan.isReal,
+		reason: "a tail has no position, so it may miss records when a leader changes"},
+	{ways: []string{"NATS plain publish"}, symptoms: []symptom{losesConfirmed}, only: dayPlan.isReal,
+		reason: "a plain publish is dropped if its partition has made no progress for a second"},
+}
+
 var (
 	// crashes are the operations in which a node fails.
 	crashes     = []string{opKill, opFreeze, opCutOff, opOffline, opSeveral}
@@ -124,13 +132,14 @@ var (
 	// lostOffsets are what a consumer gets from its reset.
 	lostOffsets = []symptom{repeatsHandled, repeatsCommitted, skips, skipsFirst}
 
-	kafkaGroups  = []string{"Kafka classic group", "Kafka consumer group"}
+	kafkaGroups  = []string{"Kafka classic group", "Kafka consumer group", librdkafkaGroup.name}
 	kafkaClients = append([]string{"Kafka fetch", "Kafka share group"}, kafkaGroups...)
 	workers      = append([]string{"NATS take", "HTTP take"}, overBoth("SDK worker")...)
 	sdkOverKafka = overOne("Kafka", "SDK consumer", "SDK bounded read", "SDK member", "SDK concurrent member", "SDK batches",
 		"SDK transactions", "SDK worker")
 	kafkaWorkers  = []string{"Kafka share group", "SDK worker over Kafka"}
 	natsMembers   = []string{"NATS pull", "NATS push"}
+	natsConsumers = slices.Concat(natsMembers, []string{"NATS fetch", "NATS tail", "NATS take"})
 	sdkMembers    = overBoth("SDK member", "SDK concurrent member", "SDK batches", "SDK transactions")
 	boundedReads  = overBoth("SDK bounded read")
 	restConsumers = []string{"REST subscription", "REST assignments"}
@@ -138,7 +147,7 @@ var (
 )
 
 // worksLong reports whether a client may take longer for a response than a REST consumer keeps a partition that is to move.
-func worksLong(p dayPlan) bool { return p.slowHandler || p.hasBacklog }
+func worksLong(p dayPlan) bool { return p.slowHandler || p.hasBacklog || p.isReal() }
 
 // overOne returns the names of the SDK's ways over one transport, and overBoth those over both.
 func overOne(transport string, names ...string) (all []string) {

@@ -167,7 +167,9 @@ func (d *simulatedDay) slowLinks() {
 		for other := 1; other <= d.plan.nodes(); other++ {
 			c.SetBandwidth(node, other, bandwidth)
 		}
-		d.disturbNode(c, node, "is slow", func(p sim.PartitionProbe) bool { return p.Leader == node || p.Leader == 0 })
+		d.disturbNode(c, node, "is slow", func(p sim.PartitionProbe) bool { // a preferred leader may take over meanwhile
+			return p.Leader == node || p.Leader == 0 || p.Replicas[0] == node
+		})
 		d.locked(func() { d.disturbances[len(d.disturbances)-1].silence += outage })
 	})
 	time.Sleep(outage)
@@ -193,9 +195,14 @@ func pairOf(fault, planned *operation) *operation {
 			var both sync.WaitGroup
 			defer both.Wait()
 			both.Go(func() { fault.run(d) })
-			delays := []time.Duration{time.Millisecond, 300 * time.Millisecond, 1500 * time.Millisecond, 4 * time.Second}
-			time.Sleep(delays[d.plan.draw(len(delays), "delay of "+name)])
+			time.Sleep(pairDelay(d.plan, name))
 			planned.run(d)
 		},
 	}
+}
+
+// pairDelay returns how long after the first half of a pair the second one begins.
+func pairDelay(p dayPlan, name string) time.Duration {
+	delays := []time.Duration{time.Millisecond, 300 * time.Millisecond, 1500 * time.Millisecond, 4 * time.Second}
+	return delays[p.draw(len(delays), "delay of "+name)]
 }

@@ -27,6 +27,12 @@ type history struct {
 	// problems are those of the simulation, such as a failed checker of the broker.
 	problems []string
 	ended    time.Duration
+	// lastMorningID is the last id from before all partitions of a real day had delivered.
+	lastMorningID int
+	// stall is a wait of a real day for its consumers that has expired, or nil.
+	stall *report
+	// isIncomplete is true if retention has deleted records before a real day has seen them, so that it can't be judged.
+	isIncomplete bool
 }
 
 func newHistory(plan dayPlan) *history { return &history{plan: plan, output: newPartitionLog(0, 0)} }
@@ -117,6 +123,10 @@ type partitionLog struct {
 	stable, deleted int
 	open            map[int64][]*storedRecord
 	epoch           int32
+	// startSeenAt is when the log start of a real partition was last known.
+	startSeenAt time.Duration
+	// owedEnd is the offset up to which the clients of a real day were given time to catch up.
+	owedEnd int64
 }
 
 func newPartitionLog(number int32, now time.Duration) *partitionLog {
@@ -131,6 +141,13 @@ func (l *partitionLog) lastRecord() *storedRecord {
 		}
 	}
 	return nil
+}
+
+// received returns the records that have receipts, in the order of their first ones.
+func (l *partitionLog) received() []*storedRecord {
+	all := slices.DeleteFunc(slices.Clone(l.records), func(r *storedRecord) bool { return len(r.receipts) == 0 })
+	slices.SortStableFunc(all, func(a, b *storedRecord) int { return cmp.Compare(a.receipts[0].from, b.receipts[0].from) })
+	return all
 }
 
 type seenOffset struct {
@@ -150,7 +167,7 @@ func (l *partitionLog) committedAt(at time.Duration) (offset int64) {
 	return offset
 }
 
-// storedRecord is a committed record. Its times are up to a tick late.
+// storedRecord is a committed record. Its times are up to a tick late in the simulator, and early on real nodes.
 type storedRecord struct {
 	id     int
 	offset int64
@@ -240,6 +257,44 @@ func (h *history) periodsIn(s span) []*period {
 // isPlanned reports whether nothing but planned operations happened in a span.
 func (h *history) isPlanned(s span) bool {
 	return !slices.ContainsFunc(h.periodsIn(s), func(p *period) bool { return !p.planned })
+}
+
+// hasReceipt reports whether a handler has begun a record of a partition since a time.
+func (h *history) hasReceipt(partition int32, since time.Duration) bool {
+	return slices.ContainsFunc(h.clients, func(c *clientHistory) bool {
+		return slices.ContainsFunc(c.receipts, func(r *receipt) bool { return r.partition == partition && r.from > since })
+	})
+}
+
+// hasPublished reports whether a record has been acknowledged since a time.
+func (h *history) hasPublished(since time.Duration) bool {
+	return slices.ContainsFunc(h.clients, func(c *clientHistory) bool {
+		return len(c.acknowledged) > 0 && c.acknowledged[len(c.acknowledged)-1].to >= since
+	})
+}
+
+// hasStoredSince also wants that record stored, which a plain publish need not be.
+func (h *history) hasStoredSince(since time.Duration) bool {
+	copies := h.copies()
+	return slices.ContainsFunc(h.clients, func(c *clientHistory) bool {
+		return slices.ContainsFunc(c.acknowledged, func(a acknowledgement) bool { return a.to >= since && copies[a.id] > 0 })
+	})
+}
+
+// lacksCommits reports whether the consumers have a group that has never stored an offset of the first partition.
+func (h *history) lacksCommits() bool {
+	return h.plan.way.position.isCommitted() && len(h.logs[0].commits) == 0
+}
+
+// copies counts the stored records by their ids.
+func (h *history) copies() map[int]int {
+	counts := map[int]int{}
+	for _, l := range h.logs {
+		for _, r := range l.records {
+			counts[r.id]++
+		}
+	}
+	return counts
 }
 
 // consumers returns the clients other than the publisher.

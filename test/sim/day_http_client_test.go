@@ -55,6 +55,7 @@ func overHTTP(program func(context.Context, *httpClient) error) func(context.Con
 			h.wait = 0
 		}
 		h.transport = &http.Transport{DialContext: h.dial}
+		c.login.secureTransport(h.transport)
 		defer h.transport.CloseIdleConnections()
 		checking, stopChecks := context.WithCancel(context.Background())
 		defer stopChecks()
@@ -132,6 +133,7 @@ func (h *httpClient) open(ctx context.Context, method, path string, body []byte,
 	for i := 0; i < len(headers); i += 2 {
 		q.Header.Set(headers[i], headers[i+1])
 	}
+	h.login.secureRequest(q)
 	h.leaveDownNodes()
 	r, err := h.transport.RoundTrip(q)
 	if err != nil {

@@ -28,12 +28,12 @@ const (
 // newFranz returns a client of the topic. It resets by itself to the start of a log, as Kafka's clients do without a word.
 func newFranz(c *dayClient, opts ...kgo.Opt) (*kgo.Client, error) {
 	turn := int32(c.plan.fetchBytes(kafkaTurn))
-	all := []kgo.Opt{kgo.SeedBrokers(c.Brokers...), kgo.Dialer(c.Dial), kgo.ClientID(c.Name), kgo.MetadataMaxAge(kafkaDiscovery),
+	all := []kgo.Opt{kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.Name), kgo.MetadataMaxAge(kafkaDiscovery),
 		kgo.FetchMaxBytes(turn), kgo.FetchMaxPartitionBytes(turn), kgo.FetchMaxWait(kafkaWait), kgo.WithHooks(lookupTimeouts{c})}
 	if c.plan.readCommitted {
 		all = append(all, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	return franz.NewClient(append(all, opts...)...)
+	return franz.NewClient(slices.Concat(all, c.login.franzOptions(c.Dial), opts)...)
 }
 
 // lookupTimeouts reports how long franz-go has waited for a node that it only asked for the way. It takes any node of its last metadata

@@ -10,8 +10,24 @@ type knownDay struct {
 }
 
 func (k *knownDay) plan() dayPlan {
-	w := ways[slices.IndexFunc(ways, func(w *way) bool { return w.name == k.way })]
-	return drawDay(w, k.seed).choose(dayChoice{operations: k.operations, traits: k.traits})
+	return drawDay(findWay(k.way), k.seed).choose(dayChoice{operations: k.operations, traits: k.traits})
+}
+
+func (k *knownDay) realPlan() realPlan {
+	return drawRealDay(k.seed, realChoice{dayChoice{operations: k.operations, traits: k.traits}, "^" + k.way + "$"})
+}
+
+// realFaults are the known faults that only real days show.
+var realFaults = []*exception{
+	{ways: natsConsumers, symptoms: []symptom{skips, skipsFirst, claimsTooMuch, stalls, givesUp}, during: []string{opCrowd},
+		reason: "readers that catch up together break the relay of a node with authentication, which drops parts of all clients' responses",
+		known:  &knownDay{"NATS fetch", 9, "crowd", "none"}},
+	{ways: []string{"SDK worker over NATS"}, symptoms: []symptom{givesUp}, detail: "rejected the credentials", only: having(tokens),
+		reason: "RunWorker ends when its first token expires",
+		known:  &knownDay{"SDK worker over NATS", 4, "kill,kill,kill", "tokens"}},
+	{ways: []string{natsNewcomer}, symptoms: []symptom{givesUp}, detail: "Authorization Violation",
+		reason: "a node at --nats-connections tells a client with valid credentials that they are wrong",
+		known:  &knownDay{"NATS fetch", 1, "full node", "none"}},
 }
 
 // knownFaults are the exceptions that are yet to be fixed. The maturity page lists them.
@@ -53,6 +69,9 @@ var knownFaults = []*exception{
 	{ways: []string{"REST assignments"}, symptoms: []symptom{starves, starvesQuiet}, only: having(unevenBacklog),
 		reason: "a consumer with assignments gets the oldest timestamps first, so a partition waits for an older backlog",
 		known:  &knownDay{"REST assignments", 14, "none", "uneven backlog"}},
+	{ways: []string{"REST assignments"}, symptoms: []symptom{isSilent}, during: []string{opSlowLink}, only: dayPlan.hasLargeRecords,
+		reason: "all partitions of a consumer with assignments wait while a large record of one crosses a slow link",
+		known:  &knownDay{"REST assignments", 16, "slow link+restart,slow link,cut-off", "mixed sizes"}},
 
 	// Clients that don't recover
 	{ways: []string{"SDK transactions over Kafka"}, symptoms: []symptom{isSilent}, during: []string{opRefuse},
@@ -61,7 +80,7 @@ var knownFaults = []*exception{
 	{ways: sdkOverKafka, symptoms: []symptom{isSilent}, during: crashes, only: having(forwarder),
 		reason: "the SDK takes a node for alive whose forwarder accepts connections, and does not look its coordinator up again",
 		known:  &knownDay{"SDK transactions over Kafka", 3, "offline partition", "forwarder"}},
-	{ways: []string{"REST subscription"}, symptoms: []symptom{isSilent}, after: []string{opSeveral},
+	{ways: []string{"REST subscription"}, symptoms: []symptom{isSilent, stalls}, after: []string{opSeveral},
 		reason: "without a controller no node is fenced, so the consumers that clients have left on failed nodes keep their partitions",
 		known:  &knownDay{"REST subscription", 8, "retention,several failed nodes", "none"}},
 	{ways: []string{"NATS take", "NATS fetch"}, symptoms: []symptom{waitsForTimer, isSilent}, during: []string{opRestart},
@@ -83,6 +102,10 @@ var knownFaults = []*exception{
 	{ways: []string{"NATS unflushed publish"}, symptoms: []symptom{losesForLong}, during: []string{opOffline},
 		reason: "a partition that moves to a single new replica loses plain publishes for over a second",
 		known:  &knownDay{"NATS tail", 95, "several failed nodes,re-created topic,offline partition", "none"}},
+	{ways: []string{"NATS unflushed publish"}, symptoms: []symptom{losesForLong}, during: []string{opMove},
+		only:   func(p dayPlan) bool { return slices.Contains(namesOf(p.operations), opFreeze+pairSeparator+opMove) },
+		reason: "a leader that hands over to a follower that has just frozen loses the plain publishes of a second",
+		known:  &knownDay{"Kafka share group", 12, "freeze+leader move", "mixed sizes,short retention,uneven backlog"}},
 
 	// Cut-off nodes
 	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, commitsNothing}, during: []string{opCutOff},

@@ -235,7 +235,7 @@ func (d *day) isDue(partition int32) bool {
 		return false
 	case partition < busyPartitions:
 		return tick%busyTicks == 0
-	case partition >= firstUnused && partition < dayPartitions && (!isPlanned || d.now() < first):
+	case !d.plan.isReal() && partition >= firstUnused && partition < dayPartitions && (!isPlanned || d.now() < first):
 		return false
 	}
 	return tick%quietTicks == 0 || len(d.current[partition].records) == 0
@@ -249,8 +249,11 @@ const (
 )
 
 func (d *day) publishPause() time.Duration {
-	if d.isRushed.Load() {
+	switch {
+	case d.isRushed.Load():
 		return rushEvery
+	case d.plan.isReal() && !d.plan.publisher.isUnconfirmed:
+		return realPace * publishEvery
 	}
 	return publishEvery
 }

@@ -45,11 +45,12 @@ var dayMutants = []mutation.Mutant{
 	dayMutant("stream-has-no-rounds", "HTTP stream", "", starves,
 		mutation.Replace("gateway/broker/reading/plan.go", "p.Next[i] < l.end,", "!GONE && p.Next[i] < l.end,")),
 	dayMutant("transaction-commits-its-output-first", "SDK transactions over NATS", opKillClient, repeatsOutput,
-		mutation.Replace("gateway/client/transact.go", "if session, ok := t.subscription.session.(*kafkaGroupSession); ok && failure == nil {",
-			commitOutputFirst+"if session, ok := t.subscription.session.(*kafkaGroupSession); ok && failure == nil {")),
+		mutation.Replace("gateway/client/transact.go", beforeCommit, commitOutputFirst+beforeCommit)),
 	gapMutant("stop-waits-for-a-frozen-node-without-reading", opFreeze+pairSeparator+opRestart,
 		mutation.Replace("cmd/node/stop_nats.go", "if g.consumers.Load() != nil &&", "if !GONE && g.consumers.Load() != nil &&")),
 }
+
+const beforeCommit = "if session, ok := t.subscription.session.(*kafkaGroupSession); ok && failure == nil {"
 
 // commitOutputFirst leaves the offsets to a second transaction.
 const commitOutputFirst = `if GONE {

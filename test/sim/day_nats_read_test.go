@@ -123,7 +123,8 @@ func (n natsClient) accept(ctx context.Context, job *nats.Msg) {
 	defer cancel()
 	acks := model.JobAcks{Acks: []model.JobAck{{Receipt: job.Header.Get(protocol.ReceiptHeader), Outcome: model.OutcomeAccept}}}
 	payload, _ := json.Marshal(acks) // it has nothing that could fail
-	_, err := n.request(limited, &nats.Msg{Subject: n.plan.groupSubject(protocol.VerbAck), Data: payload}, n.plan.groupSubject(protocol.VerbAck))
+	subject := n.plan.groupSubject(protocol.VerbAck)
+	_, err := n.request(limited, &nats.Msg{Subject: subject, Data: payload}, subject)
 	if limited.Err() == nil && !errors.Is(err, kerr.InvalidRecordState) {
 		n.backOff(ctx, err)
 	}

@@ -37,11 +37,14 @@ func withNATS(run func(natsClient, context.Context) error) program {
 	return func(ctx context.Context, c *dayClient) error {
 		servers, first := strings.Split(strings.TrimPrefix(c.NATS, "nats://"), ","), c.preferredNode()
 		var lostAt time.Time // both handlers run on one goroutine
-		conn, err := nats.Connect(strings.Join(slices.Concat(servers[first:], servers[:first]), ","), nats.DontRandomize(),
-			nats.Name(c.Name), nats.SkipHostLookup(), nats.SetCustomDialer(natsDialer(c.Dial)), nats.SyncQueueLen(1024),
-			nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}), // the default one prints each broken connection
+		opts := append(c.login.natsOptions(), nats.DontRandomize(), nats.Name(c.Name), nats.SkipHostLookup(),
+			nats.SetCustomDialer(natsDialer(c.Dial)), nats.ErrorHandler(ignoreNATSError),
 			nats.DisconnectErrHandler(func(*nats.Conn, error) { lostAt = time.Now() }),
 			nats.ReconnectHandler(func(*nats.Conn) { c.waited("a new connection", lostAt) }))
+		if !c.plan.isInCrowd { // the default takes half a megabyte for each inbox
+			opts = append(opts, nats.SyncQueueLen(1024))
+		}
+		conn, err := nats.Connect(strings.Join(slices.Concat(servers[first:], servers[:first]), ","), opts...)
 		if err != nil {
 			return err
 		}
@@ -59,6 +62,9 @@ func withNATS(run func(natsClient, context.Context) error) program {
 		return run(n, ctx)
 	}
 }
+
+// ignoreNATSError replaces the default handler, which prints each broken connection.
+func ignoreNATSError(*nats.Conn, *nats.Subscription, error) {}
 
 type natsDialer client.Dialer
 

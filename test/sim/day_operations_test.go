@@ -24,13 +24,17 @@ type operation struct {
 	configs map[string]string
 	// takesSeveralNodes is true if more than one node is away at a time. The day then has five.
 	takesSeveralNodes bool
+	// includes names other operations whose exceptions apply to it, too.
+	includes []string
 }
 
 // pairSeparator joins the names of two operations that happen at once.
 const pairSeparator = "+"
 
-// names returns the name of an operation, or both of a pair.
-func (o *operation) names() []string { return strings.Split(o.name, pairSeparator) }
+// names returns the name of an operation, or both of a pair, and then what it includes.
+func (o *operation) names() []string {
+	return append(strings.Split(o.name, pairSeparator), o.includes...)
+}
 
 // cost is what an operation may cost a consumer.
 type cost struct {
@@ -71,7 +75,7 @@ var operations = []*operation{
 	{name: opOffline, run: (*simulatedDay).takePartitionOffline, cost: failure},
 	{name: opDeploy, run: (*simulatedDay).deploy, cost: routine},
 	{name: opKillClient, run: (*simulatedDay).killClient, cost: lostSession},
-	{name: opReassign, run: (*simulatedDay).reassign, cost: routine, appliesTo: func(w *way) bool { return w.position == assignedPosition }},
+	{name: opReassign, run: (*simulatedDay).reassign, cost: routine, appliesTo: assignedPosition.isOf},
 	{name: opGrow, run: (*simulatedDay).addPartitions, cost: routine},
 	{name: opRecreate, run: (*simulatedDay).recreateTopic, cost: failure},
 	{name: opRetention, run: (*simulatedDay).overtake, cost: failure, appliesTo: func(w *way) bool { return w.position != noPosition }},
@@ -83,7 +87,7 @@ var operations = []*operation{
 	{name: opSeveral, run: (*simulatedDay).failSeveralNodes, cost: failure, takesSeveralNodes: true},
 	{name: opSlowLink, run: (*simulatedDay).slowLinks, cost: failure},
 	{name: opRefuse, run: (*simulatedDay).refuseClient, cost: failure},
-	{name: opSubscribe, run: (*simulatedDay).subscribeToMore, cost: routine, appliesTo: func(w *way) bool { return w.position == groupPosition }},
+	{name: opSubscribe, run: (*simulatedDay).subscribeToMore, cost: routine, appliesTo: groupPosition.isOf},
 	{name: opQuiet, run: (*simulatedDay).keepQuiet, cost: routine, configs: shortExpiries},
 }
 
@@ -166,17 +170,21 @@ func (d *simulatedDay) moveLeaders() {
 
 // deploy replaces each client. A member's successor starts first, as in a rolling deployment.
 func (d *day) deploy() {
+	pause := restTime
+	if !d.plan.isReal() { // so that each step may cost only its own silence
+		pause += d.plan.way.heartbeat
+	}
 	for slot, old := range d.running {
 		d.disturb("%s is replaced", old.seen.name)
 		if p := d.plan.way.position; p == groupPosition || p == queuePosition {
 			d.startConsumer(slot)
-			time.Sleep(restTime + d.plan.way.heartbeat)
+			time.Sleep(pause)
 			d.stop(old)
 		} else {
 			d.excuse(func() { d.stop(old) })
 			d.startConsumer(slot)
 		}
-		time.Sleep(restTime + d.plan.way.heartbeat)
+		time.Sleep(pause)
 	}
 }
 

@@ -112,24 +112,41 @@ func judge(h *history) []finding {
 	for _, l := range h.logs {
 		o.checkSkips(l)
 		o.checkOrder(l)
+		o.checkNexts(l)
+		o.checkOutput(l)
+	}
+	for _, c := range h.clients {
+		o.checkErrors(c)
+		o.checkAcknowledged(c)
+	}
+	if !h.plan.isInCrowd {
+		o.checkRecovery()
+	}
+	if !h.plan.isReal() {
+		o.checkTimes()
+	}
+	slices.SortStableFunc(o.findings, func(a, b finding) int { return cmp.Compare(a.to, b.to) })
+	return o.findings
+}
+
+// checkTimes has the checks that need the exact times of a simulation, or a cluster in which nothing happens but the day's operations.
+func (o *oracle) checkTimes() {
+	for _, l := range o.logs {
 		o.checkRepeats(l)
 		o.checkOwners(l)
 		o.checkSilence(l)
 		o.checkAttempts(l)
 		o.checkBoundedReads(l)
 		o.checkCommits(l)
-		o.checkNexts(l)
-		o.checkOutput(l)
 		o.checkTurnsOfQuiet(l)
 	}
 	o.checkShares()
-	o.checkPublisherRecovers()
-	for _, c := range h.clients {
+	for _, c := range o.clients {
 		o.checkReports(c)
-		o.checkAcknowledged(c)
+		if o.plan.publisher.isUnconfirmed {
+			o.checkGaps(c, o.copies())
+		}
 	}
-	slices.SortStableFunc(o.findings, func(a, b finding) int { return cmp.Compare(a.to, b.to) })
-	return o.findings
 }
 
 func (o *oracle) find(s symptom, partition int32, at span, format string, args ...any) {
@@ -188,6 +205,8 @@ func (h *history) isOwed(r *storedRecord) bool {
 	switch consumers := h.consumers(); {
 	case r.isAborted:
 		return false
+	case h.plan.isReal(): // checkSkips adds all behind a partition's first receipt
+		return h.plan.way.position != noPosition && (!h.plan.latest || r.id > h.lastMorningID)
 	case h.plan.way.position == noPosition:
 		return slices.ContainsFunc(consumers, func(c *clientHistory) bool {
 			return r.storedAt > c.runs.from+subscribeTime+dayTick && r.readableAt < c.runs.to-time.Second && h.hadTimeFor(c, r)
@@ -213,9 +232,12 @@ func (o *oracle) checkSkips(l *partitionLog) {
 				o.judgeSkip(l, before, missed, r)
 			}
 			before, missed = r, nil
-		case o.isOwed(r) || before != nil && !r.isAborted && o.plan.way.position != noPosition:
+		case o.isOwed(r) || before != nil && !r.isAborted && (o.plan.way.position != noPosition || o.plan.isReal()):
 			missed = append(missed, r)
 		}
+	}
+	if o.plan.isReal() { // what was stored while the clients stopped is owed to nobody
+		missed = slices.DeleteFunc(missed, func(r *storedRecord) bool { return r.offset >= l.owedEnd })
 	}
 	missed = slices.DeleteFunc(missed, func(r *storedRecord) bool { return r.deletedAt != never }) // no later record shows a skip
 	if len(missed) == 0 || l.exists.to != never {
@@ -243,6 +265,12 @@ func (o *oracle) judgeSkip(l *partitionLog, before *storedRecord, missed []*stor
 	}
 	if o.plan.way.isConcurrent && l.exists.to != never {
 		return // these may have waited for a slow record with their key until the topic was deleted
+	}
+	if o.plan.isReal() && o.plan.way.position == noPosition {
+		if before.receipts[0].client != after.receipts[0].client {
+			return
+		}
+		stored.to = at.to // a publisher may have retried for that long
 	}
 	s := skips
 	dependsOnCommits := before == nil || o.plan.way.position != ownPosition && isAnotherMember(before.receipts[0], after.receipts[0])
@@ -402,18 +430,23 @@ func (o *oracle) checkBoundedReads(l *partitionLog) {
 // longTimer is the shortest wait that a planned operation must not cause.
 const longTimer = 3 * time.Second
 
-// checkReports judges what a client has noticed itself. A topic that is deleted takes its offsets with it, and that error is final.
-func (o *oracle) checkReports(c *clientHistory) {
+// checkErrors finds those that end a client. A topic that is deleted takes its offsets with it, and that error is final.
+func (o *oracle) checkErrors(c *clientHistory) {
 	for _, r := range c.failures {
 		if !o.meetsDeletion(c, r.span) {
 			o.findIn(c.way, givesUp, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
 	for _, r := range c.failedPublishes {
-		if o.isPlanned(r.span) {
+		mayBeSlow := o.plan.isReal() && r.to-r.from >= handshakeTimeout // a busy machine can reach a library's timeout
+		if o.isPlanned(r.span) && !mayBeSlow {
 			o.findIn(c.way, givesUp, r.partition, r.span, "%s %s", c.name, r.text)
 		}
 	}
+}
+
+// checkReports judges what else a client has noticed itself.
+func (o *oracle) checkReports(c *clientHistory) {
 	for _, r := range c.falseCommits {
 		if !o.withoutTopic().overlap(r.span) { // the deletion takes the offset away before the day has seen it
 			o.findIn(c.way, commitsNothing, r.partition, r.span, "%s %s", c.name, r.text)
@@ -457,25 +490,26 @@ func (o *oracle) worksOnDeletedTopic(c *clientHistory, at time.Duration) bool {
 	})
 }
 
-// checkPublisherRecovers finds a publisher that gets nothing acknowledged after the last operation.
-func (o *oracle) checkPublisherRecovers() {
+// checkRecovery finds a publisher that gets nothing through after the last operation, and what a real day has waited for in vain.
+func (o *oracle) checkRecovery() {
 	last := o.periods[len(o.periods)-1].span
-	isLate := func(a acknowledgement) bool { return a.to >= last.from }
-	if !slices.ContainsFunc(o.clients, func(c *clientHistory) bool { return slices.ContainsFunc(c.acknowledged, isLate) }) {
-		o.findIn(o.plan.publisher.name, stopsPublishing, anyPartition, last, "no record was acknowledged in the evening")
+	hasPublished := o.hasPublished
+	if o.plan.isReal() {
+		hasPublished = o.hasStoredSince
+	}
+	if !hasPublished(last.from) {
+		o.findIn(o.plan.publisher.name, stopsPublishing, anyPartition, last, "no record got through in the evening")
+	}
+	switch {
+	case o.stall != nil:
+		o.find(stalls, o.stall.partition, o.stall.span, "%s", o.stall.text)
+	case o.plan.isReal() && o.lacksCommits():
+		o.find(commitsNothing, 0, last, "the group has no offset")
 	}
 }
 
 func (o *oracle) checkAcknowledged(c *clientHistory) {
-	copies := map[int]int{}
-	for _, l := range o.logs {
-		for _, r := range l.records {
-			copies[r.id]++
-		}
-	}
-	if o.plan.publisher.isUnconfirmed {
-		o.checkGaps(c, copies)
-	}
+	copies := o.copies()
 	for _, a := range c.acknowledged {
 		inHandover := func(l *partitionLog) bool {
 			return l.number == a.partition && (l.handovers.overlap(a.widened(dayTick)) || l.offline.overlap(a.widened(dayTick)))

@@ -36,7 +36,12 @@ type dayPlan struct {
 	impatient bool
 	// suffix ends the names of the day's topics and its group, if other days share the cluster.
 	suffix string
+	// realNodes is the size of the cluster if it is a real one. isInCrowd gives the client large fetches.
+	realNodes int
+	isInCrowd bool
 }
+
+func (p dayPlan) isReal() bool { return p.realNodes > 0 }
 
 func (p dayPlan) own(name string) string { return name + p.suffix }
 
@@ -58,10 +63,9 @@ func drawDay(w *way, seed uint64) dayPlan {
 	p.readCommitted = w.readsCommitted || w.hasIsolation && p.oneIn(2, "read committed")
 	p.earliestInNew = p.oneIn(2, "earliest in new partitions")
 
-	publishers := slices.DeleteFunc(slices.Clone(publishingWays), func(w *publishingWay) bool {
+	p.publisher = p.drawPublisher(slices.DeleteFunc(slices.Clone(publishingWays), func(w *publishingWay) bool {
 		return w.usesFranz && !sim.FranzLocksAreVirtual
-	})
-	p.publisher = slices.MinFunc(publishers, func(a, b *publishingWay) int { return p.compare(a.name, b.name) })
+	}))
 
 	possible := operationsOf(w)
 	slices.SortFunc(possible, func(a, b *operation) int { return p.compare(a.name, b.name) })
@@ -70,8 +74,16 @@ func drawDay(w *way, seed uint64) dayPlan {
 		p.drawn[0] = p.drawPair()
 	}
 	p.operations = slices.Clone(p.drawn)
-	p.traits = p.traitsWhere(func(t *trait) bool { return p.oneIn(t.oneIn, t.name) })
+	p.traits = p.drawTraits()
 	return p
+}
+
+func (p dayPlan) drawPublisher(among []*publishingWay) *publishingWay {
+	return slices.MinFunc(among, func(a, b *publishingWay) int { return p.compare(a.name, b.name) })
+}
+
+func (p dayPlan) drawTraits() []string {
+	return p.traitsWhere(func(t *trait) bool { return p.oneIn(t.oneIn, t.name) })
 }
 
 func (p dayPlan) drawPair() *operation {
@@ -91,6 +103,10 @@ func findOperation(name string) *operation {
 		return operations[i]
 	}
 	return nil
+}
+
+func findWay(name string) *way {
+	return ways[slices.IndexFunc(ways, func(w *way) bool { return w.name == name })]
 }
 
 // findPublisher returns the way to publish with a name, or nil.

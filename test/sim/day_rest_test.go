@@ -74,6 +74,7 @@ func (h *httpClient) noteMoved() {
 	h.day.locked(func() {
 		if h.balancer.moves > 0 {
 			h.day.disturbances = append(h.day.disturbances, disturbance{at: h.day.now(), cost: failure})
+			h.day.excused = append(h.day.excused, span{h.day.now() - httpRetryPause, h.day.now()})
 		}
 	})
 }
@@ -173,7 +174,8 @@ func (c *restConsumer) commit(ctx context.Context) error {
 	if namesOffsets(c.plan) {
 		var named rest.CommittedOffsets
 		for p, next := range c.uncommitted {
-			named.Offsets = append(named.Offsets, rest.CommittedOffset{Place: rest.Place{Topic: c.plan.topic(), Partition: p}, Offset: next - 1})
+			place := rest.Place{Topic: c.plan.topic(), Partition: p}
+			named.Offsets = append(named.Offsets, rest.CommittedOffset{Place: place, Offset: next - 1})
 		}
 		if len(named.Offsets) == 0 {
 			return nil

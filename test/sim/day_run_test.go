@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -161,25 +160,16 @@ func (d *day) start(name, way string, slot int, run program) *dayClient {
 func (d *day) stop(c *dayClient) {
 	d.note("%s is told to stop", c.seen.name)
 	d.locked(func() { c.seen.runs.to = d.now() })
-	_ = c.instance.Stop() // start returns no error
+	if err := c.instance.Stop(); err != nil {
+		c.gaveUp(err)
+	}
 	d.note("%s has stopped", c.seen.name)
 }
 
 // hasDelivered reports whether the last record of a partition is handled, or any since a time. It needs the lock.
 func (d *day) hasDelivered(l *partitionLog, since time.Duration) bool {
-	for _, c := range d.clients {
-		if slices.ContainsFunc(c.receipts, func(r *receipt) bool { return r.partition == l.number && r.from > since }) {
-			return true
-		}
-	}
 	last := l.lastRecord()
-	return last == nil || d.handled[last.id]
-}
-
-// hasPublished reports whether the publisher has had an acknowledgement since a time. It needs the lock.
-func (d *day) hasPublished(since time.Duration) bool {
-	all := d.publisher.seen.acknowledged
-	return len(all) > 0 && all[len(all)-1].to >= since
+	return d.hasReceipt(l.number, since) || last == nil || d.handled[last.id]
 }
 
 // hasCaughtUp reports whether the last record of each partition is handled, and all others if they have no order. It needs the lock.

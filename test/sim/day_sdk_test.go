@@ -30,13 +30,13 @@ func overNATS(run sdkProgram) program {
 }
 
 func overKafka(run sdkProgram) program {
-	return func(ctx context.Context, c *dayClient) error {
-		return withSDK(ctx, c, "kafka://"+strings.Join(c.Brokers, ","), run)
-	}
+	return func(ctx context.Context, c *dayClient) error { return withSDK(ctx, c, kafkaURL(c.endpoint), run) }
 }
 
+func kafkaURL(e endpoint) string { return "kafka://" + strings.Join(e.Brokers, ",") }
+
 func withSDK(ctx context.Context, c *dayClient, url string, run sdkProgram) error {
-	opts := []client.Option{client.WithName(c.Name), client.WithDialer(c.Dial), client.WithLogger(slog.New(skipLog{c}))}
+	opts := append(c.login.sdkOptions(), client.WithName(c.Name), client.WithDialer(c.Dial), client.WithLogger(slog.New(skipLog{c})))
 	if c.plan.readCommitted {
 		opts = append(opts, client.WithSafeDefaults())
 	}

@@ -1,7 +1,6 @@
 package sim_test
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -9,14 +8,12 @@ import (
 
 // checkSilence measures, for each record that came, how long its partition had delivered nothing new while it could be read.
 func (o *oracle) checkSilence(l *partitionLog) {
-	received := slices.DeleteFunc(slices.Clone(l.records), func(r *storedRecord) bool { return len(r.receipts) == 0 })
-	slices.SortStableFunc(received, func(a, b *storedRecord) int { return cmp.Compare(a.receipts[0].from, b.receipts[0].from) })
 	known := o.consumers()[0].runs.from + startTime
 	if l.isAdded {
 		known = l.exists.from + o.plan.way.discovery
 	}
 	var before *receipt
-	for _, r := range received {
+	for _, r := range l.received() {
 		got := r.receipts[0]
 		wait := span{max(r.readableAt, known), got.from}
 		if before != nil {

@@ -23,9 +23,10 @@ import (
 //	day_oracle_test.go      the rules; day_silence_test.go has those about time, and day_claims_test.go those about commits
 //	day_exceptions_test.go  the table of findings that don't fail the test, and why; day_known_test.go has those that are faults
 //	day_plan_test.go        what a seed draws
-//	day_run_test.go         the course of a day; day_load_test.go writes and watches the topic
+//	day_run_test.go         a day's clients; day_simulated_test.go has its course, and day_load_test.go writes and watches the topic
 //	day_client_test.go      what a client is given, and how it reports; day_balancer_test.go is in front of it
 //	day_history_test.go     what the oracle knows; day_story_test.go tells it
+//	day_real_test.go        the same clients and oracle on real nodes
 //
 // Clients have goroutines, so a seed repeats the operations and their targets, but not each interleaving.
 
@@ -62,7 +63,7 @@ func TestOrdinaryDay(t *testing.T) {
 	}
 	t.Logf("%d days, %.1f simulated hours", days, simulated.Hours())
 	if isSoak() {
-		checkKnownFaultsShow(t, shownBy)
+		checkKnownFaultsShow(t, knownFaults, shownBy, func(t *testing.T, k *knownDay) { checkDay(t, k.plan(), shownBy) })
 	}
 }
 
@@ -79,6 +80,10 @@ func checkNames(t *testing.T) {
 				pairedFaults, pairSeparator, pairedPlans)
 		}
 	}
+	checkTraitNames(t)
+}
+
+func checkTraitNames(t *testing.T) {
 	known := []string{"none"}
 	for _, t := range traits {
 		known = append(known, t.name)
@@ -114,12 +119,10 @@ func seedsOf(w *way) (seeds []uint64) {
 	return seeds
 }
 
-// checkDay runs a day, and fails for the first finding that has no exception.
-func checkDay(t *testing.T, plan dayPlan, shownBy map[*exception]string) *history {
-	h := runDay(t, plan)
-	var failures []finding
+// unexcused judges a history, and fails for each finding that has no exception. It adds the others' rows to shownBy.
+func unexcused(t *testing.T, h *history, shownBy map[*exception]string) (failures []finding) {
 	for _, f := range judge(h) {
-		e := exceptionFor(f, plan)
+		e := exceptionFor(f, h.plan)
 		if e == nil {
 			failures = append(failures, f)
 			t.Errorf("FAILS %v", f)
@@ -127,10 +130,16 @@ func checkDay(t *testing.T, plan dayPlan, shownBy map[*exception]string) *histor
 		}
 		t.Logf("excepted: %v\n%s", f, e.reason)
 		if shownBy[e] == "" {
-			shownBy[e] = plan.name()
+			shownBy[e] = h.plan.name()
 		}
 	}
-	switch {
+	return failures
+}
+
+// checkDay runs a day, and tells the story of its first failure.
+func checkDay(t *testing.T, plan dayPlan, shownBy map[*exception]string) *history {
+	h := runDay(t, plan)
+	switch failures := unexcused(t, h, shownBy); {
 	case len(failures) > 0:
 		shrunk, f := shrinkDay(t, h, failures[0])
 		t.Errorf("%s\nRepeat it with:\n    %s", shrunk.story(&f), shrunk.plan.command())
@@ -160,20 +169,14 @@ func shrinkDay(t *testing.T, h *history, f finding) (*history, finding) {
 // knownTries is how often the day of a known fault is run until it shows the fault, which may need a certain interleaving.
 const knownTries = 10
 
-func repeatKnownDay(t *testing.T, e *exception, shownBy map[*exception]string) {
-	plan := e.known.plan()
-	for try := 0; try < knownTries && shownBy[e] == ""; try++ {
-		t.Run(plan.name(), func(t *testing.T) { checkDay(t, plan, shownBy) })
-	}
-}
-
-// checkKnownFaultsShow fails for each known fault that no day has shown, since its row would hide the fault's return.
-func checkKnownFaultsShow(t *testing.T, shownBy map[*exception]string) {
-	for _, e := range knownFaults {
-		repeatKnownDay(t, e, shownBy)
+// checkKnownFaultsShow fails for each known fault that neither a day so far nor its own has shown, since its row would hide its return.
+func checkKnownFaultsShow(t *testing.T, rows []*exception, shownBy map[*exception]string, run func(*testing.T, *knownDay)) {
+	for _, e := range rows {
+		for try := 0; try < knownTries && shownBy[e] == ""; try++ {
+			t.Run(fmt.Sprint(e.known.way, "/seed=", e.known.seed), func(t *testing.T) { run(t, e.known) })
+		}
 		if shownBy[e] == "" {
-			t.Errorf("no day shows this known fault; if it is fixed, delete its row: %s\nIt was shown by:\n    %s", e.reason,
-				e.known.plan().command())
+			t.Errorf("no day shows this known fault; if it is fixed, delete its row: %s\nIt was shown by %+v", e.reason, *e.known)
 		} else {
 			t.Logf("%s shows the known fault: %s", shownBy[e], e.reason)
 		}

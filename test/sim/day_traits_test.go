@@ -25,6 +25,8 @@ const (
 	smallFetches, smallPages, smallBuffers = "small fetches", "small pages", "small buffers"
 	// The cluster and its surroundings.
 	fiveNodes, forwarder, freshConfig = "five nodes", "forwarder", "fresh config"
+	// tokens makes the clients of real nodes authenticate with tokens that expire, and not with passwords.
+	tokens = "tokens"
 	// What clients leave out, as the manual's examples do.
 	noCount, noWait, noTopicID = "no count", "no wait", "no topic id"
 	// quickHandler reads a backlog faster than another node responds. Otherwise all partitions have records at each turn.
@@ -44,6 +46,7 @@ var traits = []*trait{
 
 	{name: fiveNodes, oneIn: 8},
 	{name: forwarder, oneIn: 5},
+	{name: tokens, oneIn: 2, appliesTo: dayPlan.isReal},
 	{name: freshConfig, oneIn: 2, appliesTo: func(p dayPlan) bool { return p.way.position == queuePosition }},
 
 	{name: noCount, oneIn: 3, appliesTo: func(p dayPlan) bool { return p.way.name == "NATS fetch" || p.way.name == "NATS pull" }},
@@ -81,8 +84,20 @@ func (p dayPlan) limit(trait string, usual int, small ...int) int {
 }
 
 // fetchBytes is the size of a response, pageRecords the number of its records, and bufferedRecords what a client may hold.
-func (p dayPlan) fetchBytes(usual int) int      { return p.limit(smallFetches, usual, 1, 300, 4*kilobyte) }
-func (p dayPlan) pageRecords(usual int) int     { return p.limit(smallPages, usual, 1, 2, 3) }
+func (p dayPlan) fetchBytes(usual int) int {
+	if p.isInCrowd {
+		return crowdFetchBytes
+	}
+	return p.limit(smallFetches, usual, 1, 300, 4*kilobyte)
+}
+
+func (p dayPlan) pageRecords(usual int) int {
+	if p.isInCrowd {
+		return crowdPageRecords
+	}
+	return p.limit(smallPages, usual, 1, 2, 3)
+}
+
 func (p dayPlan) bufferedRecords(usual int) int { return p.limit(smallBuffers, usual, 1, 2, 5) }
 
 // configs returns the broker configs of the day.
@@ -102,6 +117,9 @@ func (p dayPlan) configs() map[string]string {
 const usualNodes, maxNodes = 3, 5
 
 func (p dayPlan) nodes() int {
+	if p.isReal() {
+		return p.realNodes
+	}
 	if p.has(fiveNodes) || p.losesSeveralNodes() {
 		return maxNodes
 	}

@@ -14,8 +14,8 @@ type program = func(ctx context.Context, c *dayClient) error
 // way is a way to consume. Its client behaves as the manual's example does, with the standard library of its protocol.
 type way struct {
 	name string
-	// consume is the program of a client. It reads the plan's topic, and reports to c. When ctx ends, it finishes the records in hand, commits,
-	// leaves and returns. An error before that is a finding, and the program is started again.
+	// consume is the program of a client. It reads the plan's topic, and reports to c. When ctx ends, it finishes the records in hand,
+	// commits, leaves and returns. An error before that is a finding, and the program is started again.
 	consume  program
 	position position
 	// turnBytes is the most that the client gets of one partition before it is another one's turn. It sets the size of a backlog.
@@ -59,6 +59,10 @@ const (
 	// queuePosition is the state of a share group. Two workers run at a time.
 	queuePosition
 )
+
+func (p position) isOf(w *way) bool { return w.position == p }
+
+func (p position) isCommitted() bool { return p == groupPosition || p == assignedPosition }
 
 // clients returns how many clients run at a time.
 func (p position) clients() int {

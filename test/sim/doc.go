@@ -57,6 +57,7 @@
 //	guests.go        clients with their own goroutines, in an application's test; machine.go their machines
 //	inbox.go         lets nodes have goroutines: those of a clean stop (stop_test.go) and of the HTTP endpoint (http_test.go)
 //	day_test.go      ordinary days, which cross each way to consume and publish with restarts, deployments and other operations
+//	day_real_test.go the same days on real, secured nodes
 //	pair_test.go     two clusters whose nodes run cluster links, as guests of both
 //	nats.go          the nodes' NATS servers and their routes; nats_conn.go the protocol, nats_gateway.go the connections
 //	                 of the product's own gateway, nats_guests.go those of clients

@@ -3,12 +3,8 @@ package secured
 
 import (
 	"bufio"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -19,9 +15,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/go-jose/go-jose/v4"
-	"github.com/go-jose/go-jose/v4/jwt"
 
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/process"
@@ -68,8 +61,9 @@ func Start(t testing.TB) *Cluster {
 		c.command(nil, append([]string{"cert", "--dir", c.dir}, args...)...)
 	}
 	c.Access = Access{CA: c.Path("ca.pem"), Certificate: c.Path("ann.pem"), User: "ann", Password: "password of ann"}
-	c.Access.Token = c.makeToken(c.Path("keys.json"))
-	c.start()
+	issuer := NewIssuer(t, c.Path("keys.json"))
+	c.Access.Token = issuer.Token("ann", time.Hour)
+	c.start(issuer)
 	c.addUser()
 	return c
 }
@@ -105,35 +99,7 @@ func (c *Cluster) rootEnv() []string {
 	return []string{"TROUPE_BOOTSTRAP=" + c.Access.TLS, "TROUPE_TLS_CA=" + c.Access.CA, "TROUPE_TLS_CERT=" + c.Path("root.pem")}
 }
 
-// makeToken writes a set of keys, and returns a token of ann that one of them has signed.
-func (c *Cluster) makeToken(keys string) string {
-	c.t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	set, err := json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public(), KeyID: "1", Algorithm: "ES256"}}})
-	if err == nil {
-		err = os.WriteFile(keys, set, 0o600)
-	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.ES256, Key: jose.JSONWebKey{Key: key, KeyID: "1"}}, nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	now := time.Now()
-	token, err := jwt.Signed(signer).Claims(map[string]any{
-		"sub": "ann", "iss": "idp", "aud": "troupe", "iat": now.Unix(), "exp": now.Add(time.Hour).Unix(),
-	}).Serialize()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return token
-}
-
-func (c *Cluster) start() {
+func (c *Cluster) start(issuer *Issuer) {
 	c.t.Helper()
 	const count = 3
 	free := ports.Free(c.t, 4*count)
@@ -142,13 +108,11 @@ func (c *Cluster) start() {
 	var starting sync.WaitGroup
 	for i := range c.Nodes {
 		starting.Go(func() {
-			c.Nodes[i] = process.Start(c.t, process.Binary(c.binary), process.Args(
+			c.Nodes[i] = process.Start(c.t, process.Binary(c.binary), process.Args(issuer.Args()...), process.Args(
 				"--node-id", fmt.Sprint(i+1), "--peer", c.Peers[i], "--seeds", strings.Join(c.Peers, ","), "--nats-routes", "127.0.0.1:0",
 				"--tls", c.dir, "--kafka", "SASL_SSL="+c.SASL[i], "--nats", c.NATS[i], "--nats-websocket", c.WebSocket[i],
 				"--super-users", "root",
 				"--set", "ssl.client.auth=required", "--set", `ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/`,
-				"--set", "sasl.oauthbearer.jwks.endpoint.url=file://"+c.Path("keys.json"),
-				"--set", "sasl.oauthbearer.expected.issuer=idp", "--set", "sasl.oauthbearer.expected.audience=troupe",
 				"--set", "offsets.topic.num.partitions=4"))
 		})
 	}
