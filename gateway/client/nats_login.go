@@ -69,9 +69,9 @@ func (b *natsBackend) reconnectDelay(attempts int) time.Duration {
 	return reconnectInterval + rand.N(reconnectJitter)
 }
 
-// noteError remembers that a login was refused, until there is a new connection.
+// noteError remembers that a login was refused, until there is a new connection. An expiry is no refusal, since the next token is fresh.
 func (b *natsBackend) noteError(err error) {
-	if !errors.Is(err, nats.ErrAuthorization) && !errors.Is(err, nats.ErrAuthExpired) && !errors.Is(err, nats.ErrAuthRevoked) {
+	if !errors.Is(err, nats.ErrAuthorization) && !errors.Is(err, nats.ErrAuthRevoked) {
 		return
 	}
 	refused := b.explain(err)

@@ -31,7 +31,7 @@ var (
 	dayTable  = flag.String("day.table", "", "a `file` for the table with which the real days end")
 )
 
-// longRealSeeds are the days of the long set. Together they have a crowd, a freeze, an upgrade and a pair.
+// longRealSeeds are the days of the long set. Together they have a crowd, a freeze, an upgrade, a pair, and a worker with tokens.
 var longRealSeeds = []uint64{4, 7}
 
 func TestRealDay(t *testing.T) {
