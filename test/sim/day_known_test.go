@@ -22,9 +22,6 @@ var realFaults = []*exception{
 	{ways: natsConsumers, symptoms: []symptom{skips, skipsFirst, claimsTooMuch, stalls, givesUp}, during: []string{opCrowd},
 		reason: "readers that catch up together break the relay of a node with authentication, which drops parts of all clients' responses",
 		known:  &knownDay{"NATS fetch", 9, "crowd", "none"}},
-	{ways: []string{natsNewcomer}, symptoms: []symptom{givesUp}, detail: "Authorization Violation",
-		reason: "a node at --nats-connections tells a client with valid credentials that they are wrong",
-		known:  &knownDay{"NATS fetch", 1, "full node", "none"}},
 }
 
 // knownFaults are the exceptions that are yet to be fixed. The maturity page lists them.

@@ -107,6 +107,8 @@ func (a *admission) find(address net.Addr) *clientConn {
 	return nil
 }
 
+var errFull = errors.New("as many as this node allows: see --nats-connections")
+
 // makeRoom returns nil if another connection of a principal fits. Otherwise the principal with the most connections gives up its
 // newest, which is returned, unless that would leave it with fewer than the newcomer. The caller holds mu.
 func (a *admission) makeRoom(principal string) (evicted *clientConn, err error) {
@@ -120,7 +122,7 @@ func (a *admission) makeRoom(principal string) (evicted *clientConn, err error) 
 		}
 	}
 	if len(most) < len(a.byPrincipal[principal])+2 {
-		return nil, fmt.Errorf("%d NATS clients are connected, as many as this node allows: see --nats-connections", a.admitted)
+		return nil, fmt.Errorf("%d NATS clients are connected, %w", a.admitted, errFull)
 	}
 	evicted = most[len(most)-1]
 	a.uncount(evicted)

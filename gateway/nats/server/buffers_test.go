@@ -30,6 +30,9 @@ func TestPrincipalWithAllConnectionsMakesRoomForAnother(t *testing.T) {
 		if conns = append(conns, conn); (err == nil) != c.admitted {
 			t.Fatalf("connection %d, of %s: got error %v, want admitted %v", i, c.user, err, c.admitted)
 		}
+		if err != nil && !strings.Contains(err.Error(), "connections exceeded") {
+			t.Errorf("connection %d, of %s: got %v, want an error that names the limit", i, c.user, err)
+		}
 	}
 	poll.Until(t, "ann's newest connection is closed", conns[2].IsClosed)
 	if err := conns[1].FlushTimeout(patience); err != nil {

@@ -43,6 +43,17 @@ func internalsOf(c server.ClientAuthentication) *internals {
 	return in
 }
 
+// registerFullAccount returns an account that allows no connection. The server tells a client so, and closes its connection.
+func registerFullAccount(s *server.Server) (*server.Account, error) {
+	account, _ := s.LookupOrRegisterAccount("$FULL")
+	limit, err := bus.PrivateField[int32](account, "limits", "mconns")
+	if err != nil {
+		return nil, err
+	}
+	*limit = 0
+	return account, nil
+}
+
 // totals count since a client has connected.
 type totals struct{ inMessages, inBytes, outBytes int64 }
 

@@ -33,6 +33,8 @@ type LoginServer struct {
 	admission *admission
 	slow      slowReaders
 	webSocket webSocket
+	// noRoom is the account of clients that come when the node is full.
+	noRoom *server.Account
 }
 
 // LoginOptions configure a LoginServer.
@@ -123,8 +125,12 @@ func (s *LoginServer) start() error {
 	if s.server, err = server.NewServer(options); err != nil {
 		return err
 	}
+	if s.noRoom, err = registerFullAccount(s.server); err != nil {
+		return err
+	}
 	// Check logs refused logins itself, with the reason.
-	if err := bus.StartServer(s.server, options, loginListeners{s}, s.o.Log, "authentication error"); err != nil {
+	logged := []string{"authentication error", server.ErrTooManyAccountConnections.Error()}
+	if err := bus.StartServer(s.server, options, loginListeners{s}, s.o.Log, logged...); err != nil {
 		return err
 	}
 	return s.webSocket.open(s.server, s.o.Log)
@@ -200,6 +206,9 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 		s.limited.Warn("a NATS client failed to authenticate", loglimit.Host(from.String()), name+": "+err.Error()).
 			Err(err).Stringer("address", from).Str("client", name).Send()
 		s.delayRejection()
+		if errors.Is(err, errFull) { // or the server says "Authorization Violation", after which some clients never try again
+			c.RegisterUser(&server.User{Account: s.noRoom})
+		}
 		return false
 	}
 	s.pace.usages.admit(c, admitted.User)
