@@ -99,7 +99,7 @@ var knownFaults = []*exception{
 	{ways: []string{"NATS unflushed publish"}, symptoms: []symptom{losesForLong}, during: []string{opMove},
 		only:   func(p dayPlan) bool { return slices.Contains(namesOf(p.operations), opFreeze+pairSeparator+opMove) },
 		reason: "a leader that hands over to a follower that has just frozen loses the plain publishes of a second",
-		known:  &knownDay{"Kafka share group", 12, "freeze+leader move", "mixed sizes,short retention,uneven backlog"}},
+		known:  &knownDay{"Kafka share group", 12, "freeze+leader move", "five nodes"}},
 
 	// Cut-off nodes
 	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, commitsNothing}, during: []string{opCutOff},
