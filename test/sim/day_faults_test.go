@@ -44,14 +44,19 @@ func (d *simulatedDay) fail(node int, what string, leave func(*sim.Cluster), len
 // disturbNode notes a fault that may cost only the node's clients and the partitions that it hits, or all if it hits their coordinator.
 func (d *simulatedDay) disturbNode(c *sim.Cluster, node int, what string, hits func(sim.PartitionProbe) bool) {
 	d.note("node %d %s", node, what)
-	noted := disturbance{at: d.now(), cost: failure, node: node, hitsCoordinator: slices.ContainsFunc(d.coordinators(c), hits)}
+	noted := disturbance{at: d.now(), cost: failure, node: node}
+	d.addHits(c, &noted, hits)
+	d.locked(func() { d.disturbances = append(d.disturbances, noted) })
+}
+
+func (d *simulatedDay) addHits(c *sim.Cluster, noted *disturbance, hits func(sim.PartitionProbe) bool) {
+	noted.hitsCoordinator = noted.hitsCoordinator || slices.ContainsFunc(d.coordinators(c), hits)
 	_, partitions := c.Probe(dayTopic)
 	for i, p := range partitions {
 		if hits(p) {
 			noted.partitions = append(noted.partitions, int32(i))
 		}
 	}
-	d.locked(func() { d.disturbances = append(d.disturbances, noted) })
 }
 
 // coordinators returns the partitions without which the day's consumers can't work on any of theirs.
@@ -167,12 +172,12 @@ func (d *simulatedDay) slowLinks() {
 		for other := 1; other <= d.plan.nodes(); other++ {
 			c.SetBandwidth(node, other, bandwidth)
 		}
-		d.disturbNode(c, node, "is slow", func(p sim.PartitionProbe) bool { // a preferred leader may take over meanwhile
-			return p.Leader == node || p.Leader == 0 || p.Replicas[0] == node
-		})
-		d.locked(func() { d.disturbances[len(d.disturbances)-1].silence += outage })
 	})
-	time.Sleep(outage)
+	slow := disturbance{at: d.now(), cost: cost{silence: outage + failure.silence}, node: node}
+	for end := d.now() + outage; d.now() < end; time.Sleep(time.Second) { // the node may come to lead other partitions meanwhile
+		d.Cluster(func(c *sim.Cluster) { d.addHits(c, &slow, func(p sim.PartitionProbe) bool { return p.Leader == node }) })
+	}
+	d.locked(func() { d.disturbances = append(d.disturbances, slow) })
 	d.Cluster(func(c *sim.Cluster) {
 		c.RestoreBandwidth()
 		d.disturbNode(c, node, "has its bandwidth again", func(p sim.PartitionProbe) bool { return slices.Contains(p.Replicas, node) })
