@@ -65,7 +65,7 @@ lint-js: ## ESLint; needs `npm install -g eslint@10 @eslint/js@10 globals@17`
 	NODE_PATH="$$(npm root -g)" eslint --max-warnings 0 .
 
 lint-py: ## Ruff; needs `pip install ruff`
-	ruff check --no-cache
+	ruff check --no-cache --config .ci/ruff.toml
 
 vulns: ## known vulnerabilities in the code that the binary uses, from vuln.go.dev
 	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd/troupe
