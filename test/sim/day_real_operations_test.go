@@ -157,7 +157,8 @@ func (r *realDay) awaitHealth(asked *realNode) error {
 	for _, n := range r.nodes {
 		if n.taken.TryLock() {
 			runs := n.Runs()
-			if n.taken.Unlock(); !runs {
+			n.taken.Unlock()
+			if !runs {
 				return fmt.Errorf("node %d has ended with exit code %d", n.id, n.ExitCode())
 			}
 		}
