@@ -153,7 +153,7 @@ var behaviour = []struct {
 	{"workers keep the order of keys", workersKeepTheOrderOfKeys},
 	{"large jobs arrive whole", largeJobsArriveWhole},
 	{"half a queue names no staging topic", halfAQueueNamesNoStagingTopic},
-	{"a rejected queue leaves that of another instance whole", aRejectedQueueLeavesThatOfAnotherInstanceWhole},
+	{"a rejected instance spoils no queue", aRejectedQueueLeavesThatOfAnotherInstanceWhole},
 	{"streams pass on only valid headers", streamsPassOnOnlyTheHeadersThatAnOutputTakes},
 	{"a queue is created by many and keeps an operator's configs", aQueueIsCreatedByManyAndKeepsAnOperatorsConfigs},
 	{"a queue that keeps its jobs limits only the finished ones", aQueueThatKeepsItsJobsLimitsOnlyTheFinishedOnes},
