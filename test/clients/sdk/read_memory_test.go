@@ -9,7 +9,10 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 )
 
-// One fetch has all messages, in many batches. This test is not parallel, because it counts what the process allocates.
+// One fetch has all messages, in many batches. This test is not parallel, because it counts what the process allocates. The
+// race detector would add to that, since it makes pools drop their items.
+//
+//troupe:norace
 func TestBoundedReadOverKafkaAllocatesEachRecordOnce(t *testing.T) {
 	const messages, maxBytesEach = 200_000, 550
 	w := &world{T: t, dial: dialer("kafka://" + oneNode(t).Bootstrap()[0]), number: new(atomic.Int64)}
