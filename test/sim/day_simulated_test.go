@@ -151,11 +151,15 @@ func (d *simulatedDay) startConsumers() {
 	}
 }
 
-// awaitRecovery waits until each partition in use has delivered again, so that what follows is not put down to the wrong operation.
+// awaitRecovery waits until each partition in use has delivered again, and each that was offline has had a leader for a second. What follows
+// is then not put down to the wrong operation.
 func (d *simulatedDay) awaitRecovery() {
 	since := d.now()
 	time.Sleep(restTime)
 	d.awaitUpTo(recoveryLimit, func() bool {
-		return !slices.ContainsFunc(d.current, func(l *partitionLog) bool { return !d.hasDelivered(l, since) })
+		return !slices.ContainsFunc(d.current, func(l *partitionLog) bool {
+			isBack := len(l.offline) == 0 || !l.handovers.overlap(span{d.now() - time.Second, d.now()})
+			return !isBack || !d.hasDelivered(l, since)
+		})
 	})
 }
