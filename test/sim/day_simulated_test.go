@@ -151,8 +151,8 @@ func (d *simulatedDay) startConsumers() {
 	}
 }
 
-// awaitRecovery waits until each partition in use has delivered again, and each that was offline has had a leader for a second. What follows
-// is then not put down to the wrong operation.
+// awaitRecovery waits until each partition in use has delivered again, and each that was offline has had a leader for a second.
+// What follows is then not put down to the wrong operation.
 func (d *simulatedDay) awaitRecovery() {
 	since := d.now()
 	time.Sleep(restTime)
