@@ -190,7 +190,7 @@ func TestManualSecuresAClusterThatTheDoctorFindsClean(t *testing.T) {
 			"a:9093", peers[i], "0.0.0.0:9092", listeners[i], "a:9092", listeners[i], "0.0.0.0:4222", nats[i], "0.0.0.0:8080", http[i])
 		script += own.Replace(strings.TrimSpace(steps[1].Text)) + " --nats-routes " + routes[i] + " &\n"
 	}
-	defer m.Start(t, "{ "+script+"} | grep -c -m 3 '^ready '", "3").Kill()
+	defer m.Start(t, "{ "+script+"wait; } | grep -c -m 3 '^ready '", "3").Kill()
 	m.Run(t, steps[2].Text)
 
 	// This leaves out the findings about the test's machine, which the nodes share. The exit code may be about its disk.
