@@ -129,8 +129,8 @@ func (s *LoginServer) start() error {
 		return err
 	}
 	// Check logs refused logins itself, with the reason.
-	logged := []string{"authentication error", server.ErrTooManyAccountConnections.Error()}
-	if err := bus.StartServer(s.server, options, loginListeners{s}, s.o.Log, logged...); err != nil {
+	unlogged := []string{"authentication error", server.ErrTooManyAccountConnections.Error()}
+	if err := bus.StartServer(s.server, options, loginListeners{s}, s.o.Log, unlogged...); err != nil {
 		return err
 	}
 	return s.webSocket.open(s.server, s.o.Log)
