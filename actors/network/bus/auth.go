@@ -21,6 +21,9 @@ const GatewayToken = "door"
 // (gateway/nats/access). It belongs to the clients' account, too.
 const RelayToken = "relay"
 
+// relayMaxPending replaces MaxPending for that connection, which carries the responses of all those clients.
+const relayMaxPending = 64 << 20
+
 // busToken is the login token of the bus's own connection.
 const busToken = "bus"
 
@@ -49,6 +52,7 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 		case GatewayToken:
 			permissions = internalPermissions()
 		case RelayToken:
+			setMaxPending(c, relayMaxPending)
 		case busToken:
 			name = busAccount
 		default:
@@ -68,6 +72,17 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 	}
 	c.RegisterUser(&server.User{Account: account, Permissions: permissions})
 	return internal || d.clients.Limit(c)
+}
+
+// setMaxPending sets the limit for one connection, for which the server has no option.
+func setMaxPending(c server.ClientAuthentication, bytes int64) {
+	mu, muErr := PrivateField[sync.RWMutex](c, "mu")
+	limit, limitErr := PrivateField[int64](c, "out", "mp")
+	if muErr == nil && limitErr == nil { // otherwise MaxPending applies
+		mu.Lock()
+		defer mu.Unlock()
+		*limit = bytes
+	}
 }
 
 // tokenOf reads a connection's token under its lock. During a change of routes, its own goroutine may be decoding CONNECT.

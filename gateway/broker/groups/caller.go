@@ -17,6 +17,8 @@ type Caller struct {
 	Revoked func() bool
 	// Listens reports whether the client still waits for responses at an address, which is given without ID. It may be nil.
 	Listens func(address string) bool
+	// Congested is Output.Congested for what is queued for this client alone. It may be nil.
+	Congested func() bool
 }
 
 // Output takes the responses to a client's requests. It is safe for concurrent use, and does not block. An address is the Reply of a

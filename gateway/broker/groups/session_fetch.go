@@ -38,7 +38,7 @@ func (s *session) fetch(now time.Time, f *member.Fetch) {
 		delete(s.waiting, f.Partition)
 	}
 	q, err := s.admit(f)
-	if err == nil && s.out.Congested() {
+	if err == nil && (s.out.Congested() || s.from.Congested != nil && s.from.Congested()) {
 		err = member.Busy
 	}
 	if err != nil {

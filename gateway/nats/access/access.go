@@ -96,6 +96,12 @@ type API struct {
 	stats      counters
 	// maxQueued is how many bytes may be queued for one account at the moment.
 	maxQueued atomic.Int64
+	fetches   admission
+	// reads is the last readID.number. Those up to lostReads may have lost messages in a break of the relay's connection. lostReads and
+	// relayBroke belong to its reading goroutine.
+	reads      atomic.Uint64
+	lostReads  uint64
+	relayBroke bool
 
 	// mu must not be held during calls of server, which calls leave with the lock of a client.
 	mu       sync.Mutex
@@ -127,12 +133,12 @@ func Open(o Options) (*API, error) {
 		o: o, inbox: fmt.Sprintf("%s%d-%s.", protocol.RelayInbox, o.Node, hex.EncodeToString(random[:])),
 		limited:  loglimit.New(o.Log, o.Clock),
 		accounts: map[accountKey]*account{}, byName: map[string]*account{}, logins: map[*login]struct{}{},
-		tails: newTails(),
+		tails: newTails(), fetches: admission{clock: o.Clock},
 	}
 	a.maxQueued.Store(maxQueued)
 	var err error
 	a.relay, err = wire.Open(wire.Options{Dial: o.Dial, Token: o.Token, Name: fmt.Sprintf("node-%d-relay", o.Node), Clock: o.Clock,
-		Log: o.Log})
+		Log: o.Log, Lost: func() { a.relayBroke = true }})
 	if err != nil {
 		return nil, fmt.Errorf("serving NATS clients that authenticate: %w", err)
 	}

@@ -69,13 +69,14 @@ type account struct {
 	reply      []byte
 	received   bool
 	named      bool
-	// fetches counts those that have got a number.
-	fetches uint64
 
-	// These belong to the reading goroutine of the relay. answering has the numbered fetches whose records have begun to arrive, with the
-	// pause for which they are held back, or 0.
+	// turn is that of the account's last held fetch, and heldBytes the size of all. admission.mu guards them.
+	turn      uint64
+	heldBytes int
+
+	// These belong to the reading goroutine of the relay. responses has those whose records have begun to arrive, by their tokens.
 	readable  readable
-	answering map[string]time.Duration
+	responses map[string]*response
 }
 
 // inboxToken returns the token that identifies an account in subjects. It stays the same when the principal comes back, so
@@ -102,7 +103,11 @@ func (a *API) enter(client *auth.Client, dial func() (net.Conn, error)) (*accoun
 			caller: &groups.Caller{Client: client, ID: a.inbox + token + "."}, fetchHeader: consume.FetchHeader(client)}
 		acc.publisher = acc.caller.ID + publisherToken(client.Principal)
 		acc.caller.Revoked = acc.revoked
-		acc.caller.Listens = func(subject string) bool { return a.server.HasSubscribers(acc.name, subject) }
+		acc.caller.Listens = func(subject string) bool {
+			_, clients := cutReadID([]byte(subject))
+			return a.server.HasSubscribers(acc.name, string(clients))
+		}
+		acc.caller.Congested = func() bool { return a.congested(token) }
 		a.accounts[key], a.byName[acc.name] = acc, acc
 		a.byInbox.Store(token, acc)
 	}
@@ -216,7 +221,7 @@ func (a *API) closeUnused() {
 	a.mu.Unlock()
 	a.maxQueued.Store(int64(maxQueued))
 	if queued > maxQueuedForAll {
-		a.maxQueued.Store(maxQueued / 16)
+		a.maxQueued.Store(minQueued)
 	}
 	for _, acc := range unused {
 		if acc.conn != nil {

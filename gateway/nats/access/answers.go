@@ -14,13 +14,15 @@ import (
 const (
 	// maxQueued is how many bytes may be queued for an account. What exceeds it is dropped: a client that does not read is
 	// disconnected soon, and requests and deliveries are repeated. If more than maxQueuedForAll is queued for all accounts,
-	// each may have a sixteenth of maxQueued.
-	maxQueued       = 16 << 20
+	// each may have only minQueued.
+	maxQueued       = 64 << 20
 	maxQueuedForAll = 128 << 20
+	minQueued       = 1 << 20
 )
 
 // receiveAnswer passes a message on to the account that it is for, on the reading goroutine of the relay.
 func (a *API) receiveAnswer(m *wire.Message) {
+	a.noteRelay()
 	token, subject, _ := bytes.Cut(m.Subject[len(a.inbox):], []byte("."))
 	found, ok := a.byInbox.Load(string(token))
 	if !ok {
@@ -33,12 +35,9 @@ func (a *API) receiveAnswer(m *wire.Message) {
 		return
 	}
 	topic := topicOf(m)
-	if bytes.HasPrefix(subject, []byte(fetchToken)) {
-		var number []byte
-		number, subject, _ = bytes.Cut(subject, []byte("."))
-		if acc.holdsBack(number, subject, topic != nil) {
-			return
-		}
+	read, subject := cutReadID(subject)
+	if read != nil && !acc.passes(read, subject, m, topic != nil) {
+		return
 	}
 	if topic != nil && !acc.reads(topic) {
 		kind := protocol.StatusEnd
@@ -52,22 +51,43 @@ func (a *API) receiveAnswer(m *wire.Message) {
 	if topic != nil {
 		acc.charge(m)
 	}
-	acc.deliver(subject, m)
+	if read == nil {
+		acc.deliver(subject, m)
+	} else if conn := acc.connection(); conn != nil {
+		conn.PublishReply(subject, m.Reply, m.Header, m.Payload)
+	}
 }
 
-// deliver sends a message to the clients of the account.
+// deliver sends a message to the clients of the account, unless too much is queued for them.
 func (acc *account) deliver(subject []byte, m *wire.Message) {
-	conn := acc.connection()
-	if conn == nil {
-		return
+	if conn := acc.connection(); conn != nil && !acc.drops() {
+		conn.PublishReply(subject, m.Reply, m.Header, m.Payload)
 	}
-	if int64(conn.Pending()) > acc.api.maxQueued.Load() {
-		acc.api.stats.dropped.Add(1)
-		acc.api.limited.Warn("messages to a NATS client are dropped, because it reads too slowly", acc.client.Principal.String(), "").
-			Stringer("principal", acc.client.Principal).Send()
-		return
+}
+
+// queued returns how many bytes are queued for the account's clients.
+func (acc *account) queued() int {
+	if conn := acc.connection(); conn != nil {
+		return conn.Pending()
 	}
-	conn.PublishReply(subject, m.Reply, m.Header, m.Payload)
+	return 0
+}
+
+// drops reports whether too much is queued for another message, and then counts that as dropped.
+func (acc *account) drops() bool {
+	if int64(acc.queued()) <= acc.api.maxQueued.Load() {
+		return false
+	}
+	acc.api.stats.dropped.Add(1)
+	acc.api.limited.Warn("messages to a NATS client are dropped, because it reads too slowly", acc.client.Principal.String(), "").
+		Stringer("principal", acc.client.Principal).Send()
+	return true
+}
+
+// congested implements groups.Caller.Congested. A session outlives its account, so this looks for the current one.
+func (a *API) congested(token string) bool {
+	acc, ok := a.byInbox.Load(token)
+	return ok && int64(acc.(*account).queued()) > a.maxQueued.Load()/8
 }
 
 // recordPrefix begins the header of every message with records, and is followed by the topic.

@@ -9,7 +9,9 @@
 //	login.go      verifies logins, and ends them when they are no longer valid
 //	account.go    opens an account for the first client of a principal, and closes it after the last one has left
 //	requests.go   decides about each message before anything is looked up, and passes it on
+//	admission.go  lets fetches with large responses take turns
 //	answers.go    passes answers and records on to the account that they are for
+//	responses.go  ends a response with an error once a part of it is lost or held back
 //	publisher.go  names the principal of published messages to their leaders, which may pause its connections
 //	quotas.go     charges what clients read outside of groups, and refuses it when their quota is used up
 //	tails.go      subscribes to the tails that clients subscribe to, and passes their records on

@@ -2,9 +2,6 @@ package access
 
 import (
 	"bytes"
-	"slices"
-	"strconv"
-	"time"
 
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -12,52 +9,23 @@ import (
 	"github.com/troupe/troupe/gateway/quota"
 )
 
-// throttled reports whether the client has read more than its quota allows. Then a fetch is answered with an error.
-func (acc *account) throttled(fetch *wire.Message) bool {
+// checkPause returns the error for a fetch if the client has read more than its quota allows.
+func (acc *account) checkPause(reply []byte) error {
 	pause := acc.api.o.Quotas.Pause(acc.client, quota.Consumed)
-	if pause > 0 && receivable(fetch.Reply) {
-		acc.sendThrottled(fetch.Reply, pause)
+	if pause <= 0 {
+		return nil
 	}
-	return pause > 0
-}
-
-func (acc *account) sendThrottled(reply []byte, pause time.Duration) {
 	acc.api.o.Activity.Sender(reply).Throttled(acc.api.o.Clock.Now(), pause)
-	acc.sendError(reply, protocol.StatusEnd, consume.QuotaError(pause))
+	return consume.QuotaError(pause)
 }
 
-// fetchToken begins the token with a fetch's number, which follows the account's inbox in the reply subject. A client may use one subject
-// for several fetches.
-const fetchToken = "fetch-"
-
-// numberFetch adds a number to the result of replySubject, if there are quotas.
-func (acc *account) numberFetch(reply []byte) []byte {
-	if reply == nil || !acc.api.o.Quotas.Active() {
-		return reply
+// checkQuota decides about a response by its first record. A leader knows nothing of the quota here, which may have been overdrawn while
+// the fetch waited.
+func (acc *account) checkQuota(reply []byte, first *wire.Message) error {
+	if !acc.api.o.Quotas.Active() || isDelivery(first) {
+		return nil
 	}
-	acc.fetches++
-	return slices.Insert(reply, len(acc.caller.ID), []byte(fetchToken+strconv.FormatUint(acc.fetches, 36)+".")...)
-}
-
-// holdsBack reports whether a message of a fetch's response is dropped. A leader knows nothing of the quota here, which may have been
-// overdrawn while the fetch waited. The first record decides for all. An error replaces the status, as that would make the client skip
-// the records.
-func (acc *account) holdsBack(number, reply []byte, isRecord bool) bool {
-	pause, begun := acc.answering[string(number)]
-	switch {
-	case isRecord && !begun:
-		if acc.answering == nil {
-			acc.answering = map[string]time.Duration{}
-		}
-		pause = acc.api.o.Quotas.Pause(acc.client, quota.Consumed)
-		acc.answering[string(number)] = pause
-	case !isRecord:
-		delete(acc.answering, string(number))
-		if pause > 0 {
-			acc.sendThrottled(reply, pause)
-		}
-	}
-	return pause > 0
+	return acc.checkPause(reply)
 }
 
 var deliveryField, lockField = []byte("\r\n" + protocol.DeliveryHeader + ": "), []byte("\r\n" + protocol.LockHeader + ": ")

@@ -35,6 +35,8 @@ type grant struct {
 	staging error
 	// fetch means that an error is answered as for a fetch. records means that the message can name a transaction.
 	fetch, records bool
+	// groupRead marks a pull or a take.
+	groupRead bool
 	// toPartition means that the records are for a partition's subject, to which perhaps no node subscribes.
 	toPartition bool
 }
@@ -67,7 +69,8 @@ func (acc *account) receive(m *wire.Message) {
 		return
 	}
 	if g.fetch {
-		if acc.throttled(m) {
+		if err := acc.checkPause(m.Reply); err != nil {
+			acc.failFetch(m.Reply, err)
 			return
 		}
 		if err := consume.SetFetchHeader(m, acc.fetchHeader); err != nil {
@@ -78,11 +81,26 @@ func (acc *account) receive(m *wire.Message) {
 	if g.toPartition && !receivable(m.Reply) && acc.api.o.Discards(m.Subject) {
 		return
 	}
-	m.Reply = acc.replySubject(m.Reply, g.records && acc.namesPublisher(m.Header))
-	if g.fetch {
-		m.Reply = acc.numberFetch(m.Reply)
+	reply := m.Reply
+	if m.Reply = acc.replySubject(reply, g.records && acc.namesPublisher(m.Header)); m.Reply == nil || !g.fetch && !g.groupRead {
+		g.pass(acc, m)
+		return
 	}
-	g.pass(acc, m)
+	id := readID{number: acc.api.reads.Add(1)}
+	if g.fetch {
+		id.source = fetchSource(acc, m.Subject)
+	}
+	if m.Reply = id.addTo(acc, m.Reply); !g.fetch {
+		g.pass(acc, m)
+	} else if err := acc.api.fetches.admit(acc, id, m, g.pass); err != nil {
+		acc.failFetch(reply, err)
+	}
+}
+
+func (acc *account) failFetch(reply []byte, err error) {
+	if receivable(reply) {
+		acc.sendError(reply, protocol.StatusEnd, err)
+	}
 }
 
 // replySubject returns the reply subject with which a message is passed on. It is valid until the next call.
@@ -142,7 +160,8 @@ func (acc *account) decide(subject string) *grant {
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Fetch(m) }, err: acc.check(rights.Consume, at.Topic),
 			fetch: true}
 	case protocol.GroupRequest:
-		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Group(acc.caller, m) }}
+		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Group(acc.caller, m) },
+			groupRead: at.Verb == protocol.VerbPull || at.Verb == protocol.VerbTake}
 	case protocol.AdminRequest:
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Admin(acc.client, acc.listens, m) }}
 	}

@@ -2,6 +2,7 @@ package access
 
 import (
 	"crypto/rand"
+	"net"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -28,10 +29,12 @@ type tailing struct {
 	clock  *clock.Virtual
 	image  atomic.Pointer[metadata.Image]
 	client *nats.Conn
+	// relays has the first connections of the relay.
+	relays chan net.Conn
 }
 
-func newTailing(t *testing.T) *tailing {
-	w, log := &tailing{T: t, clock: clock.NewVirtual(time.Now())}, zerolog.Nop()
+func newTailing(t *testing.T, changes ...func(*Options)) *tailing {
+	w, log := &tailing{T: t, relays: make(chan net.Conn, 2), clock: clock.NewVirtual(time.Now())}, zerolog.Nop()
 	w.image.Store(metadatatest.New(t).Topic("t", msg.TopicID{1}, 1).Image())
 	authority, err := auth.New(auth.Options{Image: w.image.Load, Clock: w.clock, Log: log})
 	w.must(err)
@@ -39,16 +42,29 @@ func newTailing(t *testing.T) *tailing {
 	w.must(err)
 	t.Cleanup(w.node.Close)
 	address := ports.Free(t, 1)[0]
-	w.api, err = Open(Options{
-		Node: 1, Clients: address, Anonymous: true, Authority: authority, Dial: w.node.InProcessConn, Token: bus.RelayToken,
+	o := Options{
+		Node: 1, Clients: address, Anonymous: true, Authority: authority, Dial: w.dial, Token: bus.RelayToken,
 		Image: w.image.Load, Published: func(done func()) { done() }, Clock: w.clock, Log: log, Random: rand.Reader,
-	})
+	}
+	for _, change := range changes {
+		change(&o)
+	}
+	w.api, err = Open(o)
 	w.must(err)
 	t.Cleanup(w.api.Close)
 	w.client, err = nats.Connect(address, nats.NoReconnect(), nats.Timeout(30*time.Second))
 	w.must(err)
 	t.Cleanup(w.client.Close)
 	return w
+}
+
+func (w *tailing) dial() (net.Conn, error) {
+	conn, err := w.node.InProcessConn()
+	select {
+	case w.relays <- conn:
+	default:
+	}
+	return conn, err
 }
 
 func (w *tailing) must(err error) {

@@ -1,0 +1,109 @@
+package access
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/gateway/nats/wire"
+)
+
+// readToken begins the token of a readID, which follows the account's inbox in a reply subject. A client may use one subject for
+// several requests.
+const readToken = "read-"
+
+// maxResponses is how many unfinished responses an account remembers. Those of a failed leader never finish.
+const maxResponses = 1000
+
+var errIncomplete = msg.Errorf(kerr.ThrottlingQuotaExceeded,
+	"the node has too many records queued for sending, so this response is incomplete: try again")
+
+// readID identifies a fetch, a pull or a take, whose response consists of records and a status.
+type readID struct {
+	// number increases with each of the node's reads.
+	number uint64
+	// source is a hash of the account and the subject of a fetch, and otherwise 0.
+	source uint32
+}
+
+// addTo adds the id to the result of replySubject.
+func (id readID) addTo(acc *account, reply []byte) []byte {
+	return slices.Insert(reply, len(acc.caller.ID), fmt.Appendf(nil, "%s%x-%x.", readToken, id.number, id.source)...)
+}
+
+// cutReadID splits what follows the account's inbox in a subject. token is nil if there is no readID.
+func cutReadID(subject []byte) (token, clients []byte) {
+	rest, found := bytes.CutPrefix(subject, []byte(readToken))
+	if !found {
+		return nil, subject
+	}
+	token, clients, _ = bytes.Cut(rest, []byte("."))
+	return token, clients
+}
+
+func parseReadID(token []byte) readID {
+	first, second, _ := bytes.Cut(token, []byte("-"))
+	number, _ := strconv.ParseUint(string(first), 16, 64) // only addTo writes tokens
+	source, _ := strconv.ParseUint(string(second), 16, 32)
+	return readID{number, uint32(source)}
+}
+
+// response is that of a read, from its first message to its status.
+type response struct {
+	readID
+	bytes int
+	// failed is why no more of it is passed on.
+	failed error
+}
+
+// passes reports whether a message of a read's response may be passed on, on the reading goroutine of the relay. After a message that
+// may not, none may, and an error replaces the status, whose offsets would make the client skip the missing records.
+func (acc *account) passes(token, reply []byte, m *wire.Message, isRecord bool) bool {
+	a, r := acc.api, acc.responses[string(token)]
+	if r == nil {
+		if r = (&response{readID: parseReadID(token)}); isRecord {
+			r.failed = acc.checkQuota(reply, m)
+			acc.remember(token, r)
+		}
+	}
+	if r.bytes += len(m.Subject) + len(m.Header) + len(m.Payload); r.source != 0 && r.bytes >= smallResponse {
+		a.fetches.arrived.Store(true)
+	}
+	if r.failed == nil && (r.number <= a.lostReads || acc.drops()) {
+		r.failed = errIncomplete
+	}
+	if isRecord {
+		return r.failed == nil
+	}
+	delete(acc.responses, string(token))
+	if r.source != 0 {
+		a.fetches.end(acc, r)
+	}
+	if r.failed != nil {
+		acc.sendError(reply, protocol.StatusEnd, r.failed)
+	}
+	return r.failed == nil
+}
+
+func (acc *account) remember(token []byte, r *response) {
+	if acc.responses == nil {
+		acc.responses = map[string]*response{}
+	} else if len(acc.responses) >= maxResponses {
+		maps.DeleteFunc(acc.responses, func(_ string, r *response) bool { return r.failed == nil })
+	}
+	acc.responses[string(token)] = r
+}
+
+// noteRelay is called for each response. After a break of the relay's connection, the first one shows that its subscription is back.
+// All reads before that may have lost messages.
+func (a *API) noteRelay() {
+	if a.relayBroke {
+		a.relayBroke, a.lostReads = false, a.reads.Load()
+	}
+}
