@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,13 +88,16 @@ func (a *kafkaAdmin) deleteMessages(ctx context.Context, before map[TopicPartiti
 	for tp, offset := range before {
 		offsets.Add(kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: offset})
 	}
-	deleted, err := changeDetached(ctx, func(ctx context.Context) (kadm.DeleteRecordsResponses, error) {
-		return a.cl.DeleteRecords(ctx, offsets)
+	_, err := awaitFailover(ctx, a, func() (kadm.DeleteRecordsResponses, error) {
+		deleted, err := changeDetached(ctx, func(ctx context.Context) (kadm.DeleteRecordsResponses, error) {
+			return a.cl.DeleteRecords(ctx, offsets)
+		})
+		if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && len(shards.Errs) > 0 {
+			err = shards.Errs[0].Err
+		}
+		return deleted, cmp.Or(err, deleted.Error())
 	})
-	if err != nil {
-		return err
-	}
-	return deleted.Error()
+	return err
 }
 
 func (a natsAdmin) details(ctx context.Context, name string) (TopicDetails, error) {
