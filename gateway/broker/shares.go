@@ -10,6 +10,6 @@ func (b *Broker) openShares() {
 	b.shares = share.New(share.Options{
 		Node: o.Node, Image: o.Image, Directory: o.Directory, Leadership: b.Leadership, System: o.System, Calls: o.Calls,
 		Coordinate: b.SendToGroup, Append: b.Append, Configs: o.Configs, Authority: o.Authority, Quotas: o.Quotas, Memory: o.Memory,
-		Clock: o.Clock, CreateDeadLetterTopic: b.createDeadLetterTopic,
+		Clock: o.Clock, CatchUp: o.Admin.CatchUp, CreateDeadLetterTopic: b.createDeadLetterTopic,
 	})
 }

@@ -23,6 +23,9 @@ const (
 	memberLife = 3 * time.Second
 	// coordinatorWait is how long a request waits for the coordinator, beyond its own wait.
 	coordinatorWait = 10 * time.Second
+	// fetchGrace replaces it for a ShareFetch without acknowledgements to confirm, which then ends without records. Its client may ask no
+	// other node meanwhile, and this one may be cut off.
+	fetchGrace = time.Second
 )
 
 // actor serves one group on one node.
@@ -211,6 +214,8 @@ func (a *actor) tidy() {
 		if !c.responded && a.now.Sub(c.arrived) > c.Wait+coordinatorWait {
 			a.giveUp(c, msg.Errorf(kerr.RequestTimedOut, "the coordinator of group %.255s has not responded within %v: try again%s",
 				a.group, coordinatorWait, a.sync.lastFailure()))
+		} else if !c.responded && !c.Worker && len(c.unsaved) == 0 && a.now.Sub(c.arrived) > c.Wait+fetchGrace {
+			a.endFetch(c)
 		}
 	}
 	a.calls = slices.DeleteFunc(a.calls, (*call).isResponded)

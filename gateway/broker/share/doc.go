@@ -21,7 +21,7 @@
 // end, the state is cut there. A fork or a restored topic has another id, and so no state.
 //
 // Reading order: request.go, shares.go, actor.go, then acks.go, fetch.go, turns.go, partition.go, log.go, decoding.go, trim.go,
-// blocked.go, sync.go, handover.go and dead_letters.go. For workers without a Kafka client: workers.go, take.go, rotation.go,
+// blocked.go, sync.go, start.go, handover.go and dead_letters.go. For workers without a Kafka client: workers.go, take.go, rotation.go,
 // interrupt.go, receipts.go, remote.go.
 //
 // retention.go stands apart: it deletes the records that all groups have finished.

@@ -37,9 +37,12 @@ type partition struct {
 	acksOnly bool
 	used     time.Time
 	// startTime is where a group without state begins, if that is by duration. It is fixed, since a search may take several attempts.
-	// stateless means that the coordinator has no state, so that the search is needed.
+	// stateless means that the coordinator has no state, so that the start is needed.
 	startTime int64
 	stateless bool
+	// configConfirmed is set by confirmConfig, and opening is the log's state from before that wait, for a start at its end.
+	configConfirmed bool
+	opening         *msg.State
 	// problem is why records could not be read.
 	problem string
 	// missedSince is since when each read has had to wait for object storage, or zero.

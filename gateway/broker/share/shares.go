@@ -40,6 +40,8 @@ type Options struct {
 	Quotas     *quota.Quotas
 	Memory     *budget.Budget
 	Clock      clock.Clock
+	// CatchUp is admin.Client.CatchUp.
+	CatchUp func(done func())
 	// CreateDeadLetterTopic calls done once, on any goroutine.
 	CreateDeadLetterTopic func(name string, done func(error))
 }

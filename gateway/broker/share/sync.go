@@ -1,7 +1,6 @@
 package share
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -30,7 +29,9 @@ const (
 type syncer struct {
 	unloaded, dirty []*partition
 	loading, saving bool
-	sequence        int64
+	// confirming is set while confirmConfig waits.
+	confirming bool
+	sequence   int64
 	// reports is set if a save is due even without partitions.
 	reports  bool
 	reported time.Time
@@ -96,7 +97,7 @@ func (a *actor) sendLoads() {
 		return
 	}
 	q := &msg.LoadShares{Group: a.group, Workers: msg.ShareWorkers{Node: a.o.Node, Count: a.workers}}
-	var sent []*partition
+	var sent, unsure []*partition
 	shuffle(s.unloaded, a.now)
 	s.unloaded = slices.DeleteFunc(s.unloaded, func(p *partition) bool {
 		view := a.viewOf(p)
@@ -104,13 +105,17 @@ func (a *actor) sendLoads() {
 			return view == nil
 		}
 		start, err := a.firstOffset(p, view)
-		searching := errors.Is(err, msg.ErrNotReadable)
-		if searching && p.stateless {
+		searching, unconfirmed := errors.Is(err, msg.ErrNotReadable), errors.Is(err, errUnconfirmed)
+		switch {
+		case p.stateless && searching:
 			a.retrySoon(p)
 			return false
+		case p.stateless && unconfirmed:
+			unsure = append(unsure, p)
+			return false
 		}
-		if err == nil || searching { // a group that has a state does not wait for object storage
-			one := msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart, Existing: p.acksOnly || searching}
+		if err == nil || searching || unconfirmed { // a group that has a state waits neither for object storage nor for the controller
+			one := msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart, Existing: p.acksOnly || err != nil}
 			if !a.isLegacy() {
 				one.Yielded = new(p.handover.yielded)
 			}
@@ -120,32 +125,11 @@ func (a *actor) sendLoads() {
 		}
 		return !errors.Is(err, errLater)
 	})
+	a.confirmConfig(unsure)
 	if s.loading = sent != nil; s.loading {
 		post, arrivals := a.poster(), a.arrivals
 		a.o.Coordinate(a.group, q, func(err error) { post(func(a *actor) { a.loaded(q, sent, arrivals, err) }) })
 	}
-}
-
-// firstOffset returns where the group begins if it has no state.
-func (a *actor) firstOffset(p *partition, view msg.View) (int64, error) {
-	state := view.State()
-	switch {
-	case !state.ServesAsLeader(a.o.Node, a.now):
-		a.wake(a.now.Add(5 * tickSpacing))
-		return 0, errLater
-	case a.config.Earliest, a.keepsUnfinished(p):
-		return state.LogStart, nil
-	case a.config.Back > 0 && state.Idle && state.LogStart < state.Readable(a.config.Isolation):
-		a.awaitLog(p, state.LogStart) // opens it
-		return 0, errLater
-	case a.config.Back > 0 && !state.Idle:
-		p.startTime = cmp.Or(p.startTime, max(0, a.now.Add(-a.config.Back).UnixMilli()))
-		found, err := msg.SearchAs(view, p.principal.Name).OffsetForTime(p.startTime, a.config.Isolation)
-		if err != nil || found.Offset >= 0 {
-			return found.Offset, err
-		}
-	}
-	return state.Latest(a.config.Isolation)
 }
 
 func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, failure error) {
@@ -165,8 +149,10 @@ func (a *actor) loaded(q *msg.LoadShares, sent []*partition, arrivals int64, fai
 			a.sync.unloaded, owned[*got.OwnedBy] = append(a.sync.unloaded, p), append(owned[*got.OwnedBy], p)
 			continue
 		case err != nil && (passes(err) || got.Existing && !p.acksOnly):
-			a.sync.unloaded, retried = append(a.sync.unloaded, p), err
-			p.stateless = !passes(err)
+			a.sync.unloaded = append(a.sync.unloaded, p)
+			if p.stateless = !passes(err); !p.stateless {
+				retried = err
+			}
 			continue
 		case err != nil && got.Existing:
 			err = errLockEnded
