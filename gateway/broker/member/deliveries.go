@@ -146,9 +146,9 @@ func (m *Member) rewindToUnacknowledged() {
 // rewindToCommitted rewinds to the committed offsets.
 func (m *Member) rewindToCommitted() {
 	for _, p := range m.partitions {
-		if p.committed >= 0 && p.position >= 0 && p.position != p.committed {
+		if next := p.pastGap(p.committed); next >= 0 && p.position >= 0 && p.position != next {
 			m.forgetFetch(p)
-			p.position, p.hasMore = p.committed, true
+			p.position, p.hasMore = next, true
 		}
 	}
 	m.clearUnacknowledged()
@@ -226,7 +226,7 @@ func (m *Member) send(p *partition, d Deliver, next int64, records, bytes int) {
 	d.Subject, d.Place, d.Number = m.demand.subject, p.place, m.last
 	m.unacknowledged = append(m.unacknowledged, sent{number: m.last, partition: p, offset: p.position, next: next, records: records,
 		bytes: bytes})
-	p.position, p.epoch, p.assignmentSent = next, d.Run.Epoch, true
+	p.position, p.epoch, p.assignmentSent, p.delivered = next, d.Run.Epoch, true, true
 	m.demand.usedRecords += records
 	m.demand.usedBytes += bytes
 	m.demand.messages++

@@ -22,7 +22,7 @@
 //
 // Reading order: member.go (the state and the requests), settings.go (what a client says about its member), membership.go
 // (joining, heartbeats, assignments), revocation.go (when a partition is given up), positions.go (where each partition continues,
-// commits and seeks), starts.go (where it begins at latest), late.go (acknowledgements that come too late), fetching.go (reading
-// a partition), turns.go (which one is read next), deliveries.go (sending, acknowledging and resending), room.go (memory
-// for that), effects.go, decoding.go (batches that expand to much).
+// commits and seeks), starts.go (where it begins), recreated.go (commits for a deleted topic), late.go (acknowledgements that come too
+// late), fetching.go (reading a partition), turns.go (which one is read next), deliveries.go (sending, acknowledging and resending),
+// room.go (memory for that), effects.go, decoding.go (batches that expand to much).
 package member

@@ -161,6 +161,9 @@ func (m *Member) RunFetched(now time.Time, token int64, r msg.Run) {
 		return
 	}
 	if len(r.Bytes) == 0 {
+		if r.Offset != p.gapEnd {
+			p.gapStart = r.Offset
+		}
 		p.position, p.gapEnd = r.Next, r.Next
 		return
 	}

@@ -72,6 +72,9 @@ type Member struct {
 	resets  []model.Reset
 	leftOut leftOut
 
+	// formerTopics has the topics from which the client has got records of the partitions that the member no longer has (recreated.go).
+	formerTopics map[Place]msg.TopicID
+
 	// firstSizes, hasCommitted and transacts decide where a partition without an offset starts, and whether that is stored (starts.go).
 	firstSizes              map[string]TopicSize
 	hasCommitted, transacts bool
@@ -120,10 +123,12 @@ type partition struct {
 	startUnstored bool
 	missed        int64
 	rewound       []rewound
-	// gapEnd is the offset after the last run without records, or 0. outOfRange means that the log does not have position, and that the
-	// client decides where to continue.
-	gapEnd     int64
-	outOfRange bool
+	// gapStart and gapEnd enclose the last runs without records, or are 0. outOfRange means that the log does not have position, and that
+	// the client decides where to continue.
+	gapStart, gapEnd int64
+	outOfRange       bool
+	// delivered means that the client has got records of it.
+	delivered bool
 
 	fetch *fetching
 	// fetchTime is how long the last fetch took that did not wait for records.
@@ -140,6 +145,14 @@ type partition struct {
 // isOf reports whether the partition belongs to the topic with this id, or the id is not given. The topic may have been
 // recreated since a client or coordinator sent the id.
 func (p *partition) isOf(id msg.TopicID) bool { return id == (msg.TopicID{}) || id == p.id.Topic }
+
+// pastGap returns where the next record from an offset on can be. Markers and aborted records need not be read or kept again.
+func (p *partition) pastGap(offset int64) int64 {
+	if p.gapStart <= offset && offset < p.gapEnd {
+		return p.gapEnd
+	}
+	return offset
+}
 
 // New returns a new member. Its delivery numbers are derived from the current time, so that two sessions of one member
 // never use the same numbers.

@@ -205,6 +205,7 @@ func (m *Member) addPartition(id msg.TopicPartition, at Place) {
 // removePartition removes a partition, and ignores its fetch and deliveries in flight.
 func (m *Member) removePartition(p *partition) {
 	m.noteLeftOut(p)
+	m.noteFormerTopic(p)
 	m.forgetFetch(p)
 	m.forgetDeliveries(p)
 	if p.seek != nil {
@@ -217,6 +218,9 @@ func (m *Member) removePartition(p *partition) {
 // loseAll removes all partitions, also those that the client brought from an earlier session.
 func (m *Member) loseAll() {
 	for _, p := range slices.Clone(m.partitions) {
+		if p.delivered {
+			p.committed = min(p.committed, p.confirmed) // a failed commit can't be repeated any more, so its records are left out too
+		}
 		m.reportLost(p)
 		m.removePartition(p)
 	}

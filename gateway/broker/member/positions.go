@@ -84,7 +84,7 @@ func (m *Member) applyCommitted(p *partition, o msg.CommittedOffset) {
 // reset moves a partition to start, which is model.FromEarliest, FromLatest or FromNone. why is for the error of
 // FromNone.
 func (m *Member) reset(p *partition, start, why string) {
-	p.missed, p.position = p.position, -1
+	p.missed, p.position, p.gapStart, p.gapEnd = p.position, -1, 0, 0
 	if start == model.FromNone {
 		p.err = model.InPartition("reading", p.place.Topic, p.place.Partition,
 			msg.Errorf(kerr.OffsetOutOfRange, "%s, and reset is none: seek", why))
@@ -100,6 +100,7 @@ const unknownAfter = "did not commit the acknowledged records: the member's sess
 // Commit handles a commit request.
 func (m *Member) Commit(now time.Time, q *model.CommitRequest, reply string) {
 	m.now, m.lastRequest = now, now
+	m.bindToTopics(q.Offsets)
 	epoch := m.epoch
 	if m.settings.Managed && q.MemberEpoch > 0 && len(q.Offsets) > 0 {
 		// The coordinator accepts any partition in the current epoch, also one that another member has had since the client's. Only a
@@ -146,6 +147,10 @@ func Commits(named []model.Position) []msg.CommittedOffset {
 func (m *Member) commitAcknowledged(c Commit, epoch int32, named []model.Position) {
 	all := Commits(named)
 	for _, p := range m.partitions {
+		// Once retention has deleted a trailing marker, an offset in front of it is out of range.
+		if at := max(p.done, p.committed); p.pastGap(at) > at && len(named) == 0 && !m.settings.Managed && !m.transacts {
+			p.done, p.epoch = p.gapEnd, -1
+		}
 		if p.done > p.committed || len(named) == 0 && p.done >= 0 && p.done == p.committed && p.done != p.confirmed {
 			all = append(all, msg.CommittedOffset{
 				Topic: p.place.Topic, TopicID: p.id.Topic, Partition: p.place.Partition, Offset: p.done, LeaderEpoch: p.epoch,
@@ -240,7 +245,8 @@ func (m *Member) move(p *partition, to *model.Start, s *seeking) {
 		p.seek.refuse(m, p, msg.Errorf(kerr.InvalidRequest, "another seek came meanwhile"))
 	}
 	p.err, p.done, p.hasMore, p.tried = nil, -1, false, false
-	p.gapEnd, p.outOfRange, p.startUnstored, p.missed = 0, false, false, -1
+	p.gapStart, p.gapEnd, p.outOfRange, p.startUnstored, p.missed = 0, 0, false, false, -1
+	delete(m.formerTopics, p.place)
 	if to.Offset != nil {
 		p.position, p.committed, p.start = *to.Offset, *to.Offset, nil
 		s.set(p)
@@ -252,7 +258,7 @@ func (m *Member) move(p *partition, to *model.Start, s *seeking) {
 
 // resolved sets a partition's position to the offset found for its start position.
 func (m *Member) resolved(p *partition, offset int64) {
-	isStart := p.seek == nil && (p.start.From == model.FromLatest || p.missed < 0 && m.isAdded(p))
+	isStart := p.seek == nil && (p.start.From == model.FromLatest || p.missed < 0 && !m.settings.Managed)
 	if p.missed >= 0 {
 		m.resets = append(m.resets, model.Reset{Topic: p.place.Topic, Partition: p.place.Partition, Missing: p.missed, Offset: offset})
 	}

@@ -8,8 +8,9 @@ import (
 )
 
 // A member with the reset latest begins at the ends of its partitions. Unless those are stored, the next session begins at later ends, and
-// skips the records in between. So they are committed with the member's first commit, and from then on as soon as they are known. A managed
-// client sees each assignment, and decides all this by itself.
+// skips the records in between. With earliest, nobody would count the records that retention deletes before they are read. So the starts
+// are committed with the member's first commit, and from then on as soon as they are known. A managed client sees each assignment, and
+// decides all this by itself.
 
 // TopicSize is the id of a topic and its number of partitions. It is zero for an unknown topic.
 type TopicSize struct {
@@ -49,7 +50,7 @@ func (m *Member) isAdded(p *partition) bool {
 	return first.ID == p.id.Topic && p.place.Partition >= first.Partitions
 }
 
-// noteStart handles the offset at which a partition begins, where its next owner would begin at a later one.
+// noteStart handles the offset at which a partition begins.
 func (m *Member) noteStart(p *partition) {
 	p.done, p.startUnstored = p.position, !m.settings.Managed
 	switch {
