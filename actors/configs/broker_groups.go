@@ -1,5 +1,12 @@
 package configs
 
+import (
+	"math"
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
+
 // groupCoordinatorKeys are the configs of consumer groups in both protocols, and of their committed offsets.
 var groupCoordinatorKeys = []*Key{
 	{
@@ -145,4 +152,10 @@ var groupCoordinatorKeys = []*Key{
 		Name: "offsets.topic.segment.bytes", Type: Int, Default: is("104857600"), allowed: atLeast(1), ReadOnly: true,
 		Doc: "The segment size of the offsets topic. Small segments are compacted and loaded sooner.",
 	},
+}
+
+// OffsetsRetention returns the node's offsets.retention.minutes.
+func (n Node) OffsetsRetention(d Dynamic) time.Duration {
+	minutes := brokerNumber("offsets.retention.minutes", n.Broker(d).brokerLayers(msg.BrokerResource))
+	return time.Duration(min(minutes, math.MaxInt64/int64(time.Minute))) * time.Minute
 }

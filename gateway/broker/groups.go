@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
@@ -31,6 +32,9 @@ func (b *Broker) Groups() *groups.Groups { return b.groups }
 
 // GroupClient is Groups for callers that can wait.
 func (b *Broker) GroupClient() *groupclient.Client { return b.groupClient }
+
+// OffsetsRetention returns offsets.retention.minutes.
+func (b *Broker) OffsetsRetention() time.Duration { return b.o.Configs.Node().OffsetsRetention(b.o.Image()) }
 
 // TellMembers is Options.TellMembers.
 func (b *Broker) TellMembers(hint []byte) { b.o.TellMembers(hint) }

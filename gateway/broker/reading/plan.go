@@ -10,6 +10,7 @@ const (
 	// longestFetch is how long one fetch waits for records.
 	longestFetch = 10 * time.Second
 	// longestRound bounds how long a stream's partitions wait for one that is slow, and longestOpening does so before its first records.
+	// That is also how long a page reads on past offsets without records.
 	longestRound, longestOpening = 250 * time.Millisecond, 2 * time.Second
 )
 
@@ -160,6 +161,8 @@ func (p *Plan) Fetched(now time.Time, index int, s *model.FetchStatus, hasRecord
 		p.Next[index] = s.Offset
 	} else if s.Next == before && now.Before(l.earliest) {
 		l.retryAt = now.Add(RetryDelay) // the leader has too many waiting fetches, and responds at once
+	} else if p.Kind == Page && s.Offset < s.Next && s.Next < s.End && now.Before(p.Began.Add(longestOpening)) {
+		l.seen = false // records may follow these markers or aborted records
 	}
 	return missed, nil
 }

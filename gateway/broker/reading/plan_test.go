@@ -15,11 +15,12 @@ import (
 
 const ms, second, always = time.Millisecond, time.Second, time.Hour
 
-// partition has the offsets from start to end. A fetch takes latency, and returns one record, or err until failsFor has passed.
+// partition has the offsets from start to end. A fetch takes latency, and returns one record, or err until failsFor has passed. The offsets
+// before gapEnd have no records.
 type partition struct {
-	start, end        int64
-	latency, failsFor time.Duration
-	err               error
+	start, end, gapEnd int64
+	latency, failsFor  time.Duration
+	err                error
 }
 
 // result is that of a fetch, which arrives at a time.
@@ -86,7 +87,7 @@ func read(p Plan, partitions []partition, interval time.Duration) (story string)
 		}
 		r := inFlight[0]
 		now, inFlight = r.at, inFlight[1:]
-		hasRecords := r.status.Next > r.status.Offset
+		hasRecords := r.status.Next > max(r.status.Offset, partitions[r.index].gapEnd)
 		missed, err := p.Fetched(clock(), r.index, &r.status, hasRecords, r.err)
 		if err != nil {
 			return story + fmt.Sprintf("%s at %v", model.ErrorOf(err).Name, now)
@@ -131,6 +132,10 @@ func TestPlanDecidesWhatEachKindOfReaderGets(t *testing.T) {
 			page: "ready at 1.011s, sent [1 0]", stream: "ready at 1ms, sent [1 0]"},
 		{name: "one is slow at first", partitions: []partition{{end: 1, latency: 4 * second}, one},
 			page: "ready at 4s, sent [1 1]", stream: "ready at 2s, sent [1 1]"},
+		{name: "a gap before a record", partitions: []partition{{end: 4, gapEnd: 3}, one},
+			page: "ready at 4ms, sent [1 1]", poll: "ready at 1ms, sent [0 1]"},
+		{name: "an endless gap", partitions: []partition{{end: 1e6, gapEnd: 1e6}, one},
+			page: "ready at 2s, sent [0 1]", poll: "ready at 1ms, sent [0 1]"},
 		{name: "a deleted topic", partitions: []partition{{failsFor: always, err: kerr.UnknownTopicID}, one},
 			page: "UNKNOWN_TOPIC_ID at 1ms", stream: "UNKNOWN_TOPIC_ID at 1ms"},
 		{name: "a denied topic", partitions: []partition{{failsFor: always, err: kerr.TopicAuthorizationFailed}},

@@ -93,7 +93,7 @@ func createConsumer(q *request) (any, error) {
 		return nil, err
 	}
 	c := &consumer{id: consumerName{group: strings.Clone(q.PathValue("group"))}, client: q.client,
-		broker: q.api.o.Broker(), busy: make(chan struct{}, 1), used: q.api.o.Clock.Now(),
+		broker: q.api.o.Broker(), busy: make(chan struct{}, 1), used: q.api.o.Clock.Now(), renewed: q.api.o.Clock.Now(),
 		read: map[Place]int64{}, receipts: newReceipts(q.api.o.Clock.Now())}
 	if err := given.configure(c); err != nil {
 		return nil, fail(codeBadConfig, "%v", err)

@@ -57,6 +57,9 @@ type consumer struct {
 	assigned []Place
 	next     []int64
 	read     map[Place]int64
+	// turn is that of the next reader, and renewed when renewOffsets last ran.
+	turn    int
+	renewed time.Time
 	// starts are the ends at which the consumer began in assigned partitions, while the group has no offset there. They are stored with
 	// the first commit, and at once if hasCommitted.
 	starts       map[Place]int64
@@ -126,6 +129,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		if err := c.commitRead(q.Context(), q.client); err != nil {
 			return err
 		}
+		c.renewOffsets(q)
 	}
 	var topics []string
 	for _, at := range c.assigned {
@@ -142,7 +146,9 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	c.forgetDeleted()
 	c.warnOfDeleted(q)
 	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: model.Start{From: c.reset}, reset: c.fallback,
-		isolation: c.isolation, topicIDs: c.topicIDs, partial: true, waiting: func() { c.poll.beginGrace(q.api.o.Clock) }}
+		isolation: c.isolation, topicIDs: c.topicIDs, partial: true, turn: c.turn,
+		waiting: func() { c.poll.beginGrace(q.api.o.Clock) }}
+	c.turn++
 	defer r.close()
 	records, err := r.collect(wait, model.MaxBatch, maxBytes)
 	c.keepStarts(r.next)
@@ -158,13 +164,14 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	}
 	next := r.next
 	c.noteSent(read, func() {
-		c.next, c.deleted = next, ""
-		maps.Copy(c.read, read)
 		for i, at := range c.assigned {
 			if _, ok := c.moved[at]; ok {
-				c.moved[at] = c.next[i] // the log may not have had the position that was set
+				c.moved[at] = next[i] // the log may not have had the position that was set
+			} else if _, got := read[at]; got || c.next[i] >= 0 && next[i] > c.next[i] {
+				c.read[at] = next[i] // once retention has deleted a trailing marker, an offset in front of it is out of range
 			}
 		}
+		c.next, c.deleted = next, ""
 	})
 	return nil
 }

@@ -165,7 +165,11 @@ func (q *request) useWith(v any) (c *consumer, done func(), err error) {
 
 // watch keeps a consumer in its group, and removes it when its client has disappeared.
 func (a *API) watch(c *consumer) {
+	due := a.o.Clock.Now().Add(touchInterval)
 	a.o.Clock.AfterFunc(touchInterval, func() {
+		if now := a.o.Clock.Now(); now.Sub(due) >= frozenAfter {
+			c.misroutedAt.CompareAndSwap(nil, &now)
+		}
 		c.excludeIfStranded()
 		select {
 		case c.busy <- struct{}{}:

@@ -14,12 +14,19 @@ func (r *reader) nextCutOffRound() <-chan struct{} {
 	return r.q.api.o.Broker().NextCutOffRound()
 }
 
-// endIfStranded returns errStreamEnded if this node reaches no leader of the stream, so that its client may resume at another node.
+// endIfStranded returns errStreamEnded if this node reaches the leaders of fewer than half of the stream's partitions, so that its client
+// may resume at another node.
 func (r *reader) endIfStranded() error {
-	if slices.ContainsFunc(r.places, func(p Place) bool { return r.q.api.o.Broker().ReachesLeader(p.Topic, p.Partition) }) {
-		return nil
+	reached := 0
+	for _, p := range r.places {
+		if r.q.api.o.Broker().ReachesLeader(p.Topic, p.Partition) {
+			reached++
+		}
 	}
-	return errStreamEnded
+	if 2*reached < len(r.places) {
+		return errStreamEnded
+	}
+	return nil
 }
 
 // excludeIfStranded ends the consumer's membership if the node has had a round of being cut off since the last call, and can serve it

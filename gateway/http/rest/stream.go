@@ -92,7 +92,18 @@ func (r *reader) stepOrPing() error {
 		return r.step(left)
 	}
 	r.pingAt = r.now().Add(pingInterval)
-	return r.write(cmp.Or(r.waitingFor(), comment("the stream is open")))
+	return r.write(cmp.Or(r.waitingFor(), comment("the stream is open")) + r.waitingEvent())
+}
+
+// waitingEvent tells a program why its stream has not begun, or is "". It has no id, since the position is not known yet.
+func (r *reader) waitingEvent() string {
+	for _, err := range r.plan.Failures {
+		if !r.plan.IsOpen() {
+			text, _ := json.Marshal(errorOf(err, r.q.client)) // it has nothing that could fail
+			return fmt.Sprintf("event: waiting\ndata: %s\n\n", text)
+		}
+	}
+	return ""
 }
 
 // waitingFor returns a comment for each partition that can't be read.

@@ -26,7 +26,19 @@ func (a *allowance) spend(r *fetch.Record) {
 	a.records, a.bytes = a.records-1, a.bytes-r.Size()
 }
 
-// take returns the pending records in the order of their times, as far as the order within the partitions and their size allow it.
+// covers reports whether there is room for all records of the queues.
+func (a *allowance) covers(queues []*queue) bool {
+	left := *a
+	for _, q := range queues {
+		for i := range q.records {
+			left.spend(&q.records[i])
+		}
+	}
+	return left.open()
+}
+
+// take returns the pending records in the order of their times, as far as the order within the partitions and their size allow it. The
+// partitions of a partial response that has no room for all take turns instead.
 // The reader is behind each record when that is visited.
 func (r *reader) take(limit, maxBytes int) fetch.Records {
 	return func(visit func(*fetch.Record) bool) error {
@@ -44,15 +56,26 @@ func (r *reader) take(limit, maxBytes int) fetch.Records {
 				return err
 			}
 		}
+		order := func(a, b *queue) int { return cmp.Or(cmp.Compare(a.time(), b.time()), a.index-b.index) }
+		takesTurns := r.partial && !left.covers(queues) // or else a partition would wait for all older backlogs
+		if takesTurns {
+			place := func(q *queue) int { return (q.index + r.turn) % len(r.places) }
+			order = func(a, b *queue) int { return cmp.Or(a.taken-b.taken, place(a)-place(b)) }
+		}
 		for len(queues) > 0 && left.open() {
-			q := slices.MinFunc(queues, func(a, b *queue) int { return cmp.Or(cmp.Compare(a.time(), b.time()), a.index-b.index) })
-			if len(q.records) == 0 {
-				if left.records < limit {
-					return nil // the next response begins with it
-				}
+			q := slices.MinFunc(queues, order)
+			switch {
+			case len(q.records) > 0:
+			case left.records == limit:
 				return r.takeFrom(q.fetched, left, visit)
+			case takesTurns:
+				queues = slices.DeleteFunc(queues, func(other *queue) bool { return other == q })
+				continue
+			default:
+				return nil // the next response begins with it
 			}
 			one := &q.records[0]
+			q.taken += recordOverhead + one.Size()
 			r.next[q.index], q.records = one.Offset+1, q.records[1:]
 			if len(q.records) == 0 {
 				if queues = slices.DeleteFunc(queues, func(other *queue) bool { return other == q }); q.complete {
@@ -109,6 +132,8 @@ type queue struct {
 	records []fetch.Record
 	// complete means that these are all records.
 	complete bool
+	// taken is the size of those that were visited.
+	taken int
 }
 
 // time returns that of the next record, as far as it is known.
