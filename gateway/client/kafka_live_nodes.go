@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -70,6 +71,12 @@ func (v *liveNodes) start(admin *kgo.Client) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.admin = admin
+}
+
+func (v *liveNodes) isStarted() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.admin != nil
 }
 
 func (v *liveNodes) close() {
@@ -269,6 +276,22 @@ type liveNodeConn struct {
 	unwatch func() bool
 	// idle is set while reads have no deadline. franz-go reads so where it expects no response, as with acks=0.
 	idle atomic.Bool
+	// heard is set once it has received a byte.
+	heard atomic.Bool
+}
+
+// asFailedDial converts the error of a connection that is closed before its first response. A forwarder does that for a dead node, and
+// franz-go looks up a coordinator again only after a failed dial. So does a full node, whose other connections must stay open.
+func (c *liveNodeConn) asFailedDial(err error) error {
+	if c.heard.Load() || !closedByPeer(err) || !c.view.isStarted() { // Connect explains such an error
+		return err
+	}
+	return &net.OpError{Op: "dial", Net: "tcp", Addr: c.RemoteAddr(), Err: io.EOF}
+}
+
+func (c *liveNodeConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	return n, c.asFailedDial(err)
 }
 
 func (c *liveNodeConn) SetReadDeadline(at time.Time) error {
@@ -282,11 +305,13 @@ func (c *liveNodeConn) Read(p []byte) (int, error) {
 	}
 	c.view.beginWait(c.address)
 	n, err := c.Conn.Read(p)
-	c.view.endWait(c.address, n > 0)
+	if c.view.endWait(c.address, n > 0); n > 0 {
+		c.heard.Store(true)
+	}
 	if err != nil && c.up.Err() != nil { // franz-go retries after this error, which not every Dialer's connections return
 		err = fmt.Errorf("%w: %w", errNodeDown, net.ErrClosed)
 	}
-	return n, err
+	return n, c.asFailedDial(err)
 }
 
 func (c *liveNodeConn) Close() error {

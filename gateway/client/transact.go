@@ -180,6 +180,11 @@ func (p *processor) abortUnfinished(ctx context.Context, sender transactionalSen
 	if err := sender.begin(ctx); err != nil {
 		return err
 	}
+	if s, isKafka := sender.(*kafkaTransactions); isKafka { // begin succeeds without a producer id, and only getting that fences
+		if _, _, err := s.cl.ProducerID(ctx); err != nil {
+			return transactionError(err)
+		}
+	}
 	p.unfinished = false
 	return sender.commit(ctx)
 }
