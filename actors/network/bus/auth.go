@@ -1,8 +1,10 @@
 package bus
 
 import (
+	"cmp"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -21,8 +23,8 @@ const GatewayToken = "door"
 // (gateway/nats/access). It belongs to the clients' account, too.
 const RelayToken = "relay"
 
-// relayMaxPending replaces MaxPending for that connection, which carries the responses of all those clients.
-const relayMaxPending = 64 << 20
+// These replace MaxPending and writeDeadline for that connection, which carries the responses of all those clients.
+const relayMaxPending, relayWriteDeadline = 64 << 20, 30 * time.Second
 
 // busToken is the login token of the bus's own connection.
 const busToken = "bus"
@@ -52,7 +54,7 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 		case GatewayToken:
 			permissions = internalPermissions()
 		case RelayToken:
-			setMaxPending(c, relayMaxPending)
+			raiseLimits(c)
 		case busToken:
 			name = busAccount
 		default:
@@ -74,14 +76,15 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 	return internal || d.clients.Limit(c)
 }
 
-// setMaxPending sets the limit for one connection, for which the server has no option.
-func setMaxPending(c server.ClientAuthentication, bytes int64) {
+// raiseLimits gives the relay its limits, since the server has no options for one connection.
+func raiseLimits(c server.ClientAuthentication) {
 	mu, muErr := PrivateField[sync.RWMutex](c, "mu")
-	limit, limitErr := PrivateField[int64](c, "out", "mp")
-	if muErr == nil && limitErr == nil { // otherwise MaxPending applies
+	pending, pendingErr := PrivateField[int64](c, "out", "mp")
+	deadline, deadlineErr := PrivateField[time.Duration](c, "out", "wdl")
+	if cmp.Or(muErr, pendingErr, deadlineErr) == nil { // otherwise it keeps the usual ones
 		mu.Lock()
 		defer mu.Unlock()
-		*limit = bytes
+		*pending, *deadline = relayMaxPending, relayWriteDeadline
 	}
 }
 

@@ -96,7 +96,7 @@ type API struct {
 	stats      counters
 	// maxQueued is how many bytes may be queued for one account at the moment.
 	maxQueued atomic.Int64
-	fetches   admission
+	fetches   *admission
 	// reads is the last readID.number. Those up to lostReads may have lost messages in a break of the relay's connection. lostReads and
 	// relayBroke belong to its reading goroutine.
 	reads      atomic.Uint64
@@ -133,7 +133,7 @@ func Open(o Options) (*API, error) {
 		o: o, inbox: fmt.Sprintf("%s%d-%s.", protocol.RelayInbox, o.Node, hex.EncodeToString(random[:])),
 		limited:  loglimit.New(o.Log, o.Clock),
 		accounts: map[accountKey]*account{}, byName: map[string]*account{}, logins: map[*login]struct{}{},
-		tails: newTails(), fetches: admission{clock: o.Clock},
+		tails: newTails(), fetches: newAdmission(o.Clock),
 	}
 	a.maxQueued.Store(maxQueued)
 	var err error

@@ -82,19 +82,16 @@ func (acc *account) receive(m *wire.Message) {
 		return
 	}
 	reply := m.Reply
-	if m.Reply = acc.replySubject(reply, g.records && acc.namesPublisher(m.Header)); m.Reply == nil || !g.fetch && !g.groupRead {
-		g.pass(acc, m)
+	switch m.Reply = acc.replySubject(reply, g.records && acc.namesPublisher(m.Header)); {
+	case m.Reply != nil && g.fetch:
+		if err := acc.api.fetches.admit(acc, m, g.pass); err != nil {
+			acc.failFetch(reply, err)
+		}
 		return
+	case m.Reply != nil && g.groupRead:
+		m.Reply = readID{number: acc.api.reads.Add(1)}.addTo(acc, m.Reply)
 	}
-	id := readID{number: acc.api.reads.Add(1)}
-	if g.fetch {
-		id.source = fetchSource(acc, m.Subject)
-	}
-	if m.Reply = id.addTo(acc, m.Reply); !g.fetch {
-		g.pass(acc, m)
-	} else if err := acc.api.fetches.admit(acc, id, m, g.pass); err != nil {
-		acc.failFetch(reply, err)
-	}
+	g.pass(acc, m)
 }
 
 func (acc *account) failFetch(reply []byte, err error) {

@@ -24,7 +24,7 @@ func annsAccount(t *testing.T) *account {
 		t.Fatal(err)
 	}
 	a := &API{o: Options{Authority: authority, Image: metadatatest.New(t).Image, Clock: clock.System()}}
-	a.fetches.clock = a.o.Clock
+	a.fetches = newAdmission(a.o.Clock)
 	ann := &auth.Client{Principal: auth.User("ann")}
 	acc := &account{api: a, client: ann, caller: &groups.Caller{Client: ann}, fetchHeader: consume.FetchHeader(ann), name: "1",
 		opened: make(chan struct{}), grants: map[string]*grant{}}

@@ -18,8 +18,9 @@ import (
 // several requests.
 const readToken = "read-"
 
-// maxResponses is how many unfinished responses an account remembers. Those of a failed leader never finish.
-const maxResponses = 1000
+// maxResponses is after how many later reads an account may forget an unfinished response. Those of a failed leader never
+// finish. It looks for them each time that it has pruneEvery more.
+const maxResponses, pruneEvery = 100_000, 1000
 
 var errIncomplete = msg.Errorf(kerr.ThrottlingQuotaExceeded,
 	"the node has too many records queued for sending, so this response is incomplete: try again")
@@ -28,7 +29,7 @@ var errIncomplete = msg.Errorf(kerr.ThrottlingQuotaExceeded,
 type readID struct {
 	// number increases with each of the node's reads.
 	number uint64
-	// source is a hash of the account and the subject of a fetch, and otherwise 0.
+	// source is a hash of the account and the subject of a fetch, or 0 if admission takes no note of the response.
 	source uint32
 }
 
@@ -57,7 +58,8 @@ func parseReadID(token []byte) readID {
 // response is that of a read, from its first message to its status.
 type response struct {
 	readID
-	bytes int
+	bytes      int
+	hasRecords bool
 	// failed is why no more of it is passed on.
 	failed error
 }
@@ -67,7 +69,7 @@ type response struct {
 func (acc *account) passes(token, reply []byte, m *wire.Message, isRecord bool) bool {
 	a, r := acc.api, acc.responses[string(token)]
 	if r == nil {
-		if r = (&response{readID: parseReadID(token)}); isRecord {
+		if r = (&response{readID: parseReadID(token), hasRecords: isRecord}); isRecord {
 			r.failed = acc.checkQuota(reply, m)
 			acc.remember(token, r)
 		}
@@ -82,8 +84,8 @@ func (acc *account) passes(token, reply []byte, m *wire.Message, isRecord bool) 
 		return r.failed == nil
 	}
 	delete(acc.responses, string(token))
-	if r.source != 0 {
-		a.fetches.end(acc, r)
+	if r.source != 0 && a.fetches.end(r) {
+		return false
 	}
 	if r.failed != nil {
 		acc.sendError(reply, protocol.StatusEnd, r.failed)
@@ -94,8 +96,8 @@ func (acc *account) passes(token, reply []byte, m *wire.Message, isRecord bool) 
 func (acc *account) remember(token []byte, r *response) {
 	if acc.responses == nil {
 		acc.responses = map[string]*response{}
-	} else if len(acc.responses) >= maxResponses {
-		maps.DeleteFunc(acc.responses, func(_ string, r *response) bool { return r.failed == nil })
+	} else if len(acc.responses)%pruneEvery == pruneEvery-1 {
+		maps.DeleteFunc(acc.responses, func(_ string, old *response) bool { return old.failed == nil && old.number+maxResponses < r.number })
 	}
 	acc.responses[string(token)] = r
 }

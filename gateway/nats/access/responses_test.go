@@ -1,9 +1,11 @@
 package access
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,12 +26,17 @@ type serving struct {
 	leader *wire.Conn
 	// replies has the reply subjects of the reads that the API has passed on.
 	replies chan string
+	// waits counts those that may wait for records.
+	waits atomic.Int64
 }
 
 func newServing(t *testing.T) *serving {
 	w := &serving{replies: make(chan string, 100)}
 	w.tailing = newTailing(t, func(o *Options) {
-		o.Fetch = func(m *wire.Message) { w.replies <- string(m.Reply) }
+		o.Fetch = func(m *wire.Message) {
+			w.waits.Add(int64(bytes.Count(m.Payload, []byte(`"wait_ms"`))))
+			w.replies <- string(m.Reply)
+		}
 		o.Group = func(_ *groups.Caller, m *wire.Message) { o.Fetch(m) }
 	})
 	var err error
@@ -40,9 +47,11 @@ func newServing(t *testing.T) *serving {
 }
 
 // read sends a request, and returns when the API has handled it.
-func (w *serving) read(subject string) *nats.Subscription {
+func (w *serving) read(subject string) *nats.Subscription { return w.request(subject, "{}") }
+
+func (w *serving) request(subject, body string) *nats.Subscription {
 	sub := w.subscribe(nats.NewInbox())
-	w.must(w.client.PublishRequest(subject, sub.Subject, []byte("{}")))
+	w.must(w.client.PublishRequest(subject, sub.Subject, []byte(body)))
 	w.settle()
 	return sub
 }
@@ -150,9 +159,27 @@ func TestOnlyFetchesWithLargeResponsesTakeTurns(t *testing.T) {
 	w.clock.Advance(lapseInterval)
 	wantPassed("while records arrive", 0)
 	w.clock.Advance(lapseInterval)
-	wantPassed("when the admitted fetches wait for records", 3)
+	wantPassed("when the admitted fetches get no response", 3)
 	stopped := make(chan struct{})
 	w.api.Flush(func() { close(stopped) })
 	<-stopped
 	wantPassed("in a stop", 1)
+}
+
+func TestFetchesThatWaitForRecordsHoldUpNoOthers(t *testing.T) {
+	w := newServing(t)
+	const readers = 5
+	var subs []*nats.Subscription
+	for p := range int32(readers) {
+		subs = append(subs, w.request(protocol.FetchSubject("t", p), `{"offset":0,"max_bytes":4194304,"wait_ms":5000}`))
+		if got := w.waits.Load(); got != int64(p) || len(w.replies) != 1 {
+			t.Fatalf("got %d new fetches at the leaders, and %d that wait, want 1 and %d", len(w.replies), got, p)
+		}
+		w.status(<-w.replies)
+		if reply := <-w.replies; p == readers-1 {
+			w.record(reply, "new")
+			w.status(reply)
+		}
+	}
+	w.wantResponse(subs[readers-1], "new", "status")
 }

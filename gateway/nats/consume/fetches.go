@@ -44,7 +44,7 @@ func SetFetchHeader(m *wire.Message, header []byte) error {
 		return nil
 	}
 	var q model.FetchRequest
-	if err := readFetch(m.Payload, &q); err != nil {
+	if err := ReadFetch(m.Payload, &q); err != nil {
 		return err
 	}
 	m.Payload, _ = json.Marshal(q) // it has nothing that could fail

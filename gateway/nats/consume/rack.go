@@ -46,7 +46,7 @@ func (c *Consumers) fetchInRack(at protocol.Address, m *wire.Message) bool {
 		return false
 	}
 	q := c.newFetch(m)
-	if readFetch(m.Payload, &q.FetchRequest) != nil || q.TopicID != (msg.TopicID{}) && q.TopicID != topic.ID {
+	if ReadFetch(m.Payload, &q.FetchRequest) != nil || q.TopicID != (msg.TopicID{}) && q.TopicID != topic.ID {
 		return false
 	}
 	_, hasFollower := c.o.Broker.Reader().Follower(id)

@@ -238,7 +238,7 @@ func (r *reader) receiveFetch(m *wire.Message) {
 	if !isReplySubject(q.reply) {
 		return
 	}
-	if err := readFetch(m.Payload, &q.FetchRequest); err != nil {
+	if err := ReadFetch(m.Payload, &q.FetchRequest); err != nil {
 		q.fail(err)
 		return
 	}
@@ -283,9 +283,9 @@ func (r *reader) successor() *reader {
 	return r.c.localReader(r.id)
 }
 
-// readFetch parses and validates a fetch. Since waiting fetches are kept in memory, it accepts no arbitrarily long
+// ReadFetch parses and validates a fetch. Since waiting fetches are kept in memory, it accepts no arbitrarily long
 // strings.
-func readFetch(text []byte, q *model.FetchRequest) error {
+func ReadFetch(text []byte, q *model.FetchRequest) error {
 	if err := payload.Decode(text, q); err != nil {
 		return msg.Errorf(kerr.InvalidRequest, "fetching: the payload is not the JSON that it should be: %v", err)
 	}

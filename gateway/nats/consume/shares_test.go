@@ -75,7 +75,7 @@ func TestResponseLargerThanAMessageIsAnError(t *testing.T) {
 func TestWaitingFetchKeepsNoTextOfItsStart(t *testing.T) {
 	w := newTestNode(t)
 	q := &fetchRequest{reply: w.inbox().Subject, conn: w.api.conn}
-	if err := readFetch([]byte(`{"offset":0,"from":"up to a MiB","wait_ms":60000}`), &q.FetchRequest); err != nil {
+	if err := ReadFetch([]byte(`{"offset":0,"from":"up to a MiB","wait_ms":60000}`), &q.FetchRequest); err != nil {
 		t.Fatal(err)
 	}
 	w.api.localReader(msg.TopicPartition{Topic: testTopic}).enqueue(q)
