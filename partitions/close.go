@@ -45,7 +45,7 @@ func (r *replicaActor) Stopped(c *actors.Context) {
 func (r *replicaActor) save() error {
 	hs := r.core.HardState()
 	r.log.SyncLater(&hs)
-	index, state, err := r.core.StateToSave(true)
+	index, state, err := r.core.StateToSave()
 	if err == nil && state != nil {
 		r.log.SaveState(index, state, nil)
 	}

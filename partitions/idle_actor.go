@@ -169,7 +169,7 @@ func (r *replicaActor) closedLog(c *actors.Context) *wal.ClosedLog {
 
 // becomeIdle closes the log, and hands everything else over to the idle partition.
 func (r *replicaActor) becomeIdle(c *actors.Context) {
-	if index, state, err := r.core.StateToSave(false); err != nil {
+	if index, state, err := r.core.StateToSave(); err != nil {
 		c.Log().Warn().Err(err).Msg("the partition's state could not be saved; it is read from the log again")
 	} else if state != nil {
 		r.log.SaveState(index, state, nil)

@@ -498,6 +498,26 @@ func TestPartitionWithoutItsBeginningIsNotIdle(t *testing.T) {
 	}
 }
 
+// Otherwise a partition that is opened once a night would never forget a producer.
+func TestOpeningAnIdlePartitionDoesNotRenewItsProducers(t *testing.T) {
+	const expiry = 300 * time.Millisecond
+	for when, idleAfter := range map[string]time.Duration{"after": shortly, "before": 2 * expiry} {
+		n := startIdlingNode(t, t.TempDir(), idleAfter)
+		defer n.stop()
+		n.host.o.ProducerExpiry = expiry
+		p := n.lead(0)
+		if a := appendTo(p, replicatest.Batch(1, 0, 0, 1, 1)); a.Err != nil {
+			t.Fatal(a.Err)
+		}
+		n.awaitIdle(p)
+		time.Sleep(expiry)
+		// Only a producer that is forgotten may continue with any sequence number.
+		if a := appendTo(p, replicatest.Batch(1, 0, 7, 1, 1)); a.Err != nil {
+			t.Errorf("a producer that has expired %s the log was closed: got %v, want no error", when, a.Err)
+		}
+	}
+}
+
 // Run it with -race.
 func TestProducersAreListedWhileRetentionForgetsThem(t *testing.T) {
 	n := startIdlingNode(t, t.TempDir(), time.Hour)

@@ -26,6 +26,7 @@ type producers struct {
 	idle, open producerList
 	pending    map[int64]*pendingProducer
 	spare      []*pendingProducer // removed from pending, for reuse
+	unsaved    bool               // a batch or marker was settled after the state was last saved
 
 	expiry     int64 // milliseconds after which an idle producer is forgotten (producer.id.expiration.ms)
 	maxSettled int   // limit of len(settled): the producer that has been idle for the longest is forgotten first
@@ -244,7 +245,7 @@ func (t *producers) put(p *producer) {
 // settleAt completes a change of a producer's settled state by the frame at index. was is the state of its transaction
 // before that.
 func (t *producers) settleAt(p *producer, was transactionState, index uint64, now int64) {
-	p.settledAt = now
+	p.settledAt, t.unsaved = now, true
 	switch {
 	case was != openTransaction:
 		t.idle.remove(p)

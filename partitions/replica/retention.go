@@ -98,6 +98,7 @@ func (c *Core) save(out *Ready, now time.Time) error {
 	u := &c.maintenance
 	u.saveNow, u.unsavedBytes, u.savedAt = false, 0, now
 	u.savingIndex, u.savingLogStart = c.applied, c.logStart
+	c.producers.unsaved = false
 	return nil
 }
 
@@ -160,11 +161,10 @@ func (c *Core) savedState() ([]byte, error) {
 
 // StateToSave returns the state to save when the replica is closed, or nil if recovery can do without it. Saving takes
 // two syncs, and a node that stops may close ten thousand replicas with little in them. With idempotent producers, the
-// state is needed: only it records how long each of them has been idle. If the replica is closed because it is not used,
-// they count from the next opening on.
-func (c *Core) StateToSave(stops bool) (index uint64, state []byte, err error) {
+// state is needed: only it records how long each of them has been idle. A replay would renew them, also those that have expired.
+func (c *Core) StateToSave() (index uint64, state []byte, err error) {
 	u := &c.maintenance
-	little := u.unsavedBytes == 0 || u.unsavedBytes < minReplayBytes && (!stops || len(c.producers.settled) == 0)
+	little := u.unsavedBytes == 0 || u.unsavedBytes < minReplayBytes && !c.producers.unsaved
 	if little && !u.saveNow || c.applied == 0 {
 		return 0, nil, nil
 	}
