@@ -32,6 +32,7 @@ type cleaningPass struct {
 	partition *hosted
 
 	pass    *compaction.Pass
+	began   time.Time
 	indexed bool // the keys are known, and groups are being rewritten
 	groups  []compaction.Group
 	file    *wal.Replacement // of the first group, or nil
@@ -74,7 +75,7 @@ func (s *cleaningPass) Started(c *actors.Context) error {
 		s.partition = p.(*hosted)
 	}
 	s.options.MapBytes, s.options.Memory = s.mapBytes, s.host.o.newMemory()
-	s.pass = compaction.NewPass(s.plan, s.options)
+	s.pass, s.began = compaction.NewPass(s.plan, s.options), c.Now()
 	s.next, s.stop = iter.Pull2(s.reader.Frames(s.plan.From, s.plan.To))
 	return c.Self().Post(nextStep{})
 }
@@ -108,6 +109,7 @@ func (s *cleaningPass) step(c *actors.Context) {
 	if !s.indexed {
 		bytes, end, err = s.index()
 	} else {
+		s.pass.SetElapsed(c.Now().Sub(s.began))
 		bytes, end, err = s.rewrite()
 	}
 	switch {

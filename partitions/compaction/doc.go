@@ -51,7 +51,8 @@
 //
 // The first pass that covers a tombstone sets a delete horizon in the header of its batch (KIP-534). Passes after that
 // time, which is delete.retention.ms later, remove the tombstone. So a consumer that has read an older record has that
-// long to read the tombstone. The marker of a transaction gets its horizon once no batches of the transaction are left.
+// long to read the tombstone. The marker of a transaction gets its horizon from the pass that removes the last batch
+// of the transaction.
 //
 // Some batches stay without their records: the last one of each active producer, since it has the producer's last sequence
 // number, and the last one of the log, since a consumer's position could not reach the end without it. If such a batch is a
@@ -66,6 +67,8 @@
 // # Differences from Kafka
 //
 //   - A marker is never emptied.
+//   - A marker gets its delete horizon one pass earlier. Until it goes, it counts as clean and postpones the next pass, so with three
+//     passes a log of tiny transactions would grow for ever.
 //   - A segment in which nothing changes is not written again.
 //   - A tombstone gets its delete horizon only from a pass that covers it. Kafka's cleaner also sets it behind the end of
 //     a full key map, where older records of the key remain.

@@ -90,8 +90,15 @@ func (h *history) visit(t testing.TB, visit func(record.Batch)) {
 func (h *history) checkCompacted(t testing.TB, ends map[int64]ProducerEnd) {
 	t.Helper()
 	end, found := h.log.Compacted(), map[int64]bool{}
-	last := h.last(0, end)
+	last, unmarked := h.last(0, end), map[int64]bool{}
 	h.visit(t, func(b record.Batch) {
+		_, expires := b.DeleteHorizon()
+		if b.Control() && b.LastOffset() < end && expires == unmarked[b.ProducerID()] {
+			t.Fatalf("the marker at offset %d: got a delete horizon: %t, want one if and only if no batch is left", b.BaseOffset(), expires)
+		}
+		if b.Transactional() {
+			unmarked[b.ProducerID()] = !b.Control()
+		}
 		if e := ends[b.ProducerID()]; b.LastOffset() == e.LastOffset {
 			found[b.ProducerID()] = true
 		}

@@ -41,6 +41,7 @@ type Pass struct {
 	partial bool // overwritten records may remain before end
 	txns    *transactions
 	frame   wal.Frame // the last rewritten one
+	elapsed time.Duration
 }
 
 // NewPass starts a pass.
@@ -123,6 +124,10 @@ func (p *Pass) Skip() {
 	p.txns.incomplete = true
 }
 
+// SetElapsed tells the pass how long it has run. New delete horizons count from then, so that a slow pass does not use up the time for
+// which a marker outlasts its last record.
+func (p *Pass) SetElapsed(d time.Duration) { p.elapsed = d }
+
 // Partial reports whether the pass was resumed or has skipped a group. The log then must not count as compacted up to End.
 func (p *Pass) Partial() bool { return p.partial }
 
@@ -204,9 +209,10 @@ func (p *Pass) rewriteBatch(b record.Batch, out *[]byte) (same bool, err error) 
 	if kept == 0 && !p.staysEmpty(b) {
 		return false, nil
 	}
+	p.txns.keepBatch(b)
 	newHorizon := int64(0)
 	if deletable && kept > 0 && !hasHorizon && b.LastOffset() < p.end && !p.options.Now.IsZero() {
-		newHorizon = max(p.options.Now.Add(p.plan.config.DeleteRetention).UnixMilli(), 1)
+		newHorizon = max(p.options.Now.Add(p.elapsed).Add(p.plan.config.DeleteRetention).UnixMilli(), 1)
 	}
 	if kept == int(b.Count()) && newHorizon == 0 {
 		*out = append(*out, b...)

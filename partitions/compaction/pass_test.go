@@ -18,6 +18,8 @@ type scenario struct {
 	now     int64 // milliseconds
 	from    int64
 	options Options
+	// duration is how long a pass takes.
+	duration time.Duration
 }
 
 func newScenario(t *testing.T) *scenario {
@@ -81,6 +83,7 @@ func (s *scenario) compact() {
 		}
 	}
 	pass.Groups()
+	pass.SetElapsed(s.duration)
 	var left []wal.Frame
 	for _, f := range s.frames {
 		f, err := pass.Rewrite(f)
@@ -223,15 +226,38 @@ func TestMarkerStaysUntilItsTransactionIsGone(t *testing.T) {
 	s.compact()
 	s.expect("0: a=1", "1: commit", "2: c=1")
 	s.write(nil, "a=2")
-	s.compact() // removes the record
+	s.duration = 3 * time.Second
+	s.compact() // removes the record, and begins the retention of the marker
 	s.expect("1: commit", "2: c=1", "3: a=2")
-	s.compact() // begins the retention of the marker
-	s.now += 999
+	s.now += 3999
 	s.compact()
 	s.expect("1: commit", "2: c=1", "3: a=2")
 	s.now++
 	s.compact()
 	s.expect("2: c=1", "3: a=2")
+}
+
+func TestLogOfTinyTransactionsDoesNotGrow(t *testing.T) {
+	s := newScenario(t)
+	size := func() (n int) {
+		for _, f := range s.frames {
+			n += len(f)
+		}
+		return n
+	}
+	var sizes []int
+	for sequence := int32(0); len(sizes) < 20; {
+		for clean := size(); size() <= max(2*clean, 10_000); sequence++ { // the default of min.cleanable.dirty.ratio
+			s.write(inTransaction(7, sequence), "a=1")
+			s.end(7, true)
+		}
+		s.now += 1000
+		s.compact()
+		sizes = append(sizes, size())
+	}
+	if got, want := sizes[len(sizes)-1], sizes[0]; got > want {
+		t.Errorf("got %d bytes after the last pass, want at most the %d after the first; all sizes: %v", got, want, sizes)
+	}
 }
 
 // Without its last marker, the group coordinator would accept epochs of a producer that the log refuses.
@@ -245,8 +271,7 @@ func TestLastMarkerOfActiveProducerStays(t *testing.T) {
 			s.end(7, true)
 			s.write(nil, "c=1")
 			s.options.Producers = map[int64]ProducerEnd{7: {LastOffset: end}}
-			s.compact() // removes the record
-			s.compact() // begins the retention of the marker
+			s.compact() // removes the record, and begins the retention of the marker
 			s.now += 1000
 			s.compact()
 			s.expect("1: a=2", "2: b=1", "3: commit", "4: c=1")

@@ -14,13 +14,15 @@ type transactions struct {
 	later   []wal.AbortedTransaction         // those that begin after the last batch, by their first offset
 	aborted map[int64]wal.AbortedTransaction // the current ones, by producer
 	read    map[int64]bool                   // producers with batches in their current transaction
+	left    map[int64]bool                   // those of them with a batch that stays
 	kept    []wal.AbortedTransaction         // those with batches whose markers were read
 	// incomplete is set if batches were skipped, so that no transaction is known to have none left.
 	incomplete bool
 }
 
 func newTransactions(aborted []wal.AbortedTransaction) *transactions {
-	t := &transactions{later: slices.Clone(aborted), aborted: map[int64]wal.AbortedTransaction{}, read: map[int64]bool{}}
+	t := &transactions{later: slices.Clone(aborted), aborted: map[int64]wal.AbortedTransaction{}, read: map[int64]bool{},
+		left: map[int64]bool{}}
 	slices.SortFunc(t.later, func(a, b wal.AbortedTransaction) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	return t
 }
@@ -46,15 +48,24 @@ func (t *transactions) readBatch(b record.Batch) (aborted bool) {
 	return aborted
 }
 
-// readMarker reads a marker, and reports whether no batches of its transaction are left.
+// keepBatch notes that the batch that was read last stays, with or without records.
+func (t *transactions) keepBatch(b record.Batch) {
+	if b.Transactional() && !b.Control() {
+		t.left[b.ProducerID()] = true
+	}
+}
+
+// readMarker reads a marker, and reports whether no batches of its transaction are left after this pass. An aborted transaction stays
+// listed until a later pass, for the readers of the segments that this one replaces.
 func (t *transactions) readMarker(b record.Batch) (empty bool) {
 	t.beginUpTo(b)
 	id := b.ProducerID()
-	empty = !t.read[id] && !t.incomplete
-	if a, ok := t.aborted[id]; ok && !empty {
+	empty = !t.left[id] && !t.incomplete
+	if a, ok := t.aborted[id]; ok && (t.read[id] || t.incomplete) {
 		t.kept = append(t.kept, a)
 	}
 	delete(t.read, id)
+	delete(t.left, id)
 	delete(t.aborted, id)
 	return empty
 }
