@@ -66,16 +66,23 @@ type namedBacklog struct {
 	topic string
 }
 
-// shareSeries puts the backlogs first that keep their names. Abandoned groups have the largest lags, so those in use precede them. The
-// topic tells the team, since tools invent the names of groups.
+// shareSeries puts the backlogs first that keep their names. Abandoned groups have the largest lags, so those in use precede them, and
+// then those that have stopped most recently, which an alert should name. The topic tells the team, since tools invent the names of groups.
 func (s *namedScrape) shareSeries(all []namedBacklog) {
 	if len(all) <= s.limit {
 		return
 	}
-	slices.SortFunc(all, func(a, b namedBacklog) int {
+	byLag := func(a, b namedBacklog) int {
 		return cmp.Or(cmp.Compare(b.Records, a.Records), strings.Compare(a.Group, b.Group), strings.Compare(a.topic, b.topic))
-	})
-	budget.TakeTurns(all, func(b namedBacklog) string { return b.topic }, func(b namedBacklog) bool { return b.Members+b.Locked > 0 })
+	}
+	topic := func(b namedBacklog) string { return b.topic }
+	isStopped := func(b namedBacklog) bool { return b.Members+b.Locked == 0 }
+	slices.SortFunc(all, byLag)
+	budget.TakeTurns(all, topic, func(b namedBacklog) bool { return !isStopped(b) })
+	if first := slices.IndexFunc(all, isStopped); first >= 0 {
+		slices.SortFunc(all[first:], func(a, b namedBacklog) int { return cmp.Or(b.Used.Compare(a.Used), byLag(a, b)) })
+		budget.TakeTurns(all[first:], topic, func(b namedBacklog) bool { return !b.Abandoned() })
+	}
 }
 
 func (s *namedScrape) collectBacklogs(to chan<- prometheus.Metric, all []group.Backlog) {

@@ -137,9 +137,9 @@ func TestSeriesAreBoundedAndEndWithTheirTopic(t *testing.T) {
 	s.lagBehind("b", 2)
 	s.await("ops", "topic_in_records_total", otherTopics+"2", `{topic="a"} 3`)
 	s.await("ops", "topic_size_bytes", otherTopics+`[1-9]\d*`, `{topic="a"} [1-9]\d*`)
-	s.commit(`x"} 1`, "a")
-	s.commit("y\n", "b")
-	s.commit("z", "b")
+	for _, c := range [][2]string{{"z", "b"}, {"y\n", "b"}, {`x"} 1`, "a"}} { // the last to stop is named
+		s.commit(c[0], c[1])
+	}
 	s.await("ops", "group_lag_records", otherGroups+"4", `{group="x\\"} 1",topic="a"} 3`)
 	s.await("ops", "group_members", `{group="\(other\)"} 0`, `{group="x\\"} 1"} 0`)
 	s.must(s.admin.DeleteTopic(t.Context(), "a"))

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -57,6 +58,19 @@ func TestAbandonedGroupsDisplaceNoSeriesOfAnotherTeam(t *testing.T) {
 	}
 	(&namedScrape{limit: 3}).shareSeries(all)
 	if got, want := all[0].Group+" "+all[1].Group+" "+all[2].Group, "running old-1 crashed"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestGroupsThatHaveJustStoppedKeepTheirSeries(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	stopped := func(name, topic string, lag int64, ago time.Duration) namedBacklog {
+		return namedBacklog{&group.Backlog{Group: name, Records: lag, Measured: now, Used: now.Add(-ago)}, topic}
+	}
+	all := []namedBacklog{stopped("old-1", "hr.x", 900, 48*time.Hour), stopped("old-2", "shop.orders", 800, 48*time.Hour),
+		stopped("earlier", "shop.orders", 700, time.Hour), stopped("crashed", "shop.orders", 5, time.Minute)}
+	(&namedScrape{limit: 2}).shareSeries(all)
+	if got, want := all[0].Group+" "+all[1].Group, "crashed earlier"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

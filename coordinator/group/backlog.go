@@ -25,7 +25,12 @@ type Backlog struct {
 	Waiting, Locked, Dead int64
 	// Members and Epoch are those of the whole group. Each rebalance raises the epoch, which a classic group calls its generation.
 	Members, Epoch int64
+	// Used is when the group last committed for the topic, or when this coordinator last saw it with members or workers.
+	Used time.Time
 }
+
+// Abandoned reports whether the group had been unused for long when it was measured.
+func (b *Backlog) Abandoned() bool { return b.Measured.Sub(b.Used) >= abandonedAfter }
 
 // UnknownAge is less than every other Age.
 const UnknownAge time.Duration = -1
@@ -86,6 +91,10 @@ func (c *core) measureBacklog(g *group, t *metadata.Topic, logs topicLogs) {
 	positions := g.kind.positions(g)[t.Name]
 	b.Measured, b.Records = c.now, logs.lag(positions)
 	b.Members, b.Epoch = int64(g.kind.size()), int64(g.kind.currentEpoch())
+	if !g.kind.empty() {
+		g.lastSeenInUse = c.now
+	}
+	b.Used = g.lastSeenInUse
 	standsAt := func(n int32, offset int64) {
 		at := msg.LogOffset{ID: msg.TopicPartition{Topic: t.ID, Partition: n}, Offset: max(offset, logs.starts[n])}
 		b.next = append(b.next, all.timestampAt(at, logs.ends[n], c.lags.began))
@@ -99,6 +108,7 @@ func (c *core) measureBacklog(g *group, t *metadata.Topic, logs topicLogs) {
 			continue
 		}
 		b.Lost += positions[n].lost().recentAt(c.now)
+		b.Used = latest(b.Used, time.UnixMilli(positions[n].committed))
 		first := positions[n].offset
 		lag := msg.Lag(first, logs.starts[n], logs.ends[n])
 		if isShare {

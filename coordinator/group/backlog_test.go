@@ -133,3 +133,21 @@ func TestJobsOfASilentOwnerCountAsWaiting(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupIsAbandonedADayAfterItsLastCommitOrWorker(t *testing.T) {
+	s := newBacklogTest(t, 1)
+	s.ends[0] = 7
+	s.commit("a", 7)
+	shareTest{s.coreTest}.load(0)
+	s.now = s.now.Add(abandonedAfter - time.Minute)
+	shareTest{s.coreTest}.must(&msg.SaveShares{Group: "g", Workers: msg.ShareWorkers{Node: 1, Count: 1}})
+	for _, want := range [][2]bool{{false, false}, {true, false}} {
+		s.core.lags.due = s.now
+		s.round(0, "a 0 0s", "g 0 0s")
+		report := *s.core.lags.backlogs.report
+		if got := [2]bool{report[0].Abandoned(), report[1].Abandoned()}; got != want {
+			t.Errorf("got abandoned: %v for the group that has committed and the one with a later worker, want %v", got, want)
+		}
+		s.now = s.now.Add(time.Hour)
+	}
+}

@@ -18,6 +18,8 @@ type group struct {
 	usage   usage
 	// lags holds the lags of the last hour.
 	lags lagHistory
+	// lastSeenInUse is the last round of the lags in which the group had members or workers.
+	lastSeenInUse time.Time
 	// commitRates holds the commit rates of the partitions that were committed since this coordinator took over.
 	commitRates map[namedPartition]commitRate
 	// nextAlarm is when the core checks the group's deadlines, which is no later than the first of them. It is zero if
