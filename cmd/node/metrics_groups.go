@@ -58,7 +58,8 @@ var membershipMetrics = metrics[group.Backlog]{
 }
 
 var groupLostDesc = newDesc("group", "lost_records",
-	"Offsets that retention deleted before a consumer or streams group had committed them, until an hour after the last loss.",
+	"Lower bound of the offsets that retention deleted before a consumer or streams group had committed them, until an hour after the "+
+		"last loss.",
 	"group", "topic")
 
 type namedBacklog struct {
