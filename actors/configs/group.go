@@ -27,7 +27,7 @@ var groupKeys = []*Key{
 		Effect:  assignedAtOnce,
 	},
 	{
-		Name: "share.auto.offset.reset", Type: String, Default: is("latest"), allowed: offsetReset,
+		Name: ShareOffsetReset, Type: String, Default: is("latest"), allowed: offsetReset,
 		Doc: "Where a share group starts in a partition that it has never read: latest, earliest, or by_duration: with an ISO 8601 " +
 			"duration before the present time.",
 	},

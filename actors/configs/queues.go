@@ -11,6 +11,7 @@ import (
 
 // The names of the configs for dead letters (KIP-1191): of a group, of the topic that takes them, and of the broker.
 const (
+	ShareOffsetReset   = "share.auto.offset.reset"
 	DeadLetterTopic    = "errors.deadletterqueue.topic.name"
 	DeadLetterCopies   = "errors.deadletterqueue.copy.record.enable"
 	AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
@@ -123,13 +124,13 @@ func (n Node) ShareGroup(d Dynamic, id string) ShareGroup {
 		DeliveryLimit: number("share.delivery.count.limit"), Ordered: text("share.ordering") == "key",
 		Renews:        strings.EqualFold(text("share.renew.acknowledge.enable"), "true"),
 		CopiesRecords: strings.EqualFold(text(DeadLetterCopies), "true"),
-		Earliest:      text("share.auto.offset.reset") == "earliest", DeadLetters: text(DeadLetterTopic),
+		Earliest:      text(ShareOffsetReset) == "earliest", DeadLetters: text(DeadLetterTopic),
 		DeadLetterPrincipal: text(DeadLetterPrincipal),
 	}
 	if text("share.isolation.level") == "read_committed" {
 		g.Isolation = msg.ReadCommitted
 	}
-	if back, found := strings.CutPrefix(text("share.auto.offset.reset"), "by_duration:"); found {
+	if back, found := strings.CutPrefix(text(ShareOffsetReset), "by_duration:"); found {
 		g.Back, _ = ParseISODuration(back) // offsetReset has checked it
 	}
 	return g

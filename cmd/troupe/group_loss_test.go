@@ -1,6 +1,8 @@
 package main
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -8,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -49,6 +52,32 @@ func TestRecordsThatAGroupHasLostAreShown(t *testing.T) {
 	got := test.eventuallyScrapes(`troupe_group_lost_records{group="stands",topic="logs"} 900`)
 	if strings.Contains(got, `troupe_group_lost_records{group="purge"`) {
 		t.Errorf("got %s, want no loss of the group that DeleteRecords has overtaken", got)
+	}
+}
+
+// No request reaches the group's coordinator after CreateQueue, and the group does not exist.
+func TestDeletedJobsOfAQueueFromCreateQueueAreCounted(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	kafka, operator, _ := serveNodeWith(t, func(o *node.Options) {
+		o.Static["log.retention.check.interval.ms"], o.Static["offsets.topic.num.partitions"] = "200", "50"
+	})
+	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
+	c, err := client.Connect(test.ctx, "kafka://"+kafka)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	brief := client.TopicConfig{Configs: map[string]string{"retention.ms": "1"}}
+	if err := client.CreateQueue(test.ctx, c, "emails", client.QueueConfig{Topic: brief}); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "a lost job is counted", func() bool {
+		test.want("job\n", "produce emails")
+		return regexp.MustCompile(`\ntroupe_share_lost_total [1-9]`).MatchString(test.wantHTTP("GET /metrics", ""))
+	})
+	if groups, err := c.Admin().Groups(test.ctx); err != nil || slices.Contains(groups, "emails") {
+		t.Errorf("got the groups %q and %v, want none for the queue", groups, err)
 	}
 }
 

@@ -60,5 +60,6 @@ func (c *core) deleteGroup(q *msg.DeleteGroup) error {
 		return err
 	}
 	c.forget(g)
+	delete(c.unstarted.names, g.id)
 	return nil
 }

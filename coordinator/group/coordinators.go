@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -44,12 +45,25 @@ type Coordinators struct {
 	statelog.Coordinators
 	Losses  *Losses
 	reports *backlogReports
+	// followed is the image of the last Follow.
+	followed *metadata.Image
 }
 
 // NewCoordinators returns the coordinators of a node. Follow starts them.
 func NewCoordinators(o Options, system *actors.System, logger zerolog.Logger) *Coordinators {
 	o.losses, o.reports = &Losses{}, &backlogReports{all: map[*cores][]Backlog{}}
-	return &Coordinators{statelog.Coordinators{Options: o.statelog(), System: system, Logger: logger}, o.losses, o.reports}
+	return &Coordinators{Coordinators: statelog.Coordinators{Options: o.statelog(), System: system, Logger: logger}, Losses: o.losses,
+		reports: o.reports}
+}
+
+// Follow starts and stops coordinators, and notifies them of new queues, of which no request may tell them. Options.Image must return
+// this image already, or a later one. Calls must not overlap.
+func (s *Coordinators) Follow(image *metadata.Image) {
+	s.Coordinators.Follow(image)
+	if names := findChangedQueues(cmp.Or(s.followed, image), image); len(names) > 0 {
+		s.Notify(names)
+	}
+	s.followed = image
 }
 
 // Forget notifies the coordinators of deleted topics. It must be called before this node sees another topic under one
@@ -72,7 +86,9 @@ func (o Options) statelog() statelog.Options {
 		Names: statelog.Names{Topic: msg.OffsetsTopic, Actor: msg.GroupCoordinator, Coordinator: "the group's coordinator",
 			States: "groups", Change: "what the group has agreed on"},
 		Node: o.Node, Directory: o.Directory, Image: o.Image, Send: o.send, Admit: o.admit,
-		Cores: func(started time.Time) statelog.Cores { return &cores{Options: o, started: started} },
+		Cores: func(partition int32, started time.Time) statelog.Cores {
+			return &cores{Options: o, partition: partition, started: started}
+		},
 	}
 }
 
@@ -118,6 +134,7 @@ func (o Options) send(m msg.Message, results msg.Target) {
 // cores makes the cores of one coordinator.
 type cores struct {
 	Options
+	partition int32 // of the offsets topic
 	deletions deletions
 	// started is the time from which on this coordinator is notified of deleted topics.
 	started time.Time
@@ -139,6 +156,10 @@ func (s *cores) Notify(m msg.Message, serving statelog.Core) (known bool) {
 	case deletedTopics:
 		if s.deletions.add(m); serves {
 			c.forgetTopics(s.deletions.last())
+		}
+	case changedQueues:
+		if serves {
+			c.followOwnQueues(m)
 		}
 	case accessChanged:
 		if serves {
@@ -199,4 +220,14 @@ func (c *logCore) FinishLoading(now time.Time) {
 	c.finishLoading(now)
 	c.forgetTopics(c.cores.deletions.all())
 	c.forgetMissedDeletions(c.cores.started)
+	c.followOwnQueues(c.image.Resources(msg.GroupResource))
+}
+
+func (c *logCore) followOwnQueues(names []string) {
+	offsets, exists := c.image.Topic(msg.OffsetsTopic)
+	for _, name := range names {
+		if exists && msg.GroupPartition(name, len(offsets.Partitions)) == c.cores.partition {
+			c.followQueue(name)
+		}
+	}
 }

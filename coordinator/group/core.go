@@ -46,6 +46,7 @@ type core struct {
 	patterns   patterns
 	lags       lags
 	retention  retention
+	unstarted  unstarted
 	gaps       gaps
 	// describing has the requests that wait for the ends of logs.
 	describing []shareQuestion
@@ -58,7 +59,9 @@ type core struct {
 func newCore(random randomness) *core {
 	return &core{random: random, image: metadata.Empty(), groups: map[string]*group{}, producers: map[int64]*producer{},
 		retention: retention{horizons: map[msg.TopicPartition]*horizon{}}, memberRecords: memberRecords{},
-		gaps: gaps{jumps: map[groupPartition]gap{}, awaitStarts: map[*msg.ReadLogs][]gap{}, awaitCauses: map[*msg.ReadDeletions][]gap{}}}
+		unstarted: unstarted{names: map[string]bool{}, starts: map[msg.TopicPartition]int64{}},
+		gaps: gaps{jumps: map[groupPartition]gap{}, awaitStarts: map[*msg.ReadLogs][]gap{},
+			awaitCauses: map[*msg.ReadDeletions][]gap{}}}
 }
 
 // TakeEffects returns the effects since the previous call.
@@ -178,6 +181,7 @@ func (c *core) Tick(now time.Time) {
 	c.tickRegistrations()
 	c.askAboutJumps()
 	c.tickLags()
+	c.tickUnstarted()
 	if !now.Before(c.nextExpiry) {
 		c.expireOffsets()
 		c.nextExpiry = now.Add(c.settings.expiryInterval)
@@ -195,6 +199,9 @@ func (c *core) NextDeadline() time.Time {
 		next = at
 	}
 	if at := c.gaps.deadline(c.now); !at.IsZero() && at.Before(next) {
+		next = at
+	}
+	if at := c.unstarted.due; !at.IsZero() && at.Before(next) {
 		next = at
 	}
 	if at := c.lags.deadline(); !at.IsZero() && at.Before(next) {

@@ -37,7 +37,8 @@
 //   - Mixed groups and conversion: consumer_classic.go, migrate.go.
 //   - Streams groups, which are consumer groups with tasks for partitions (the interface reconciled): streams.go, streams_tasks.go,
 //     streams_heartbeat.go, streams_response.go, streams_topology.go, streams_layout.go, assign_tasks.go, streams_admin.go.
-//   - Share groups: share.go, share_heartbeat.go, share_states.go, share_parts.go, share_retention.go, share_admin.go.
+//   - Share groups: share.go, share_heartbeat.go, share_states.go, share_parts.go, share_retention.go, share_unstarted.go,
+//     share_admin.go.
 //   - Committed offsets: offsets.go, offsets_expire.go, deleted.go, with each kind's rules in classic_offsets.go and
 //     consumer_offsets.go. Offsets in transactions: transactions.go, registrations.go, pending.go.
 //   - Administration: admin.go, classic_admin.go, consumer_admin.go. lags.go measures periodically how far each group is behind,

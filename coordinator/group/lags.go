@@ -175,9 +175,12 @@ func (c *core) receiveLogs(q *msg.ReadLogs) {
 	c.measureLags()
 }
 
-// existingTopicsRead returns those of topicsRead that exist.
+// existingTopicsRead returns those of topicsRead that exist, or the topic of a queue without a position.
 func (c *core) existingTopicsRead(g *group) (all []*metadata.Topic, assigned int) {
 	names, assigned := c.topicsRead(g)
+	if len(names) == 0 && c.unstartedTopic(g.id) != nil {
+		names = []string{g.id}
+	}
 	for _, name := range names {
 		if t, exists := c.image.Topic(name); exists {
 			all = append(all, t)

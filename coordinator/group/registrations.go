@@ -102,6 +102,7 @@ func (c *core) Receive(m msg.Message, now time.Time) {
 		c.receiveLogs(m.question)
 		c.receiveShareLogs(m.question)
 		c.receiveJumpLogs(m.question)
+		c.receiveUnstartedLogs(m.question)
 	case deletionsRead:
 		c.receiveDeletions(m.question, m.partial)
 	}

@@ -215,9 +215,12 @@ func (i *Image) Overrides(t msg.ResourceType, name string) map[string]string {
 }
 
 // Resources lists the names of the resources of a type that have overrides, sorted.
-func (i *Image) Resources(t msg.ResourceType) []string {
+func (i *Image) Resources(t msg.ResourceType) []string { return i.ChangedResources(t, &Image{}) }
+
+// ChangedResources lists the names of the resources of a type whose overrides may differ from those in an earlier image, sorted.
+func (i *Image) ChangedResources(t msg.ResourceType, since *Image) []string {
 	var names []string
-	for r := range i.overrides.Keys() {
+	for r := range i.overrides.ChangedSince(since.overrides) {
 		if r.Type == t {
 			names = append(names, r.Name)
 		}

@@ -119,7 +119,7 @@ func (a *actor) Appended(p *msg.Append) {
 
 // Started implements actors.Actor.
 func (a *actor) Started(c *actors.Context) error {
-	a.self, a.cores, a.limited = c.Self(), a.Cores(c.Now()), loglimit.New(*c.Log(), c.Clock())
+	a.self, a.cores, a.limited = c.Self(), a.Cores(a.ID.Partition, c.Now()), loglimit.New(*c.Log(), c.Clock())
 	return a.self.Post(logChanged)
 }
 

@@ -62,7 +62,7 @@ func (test *actorTest) options() Options {
 		Names: Names{Topic: "__words", Actor: func(int32) string { return "words" }, Coordinator: "the word's coordinator", States: "words",
 			Change: "the word"},
 		Node: 1, Directory: test.log, Image: func() *metadata.Image { return test.image },
-		Cores: func(time.Time) Cores { return test },
+		Cores: func(int32, time.Time) Cores { return test },
 		Send:  func(m msg.Message, results msg.Target) { test.sent = append(test.sent, sent{m, results}) },
 	}
 }

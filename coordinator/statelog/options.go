@@ -17,8 +17,8 @@ type Options struct {
 	Directory msg.Directory
 	// Image returns the cluster's image as this node knows it. It must be safe for concurrent use.
 	Image func() *metadata.Image
-	// Cores is called when the actor starts, with the time. From then on it receives notifications.
-	Cores func(started time.Time) Cores
+	// Cores is called when the actor starts, with its partition and the time. From then on it receives notifications.
+	Cores func(partition int32, started time.Time) Cores
 	// Admit returns why the log can't take the changes of a request now, or nil. The core never sees a refused request:
 	// after a refused append all state would have to be loaded again. Admit can be nil.
 	Admit func(id msg.TopicPartition, q Request) error

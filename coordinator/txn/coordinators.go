@@ -42,7 +42,7 @@ func (o Options) statelog() statelog.Options {
 		Names: statelog.Names{Topic: msg.TransactionsTopic, Actor: msg.TransactionCoordinator,
 			Coordinator: "the coordinator of the transactional id", States: "transactions", Change: "the state of a transaction"},
 		Node: o.Node, Directory: o.Directory, Image: o.Image, Send: o.send,
-		Cores: func(time.Time) statelog.Cores {
+		Cores: func(int32, time.Time) statelog.Cores {
 			return statelog.CoreFunc(func(epoch int32, _ time.Time) statelog.Core { return &nodeCore{core: newCore(epoch), options: o} })
 		},
 	}
