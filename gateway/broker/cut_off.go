@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"iter"
 	"slices"
 	"time"
 
@@ -47,6 +48,34 @@ func (b *Broker) ReachesLeader(topic string, partition int32) bool {
 		}
 	}
 	return false
+}
+
+// IsInMinority reports whether this node is cut off, and reaches the leaders of fewer than half of some partitions, given by topic and
+// number. Another node is then likely to serve more of them. Being cut off does not show that: all nodes are when the controller's voters
+// are lost.
+func (b *Broker) IsInMinority(partitions iter.Seq2[string, int32]) bool {
+	if !b.IsCutOff() {
+		return false
+	}
+	all, reached := 0, 0
+	for topic, partition := range partitions {
+		all++
+		if b.ReachesLeader(topic, partition) {
+			reached++
+		}
+	}
+	return 2*reached < all
+}
+
+// AllPartitions yields the topic and the number of each partition of the cluster.
+func (b *Broker) AllPartitions(yield func(string, int32) bool) {
+	for _, t := range b.o.Image().Topics() {
+		for p := range int32(len(t.Partitions)) {
+			if !yield(t.Name, p) {
+				return
+			}
+		}
+	}
 }
 
 // ReachesCoordinator is ReachesLeader for the coordinator of a group.

@@ -79,6 +79,15 @@ func (o *Options) checkCutOff() error {
 	return nil
 }
 
+// checkMinority fails at a node that is cut off from most partitions. Unlike checkCutOff, it passes where only the controller is lost.
+func (o *Options) checkMinority() error {
+	if b := o.Broker(); b != nil && b.IsInMinority(b.AllPartitions) {
+		return errors.New("the node reaches no controller, and the leaders of fewer than half of the partitions: check the other nodes " +
+			"and the network")
+	}
+	return nil
+}
+
 // condition returns what the parameters of /readyz select. They are parameters and not routes so that a probe also works with a node
 // of release 28375a93, which ignores all but replicas.
 func (o *Options) condition(query url.Values) (func() error, error) {
@@ -95,10 +104,12 @@ func (o *Options) condition(query url.Values) (func() error, error) {
 	if query.Has("warnings") && (query.Get("warnings") != "stop" || scope != "cluster") {
 		return nil, fmt.Errorf("warnings=%q: want stop, and scope=cluster", query.Get("warnings"))
 	}
-	if query.Has("cut-off") {
-		if query.Get("cut-off") != "unready" || scope != "node" || replicas != "" {
-			return nil, fmt.Errorf("cut-off=%q: want unready, and scope=node without replicas", query.Get("cut-off"))
+	for _, name := range []string{"cut-off", "minority"} {
+		if query.Has(name) && (query.Get(name) != "unready" || scope != "node" || replicas != "") {
+			return nil, fmt.Errorf("%s=%q: want unready, and scope=node without replicas", name, query.Get(name))
 		}
+	}
+	if query.Has("cut-off") {
 		return func() error { return cmp.Or(o.Serves(), o.checkCutOff()) }, nil
 	}
 	if query.Has("max-link-wait") {
@@ -110,6 +121,8 @@ func (o *Options) condition(query url.Values) (func() error, error) {
 		return func() error { return cmp.Or(o.CaughtUp(), o.Linked(maxWait)) }, nil
 	}
 	switch {
+	case query.Has("minority"):
+		return func() error { return cmp.Or(o.Serves(), o.checkMinority()) }, nil
 	case scope == "" && replicas == "":
 		return o.Ready, nil
 	case scope == "":

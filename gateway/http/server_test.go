@@ -77,6 +77,7 @@ func TestWhatThereIsToAskFor(t *testing.T) {
 		{"a negative wait", Options{}, "GET", startup + "-1s", 400, "want a duration"},
 		{"a wait in a readiness probe", Options{}, "GET", "/readyz?scope=node&max-link-wait=1m", 400, "and scope=node&replicas=in-sync"},
 		{"an unknown response to a cut", Options{}, "GET", "/readyz?scope=node&cut-off=1", 400, "want unready"},
+		{"a minority without the scope", Options{}, "GET", "/readyz?minority=unready", 400, "and scope=node"},
 		{"a cut without the scope", Options{}, "GET", "/readyz?cut-off=unready", 400, "and scope=node"},
 		{"unknown warnings", Options{}, "GET", "/readyz?scope=cluster&warnings=all", 400, "want stop"},
 		{"warnings about one node", Options{}, "GET", "/readyz?warnings=stop", 400, "and scope=cluster"},

@@ -118,3 +118,31 @@ func TestCutOffNodeEndsOnlyStreamsThatItCanServeNothingAndStaysReady(t *testing.
 		wantProbes(http.StatusOK, http.StatusOK)
 	})
 }
+
+func TestCutOffNodeIsUnreadyOnlyIfItReachesFewerThanHalfOfThePartitions(t *testing.T) {
+	for own, want := range map[int]int{1: http.StatusServiceUnavailable, 2: http.StatusOK} {
+		runOnce(t, func(s *sim.Scenario) {
+			s.CreateTopic("t", 4)
+			for p := range 4 {
+				s.Cluster(func(c *sim.Cluster) { c.Move("t", p, min(1+p/own, 2)) })
+			}
+			time.Sleep(3 * time.Second)
+			s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
+			time.Sleep(5500 * time.Millisecond)
+			for node, want := range map[int]int{1: want, 3: http.StatusOK} {
+				q, _ := http.NewRequest("GET", "http://"+s.HTTPAddress(node)+"/readyz?scope=node&minority=unready", nil) // the URL is valid
+				q.Close = true
+				r, err := s.HTTPClient().Do(q)
+				if err != nil {
+					t.Error(err)
+					continue
+				}
+				r.Body.Close()
+				if r.StatusCode != want {
+					t.Errorf("node %d, while node 1 is cut off with %d of 4 partitions: got %d, want %d", node, own, r.StatusCode, want)
+				}
+			}
+			s.Cluster(func(c *sim.Cluster) { c.Heal() })
+		})
+	}
+}

@@ -172,9 +172,10 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 1000000
           # Without the scope, one partition without a leader would take all of its nodes out of the services.
+          # A pod that is cut off from most partitions leaves them. Images of release 0.8.0 and earlier ignore that parameter.
           readinessProbe:
             httpGet:
-              path: /readyz?scope=node
+              path: /readyz?scope=node&minority=unready
               port: http
             periodSeconds: 5
             timeoutSeconds: 5
