@@ -91,6 +91,7 @@ type Broker struct {
 	shares        *share.Shares
 	deletions     deletions
 	cutOffRound   atomic.Pointer[chan struct{}] // see NextCutOffRound
+	inLongCut     atomic.Bool                   // the current cut has had a round
 }
 
 // New creates a broker.

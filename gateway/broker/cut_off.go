@@ -84,6 +84,12 @@ func (b *Broker) ReachesCoordinator(group string) bool {
 	return known && b.ReachesLeader(t.Name, msg.GroupPartition(group, len(t.Partitions)))
 }
 
+// watchLongCut returns a function that reports whether a cut has outlasted an election, now or at any time since.
+func (b *Broker) watchLongCut() func() bool {
+	round, already := b.NextCutOffRound(), b.inLongCut.Load() && b.IsCutOff()
+	return func() bool { return already || round != b.NextCutOffRound() }
+}
+
 // NextCutOffRound returns a channel that is closed at the next round of WatchCutOff.
 func (b *Broker) NextCutOffRound() <-chan struct{} { return *b.cutOffRound.Load() }
 
@@ -100,8 +106,10 @@ func (b *Broker) WatchCutOff(round func()) {
 		checks++
 		if !b.IsCutOff() {
 			checks, due = 0, firstCutOffRound
+			b.inLongCut.Store(false)
 		} else if checks == due {
 			due *= 2
+			b.inLongCut.Store(true)
 			close(*b.cutOffRound.Swap(new(make(chan struct{}))))
 			round()
 		}

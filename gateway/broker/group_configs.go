@@ -47,7 +47,7 @@ func (b *Broker) AlterGroupConfigs(client *auth.Client, from auth.Connection, q 
 		}
 		return &msg.AlterConfigs{Resources: []*msg.AlteredResource{one}, By: rights.DeadLetterPrincipal(b.o.Authority, client)}
 	}
-	decide(b, author(client, from), 0, build, func(c *msg.AlterConfigs, err error) {
+	decide(b, client, from, 0, build, func(c *msg.AlterConfigs, err error) {
 		if err == nil {
 			err = c.Resources[0].Err
 		}

@@ -45,7 +45,8 @@ func (b *Broker) CreateTopics(client *auth.Client, from auth.Connection, q model
 		}
 		return c
 	}
-	b.DecideNewTopics(author(client, from), changeTimeoutOrDefault(q.TimeoutMillis), build, func(c *msg.CreateTopics, err error) {
+	timeout := changeTimeoutOrDefault(q.TimeoutMillis)
+	b.DecideNewTopics(b.author(client, from, q.TimeoutMillis), timeout, build, func(c *msg.CreateTopics, err error) {
 		if err != nil {
 			done(model.TopicResults{}, nil, err)
 			return
@@ -119,7 +120,7 @@ func (b *Broker) DeleteTopics(client *auth.Client, from auth.Connection, q model
 		}
 		return c
 	}
-	decide(b, author(client, from), q.TimeoutMillis, build, func(c *msg.DeleteTopics, err error) {
+	decide(b, client, from, q.TimeoutMillis, build, func(c *msg.DeleteTopics, err error) {
 		done(o.complete(err, func(i int) error { return c.Topics[i].Err }))
 	})
 }
@@ -142,7 +143,7 @@ func (b *Broker) CreatePartitions(client *auth.Client, from auth.Connection, q m
 		return c
 	}
 	timeout := changeTimeoutOrDefault(q.TimeoutMillis)
-	b.DecideNewPartitions(author(client, from), timeout, build, func(c *msg.CreatePartitions, err error) {
+	b.DecideNewPartitions(b.author(client, from, q.TimeoutMillis), timeout, build, func(c *msg.CreatePartitions, err error) {
 		results, err := o.complete(err, func(i int) error { return c.Topics[i].Err })
 		if err == nil {
 			results.Warning = c.Warning
@@ -202,18 +203,24 @@ func (b *Broker) AlterConfigs(client *auth.Client, from auth.Connection, q model
 		}
 		return c
 	}
-	decide(b, author(client, from), q.TimeoutMillis, build, func(c *msg.AlterConfigs, err error) {
+	decide(b, client, from, q.TimeoutMillis, build, func(c *msg.AlterConfigs, err error) {
 		done(o.complete(err, func(i int) error { return c.Resources[i].Err }))
 	})
 }
 
 // decide has the controller decide an authorized request of package model.
-func decide[Q admin.Request](b *Broker, author *auth.Client, timeoutMillis int64, build func() Q, answer func(Q, error)) {
-	admin.DecideFor(b.o.Admin, author, changeTimeoutOrDefault(timeoutMillis), build, answer)
+func decide[Q admin.Request](b *Broker, client *auth.Client, from auth.Connection, timeoutMillis int64, build func() Q,
+	answer func(Q, error)) {
+	admin.DecideFor(b.o.Admin, b.author(client, from, timeoutMillis), changeTimeoutOrDefault(timeoutMillis), build, answer)
 }
 
 // author returns who makes a change, and waits for it. The connection comes beside the client, which is nil without authentication.
-func author(client *auth.Client, from auth.Connection) *auth.Client {
+//
+// NATS libraries keep their inbox after a timeout. So a client that has not said how long it waits is only given the time of an election.
+func (b *Broker) author(client *auth.Client, from auth.Connection, timeoutMillis int64) *auth.Client {
+	if from != nil && timeoutMillis <= 0 {
+		from = &admin.UntilCutOff{Connection: from, WasCutOff: b.watchLongCut()}
+	}
 	return audit.Author(client).WithConnection(from)
 }
 

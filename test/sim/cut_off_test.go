@@ -3,9 +3,11 @@ package sim_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -145,4 +147,39 @@ func TestCutOffNodeIsUnreadyOnlyIfItReachesFewerThanHalfOfThePartitions(t *testi
 			s.Cluster(func(c *sim.Cluster) { c.Heal() })
 		})
 	}
+}
+
+// A client that has timed out keeps its inbox, and may have repeated and undone its change at another node.
+func TestChangeOverNATSOutlastsALongCutOnlyWithinItsTimeout(t *testing.T) {
+	withOwnAndFarTopic(t, func(s *sim.Scenario) {
+		conn := connectToNode(t, s, 1)
+		defer conn.Close()
+		request := func(topic, more string) *nats.Subscription {
+			inbox, err := conn.SubscribeSync(conn.NewInbox())
+			if err == nil {
+				body := fmt.Appendf(nil, `{"topics":[{"name":%q}]%s}`, topic, more)
+				err = conn.PublishRequest(protocol.AdminSubject(protocol.CreateTopics), inbox.Subject, body)
+			}
+			if err != nil {
+				t.Error(err)
+			}
+			return inbox
+		}
+		s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
+		time.Sleep(2 * time.Second)
+		early, patient := request("early", ""), request("patient", `,"timeout_ms":60000`)
+		time.Sleep(5 * time.Second)
+		late := request("late", "")
+		time.Sleep(time.Second)
+		s.Cluster(func(c *sim.Cluster) { c.Rejoin(1) })
+		const reason = "cut off from the controller"
+		for i, inbox := range []*nats.Subscription{early, late, patient} {
+			want := []string{reason, reason, `"id":`}[i]
+			if m, err := inbox.NextMsg(time.Minute); err != nil {
+				t.Errorf("request %d: got %v, want a response", i, err)
+			} else if !strings.Contains(string(m.Data), want) {
+				t.Errorf("request %d: got %s, want %s in it", i, m.Data, want)
+			}
+		}
+	})
 }

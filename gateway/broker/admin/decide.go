@@ -149,6 +149,17 @@ func decide[Q Request](c *Client, from auth.Connection, timeout time.Duration, b
 	p.try(0)
 }
 
+// UntilCutOff is the connection of a client that may give up without hanging up. Its change gets no further attempt after a long cut.
+type UntilCutOff struct {
+	auth.Connection
+	WasCutOff func() bool
+}
+
+func endedByCut(from auth.Connection) bool {
+	limited, is := from.(*UntilCutOff)
+	return is && limited.WasCutOff()
+}
+
 // DecideFor is Decide for the request of a client, whose changes go to the audit log. A nil client is the node itself.
 func DecideFor[Q Request](c *Client, client *auth.Client, timeout time.Duration, build func() Q, answer func(Q, error)) {
 	var from auth.Connection
@@ -273,6 +284,9 @@ func (p *petition[Q]) again(turn int, why error) {
 			p.fail(msg.Errorf(kerr.NotController, "this node is stopping; nothing was changed, try another node"))
 		case !missing && p.from != nil && p.from.HungUp():
 			p.fail(msg.Errorf(kerr.NotController, "the client has disconnected meanwhile; nothing was changed"))
+		case !missing && endedByCut(p.from):
+			p.fail(msg.Errorf(kerr.NotController, "this node was cut off from the controller for longer than an election, and a client "+
+				"that sends no timeout_ms may have given up by now; nothing was changed, try another node"))
 		default:
 			p.try(next)
 		}
