@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -43,11 +44,13 @@ func (a natsAdmin) changeTopic(ctx context.Context, operation, verb string, requ
 func (a natsAdmin) requestAtMostOnce(ctx context.Context, operation, verb string, request, result any) error {
 	ctx, cancel := a.backend.cfg.withTimeout(ctx)
 	defer cancel()
-	payload, err := json.Marshal(request)
-	if err != nil {
-		return fmt.Errorf("%s: %w", operation, err)
-	}
+	deadline, _ := ctx.Deadline()
 	for n := 0; ; n++ {
+		// It is rounded up, so that the caller's deadline passes first, and gives the error.
+		payload, err := json.Marshal(withTimeoutMillis(request, max(time.Until(deadline).Milliseconds(), 0)+1))
+		if err != nil {
+			return fmt.Errorf("%s: %w", operation, err)
+		}
 		m, err := a.backend.nc.RequestWithContext(ctx, protocol.AdminSubject(verb), payload)
 		switch err := linkError(ctx, err); {
 		case neverReceived(err) && a.backend.backOff(ctx, n) == nil:
@@ -62,6 +65,22 @@ func (a natsAdmin) requestAtMostOnce(ctx context.Context, operation, verb string
 		}
 		return json.Unmarshal(m.Data, result)
 	}
+}
+
+// withTimeoutMillis tells the node how long the client waits. A node can't see that it has given up, and would keep trying the change.
+func withTimeoutMillis(request any, millis int64) any {
+	switch q := request.(type) {
+	case model.NewTopics:
+		q.TimeoutMillis = millis
+		return q
+	case model.AlteredTopics:
+		q.TimeoutMillis = millis
+		return q
+	case model.Names:
+		q.TimeoutMillis = millis
+		return q
+	}
+	return request
 }
 
 func (a natsAdmin) Topics(ctx context.Context) ([]TopicInfo, error) {

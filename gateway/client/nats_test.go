@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"go.uber.org/goleak"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
 // connectToFakeNode starts a fakeNode, and returns it with a client and a context that bounds the test.
@@ -212,5 +216,31 @@ func TestClosingIsNotLoggedAsALostConnection(t *testing.T) {
 	}
 	if <-closed; strings.Contains(log.String(), "WARN") {
 		t.Errorf("got %q, want no warning", log.String())
+	}
+}
+
+func TestChangesOverNATSTellTheNodeHowLongTheClientWaits(t *testing.T) {
+	node, c, ctx := connectToFakeNode(t, 1, WithTimeout(time.Hour))
+	for verb, change := range map[string]func() error{
+		protocol.CreateTopics:     func() error { return c.Admin().CreateTopic(ctx, "t", TopicConfig{}) },
+		protocol.DeleteTopics:     func() error { return c.Admin().DeleteTopic(ctx, "t") },
+		protocol.CreatePartitions: func() error { return c.Admin().AddPartitions(ctx, "t", 2) },
+		protocol.AlterConfigs:     func() error { return c.Admin().SetTopicConfigs(ctx, "t", map[string]string{"retention.ms": "1"}) },
+	} {
+		sent := make(chan []byte, 1)
+		node.subscribe(t, protocol.AdminSubject(verb), func(m *nats.Msg) {
+			sent <- m.Data
+			_ = m.Respond([]byte("{}")) // without it, the change ends with ctx
+		})
+		if err := node.nc.FlushTimeout(time.Minute); err != nil {
+			t.Fatal(err)
+		}
+		deadline, _ := ctx.Deadline()
+		most := time.Until(deadline).Milliseconds() + 1
+		_ = change() // only the request matters
+		var q model.Names
+		if err := json.Unmarshal(<-sent, &q); err != nil || q.TimeoutMillis < 1 || q.TimeoutMillis > most {
+			t.Errorf("%s: got timeout_ms %d and %v, want 1 to %d", verb, q.TimeoutMillis, err, most)
+		}
 	}
 }
