@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -107,7 +108,7 @@ type adminAnswer = func(*admin.Client, *http.Request) (any, error)
 func (a *administration) routes() []route {
 	all := []route{
 		{pattern: "POST /admin/metadata/recover-unsafe", needs: []need{alterCluster}, recovers: true,
-			answer: http.HandlerFunc(a.recoverQuorum)},
+			answer: withoutBody(http.HandlerFunc(a.recoverQuorum))},
 		{pattern: "POST /admin/logs/verify", needs: []need{alterCluster}, answer: http.HandlerFunc(a.verify)},
 		{pattern: "POST /admin/topics/{topic}/fork", note: "Read on topic and Create on the new one; for a restore, the latter",
 			answer: http.HandlerFunc(a.serveFork)},
@@ -154,6 +155,8 @@ func (a *administration) routes() []route {
 		one := route{pattern: r.pattern, note: r.note, answer: a.started(r.answer)}
 		if strings.HasPrefix(r.pattern, "GET ") {
 			one.answer = newBounded(maxAdminReads, one.answer)
+		} else {
+			one.answer = withoutBody(one.answer)
 		}
 		if r.need != (need{}) {
 			one.needs = []need{r.need}
@@ -252,6 +255,18 @@ func (a *administration) started(answer func(*admin.Client, *http.Request) (any,
 		}
 		conclude(w, v, err)
 	}
+}
+
+// withoutBody discards the body of a change that needs none. net/http notices a disconnect only after the end of the body, and the change
+// of a client that has gone must not be retried.
+func withoutBody(change http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if _, err := io.Copy(io.Discard, q.Body); err != nil {
+			conclude(w, nil, msg.Errorf(kerr.InvalidRequest, "reading the request's body: %v; nothing was changed, send no body", err))
+			return
+		}
+		change.ServeHTTP(w, q)
+	})
 }
 
 // recoverQuorum is the last resort when the majority of the metadata log is lost.

@@ -25,7 +25,7 @@ func (a *administration) queueRoutes() []route {
 		{pattern: "POST /admin/groups/{group}/redrive", needs: []need{{rights.JoinGroup, "group"}},
 			note: "and on its topics and its dead-letter topic", answer: http.HandlerFunc(a.serveRedrive)},
 		{pattern: "POST /admin/groups/{group}/purge", needs: []need{{rights.JoinGroup, "group"}},
-			note: "and on its topics", answer: newBounded(maxAdminReads, a.started(a.purgeQueue))},
+			note: "and on its topics", answer: withoutBody(newBounded(maxAdminReads, a.started(a.purgeQueue)))},
 	}
 }
 

@@ -51,6 +51,10 @@ var changeWays = map[string]func(ctx context.Context, c changer, topic string) e
 		_, err := c.call(ctx, http.MethodPost, "/admin/topics/"+topic+"/replication-factor?to=2", "")
 		return err
 	},
+	"body": func(ctx context.Context, c changer, topic string) error { // that the route does not need
+		_, err := c.call(ctx, http.MethodPost, "/admin/topics/"+topic+"/replication-factor?to=2", "{}")
+		return err
+	},
 	"console": func(ctx context.Context, c changer, topic string) error {
 		_, err := c.call(ctx, http.MethodPost, "/console/api/topics/"+topic+"/settings", `{"retention.ms":"1000"}`)
 		return err
