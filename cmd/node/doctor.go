@@ -33,6 +33,7 @@ func (n *Node) doctorReport(withFiles bool, sees func(topic string) bool) []byte
 		DeletionSuspended: n.Image().Collector().Suspended != "", RestorePoints: n.restorePoints(),
 		AwaitsAdoption: n.Image().Collector().RestoredFrom != "", UnseenGroupsClaims: n.authority.UnseenGroupsClaims(),
 		ExpiringJobs: n.actors.coordinators.Losses.Expiring.Load(), LateTransactions: n.nameLateTransactions(sees),
+		UnstatedScopes: n.authority.MissesDroppedScopes(),
 	}
 	r.RestorePoints.Leaderless = n.topicsThatPreventPoints(sees)
 	r.Holdups = doctor.Holdups{

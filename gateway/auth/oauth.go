@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -58,7 +59,9 @@ type tokens struct {
 
 	// inTokens and inSignIns are apart, since a provider is configured for each of its clients.
 	inTokens, inSignIns claimSightings
-	log                 zerolog.Logger
+	// unstatedScopes is set by RecordUnstatedScopes.
+	unstatedScopes atomic.Bool
+	log            zerolog.Logger
 }
 
 // newTokens returns the verifier for a Kafka listener, or with "" the one for all others and for the other protocols.

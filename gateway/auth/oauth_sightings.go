@@ -41,3 +41,11 @@ func (a *Authority) UnseenGroupsClaims() (unseen []string) {
 	slices.Sort(unseen)
 	return slices.Compact(unseen)
 }
+
+// RecordUnstatedScopes notes a sign-in whose groups may depend on a scope, and whose provider has not stated the granted scopes.
+func (a *Authority) RecordUnstatedScopes() { a.logins.tokens.unstatedScopes.Store(true) }
+
+// MissesDroppedScopes reports whether a user could escape a group's DENY by dropping a scope, as the provider does not state them.
+func (a *Authority) MissesDroppedScopes() bool {
+	return a.logins.tokens.unstatedScopes.Load() && a.DeniesGroups()
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/http/session"
@@ -159,6 +160,43 @@ func TestSignInWithoutAScopeNeedsTheClaimForGroups(t *testing.T) {
 			if _, scopes := w.signIn(p, 2); scopes[0] != c.wantScopes[0] {
 				t.Errorf("the next login: got the scopes %q, want %q", scopes[0], c.wantScopes[0])
 			}
+		})
+	}
+}
+
+func TestDroppedScopeFailsASignInOrIsReportedWhileAGroupHasADeny(t *testing.T) {
+	p := newProvider(t, nil)
+	deny := msg.ACL{Principal: "Group:interns", Host: "*", Resource: msg.TopicACLResource, Name: "orders", Pattern: msg.LiteralACLPattern,
+		Operation: msg.ReadOperation, Permission: msg.DenyPermission}
+	for name, c := range map[string]struct {
+		offered, setting, granted string
+		roles                     any
+		want                      string
+		reported                  bool
+	}{
+		"dropped":                    {offered: "profile groups", granted: "openid profile", want: "scopes"},
+		"dropped, with the claim":    {offered: "profile groups", granted: "openid", roles: []string{}, want: "[]"},
+		"granted":                    {offered: "profile groups", granted: "openid groups", want: "[]"},
+		"only the profile, dropped":  {offered: "profile email", granted: "openid email", want: "scopes"},
+		"only the profile, granted":  {offered: "profile email", granted: "openid profile", want: "[]"},
+		"not stated":                 {offered: "groups", want: "[]", reported: true},
+		"not stated, with a setting": {setting: "teams", want: "[]", reported: true},
+		"not stated, none to drop":   {offered: "groups", setting: "openid", want: "[]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p.scopes, p.granted = strings.Fields(c.offered), c.granted
+			p.forge = func(claims claimSet) { claims["email"], claims["roles"] = "a", c.roles }
+			w, _ := newWorldOfGroups(t, p, strings.Fields(c.setting)...)
+			check := func(change metadata.Record, want string, wantReported bool) {
+				w.controller.apply(change)
+				w.options.Authority.Apply(w.controller.image)
+				got, _ := w.signIn(p, 0)
+				if reported := w.options.Authority.MissesDroppedScopes(); got != want || reported != wantReported {
+					t.Errorf("after %T: got %s and a warning: %t, want %s and %t", change, got, reported, want, wantReported)
+				}
+			}
+			check(metadata.ACLCreated{ACL: deny}, c.want, c.reported)
+			check(metadata.ACLDeleted{ACL: deny}, "[]", false)
 		})
 	}
 }

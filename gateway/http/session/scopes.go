@@ -45,6 +45,24 @@ func (s *Sessions) guessScopes() (scopes []string) {
 	return slices.DeleteFunc(scopes, func(scope string) bool { return !slices.Contains(s.provider.about.Scopes, scope) })
 }
 
+func (s *Sessions) namesGroups(scope string) bool {
+	return scope == "groups" || scope == s.o.Authority.GroupsClaim()
+}
+
+// scopesOfGroups returns the requested scopes on which the claim for groups may depend.
+func (s *Sessions) scopesOfGroups(a attempt) []string {
+	requested := s.scopes(a)[1:] // without openid
+	switch {
+	case s.o.Authority.GroupsClaim() == "":
+		return nil
+	case len(s.provider.Scopes) > 0:
+		return requested
+	case slices.ContainsFunc(requested, s.namesGroups):
+		return slices.DeleteFunc(requested, func(scope string) bool { return !s.namesGroups(scope) })
+	}
+	return slices.DeleteFunc(requested, func(scope string) bool { return scope != "profile" })
+}
+
 // retryWithFewerScopes handles the error invalid_scope, with the results of returned. Keycloak lists all scopes of a realm as
 // supported, and rejects those that are not assigned to the client. A user can forge that error, so the node remembers nothing of it.
 func (s *Sessions) retryWithFewerScopes(w http.ResponseWriter, a attempt) (to string, err error) {
@@ -52,7 +70,7 @@ func (s *Sessions) retryWithFewerScopes(w http.ResponseWriter, a attempt) (to st
 		return a.To, &problem{problemProvider, err}
 	}
 	requested := s.scopes(a)
-	guess := slices.IndexFunc(requested, func(scope string) bool { return scope == "groups" || scope == s.o.Authority.GroupsClaim() })
+	guess := slices.IndexFunc(requested, s.namesGroups)
 	if guess < 0 || a.Without != "" || len(s.provider.Scopes) > 0 {
 		return a.To, &problem{problemScopes, fmt.Errorf("the provider rejects the scopes %q: %s", requested, scopesRemedy)}
 	}
@@ -67,6 +85,9 @@ func (s *Sessions) retryWithFewerScopes(w http.ResponseWriter, a attempt) (to st
 // checkGroupsKnown decides what a missing claim for groups means. Providers omit it for users without groups, so it is only logged,
 // unless a scope is missing too: the user may have dropped that to escape a group's DENY.
 func (s *Sessions) checkGroupsKnown(a attempt, who *identity, user auth.Principal) error {
+	if len(who.granted) == 0 && len(s.scopesOfGroups(a)) > 0 {
+		s.o.Authority.RecordUnstatedScopes()
+	}
 	if !s.o.Authority.LacksGroups(who.claims, who.access) {
 		return nil
 	}
@@ -81,11 +102,14 @@ func (s *Sessions) checkGroupsKnown(a attempt, who *identity, user auth.Principa
 	return nil
 }
 
-// droppedScope returns a scope that a retry has left out, or that is configured and not granted, or "". Guessed scopes need not be
-// granted, since many providers ignore those that a client lacks.
+// droppedScope returns a scope that a retry has left out, or that is stated as not granted, or "". Many providers ignore the scopes that a
+// client lacks, so guessed ones have to be granted only if there is a DENY to escape.
 func (s *Sessions) droppedScope(a attempt, granted []string) string {
-	for _, scope := range s.provider.Scopes {
-		if len(granted) > 0 && scope != oidc.ScopeOpenID && !slices.Contains(granted, scope) {
+	if len(granted) == 0 || len(s.provider.Scopes) == 0 && !s.o.Authority.DeniesGroups() {
+		return a.Without
+	}
+	for _, scope := range s.scopesOfGroups(a) {
+		if !slices.Contains(granted, scope) {
 			return scope
 		}
 	}
