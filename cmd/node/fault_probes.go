@@ -103,6 +103,11 @@ func (p faultProbes) MissingHostName() *clusterhealth.Finding {
 	return foundIf(len(reasons) > 0, reasons...)
 }
 
+func (p faultProbes) LostIntermediateCA() *clusterhealth.Finding {
+	reasons := p.n.watchers.hosts.LostIntermediates()
+	return foundIf(len(reasons) > 0, reasons...)
+}
+
 func (p faultProbes) FailingLogOutput() *clusterhealth.Finding {
 	err := p.n.o.LogQueue.Err()
 	if err == nil {

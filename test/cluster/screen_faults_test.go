@@ -70,8 +70,9 @@ var scenes = []scene{
 // causesOfClusterFault fire TroupeClusterFault, which needs no other series than troupe_cluster_faults. So that series is set in the scrape
 // of a healthy cluster, and the tests of these causes bring them about.
 var causesOfClusterFault = []clusterhealth.Cause{
-	"blocked_route", "failing_log_output", "faulty_link", "foreign_seed", "lost_host_name", "lost_partitions", "missing_host_name",
-	"missing_route", "missing_store", "node_unheard", "repeated_pauses", "stalled_leaders", "unusable_certificate", "unusable_provider",
+	"blocked_route", "failing_log_output", "faulty_link", "foreign_seed", "lost_host_name", "lost_intermediate_ca", "lost_partitions",
+	"missing_host_name", "missing_route", "missing_store", "node_unheard", "repeated_pauses", "stalled_leaders", "unusable_certificate",
+	"unusable_provider",
 }
 
 func onOneNode(name string, begin func(*monitored, *Node)) sickFault {

@@ -143,6 +143,16 @@ func (s *Store) CheckServer(host string) error {
 	return nil
 }
 
+// Issuer returns the name of the certificate's issuer, and whether the file has that issuer as an intermediate CA.
+func (s *Store) Issuer() (name string, isIntermediate bool) {
+	own := s.now.Load().own
+	isIssuer := func(raw []byte) bool {
+		c, err := x509.ParseCertificate(raw)
+		return err == nil && bytes.Equal(c.RawSubject, own.Leaf.RawIssuer) && !bytes.Equal(c.RawSubject, c.RawIssuer)
+	}
+	return own.Leaf.Issuer.String(), slices.ContainsFunc(own.Certificate[1:], isIssuer)
+}
+
 // Chains are those that a TLS handshake has verified. Each leads from the peer's certificate to a CA.
 type Chains [][]*x509.Certificate
 

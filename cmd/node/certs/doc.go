@@ -2,5 +2,5 @@
 // connections would hide that until they break.
 //
 // set.go has the stores of all listeners, trust.go tries reloaded certificates on the other nodes, and hosts.go compares them with the
-// hosts that clients expect. actors/network/certificates reads and reloads the files.
+// hosts and chains that clients expect. actors/network/certificates reads and reloads the files.
 package certs

@@ -25,6 +25,32 @@ type Host struct {
 	certified atomic.Bool
 	// logged is the last mismatch that was logged.
 	logged string
+	// intermediate is the issuer, if a file of the listener has had it as an intermediate CA, also before a restart.
+	intermediate string
+	// lostIntermediate is a string that describes a file without it.
+	lostIntermediate atomic.Value
+}
+
+// intermediateKey is the key for Host.intermediate among the saved hosts. Earlier releases ignore it.
+func (h *Host) intermediateKey() string { return "intermediate CA of the " + h.Listener }
+
+// compareChain notices a file that has lost the intermediate CA of an unchanged issuer. Of another issuer, it can't tell whether clients
+// trust that directly.
+func (h *Host) compareChain(o HostOptions) {
+	text := ""
+	switch issuer, inFile := h.Store.Issuer(); {
+	case inFile:
+		h.intermediate = issuer
+	case issuer != h.intermediate || issuer == "":
+		h.intermediate = ""
+	default:
+		text = fmt.Sprintf("%s, the certificate of the %s, no longer has its intermediate CA %s", h.Store.Source(), h.Listener, issuer)
+	}
+	if before := h.lostIntermediate.Swap(text); text != "" && before != text {
+		o.Log.Warn().Str("error", text).Str("file", filepath.Join(o.Dir, datadir.CertifiedHostsFile)).
+			Msg("clients that trust only the root CA can't connect: append the intermediate CA to the certificate; if all clients " +
+				"have it, delete this file and restart the node")
+	}
 }
 
 // mismatch describes a certificate that lacks the host, or returns "". lost means that an earlier one had it.
@@ -44,6 +70,16 @@ type Hosts []*Host
 func (all Hosts) Mismatches(lost bool) (texts []string) {
 	for _, h := range all {
 		if text, wasLost := h.mismatch(); text != "" && wasLost == lost {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+// LostIntermediates describes the files that have lost their intermediate CA. It does not block.
+func (all Hosts) LostIntermediates() (texts []string) {
+	for _, h := range all {
+		if text, _ := h.lostIntermediate.Load().(string); text != "" {
 			texts = append(texts, text)
 		}
 	}
@@ -73,6 +109,7 @@ func (all Hosts) Watch(ctx context.Context, o HostOptions) {
 	}
 	for _, h := range all {
 		h.certified.Store(saved[h.Listener] == h.Name)
+		h.intermediate = saved[h.intermediateKey()]
 	}
 	check := func() {
 		// A full disk has its own fault, and the next check tries again.
@@ -88,7 +125,7 @@ func (all Hosts) Watch(ctx context.Context, o HostOptions) {
 	})
 }
 
-// compare logs each new mismatch, and returns the certified hosts by listener.
+// compare logs each new mismatch, and returns the certified hosts and the intermediate CAs by listener.
 func (all Hosts) compare(o HostOptions) map[string]string {
 	certified := map[string]string{}
 	for _, h := range all {
@@ -97,6 +134,10 @@ func (all Hosts) compare(o HostOptions) map[string]string {
 		}
 		if h.certified.Load() {
 			certified[h.Listener] = h.Name
+		}
+		h.compareChain(o)
+		if h.intermediate != "" {
+			certified[h.intermediateKey()] = h.intermediate
 		}
 		text, lost := h.mismatch()
 		switch {

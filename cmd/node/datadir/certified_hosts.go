@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// CertifiedHostsFile has, by listener, the host for which that listener has had a valid certificate.
+// CertifiedHostsFile has, by listener, the host for which that listener has had a valid certificate, and its intermediate CA.
 const CertifiedHostsFile = "certified-hosts.json"
 
 // ReadCertifiedHosts returns the content of CertifiedHostsFile, or nil if there is no such file.

@@ -14,6 +14,7 @@ type Node interface {
 	ForeignSeed() *Finding
 	HangingTransaction() *Finding
 	LostHostName() *Finding
+	LostIntermediateCA() *Finding
 	LostObject() *Finding
 	MissingHostName() *Finding
 	MissingRoute() *Finding
