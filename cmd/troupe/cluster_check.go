@@ -33,7 +33,8 @@ func (s shell) clusterCheck() *cobra.Command {
 			"It also fails for a full or slow disk, a faulty or relayed link, and certificate files that would prevent the next start.\n" +
 			"In a rolling restart, run it with --wait at each node that you have started, before you stop the next one.\n" +
 			"Unless ACLs hide them, all faults are listed on standard error, also those that don't prevent a restart. So are warnings\n" +
-			"about topics that a stop interrupts anyway: those with fewer than three replicas, or whose min.insync.replicas needs all.",
+			"about topics that a stop interrupts anyway: those with fewer than three replicas, or whose min.insync.replicas needs all.\n" +
+			"It does not check --kafka-advertise, which only a client can judge: run `troupe cluster doctor` on a client's machine.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, addresses []string) error {
