@@ -34,7 +34,9 @@ func (b *Broker) Groups() *groups.Groups { return b.groups }
 func (b *Broker) GroupClient() *groupclient.Client { return b.groupClient }
 
 // OffsetsRetention returns offsets.retention.minutes.
-func (b *Broker) OffsetsRetention() time.Duration { return b.o.Configs.Node().OffsetsRetention(b.o.Image()) }
+func (b *Broker) OffsetsRetention() time.Duration {
+	return b.o.Configs.Node().OffsetsRetention(b.o.Image())
+}
 
 // TellMembers is Options.TellMembers.
 func (b *Broker) TellMembers(hint []byte) { b.o.TellMembers(hint) }

@@ -60,14 +60,14 @@ func (c *dayClient) closeConnections() {
 	}
 }
 
-// leavesCutOffNodes reports whether the day's balancers use the probe that fails at a cut-off node, and not that of the chart.
+// leavesCutOffNodes reports whether the day's balancers use the probe that fails at any cut-off node, and not that of the chart.
 func leavesCutOffNodes(p dayPlan) bool { return !p.oneIn(3, "probe of the chart") }
 
 func (p dayPlan) probe() string {
 	if leavesCutOffNodes(p) {
 		return "/readyz?scope=node&cut-off=unready"
 	}
-	return "/readyz?scope=node"
+	return "/readyz?scope=node&minority=unready"
 }
 
 // hiddenFor is how long a node does not learn of a hidden disconnect.

@@ -17,13 +17,14 @@ func (r *reader) nextCutOffRound() <-chan struct{} {
 // endIfStranded returns errStreamEnded if this node reaches the leaders of fewer than half of the stream's partitions, so that its client
 // may resume at another node.
 func (r *reader) endIfStranded() error {
-	reached := 0
-	for _, p := range r.places {
-		if r.q.api.o.Broker().ReachesLeader(p.Topic, p.Partition) {
-			reached++
+	partitions := func(yield func(string, int32) bool) {
+		for _, p := range r.places {
+			if !yield(p.Topic, p.Partition) {
+				return
+			}
 		}
 	}
-	if 2*reached < len(r.places) {
+	if r.q.api.o.Broker().IsInMinority(partitions) {
 		return errStreamEnded
 	}
 	return nil
