@@ -9,9 +9,11 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
+// ShareOffsetReset is the config that says where a share group begins.
+const ShareOffsetReset = "share.auto.offset.reset"
+
 // The names of the configs for dead letters (KIP-1191): of a group, of the topic that takes them, and of the broker.
 const (
-	ShareOffsetReset   = "share.auto.offset.reset"
 	DeadLetterTopic    = "errors.deadletterqueue.topic.name"
 	DeadLetterCopies   = "errors.deadletterqueue.copy.record.enable"
 	AcceptsDeadLetters = "errors.deadletterqueue.group.enable"
