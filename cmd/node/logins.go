@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/access"
@@ -77,6 +78,7 @@ func (n *Node) serveLogins(context.Context) error {
 		Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load, Memory: n.o.Memory,
 		CreatesTopics: validate.NewConfigs(n.o.ID, n.static()).CreatesTopics,
 		Group:         consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive,
+		Leader:    n.leaderOfPartition,
 		Revoked:   n.gateways.broker.Load().Groups().EndRevoked,
 		Discards:  n.gateways.publishers.Load().Discards,
 		Published: func(done func()) { (*n.gateways.published.Load())(done) }, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
@@ -86,6 +88,14 @@ func (n *Node) serveLogins(context.Context) error {
 	}
 	n.gateways.logins.Store(logins)
 	return nil
+}
+
+func (n *Node) leaderOfPartition(topic string, partition int32) msg.NodeID {
+	t, exists := n.image.Load().Topic(topic)
+	if !exists {
+		return msg.NoNode
+	}
+	return n.gateways.broker.Load().Leadership(msg.TopicPartition{Topic: t.ID, Partition: partition}).Leader
 }
 
 // acceptsNATSClients returns a function that reports whether an address may open another connection for a NATS client.

@@ -60,6 +60,8 @@ type Options struct {
 	// creates it.
 	Image         func() *metadata.Image
 	CreatesTopics func(*metadata.Image) bool
+	// Leader returns the node that leads a partition, or msg.NoNode.
+	Leader func(topic string, partition int32) msg.NodeID
 	// Group, Fetch and Admin handle requests. They neither block nor keep the message.
 	Group func(*groups.Caller, *wire.Message)
 	Fetch func(*wire.Message)

@@ -70,9 +70,10 @@ type account struct {
 	received   bool
 	named      bool
 
-	// turn is that of the account's last held fetch, and heldBytes the size of all. admission.mu guards them.
-	turn      uint64
-	heldBytes int
+	// turn is that of the account's last held fetch, heldBytes the size of all, and recordBytes that of a record in its last
+	// response. admission.mu guards them.
+	turn                   uint64
+	heldBytes, recordBytes int
 
 	// These belong to the reading goroutine of the relay. responses has those whose records have begun to arrive, by their tokens.
 	readable  readable

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,56 +21,85 @@ import (
 )
 
 const (
-	// maxFetching is how many bytes the admitted fetches may be expected to return. Further ones wait for their turn.
+	// maxFetching is how many bytes the admitted fetches at one leader may be expected to return. Further ones wait for their turn.
 	maxFetching = 8 << 20
-	// smallResponse is the size below which a fetch needs no admission, like that of a reader without a backlog.
+	// smallResponse is the size below which a fetch needs no turn.
 	smallResponse = 64 << 10
-	// maxHeldBytes limits an account's fetches that wait for their turn.
-	maxHeldBytes = 1 << 20
-	// maxSources is how many sizes of responses are remembered.
+	// firstRecordBytes is what a record is expected to take until an account has got one.
+	firstRecordBytes = 16 << 10
+	// maxHeldBytes limits an account's fetches that wait for their turn, or for the end of their partition.
+	maxHeldBytes = 4 << 20
+	// maxSources is how many ends of partitions are remembered, and endLife for how long.
 	maxSources = 100_000
-	// An admitted fetch may wait for a leader that has failed. So none counts any more after a lapseInterval in which no large response
-	// has made progress, and each counts for maxAdmitted at most. It is forgotten after maxRemembered.
-	lapseInterval = 250 * time.Millisecond
-	maxAdmitted   = 2 * time.Second
-	maxRemembered = time.Minute
+	endLife    = 5 * time.Second
+	// maxAdmitted is how long a fetch counts at most, and maxLookup how long it waits for an end. Their responses may be lost.
+	maxAdmitted = time.Second
+	maxLookup   = 15 * time.Second
+	// maxHeld is how long a fetch waits for its turn. Its client may have given up by then, and have sent another.
+	maxHeld = 2 * time.Second
+	// sweepInterval is the interval at which that is checked, and whether the accounts of held fetches have room again.
+	sweepInterval = 20 * time.Millisecond
 )
 
-var errTooManyHeld = msg.Errorf(kerr.ThrottlingQuotaExceeded, "too many fetches of this client wait for their turn: try again")
+// lookupSubject takes the place of the client's reply subject in a lookup. No client can have it.
+const lookupSubject = "lookup"
+
+var (
+	errTooManyHeld = msg.Errorf(kerr.ThrottlingQuotaExceeded, "too many fetches wait for their turn at this node: try again")
+	errStopping    = msg.Errorf(kerr.NotLeaderForPartition, "the node is stopping: send the request to another one")
+)
 
 // admission slows down readers that catch up together. All responses share the relay, which can't slow their leaders down, and breaks
-// if they get too far ahead. A fetch is expected to return as much as the last one with its readID.source did, and at first as much as it
-// may. It is admitted without its wait for records. If it finds none, it is passed on again as it is, and no longer counts.
+// if they get too far ahead. A fetch's backlog follows from the end in the last status of its source, or else from a lookup. So one that
+// will wait for records never counts. Each leader has its own budget, since one may be slow or have failed.
 type admission struct {
 	clock clock.Clock
-	// arrived means that a large response has made progress since the last lapse.
-	arrived atomic.Bool
 
-	mu       sync.Mutex
-	sizes    map[uint32]int
-	admitted map[uint64]*largeFetch // by readID.number
-	expected int                    // the sum of their bytes
+	mu      sync.Mutex
+	sources map[uint32]source
+	// lookups wait for the end of their partition, and admitted count in expected. Both are by readID.number.
+	lookups, admitted map[uint64]*clientFetch
+	expected          map[msg.NodeID]int
 	// held is sorted by turn, so that accounts alternate. turn is that of the last fetch that has left it.
-	held []*largeFetch
+	held []*clientFetch
 	turn uint64
-	// lapsing means that the timer is set.
-	lapsing bool
+	// sweeping means that the timer is set.
+	sweeping bool
+}
+
+// source is what the responses to an account have shown of a partition.
+type source struct {
+	end         int64
+	recordBytes int
+	at          time.Time
+}
+
+// clientFetch is a fetch that is not passed on at once.
+type clientFetch struct {
+	id      readID
+	acc     *account
+	message wire.Message
+	pass    func(*account, *wire.Message)
+	leader  msg.NodeID
+	request fetch.Request
+	// backlog is in records. bytes is the size of the expected response while it counts.
+	backlog int64
+	bytes   int
+	turn    uint64
+	since   time.Time
+}
+
+// cost is about the memory that it takes.
+func (f *clientFetch) cost() int { return len(f.message.Reply) + len(f.message.Payload) + 400 }
+
+func (f *clientFetch) reject(err error) {
+	_, reply := cutReadID(f.message.Reply[len(f.acc.caller.ID):])
+	f.acc.failFetch(reply, err)
 }
 
 func newAdmission(c clock.Clock) *admission {
-	return &admission{clock: c, sizes: map[uint32]int{}, admitted: map[uint64]*largeFetch{}}
-}
-
-// largeFetch is one that needs admission.
-type largeFetch struct {
-	id  readID
-	acc *account
-	// bytes is the size of its expected response while it counts, and cost that of the request.
-	bytes, cost int
-	turn        uint64
-	admittedAt  time.Time
-	// pass passes it on. wait, which is nil if it has no wait, does so with that.
-	pass, wait func()
+	return &admission{clock: c, sources: map[uint32]source{}, lookups: map[uint64]*clientFetch{}, admitted: map[uint64]*clientFetch{},
+		expected: map[msg.NodeID]int{}}
 }
 
 func fetchSource(acc *account, subject []byte) uint32 {
@@ -79,125 +107,164 @@ func fetchSource(acc *account, subject []byte) uint32 {
 }
 
 // admit passes a client's fetch on, now or later.
-func (a *admission) admit(acc *account, m *wire.Message, pass func(*account, *wire.Message)) error {
-	id := readID{acc.api.reads.Add(1), fetchSource(acc, m.Subject)}
-	a.mu.Lock()
-	size, known := a.sizes[id.source]
-	a.mu.Unlock()
+func (a *admission) admit(acc *account, g *grant, m *wire.Message) error {
+	f := &clientFetch{id: readID{acc.api.reads.Add(1), fetchSource(acc, m.Subject)}, acc: acc, pass: g.pass, since: a.clock.Now()}
+	m.Reply = f.id.addTo(acc, m.Reply)
 	var q model.FetchRequest
-	if known && size < smallResponse {
-		m.Reply = id.addTo(acc, m.Reply)
-		pass(acc, m)
-		return nil
-	} else if consume.ReadFetch(m.Payload, &q) != nil || q.MaxRecords < 0 || q.From == model.FromLatest { // it says nothing of a backlog
-		m.Reply = readID{number: id.number}.addTo(acc, m.Reply)
-		pass(acc, m)
+	if consume.ReadFetch(m.Payload, &q) != nil || q.MaxRecords < 0 || q.From == model.FromLatest {
+		g.pass(acc, m)
 		return nil
 	}
-	subject, reply := bytes.Clone(m.Subject), id.addTo(acc, bytes.Clone(m.Reply))
-	passer := func(q model.FetchRequest) func() {
-		return func() {
-			payload, _ := json.Marshal(q) // it has nothing that could fail
-			pass(acc, &wire.Message{Subject: subject, Reply: reply, Header: acc.fetchHeader, Payload: payload})
+	f.request, f.leader = fetch.NewRequest("", 0, &q), acc.api.o.Leader(g.partition.Topic, g.partition.Partition)
+	a.mu.Lock()
+	s := a.sources[f.id.source]
+	knowsEnd := q.Offset != nil && f.since.Sub(s.at) < endLife
+	if knowsEnd {
+		f.backlog = s.end - *q.Offset
+	}
+	isSmall, isOver := knowsEnd && a.expect(f) < smallResponse, acc.heldBytes >= maxHeldBytes
+	if !isSmall && !isOver {
+		f.message = wire.Message{Subject: bytes.Clone(m.Subject), Reply: bytes.Clone(m.Reply), Header: m.Header, Payload: bytes.Clone(m.Payload)}
+		if acc.heldBytes += f.cost(); knowsEnd {
+			a.hold(f)
+		} else {
+			a.lookups[f.id.number] = f
 		}
 	}
-	f := &largeFetch{id: id, acc: acc, bytes: cmp.Or(size, fetch.NewRequest("", 0, &q).MaxBytes), cost: len(reply) + len(m.Payload)}
-	if q.WaitMillis > 0 {
-		f.wait = passer(q)
-	}
-	q.WaitMillis = 0
-	f.pass = passer(q)
-	if err := a.hold(f); err != nil {
-		return err
-	}
-	a.passHeld(false)
-	return nil
-}
-
-// hold makes a fetch wait for its turn.
-func (a *admission) hold(f *largeFetch) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if f.acc.heldBytes >= maxHeldBytes {
+	a.mu.Unlock()
+	switch {
+	case isSmall:
+		g.pass(acc, m)
+		return nil
+	case isOver:
 		return errTooManyHeld
+	case !knowsEnd:
+		m.Reply = f.id.addTo(acc, []byte(acc.caller.ID+lookupSubject))
+		q.MaxRecords, q.WaitMillis = -1, 0
+		m.Payload, _ = json.Marshal(q) // it has nothing that could fail
+		g.pass(acc, m)
 	}
-	f.turn = max(f.acc.turn, a.turn) + 1
-	f.acc.turn, f.acc.heldBytes = f.turn, f.acc.heldBytes+f.cost
-	i, _ := slices.BinarySearchFunc(a.held, f.turn+1, func(f *largeFetch, turn uint64) int { return cmp.Compare(f.turn, turn) })
-	a.held = slices.Insert(a.held, i, f)
+	a.passHeld()
 	return nil
 }
 
-// passHeld passes on the held fetches for which there is room, or all.
-func (a *admission) passHeld(all bool) {
+// expect returns the expected size of a response. The caller holds mu.
+func (a *admission) expect(f *clientFetch) int {
+	records := min(max(f.backlog, 0), int64(cmp.Or(f.request.MaxRecords, model.MaxBatch)), model.MaxWindowBytes)
+	recordBytes := cmp.Or(a.sources[f.id.source].recordBytes, f.acc.recordBytes, firstRecordBytes)
+	return int(min(records*int64(recordBytes), int64(f.request.MaxBytes)))
+}
+
+// hold makes a fetch wait for its turn. The caller holds mu.
+func (a *admission) hold(f *clientFetch) {
+	f.turn = max(f.acc.turn, a.turn) + 1
+	f.acc.turn, f.since = f.turn, a.clock.Now()
+	i, _ := slices.BinarySearchFunc(a.held, f.turn+1, func(f *clientFetch, turn uint64) int { return cmp.Compare(f.turn, turn) })
+	a.held = slices.Insert(a.held, i, f)
+}
+
+// passHeld passes on the held fetches for which there is room, and ends those that have waited too long.
+func (a *admission) passHeld() {
+	var due, overdue []*clientFetch
 	a.mu.Lock()
-	n := 0
-	for ; n < len(a.held) && (all || a.expected < maxFetching); n++ {
-		f := a.held[n]
-		a.admitted[f.id.number], a.expected, f.admittedAt = f, a.expected+f.bytes, a.clock.Now()
-		a.turn, f.acc.heldBytes = f.turn, f.acc.heldBytes-f.cost
-	}
-	due := slices.Clone(a.held[:n])
-	if a.held = slices.Delete(a.held, 0, n); len(a.held) > 0 && !a.lapsing {
-		a.lapsing = true
-		a.arrived.Store(false)
-		a.clock.AfterFunc(lapseInterval, a.lapse)
+	now := a.clock.Now()
+	a.held = slices.DeleteFunc(a.held, func(f *clientFetch) bool {
+		switch size, waited := a.expect(f), now.Sub(f.since); {
+		case size < smallResponse:
+			due = append(due, f)
+		case waited >= maxHeld:
+			overdue = append(overdue, f)
+		case a.expected[f.leader] >= maxFetching || f.acc.isCongested():
+			return false
+		case waited < sweepInterval || f.acc.listens(string(f.message.Reply)):
+			f.bytes, f.since, a.admitted[f.id.number], a.turn = size, now, f, max(a.turn, f.turn)
+			due, a.expected[f.leader] = append(due, f), a.expected[f.leader]+size
+		}
+		f.acc.heldBytes -= f.cost()
+		return true
+	})
+	if !a.sweeping && len(a.held)+len(a.lookups)+len(a.admitted) > 0 {
+		a.sweeping = true
+		a.clock.AfterFunc(sweepInterval, a.sweep)
 	}
 	a.mu.Unlock()
 	for _, f := range due {
-		f.pass()
+		f.pass(f.acc, &f.message)
+	}
+	for _, f := range overdue {
+		f.reject(errTooManyHeld)
 	}
 }
 
-// note remembers the size of a response. The caller holds mu.
-func (a *admission) note(source uint32, bytes int) {
-	if len(a.sizes) >= maxSources {
-		clear(a.sizes)
-	}
-	a.sizes[source] = bytes
-}
-
-// end is called at the status of a fetch, which counts until its records have left the account's queue. It reports whether the fetch is
-// passed on again, so that this status is not its last.
-func (a *admission) end(r *response) (again bool) {
+// rejectWaiting ends the fetches that were not passed on yet, as the node stops.
+func (a *admission) rejectWaiting() {
 	a.mu.Lock()
-	a.note(r.source, r.bytes)
-	f := a.admitted[r.number]
+	all := slices.AppendSeq(a.held, maps.Values(a.lookups))
+	a.held = nil
+	clear(a.lookups)
+	for _, f := range all {
+		f.acc.heldBytes -= f.cost()
+	}
 	a.mu.Unlock()
-	if f == nil {
-		return false
+	for _, f := range all {
+		f.reject(errStopping)
 	}
-	release := func() {
-		a.mu.Lock()
-		a.expected, f.bytes = a.expected-f.bytes, 0
-		delete(a.admitted, r.number)
-		a.mu.Unlock()
-		a.passHeld(false)
-	}
-	if conn := f.acc.connection(); r.hasRecords && conn != nil {
-		conn.Flush(release)
-	} else {
-		release()
-	}
-	if again = f.wait != nil && !r.hasRecords && r.failed == nil; again {
-		f.wait()
-	}
-	return again
 }
 
-// lapse runs regularly while fetches are held.
-func (a *admission) lapse() {
+// end is called with the status of a fetch, or of its lookup.
+func (a *admission) end(acc *account, r *response, status []byte) {
+	var s struct {
+		Offset, Next, End int64
+		Error             *struct{}
+	}
+	isValid := json.Unmarshal(status, &s) == nil && s.Error == nil
 	a.mu.Lock()
-	silent, now := !a.arrived.Swap(false), a.clock.Now()
-	maps.DeleteFunc(a.admitted, func(_ uint64, f *largeFetch) bool {
-		age := now.Sub(f.admittedAt)
-		if f.bytes > 0 && (silent && age >= lapseInterval || age >= maxAdmitted) {
-			a.expected, f.bytes = a.expected-f.bytes, 0
-			a.note(f.id.source, 0)
+	if isValid {
+		if len(a.sources) >= maxSources {
+			clear(a.sources)
 		}
-		return age >= maxRemembered
-	})
-	a.lapsing = false
+		known := source{s.End, a.sources[r.source].recordBytes, a.clock.Now()}
+		if r.hasRecords && s.Next > s.Offset {
+			known.recordBytes = r.bytes/int(s.Next-s.Offset) + 1
+			acc.recordBytes = known.recordBytes
+		}
+		a.sources[r.source] = known
+	}
+	f, counted := a.lookups[r.number], a.admitted[r.number]
+	if f != nil {
+		if delete(a.lookups, r.number); isValid { // otherwise the fetch gets its own error
+			f.backlog = s.End - s.Offset
+		}
+		a.hold(f)
+	} else if counted != nil {
+		delete(a.admitted, r.number)
+		a.expected[counted.leader] -= counted.bytes
+	}
 	a.mu.Unlock()
-	a.passHeld(false)
+	if f != nil || counted != nil {
+		a.passHeld()
+	}
+}
+
+// sweep runs regularly while there are fetches that count or wait.
+func (a *admission) sweep() {
+	a.mu.Lock()
+	now := a.clock.Now()
+	maps.DeleteFunc(a.admitted, func(_ uint64, f *clientFetch) bool {
+		lapsed := now.Sub(f.since) >= maxAdmitted
+		if lapsed {
+			a.expected[f.leader] -= f.bytes
+		}
+		return lapsed
+	})
+	maps.DeleteFunc(a.lookups, func(_ uint64, f *clientFetch) bool {
+		lapsed := now.Sub(f.since) >= maxLookup
+		if lapsed {
+			a.hold(f)
+		}
+		return lapsed
+	})
+	a.sweeping = false
+	a.mu.Unlock()
+	a.passHeld()
 }

@@ -87,8 +87,11 @@ func (acc *account) drops() bool {
 // congested implements groups.Caller.Congested. A session outlives its account, so this looks for the current one.
 func (a *API) congested(token string) bool {
 	acc, ok := a.byInbox.Load(token)
-	return ok && int64(acc.(*account).queued()) > a.maxQueued.Load()/8
+	return ok && acc.(*account).isCongested()
 }
+
+// isCongested reports whether so much is queued for the account that its large reads have to wait.
+func (acc *account) isCongested() bool { return int64(acc.queued()) > acc.api.maxQueued.Load()/8 }
 
 // recordPrefix begins the header of every message with records, and is followed by the topic.
 var recordPrefix = wire.AppendField(wire.AppendHeader(nil), protocol.TopicHeader, "")

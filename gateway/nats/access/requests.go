@@ -35,6 +35,8 @@ type grant struct {
 	staging error
 	// fetch means that an error is answered as for a fetch. records means that the message can name a transaction.
 	fetch, records bool
+	// partition is that of a fetch.
+	partition protocol.Address
 	// groupRead marks a pull or a take.
 	groupRead bool
 	// toPartition means that the records are for a partition's subject, to which perhaps no node subscribes.
@@ -84,7 +86,7 @@ func (acc *account) receive(m *wire.Message) {
 	reply := m.Reply
 	switch m.Reply = acc.replySubject(reply, g.records && acc.namesPublisher(m.Header)); {
 	case m.Reply != nil && g.fetch:
-		if err := acc.api.fetches.admit(acc, m, g.pass); err != nil {
+		if err := acc.api.fetches.admit(acc, g, m); err != nil {
 			acc.failFetch(reply, err)
 		}
 		return
@@ -142,7 +144,7 @@ func (acc *account) decide(subject string) *grant {
 	leader, isFetch := strings.CutSuffix(subject, ".fetch")
 	if at.Kind == protocol.Nothing && isFetch {
 		if at = protocol.Parse(leader); at.Kind == protocol.Lead {
-			return &grant{pass: (*account).publish, err: acc.check(rights.Consume, at.Topic), fetch: true}
+			return &grant{pass: (*account).publish, err: acc.check(rights.Consume, at.Topic), fetch: true, partition: at}
 		}
 	}
 	switch at.Kind {
@@ -155,7 +157,7 @@ func (acc *account) decide(subject string) *grant {
 			toPartition: at.Partition >= 0}
 	case protocol.Fetch:
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Fetch(m) }, err: acc.check(rights.Consume, at.Topic),
-			fetch: true}
+			fetch: true, partition: at}
 	case protocol.GroupRequest:
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Group(acc.caller, m) },
 			groupRead: at.Verb == protocol.VerbPull || at.Verb == protocol.VerbTake}

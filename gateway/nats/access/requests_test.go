@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/groups"
@@ -23,7 +24,8 @@ func annsAccount(t *testing.T) *account {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &API{o: Options{Authority: authority, Image: metadatatest.New(t).Image, Clock: clock.System()}}
+	a := &API{o: Options{Authority: authority, Image: metadatatest.New(t).Image, Clock: clock.System(),
+		Leader: func(string, int32) msg.NodeID { return 1 }}}
 	a.fetches = newAdmission(a.o.Clock)
 	ann := &auth.Client{Principal: auth.User("ann")}
 	acc := &account{api: a, client: ann, caller: &groups.Caller{Client: ann}, fetchHeader: consume.FetchHeader(ann), name: "1",

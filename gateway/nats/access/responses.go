@@ -29,7 +29,7 @@ var errIncomplete = msg.Errorf(kerr.ThrottlingQuotaExceeded,
 type readID struct {
 	// number increases with each of the node's reads.
 	number uint64
-	// source is a hash of the account and the subject of a fetch, or 0 if admission takes no note of the response.
+	// source is a hash of the account and the subject of a fetch, and otherwise 0.
 	source uint32
 }
 
@@ -74,9 +74,7 @@ func (acc *account) passes(token, reply []byte, m *wire.Message, isRecord bool) 
 			acc.remember(token, r)
 		}
 	}
-	if r.bytes += len(m.Subject) + len(m.Header) + len(m.Payload); r.source != 0 && r.bytes >= smallResponse {
-		a.fetches.arrived.Store(true)
-	}
+	r.bytes += len(m.Subject) + len(m.Header) + len(m.Payload)
 	if r.failed == nil && (r.number <= a.lostReads || acc.drops()) {
 		r.failed = errIncomplete
 	}
@@ -84,7 +82,10 @@ func (acc *account) passes(token, reply []byte, m *wire.Message, isRecord bool) 
 		return r.failed == nil
 	}
 	delete(acc.responses, string(token))
-	if r.source != 0 && a.fetches.end(r) {
+	if r.source != 0 {
+		a.fetches.end(acc, r, m.Payload)
+	}
+	if string(reply) == lookupSubject {
 		return false
 	}
 	if r.failed != nil {

@@ -1,11 +1,9 @@
 package access
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -26,17 +25,13 @@ type serving struct {
 	leader *wire.Conn
 	// replies has the reply subjects of the reads that the API has passed on.
 	replies chan string
-	// waits counts those that may wait for records.
-	waits atomic.Int64
 }
 
 func newServing(t *testing.T) *serving {
 	w := &serving{replies: make(chan string, 100)}
 	w.tailing = newTailing(t, func(o *Options) {
-		o.Fetch = func(m *wire.Message) {
-			w.waits.Add(int64(bytes.Count(m.Payload, []byte(`"wait_ms"`))))
-			w.replies <- string(m.Reply)
-		}
+		o.Fetch = func(m *wire.Message) { w.replies <- string(m.Reply) }
+		o.Leader = func(_ string, partition int32) msg.NodeID { return partition % 2 }
 		o.Group = func(_ *groups.Caller, m *wire.Message) { o.Fetch(m) }
 	})
 	var err error
@@ -47,7 +42,9 @@ func newServing(t *testing.T) *serving {
 }
 
 // read sends a request, and returns when the API has handled it.
-func (w *serving) read(subject string) *nats.Subscription { return w.request(subject, "{}") }
+func (w *serving) read(subject string) *nats.Subscription {
+	return w.request(subject, `{"from":"latest"}`)
+}
 
 func (w *serving) request(subject, body string) *nats.Subscription {
 	sub := w.subscribe(nats.NewInbox())
@@ -126,60 +123,74 @@ func TestResponseEndsWithAnErrorWhereAMessageIsLost(t *testing.T) {
 	}
 }
 
-func TestOnlyFetchesWithLargeResponsesTakeTurns(t *testing.T) {
-	w, large := newServing(t), strings.Repeat("x", 1<<20-100)
-	wantPassed := func(when string, want int) (replies []string) {
-		t.Helper()
-		if w.settle(); len(w.replies) != want {
-			t.Fatalf("%s: got %d fetches at their leaders, want %d", when, len(w.replies), want)
-		}
-		for range want {
-			replies = append(replies, <-w.replies)
-		}
-		return replies
+// wantPassed returns the reply subjects of the reads that the API has passed on since the last call.
+func (w *serving) wantPassed(when string, want int) (replies []string) {
+	w.Helper()
+	if w.settle(); len(w.replies) != want {
+		w.Fatalf("%s: got %d fetches at their leaders, want %d", when, len(w.replies), want)
 	}
-	w.read(protocol.FetchSubject("t", 1))
-	w.status(<-w.replies)
-	w.read(protocol.FetchSubject("t", 0))
-	first := <-w.replies
-	for range 3 {
-		w.record(first, large)
+	for range want {
+		replies = append(replies, <-w.replies)
 	}
-	w.status(first)
+	return replies
+}
 
+// fetch asks for 4 MiB. The partitions with even numbers have one leader, and the others another.
+func (w *serving) fetch(partition int32, offset int64) *nats.Subscription {
+	return w.request(protocol.FetchSubject("t", partition), fmt.Sprintf(`{"offset":%d,"max_bytes":4194304,"wait_ms":5000}`, offset))
+}
+
+// endsAt sends a status without records.
+func (w *serving) endsAt(reply string, end int64) {
+	w.send(reply, protocol.StatusHeader, protocol.StatusEnd, fmt.Sprintf(`{"offset":0,"next":0,"end":%d}`, end))
+}
+
+func TestOnlyFetchesWithABacklogAtOneLeaderTakeTurns(t *testing.T) {
+	const end = 1000
+	w := newServing(t)
+	w.fetch(0, 0)
+	w.endsAt(w.wantPassed("the lookup", 1)[0], end)
+	var subs []*nats.Subscription
 	for range 8 {
-		w.read(protocol.FetchSubject("t", 0))
+		subs = append(subs, w.fetch(0, 0))
 	}
-	admitted := wantPassed("with responses of 3 MiB", 3)
-	w.read(protocol.FetchSubject("t", 1))
-	wantPassed("for a reader without a backlog", 1)
-	w.record(admitted[0], large)
-	w.status(admitted[0])
-	wantPassed("after a response", 1)
-	w.clock.Advance(lapseInterval)
-	wantPassed("while records arrive", 0)
-	w.clock.Advance(lapseInterval)
-	wantPassed("when the admitted fetches get no response", 3)
+	admitted := w.wantPassed("with responses of 4 MiB", 2)
+	w.fetch(0, end)
+	w.wantPassed("for a reader without a backlog", 1)
+	w.fetch(1, 0)
+	w.endsAt(w.wantPassed("the lookup at another leader", 1)[0], end)
+	w.wantPassed("at another leader", 1)
+	w.endsAt(admitted[0], end)
+	w.wantPassed("after a response", 1)
+	w.must(subs[2].Unsubscribe()) // the next in turn
+	w.settle()
+	w.clock.Advance(maxAdmitted + sweepInterval)
+	for i, reply := range w.wantPassed("when the admitted fetches get no response", 2) {
+		if want := subs[3+i].Subject; !strings.HasSuffix(reply, want) {
+			t.Errorf("got a fetch for %s, want the next one whose client still listens, for %s", reply, want)
+		}
+	}
+	w.clock.Advance(maxHeld - maxAdmitted)
+	w.wantResponse(subs[7], "retriable: true")
+	late := w.fetch(2, 0)
 	stopped := make(chan struct{})
 	w.api.Flush(func() { close(stopped) })
 	<-stopped
-	wantPassed("in a stop", 1)
+	w.wantResponse(late, "retriable: true")
 }
 
 func TestFetchesThatWaitForRecordsHoldUpNoOthers(t *testing.T) {
+	const readers = 10
 	w := newServing(t)
-	const readers = 5
-	var subs []*nats.Subscription
+	var last *nats.Subscription
 	for p := range int32(readers) {
-		subs = append(subs, w.request(protocol.FetchSubject("t", p), `{"offset":0,"max_bytes":4194304,"wait_ms":5000}`))
-		if got := w.waits.Load(); got != int64(p) || len(w.replies) != 1 {
-			t.Fatalf("got %d new fetches at the leaders, and %d that wait, want 1 and %d", len(w.replies), got, p)
-		}
-		w.status(<-w.replies)
-		if reply := <-w.replies; p == readers-1 {
-			w.record(reply, "new")
-			w.status(reply)
-		}
+		last = w.fetch(2*p, 0)
 	}
-	w.wantResponse(subs[readers-1], "new", "status")
+	for _, reply := range w.wantPassed("the lookups", readers) {
+		w.endsAt(reply, 0)
+	}
+	reply := w.wantPassed("the fetches", readers)[readers-1]
+	w.record(reply, "new")
+	w.status(reply)
+	w.wantResponse(last, "new", "status")
 }

@@ -18,7 +18,7 @@ func (a *API) Disconnect() { a.server.Disconnect() }
 // Flush calls done when the messages that are on their way between clients and the node's own server have arrived, in both directions.
 func (a *API) Flush(done func()) {
 	a.flushAccounts(func() {
-		a.fetches.passHeld(true)
+		a.fetches.rejectWaiting()
 		a.relay.Flush(func() { a.flushAccounts(done) })
 	})
 }
