@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
@@ -109,9 +110,16 @@ func (s *Sessions) droppedScope(a attempt, granted []string) string {
 		return a.Without
 	}
 	for _, scope := range s.scopesOfGroups(a) {
-		if !slices.Contains(granted, scope) {
+		if !slices.Contains(granted, scope) && (len(s.provider.Scopes) > 0 || !mayHaveGranted(granted, scope)) {
 			return scope
 		}
 	}
 	return a.Without
+}
+
+// mayHaveGranted allows for the ways in which providers state a guessed scope: between commas, at the end of a URL, or, for the profile,
+// not at all, since they list none of OpenID's own scopes.
+func mayHaveGranted(granted []string, scope string) bool {
+	words := strings.FieldsFunc(strings.Join(granted, " "), func(r rune) bool { return strings.ContainsRune(" ,./", r) })
+	return slices.Contains(words, scope) || scope == "profile" && !slices.Contains(words, oidc.ScopeOpenID)
 }
