@@ -226,7 +226,7 @@ func (m *Member) send(p *partition, d Deliver, next int64, records, bytes int) {
 	d.Subject, d.Place, d.Number = m.demand.subject, p.place, m.last
 	m.unacknowledged = append(m.unacknowledged, sent{number: m.last, partition: p, offset: p.position, next: next, records: records,
 		bytes: bytes})
-	p.position, p.epoch, p.assignmentSent, p.delivered = next, d.Run.Epoch, true, true
+	p.position, p.epoch, p.assignmentSent, p.deliveredEnd = next, d.Run.Epoch, true, max(p.deliveredEnd, next)
 	m.demand.usedRecords += records
 	m.demand.usedBytes += bytes
 	m.demand.messages++

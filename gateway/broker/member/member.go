@@ -127,8 +127,8 @@ type partition struct {
 	// the client decides where to continue.
 	gapStart, gapEnd int64
 	outOfRange       bool
-	// delivered means that the client has got records of it.
-	delivered bool
+	// deliveredEnd is the offset after the highest record that the client has got, or 0.
+	deliveredEnd int64
 
 	fetch *fetching
 	// fetchTime is how long the last fetch took that did not wait for records.

@@ -218,7 +218,7 @@ func (m *Member) removePartition(p *partition) {
 // loseAll removes all partitions, also those that the client brought from an earlier session.
 func (m *Member) loseAll() {
 	for _, p := range slices.Clone(m.partitions) {
-		if p.delivered {
+		if p.deliveredEnd > 0 {
 			p.committed = min(p.committed, p.confirmed) // a failed commit can't be repeated any more, so its records are left out too
 		}
 		m.reportLost(p)

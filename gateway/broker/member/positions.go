@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -258,7 +259,9 @@ func (m *Member) move(p *partition, to *model.Start, s *seeking) {
 
 // resolved sets a partition's position to the offset found for its start position.
 func (m *Member) resolved(p *partition, offset int64) {
-	isStart := p.seek == nil && (p.start.From == model.FromLatest || p.missed < 0 && !m.settings.Managed)
+	// A stored start can get out of range, which must not cost a member at earliest any more records.
+	isEarliest := !m.settings.Managed && cmp.Or(m.settings.OutOfRange, m.settings.Reset) == model.FromEarliest
+	isStart := p.seek == nil && (p.start.From == model.FromLatest || p.missed < 0 && (isEarliest || m.isAdded(p)))
 	if p.missed >= 0 {
 		m.resets = append(m.resets, model.Reset{Topic: p.place.Topic, Partition: p.place.Partition, Missing: p.missed, Offset: offset})
 	}

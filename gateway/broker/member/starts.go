@@ -73,7 +73,8 @@ func (m *Member) storeStarts(named []model.Position) {
 	}
 	var starts []msg.CommittedOffset
 	for _, p := range m.partitions {
-		if p.startUnstored && !m.transacts {
+		// The client may have committed delivered records at another node. Only a start at latest is worth the risk of undoing that.
+		if p.startUnstored && !m.transacts && (p.deliveredEnd == 0 || m.settings.Reset != model.FromEarliest) {
 			starts = append(starts, msg.CommittedOffset{
 				Topic: p.place.Topic, TopicID: p.id.Topic, Partition: p.place.Partition, Offset: p.committed, LeaderEpoch: -1,
 			})

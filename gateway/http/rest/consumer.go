@@ -148,7 +148,6 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 	r := &reader{q: q, places: c.assigned, next: slices.Clone(c.next), start: model.Start{From: c.reset}, reset: c.fallback,
 		isolation: c.isolation, topicIDs: c.topicIDs, partial: true, turn: c.turn,
 		waiting: func() { c.poll.beginGrace(q.api.o.Clock) }}
-	c.turn++
 	defer r.close()
 	records, err := r.collect(wait, model.MaxBatch, maxBytes)
 	c.keepStarts(r.next)
@@ -163,6 +162,7 @@ func (c *consumer) fetch(q *request, wait time.Duration, maxBytes int) error {
 		return err
 	}
 	next := r.next
+	c.turn = r.turn
 	c.noteSent(read, func() {
 		for i, at := range c.assigned {
 			if _, ok := c.moved[at]; ok {

@@ -38,7 +38,7 @@ type reader struct {
 	reset string
 	// partial means that a response may leave out unavailable partitions, as it promises no order between partitions.
 	partial bool
-	// turn decides which partition is the first of such a response if it has no room for all. It is one more for each response.
+	// turn is the partition with which such a response begins if it has no room for all: the one after the last that was served.
 	turn int
 	// waiting, if it is set, is called whenever the reader has found no records, and waits for new ones.
 	waiting func()

@@ -59,11 +59,15 @@ func (r *reader) take(limit, maxBytes int) fetch.Records {
 		order := func(a, b *queue) int { return cmp.Or(cmp.Compare(a.time(), b.time()), a.index-b.index) }
 		takesTurns := r.partial && !left.covers(queues) // or else a partition would wait for all older backlogs
 		if takesTurns {
-			place := func(q *queue) int { return (q.index + r.turn) % len(r.places) }
+			first := r.turn % len(r.places)
+			place := func(q *queue) int { return (q.index + len(r.places) - first) % len(r.places) }
 			order = func(a, b *queue) int { return cmp.Or(a.taken-b.taken, place(a)-place(b)) }
 		}
 		for len(queues) > 0 && left.open() {
 			q := slices.MinFunc(queues, order)
+			if q.taken == 0 && (len(q.records) > 0 || left.records == limit) {
+				r.turn = q.index + 1
+			}
 			switch {
 			case len(q.records) > 0:
 			case left.records == limit:
