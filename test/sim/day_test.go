@@ -67,6 +67,19 @@ func TestOrdinaryDay(t *testing.T) {
 	}
 }
 
+func TestFixedFaultsStayFixed(t *testing.T) {
+	long.Test(t)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	for _, k := range fixedDays {
+		t.Run(fmt.Sprint(k.way, "/seed=", k.seed), func(t *testing.T) {
+			if findWay(k.way).usesFranz && !sim.FranzLocksAreVirtual {
+				t.Skip("franz-go needs -tags synctests")
+			}
+			checkDay(t, k.plan(), map[*exception]string{})
+		})
+	}
+}
+
 func chosen() dayChoice { return dayChoice{*dayOperations, *dayTraits, *dayPublisher} }
 
 // checkNames rejects a misspelt name in the flags, since a day would pass without it.

@@ -25,7 +25,8 @@ func (noLeaders) Leadership(msg.TopicPartition) (msg.Leadership, bool) {
 	return msg.Leadership{}, false
 }
 
-func TestStreamNamesThePartitionThatItWaitsForAndEndsWithItsTopic(t *testing.T) {
+// streamWithoutLeaders returns a stream of the topic t, which is created again soon after the stream's first comment.
+func streamWithoutLeaders(t *testing.T, path string) (w *httptest.ResponseRecorder) {
 	synctest.Test(t, func(t *testing.T) {
 		var image atomic.Pointer[metadata.Image]
 		image.Store(imageWithTopic(t, msg.TopicID{2}))
@@ -34,15 +35,25 @@ func TestStreamNamesThePartitionThatItWaitsForAndEndsWithItsTopic(t *testing.T) 
 			Client: func(*http.Request) *auth.Client { return &auth.Client{Principal: auth.Anonymous} }})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		w, q := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/events/t?after=7", nil)
+		q := httptest.NewRequestWithContext(ctx, "GET", path, nil)
 		q.Header.Set("Accept", typeStream)
 		recreated := imageWithTopic(t, msg.TopicID{3})
 		time.AfterFunc(openTimeout+time.Second, func() { image.Store(recreated) })
+		w = httptest.NewRecorder()
 		a.ServeHTTP(w, q)
-		const want = "id: 7\n\n: waiting for partition 0: reading partition 0 of t: it has no leader at the moment; try again\n\n" +
-			"id: 0\nevent: failure\ndata: {\"error_code\":40401,"
-		if got := w.Body.String(); w.Code != http.StatusOK || !strings.HasPrefix(got, want) {
-			t.Errorf("got %d %q, want 200 %q", w.Code, got, want)
-		}
 	})
+	return w
+}
+
+func TestStreamNamesThePartitionThatItWaitsForAndEndsWithItsTopic(t *testing.T) {
+	const cause = "reading partition 0 of t: it has no leader at the moment; try again"
+	const comment, failure = ": waiting for partition 0: " + cause + "\n\n", "id: 0\nevent: failure\ndata: {\"error_code\":40401,"
+	for path, want := range map[string]string{
+		"/events/t?after=7": "id: 7\n\n" + comment + failure,
+		"/events/t":         comment + "event: waiting\ndata: {\"error_code\":50003,\"message\":\"" + cause + "\"}\n\n" + failure,
+	} {
+		if w := streamWithoutLeaders(t, path); w.Code != http.StatusOK || !strings.HasPrefix(w.Body.String(), want) {
+			t.Errorf("%s: got %d %q, want 200 %q", path, w.Code, w.Body, want)
+		}
+	}
 }

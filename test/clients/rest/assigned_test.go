@@ -83,3 +83,20 @@ func TestOfflinePartitionDoesNotStallOtherAssignedPartitions(t *testing.T) {
 		t.Errorf("after the partition is back: got %v, want 0", got)
 	}
 }
+
+func TestAssignedPartitionsTakeTurnsInResponsesOfOneRecord(t *testing.T) {
+	t.Parallel()
+	c := start(t, 1)
+	create(t, connect(t, c), "t", 4)
+	h := call(t, c.Node(1))
+	for _, partition := range []string{"0", "1"} {
+		h.want(http.StatusOK, "", "POST", "/topics/t/partitions/"+partition, `{"records":[{"value":1},{"value":2},{"value":3}]}`,
+			"Content-Type", "application/vnd.kafka.json.v2+json")
+	}
+	one := h.reading("g", "t", "assignments", "")
+	h.want(http.StatusNoContent, "", "POST", one.path+"/assignments",
+		`{"partitions":[{"topic":"t","partition":0},{"topic":"t","partition":1},{"topic":"t","partition":2},{"topic":"t","partition":3}]}`)
+	for _, want := range []string{`"partition":0,"offset":0`, `"partition":1,"offset":0`, `"partition":0,"offset":1`, `"partition":1,"offset":1`} {
+		h.want(http.StatusOK, want, "GET", one.path+"/records?max_bytes=1&timeout=30000", "")
+	}
+}
