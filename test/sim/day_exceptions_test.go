@@ -97,7 +97,7 @@ var statedLimits = []*exception{
 		only:   func(p dayPlan) bool { return losesPartitions(p) && (p.does(opDeploy) || p.has(shortRetention)) },
 		reason: "a consumer checks its start in all partitions first, and programs get an error, not a silent wait, if one stays offline"},
 	{ways: []string{"SDK worker over Kafka"}, symptoms: []symptom{stalls}, during: []string{evening.name}, only: having(fullBatches),
-		reason: "a worker asks one node after the other, since a job that it fetched ahead could use up an attempt, and waits at idle ones"},
+		reason: "a worker asks one node after the other, as a job that it fetched ahead could use up an attempt, and waits at idle ones"},
 
 	// HTTP
 	{ways: []string{"REST subscription"}, symptoms: []symptom{isSilent}, during: []string{opSeveral},
@@ -105,7 +105,7 @@ var statedLimits = []*exception{
 	{ways: []string{"HTTP pages", "HTTP stream"}, symptoms: []symptom{skipsAdded, endsEarly}, after: []string{opRecreate},
 		only: having(noTopicID), reason: "the positions of /events are bare offsets, like those that a Kafka client stores by itself"},
 	{ways: []string{"REST assignments"}, symptoms: []symptom{isSilent}, during: []string{opSlowLink}, only: dayPlan.hasLargeRecords,
-		reason: "the fetches of a consumer with assignments end with its request, so it has to wait for a slow partition, or never read it"},
+		reason: "the fetches of a consumer with assignments end with its request, so it must wait for a slow partition, or never read it"},
 	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, after: []string{opRestart}, only: worksLong,
 		reason: "a consumer ends with its node, whose stop can't wait for the records in hand within the 10 s that Docker allows"},
 	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opSeveral}, only: leavesCutOffNodes,
@@ -156,12 +156,10 @@ var (
 
 	kafkaGroups  = []string{"Kafka classic group", "Kafka consumer group", librdkafkaGroup.name}
 	kafkaClients = append([]string{"Kafka fetch", "Kafka share group"}, kafkaGroups...)
-	workers      = append([]string{"NATS take", "HTTP take"}, overBoth("SDK worker")...)
 	sdkOverKafka = overOne("Kafka", "SDK consumer", "SDK bounded read", "SDK member", "SDK concurrent member", "SDK batches",
 		"SDK transactions", "SDK worker")
 	kafkaWorkers  = []string{"Kafka share group", "SDK worker over Kafka"}
 	natsMembers   = []string{"NATS pull", "NATS push"}
-	natsConsumers = slices.Concat(natsMembers, []string{"NATS fetch", "NATS tail", "NATS take"})
 	sdkMembers    = overBoth("SDK member", "SDK concurrent member", "SDK batches", "SDK transactions")
 	boundedReads  = overBoth("SDK bounded read")
 	restConsumers = []string{"REST subscription", "REST assignments"}

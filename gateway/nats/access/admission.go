@@ -124,7 +124,8 @@ func (a *admission) admit(acc *account, g *grant, m *wire.Message) error {
 	}
 	isSmall, isOver := knowsEnd && a.expect(f) < smallResponse, acc.heldBytes >= maxHeldBytes
 	if !isSmall && !isOver {
-		f.message = wire.Message{Subject: bytes.Clone(m.Subject), Reply: bytes.Clone(m.Reply), Header: m.Header, Payload: bytes.Clone(m.Payload)}
+		f.message = wire.Message{Subject: bytes.Clone(m.Subject), Reply: bytes.Clone(m.Reply), Header: m.Header,
+			Payload: bytes.Clone(m.Payload)}
 		if acc.heldBytes += f.cost(); knowsEnd {
 			a.hold(f)
 		} else {

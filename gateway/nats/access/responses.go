@@ -98,7 +98,9 @@ func (acc *account) remember(token []byte, r *response) {
 	if acc.responses == nil {
 		acc.responses = map[string]*response{}
 	} else if len(acc.responses)%pruneEvery == pruneEvery-1 {
-		maps.DeleteFunc(acc.responses, func(_ string, old *response) bool { return old.failed == nil && old.number+maxResponses < r.number })
+		maps.DeleteFunc(acc.responses, func(_ string, old *response) bool {
+			return old.failed == nil && old.number+maxResponses < r.number
+		})
 	}
 	acc.responses[string(token)] = r
 }
