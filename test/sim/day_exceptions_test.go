@@ -73,6 +73,8 @@ var statedLimits = []*exception{
 		reason: "a plain publish may be lost while its partition changes its leader, which takes a second if the next one has just frozen"},
 
 	// The SDK
+	{ways: sdkOverKafka, symptoms: []symptom{isSilent}, during: []string{opFreeze}, only: having(forwarder),
+		reason: "a frozen node whose forwarder closes new connections looks like a full one, so its old connections have to time out"},
 	{ways: sdkMembers, symptoms: []symptom{skipsAdded}, only: func(p dayPlan) bool { return p.latest && !p.earliestInNew },
 		reason: "Latest also applies to a new partition, unless the member has EarliestInNewPartitions"},
 	{ways: slices.Concat([]string{"NATS take", "SDK worker over NATS"}, kafkaWorkers), symptoms: []symptom{skipsAdded},
@@ -108,8 +110,9 @@ var statedLimits = []*exception{
 		reason: "the fetches of a consumer with assignments end with its request, so it must wait for a slow partition, or never read it"},
 	{ways: []string{"REST subscription"}, symptoms: []symptom{sharesOwner, reorders}, after: []string{opRestart}, only: worksLong,
 		reason: "a consumer ends with its node, whose stop can't wait for the records in hand within the 10 s that Docker allows"},
-	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opSeveral}, only: leavesCutOffNodes,
-		reason: "without a controller, all nodes fail the probe with cut-off=unready"},
+	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opSeveral},
+		only:   func(p dayPlan) bool { return leavesCutOffNodes(p) || freezesSeveralNodes(p) },
+		reason: "without a controller, all nodes fail the probe with cut-off=unready, and that of the chart if most nodes are silent"},
 	{ways: restConsumers, symptoms: []symptom{commitsUnreceived}, during: []string{opRestart},
 		only:   func(p dayPlan) bool { return p.autoCommit && !acknowledges(p) },
 		reason: "without acknowledgements, a consumer's removal commits what was read, also the records in hand"},
