@@ -305,7 +305,8 @@ func (c *liveNodeConn) Read(p []byte) (int, error) {
 	}
 	c.view.beginWait(c.address)
 	n, err := c.Conn.Read(p)
-	if c.view.endWait(c.address, n > 0); n > 0 {
+	c.view.endWait(c.address, n > 0)
+	if n > 0 {
 		c.heard.Store(true)
 	}
 	if err != nil && c.up.Err() != nil { // franz-go retries after this error, which not every Dialer's connections return

@@ -233,7 +233,8 @@ func (a *admission) end(acc *account, r *response, status []byte) {
 	}
 	f, counted := a.lookups[r.number], a.admitted[r.number]
 	if f != nil {
-		if delete(a.lookups, r.number); isValid { // otherwise the fetch gets its own error
+		delete(a.lookups, r.number)
+		if isValid { // otherwise the fetch gets its own error
 			f.backlog = s.End - s.Offset
 		}
 		a.hold(f)

@@ -126,7 +126,8 @@ func TestResponseEndsWithAnErrorWhereAMessageIsLost(t *testing.T) {
 // wantPassed returns the reply subjects of the reads that the API has passed on since the last call.
 func (w *serving) wantPassed(when string, want int) (replies []string) {
 	w.Helper()
-	if w.settle(); len(w.replies) != want {
+	w.settle()
+	if len(w.replies) != want {
 		w.Fatalf("%s: got %d fetches at their leaders, want %d", when, len(w.replies), want)
 	}
 	for range want {
