@@ -19,7 +19,12 @@ func (k *knownDay) realPlan() realPlan {
 var realFaults []*exception
 
 // knownFaults are the exceptions that are yet to be fixed. The maturity page lists them.
-var knownFaults []*exception
+var knownFaults = []*exception{
+	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opCutOff},
+		only:   func(p dayPlan) bool { return !leavesCutOffNodes(p) && p.does(opFreeze) },
+		reason: "a node that is cut off soon after another one was frozen can keep its clients, although their probe has minority=unready",
+		known:  &knownDay{"HTTP take", 67, "freeze,cut-off", "none"}},
+}
 
 // fixedDays have shown faults that the days of the long set don't draw.
 var fixedDays = []knownDay{
