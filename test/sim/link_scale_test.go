@@ -15,9 +15,9 @@ import (
 )
 
 // withLink runs steps while west follows the topic orders of east. The clients produce to the partitions that the records name.
-func withLink(t *testing.T, steps func(ctx context.Context, s *switchovers) error) {
+func withLink(t *testing.T, steps func(ctx context.Context, s *switchovers) error, opts ...Option) {
 	synctest.Test(t, func(t *testing.T) {
-		east, west := newPair(t, 1)
+		east, west := newPair(t, 1, opts...)
 		s := &switchovers{active: east, clients: map[*site]*kgo.Client{}}
 		err := east.During(func() (err error) {
 			for _, c := range []*site{east, west} {

@@ -38,11 +38,11 @@ type linksOfProcess struct {
 	here, there *Machine
 }
 
-func newPair(t *testing.T, seed uint64) (east, west *site) {
+func newPair(t *testing.T, seed uint64, opts ...Option) (east, west *site) {
 	open := func(seed uint64, id string, beside *Cluster) *site {
 		knobs := drawKnobs(seed, stream(seed, streamCluster))
 		knobs.files = false
-		c := New(t, Seed(seed), func(o *options) { o.id, o.beside, o.knobs = id, beside, &knobs })
+		c := New(t, append([]Option{Seed(seed), func(o *options) { o.id, o.beside, o.knobs = id, beside, &knobs }}, opts...)...)
 		c.Dialer()
 		return &site{Cluster: c, links: map[*life]*linksOfProcess{}}
 	}

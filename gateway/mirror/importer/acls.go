@@ -90,6 +90,14 @@ func (i *Importer) copyACLs(ctx context.Context) error {
 	return err
 }
 
+// copyACLsFirst precedes the creation of topics. An ACL for a prefix, or for all topics, would otherwise open their records until their
+// DENYs arrive. An error does not hold up the records, so it is a problem at once.
+func (i *Importer) copyACLsFirst(ctx context.Context) {
+	if i.ACLs {
+		i.urgentProblem(aclKind, i.copyACLs(ctx))
+	}
+}
+
 func (i *Importer) addACLs(ctx context.Context, acls []acl) (int, error) {
 	q := kmsg.NewPtrCreateACLsRequest()
 	for _, a := range acls {

@@ -25,6 +25,17 @@ func (i *Importer) problem(with string, err error) {
 	i.setProblem(with, nil, err)
 }
 
+// urgentProblem is like problem, for an error that counts before problemAge.
+func (i *Importer) urgentProblem(with string, err error) {
+	i.problem(with, err)
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if p, exists := i.problems[with]; exists {
+		p.since = time.Time{}
+		i.problems[with] = p
+	}
+}
+
 // problemOf is like problem, for a partition. A missing permission has the same text for all partitions of a topic.
 func (i *Importer) problemOf(p *partition, with string, err error) {
 	if denied, ok := errors.AsType[*denial](err); ok {

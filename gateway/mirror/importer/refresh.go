@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,11 +36,12 @@ func (i *Importer) refresh(ctx context.Context, first bool) error {
 	if len(plans) == 0 && first {
 		return errors.New("the source has no topic to copy; it lists only those on which the import's user has Describe")
 	}
+	copyACLs := sync.OnceFunc(func() { i.copyACLsFirst(ctx) })
 	for n := range plans {
 		if plans[n].err != nil {
 			continue
 		}
-		if err := i.prepare(ctx, &plans[n]); err != nil {
+		if err := i.prepare(ctx, &plans[n], copyACLs); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("topic %s: %w", plans[n].name, err))
 		}
 	}
@@ -81,13 +83,14 @@ func (i *Importer) checkUnlisted(ctx context.Context, plans []plan, first bool) 
 	return failed
 }
 
-// prepare makes a topic ready for its records.
-func (i *Importer) prepare(ctx context.Context, p *plan) error {
+// prepare makes a topic ready for its records. It calls beforeCreating if it creates the topic.
+func (i *Importer) prepare(ctx context.Context, p *plan, beforeCreating func()) error {
 	if p.conflict != nil || p.state != Missing && p.state != Importing {
 		i.forget(p.name)
 		return nil
 	}
 	if p.state == Missing && i.coordinates() {
+		beforeCreating()
 		if err := i.create(ctx, p); err != nil {
 			return err
 		}

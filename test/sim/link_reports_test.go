@@ -1,0 +1,69 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestDenialThatIsOlderThanItsTopicIsCopiedBeforeIt(t *testing.T) {
+	recordACLs := func(o *options) { o.configs = map[string]string{"authorizer.mode": "record"} }
+	withLink(t, func(ctx context.Context, s *switchovers) error {
+		source, target := kadm.NewClient(s.clients[s.active]), kadm.NewClient(s.clients[s.active.other])
+		for n := range 4 {
+			topic := fmt.Sprint("secrets-", n)
+			_, denyErr := source.CreateACLs(ctx, denial(topic))
+			_, err := source.CreateTopic(ctx, 1, 3, nil, topic)
+			if err := errors.Join(denyErr, err, s.awaitPartitions(ctx, n+2)); err != nil {
+				return err
+			}
+			if got, err := target.DescribeACLs(ctx, denial(topic)); err != nil || len(got[0].Described) != 1 {
+				return fmt.Errorf("got the ACLs %+v, %v, want the DENY of %s", got, err, topic)
+			}
+		}
+		return nil
+	}, recordACLs)
+}
+
+func denial(topic string) *kadm.ACLBuilder {
+	return kadm.NewACLs().Deny("User:bob").DenyHosts("*").Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead)
+}
+
+// The target can't store ACLs, as their mode is off there.
+func TestErrorOfTheACLsIsNamedAtOnceAndHoldsUpNoRecord(t *testing.T) {
+	recordInEast := func(o *options) {
+		if o.id == "east" {
+			o.configs = map[string]string{"authorizer.mode": "record"}
+		}
+	}
+	withLink(t, func(ctx context.Context, s *switchovers) error {
+		if err := s.awaitPartitions(ctx, 1); err != nil {
+			return err
+		}
+		source := kadm.NewClient(s.clients[s.active])
+		_, denyErr := source.CreateACLs(ctx, denial("secrets"))
+		_, err := source.CreateTopic(ctx, 1, 3, nil, "secrets")
+		if err := errors.Join(denyErr, err, s.awaitPartitions(ctx, 2)); err != nil {
+			return err
+		}
+		status, err := s.reversal().Target.Link(ctx, "dr")
+		if got, want := strings.Join(status.Problems, "; "), "ACLs: the ACLs are not copied"; !strings.Contains(got, want) {
+			return fmt.Errorf("got the problems %q and the error %v, want %q", got, err, want)
+		}
+		if err := s.clients[s.active].ProduceSync(ctx, &kgo.Record{Topic: "secrets"}).FirstErr(); err != nil {
+			return err
+		}
+		return persist(func() error {
+			ends, err := kadm.NewClient(s.clients[s.active.other]).ListEndOffsets(ctx, "secrets")
+			if got := ends["secrets"][0].Offset; got != 1 {
+				return fmt.Errorf("the end of the copy: got %d, %v, want 1", got, err)
+			}
+			return nil
+		})
+	}, recordInEast)
+}
