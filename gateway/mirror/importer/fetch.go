@@ -53,6 +53,8 @@ func (l *lane) fetchDue(ctx context.Context, due []*partition) (pieces []piece, 
 	if !slices.ContainsFunc(due, func(p *partition) bool { return p.awaitsVerification() || p.fetchedAt.IsZero() }) {
 		q.MaxWaitMillis = kafkaclient.FetchWaitMillis
 	}
+	// The source responds within the wait. The time after that was spent on the way, and must not make the response look newer.
+	latest := l.importer.Clock.Now().UnixMilli() + kafkaclient.FetchWaitMillis
 	r, err := l.importer.from.fetch(ctx, l.source, l.key.node, q)
 	if errors.Is(err, kerr.FetchSessionIDNotFound) || errors.Is(err, kerr.InvalidFetchSessionEpoch) { // the source has evicted it
 		l.session.reset()
@@ -62,12 +64,12 @@ func (l *lane) fetchDue(ctx context.Context, due []*partition) (pieces []piece, 
 		return nil, err
 	}
 	l.session.advance(r)
+	l.respondedAt = min(l.importer.Clock.Now().UnixMilli(), latest)
 	pieces = l.receiveAll(ctx, r, recordBytes(r) < min(quietBytes, int(q.MaxBytes)/2))
 	if !isWithheld(r) { // the partitions that a response leaves out are as they were
-		now := l.importer.Clock.Now().UnixMilli()
 		for _, p := range due {
 			if !p.fetchedAt.IsZero() && p.next.Load() >= p.end.Load() {
-				p.completeAsOf(now)
+				p.completeAsOf(l.respondedAt)
 			}
 		}
 	}
@@ -141,10 +143,7 @@ func (l *lane) receive(ctx context.Context, p *partition, r *kmsg.FetchResponseT
 	p.ahead, p.epoch, p.fetchedAt = c.next, c.lastEpoch, l.importer.Clock.Now()
 	p.wholeFrom.Store(max(p.wholeFrom.Load(), c.holeEnd))
 	p.caughtUp.Store(c.next >= r.LastStableOffset)
-	asOf := p.fetchedAt.UnixMilli()
-	if c.next < r.HighWatermark {
-		asOf = min(asOf, c.newest)
-	}
+	asOf := p.sightings.note(sighting{r.HighWatermark, l.respondedAt}, c.next, c.newest)
 	return piece{p, c.all, asOf}, nil
 }
 

@@ -22,6 +22,8 @@ type lane struct {
 	source   *kgo.Client
 	session  session
 	round    int
+	// respondedAt is when the source gave its last response, in milliseconds.
+	respondedAt int64
 	// partitions are those that it has claimed when Importer.deals was dealt.
 	partitions []*partition
 	dealt      int64

@@ -27,6 +27,7 @@ type partition struct {
 
 	epoch     int32     // the leader epoch of the last batch fetched
 	fetchedAt time.Time // of the last fetch; zero if it has failed
+	sightings sightings
 	// asOf is the last moment of which the copy has all records, in milliseconds. left is its progress when another node took it over.
 	asOf atomic.Int64
 	left atomic.Pointer[msg.CopyProgress]
