@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/test/long"
 )
 
 func TestDenialThatIsOlderThanItsTopicIsCopiedBeforeIt(t *testing.T) {
@@ -66,4 +69,38 @@ func TestErrorOfTheACLsIsNamedAtOnceAndHoldsUpNoRecord(t *testing.T) {
 			return nil
 		})
 	}, recordInEast)
+}
+
+func TestOffsetOfAQuietPartitionIsRenewedAfterEachTenthOfItsRetention(t *testing.T) {
+	long.Test(t)
+	const seconds, renewals = 80, 80 / 6
+	shortRetention := func(o *options) {
+		if o.id == "west" {
+			o.knobs.skew = 0 // it may exceed the retention
+			o.configs = map[string]string{"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "1000"}
+		}
+	}
+	withLink(t, func(ctx context.Context, s *switchovers) error {
+		if _, err := s.copyOffset(ctx, s.clients[s.active], "billing"); err != nil {
+			return err
+		}
+		target := kadm.NewClient(s.clients[s.active.other])
+		before, beforeErr := countGroupRecords(ctx, target)
+		for began := time.Now(); time.Since(began) < seconds*time.Second; time.Sleep(250 * time.Millisecond) {
+			if got, err := target.FetchOffsets(ctx, "billing"); err == nil && len(got) == 0 {
+				return fmt.Errorf("got no offset after %v, want the one that the source still has", time.Since(began))
+			}
+		}
+		after, err := countGroupRecords(ctx, target)
+		if err = errors.Join(err, beforeErr); err != nil || after-before < renewals/2 || after-before > renewals+1 {
+			return fmt.Errorf("got %d commits, %v, want %d to %d", after-before, err, renewals/2, renewals+1)
+		}
+		return nil
+	}, shortRetention)
+}
+
+func countGroupRecords(ctx context.Context, admin *kadm.Client) (count int64, _ error) {
+	ends, err := admin.ListEndOffsets(ctx, "__consumer_offsets")
+	ends.Each(func(end kadm.ListedOffset) { count += end.Offset })
+	return count, errors.Join(err, ends.Error())
 }

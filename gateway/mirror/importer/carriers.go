@@ -43,7 +43,7 @@ func (i *Importer) carriers() []carrier {
 		{name: "topics", kinds: of(kinds.Records, kinds.Topics, kinds.TopicConfigs, kinds.Indexes, kinds.Delays, kinds.Schemas),
 			wanted: true, settle: i.settleConfigs},
 		{name: "offsets of groups", kinds: of(kinds.Offsets, kinds.DeletedOffsets, kinds.Queues, kinds.Jobs), wanted: i.Offsets,
-			follow: i.takeSnapshot, settle: i.settleOffsets, remedy: ", or leave groups out with --exclude-group"},
+			follow: i.followOffsets, settle: i.settleOffsets, remedy: ", or leave groups out with --exclude-group"},
 		{name: "groups", wanted: i.Offsets && i.Link != nil, follow: i.checkGroupsShown},
 		{name: aclKind, kinds: of(kinds.ACLs), wanted: i.ACLs, follow: i.copyACLs, rules: i.acls(), remedy: ", or add --skip acls"},
 		{name: quotaKind, kinds: of(kinds.Quotas), wanted: i.Quotas, follow: i.copyQuotas, rules: i.quotas(), optional: true},

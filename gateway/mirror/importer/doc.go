@@ -22,7 +22,7 @@
 // Undecided transactions: lanes fetch read_committed, so a partition waits at an open transaction, and the import can't finish while
 // there is one. The offsets of aborted records and of markers stay unused, as batches without records cover them. Batches lose their
 // producer, which the target doesn't know. Partitions advance independently, so until the import is finished the copy may show a part
-// of a transaction. Committed offsets wait for all partitions (offsets.go).
+// of a transaction. Committed offsets wait for all partitions (offsets.go), and are renewed before they expire (renew.go).
 //
 // Retention: the copy has none until it is finished. Its log start follows the source's, and records that the source has deleted
 // before they were fetched leave a gap, which is reported (log_starts.go).

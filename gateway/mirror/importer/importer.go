@@ -90,7 +90,8 @@ type Importer struct {
 
 	pending    atomic.Pointer[snapshot] // offsets that wait for records
 	committing kafkaclient.Mutex
-	committed  time.Time // when the offsets were read that were committed last
+	committed  time.Time            // when the offsets were read that were committed last
+	renewed    map[string]time.Time // when the offsets of groups were last renewed
 	starts     shareStarts
 
 	// groups is what the source has last said of its groups. deniedConfigs has the times for wasDenied.

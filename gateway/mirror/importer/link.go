@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -36,6 +37,8 @@ type Link struct {
 	Filter Filter
 	// Level returns the feature level of this cluster.
 	Level func() int
+	// OffsetsRetention returns this cluster's offsets.retention.minutes.
+	OffsetsRetention func() time.Duration
 }
 
 // returning is the state of a topic that the source has copied from this cluster. Copying it would close a cycle.
