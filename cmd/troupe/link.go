@@ -48,6 +48,7 @@ func (s shell) linkAction(action linkapi.Action, short, long string) *cobra.Comm
 		if err != nil {
 			return err
 		}
+		printWarnings(c.ErrOrStderr(), outcome.Warnings)
 		if outcome.Pending != "" {
 			fmt.Fprintf(c.ErrOrStderr(), "warning: %s; repeat the command to wait for it\n", printable(outcome.Pending, ""))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -103,4 +104,24 @@ func countGroupRecords(ctx context.Context, admin *kadm.Client) (count int64, _ 
 	ends, err := admin.ListEndOffsets(ctx, "__consumer_offsets")
 	ends.Each(func(end kadm.ListedOffset) { count += end.Offset })
 	return count, errors.Join(err, ends.Error())
+}
+
+func TestPauseNamesOnlyTheNodeThatHasNotConfirmedIt(t *testing.T) {
+	withLink(t, func(ctx context.Context, s *switchovers) error {
+		west := s.active.other
+		var outcome linkapi.Outcome
+		pause := func() (err error) {
+			outcome, err = s.reversal().Target.ChangeLink(ctx, "dr", linkapi.Pause, linkapi.Change{})
+			return err
+		}
+		if err := pause(); err != nil || len(outcome.Warnings) > 0 {
+			return fmt.Errorf("while all nodes respond: got %+v, %v, want no warning", outcome, err)
+		}
+		west.onSimulation(func() { west.PowerLoss(3) })
+		const want = "node 3 has not confirmed the pause"
+		if err := persist(pause); err != nil || len(outcome.Warnings) != 1 || !strings.HasPrefix(outcome.Warnings[0], want) {
+			return fmt.Errorf("got %+v, %v, want one warning, %q", outcome, err, want)
+		}
+		return nil
+	})
 }

@@ -29,6 +29,8 @@ type change struct {
 	out   linkapi.Outcome
 	// unapplied says which node did not run the link as it was stored last, or is empty.
 	unapplied string
+	// unheard are the nodes that did not respond when they were last asked for their version of the link.
+	unheard []msg.NodeID
 	// partial points to out once something has been stored.
 	partial *linkapi.Outcome
 }
@@ -175,6 +177,12 @@ func (c *change) awaitNodes(ctx context.Context, suffices func(version int64) bo
 			return "this node has not applied the change yet", nil
 		}
 		reports := c.m.gather(msg.AskLink{Name: c.link.Name, Brief: true}).byNode
+		c.unheard = nil
+		for _, n := range c.image.Nodes() {
+			if _, heard := reports[n.ID]; !heard {
+				c.unheard = append(c.unheard, n.ID)
+			}
+		}
 		for _, node := range slices.Sorted(maps.Keys(reports)) {
 			if !suffices(reports[node].Version) {
 				return fmt.Sprintf("node %d has not applied the change yet", node), nil
@@ -200,16 +208,21 @@ func (c *change) await(ctx context.Context, look func() (waitsFor string, err er
 	}
 }
 
-// pause is pending while a node reports that it still copies, as operators rely on the end of that.
-func (c *change) pause(ctx context.Context) error {
+// pause is pending while a node reports that it still copies, as operators rely on the end of that. A node that does not respond may be
+// dead, so it is only named.
+func (c *change) pause(ctx context.Context) (err error) {
 	if paused := c.link.Version; c.link.Paused {
 		c.out.Pending = c.awaitNodes(ctx, func(version int64) bool { return version >= paused })
-		return nil
+	} else {
+		c.link.Paused = true
+		c.say("pause link %s", c.link.Name)
+		err = c.store(ctx, nil)
+		c.out.Pending = c.unapplied
 	}
-	c.link.Paused = true
-	c.say("pause link %s", c.link.Name)
-	err := c.store(ctx, nil)
-	c.out.Pending = c.unapplied
+	for _, node := range c.unheard {
+		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf("node %d has not confirmed the pause: if it runs, it may copy until it "+
+			"reaches the other nodes again; stop it, or repeat the command when it is back", node))
+	}
 	return err
 }
 
