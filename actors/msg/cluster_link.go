@@ -174,6 +174,8 @@ type LinkReport struct {
 	Returned map[string]ReturnedTopic `json:"returned,omitempty"`
 	// Warnings name what the copies lack. Unlike Problems, they don't keep the link from advancing.
 	Warnings []string `json:"warnings,omitempty"`
+	// TopicsAge is the age of the last list of the source's topics and partitions that the node has created here, or nil.
+	TopicsAge *time.Duration `json:"topics_age,omitempty"`
 }
 
 // CopyProgress is how far a node has copied a partition. Its names in JSON are short, as a report has one for each.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -49,6 +50,9 @@ func (l *linkFailover) run(c *cobra.Command, name string) error {
 	if err := printLinkedTopics(shown, planned.Topics); err != nil {
 		return err
 	}
+	if len(planned.Changes) > 0 {
+		fmt.Fprintln(shown, linkapi.DescribeTopicsAge(planned.TopicsAgeSeconds))
+	}
 	printWarnings(shown, planned.Warnings)
 	if l.dryRun || len(planned.Changes) == 0 {
 		return l.printOutcome(out, planned)
@@ -67,5 +71,6 @@ func (l *linkFailover) run(c *cobra.Command, name string) error {
 	later := slices.DeleteFunc(outcome.Warnings, func(w string) bool { return slices.Contains(planned.Warnings, w) })
 	printWarnings(shown, later)
 	outcome.Topics, outcome.Warnings = planned.Topics, append(planned.Warnings, later...)
+	outcome.TopicsAgeSeconds = planned.TopicsAgeSeconds
 	return l.printOutcome(out, outcome)
 }

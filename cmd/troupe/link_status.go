@@ -78,6 +78,9 @@ func printLink(out io.Writer, l *linkapi.Status) error {
 	if err := printLinkedTopics(out, l.Topics); err != nil {
 		return err
 	}
+	if l.Has(linkapi.Following) || l.Has(linkapi.Failed) {
+		fmt.Fprintln(out, linkapi.DescribeTopicsAge(l.TopicsAgeSeconds))
+	}
 	if len(l.Topics) == 0 && l.State == linkapi.Following && len(l.Problems) == 0 {
 		fmt.Fprintln(out, "the link copies no topic: none of the source matches its selection, or all that match have moved here")
 	}

@@ -57,6 +57,9 @@ func testNewTopicsAndPartitions(t *testing.T, east, west *site) {
 	check(t, east.connect().ProduceSync(east.ctx(), &kgo.Record{Topic: "new-orders", Partition: 2, Value: []byte("b")}).FirstErr())
 	west.awaitCopy("new-orders", east)
 	check(t, equal("the number of the link's topics", len(west.status("new").Topics), 1))
+	for _, output := range []string{west.link("status", "new"), west.link("failover", "new", "--dry-run")} {
+		contains(t, output, "the list of topics and partitions is ", "s old")
+	}
 }
 
 // alter sets a config of a topic, or deletes it if the value is "".

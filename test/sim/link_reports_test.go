@@ -125,3 +125,29 @@ func TestPauseNamesOnlyTheNodeThatHasNotConfirmedIt(t *testing.T) {
 		return nil
 	})
 }
+
+func TestStatusAndFailoverSayHowOldTheListOfTopicsIs(t *testing.T) {
+	withLink(t, func(ctx context.Context, s *switchovers) error {
+		target := s.reversal().Target
+		checkAge := func(least, most float64) error {
+			status, statusErr := target.Link(ctx, "dr")
+			outcome, err := target.ChangeLink(ctx, "dr", linkapi.Failover, linkapi.Change{DryRun: true})
+			for _, age := range []*float64{status.TopicsAgeSeconds, outcome.TopicsAgeSeconds} {
+				if age == nil || *age < least || *age > most {
+					return fmt.Errorf("got %q, %v, want %v to %v seconds", linkapi.DescribeTopicsAge(age), errors.Join(statusErr, err),
+						least, most)
+				}
+			}
+			return nil
+		}
+		time.Sleep(10 * time.Second)
+		if err := checkAge(0, 8); err != nil {
+			return err
+		}
+		if _, err := target.ChangeLink(ctx, "dr", linkapi.Pause, linkapi.Change{}); err != nil {
+			return err
+		}
+		time.Sleep(10 * time.Second)
+		return checkAge(10, 20)
+	})
+}

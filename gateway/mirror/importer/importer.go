@@ -77,6 +77,7 @@ type Importer struct {
 	movedGroups    atomic.Pointer[Ownership]
 	sourceHasLinks atomic.Bool
 	verdicts       atomic.Pointer[verdicts]
+	listed         atomic.Pointer[time.Time] // when the last refresh began that has created all that was missing here
 	limit          *rate.Limiter
 	stale          chan struct{} // leaders have changed
 	speed          meter

@@ -130,6 +130,9 @@ func (i *Importer) judgeTopics(ctx context.Context, plans []plan) (failed error)
 // Report returns what this node knows of a link.
 func (i *Importer) Report() msg.LinkReport {
 	r := msg.LinkReport{Partitions: i.progress(), Problems: i.lastingProblems()}
+	if listed := i.listed.Load(); listed != nil {
+		r.TopicsAge = new(i.Clock.Now().Sub(*listed))
+	}
 	if v := i.verdicts.Load(); v != nil && i.coordinates() {
 		r.Failures, r.Skipped, r.Warnings = maps.Clone(v.failures), v.skipped, i.allWarnings()
 	}

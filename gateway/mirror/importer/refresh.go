@@ -17,6 +17,7 @@ import (
 // refresh creates topics and partitions that the target lacks, and has the lanes copy them. A topic that can't be copied is an error. At
 // first nothing is changed then, and later the other topics continue.
 func (i *Importer) refresh(ctx context.Context, first bool) error {
+	began, complete := i.Clock.Now(), i.coordinates()
 	plans, err := i.plans(ctx)
 	if err != nil {
 		return err
@@ -43,7 +44,11 @@ func (i *Importer) refresh(ctx context.Context, first bool) error {
 		}
 		if err := i.prepare(ctx, &plans[n], copyACLs); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("topic %s: %w", plans[n].name, err))
+			complete = complete && len(plans[n].to.Partitions) >= len(plans[n].from.Partitions)
 		}
+	}
+	if complete && i.coordinates() {
+		i.listed.Store(&began)
 	}
 	i.dealLanes()
 	if i.coordinates() {

@@ -22,6 +22,7 @@ func (c *change) failover(ctx context.Context) error {
 		return err
 	}
 	c.out.Topics, c.out.Changes, c.out.Warnings = chosen, []string{}, warningsOf(status)
+	c.out.TopicsAgeSeconds = status.TopicsAgeSeconds
 	whole := c.Topics == nil && !c.link.FailedOver
 	if len(chosen) == 0 && !whole {
 		return nil

@@ -200,6 +200,9 @@ func (r *runner) report() msg.LinkReport {
 			report.Partitions = append(report.Partitions, c)
 		}
 	}
+	if report.TopicsAge == nil && r.last.TopicsAge != nil {
+		report.TopicsAge = new(*r.last.TopicsAge + r.manager.clock.Now().Sub(r.lastAt))
+	}
 	if report.Failures == nil && report.Coordinates {
 		report.Failures, report.Skipped = r.last.Failures, r.last.Skipped
 	}

@@ -76,6 +76,9 @@ func statusOf(image *metadata.Image, link *msg.ClusterLink, r reports) *linkapi.
 		if s.Problems = append(s.Problems, report.Problems...); report.Coordinates {
 			coordinator = report
 		}
+		if age := report.TopicsAge; age != nil && (s.TopicsAgeSeconds == nil || age.Seconds() < *s.TopicsAgeSeconds) {
+			s.TopicsAgeSeconds = new(age.Seconds())
+		}
 	}
 	for node, err := range r.silent {
 		s.Problems = append(s.Problems, fmt.Sprintf("node %d does not report on the link: %v", node, err))

@@ -116,6 +116,8 @@ type Outcome struct {
 	OnlyWaited bool `json:"-"`
 	// Topics are those that Create selects, or those of a Failover as they were before.
 	Topics []TopicStatus `json:"topics,omitempty"`
+	// TopicsAgeSeconds is that of the Status before a Failover.
+	TopicsAgeSeconds *float64 `json:"topics_age_seconds,omitempty"`
 	// Warnings name the state that is not carried, and what went wrong with the link before a Failover.
 	Warnings []string `json:"warnings,omitempty"`
 	// Points is the result of Demote.
@@ -154,6 +156,9 @@ type Status struct {
 	Level int `json:"feature_level,omitempty"`
 	// Topics are sorted by name.
 	Topics []TopicStatus `json:"topics"`
+	// TopicsAgeSeconds is how long ago the link has listed the source's topics and partitions, or null if that is unknown. Newer ones are
+	// missing from Topics, and from their lag.
+	TopicsAgeSeconds *float64 `json:"topics_age_seconds"`
 	// Problems keep the link from advancing.
 	Problems []string `json:"problems"`
 	// Skipped are the topics that the source has copied from this cluster.
@@ -215,7 +220,20 @@ func (t *TopicStatus) DescribeLag() (records, behind string) {
 		records = fmt.Sprint(*t.LagRecords)
 	}
 	if t.LagSeconds != nil {
-		behind = time.Duration(*t.LagSeconds * float64(time.Second)).Round(100 * time.Millisecond).String()
+		behind = describeSeconds(*t.LagSeconds)
 	}
 	return records, behind
+}
+
+// DescribeTopicsAge returns TopicsAgeSeconds for people.
+func DescribeTopicsAge(seconds *float64) string {
+	age := "of unknown age"
+	if seconds != nil {
+		age = describeSeconds(*seconds) + " old"
+	}
+	return "the list of topics and partitions is " + age + ": LAG and BEHIND leave out newer ones"
+}
+
+func describeSeconds(seconds float64) string {
+	return time.Duration(seconds * float64(time.Second)).Round(100 * time.Millisecond).String()
 }
