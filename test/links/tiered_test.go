@@ -29,3 +29,25 @@ func TestLinkCopiesTieredHistoryAfterAnOutageOfTheStore(t *testing.T) {
 	check(t, os.Rename(store+"-away", store))
 	west.awaitValues("history", "a", "b", "c")
 }
+
+// The restored topic becomes a copy by a switchover, since the restore of a whole cluster takes much longer.
+func TestRestoredCopyIsNamedUntilItIsCopiedAnew(t *testing.T) {
+	const warning = "the copy of restored was restored or recovered by force"
+	p := startPair(t, 1, cluster.Tiered())
+	east, west := visit(t, p.East), visit(t, p.West)
+	east.create(orders, 1)
+	east.produce(orders, "a", "b")
+	poll.NoError(t, func() error { return east.program("cluster", "backup", "--operator", east.http).Run() })
+	contains(t, east.troupe("storage", "restore", orders, "--as", "restored", "--operator", east.http), "restored restored")
+	west.link("create", "dr", "--from", east.kafka)
+	west.awaitFollowing("dr", orders, "restored")
+	west.link(reversing("switchover", "dr", east)...)
+	east.awaitFollowing("dr", orders, "restored")
+	contains(t, east.link("status", "dr"), warning)
+	contains(t, east.link(reversing("switchover", "dr", west, "--dry-run")...), warning)
+	contains(t, east.link("failover", "dr", "--dry-run"), warning)
+
+	east.deleteTopic("restored")
+	east.awaitValues("restored", "a", "b")
+	poll.NoError(t, func() error { return equal("a warning", strings.Contains(east.link("status", "dr"), warning), false) })
+}

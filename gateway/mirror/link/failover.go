@@ -16,7 +16,7 @@ import (
 
 // failover opens copies to producers. It asks the source nothing, and needs no node but those of the metadata log's majority.
 func (c *change) failover(ctx context.Context) error {
-	status := statusOf(c.image, &c.link, c.m.gather(msg.AskLink{Name: c.link.Name}))
+	status := c.m.statusOf(c.image, &c.link)
 	chosen, err := c.chooseTopics(status.Topics)
 	if err != nil {
 		return err

@@ -84,7 +84,7 @@ func (c *change) promote(ctx context.Context) (err error) {
 
 // linkWarnings names what the link does not carry.
 func (c *change) linkWarnings() []string {
-	return statusOf(c.image, &c.link, c.m.gather(msg.AskLink{Name: c.link.Name})).Warnings
+	return c.m.statusOf(c.image, &c.link).Warnings
 }
 
 // lagging names a partition that has not reached its end, or has not been compared with the source since.

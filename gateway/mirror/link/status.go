@@ -50,7 +50,7 @@ func (m *Manager) List(context.Context) []linkapi.Status {
 	all := make([]linkapi.Status, len(image.Links()))
 	var work sync.WaitGroup
 	for n, link := range image.Links() {
-		work.Go(func() { all[n] = *statusOf(image, link, m.gather(msg.AskLink{Name: link.Name})) })
+		work.Go(func() { all[n] = *m.statusOf(image, link) })
 	}
 	work.Wait()
 	return all
@@ -62,13 +62,15 @@ func (m *Manager) Status(ctx context.Context, name string) (*linkapi.Status, err
 	if err != nil {
 		return nil, err
 	}
-	s := statusOf(image, link, m.gather(msg.AskLink{Name: name}))
+	s := m.statusOf(image, link)
 	m.addConsumers(ctx, link, s)
 	m.markMoved(ctx, link, s)
 	return s, nil
 }
 
-func statusOf(image *metadata.Image, link *msg.ClusterLink, r reports) *linkapi.Status {
+// statusOf asks all nodes.
+func (m *Manager) statusOf(image *metadata.Image, link *msg.ClusterLink) *linkapi.Status {
+	r := m.gather(msg.AskLink{Name: link.Name})
 	s := &linkapi.Status{Name: link.Name, Version: link.Version, Cluster: image.ClusterID(), SourceCluster: link.SourceCluster,
 		Settings: link.Settings, Level: image.Level(), Problems: []string{}}
 	var coordinator msg.LinkReport
@@ -85,7 +87,7 @@ func statusOf(image *metadata.Image, link *msg.ClusterLink, r reports) *linkapi.
 	}
 	slices.Sort(s.Problems)
 	s.Problems, s.Skipped = slices.Compact(s.Problems), coordinator.Skipped
-	s.Warnings = coordinator.Warnings
+	s.Warnings = slices.Concat(coordinator.Warnings, m.gapWarnings(image, link))
 	s.Topics = topicsOf(image, link, r.progress(), &coordinator)
 	for _, f := range link.Forks {
 		if _, exists := image.Topic(f.Fork); exists {
@@ -103,6 +105,25 @@ func statusOf(image *metadata.Image, link *msg.ClusterLink, r reports) *linkapi.
 		s.State = linkapi.Following
 	}
 	return s
+}
+
+// gapWarnings names the copies that were restored or recovered by force. A link compares only the last records with the source, so it
+// does not find an earlier gap.
+func (m *Manager) gapWarnings(image *metadata.Image, link *msg.ClusterLink) []string {
+	restored := slices.DeleteFunc(copiesOf(image, link), func(t *metadata.Topic) bool {
+		for p := range int32(len(t.Partitions)) {
+			if led, _ := m.o.Admin.Directory.Leadership(msg.TopicPartition{Topic: t.ID, Partition: p}); msg.FollowsLoss(led.Epoch) {
+				return false
+			}
+		}
+		return true
+	})
+	if len(restored) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the copy of %s was restored or recovered by force, and the link fills no gap that this may have left; "+
+		"while it follows, delete it here, and it is copied anew; once it takes producers, only the other cluster has such records",
+		someOf(namesOf(restored)))}
 }
 
 func topicsOf(image *metadata.Image, link *msg.ClusterLink, progress map[place]msg.CopyProgress,

@@ -101,7 +101,7 @@ func (c *change) rewindMoved(ctx context.Context) error {
 	if len(c.link.Topics) == 0 {
 		return c.releaseCopies(ctx)
 	}
-	problems := statusOf(c.image, &c.link, c.m.gather(msg.AskLink{Name: c.link.Name})).Problems
+	problems := c.m.statusOf(c.image, &c.link).Problems
 	c.out.Pending = strings.Join(append([]string{"the copies are being rewound"}, problems...), "; ")
 	if len(closed) == 0 {
 		return nil
