@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
@@ -242,4 +244,29 @@ func TestSwitchoverNeedsThePermissionsForAllThatTheLinkCopies(t *testing.T) {
 	poll.NoError(t, func() error { return east.admin.CommitAllOffsets(east.ctx(), "billing", offsets) })
 	contains(t, west.linkFails(reversing("switchover", "dr", east.site, "--dry-run", "--source-config", east.flags[1], "--reverse-config",
 		west.forLink())...), "group billing", "nothing was changed")
+}
+
+func TestLinkWarnsBeforeItsCertificateExpiresUntilItIsRotated(t *testing.T) {
+	const warning, day = "the link's client certificate expires on ", 24 * time.Hour
+	p := startPair(t, 1, cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin"))
+	east, west := visitSecurely(t, p.East), visitSecurely(t, p.West)
+	authority, _, err := certificates.NewAuthority("clients", time.Now(), 365*day)
+	check(t, err)
+	withCertificate := func(valid time.Duration) string {
+		certificate, key, err := authority.Issue(certificates.Subject{Name: "link", Valid: valid}, time.Now())
+		check(t, err)
+		store, file := filepath.Join(t.TempDir(), "link.pem"), east.forLink()
+		check(t, os.WriteFile(store, append(certificate, key...), 0o600))
+		text, err := os.ReadFile(file)
+		check(t, err)
+		check(t, os.WriteFile(file, fmt.Appendf(text, "ssl.keystore.type=PEM\nssl.keystore.location=%s\n", store), 0o600))
+		return file
+	}
+	west.link("create", "dr", "--from", east.kafka, "--skip", "users", "--from-config", withCertificate(29*day))
+	contains(t, west.link("status", "dr"), warning, "troupe link rotate dr")
+	poll.NoError(t, func() error {
+		return equal("a warning in the log", strings.Contains(p.West.Node(1).Log(), warning), true)
+	})
+	west.link("rotate", "dr", "--from-config", withCertificate(31*day))
+	check(t, equal("a warning after the rotation", strings.Contains(west.link("status", "dr"), warning), false))
 }

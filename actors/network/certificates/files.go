@@ -215,6 +215,17 @@ func parseCertificates(text []byte, path string) ([]*x509.Certificate, error) {
 	return all, nil
 }
 
+// FirstExpiry returns when the first of the certificates in a PEM text expires, if it has any.
+func FirstExpiry(text string) (first time.Time, exists bool) {
+	all, _ := parseCertificates([]byte(text), "") // an error leaves none
+	for _, c := range all {
+		if !exists || c.NotAfter.Before(first) {
+			first, exists = c.NotAfter, true
+		}
+	}
+	return first, exists
+}
+
 // checkKey refuses a file without a key that can be read without a password.
 func checkKey(text []byte, path string) error {
 	for {

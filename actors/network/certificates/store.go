@@ -19,9 +19,9 @@ import (
 const (
 	// checkInterval is the interval at which the files are read.
 	checkInterval = 2 * time.Second
-	// warnBefore is how long before a certificate expires that is logged, once a day.
-	warnBefore   = 30 * 24 * time.Hour
-	warnInterval = 24 * time.Hour
+	// WarnBefore is how long before a certificate expires that is logged, once in each WarnInterval.
+	WarnBefore   = 30 * 24 * time.Hour
+	WarnInterval = 24 * time.Hour
 )
 
 // pair is the content of the files: a certificate with its key, and the trusted authorities.
@@ -290,7 +290,7 @@ func droppedHosts(previous, next *x509.Certificate) []string {
 // warnOfExpiry logs once a day that the certificate expires soon, or has expired. The caller holds mu.
 func (s *Store) warnOfExpiry() {
 	now, expires := s.clock.Now(), s.Expires()
-	if expires.Sub(now) > warnBefore || now.Sub(s.warned) < warnInterval {
+	if expires.Sub(now) > WarnBefore || now.Sub(s.warned) < WarnInterval {
 		return
 	}
 	s.warned = now

@@ -56,6 +56,7 @@ func (r *runner) restart(ctx context.Context, link *msg.ClusterLink) {
 	r.mu.Unlock()
 	ctx, r.cancel = context.WithCancel(ctx)
 	r.work.Go(func() { r.rewindAll(ctx, link) })
+	r.work.Go(func() { r.watchCertificate(ctx, link) })
 	if link.Paused && !link.FailedOver {
 		return
 	}

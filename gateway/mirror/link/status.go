@@ -87,7 +87,7 @@ func (m *Manager) statusOf(image *metadata.Image, link *msg.ClusterLink) *linkap
 	}
 	slices.Sort(s.Problems)
 	s.Problems, s.Skipped = slices.Compact(s.Problems), coordinator.Skipped
-	s.Warnings = slices.Concat(coordinator.Warnings, m.gapWarnings(image, link))
+	s.Warnings = slices.Concat(coordinator.Warnings, m.gapWarnings(image, link), certificateWarnings(link, m.clock.Now()))
 	s.Topics = topicsOf(image, link, r.progress(), &coordinator)
 	for _, f := range link.Forks {
 		if _, exists := image.Topic(f.Fork); exists {
