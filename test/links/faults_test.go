@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -30,29 +32,46 @@ type drill struct {
 	watcher         *watcher
 	// forked has the records in the forks of all failbacks, by topic.
 	forked map[string][]partition
+	// added are the topics that were created while the link ran.
+	added  []string
+	bursts int
 }
+
+var recordedACLs = cluster.Set("authorizer.mode", "record")
 
 // A round kills a node of each cluster, cuts the clusters apart, switches over, loses the active cluster, fails over and fails back.
 func TestCopyIsAPrefixThroughFaultsAndReversals(t *testing.T) {
-	p := startPair(t, 3)
-	d := &drill{t: t, pair: p, active: visit(t, p.East), standby: visit(t, p.West), history: &history{acked: map[string][]entry{}},
-		forked: map[string][]partition{}}
-	d.nodes = map[*site]*cluster.Cluster{d.active: p.East, d.standby: p.West}
-	d.active.create(orders, partitionsOfLoad)
-	d.active.create(payments, partitionsOfLoad)
-	d.active.create(accounts, partitionsOfLoad, "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0.01")
-	d.standby.link("create", "dr", "--from", d.active.kafka)
-	d.stopLoad, d.watcher = startLoad(d.active, d.history), watch(d.standby)
-	defer d.describeFailure()
-	minutes, _ := strconv.ParseFloat(os.Getenv("TROUPE_FAULT_MINUTES"), 64)
-	until := time.Now().Add(time.Duration(minutes * float64(time.Minute)))
-	for ; d.round == 0 || time.Now().Before(until); d.round++ {
+	d := startDrill(t, startPair(t, 3, recordedACLs))
+	d.repeat(func() {
 		d.injectFaults()
 		d.switchOver()
 		if d.round == 0 { // a failover may repeat payments
 			d.checkPaidOnce()
 		}
 		d.failOverAndBack()
+	})
+}
+
+// startDrill creates the link with some flags, and starts the load.
+func startDrill(t *testing.T, p *cluster.Pair, flags ...string) *drill {
+	d := &drill{t: t, pair: p, active: visit(t, p.East), standby: visit(t, p.West), history: &history{acked: map[string][]entry{}},
+		forked: map[string][]partition{}}
+	d.nodes = map[*site]*cluster.Cluster{d.active: p.East, d.standby: p.West}
+	d.active.create(orders, partitionsOfLoad)
+	d.active.create(payments, partitionsOfLoad)
+	d.active.create(accounts, partitionsOfLoad, "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0.01")
+	d.standby.link(append([]string{"create", "dr", "--from", d.active.kafka}, flags...)...)
+	d.stopLoad, d.watcher = startLoad(d.active, d.history), watch(d.standby, d.history)
+	return d
+}
+
+// repeat runs one round, or as many as a soak has time for, and checks the result.
+func (d *drill) repeat(round func()) {
+	defer d.describeFailure()
+	minutes, _ := strconv.ParseFloat(os.Getenv("TROUPE_FAULT_MINUTES"), 64)
+	until := time.Now().Add(time.Duration(minutes * float64(time.Minute)))
+	for ; d.round == 0 || time.Now().Before(until); d.round++ {
+		round()
 	}
 	d.stopLoad()
 	d.checkEqual()
@@ -102,6 +121,8 @@ func atLeast(what string, got, want int64) error {
 func (d *drill) injectFaults() {
 	d.awaitOffsets()
 	d.pair.Delay(10*time.Millisecond, 20*time.Millisecond)
+	d.addTopic()
+	d.addPartition()
 	here, there := d.nodes[d.active].All()[rand.N(3)], d.nodes[d.standby].All()[rand.N(3)]
 	d.t.Logf("killing node %d of the source and node %d of the target", here.ID, there.ID)
 	here.Kill()
@@ -115,6 +136,7 @@ func (d *drill) injectFaults() {
 	d.awaitLoad()
 	d.pair.Heal()
 	d.awaitOffsets()
+	d.awaitAdded()
 }
 
 // reverse runs a switchover or a failback. After the first round of a soak, a node dies meanwhile, and the command is repeated.
@@ -164,7 +186,7 @@ func (d *drill) switchOver() {
 	d.active, d.standby = d.standby, d.active
 	check(d.t, equal("the forks after a switchover", d.standby.status("dr").Forks, []string{}))
 	d.checkEqual()
-	d.stopLoad, d.watcher = startLoad(d.active, d.history), watch(d.standby)
+	d.stopLoad, d.watcher = startLoad(d.active, d.history), watch(d.standby, d.history)
 	d.awaitLoad()
 	d.awaitOffsets()
 }
@@ -202,12 +224,13 @@ func (d *drill) failOverAndBack() {
 	d.t.Log("failing back")
 	d.reverse("failback", d.active, lost)
 	forks := lost.status("dr").Forks
-	check(d.t, equal("the number of forks", len(forks), len(topicsOfLoad)))
+	ofLoad := slices.DeleteFunc(slices.Clone(forks), func(f msg.LinkFork) bool { return !slices.Contains(topicsOfLoad, f.Topic) })
+	check(d.t, equal("the number of the load's forks", len(ofLoad), len(topicsOfLoad)))
 	for _, f := range forks {
 		d.forked[f.Topic] = append(d.forked[f.Topic], lost.read(f.Fork)...)
 		lost.deleteTopic(f.Fork)
 	}
-	d.watcher = watch(d.standby)
+	d.watcher = watch(d.standby, d.history)
 	d.awaitLoad()
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,7 +30,21 @@ type history struct {
 	lastID atomic.Int64
 	mu     sync.Mutex
 	acked  map[string][]entry
+	acks   []ack
 }
+
+// ack says when a record was acknowledged, whatever its timestamp.
+type ack struct {
+	topic     string
+	partition int32
+	offset    int64
+	at        time.Time
+}
+
+// clockErrors are how far the clocks of producers are ahead.
+var clockErrors = []time.Duration{0, 30 * time.Minute, -30 * time.Minute}
+
+func drawClock() time.Duration { return clockErrors[rand.N(len(clockErrors))] }
 
 // record returns a record with an id that sorts after all earlier ones.
 func (h *history) record(topic string, partition int32, key string, value []byte) *kgo.Record {
@@ -42,6 +57,17 @@ func (h *history) add(r *kgo.Record) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.acked[r.Topic] = append(h.acked[r.Topic], entryOf(r))
+	h.acks = append(h.acks, ack{r.Topic, r.Partition, r.Offset, time.Now()})
+}
+
+// between returns the acknowledgements of a period.
+func (h *history) between(from, to time.Time) []ack {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	index := func(at time.Time) int {
+		return sort.Search(len(h.acks), func(n int) bool { return !h.acks[n].at.Before(at) })
+	}
+	return h.acks[min(index(from), index(to)):index(to)]
 }
 
 func (h *history) of(topic string) []entry {
@@ -54,10 +80,12 @@ func (h *history) of(topic string) []entry {
 func startLoad(s *site, h *history) (stop func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var work sync.WaitGroup
-	run := h.lastID.Load()
+	run, ahead := h.lastID.Load(), drawClock()
 	work.Go(func() {
 		keepProducing(ctx, s, h, func(n int) *kgo.Record {
-			return h.record(orders, int32(n%partitionsOfLoad), fmt.Sprint("order-", run, "-", n), []byte("apples"))
+			r := h.record(orders, int32(n%partitionsOfLoad), fmt.Sprint("order-", run, "-", n), []byte("apples"))
+			r.Timestamp = time.Now().Add(ahead)
+			return r
 		})
 	})
 	work.Go(func() {

@@ -36,10 +36,16 @@ const hangAfter = 2 * time.Minute
 // startPair begins a long, parallel test with two clusters.
 func startPair(t *testing.T, nodes int, opts ...cluster.Option) *cluster.Pair {
 	t.Helper()
+	return startProxiedPair(t, nodes, append(opts, cluster.Direct())...)
+}
+
+// startProxiedPair is startPair for clusters whose nodes can be cut off from each other.
+func startProxiedPair(t *testing.T, nodes int, opts ...cluster.Option) *cluster.Pair {
+	t.Helper()
 	long.Test(t)
 	t.Parallel()
 	program.Troupe(t)
-	return cluster.StartPair(t, append(opts, cluster.Nodes(nodes), cluster.Room(0), cluster.Direct(),
+	return cluster.StartPair(t, append(opts, cluster.Nodes(nodes), cluster.Room(0),
 		cluster.Set("offsets.topic.num.partitions", "2"), cluster.Set("transaction.state.log.num.partitions", "2"),
 		cluster.Set("group.initial.rebalance.delay.ms", "0"), cluster.Set("log.cleaner.backoff.ms", "200"),
 		cluster.Set("transaction.abort.timed.out.transaction.cleanup.interval.ms", "500"))...)

@@ -15,11 +15,18 @@ import (
 )
 
 // watcher keeps all that the target of a link ever shows of the load, to check two promises: the copy is a prefix of the committed
-// records of its source, and the offsets of a job never pass input whose output is missing.
+// records of its source, and the offsets of a job never pass input whose output is missing. It also checks the link's
+// reports (claims_test.go).
 type watcher struct {
 	target *site
 	cancel func()
 	work   sync.WaitGroup
+	// history counts from began on: earlier records may be those of a cluster that was lost.
+	history *history
+	began   time.Time
+	// pausedAt has the ends of the source after a pause without a warning. refuted has the evidence against claims.
+	pausedAt kadm.ListedOffsets
+	refuted  sync.Map
 
 	mu      sync.Mutex
 	seen    map[string][]partition
@@ -32,14 +39,16 @@ type sample struct {
 	orders, payments []int64
 }
 
-func watch(target *site) *watcher {
+func watch(target *site, h *history) *watcher {
 	ctx, cancel := context.WithCancel(target.t.Context())
-	w := &watcher{target: target, cancel: cancel, seen: map[string][]partition{}}
-	w.work.Go(func() {
-		for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
-			_ = w.look(ctx) // nodes die
-		}
-	})
+	w := &watcher{target: target, cancel: cancel, history: h, began: time.Now(), seen: map[string][]partition{}}
+	for _, look := range []func(context.Context) error{w.look, w.checkStatus} {
+		w.work.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+				_ = look(ctx) // nodes die
+			}
+		})
+	}
 	target.t.Cleanup(w.work.Wait)
 	return w
 }
@@ -91,6 +100,9 @@ func (w *watcher) stop() {
 func (w *watcher) check(source *site) {
 	t := w.target.t
 	t.Helper()
+	for claim, evidence := range w.refuted.Range {
+		t.Errorf("%s: %s", claim, evidence)
+	}
 	for _, topic := range topicsOfLoad {
 		var original []partition
 		poll.NoError(t, func() error { // a source that has restarted may show less for a moment
