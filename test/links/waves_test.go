@@ -247,6 +247,7 @@ func TestWayBack(t *testing.T) {
 		"needs force to lose to the source's cleanup":    testSourceCleanup,
 		"needs force to strand delayed records":          testPendingDelays,
 		"ignores the progress of a lost cluster":         testForeignProgress,
+		"discards progress only on evidence":             testRolledBackProgress,
 		"opens a topic that the source has deleted":      testDeletedOriginal,
 		"works with a link that was created again":       testLinkAfterMove,
 	})

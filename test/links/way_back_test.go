@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -238,6 +239,59 @@ func testForeignProgress(t *testing.T, old, here *site) {
 	m.refuses("back relived --yes", "from a way back before a restore", "others have written to relived:0")
 	m.run("back relived --yes --force")
 	old.awaitValues(name, "a", "of the lost cluster", "b")
+}
+
+// testRolledBackProgress gives the source what an earlier way back may have left. Each partition has the records a and b here.
+func testRolledBackProgress(t *testing.T, old, here *site) {
+	const name, stamped = "rolled", "rolled-stamped"
+	at := time.Now()
+	a, b := kgo.Record{Key: []byte("a"), Value: []byte("a"), Timestamp: at}, kgo.Record{Key: []byte("b"), Value: []byte("b"), Timestamp: at}
+	later, other, tombstone := a, a, kgo.Record{Key: []byte("gone"), Timestamp: at}
+	later.Timestamp, other.Value = at.Add(time.Second), []byte("x")
+	cases := []struct {
+		topic     string
+		partition int32
+		inSource  []kgo.Record
+		next      int
+		want      []string
+	}{
+		{name, 0, []kgo.Record{a}, 1, []string{"a", "b"}},
+		{name, 1, []kgo.Record{a, tombstone}, 1, []string{"a", "", "b"}},
+		{stamped, 0, []kgo.Record{a}, 1, []string{"a", "b"}},
+		{name, 2, []kgo.Record{other}, 1, []string{"x", "a", "b"}},
+		{name, 3, []kgo.Record{later}, 1, []string{"a", "a", "b"}},
+		{name, 4, []kgo.Record{tombstone}, 1, []string{"", "a", "b"}},
+		{name, 5, []kgo.Record{other}, 3, []string{"x", "a", "b"}}, // after a marker
+		{name, 6, []kgo.Record{other}, 9, []string{"x", "a", "b"}}, // after the end
+	}
+	old.create(name, 7)
+	old.create(stamped, 1, "message.timestamp.type=LogAppendTime")
+	m := follow(t, old, here, name, name, stamped)
+	m.run("move rolled --topic rolled*")
+	status, producer, progress := here.status(name), here.connect(kgo.TransactionalID(name)), kadm.Offsets{}
+	check(t, producer.BeginTransaction())
+	for _, c := range cases {
+		write := func(to *kgo.Client, records ...kgo.Record) {
+			for _, r := range records {
+				r.Topic, r.Partition = c.topic, c.partition
+				check(t, to.ProduceSync(here.ctx(), &r).FirstErr())
+			}
+		}
+		write(producer, a, b)
+		write(old.client, c.inSource...)
+		id := status.Topics[slices.IndexFunc(status.Topics, func(t linkapi.TopicStatus) bool { return t.Topic == c.topic })].ID
+		progress.Add(kadm.Offset{Topic: c.topic, Partition: c.partition, At: int64(len(c.inSource)), LeaderEpoch: -1,
+			Metadata: fmt.Sprintf("back/2 %s %s %d", id, status.Cluster, c.next)})
+	}
+	check(t, producer.EndTransaction(here.ctx(), kgo.TryCommit))
+	here.awaitValues(name, slices.Repeat([]string{"a", "b"}, 7)...)
+	here.awaitValues(stamped, "a", "b")
+	poll.NoError(t, func() error { return old.admin.CommitAllOffsets(old.ctx(), importer.ProgressPrefix+name, progress) })
+	m.refuses("back rolled --yes", "rolled:2 from a way back before a disk was rolled back", "others have written to rolled:2")
+	m.run("back rolled --yes --force")
+	for _, c := range cases {
+		check(t, equal(fmt.Sprint("the values of ", c.topic, ":", c.partition), valuesOf(old.read(c.topic)[c.partition:][:1]), c.want))
+	}
 }
 
 func testDeletedOriginal(t *testing.T, old, here *site) {

@@ -95,7 +95,7 @@ func (d *departure) readProgress(ctx context.Context) error {
 			d.partitions = append(d.partitions, p)
 		}
 	}
-	return nil
+	return d.discardForeignProgress(ctx)
 }
 
 func (d *departure) readSourceEnds(ctx context.Context) error {
