@@ -1,17 +1,14 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
@@ -68,26 +65,11 @@ func TestWayBackWritesNoTombstonesForTheGapsOfARestore(t *testing.T) {
 	m.source.expect("consume orders --until-end --format %k:%v,", "^a:first,b:missing-old,c:last,e:new,$")
 }
 
-func TestWayBackNamesTheGapOfARestoreAsTheReasonForAFailedCopy(t *testing.T) {
+func TestWayBackCopiesATopicAnewThatWasRestoredWithAGap(t *testing.T) {
 	m := moveOrders(t, "delete", "a:first", "b:missing", "c:last")
 	m.expect("produce orders < new")
 	m.restoreWithout("missing")
-
-	back, said := m.migrate("back shop --yes --bootstrap "+m.node.KafkaAddr()+" --operator "+m.node.HTTPAddr()), &logtest.Buffer{}
-	s := shell{in: strings.NewReader(""), out: said, err: said, lookup: func(string) (string, bool) { return "", false }}
-	ctx, interrupt := context.WithCancel(t.Context())
-	defer interrupt()
-	var command sync.WaitGroup
-	command.Go(func() { s.run(ctx, strings.Fields(back)) })
-	poll.Until(t, "the copy has failed", func() bool { return said.Count("can't be copied") > 0 })
-	interrupt()
-	command.Wait()
-	if want := "the copy has none: the copy was restored with gaps"; said.Count(want) == 0 {
-		t.Errorf("got %s, want %q", said, want)
-	}
-
-	m.expect("topic delete orders") // as the error advises
-	m.expect(back)
+	m.expect(m.migrate("back shop --yes"))
 	m.expect("consume orders --until-end", "^first\nmissing\nlast\nnew\n$")
 }
 

@@ -34,12 +34,30 @@ func (d *departure) rewind(ctx context.Context) error {
 			return err
 		}
 	}
+	d.dropDiverged(ctx, points)
 	if err := d.awaitAllNodes(ctx, points); err != nil {
 		return err
 	}
 	outcome, err := d.send(ctx, linkapi.Rewind, sortedKeys(points), points)
 	d.result.Changes = append(d.result.Changes, outcome.Changes...)
 	return err
+}
+
+// dropDiverged has the topics copied anew that differ from the source before their points, as after a restore with gaps. An importer
+// would not continue them. A failure is only a warning, since it compares the logs again before it writes.
+func (d *departure) dropDiverged(ctx context.Context, points offsets) {
+	confirmed := map[string][]int64{}
+	for topic, shared := range points {
+		confirmed[topic] = slices.Clone(shared)
+	}
+	if err := d.importer.ConfirmShared(ctx, confirmed); err != nil {
+		d.warn("not all records before the move were compared; if a copy fails, delete it here, and run the command again: %v", err)
+	}
+	for topic, shared := range confirmed {
+		if !slices.Equal(shared, points[topic]) {
+			points[topic] = nil
+		}
+	}
 }
 
 // awaitAllNodes waits until the nodes that were down know that some topics are closed, and names what they have accepted before that.
