@@ -248,6 +248,7 @@ func TestWayBack(t *testing.T) {
 		"needs force to strand delayed records":          testPendingDelays,
 		"ignores the progress of a lost cluster":         testForeignProgress,
 		"discards progress only on evidence":             testRolledBackProgress,
+		"warns of no delayed records if there are none":  testSourceWithoutDelayedRecords,
 		"opens a topic that the source has deleted":      testDeletedOriginal,
 		"works with a link that was created again":       testLinkAfterMove,
 	})

@@ -199,6 +199,16 @@ func TestPendingDelayedRecordsMoveWithTheirTarget(t *testing.T) {
 	m.run("move notices --topic notices --topic "+staging, "the source delivers them to its own notices, too")
 	contains(t, here.troupe("topic", "delayed", staging, "--operator", here.http), "1 record pending")
 	check(t, old.alter(staging, "troupe.delay.target", "")) // the remedy of the warning
+
+	m.run("back notices --yes --force", "the source delivers again", "first delete its records there")
+	old.deleteBefore(staging, -1)
+	check(t, old.alter(staging, "troupe.delay.target", name))
+	poll.NoError(t, func() error { return old.post("/events/notices?delay_ms=1", "next") })
+	old.awaitValues(name, `"soon"`, `"next"`)
+	poll.NoError(t, func() error {
+		listed := old.troupe("topic", "delayed", staging, "--operator", old.http)
+		return equal("no record is pending in "+listed, strings.Contains(listed, "0 records pending"), true)
+	})
 }
 
 func testPendingDelays(t *testing.T, old, here *site) {
@@ -292,6 +302,18 @@ func testRolledBackProgress(t *testing.T, old, here *site) {
 	for _, c := range cases {
 		check(t, equal(fmt.Sprint("the values of ", c.topic, ":", c.partition), valuesOf(old.read(c.topic)[c.partition:][:1]), c.want))
 	}
+}
+
+func testSourceWithoutDelayedRecords(t *testing.T, old, here *site) {
+	const name, staging = "alarms", "alarms.later"
+	old.create(name, 1, "troupe.delay.source="+staging)
+	old.create(staging, 1, "troupe.delay.target="+name)
+	m := follow(t, old, here, name, name, staging)
+	m.run("move alarms --topic alarms*")
+	check(t, old.alter(staging, "troupe.delay.target", ""))
+	said := m.try("back alarms --dry-run")
+	contains(t, said, "close here")
+	check(t, equal("a warning of delayed records in "+said, strings.Contains(said, "delivers again"), false))
 }
 
 func testDeletedOriginal(t *testing.T, old, here *site) {

@@ -170,6 +170,9 @@ func (d *departure) checkDelays(ctx context.Context) (obstacles []string, _ erro
 			d.warn("the source delivers all records that it gets for %s, also those that were delivered here, and delays begin anew", topic)
 			continue
 		}
+		if err := d.warnOfRedelivery(ctx, topic); err != nil {
+			return nil, err
+		}
 		switch pending, err := d.Admin.CountDelayed(ctx, topic); {
 		case err != nil:
 			obstacles = append(obstacles, d.unlessForced("the delayed records in %s, which would never be delivered, can't be counted: %v",
@@ -180,6 +183,29 @@ func (d *departure) checkDelays(ctx context.Context) (obstacles []string, _ erro
 		}
 	}
 	return obstacles, ctx.Err()
+}
+
+// warnOfRedelivery names a staging topic that goes back to a source which has stopped delivering from it, as a move advises. That source
+// later continues at the offsets of its own scheduler, with what was pending at the move, and what it has got since.
+func (d *departure) warnOfRedelivery(ctx context.Context, staging string) error {
+	_, isTroupe := d.limits[staging][msg.StoredBatchesConfig]
+	if !isTroupe || d.configs[staging].text(msg.DelayTargetConfig) == "" {
+		return nil
+	}
+	for _, p := range those(d.partitions, func(p *partition) bool { return p.topic == staging }) {
+		from, _ := d.inSource[msg.DelayGroupPrefix+staging].offsetIn(staging, p.number)
+		kept, errSource := firstRecord(ctx, p.source, from, p.sourceEnd)
+		added, errHere := firstRecord(ctx, p.here, p.next, d.seen.stable.at(staging, p.number))
+		if err := errors.Join(errSource, errHere); err != nil {
+			return fmt.Errorf("looking for delayed records in %s: %w", p, err)
+		}
+		if kept >= 0 || added >= 0 {
+			d.warn("once %s has %s in the source, the source delivers again what this cluster has delivered from it: after the way back, "+
+				"first delete its records there, as with kafka-delete-records.sh", staging, msg.DelayTargetConfig)
+			break
+		}
+	}
+	return nil
 }
 
 // delaysGoBack reports whether the source gets the records of a staging topic, and delivers them to the same live target.
