@@ -64,11 +64,14 @@ func testForkStaysOutOfTheWay(t *testing.T, east, west *site) {
 	const name = "matched"
 	east.create(name, 1)
 	east.produce(name, "a")
-	west.link("create", name, "--from", east.kafka, "--topic", name+"*")
+	west.link("create", name, "--from", east.kafka, "--topic", name+"*", "--exclude-group", "matched-excluded")
 	west.awaitValues(name, "a")
 	west.link("failover", name, "--yes")
 	east.produce(name, "lost")
-	west.link(reversing("failback", name, east)...)
+	east.commit("matched-excluded", name, 2)
+	for _, flags := range [][]string{{"--dry-run"}, nil} {
+		contains(t, west.link(reversing("failback", name, east, flags...)...), `"matched-excluded" LOSES ITS OFFSETS`, "\nmatched,0,1\n")
+	}
 	fork := east.status(name).Forks[0].Fork
 	east.produce(fork, "later")
 	for pattern, want := range map[string]string{"^" + name + ".*": "later", fork: "a"} {

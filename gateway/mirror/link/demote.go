@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
@@ -103,6 +105,9 @@ func (c *change) prepareFailback(ctx context.Context) error {
 	}
 	if err != nil {
 		return rejected("the clusters can't be compared, so the reverse link is not started; run the command again: %v", err)
+	}
+	if c.DryRun {
+		c.previewRewinds(ctx)
 	}
 	return nil
 }
@@ -225,17 +230,22 @@ func (c *change) drain() (waitsFor string, err error) {
 		return "", err
 	}
 	var topics []*metadata.Topic
-	c.out.Points = nil
-	for _, p := range c.Handover.Topics {
-		if t, exists := c.image.Topic(p.Topic); exists && c.link.Topics[p.Topic].State == msg.TopicClosed {
-			topics, c.out.Points = append(topics, t), append(c.out.Points, p)
-		}
-	}
+	topics, c.out.Points = c.closedTopics()
 	ends, waitsFor := c.finalEnds(topics)
 	for n := range ends {
 		c.out.Points[n].Ends = ends[n]
 	}
 	return waitsFor, nil
+}
+
+// closedTopics returns the topics of the handover that are closed here, with their points.
+func (c *change) closedTopics() (topics []*metadata.Topic, points []linkapi.Point) {
+	for _, p := range c.Handover.Topics {
+		if t, exists := c.image.Topic(p.Topic); exists && c.link.Topics[p.Topic].State == msg.TopicClosed {
+			topics, points = append(topics, t), append(points, p)
+		}
+	}
+	return topics, points
 }
 
 // finalEnds returns the ends of closed topics, or what may still change them.
@@ -306,27 +316,22 @@ func (c *change) follow(ctx context.Context) (err error) {
 	if c.out.Pending, err = c.await(ctx, c.drain); err != nil || c.out.Pending != "" {
 		return err
 	}
-	shared := map[string][]int64{}
 	for _, p := range c.Handover.Topics {
-		shared[p.Topic] = p.Ends
 		if _, exists := c.image.Topic(p.Topic); exists && linkOf(c.image, p.Topic) != c.link.Name {
 			return rejected("topic %s was opened here meanwhile, so BOTH CLUSTERS TAKE PRODUCERS: choose the one that keeps them, and run "+
 				"`troupe link failback` there", p.Topic)
 		}
 	}
-	if !c.Handover.Planned {
-		c.dropDiverged(ctx, shared)
-	}
+	rewinds := c.planRewinds(ctx, c.out.Points)
 	c.out.Changes, c.out.LeftBehind = []string{}, c.leftBehind(&c.link.Settings)
 	for _, p := range c.out.Points {
-		entry := c.link.Topics[p.Topic]
-		if entry.ID == p.Origin && isPrefix(shared[p.Topic], p.Ends) {
-			entry.Shared = shared[p.Topic]
-		}
-		if entry.Shared != nil && slices.Equal(entry.Shared, p.Ends) {
+		shared, isRewound := rewinds[p.Topic]
+		if !isRewound {
 			delete(c.link.Topics, p.Topic)
 			continue
 		}
+		entry := c.link.Topics[p.Topic]
+		entry.Shared = shared
 		entry.State, entry.Origin, entry.Fork = msg.TopicRewinding, originOf(c.Handover, &p), auth.FailbackForkName(p.Topic)
 		c.link.Topics[p.Topic] = entry
 	}
@@ -336,6 +341,68 @@ func (c *change) follow(ctx context.Context) (err error) {
 	c.link.Paused, c.link.FailedOver = false, false
 	c.say("start link %s in the former source", c.link.Name)
 	return c.store(ctx, nil)
+}
+
+// planRewinds returns the closed topics that have more than the target's points, with the offsets to which they return, or nil for those
+// that are copied anew. closed has their ends here. It warns of the groups that lose their offsets.
+func (c *change) planRewinds(ctx context.Context, closed []linkapi.Point) map[string][]int64 {
+	shared, rewinds := map[string][]int64{}, map[string][]int64{}
+	for _, p := range c.Handover.Topics {
+		shared[p.Topic] = p.Ends
+	}
+	if !c.Handover.Planned {
+		c.dropDiverged(ctx, closed, shared)
+	}
+	for _, p := range closed {
+		entry := c.link.Topics[p.Topic]
+		if entry.ID == p.Origin && isPrefix(shared[p.Topic], p.Ends) {
+			entry.Shared = shared[p.Topic]
+		}
+		if entry.Shared == nil || !slices.Equal(entry.Shared, p.Ends) {
+			rewinds[p.Topic] = entry.Shared
+		}
+	}
+	if len(rewinds) > 0 {
+		c.warnOfLostOffsets(ctx, rewinds)
+	}
+	return rewinds
+}
+
+// previewRewinds is planRewinds for a dry run, in which the topics may still grow.
+func (c *change) previewRewinds(ctx context.Context) {
+	topics, points := c.closedTopics()
+	positions, err := c.m.positions(topics)
+	if err != nil {
+		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf(unknownLostOffsets, err))
+		return
+	}
+	for n := range points {
+		points[n].Ends = endsOf(positions[n])
+	}
+	c.planRewinds(ctx, points)
+}
+
+const unknownLostOffsets = "groups that the link does not copy lose their offsets in the topics that the former source rewinds, and " +
+	"can't be looked up; check them there with `troupe group list`: %v"
+
+// warnOfLostOffsets names the offsets that rewinds delete, and that the reverse link does not bring back.
+func (c *change) warnOfLostOffsets(ctx context.Context, rewinds map[string][]int64) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout) // a command waits for the step
+	defer cancel()
+	following := c.link
+	following.Topics = nil
+	var groups []importer.OwnGroup
+	i, closeAll, err := c.m.newImporter(ctx, &following, zerolog.Nop())
+	if err == nil {
+		defer closeAll()
+		groups, err = i.OwnGroups(ctx, slices.Collect(maps.Keys(rewinds)))
+	}
+	for _, g := range groups {
+		c.out.Warnings = append(c.out.Warnings, describeLostOffsets(g, "the former source", rewinds))
+	}
+	if err != nil {
+		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf(unknownLostOffsets, err))
+	}
 }
 
 // isPrefix reports whether the same partitions end no later in a than in b.

@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
 // A failover records where the copies ended. The source may return without its last records, as from a disk's snapshot or with
@@ -34,9 +35,9 @@ func (m *Manager) confirmShared(ctx context.Context, link msg.ClusterLink, share
 
 // dropDiverged removes the closed topics from shared that differ from the other cluster before these offsets. A failure is only a warning,
 // since the reverse link compares the logs again before it writes.
-func (c *change) dropDiverged(ctx context.Context, shared map[string][]int64) {
+func (c *change) dropDiverged(ctx context.Context, closed []linkapi.Point, shared map[string][]int64) {
 	confirmed := map[string][]int64{}
-	for _, p := range c.out.Points {
+	for _, p := range closed {
 		confirmed[p.Topic] = shared[p.Topic]
 	}
 	if err := c.m.confirmShared(ctx, c.link, confirmed); err != nil {

@@ -239,17 +239,23 @@ func (u *undo) checkOwnGroups(ctx context.Context, own map[string][]int64) error
 			return rejected("the failover is not undone, as group %q has moved here, and would lose its position in %s: stop it, and "+
 				"run the command again, which prints the offsets to set", g.Name, g.Offsets[0].Topic)
 		}
-		var lines []string
-		for _, o := range g.Offsets {
-			if shared := own[o.Topic]; int(o.Partition) < len(shared) {
-				o.At = min(o.At, shared[o.Partition])
-			}
-			lines = append(lines, fmt.Sprintf("%s,%d,%d", o.Topic, o.Partition, o.At))
-		}
-		u.warn("group %q LOSES ITS OFFSETS in the rewind, and the link does not copy them; before you start it, and when the link has "+
-			"caught up, give these lines to `troupe group reset GROUP --from-file FILE --execute`:\n%s", g.Name, strings.Join(lines, "\n"))
+		u.warn("%s", describeLostOffsets(g, "the rewind", own))
 	}
 	return nil
+}
+
+// describeLostOffsets names a group's offsets in topics that are rewound to some points, and how to set them again.
+func describeLostOffsets(g importer.OwnGroup, rewind string, points map[string][]int64) string {
+	var lines []string
+	for _, o := range g.Offsets {
+		if shared := points[o.Topic]; int(o.Partition) < len(shared) {
+			o.At = min(o.At, shared[o.Partition])
+		}
+		lines = append(lines, fmt.Sprintf("%s,%d,%d", o.Topic, o.Partition, o.At))
+	}
+	return fmt.Sprintf("group %q LOSES ITS OFFSETS in %s, and the link does not copy them; before you start it, and when the link has "+
+		"caught up, give these lines to `troupe group reset GROUP --from-file FILE --execute`:\n%s", g.Name, rewind,
+		strings.Join(lines, "\n"))
 }
 
 // refuse opens the topics again that were closed before the reason showed.
