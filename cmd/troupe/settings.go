@@ -358,7 +358,7 @@ func (s *settings) declareStore(f *pflag.FlagSet) {
 		"begin a new cluster with a restore point in --object-store, `ID[@POINT]`: a storage id, and a point's id or its latest time")
 	f.StringVar(&s.restoreSkip, "restore-skip", "", "the topics that --restore-from leaves out, `TOPIC,…`")
 	f.BoolVar(&s.restoreAllowGaps, "restore-allow-gaps", false,
-		"if objects of the restore point are missing or corrupt, restore the other records, and log the gaps")
+		"if objects are missing, or those of untiered topics are corrupt, restore the other records, and log the gaps")
 	f.BoolVar(&s.restoreReadOnly, "restore-read-only", false,
 		"restore with read-only credentials: don't wait for the cluster's claim in the store; this prevents no writes")
 }

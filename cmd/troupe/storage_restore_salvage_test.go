@@ -285,3 +285,41 @@ func TestReadOnlyRestoreWarnsIfItCanWrite(t *testing.T) {
 		return poll.Want(strings.Contains(logged(), want), "got the log %s, want %q", logged(), want)
 	})
 }
+
+func TestRestoresWarnOnlyOfUnreadObjectsAndLostCompaction(t *testing.T) {
+	c := newOrders(t)
+	c.expect("topic create events -p 1 --set remote.storage.enable=true")
+	c.expect("topic create table -p 1 --set cleanup.policy=compact")
+	c.expect("produce events < a")
+	c.expect("produce table --key k < a")
+	c.expect("cluster backup")
+	saved := filepath.Join(scratch.Dir(t), "saved")
+	c.expect("topic backup table --to " + saved)
+	const unread, compacted, uncompact = "--verify-records", "can lack keys", " --set cleanup.policy=delete"
+	for line, want := range map[string]string{
+		"storage restore events --as a":                                   unread,
+		"storage restore events --as b --allow-gaps":                      "",
+		"storage restore events --as c --set remote.storage.enable=false": "",
+		"storage restore table --as d":                                    "",
+		"storage restore table --as e" + uncompact:                        compacted,
+		"topic restore " + saved + " --as f":                              "",
+		"topic restore " + saved + " --as g" + uncompact:                  compacted,
+		"topic restore " + saved + " --dry-run" + uncompact:               compacted,
+	} {
+		got := c.run(line)
+		for _, warning := range []string{unread, compacted} {
+			if strings.Contains(got, warning) != (warning == want) || !strings.Contains(got, "restored") {
+				t.Errorf("%s: got %s, want a restore with the warning %q and no other", line, got, want)
+			}
+		}
+	}
+	for _, skipped := range [][]string{nil, {"events"}} {
+		restored := restoredFrom(t, c.store)
+		restored.options.RestoreSkip = skipped
+		log := restored.recordLog()
+		restored.must(restored.start())
+		if got, want := strings.Contains(log(), unread), skipped == nil; got != want {
+			t.Errorf("without the topics %v: got %s, want %q in it: %t", skipped, log(), unread, want)
+		}
+	}
+}

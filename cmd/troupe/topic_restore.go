@@ -86,7 +86,7 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 			"decode wrongly; before any is registered, raise schema.registry.min.id above them with `troupe cluster config`")
 	}
 	if r.dryRun {
-		err = r.backup.WarnOfRetention(r.says, r.dir, r.backup.Configs, r.configs)
+		err = r.backup.WarnOfCleanup(r.says, r.dir, r.backup.Configs, r.configs)
 	} else {
 		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()

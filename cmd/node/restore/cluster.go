@@ -225,6 +225,9 @@ func (c *Cluster) restoreTopics(ctx context.Context) error {
 		c.shown.bytes.Add(t.bytes())
 		all = append(all, t)
 	}
+	if slices.ContainsFunc(all, (*topicRestore).refersToStore) {
+		c.r.o.Log.Warn().Msg(unreadObjects)
+	}
 	placeTogether(all...)
 	for _, t := range all {
 		if t.source.Internal {

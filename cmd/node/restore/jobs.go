@@ -207,6 +207,12 @@ func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore, readAll 
 		return nil, err
 	}
 	warnings = append(warnings, losses...)
+	if t.refersToStore() && !t.allowGaps {
+		warnings = append(warnings, unreadObjects)
+	}
+	if t.point.isCompacted(t.source) && !t.config().Compact {
+		warnings = append(warnings, kinds.LostCompaction)
+	}
 	for _, key := range slices.Sorted(maps.Keys(t.point.image.Overrides(msg.TopicResource, q.Source))) {
 		if _, kept := t.configs[key]; !kept {
 			warnings = append(warnings, fmt.Sprintf("the config %s is left out", key))

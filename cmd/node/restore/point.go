@@ -172,5 +172,9 @@ func (p *Point) isTiered(t *metadata.Topic) bool {
 	return configs.Tiered(p.image.Overrides(msg.TopicResource, t.Name))
 }
 
+func (p *Point) isCompacted(t *metadata.Topic) bool {
+	return configs.Topic(p.original().Topic(p.image, t.Name)).Compact
+}
+
 // original returns the node that took the point.
 func (p *Point) original() configs.Node { return configs.Node{ID: p.root.Node, Static: p.root.Static} }

@@ -73,4 +73,6 @@ const (
 	lossRemedy        = "try another point with --at, or restore the remaining records with --allow-gaps"
 	clusterLossRemedy = "to get the remaining records, start all nodes with --restore-allow-gaps"
 	tieredLossRemedy  = clusterLossRemedy + " and empty data directories"
+	unreadObjects     = "the restore has not read the objects of tiered records, and consumers would stop at a corrupt one: check them " +
+		"with `troupe storage points --verify-records`"
 )

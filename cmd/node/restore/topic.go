@@ -46,6 +46,13 @@ func (t *topicRestore) staysInStore() bool {
 	return t.point.isTiered(t.source) && configs.Tiered(t.configs)
 }
 
+// refersToStore reports whether a partition has records that are not downloaded.
+func (t *topicRestore) refersToStore() bool {
+	return slices.ContainsFunc(t.point.partitions[t.source.ID], func(p msg.PointPartition) bool {
+		return hasRecords(&p) && !t.downloads(p.ID.Partition)
+	})
+}
+
 func (t *topicRestore) downloads(number int32) bool {
 	_, salvaged := t.salvaged[number]
 	return salvaged || !t.staysInStore()

@@ -98,7 +98,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	if err := errors.Join(r.restoreSchemas(ctx, true), r.warnOfSchemas()); err != nil {
 		return err
 	}
-	if err := r.backup.WarnOfRetention(r.Says, r.Dir, configs, effectiveConfigs(validated[r.Name])); err != nil {
+	if err := r.backup.WarnOfCleanup(r.Says, r.Dir, configs, effectiveConfigs(validated[r.Name])); err != nil {
 		return err
 	}
 	staging := r.Name + auth.RestoringSuffix

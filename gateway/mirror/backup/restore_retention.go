@@ -13,17 +13,21 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/wal/record"
 )
 
-// WarnOfRetention warns if a topic would delete records of the backup in dir at once. Later configs replace earlier ones, and a retention
-// that none of them has counts as unlimited.
-func (b *Backup) WarnOfRetention(to io.Writer, dir string, layers ...map[string]string) error {
+// WarnOfCleanup warns if a topic would delete records of the backup in dir at once, or hide that they were compacted. Later configs
+// replace earlier ones, and a retention that none of them has counts as unlimited.
+func (b *Backup) WarnOfCleanup(to io.Writer, dir string, layers ...map[string]string) error {
 	own := map[string]string{"retention.ms": "-1"}
 	for _, layer := range layers {
 		maps.Copy(own, layer)
 	}
 	config, now := configs.Topic(configs.Layers{Own: own}), clock.System().Now()
+	if configs.Topic(configs.Layers{Own: b.Configs}).Compact && !config.Compact {
+		fmt.Fprintln(to, "warning:", kinds.LostCompaction)
+	}
 	if !config.Delete {
 		return nil
 	}
