@@ -101,13 +101,24 @@ func (r *round) letLogsChange() {
 
 func outputOf(cmd *exec.Cmd) []byte { return cmd.Stdout.(*bytes.Buffer).Bytes() }
 
-// collect reads and deletes the topic that a fork or a restore has made. The output has its ends.
-func (r *round) collect(at site, name string, output []byte, s *snapshot) {
+// setEnds takes the ends from the output of a fork or a restore.
+func (r *round) setEnds(s *snapshot, output []byte) {
 	var made struct{ Partitions []struct{ End int64 } }
 	r.must(json.Unmarshal(output, &made))
 	for p := range s.ends {
 		s.ends[p] = made.Partitions[p].End
 	}
+}
+
+// collect copies the topic that a fork or a restore has made once more, and then reads and deletes it.
+func (r *round) collect(at site, name string, cmd *exec.Cmd, s *snapshot) {
+	r.setEnds(s, outputOf(cmd))
+	r.copyAgain(at, name, fmt.Sprint(cmd.Stderr), s)
+	r.readCopy(at, name, s)
+}
+
+// readCopy reads and deletes the topic that a fork or a restore has made.
+func (r *round) readCopy(at site, name string, s *snapshot) {
 	r.read(at, name, s)
 	for p, start := range r.offsets(s.of.name, r.source.admin.ListStartOffsets) {
 		if s.starts[p] > start {
@@ -135,7 +146,7 @@ func (r *round) fork(t topic, at string, began int64) {
 	name := fmt.Sprint("fork", r.random.Uint64())
 	cmd := r.command(r.source, freeze("topic", "fork", t.name, name, "--at", at, "--json")...)
 	if r.succeeded(cmd, cmd.Run(), t.excuses()) {
-		r.collect(r.source, name, outputOf(cmd), &snapshot{what: fmt.Sprintf("fork of %s at %s", t.name, at), of: t, began: began})
+		r.collect(r.source, name, cmd, &snapshot{what: fmt.Sprintf("fork of %s at %s", t.name, at), of: t, began: began})
 	}
 }
 
@@ -179,7 +190,7 @@ func (r *round) backUpAndRestore(t topic) {
 	name := fmt.Sprint("restored", r.random.Uint64())
 	restore := r.command(r.target, freeze("topic", "restore", dir, "--as", name, "--json")...)
 	if r.succeeded(restore, restore.Run(), nil) {
-		r.collect(r.target, name, outputOf(restore), &snapshot{what: "backup of " + t.name, of: t, began: began})
+		r.collect(r.target, name, restore, &snapshot{what: "backup of " + t.name, of: t, began: began})
 	}
 }
 

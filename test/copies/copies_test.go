@@ -39,7 +39,8 @@ type site struct {
 
 func startSite(t *testing.T, opts ...cluster.Option) site {
 	c := cluster.Start(t, append(opts, cluster.Direct(), cluster.Room(0), cluster.Set("auto.create.topics.enable", "false"))...)
-	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond))
+	cl, err := franz.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ func TestCopiesMatchTheModel(t *testing.T) {
 	source := startSite(t, cluster.Nodes(nodes), cluster.Set("log.cleaner.backoff.ms", "150"),
 		cluster.Set("log.retention.check.interval.ms", "400"), cluster.Set("transaction.state.log.num.partitions", "3"))
 	// Copies stay as they were made, so that they can be read.
-	target := startSite(t, cluster.Nodes(1), cluster.Set("log.cleaner.enable", "false"),
+	target := startSite(t, cluster.Nodes(1), cluster.Tiered(), cluster.Set("log.cleaner.enable", "false"),
 		cluster.Set("log.retention.check.interval.ms", "86400000"))
 	next := *seed
 	if next == 0 {
@@ -148,6 +149,7 @@ func (r *round) run() {
 	stop()
 	producers.Wait()
 	r.copyAtRest()
+	r.restoreFlippedBit()
 	records := 0
 	for _, s := range r.copies {
 		records += len(s.records)

@@ -67,6 +67,10 @@ type snapshot struct {
 	// The copy stands for the offsets from starts up to but not including ends.
 	starts, ends [partitions]int64
 	records      []*kgo.Record
+	// mayLackKeys is set if a command has warned that the values of a past point may have been compacted.
+	mayLackKeys bool
+	// maySplit is set for a past point of a restored topic, which has its records without their transactions.
+	maySplit bool
 }
 
 type place struct {
@@ -110,7 +114,8 @@ func (m *model) check(s *snapshot) error {
 				deleted[keyOf(r)] = max(deleted[keyOf(r)], r.Offset+1)
 			}
 		}
-		if some || w.committed > 0 && (w.committed < s.began || len(w.records) == 1 && w.records[0].ProducerID < 0 && within) {
+		isPlain := len(w.records) == 1 && w.records[0].ProducerID < 0
+		if some && !s.maySplit || w.committed > 0 && (w.committed < s.began || isPlain && within) {
 			required = append(required, records...)
 		}
 	}
@@ -125,7 +130,7 @@ func (m *model) check(s *snapshot) error {
 		case shown[placeOf(r)] != nil || r.Offset < s.starts[r.Partition]:
 		case r.Offset >= s.ends[r.Partition]:
 			return fmt.Errorf("got the ends %v, want %s: it was committed before, or its transaction is in the copy", s.ends, describe(r))
-		case s.of.compacted && kept != nil && kept.Offset > r.Offset:
+		case s.of.compacted && (s.mayLackKeys || kept != nil && kept.Offset > r.Offset):
 		case s.of.purged && (kept == nil || kept.Value == nil) && deleted[keyOf(r)] > r.Offset:
 		default:
 			return fmt.Errorf("got %s as the last of its key, want %s", describe(kept), describe(r))

@@ -147,6 +147,8 @@ func (r *round) forkAt(t topic, ends []int64) {
 		err = fmt.Errorf("status %d", response.StatusCode)
 	}
 	if what := fmt.Sprintf("fork of %s at %v", t.name, ends); r.judge(what, string(body), err, t.excuses()) {
-		r.collect(r.source, name, body, &snapshot{what: what, of: t})
+		s := &snapshot{what: what, of: t}
+		r.setEnds(s, body)
+		r.readCopy(r.source, name, s)
 	}
 }
