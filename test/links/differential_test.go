@@ -71,14 +71,34 @@ func (j *journey) runTo(end int) {
 }
 
 // TestMovedApplicationObservesTheSame compares what an application observes with and without a move, at a random step of its second round.
-// Without -links.seeds, the only move is a switchover and back.
+// Without -links.seeds, the only move is a switchover and back. Each seed also draws a sequence of steps for a smaller application
+// (sequences_test.go).
 func TestMovedApplicationObservesTheSame(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
 	for seed := *firstSeed; seed < *firstSeed+max(*seeds, 1); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareJourneys(t, seed) })
 	}
+	drawn := usualSequences
+	if *seeds > 0 {
+		drawn = nil
+		for n := range *seeds {
+			drawn = append(drawn, *firstSeed+n)
+		}
+	}
+	for some := range slices.Chunk(drawn, sequencesAtOnce) {
+		t.Run("sequences", func(t *testing.T) {
+			for _, seed := range some {
+				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runSequence(t, seed) })
+			}
+		})
+	}
 }
+
+const sequencesAtOnce = 4
+
+// usualSequences are the seeds that run without -links.seeds. They draw each step but the switchover and the long wait.
+var usualSequences = []uint64{15, 29}
 
 var withAdmin = []cluster.Option{cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin")}
 
