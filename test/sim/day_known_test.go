@@ -19,12 +19,7 @@ func (k *knownDay) realPlan() realPlan {
 var realFaults []*exception
 
 // knownFaults are the exceptions that are yet to be fixed. The maturity page lists them.
-var knownFaults = []*exception{
-	{ways: httpConsumers, symptoms: []symptom{isSilent}, during: []string{opCutOff},
-		only:   func(p dayPlan) bool { return !leavesCutOffNodes(p) && p.does(opFreeze) },
-		reason: "a node that is cut off soon after another one was frozen can keep its clients, although their probe has minority=unready",
-		known:  &knownDay{"HTTP take", 67, "freeze,cut-off", "none"}},
-}
+var knownFaults []*exception
 
 // fixedDays have shown faults that the days of the long set don't draw.
 var fixedDays = []knownDay{
@@ -34,6 +29,7 @@ var fixedDays = []knownDay{
 	{"HTTP pages", 10, "deployment", "transactions,short retention,no wait"},
 	{"HTTP pages", 16, "cut-off", "none"},
 	{"HTTP stream", 11, "cut-off", "none"},
+	{"HTTP take", 67, "freeze,cut-off", "none"},
 	{"REST assignments", 20, "quiet spell,deployment", "transactions"},
 	{"REST subscription", 62, "kill,cut-off", "uneven backlog"},
 	{"SDK transactions over Kafka", 16, "refused client", "none"},

@@ -149,17 +149,26 @@ func takeJobs(q *request) (any, error) {
 	return streamed{}, err
 }
 
+// awaitTake ends the wait early if the node is stranded, since a load balancer moves a worker only between its requests.
 func (q *request) awaitTake(take share.Take) (taken *share.Taken, err error) {
-	done := make(chan struct{})
-	cancel := q.api.o.Broker().Shares().Take(take, func(t *share.Taken, e error) {
+	b, done := q.api.o.Broker(), make(chan struct{})
+	cancel := b.Shares().Take(take, func(t *share.Taken, e error) {
 		taken, err = t, e
 		close(done)
 	})
-	select {
-	case <-done:
-	case <-q.Context().Done():
-		cancel()
-		<-done
+	for isStranded := false; !isStranded && q.Context().Err() == nil; {
+		select {
+		case <-done:
+			return taken, err
+		case <-q.Context().Done():
+		case <-b.NextCutOffRound():
+			isStranded = b.IsInMinority(b.PartitionsOf(take.Topics))
+		}
+	}
+	cancel()
+	if <-done; err == nil && len(taken.Deliveries) == 0 && q.Context().Err() == nil {
+		taken.Release()
+		return nil, errStrandedTake
 	}
 	return taken, err
 }

@@ -3,8 +3,14 @@ package rest
 import (
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 )
+
+var errStrandedTake error = msg.Errorf(kerr.BrokerNotAvailable,
+	"the node is cut off from most leaders of the topics: send the request to another one")
 
 // nextCutOffRound returns broker.NextCutOffRound, or nil before a stream's headers: an error status would end a browser's stream for good.
 func (r *reader) nextCutOffRound() <-chan struct{} {
