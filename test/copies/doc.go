@@ -14,8 +14,8 @@
 //
 // Of a compacted topic, it must have the last of these records for each key, and may lack a deleted key. It may lack what retention
 // has deleted. It may fail only with an error that names compaction or retention, in a topic that has them. An import may
-// fail only because a tombstone was removed before it was copied. The fork of a copy at a past point may lack keys if a command has warned
-// of that. That of a restored topic may have part of a transaction.
+// fail only because a tombstone was removed before it was copied. The fork of a copy at a past point may lack keys, and the fork of a
+// restored topic may have part of a transaction, but only if a command has warned of that.
 //
 // Each round also flips a bit in a tiered object. The restores of its topic and of the cluster must name the loss, or how to find it.
 //

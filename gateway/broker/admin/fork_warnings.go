@@ -9,11 +9,15 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
-// warnOfCopiedSource returns what a fork may lack because its source is a restored or imported topic. Such a topic has the gaps that
-// compaction has left in the original, but doesn't know which records have replaced the missing ones.
+// warnOfCopiedSource returns what a fork may lack because its source is a restored or imported topic. Such a topic has its records
+// without their transactions. It has the gaps that compaction has left in the original, but not what has replaced the missing records.
 func (c *Client) warnOfCopiedSource(image *metadata.Image, source *metadata.Topic, q *ForkTopic) []string {
 	config := configs.Topic(c.Configs.Topic(image, source.Name))
 	origin := image.Overrides(msg.TopicResource, source.Name)["import.source"]
+	flaws := "may have part of a transaction"
+	if config.Compact {
+		flaws += ", and lacks the keys whose values of that time were compacted in the original"
+	}
 	switch {
 	case origin == "backup": // the last step of a restore
 		return nil
@@ -23,16 +27,15 @@ func (c *Client) warnOfCopiedSource(image *metadata.Image, source *metadata.Topi
 	case origin != "" && config.StoredBatches:
 		return []string{fmt.Sprintf("the import of %s is not finished, so the fork may have part of a transaction, and may lack keys if "+
 			"the original is compacted; fork it after `troupe import --finish`", source.Name)}
-	case !config.Compact || q.atPresent():
+	case q.atPresent():
 		return nil
 	case origin != "":
-		return []string{fmt.Sprintf("%s was imported, and its original may have been compacted: at a point before the end of the import, "+
-			"the fork lacks the keys whose values of that time were removed there", source.Name)}
+		return []string{fmt.Sprintf("%s was imported: at a point before the end of the import, the fork %s", source.Name, flaws)}
 	}
 	for p, end := range q.Ends {
 		if copied := source.Partitions[p].Beginning.End; end != -1 && end < copied {
 			return []string{fmt.Sprintf("partition %d of %s began as a copy, up to offset %d: if its records were restored or imported, a "+
-				"fork at offset %d lacks the keys whose values of that time were compacted in the original", p, source.Name, copied, end)}
+				"fork at offset %d %s", p, source.Name, copied, end, flaws)}
 		}
 	}
 	return nil
