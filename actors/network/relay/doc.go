@@ -8,7 +8,8 @@
 //     its last beat.
 //   - While all nodes are linked, the only cost is one small frame for each link that comes up.
 //   - A frame is forwarded once only, so there are no routes through two nodes.
-//   - A node never accepts relayed frames from a node that it has a link to.
+//   - A node never accepts relayed frames from a node that it has a link to, except for those of calls (actors/remote). A call
+//     is never repeated, so it would wait for its timeout if a link replaced the route while its frame was on the way.
 //
 // Leader leases depend on the last rule. A replica that loses the link to its leader's node may vote for another leader
 // at once, if it has heard nothing from the old leader for longer than a lease lasts. It must not have answered the old

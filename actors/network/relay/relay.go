@@ -127,7 +127,8 @@ func (r *Relay) handleRelayed(via msg.NodeID, frame []byte) {
 	case h.kind == peerlink.Neighbours:
 		r.apply(func(s *routes) { s.beatReceived(h.from, via, r.o.Clock.Now()) })
 	default:
-		if _, relayed := (*r.forwarders.Load())[h.from]; relayed && r.handlers[h.kind] != nil {
+		_, relayed := (*r.forwarders.Load())[h.from]
+		if (relayed || h.kind == peerlink.Call && r.Session(h.from) != nil) && r.handlers[h.kind] != nil {
 			r.handlers[h.kind](h.from, payload)
 		}
 	}

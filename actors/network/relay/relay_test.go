@@ -30,9 +30,15 @@ type testLinks struct {
 
 func (p *testLinks) Handle(k peerlink.Kind, f func(msg.NodeID, []byte)) { p.handlers[k] = f }
 func (p *testLinks) Release([]byte)                                     {}
-func (p *testLinks) Session(msg.NodeID) *peerlink.Session               { return nil }
 func (p *testLinks) Echo(msg.NodeID) time.Time                          { return time.Time{} }
 func (*testLinks) RoundTrip(msg.NodeID) time.Duration                   { return 0 }
+
+func (p *testLinks) Session(to msg.NodeID) *peerlink.Session {
+	if !p.linked[to] {
+		return nil
+	}
+	return new(peerlink.Session)
+}
 
 // Send delivers after a moment: a link never calls the other end from inside of Send.
 func (p *testLinks) Send(to msg.NodeID, _ peerlink.Lane, k peerlink.Kind, payload ...[]byte) bool {
@@ -124,6 +130,21 @@ func TestFramesAreRelayedWhileLinkIsDown(t *testing.T) {
 	w.link(1, 2)
 	if got := w.send(1, 2); !slices.Equal(got, want) {
 		t.Errorf("over the new link: %q, want %q", got, want)
+	}
+}
+
+func TestOnlyCallsArriveIfALinkReplacesTheirRoute(t *testing.T) {
+	w := newTestCluster(1, 2, 3)
+	w.relays[2].Handle(peerlink.Call, func(_ msg.NodeID, payload []byte) { w.received = append(w.received, string(payload)) })
+	w.link(1, 3)
+	w.link(2, 3)
+	w.clock.Advance(time.Second)
+	w.relays[1].Send(2, peerlink.Bulk, peerlink.Call, []byte("a call"))
+	w.relays[1].Send(2, peerlink.Bulk, peerlink.Actor, []byte("a word"))
+	w.link(1, 2)
+	w.clock.Advance(10 * time.Millisecond)
+	if want := []string{"a call"}; !slices.Equal(w.received, want) {
+		t.Errorf("got %q, want %q", w.received, want)
 	}
 }
 
