@@ -1,8 +1,10 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,6 +15,8 @@ const (
 	renewalsPerRetention = 10
 	// importRenewal is how often an import does, whose user need not be allowed to read that config.
 	importRenewal = time.Hour
+	// renewedPerRound is the number of groups for which the link's other work waits, and renewedAtOnce that for which a switchover does.
+	renewedPerRound, renewedAtOnce = 512, 32
 )
 
 // followOffsets copies the offsets that have changed, and keeps the others from expiring.
@@ -30,19 +34,31 @@ func (i *Importer) renewOffsets(ctx context.Context) error {
 	if i.Link != nil {
 		every = i.Link.OffsetsRetention() / renewalsPerRetention
 	}
-	i.committing.Lock() // so that no newer offset is overwritten
-	defer i.committing.Unlock()
-	due, renewed := &groupOffsets{groups: map[string][]Committed{}}, map[string]time.Time{}
-	for group, offsets := range found.groups {
-		if now.Sub(i.renewed[group]) < every {
-			renewed[group] = i.renewed[group]
-		} else if !found.isShare[group] { // start offsets don't expire
-			due.groups[group] = offsets
+	due, renewed := []string{}, map[string]time.Time{}
+	for _, group := range sortedKeys(found.groups) {
+		if renewed[group] = i.renewed[group]; now.Sub(renewed[group]) >= every && !found.isShare[group] { // start offsets don't expire
+			due = append(due, group)
 		}
 	}
 	i.renewed = renewed
-	if len(due.groups) == 0 {
-		return nil
+	slices.SortStableFunc(due, func(a, b string) int { return renewed[a].Compare(renewed[b]) })
+	var failed error
+	for groups := range slices.Chunk(due[:min(len(due), renewedPerRound)], renewedAtOnce) {
+		for _, group := range groups { // one that fails stays due, but behind the others
+			renewed[group] = now.Add(-every)
+		}
+		failed = cmp.Or(failed, i.renewGroups(ctx, found, groups))
+	}
+	return failed
+}
+
+// renewGroups leaves out the offsets that a group has changed here, since its next commit could be overwritten.
+func (i *Importer) renewGroups(ctx context.Context, found *groupOffsets, groups []string) error {
+	i.committing.Lock() // so that no newer offset of the source is overwritten
+	defer i.committing.Unlock()
+	due := &groupOffsets{groups: map[string][]Committed{}}
+	for _, group := range groups {
+		due.groups[group] = found.groups[group]
 	}
 	all, unread := i.compareOffsets(ctx, due)
 	if err := i.loadMovedGroups(ctx); err != nil {
@@ -50,16 +66,17 @@ func (i *Importer) renewOffsets(ctx context.Context) error {
 	}
 	commits, topics := map[string]kadm.Offsets{}, byName(i.copied())
 	for _, c := range all {
-		renewed[c.Group] = now
-		if isOwn := c.used && c.Here > c.Source; c.Here >= 0 && !isOwn && !i.hasMoved(c.Group) && topics[c.Topic] != nil {
+		if isOwn := c.used && c.Here != c.Source; c.Here >= 0 && !isOwn && !i.hasMoved(c.Group) && topics[c.Topic] != nil {
 			offsets := commits[c.Group]
 			offsets.Add(kadm.Offset{Topic: i.here(c.Topic), Partition: c.Partition, At: c.Here, LeaderEpoch: -1, Metadata: c.metadataHere})
 			commits[c.Group] = offsets
 		}
 	}
 	_, failed := i.commit(ctx, commits) // the members of a busy group keep its offsets
-	for _, group := range failed.groups() {
-		delete(renewed, group)
+	for _, c := range all {
+		if !slices.Contains(failed.groups(), c.Group) {
+			i.renewed[c.Group] = i.Clock.Now()
+		}
 	}
 	return errors.Join(unread, failed.join("renewing offsets in "+i.to.name))
 }
