@@ -70,6 +70,7 @@ func (l *lane) fetchDue(ctx context.Context, due []*partition) (pieces []piece, 
 		for _, p := range due {
 			if !p.fetchedAt.IsZero() && p.next.Load() >= p.end.Load() {
 				p.completeAsOf(l.respondedAt)
+				p.sightings.heard = l.respondedAt
 			}
 		}
 	}
@@ -143,7 +144,7 @@ func (l *lane) receive(ctx context.Context, p *partition, r *kmsg.FetchResponseT
 	p.ahead, p.epoch, p.fetchedAt = c.next, c.lastEpoch, l.importer.Clock.Now()
 	p.wholeFrom.Store(max(p.wholeFrom.Load(), c.holeEnd))
 	p.caughtUp.Store(c.next >= r.LastStableOffset)
-	asOf := p.sightings.note(sighting{r.HighWatermark, l.respondedAt}, c.next, c.newest)
+	asOf := p.sightings.note(sighting{end: r.HighWatermark, at: l.respondedAt}, c.next, c.newest)
 	return piece{p, c.all, asOf}, nil
 }
 
