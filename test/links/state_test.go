@@ -126,3 +126,18 @@ func TestFailbackRestoresNoAccess(t *testing.T) {
 		s.awaitLogin("mallory", "old", false)
 	}
 }
+
+func TestImportThatCreatesNoTopicCopiesNoACL(t *testing.T) {
+	p := startPair(t, 1, cluster.Set("authorizer.mode", "record"))
+	old, here := visit(t, p.East), visit(t, p.West)
+	old.create("a.b", 1)
+	here.create("a_b", 1)
+	denial := kadm.NewACLs().Deny("User:bob").DenyHosts("*").Topics("a_b").ResourcePatternType(kadm.ACLPatternLiteral).
+		Operations(kadm.OpRead)
+	_, err := old.admin.CreateACLs(old.ctx(), denial)
+	check(t, err)
+	contains(t, here.troupe("import", "--from", old.kafka, "--topic", "a.b"), "collides", "exit status")
+	found, err := here.admin.DescribeACLs(here.ctx(), denial)
+	check(t, err)
+	check(t, equal("the number of copied ACLs", len(found[0].Described), 0))
+}

@@ -90,11 +90,20 @@ func (i *Importer) copyACLs(ctx context.Context) error {
 	return err
 }
 
-// copyACLsFirst precedes the creation of topics. An ACL for a prefix, or for all topics, would otherwise open their records until their
-// DENYs arrive. An error does not hold up the records, so it is a problem at once.
-func (i *Importer) copyACLsFirst(ctx context.Context) {
-	if i.ACLs {
+// aclsFirst returns a function that copies the ACLs once, before the first topic that can be created. An ACL for a prefix, or for all
+// topics, would otherwise open the records until their DENYs arrive. An error does not hold up the records, so it is a problem at once.
+func (i *Importer) aclsFirst() func(context.Context, *plan) error {
+	due := i.ACLs
+	return func(ctx context.Context, p *plan) error {
+		if !due {
+			return nil
+		}
+		if err := i.create(ctx, p, true); err != nil {
+			return err
+		}
+		due = false
 		i.urgentProblem(aclKind, i.copyACLs(ctx))
+		return nil
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -37,7 +36,7 @@ func (i *Importer) refresh(ctx context.Context, first bool) error {
 	if len(plans) == 0 && first {
 		return errors.New("the source has no topic to copy; it lists only those on which the import's user has Describe")
 	}
-	copyACLs := sync.OnceFunc(func() { i.copyACLsFirst(ctx) })
+	copyACLs := i.aclsFirst()
 	for n := range plans {
 		if plans[n].err != nil {
 			continue
@@ -89,14 +88,16 @@ func (i *Importer) checkUnlisted(ctx context.Context, plans []plan, first bool) 
 }
 
 // prepare makes a topic ready for its records. It calls beforeCreating if it creates the topic.
-func (i *Importer) prepare(ctx context.Context, p *plan, beforeCreating func()) error {
+func (i *Importer) prepare(ctx context.Context, p *plan, beforeCreating func(context.Context, *plan) error) error {
 	if p.conflict != nil || p.state != Missing && p.state != Importing {
 		i.forget(p.name)
 		return nil
 	}
 	if p.state == Missing && i.coordinates() {
-		beforeCreating()
-		if err := i.create(ctx, p); err != nil {
+		if err := beforeCreating(ctx, p); err != nil {
+			return err
+		}
+		if err := i.create(ctx, p, false); err != nil {
 			return err
 		}
 	}
@@ -163,9 +164,9 @@ func (i *Importer) forget(name string) {
 	}
 }
 
-func (i *Importer) create(ctx context.Context, p *plan) error {
+func (i *Importer) create(ctx context.Context, p *plan, validateOnly bool) error {
 	q := kmsg.NewPtrCreateTopicsRequest()
-	q.TimeoutMillis = int32(i.Timeout.Milliseconds())
+	q.TimeoutMillis, q.ValidateOnly = int32(i.Timeout.Milliseconds()), validateOnly
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = i.here(p.name), int32(len(p.from.Partitions)), i.ReplicationFactor
 	stored := "true"
@@ -189,6 +190,9 @@ func (i *Importer) create(ctx context.Context, p *plan) error {
 	err = errorOf(answer.Topics[0].ErrorCode, answer.Topics[0].ErrorMessage)
 	if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) { // another import may have made it; the next look at it tells
 		return fmt.Errorf("creating it: %w", i.to.explain(err, "Create on topic "+p.name))
+	}
+	if validateOnly {
+		return nil
 	}
 	i.RefreshSoon()
 	if err == nil {
