@@ -113,7 +113,7 @@ func (i *Importer) OwnGroups(ctx context.Context, topics []string) (all []OwnGro
 	for _, name := range sortedKeys(here) {
 		g := OwnGroup{Name: name, Moved: i.hasMoved(name), Active: listed[name].State != "Empty"}
 		for _, o := range here[name].Sorted() {
-			replaces := func(c Committed) bool { return i.here(c.Topic) == o.Topic }
+			replaces := func(c Committed) bool { return i.here(c.Topic) == o.Topic && c.Partition == o.Partition }
 			if o.At >= 0 && slices.Contains(topics, o.Topic) && !slices.ContainsFunc(copied.groups[name], replaces) {
 				g.Offsets = append(g.Offsets, o.Offset)
 			}

@@ -248,10 +248,11 @@ func (u *undo) checkOwnGroups(ctx context.Context, own map[string][]int64) error
 func describeLostOffsets(g importer.OwnGroup, rewind string, points map[string][]int64) string {
 	var lines []string
 	for _, o := range g.Offsets {
+		at := int64(0) // without a point, any offset may have another record afterwards
 		if shared := points[o.Topic]; int(o.Partition) < len(shared) {
-			o.At = min(o.At, shared[o.Partition])
+			at = min(o.At, shared[o.Partition])
 		}
-		lines = append(lines, fmt.Sprintf("%s,%d,%d", o.Topic, o.Partition, o.At))
+		lines = append(lines, fmt.Sprintf("%s,%d,%d", o.Topic, o.Partition, at))
 	}
 	return fmt.Sprintf("group %q LOSES ITS OFFSETS in %s, and the link does not copy them; before you start it, and when the link has "+
 		"caught up, give these lines to `troupe group reset GROUP --from-file FILE --execute`:\n%s", g.Name, rewind,
