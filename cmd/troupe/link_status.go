@@ -51,7 +51,7 @@ func (s shell) linkStatus() *cobra.Command {
 		if o.asJSON {
 			return printJSON(c.OutOrStdout(), status)
 		}
-		return printLink(c.OutOrStdout(), &status)
+		return printLink(c.OutOrStdout(), c.ErrOrStderr(), &status)
 	}
 	s.operatorFlags(c, &o)
 	return c
@@ -72,14 +72,14 @@ func totalLag(l *linkapi.Status) *linkapi.TopicStatus {
 	return total
 }
 
-func printLink(out io.Writer, l *linkapi.Status) error {
+func printLink(out, notes io.Writer, l *linkapi.Status) error {
 	fmt.Fprintf(out, "link %s from %s (cluster %s): %s\n", l.Name, printable(l.Settings.Bootstrap, ""), printable(l.SourceCluster, ""),
 		l.State)
 	if err := printLinkedTopics(out, l.Topics); err != nil {
 		return err
 	}
 	if l.Has(linkapi.Following) || l.Has(linkapi.Failed) {
-		fmt.Fprintln(out, linkapi.DescribeTopicsAge(l.TopicsAgeSeconds))
+		fmt.Fprintln(notes, linkapi.DescribeTopicsAge(l.TopicsAgeSeconds))
 	}
 	if len(l.Topics) == 0 && l.State == linkapi.Following && len(l.Problems) == 0 {
 		fmt.Fprintln(out, "the link copies no topic: none of the source matches its selection, or all that match have moved here")
