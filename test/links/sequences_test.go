@@ -117,7 +117,7 @@ func runSequence(t *testing.T, seed uint64) {
 	for n, s := range steps {
 		q.snapshots = append(q.snapshots, diskSnapshot{written: len(q.written), moved: q.moved})
 		if slices.Contains(steps, step{"rollback", n}) {
-			q.snapshots[n].dir = q.copyDisk()
+			q.snapshots[n].dir = copyDisk(t, q.nodes[q.here].Node(1))
 		}
 		q.work()
 		q.said = ""
@@ -265,8 +265,19 @@ func (q *sequence) migrate(line string) {
 }
 
 func (q *sequence) move() {
+	defer q.expectNamedGap()()
 	q.migrate("move app --topic " + ledger + " --group " + service)
 	q.moved = true
+}
+
+// expectNamedGap returns a check for after a step that promises to lose nothing, for which the log of an earlier restore is not enough.
+func (q *sequence) expectNamedGap() func() {
+	lacksRecords := len(valuesOf(q.here.read(ledger))) < len(valuesOf(q.old.read(ledger)))
+	return func() {
+		if lacksRecords {
+			contains(q.t, q.said, "gap")
+		}
+	}
 }
 
 // back uses --force, with which each obstacle is still named.
@@ -284,11 +295,8 @@ func (q *sequence) reverse(command string) {
 }
 
 func (q *sequence) switchOver() {
-	lacksRecords := len(valuesOf(q.here.read(ledger))) < len(valuesOf(q.old.read(ledger)))
+	defer q.expectNamedGap()()
 	q.reverse("switchover")
-	if lacksRecords { // the command promises to lose nothing, so the restore's log is not enough
-		contains(q.t, q.said, "gap")
-	}
 }
 
 // failOverAndBack may leave a record in the source that the application never sees.
@@ -309,7 +317,8 @@ func (q *sequence) failOverAndBack() {
 	rehearsed := q.here.link(reversing("failback", "dr", q.old, "--dry-run")...)
 	q.reverse("failback")
 	loses := q.here.offsetsOf(excluded) == nil
-	for _, said := range []string{rehearsed, q.said} {
+	beforeWait, _, _ := strings.Cut(q.said, "waiting: the source rewinds") // the command may be killed there
+	for _, said := range []string{rehearsed, beforeWait} {
 		if strings.Contains(said, namesExcluded) != loses {
 			q.t.Fatalf("got %s, want %s in it: %t", said, namesExcluded, loses)
 		}
@@ -332,20 +341,23 @@ func (q *sequence) outlastOffsets() {
 	}
 }
 
-func (q *sequence) copyDisk() string {
-	n, dir := q.nodes[q.here].Node(1), q.t.TempDir()
+func copyDisk(t *testing.T, n *cluster.Node) string {
+	dir := t.TempDir()
 	n.Pause()
 	defer n.Resume()
-	check(q.t, os.CopyFS(dir, os.DirFS(n.Dir)))
+	check(t, os.CopyFS(dir, os.DirFS(n.Dir)))
 	return dir
 }
 
-func (q *sequence) rollBack(to diskSnapshot) {
-	n := q.nodes[q.here].Node(1)
+func putDiskBack(t *testing.T, n *cluster.Node, dir string) {
 	n.Reboot()
 	n.Wipe()
-	check(q.t, os.CopyFS(n.Dir, os.DirFS(to.dir)))
+	check(t, os.CopyFS(n.Dir, os.DirFS(dir)))
 	n.Start()
+}
+
+func (q *sequence) rollBack(to diskSnapshot) {
+	putDiskBack(q.t, q.nodes[q.here].Node(1), to.dir)
 	for _, value := range q.written[to.written:] {
 		q.mayLack[value] = true
 	}

@@ -46,6 +46,7 @@ func TestRestoredCopyIsNamedUntilItIsCopiedAnew(t *testing.T) {
 	contains(t, east.link("status", "dr"), warning)
 	contains(t, east.link(reversing("switchover", "dr", west, "--dry-run")...), warning)
 	contains(t, east.link("failover", "dr", "--dry-run"), warning)
+	migration{t, west, east}.run("move shop --topic restored --dry-run", warning)
 
 	east.deleteTopic("restored")
 	east.awaitValues("restored", "a", "b")

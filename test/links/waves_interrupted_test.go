@@ -73,6 +73,12 @@ func (m migration) open(dies func(moment string) bool) *waves.Migration {
 // dieAt runs the way back of an application until a moment, after which it sends nothing more.
 func (m migration) dieAt(name, last string) {
 	m.t.Helper()
+	m.dieWith(name, last, waves.BackOptions{})
+}
+
+func (m migration) dieWith(name, last string, o waves.BackOptions) {
+	m.t.Helper()
+	o.Confirm = func(waves.Result) error { return nil }
 	ctx, die := context.WithCancel(m.here.ctx())
 	defer die()
 	dies := func(moment string) bool {
@@ -83,7 +89,7 @@ func (m migration) dieAt(name, last string) {
 	}
 	run := m.open(dies)
 	defer run.Close()
-	_, err := run.Back(ctx, []string{name}, waves.BackOptions{Confirm: func(waves.Result) error { return nil }})
+	_, err := run.Back(ctx, []string{name}, o)
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) {
 		m.t.Fatalf("got %v, want an interruption %s", err, last)
 	}

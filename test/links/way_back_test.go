@@ -253,7 +253,7 @@ func testForeignProgress(t *testing.T, old, here *site) {
 
 // testRolledBackProgress gives the source what an earlier way back may have left. Each partition has the records a and b here.
 func testRolledBackProgress(t *testing.T, old, here *site) {
-	const name, stamped = "rolled", "rolled-stamped"
+	const name, stamped, purged = "rolled", "rolled-stamped", "rolled-purged"
 	at := time.Now()
 	a, b := kgo.Record{Key: []byte("a"), Value: []byte("a"), Timestamp: at}, kgo.Record{Key: []byte("b"), Value: []byte("b"), Timestamp: at}
 	later, other, tombstone := a, a, kgo.Record{Key: []byte("gone"), Timestamp: at}
@@ -273,10 +273,12 @@ func testRolledBackProgress(t *testing.T, old, here *site) {
 		{name, 4, []kgo.Record{tombstone}, 1, []string{"", "a", "b"}},
 		{name, 5, []kgo.Record{other}, 3, []string{"x", "a", "b"}}, // after a marker
 		{name, 6, []kgo.Record{other}, 9, []string{"x", "a", "b"}}, // after the end
+		{purged, 0, []kgo.Record{other}, 1, []string{"a", "b"}},
 	}
 	old.create(name, 7)
+	old.create(purged, 1)
 	old.create(stamped, 1, "message.timestamp.type=LogAppendTime")
-	m := follow(t, old, here, name, name, stamped)
+	m := follow(t, old, here, name, name, stamped, purged)
 	m.run("move rolled --topic rolled*")
 	status, producer, progress := here.status(name), here.connect(kgo.TransactionalID(name)), kadm.Offsets{}
 	check(t, producer.BeginTransaction())
@@ -298,10 +300,26 @@ func testRolledBackProgress(t *testing.T, old, here *site) {
 	here.awaitValues(stamped, "a", "b")
 	poll.NoError(t, func() error { return old.admin.CommitAllOffsets(old.ctx(), importer.ProgressPrefix+name, progress) })
 	m.refuses("back rolled --yes", "rolled:2 from a way back before a disk was rolled back", "others have written to rolled:2")
-	m.run("back rolled --yes --force")
+	old.deleteBefore(purged, 1)
+	m.dieWith(name, "after close", waves.BackOptions{Force: true})
+	m.run("back rolled --yes --force", "rolled-purged:0 from a way back before a disk was rolled back")
 	for _, c := range cases {
 		check(t, equal(fmt.Sprint("the values of ", c.topic, ":", c.partition), valuesOf(old.read(c.topic)[c.partition:][:1]), c.want))
 	}
+}
+
+func TestWayBackNamesWhatItsSourceHasLostMeanwhile(t *testing.T) {
+	p := startPair(t, 1)
+	old, here := visit(t, p.East), visit(t, p.West)
+	old.create(orders, 1)
+	m := follow(t, old, here, orders, orders)
+	m.run("move shop --topic " + orders)
+	here.produce(orders, "a", "b")
+	snapshot := copyDisk(t, p.East.Node(1))
+	m.dieAt("shop", "before rewind")
+	putDiskBack(t, p.East.Node(1), snapshot)
+	old.awaitValues(orders)
+	m.run("back shop --yes", "written back to "+orders+":0 are MISSING in the source")
 }
 
 func testSourceWithoutDelayedRecords(t *testing.T, old, here *site) {

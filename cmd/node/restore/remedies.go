@@ -74,5 +74,5 @@ const (
 	clusterLossRemedy = "to get the remaining records, start all nodes with --restore-allow-gaps"
 	tieredLossRemedy  = clusterLossRemedy + " and empty data directories"
 	unreadObjects     = "the restore has not read the objects of tiered records, and consumers would stop at a corrupt one: check them " +
-		"with `troupe storage points --verify-records`"
+		"with `troupe storage points --verify-records --object-store STORE`"
 )

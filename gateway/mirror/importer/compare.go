@@ -215,3 +215,10 @@ func (w *walk) confirm(ctx context.Context) error {
 	}
 	return nil
 }
+
+// DescribeGaps is the warning for copies that were restored or recovered by force.
+func DescribeGaps(topics []string) string {
+	return fmt.Sprintf("the copy of %s was restored or recovered by force, and may have a gap that is never filled, unless the other "+
+		"cluster was copied from it afterwards; while it follows, delete it here, and it is copied anew, without the offsets of groups "+
+		"that only this cluster has; once it takes producers, only the other cluster has the records of such a gap", SomeOf(topics))
+}

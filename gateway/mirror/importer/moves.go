@@ -24,6 +24,8 @@ type Move struct {
 	Deleted []string `json:"deleted,omitempty"`
 	// Aborted has what interrupted runs of the way back have left in the source, by TOPIC:PARTITION.
 	Aborted map[string]Aborted `json:"aborted,omitempty"`
+	// Discarded has the source's offsets of the progress that is from before a disk was rolled back, by TOPIC:PARTITION.
+	Discarded map[string]int64 `json:"discarded,omitempty"`
 }
 
 // Aborted counts the records of aborted transactions before the offset End.
@@ -52,6 +54,8 @@ type MovedTopic struct {
 	Shared []int64     `json:"shared"`
 	// Returned has the offsets here up to which the source has got the records back, once it has got all.
 	Returned []int64 `json:"returned,omitempty"`
+	// Written has the offsets at which these records end in the source.
+	Written []int64 `json:"written,omitempty"`
 }
 
 // SharedIn returns 0 for a partition that was added after the move.

@@ -64,7 +64,8 @@ func (c *change) failover(ctx context.Context) error {
 // warningsOf says what a failover loses beyond the lag of its topics.
 func warningsOf(s *linkapi.Status) (warnings []string) {
 	if s.State == linkapi.Paused {
-		warnings = append(warnings, "the link is paused: the source may have more than the lag shows")
+		warnings = append(warnings, "the link is paused: the source may have more than the lag shows, and after a pause as long as "+
+			"offsets.retention.minutes, groups have no offsets here")
 	}
 	for _, t := range s.Topics {
 		if t.State == linkapi.Failed {

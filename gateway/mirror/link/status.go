@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
@@ -121,9 +122,7 @@ func (m *Manager) gapWarnings(image *metadata.Image, link *msg.ClusterLink) []st
 	if len(restored) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("the copy of %s was restored or recovered by force, and the link fills no gap that this may have left; "+
-		"while it follows, delete it here, and it is copied anew; once it takes producers, only the other cluster has such records",
-		someOf(namesOf(restored)))}
+	return []string{importer.DescribeGaps(namesOf(restored))}
 }
 
 func topicsOf(image *metadata.Image, link *msg.ClusterLink, progress map[place]msg.CopyProgress,

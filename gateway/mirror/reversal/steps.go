@@ -33,6 +33,11 @@ func (r Reversal) finish(ctx context.Context, to adminapi.Client, action linkapi
 		if err != nil {
 			return outcome, err
 		}
+		if action == linkapi.Follow && r.Warn != nil { // only this response has them, and the command may be killed while it waits
+			for _, warning := range outcome.Warnings {
+				r.Warn(warning)
+			}
+		}
 		if changes = append(changes, outcome.Changes...); outcome.Pending == "" {
 			outcome.Changes = append([]string{}, changes...)
 			return outcome, nil

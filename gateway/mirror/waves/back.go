@@ -121,7 +121,7 @@ func (p party) run(ctx context.Context) error {
 	if err := void.each(ctx, (*departure).giveUp); err != nil || p[0].DryRun {
 		return err
 	}
-	err := rewinding.each(ctx, (*departure).rewind, (*departure).catchUp)
+	err := rewinding.each(ctx, (*departure).warnOfLostRecords, (*departure).rewind, (*departure).catchUp)
 	if err == nil {
 		for _, d := range rewinding { // a busy group of one must not keep the others' from their offsets
 			err = errors.Join(err, d.conclude(ctx))

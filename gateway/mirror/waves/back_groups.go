@@ -128,7 +128,10 @@ func (d *departure) commitOffsets(ctx context.Context) error {
 		return err
 	}
 	for name, t := range d.move.Topics {
-		t.Returned = d.seen.ends[name]
+		t.Returned, t.Written = d.seen.ends[name], nil
+		for _, p := range those(d.partitions, func(p *partition) bool { return p.topic == name }) {
+			t.Written = append(t.Written, p.written)
+		}
 		d.move.Topics[name] = t
 	}
 	return d.enter(ctx, &d.move, importer.Rewinding)
@@ -150,7 +153,7 @@ func (d *departure) conclude(ctx context.Context) error {
 		stays := owner == nil || !slices.Contains(d.names, owner.Name)
 		return stays && !slices.Contains(d.Groups, name) && !slices.Contains(failed, name)
 	}))
-	d.move.Offsets, d.move.Aborted = nil, nil
+	d.move.Offsets, d.move.Aborted, d.move.Discarded = nil, nil, nil
 	return d.enter(ctx, &d.move, importer.MovedBack)
 }
 

@@ -21,7 +21,7 @@
 // that of the first record which it has not read. That is stored here before the transaction commits, and replaced if it is repeated.
 // Consumers that read uncommitted records also get aborted ones. So transactions are short (pace.go), and an interrupt lets the open
 // one commit. The progress names the cluster, since a restored one has other records at the same offsets. So has a disk
-// that was rolled back, which only its records reveal (rollback.go).
+// that was rolled back, which keeps that name (rollback.go).
 //
 // # The log changes
 //

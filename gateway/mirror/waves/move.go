@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/mirror/importer"
@@ -164,10 +166,23 @@ func (a *arrival) check(ctx context.Context) (obstacles []string, _ error) {
 			add("the source lists no group %q", r.name)
 		}
 	}
+	a.warnOfGaps()
 	here, err := a.here.groups(ctx, nil)
 	delays, errDelays := a.checkDelays(ctx)
 	return slices.Concat(obstacles, delays, membersIn(a.here.name, here, a.usage.Groups), a.aheadHere(here)),
 		cmp.Or(err, errDelays, a.checkLink(ctx))
+}
+
+// warnOfGaps names the application's copies that were restored or recovered by force.
+func (a *arrival) warnOfGaps() {
+	restored := those(a.following(distinct(slices.Concat(a.usage.Topics, inputOf(a.usage, a.seen.groups)))), func(topic string) bool {
+		return slices.ContainsFunc(a.topics[topic].Here.Partitions.Sorted(), func(p kadm.PartitionDetail) bool {
+			return msg.FollowsLoss(p.LeaderEpoch)
+		})
+	})
+	if len(restored) > 0 {
+		a.warn("%s", importer.DescribeGaps(restored))
+	}
 }
 
 // aheadHere names the groups whose offsets the move would set back. Only their owner knows whether that was a test or real work.

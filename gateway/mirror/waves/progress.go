@@ -54,7 +54,7 @@ func (p *partition) resume(offset int64, metadata string) (outdated bool) {
 	if !ours && !p.restored { // release 0.6.0 does not name the cluster
 		text, ours = strings.CutPrefix(metadata, "back/1 "+p.id.String()+" ")
 	}
-	if next, err := strconv.ParseInt(text, 10, 64); ours && err == nil {
+	if next, err := strconv.ParseInt(text, 10, 64); ours && err == nil && offset > p.shared { // else it precedes the move
 		p.next, p.written, p.resumed = next, offset, true
 	}
 	return !ours && strings.Contains(metadata, p.id.String())

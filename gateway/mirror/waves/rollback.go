@@ -7,16 +7,18 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/wal/record"
 )
 
-// A disk that is put back to a snapshot keeps the ids by which the progress names its log, and then uses the offsets again. Only the
-// records tell such progress from that of an interrupted run. Discarding it repeats records, so that takes evidence.
+// A disk that is put back to a snapshot keeps the ids by which the progress names its log, and then uses the offsets again. Discarding
+// progress repeats records, so that takes evidence: it lies beyond the log's end, or this disk knows of no way back. Even then it counts
+// if its last record is the same.
 
 // discardForeignProgress starts the partitions anew whose progress is that of other records.
 func (d *departure) discardForeignProgress(ctx context.Context) error {
-	resumed := those(d.partitions, func(p *partition) bool { return p.next > p.shared })
+	resumed := those(d.partitions, func(p *partition) bool { return p.resumed })
 	if len(resumed) == 0 {
 		return nil
 	}
@@ -25,50 +27,69 @@ func (d *departure) discardForeignProgress(ctx context.Context) error {
 	if err := errors.Join(errHere, errSource); err != nil {
 		return err
 	}
+	discarded := map[string]int64{}
 	for _, p := range resumed {
-		foreign := p.next > here.at(p.topic, p.number)
-		if !foreign && p.written <= source.at(p.topic, p.number) { // otherwise locate looks again, after the source's transactions
-			var err error
-			if foreign, err = d.lastRecordDiffers(ctx, p); err != nil {
-				return fmt.Errorf("comparing the last record of %s that was written back: %w", p, err)
+		isOwn, err := p.next <= here.at(p.topic, p.number) && p.written != d.move.Discarded[p.String()], error(nil)
+		if isOwn && d.move.State == importer.Moved {
+			if isOwn = p.written <= source.at(p.topic, p.number); isOwn {
+				isOwn, err = d.hasLastRecord(ctx, p)
 			}
 		}
-		if foreign {
+		if err != nil {
+			return fmt.Errorf("comparing the last record of %s that was written back: %w", p, err)
+		}
+		if !isOwn {
+			discarded[p.String()] = p.written
 			p.next, p.written, p.resumed = p.shared, p.shared, false
 			d.warn("the source has records of %s from a way back before a disk was rolled back, whose progress does not count: all "+
 				"records since the move are written, so it may get some twice", p)
 		}
 	}
+	d.move.Discarded = discarded
 	return nil
 }
 
-// lastRecordDiffers reports whether the record before the progress is not the last one that the source has got. A record that retention
-// or compaction has removed proves nothing.
-func (d *departure) lastRecordDiffers(ctx context.Context, p *partition) (bool, error) {
+// hasLastRecord reports whether the record before the progress is known to be the last one that the source has got.
+func (d *departure) hasLastRecord(ctx context.Context, p *partition) (bool, error) {
 	var last *record.Record
-	holes, err := p.here.Each(ctx, p.next-1, p.next, func(r *record.Record) error {
+	_, err := p.here.Each(ctx, p.next-1, p.next, func(r *record.Record) error {
 		last = new(*r)
 		return nil
 	})
-	if err != nil || last == nil { // unless it was removed, that offset has a marker or an aborted record now
-		return !holes, err
+	if err != nil || last == nil {
+		return false, err
 	}
 	configs, err := kafkaclient.ConfigsOfTopic(ctx, d.source.admin, p.topic)
 	if err != nil {
 		return false, err
 	}
-	var found, seen, tombstone bool
+	var found, tombstone bool
 	compare := func(r *record.Record) error {
 		keepsTime := r.Timestamp == min(last.Timestamp, latestTimestamp) || topicLimits(configs).stampsRecords()
-		found, seen, tombstone = found || keepsTime && haveSameContent(r, last), true, r.Value == nil
+		found, tombstone = found || keepsTime && haveSameContent(r, last), r.Value == nil
 		return nil
 	}
-	_, err = p.source.Each(ctx, p.written-1, p.written, compare)
-	if err != nil || found || !tombstone {
-		return seen && !found, err
+	if _, err = p.source.Each(ctx, p.written-1, p.written, compare); err == nil && !found && tombstone {
+		_, err = p.source.Each(ctx, p.shared, p.written, compare) // restored tombstones may follow the last record
 	}
-	holes, err = p.source.Each(ctx, p.shared, p.written, compare) // restored tombstones may follow the last record
-	return !found && !holes, err
+	return found, err
+}
+
+// warnOfLostRecords names the partitions of which the source has lost records since they were written back.
+func (d *departure) warnOfLostRecords(ctx context.Context) error {
+	if len(d.usage.Topics) == 0 {
+		return nil
+	}
+	ends, err := d.source.ends(ctx, d.usage.Topics)
+	for _, topic := range d.usage.Topics {
+		for p, written := range d.move.Topics[topic].Written {
+			if end := ends.at(topic, int32(p)); err == nil && end < written {
+				d.warn("records that were written back to %s:%d are MISSING in the source, which ends at offset %d instead of %d: keep "+
+					"the topic's fork here, which has them", topic, p, end, written)
+			}
+		}
+	}
+	return err
 }
 
 func haveSameContent(a, b *record.Record) bool {

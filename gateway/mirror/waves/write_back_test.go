@@ -121,3 +121,13 @@ func TestResumedWayBackJudgesABacklogByItsTranslatedOffset(t *testing.T) {
 		}
 	}
 }
+
+// A disk that is rolled back to before a move keeps the id of the topic, whose copy then follows the source past the old progress.
+func TestProgressFromBeforeTheMoveDoesNotCount(t *testing.T) {
+	p := partition{id: msg.TopicID{1}, cluster: "here", next: 7, written: 9}
+	offset, metadata := p.progress()
+	p.shared = 10
+	if outdated := p.resume(offset, metadata); p.next != 10 || p.written != 10 || outdated {
+		t.Errorf("got the offsets %d and %d, and a warning: %t; want 10, 10 and none", p.next, p.written, outdated)
+	}
+}
