@@ -27,7 +27,7 @@ func runCold(ctx context.Context, o figures.Options, kafka bool, dir string) err
 	if kafka {
 		all = append(all, coldWork{"kafka", startKafka})
 	}
-	t := &figures.Table{Ratio: [2]string{"troupe", "kafka"}}
+	t := &figures.Table{Quotients: figures.Dividing("troupe", "kafka")}
 	defer t.Print(os.Stdout) // also what was measured before an error
 	return figures.Each(o, all, func(_ int, w coldWork) error { return w.measure(ctx, t, o.Scale, dir) })
 }

@@ -88,7 +88,7 @@ func run(ctx context.Context, o figures.Options, kafka bool, nodes int, dir stri
 	if err != nil {
 		return err
 	}
-	t := &figures.Table{Ratio: [2]string{"troupe", "kafka"}}
+	t := &figures.Table{Quotients: figures.Dividing("troupe", "kafka")}
 	for _, c := range contenders {
 		if nodes == 1 {
 			t.Add("start to first answer, s", c.name, c.started.Seconds())

@@ -10,13 +10,13 @@ import (
 var headlines = []struct{ label, section, row, kafka string }{
 	{"`kafka-producer-perf-test.sh`, records of 100 bytes: MiB/s", "ProducerPerformance", "100 bytes: MiB/s", kafkaCaching},
 	{"One producer, batches of 16 KiB: MiB/s", durability, "6 x 16 KiB x 1: MiB/s", kafkaCaching},
-	{"The same, when Kafka syncs too: MiB/s", durability, "6 x 16 KiB x 1: MiB/s", kafkaSyncing},
+	{"One producer, batches of 16 KiB, when Kafka syncs too: MiB/s", durability, "6 x 16 KiB x 1: MiB/s", kafkaSyncing},
 	{"Two producers, records of 900 kB: MiB/s", "shapes", "records of 900 kB: MiB/s", kafkaCaching},
 	{"Four transactional producers: transactions/s", "transactions", "4 producers: transactions/s", kafkaCaching},
-	{"The same: median time of a commit in ms", "transactions", "4 producers: commit p50 ms", kafkaCaching},
+	{"Four transactional producers: median time of a commit in ms", "transactions", "4 producers: commit p50 ms", kafkaCaching},
 	{"1,000 records per second: p99 latency in ms", "latency", "1000/s over 4: p99 ms", kafkaCaching},
 	{"A light client beside eight bulk producers: p99 latency in ms", "crowd", "8 producers: light client p99 ms", kafkaCaching},
-	{"The same: the bulk producers' MiB/s", "crowd", "8 producers: MiB/s", kafkaCaching},
+	{"Eight bulk producers beside a light client: MiB/s", "crowd", "8 producers: MiB/s", kafkaCaching},
 }
 
 // summarize returns the table of headlines, or nil unless all were measured for both brokers.

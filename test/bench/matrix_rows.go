@@ -27,8 +27,8 @@ func matrixRows() (tables []*comparedTable, one, three []row) {
 	first := table("ProducerPerformance", "records")
 	one = slices.Concat([]row{
 		latencyRow(latency, 1000, 4), latencyRow(latency, 20_000, 100), latencyRow(latency, 5000, 1000), deletionRow(latency),
-		transactionsRow(table("transactions", "load")), crowdRow(table("crowd", "load")), streamRow(equal, brief, 6, 16, 1),
-		streamRow(stream, sustained, 6, 16, 1), streamRow(stream, sustained, 6, 512, 1), streamRow(stream, sustained, 96, 1, 4),
+		transactionsRow(table("transactions", "load")), crowdRow(table("crowd", "load")), streamRow(equal, sustained, 6, 16, 1),
+		streamRow(stream, sustained, 6, 512, 1), streamRow(stream, sustained, 96, 1, 4),
 	}, shapeRows(shapes), []row{
 		producerPerformanceRow(first, "100 bytes", 100, 800_000), producerPerformanceRow(first, "1 KiB", 1024, 200_000),
 	})

@@ -25,11 +25,11 @@ var variants = []variant{
 }
 
 // comparisons are the columns with ratios of two variants.
-var comparisons = []struct{ column, ours, theirs string }{
-	{"both sync", troupeSyncing, kafkaSyncing},
-	{"neither syncs", troupeCaching, kafkaCaching},
-	{"Troupe ÷ Kafka", troupeSyncing, kafkaCaching},
-	{"to the release", troupeSyncing, lastRelease},
+var comparisons = []figures.Quotient{
+	{Column: "both sync", Ours: troupeSyncing, Theirs: kafkaSyncing},
+	{Column: "neither syncs", Ours: troupeCaching, Theirs: kafkaCaching},
+	{Column: "Troupe ÷ Kafka", Ours: troupeSyncing, Theirs: kafkaCaching},
+	{Column: "to the release", Ours: troupeSyncing, Theirs: lastRelease},
 }
 
 // comparedTable has a row for each figure of each load.
@@ -39,11 +39,7 @@ type comparedTable struct {
 }
 
 func newComparedTable(section, heading string) *comparedTable {
-	t := &comparedTable{figures.Table{Rows: heading}, section}
-	for _, c := range comparisons {
-		t.WithRange = append(t.WithRange, c.column)
-	}
-	return t
+	return &comparedTable{figures.Table{Rows: heading, Quotients: comparisons}, section}
 }
 
 // add adds one round of a load, by the columns of its variants.
@@ -53,11 +49,6 @@ func (t *comparedTable) add(load string, results map[string]result) {
 		for _, v := range variants {
 			if res, measured := results[v.column]; measured {
 				t.Add(row, v.column, res.figures[i].value)
-			}
-		}
-		for _, c := range comparisons {
-			if ours, theirs := results[c.ours].figures, results[c.theirs].figures; ours != nil && theirs != nil && theirs[i].value != 0 {
-				t.Add(row, c.column, ours[i].value/theirs[i].value)
 			}
 		}
 	}

@@ -37,10 +37,7 @@ func runSecurity(ctx context.Context, o figures.Options, kafka bool, dir string)
 	if err := s.start(ctx, kafka); err != nil {
 		return err
 	}
-	t := &figures.Table{}
-	if kafka {
-		t.Ratio = [2]string{allOfTroupe, allOfKafka}
-	}
+	t := &figures.Table{Quotients: figures.Dividing(allOfTroupe, allOfKafka)}
 	all := []work{{"produce and consume 1 KiB", throughput(1024, int(1_000_000*o.Scale))}}
 	if err := figures.Each(o, all, func(round int, w work) error { return w.do(ctx, t, s.contenders, round, dir) }); err != nil {
 		return err

@@ -16,7 +16,7 @@ type Contender interface {
 func (o Options) Compare(ctx context.Context, section string, contenders ...Contender) error {
 	var t Table
 	if len(contenders) == 2 {
-		t.Ratio = [2]string{contenders[0].Title(), contenders[1].Title()}
+		t.Quotients = Dividing(contenders[0].Title(), contenders[1].Title())
 	}
 	defer o.Report(section, &t)
 	return Each(o, contenders, func(_ int, c Contender) error {

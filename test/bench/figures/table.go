@@ -11,15 +11,21 @@ import (
 
 // Table collects measurements. It has a row for each figure and a column for each contender.
 type Table struct {
-	// Ratio names two columns. The last column of the table is the first of them divided by the second, round by round.
-	Ratio [2]string
+	// Quotients are the last columns. One is left out unless the table has both its operands.
+	Quotients []Quotient
 	// Rows says what the rows are, if they are not figures.
 	Rows string
-	// WithRange names the columns that also show their lowest and highest value.
-	WithRange []string
 
 	columns, rows []string
 	values        map[[2]string][]float64
+}
+
+// Quotient is a column that divides the median of one column by that of another. It also has the range of the single rounds' ratios.
+type Quotient struct{ Column, Ours, Theirs string }
+
+// Dividing returns the quotient of two columns, named after them.
+func Dividing(ours, theirs string) []Quotient {
+	return []Quotient{{ours + " ÷ " + theirs, ours, theirs}}
 }
 
 // Add adds one measurement of a figure.
@@ -41,19 +47,22 @@ func (t *Table) Empty() bool { return len(t.rows) == 0 }
 
 // Print writes the medians.
 func (t *Table) Print(w io.Writer) {
-	columns := t.columns
-	if t.Ratio[0] != "" {
-		columns = append(slices.Clone(columns), t.Ratio[0]+" ÷ "+t.Ratio[1])
+	columns := slices.Clone(t.columns)
+	var quotients []Quotient
+	for _, q := range t.Quotients {
+		if slices.Contains(t.columns, q.Ours) && slices.Contains(t.columns, q.Theirs) {
+			columns, quotients = append(columns, q.Column), append(quotients, q)
+		}
 	}
 	fmt.Fprintln(w, "| "+cmp.Or(t.Rows, "figure (median)")+" | "+strings.Join(columns, " | ")+" |")
 	fmt.Fprintln(w, "|"+strings.Repeat(" --- |", len(columns)+1))
 	for _, row := range t.rows {
 		fmt.Fprintf(w, "| %s |", row)
 		for _, column := range t.columns {
-			fmt.Fprintf(w, " %s |", t.cell(row, column))
+			fmt.Fprintf(w, " %s |", formatMedian(t.Values(row, column)))
 		}
-		if t.Ratio[0] != "" {
-			fmt.Fprintf(w, " %s |", formatRange(Ratios(t.Values(row, t.Ratio[0]), t.Values(row, t.Ratio[1]))))
+		for _, q := range quotients {
+			fmt.Fprintf(w, " %s |", formatQuotient(t.Values(row, q.Ours), t.Values(row, q.Theirs)))
 		}
 		fmt.Fprintln(w)
 	}
@@ -94,17 +103,15 @@ func Format(v float64) string {
 // Values returns the measurements of a figure.
 func (t *Table) Values(row, column string) []float64 { return t.values[[2]string{row, column}] }
 
-func (t *Table) cell(row, column string) string {
-	if slices.Contains(t.WithRange, column) {
-		return formatRange(t.Values(row, column))
+// formatQuotient returns the ratio of the medians, followed by the lowest and the highest ratio of several rounds.
+func formatQuotient(ours, theirs []float64) string {
+	rounds := Ratios(ours, theirs)
+	if len(rounds) == 0 || Median(theirs) == 0 {
+		return ""
 	}
-	return formatMedian(t.Values(row, column))
-}
-
-// formatRange returns the median, followed by the lowest and the highest of several values.
-func formatRange(values []float64) string {
-	if len(values) < 2 {
-		return formatMedian(values)
+	quotient := Format(Median(ours) / Median(theirs))
+	if len(rounds) == 1 {
+		return quotient
 	}
-	return fmt.Sprintf("%s (%s–%s)", formatMedian(values), Format(slices.Min(values)), Format(slices.Max(values)))
+	return fmt.Sprintf("%s (%s–%s)", quotient, Format(slices.Min(rounds)), Format(slices.Max(rounds)))
 }
