@@ -69,7 +69,7 @@ type snapshot struct {
 	records      []*kgo.Record
 	// mayLackKeys is set if a command has warned that the values of a past point may have been compacted.
 	mayLackKeys bool
-	// maySplit is set if the fork of a restored topic has warned that it may have part of a transaction.
+	// maySplit is set for a past point of a restored topic, if the restore has said that its records are without their transactions.
 	maySplit bool
 }
 

@@ -35,9 +35,8 @@ func (r *round) copyAgain(at site, name, said string, first *snapshot) {
 		if r.succeeded(cmd, err, first.of.excuses()) {
 			s := &snapshot{what: what + " of the " + first.what, of: first.of, began: began}
 			if slices.Contains(args, "--at") {
-				warned := said + fmt.Sprint(cmd.Stderr)
-				s.mayLackKeys = lacksKeys.MatchString(warned)
-				s.maySplit = at == r.target && strings.Contains(warned, "part of a transaction")
+				s.mayLackKeys = lacksKeys.MatchString(said + fmt.Sprint(cmd.Stderr))
+				s.maySplit = strings.Contains(said, "without their transactions")
 			}
 			r.setEnds(s, outputOf(cmd))
 			for p, end := range first.ends { // after these, a fork has the markers that abort its open transactions

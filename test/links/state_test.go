@@ -7,8 +7,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/poll"
 )
 

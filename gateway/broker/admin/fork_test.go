@@ -133,7 +133,7 @@ func TestForkOfCopiedTopicWarnsOfWhatItMayLack(t *testing.T) {
 	}{
 		{[]metadata.Record{restored, compacted}, 9, "began as a copy, up to offset 10"},
 		{[]metadata.Record{restored, compacted}, 10, ""},
-		{[]metadata.Record{restored}, 9, "part of a transaction"},
+		{[]metadata.Record{restored}, 9, ""},
 		{[]metadata.Record{imported}, 9, "part of a transaction"},
 		{[]metadata.Record{compacted}, 9, ""},
 		{[]metadata.Record{imported, compacted}, 9, "was imported"},

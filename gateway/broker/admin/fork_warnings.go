@@ -31,6 +31,8 @@ func (c *Client) warnOfCopiedSource(image *metadata.Image, source *metadata.Topi
 		return nil
 	case origin != "":
 		return []string{fmt.Sprintf("%s was imported: at a point before the end of the import, the fork %s", source.Name, flaws)}
+	case !config.Compact: // a restored topic can't be told from a fork, which has its transactions, so only the restore says that
+		return nil
 	}
 	for p, end := range q.Ends {
 		if copied := source.Partitions[p].Beginning.End; end != -1 && end < copied {

@@ -141,6 +141,9 @@ func (r *restoring) create(ctx context.Context) (err error) {
 		return err
 	}
 	r.sayOmitted()
+	if !r.Quiet {
+		fmt.Fprintln(r.Says, "records are restored without their transactions, so a fork at an earlier offset can split one")
+	}
 	return r.restoreGroups(ctx)
 }
 
