@@ -118,7 +118,8 @@ func keepsStateAfterRevocation(bug bool) sim.App {
 				}
 			}
 		}
-		return billingGroup(c, client.OnRevoked(forget), client.OnLost(forget)).Run(ctx, func(ctx context.Context, m client.Message) error {
+		// OnLost would be too early, since a handler that has begun can fill the cache again.
+		return billingGroup(c, client.OnAssigned(forget)).Run(ctx, func(ctx context.Context, m client.Message) error {
 			stored, _ := latest.LoadOrStore(m.Partition, invoice{-1, -1})
 			cached, _ := cache.LoadOrStore(m.Partition, new(stored.(invoice)))
 			last, id := cached.(*invoice), string(m.Value)
