@@ -67,7 +67,7 @@ type realNode struct {
 	taken sync.Mutex
 }
 
-// startRealCluster founds a cluster with the previous release if it is to be upgraded.
+// startRealCluster founds a cluster with the previous release if it is to be upgraded. Every second node has two disks.
 func startRealCluster(t *testing.T, b binaries, size int, upgrades bool) *realCluster {
 	c := &realCluster{t: t, binaries: b, dir: t.TempDir()}
 	c.makeSecrets()
@@ -83,8 +83,12 @@ func startRealCluster(t *testing.T, b binaries, size int, upgrades bool) *realCl
 		n.args = slices.Concat([]string{"--node-id", fmt.Sprint(n.id), "--rack", fmt.Sprint("zone-", n.id), "--peer", peer,
 			"--seeds", strings.Join(peers, ","), "--nats", n.nats, "--nats-routes", free[2]}, c.commonArgs())
 		c.nodes = append(c.nodes, n)
+		disks := scratch.Dir(t)
+		if n.id%2 == 0 {
+			disks += "," + scratch.Dir(t)
+		}
 		starting.Go(func() {
-			n.Node = process.Start(t, process.Binary(first), process.Dir(scratch.Dir(t)), process.Listeners("SASL_SSL="+n.kafka),
+			n.Node = process.Start(t, process.Binary(first), process.Dir(disks), process.Listeners("SASL_SSL="+n.kafka),
 				process.Args(n.args...))
 		})
 	}
