@@ -37,6 +37,9 @@ func (n *Node) Serves() error {
 	if n.o.Users != nil && n.stage() < usersAdded {
 		return errors.New("the node is starting, and the cluster may have no users yet")
 	}
+	if n.o.NATS != "" && n.o.natsLogin() != LoginOff && n.gateways.logins.Load() == nil {
+		return errors.New("the node is starting, and has not opened its NATS listener yet")
+	}
 	return nil
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,27 @@ func awaitReason(t *testing.T, what string, check func() error, want string) {
 		return poll.Want(err == nil && want == "" || err != nil && want != "" && strings.Contains(err.Error(), want),
 			"%s: got %v, want %q", what, err, want)
 	})
+}
+
+func TestNodeWithAuthenticationServesOnlyOnceItsNATSListenerIsOpen(t *testing.T) {
+	t.Parallel()
+	o := options(t, t.TempDir())
+	o.NATS, o.NATSLogin = "127.0.0.1:0", LoginOptional
+	n, err := newNode(o.withDefaults())
+	if err != nil {
+		t.Fatal(err)
+	}
+	started := make(chan error, 1)
+	go func() { started <- n.start(t.Context()) }()
+	for n.Serves() != nil && len(started) == 0 {
+		runtime.Gosched() // the moment is short
+	}
+	isOpen := n.gateways.logins.Load() != nil
+	err = <-started
+	defer stop(t, n)
+	if err != nil || !isOpen {
+		t.Errorf("got the error %v, and an open listener when the node first served: %t; want none, and true", err, isOpen)
+	}
 }
 
 func TestNodeServesWhileAPartitionWaitsForAnother(t *testing.T) {
