@@ -304,7 +304,13 @@ func testRolledBackProgress(t *testing.T, old, here *site) {
 	m.dieWith(name, "after close", waves.BackOptions{Force: true})
 	m.run("back rolled --yes --force", "rolled-purged:0 from a way back before a disk was rolled back")
 	for _, c := range cases {
-		check(t, equal(fmt.Sprint("the values of ", c.topic, ":", c.partition), valuesOf(old.read(c.topic)[c.partition:][:1]), c.want))
+		poll.NoError(t, func() error {
+			read, err := old.readOn(old.ctx(), c.topic, map[string][]partition{purged: {{next: 1}}}[c.topic])
+			if err != nil {
+				return err
+			}
+			return equal(fmt.Sprint("the values of ", c.topic, ":", c.partition), valuesOf(read[c.partition:][:1]), c.want)
+		})
 	}
 }
 
