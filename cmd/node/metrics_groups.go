@@ -67,8 +67,8 @@ type namedBacklog struct {
 	topic string
 }
 
-// shareSeries puts the backlogs first that keep their names. Abandoned groups have the largest lags, so those in use precede them, and
-// then those that have stopped most recently, which an alert should name. The topic tells the team, since tools invent the names of groups.
+// shareSeries orders the backlogs for the limit of series: active groups first, then the most recently stopped ones. By lag alone,
+// abandoned groups would win. Teams get fair shares by the prefix of the topic, since tools generate the names of groups.
 func (s *namedScrape) shareSeries(all []namedBacklog) {
 	if len(all) <= s.limit {
 		return

@@ -76,9 +76,9 @@ func hasClients(ctx context.Context, listener natsListener) bool {
 	return has.Load()
 }
 
-// findSilentPeers returns the nodes that are out of reach, or respond to no new ping, as one does that has just frozen. The wait for
-// that must come while clients are still read: afterwards their sockets take plain publishes, which are lost. Pings don't queue behind
-// records, so a node that is only busy is not silent. Neither is one that is reached through a relay, which has no pings.
+// findSilentPeers returns the nodes that are unreachable or don't respond to a new ping, such as a node that has just frozen. Call it
+// before this node stops reading from clients, or their plain publishes would pile up in the sockets during the wait, and be lost. Pings
+// don't queue behind records, so a busy node is not silent. A node behind a relay gets no pings, and is not silent either.
 func (s *shutdown) findSilentPeers(ctx context.Context) (silent []msg.NodeID) {
 	n := s.n
 	began, echo := n.o.Clock.Now(), n.deps.transport.Echo

@@ -10,11 +10,11 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
-// A queue is a group and a topic of one name. It has no position before its first worker, if the Go SDK has made it or its topic was
-// created again. With share.auto.offset.reset=earliest, that worker would begin at the log start, so each advance of it loses jobs.
+// A queue is a share group and a topic with the same name. If the Go SDK has created the queue, or its topic was recreated, it has no start
+// offset until a worker joins. With share.auto.offset.reset=earliest, jobs are then lost whenever the log start offset advances.
 //
-// They are only counted, from when this coordinator has first seen the log. Storing a position would create a group that may have been
-// deleted on purpose, and would outlast a change of the config.
+// The coordinator counts these lost jobs from when it first sees the log. It stores no start offset, since that would recreate a group that
+// may have been deleted on purpose, and the offset would outlast a change of the config.
 
 // unstarted follows the log starts of queues without a position.
 type unstarted struct {
@@ -55,8 +55,8 @@ func (c *core) followQueue(name string) {
 	}
 }
 
-// unstartedTopic returns the topic of a queue without a position, or nil. A group that does not exist needs a dead-letter topic, as
-// queues have. Otherwise its config is more likely left over from a deleted share group. A copy gets the states of its source.
+// unstartedTopic returns the topic of a queue without a start offset, or nil. A missing group counts only if its config names a dead-letter
+// topic, as it may otherwise be a deleted share group. The copy of a link or an import is skipped, since its offsets come from the source.
 func (c *core) unstartedTopic(name string) *metadata.Topic {
 	if !c.unstarted.names[name] || !beginsEarliest(c.image, name) {
 		return nil

@@ -216,7 +216,7 @@ func decide[Q admin.Request](b *Broker, client *auth.Client, from auth.Connectio
 
 // author returns who makes a change, and waits for it. The connection comes beside the client, which is nil without authentication.
 //
-// NATS libraries keep their inbox after a timeout. So a client that has not said how long it waits is only given the time of an election.
+// A node can't see that a NATS client has timed out. So without timeout_ms, retries end once a cut has outlasted an election.
 func (b *Broker) author(client *auth.Client, from auth.Connection, timeoutMillis int64) *auth.Client {
 	if from != nil && timeoutMillis <= 0 {
 		from = &admin.UntilCutOff{Connection: from, WasCutOff: b.watchLongCut()}

@@ -9,8 +9,8 @@ import (
 const (
 	// fetchMemory is how much memory the messages of a fetch should take at most, and maxPartitionMemory those of one partition.
 	fetchMemory, maxPartitionMemory = 16 << 20, 8 << 20
-	// serialFetchMemory replaces fetchMemory if messages are handled one by one. Larger fetches would only wait in the queue, unless the
-	// handler is done with one before the next has crossed the network. From farRoundTrip on, they then grow to farFetchMemory.
+	// serialFetchMemory replaces fetchMemory if messages are handled one by one, as larger fetches would only wait in the queue. If the
+	// handler runs out of messages, and a round trip takes farRoundTrip or more, fetches grow up to farFetchMemory.
 	serialFetchMemory, farFetchMemory = 6 << 20, 24 << 20
 	farRoundTrip                      = 5 * time.Millisecond
 	// minTransactionMemory is what the fetches of Transact assume for a transaction, however few and short its messages are.
@@ -112,8 +112,8 @@ func (s *fetchSizer) observeCompression(tp TopicPartition, compressed, encoded i
 	s.arrived[tp] = batchSums{compressed: sums.compressed + compressed, encoded: sums.encoded + encoded}
 }
 
-// takeCompression returns to what part a partition's batches were compressed that have arrived since the last call. Without any it repeats
-// its result, since franz-go may have decoded them before the last poll was passed on.
+// takeCompression returns the compression ratio of the partition's batches that have arrived since the last call. If none has, it returns
+// the previous ratio, since franz-go may have decoded this poll's batches before the previous poll was passed on.
 func (s *fetchSizer) takeCompression(tp TopicPartition) float64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -280,8 +280,8 @@ type liveNodeConn struct {
 	heard atomic.Bool
 }
 
-// asFailedDial converts the error of a connection that is closed before its first response. A forwarder does that for a dead node, and
-// franz-go looks up a coordinator again only after a failed dial. So does a full node, whose other connections must stay open.
+// asFailedDial turns a close before the first response into a dial error, since only that makes franz-go look up a coordinator again. A TCP
+// proxy closes like this for a dead node. So does a node at its connection limit, so the node's other connections must stay open.
 func (c *liveNodeConn) asFailedDial(err error) error {
 	if c.heard.Load() || !closedByPeer(err) || !c.view.isStarted() { // Connect explains such an error
 		return err

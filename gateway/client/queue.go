@@ -131,9 +131,10 @@ func (s queueSetup) run(ctx context.Context) error {
 
 // ensureStaging gives the topic of the jobs, which has these configs, its staging topic.
 //
-// A staging partition's leader rejects jobs until it knows the consent of their topic. Nodes apply changes in order, so a new staging topic
-// comes second. Programs take the consent as the sign of a whole queue, so a cancelled call finishes both steps, and a rejected one
-// withdraws the consent. Another instance may succeed meanwhile, so each looks at the other's change after it has made its own.
+// A staging topic rejects jobs until the job topic names it in troupe.delay.source (the consent). Nodes apply changes in order, so that
+// config is set first. Programs take the config to mean that the queue is complete. So a cancelled call still creates the staging topic,
+// and a rejected creation unsets the config. Another instance may run concurrently, so a call checks the config again after creating the
+// topic, and the topic after unsetting the config.
 func (s queueSetup) ensureStaging(ctx context.Context, name string, wanted TopicConfig, jobConfigs map[string]string) error {
 	consent := map[string]string{due.SourceConfig: name}
 	if _, err := DescribeTopic(ctx, s.client, name); !errors.Is(err, ErrUnknownTopic) {

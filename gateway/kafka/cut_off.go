@@ -15,9 +15,9 @@ import (
 // stalls until its connection closes (sticksToOneNode). The node can't tell its cut from a failure of the other machines, and may
 // still lead partitions with one replica. So it closes only the connections that it keeps telling "no leader", after the response.
 //
-// A partition can keep its majority while the controller has lost its own. Each close would then interrupt a client that works, for a
-// backoff that grows. So a connection stays while the node reaches the leader of the replicated partition that it was last served. A
-// partition with one replica proves nothing, since it also works on a node that is alone.
+// A partition can keep its quorum while the controller has none. Each close would then send a working client into a longer backoff. So a
+// connection stays open while this node reaches the leader of the last replicated partition that the connection used. Partitions with one
+// replica don't count, since they also work on an isolated node.
 
 const (
 	// noLeaderPatience is for how long a connection is told "no leader" before it is closed. The next connection of its client gets as

@@ -19,7 +19,7 @@ import (
 const (
 	// checkInterval is the interval at which the files are read.
 	checkInterval = 2 * time.Second
-	// WarnBefore is how long before a certificate expires that is logged, once in each WarnInterval.
+	// From WarnBefore before a certificate expires, a warning is logged once per WarnInterval.
 	WarnBefore   = 30 * 24 * time.Hour
 	WarnInterval = 24 * time.Hour
 )

@@ -19,8 +19,8 @@ func (m *Member) noteFormerTopic(p *partition) {
 	m.formerTopics[p.place] = p.id.Topic
 }
 
-// bindToTopics gives offsets without a topic id that of the records which they can be behind. The coordinator then rejects those of a
-// deleted topic, which would skip the records of a new one with its name, unless they are 0.
+// bindToTopics fills in a missing topic id with the id of the topic from which the client got its records. The coordinator then rejects an
+// offset of a deleted topic, which would skip records in a recreated topic. Offset 0 skips nothing, so it gets no id.
 func (m *Member) bindToTopics(offsets []model.Position) {
 	for i := range offsets {
 		o := &offsets[i]

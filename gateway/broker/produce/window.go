@@ -218,8 +218,8 @@ func (q *Queue) checkWindow(e *Entry, state *msg.State, now time.Time) error {
 
 // leaderView returns the partition's view if this node leads it, and otherwise an error.
 //
-// A leader that begins a transfer ends its lease. Nobody would repeat an unheard entry, so that waits in the partition, in case the
-// transfer fails. It needs no lease: its duplicates are committed records, and its append is refused in any other epoch.
+// A leadership transfer ends the lease. No client retries an Unheard entry, so the entry waits in the partition in case the transfer fails.
+// That is safe without a lease: the entry is deduplicated against committed records, and its append is fenced by the epoch.
 func (q *Queue) leaderView(e *Entry, now time.Time) (msg.View, error) {
 	if to, hosted := q.all.o.Directory.Partition(q.id); hosted {
 		view, node := to.View(), q.all.o.Node

@@ -16,7 +16,7 @@ import (
 const (
 	// misroutedTimeout is how long a client has to reach its consumer after a request has arrived at another node.
 	misroutedTimeout = 10 * time.Second
-	// frozenAfter is the delay of a timer which shows that the node has stood still. That counts as a hint, which it may have missed.
+	// A timer that fires frozenAfter late shows that the node was frozen. The node may have missed a hint, so it acts as if it got one.
 	frozenAfter = 5 * time.Second
 	// maxHintBytes limits what one request sends to the other nodes.
 	maxHintBytes = 4 << 10

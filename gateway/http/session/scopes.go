@@ -103,8 +103,8 @@ func (s *Sessions) checkGroupsKnown(a attempt, who *identity, user auth.Principa
 	return nil
 }
 
-// droppedScope returns a scope that a retry has left out, or that is stated as not granted, or "". Many providers ignore the scopes that a
-// client lacks, so guessed ones have to be granted only if there is a DENY to escape.
+// droppedScope returns a scope that a retried sign-in has omitted or the provider has not granted, or "". Many providers silently drop
+// scopes, so without --openid-scopes, the default scopes are required only if some group has a DENY that a user could escape.
 func (s *Sessions) droppedScope(a attempt, granted []string) string {
 	if len(granted) == 0 || len(s.provider.Scopes) == 0 && !s.o.Authority.DeniesGroups() {
 		return a.Without

@@ -24,7 +24,7 @@ type Move struct {
 	Deleted []string `json:"deleted,omitempty"`
 	// Aborted has what interrupted runs of the way back have left in the source, by TOPIC:PARTITION.
 	Aborted map[string]Aborted `json:"aborted,omitempty"`
-	// Discarded has the source's offsets of the progress that is from before a disk was rolled back, by TOPIC:PARTITION.
+	// Discarded has, by TOPIC:PARTITION, the source's offset of saved progress that is ignored because a disk was rolled back.
 	Discarded map[string]int64 `json:"discarded,omitempty"`
 }
 

@@ -13,9 +13,9 @@ import (
 const (
 	// renewalsPerRetention is how often a link renews offsets within offsets.retention.minutes.
 	renewalsPerRetention = 10
-	// importRenewal is how often an import does, whose user need not be allowed to read that config.
+	// importRenewal is how often an import renews offsets. It is fixed, since the user may lack permission to read the retention.
 	importRenewal = time.Hour
-	// renewedPerRound is the number of groups for which the link's other work waits, and renewedAtOnce that for which a switchover does.
+	// A round renews up to renewedPerRound groups, which delays the link's other work. A switchover waits for a batch of renewedAtOnce.
 	renewedPerRound, renewedAtOnce = 512, 32
 )
 
@@ -24,8 +24,9 @@ func (i *Importer) followOffsets(ctx context.Context) error {
 	return errors.Join(i.takeSnapshot(ctx), i.renewOffsets(ctx))
 }
 
-// renewOffsets commits offsets again as they are here, if the source had them when it was last heard. Their groups have no members here,
-// so those of quiet partitions would expire while the group is alive there. A new process renews all, as it can't tell their age.
+// renewOffsets commits the target's offsets again if the source still had them at the last contact. The groups have no members in the
+// target, so the offsets of idle partitions would expire while a group is active in the source. After a restart, all offsets are due, since
+// their age is unknown.
 func (i *Importer) renewOffsets(ctx context.Context) error {
 	found, now, every := i.groups.Load(), i.Clock.Now(), importRenewal
 	if found == nil {

@@ -1,7 +1,7 @@
 package importer
 
-// sightings tell how far a copy with a backlog is behind. Timestamps can't, since producers set them. The ends that fetches report can: a
-// copy that has reached one has all records of that moment. Times are in milliseconds.
+// sightings measure a copy's lag in time by the source's high watermarks, since producers control the timestamps. A copy that has reached a
+// high watermark has all records that the source had when it reported that watermark. Times are in milliseconds.
 type sightings struct {
 	// ahead are the ends that have not been reached, in ascending order.
 	ahead []sighting
@@ -17,15 +17,15 @@ type sighting struct {
 }
 
 const (
-	// sightingSpacing is the share of the lag by which sightings are apart, and so by which the lag can be too high. It keeps them few.
+	// Sightings are at least lag/sightingSpacing apart. That bounds their number, and overstates the lag by at most as much.
 	sightingSpacing = 16
 	outageMillis    = 10_000
 )
 
-// note adds a sighting, and returns the last moment of which the records before next are all, or 0 if it has learned of none.
+// note adds a sighting. It returns the latest time at which the source had no record from offset next on, or 0 if none is known.
 //
-// Of the records that were there at first, or have arrived during an outage, only their timestamps tell the age. So the newest one counts
-// until their end is reached, unless the producer's clock is evidently ahead.
+// The age of a backlog from before the start, or from an outage, is known only from timestamps. Until that backlog is copied, note returns
+// newest, the latest copied timestamp, unless the producer's clock is evidently ahead.
 func (s *sightings) note(seen sighting, next, newest int64) (asOf int64) {
 	if s.heard == 0 || seen.at-s.heard > outageMillis {
 		seen.outageEnded = seen.at

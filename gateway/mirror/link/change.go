@@ -208,8 +208,8 @@ func (c *change) await(ctx context.Context, look func() (waitsFor string, err er
 	}
 }
 
-// pause is pending while a node reports that it still copies, as operators rely on the end of that. A node that does not respond may be
-// dead, so it is only named.
+// pause stays pending until the nodes report that they have stopped copying, since operators rely on a paused link writing nothing. A node
+// that does not respond may be dead, so it only causes a warning.
 func (c *change) pause(ctx context.Context) (err error) {
 	if paused := c.link.Version; c.link.Paused {
 		c.out.Pending = c.awaitNodes(ctx, func(version int64) bool { return version >= paused })

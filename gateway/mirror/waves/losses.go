@@ -185,8 +185,8 @@ func (d *departure) checkDelays(ctx context.Context) (obstacles []string, _ erro
 	return obstacles, ctx.Err()
 }
 
-// warnOfRedelivery names a staging topic that goes back to a source which has stopped delivering from it, as a move advises. That source
-// later continues at the offsets of its own scheduler, with what was pending at the move, and what it has got since.
+// warnOfRedelivery warns if a staging topic returns to a source where delayed delivery was turned off after the move. Once turned on, the
+// source's scheduler resumes at its old offsets, and delivers again the records that were pending at the move or were copied back.
 func (d *departure) warnOfRedelivery(ctx context.Context, staging string) error {
 	_, isTroupe := d.limits[staging][msg.StoredBatchesConfig]
 	if !isTroupe || d.configs[staging].text(msg.DelayTargetConfig) == "" {

@@ -43,8 +43,8 @@ func (d *departure) rewind(ctx context.Context) error {
 	return err
 }
 
-// dropDiverged has the topics copied anew that differ from the source before their points, as after a restore with gaps. An importer
-// would not continue them. A failure is only a warning, since it compares the logs again before it writes.
+// dropDiverged marks a topic for a full copy if it differs from the source below its rewind offsets, as after a restore with gaps. The
+// importer would not resume such a topic. A failed comparison is only a warning, since the importer compares again before it writes.
 func (d *departure) dropDiverged(ctx context.Context, points offsets) {
 	confirmed := map[string][]int64{}
 	for topic, shared := range points {

@@ -12,9 +12,9 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// A disk that is put back to a snapshot keeps the ids by which the progress names its log, and then uses the offsets again. Discarding
-// progress repeats records, so that takes evidence: it lies beyond the log's end, or this disk knows of no way back. Even then it counts
-// if its last record is the same.
+// A disk that is rolled back to a snapshot keeps its ids and reuses offsets, so the saved progress of a way back may refer to other
+// records. Discarding progress duplicates records, so it needs evidence: the progress is past the log's end, or this disk knows of no way
+// back. In the second case, the progress is kept if the last copied record is the same in both clusters.
 
 // discardForeignProgress starts the partitions anew whose progress is that of other records.
 func (d *departure) discardForeignProgress(ctx context.Context) error {

@@ -32,7 +32,7 @@ const (
 	// maxSources is how many ends of partitions are remembered, and endLife for how long.
 	maxSources = 100_000
 	endLife    = 5 * time.Second
-	// maxAdmitted is how long a fetch counts at most, and maxLookup how long it waits for an end. Their responses may be lost.
+	// Responses may be lost, so a fetch uses its leader's budget for at most maxAdmitted, and awaits an end offset for at most maxLookup.
 	maxAdmitted = time.Second
 	maxLookup   = 15 * time.Second
 	// maxHeld is how long a fetch waits for its turn. Its client may have given up by then, and have sent another.
@@ -49,15 +49,15 @@ var (
 	errStopping    = msg.Errorf(kerr.NotLeaderForPartition, "the node is stopping: send the request to another one")
 )
 
-// admission slows down readers that catch up together. All responses share the relay, which can't slow their leaders down, and breaks
-// if they get too far ahead. A fetch's backlog follows from the end in the last status of its source, or else from a lookup. So one that
-// will wait for records never counts. Each leader has its own budget, since one may be slow or have failed.
+// admission limits the bytes of the fetches in flight. All responses share the relay's connection, which has no backpressure, and breaks if
+// too much is queued. A response's size is estimated from the partition's end offset, taken from the last response or a lookup, so a long
+// poll at the end of the log uses no budget. Each leader has its own budget, since a leader may be slow or have failed.
 type admission struct {
 	clock clock.Clock
 
 	mu      sync.Mutex
 	sources map[uint32]source
-	// lookups wait for the end of their partition, and admitted count in expected. Both are by readID.number.
+	// lookups has the fetches that await an end offset, and admitted the fetches whose bytes are in expected. The key is readID.number.
 	lookups, admitted map[uint64]*clientFetch
 	expected          map[msg.NodeID]int
 	// held is sorted by turn, so that accounts alternate. turn is that of the last fetch that has left it.

@@ -18,8 +18,8 @@ import (
 // several requests.
 const readToken = "read-"
 
-// maxResponses is after how many later reads an account may forget an unfinished response. Those of a failed leader never
-// finish. It looks for them each time that it has pruneEvery more.
+// A failed leader's responses never finish, so an account forgets an unfinished response after maxResponses later reads. The account prunes
+// whenever its number of unfinished responses has grown by pruneEvery.
 const maxResponses, pruneEvery = 100_000, 1000
 
 var errIncomplete = msg.Errorf(kerr.ThrottlingQuotaExceeded,
@@ -64,8 +64,8 @@ type response struct {
 	failed error
 }
 
-// passes reports whether a message of a read's response may be passed on, on the reading goroutine of the relay. After a message that
-// may not, none may, and an error replaces the status, whose offsets would make the client skip the missing records.
+// passes reports whether to forward a message of a response. It runs on the relay's reading goroutine. Once a message is dropped, so is the
+// rest of the response, and an error replaces the final status, whose offsets would make the client skip the missing records.
 func (acc *account) passes(token, reply []byte, m *wire.Message, isRecord bool) bool {
 	a, r := acc.api, acc.responses[string(token)]
 	if r == nil {
