@@ -67,17 +67,12 @@ func (b *Broker) IsInMinority(partitions iter.Seq2[string, int32]) bool {
 	return 2*reached < all
 }
 
-// PartitionsOf yields the topic and the number of each partition of some topics. nil stands for all topics of the cluster.
-func (b *Broker) PartitionsOf(topics []string) iter.Seq2[string, int32] {
-	return func(yield func(string, int32) bool) {
-		for _, t := range b.o.Image().Topics() {
-			if topics != nil && !slices.Contains(topics, t.Name) {
-				continue
-			}
-			for p := range int32(len(t.Partitions)) {
-				if !yield(t.Name, p) {
-					return
-				}
+// AllPartitions yields the topic and the number of each partition of the cluster.
+func (b *Broker) AllPartitions(yield func(string, int32) bool) {
+	for _, t := range b.o.Image().Topics() {
+		for p := range int32(len(t.Partitions)) {
+			if !yield(t.Name, p) {
+				return
 			}
 		}
 	}

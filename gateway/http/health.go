@@ -81,7 +81,7 @@ func (o *Options) checkCutOff() error {
 
 // checkMinority fails at a node that is cut off from most partitions. Unlike checkCutOff, it passes where only the controller is lost.
 func (o *Options) checkMinority() error {
-	if b := o.Broker(); b != nil && b.IsInMinority(b.PartitionsOf(nil)) {
+	if b := o.Broker(); b != nil && b.IsInMinority(b.AllPartitions) {
 		return errors.New("the node reaches no controller, and the leaders of fewer than half of the partitions: check the other nodes " +
 			"and the network")
 	}

@@ -149,7 +149,8 @@ func takeJobs(q *request) (any, error) {
 	return streamed{}, err
 }
 
-// awaitTake ends the wait early if the node is stranded, since a load balancer moves a worker only between its requests.
+// awaitTake ends the wait early at a cut-off node that reaches none of the leaders, since a load balancer moves a worker only between
+// its requests.
 func (q *request) awaitTake(take share.Take) (taken *share.Taken, err error) {
 	b, done := q.api.o.Broker(), make(chan struct{})
 	cancel := b.Shares().Take(take, func(t *share.Taken, e error) {
@@ -162,7 +163,7 @@ func (q *request) awaitTake(take share.Take) (taken *share.Taken, err error) {
 			return taken, err
 		case <-q.Context().Done():
 		case <-b.NextCutOffRound():
-			isStranded = b.IsInMinority(b.PartitionsOf(take.Topics))
+			isStranded = b.IsCutOff() && !slices.ContainsFunc(take.Topics, func(topic string) bool { return b.ReachesLeader(topic, -1) })
 		}
 	}
 	cancel()

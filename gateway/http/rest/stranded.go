@@ -9,8 +9,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
-var errStrandedTake error = msg.Errorf(kerr.BrokerNotAvailable,
-	"the node is cut off from most leaders of the topics: send the request to another one")
+var errStrandedTake error = msg.Errorf(kerr.BrokerNotAvailable, "the node is cut off from the topics' leaders: ask another node")
 
 // nextCutOffRound returns broker.NextCutOffRound, or nil before a stream's headers: an error status would end a browser's stream for good.
 func (r *reader) nextCutOffRound() <-chan struct{} {
