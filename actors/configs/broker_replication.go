@@ -104,7 +104,7 @@ var replicationKeys = []*Key{
 	},
 	{
 		Name: "replica.lag.time.max.ms", Type: Long, Default: is("30000"), ReadOnly: true,
-		Doc: "How long a follower may be behind before it no longer counts as in sync.",
+		Doc:    "How long a follower may be behind before it no longer counts as in sync.",
 		Effect: "Accepted; has no effect here: a follower leaves the ISR after a fixed 30 s without having caught up.",
 	},
 	{
