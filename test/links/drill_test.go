@@ -249,7 +249,8 @@ func testCompactionInTheDrill(t *testing.T, east, west *site) {
 	west.link("failover", name, "--yes")
 	contains(t, west.troupe("topic", "alter", name, "--set", "cleanup.policy=compact"), "altered")
 	contains(t, west.linkFails("resume", name), "history is compacted only here", "--yes")
-	contains(t, west.link("resume", name, "--yes"), "history is compacted only here")
+	west.commit("history-reader", name, 1)
+	contains(t, west.link("resume", name, "--yes"), "history is compacted only here", "history,0,1")
 	if forks := west.status(name).Forks; len(forks) != 1 || forks[0].Topic != name || forks[0].From != nil {
 		t.Errorf("got the forks %+v, want one of %s without shared offsets", forks, name)
 	}

@@ -301,6 +301,7 @@ func testRolledBackProgress(t *testing.T, old, here *site) {
 	poll.NoError(t, func() error { return old.admin.CommitAllOffsets(old.ctx(), importer.ProgressPrefix+name, progress) })
 	m.refuses("back rolled --yes", "rolled:2 from a way back before a disk was rolled back", "others have written to rolled:2")
 	old.deleteBefore(purged, 1)
+	m.refuses("back rolled --yes", "the source has deleted the records of rolled-purged:0")
 	m.dieWith(name, "after close", waves.BackOptions{Force: true})
 	m.run("back rolled --yes --force", "rolled-purged:0 from a way back before a disk was rolled back")
 	for _, c := range cases {

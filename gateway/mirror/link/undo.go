@@ -24,6 +24,8 @@ type undo struct {
 	// originals are the topics that the link selects in the source, by their names here.
 	originals map[string]importer.Planned
 	names     []string
+	// unchanged has the offsets before which the topics have the source's records, also if they are copied anew. findOwn sets it.
+	unchanged map[string][]int64
 }
 
 // isUndoing reports whether a topic was closed by an undo, and not by a reversal.
@@ -216,9 +218,14 @@ func (u *undo) findOwn(ctx context.Context) (map[string][]int64, error) {
 			"as failed")
 	}
 	own := map[string][]int64{}
+	u.unchanged = map[string][]int64{}
 	for _, t := range topics {
 		source := u.originals[t.Name].Topic
-		if u.originals[t.Name].CompactedOnlyHere || !slices.Equal(confirmed[source], tails[source].From) {
+		diverges := !slices.Equal(confirmed[source], tails[source].From)
+		if !diverges {
+			u.unchanged[t.Name] = tails[source].From
+		}
+		if u.originals[t.Name].CompactedOnlyHere || diverges {
 			own[t.Name] = nil
 		} else if !copied[source] {
 			own[t.Name] = tails[source].From
@@ -239,7 +246,7 @@ func (u *undo) checkOwnGroups(ctx context.Context, own map[string][]int64) error
 			return rejected("the failover is not undone, as group %q has moved here, and would lose its position in %s: stop it, and "+
 				"run the command again, which prints the offsets to set", g.Name, g.Offsets[0].Topic)
 		}
-		u.warn("%s", describeLostOffsets(g, "the rewind", own))
+		u.warn("%s", describeLostOffsets(g, "the rewind", u.unchanged))
 	}
 	return nil
 }

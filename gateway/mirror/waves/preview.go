@@ -246,6 +246,10 @@ func (d *departure) foreignRecords(ctx context.Context) (obstacles []string, _ e
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", p, err)
 		}
+		if _, isDiscarded := d.move.Discarded[p.String()]; isDiscarded && first < 0 {
+			obstacles = append(obstacles, d.unlessForced("the source has deleted the records of %s from the earlier way back, and its "+
+				"readers may have got some of those that are written now", p)...)
+		}
 		if first >= 0 {
 			obstacles = append(obstacles, d.unlessForced("others have written to %s in the source since the move, from offset %d: the "+
 				"records from here would follow theirs, and groups would skip theirs", p, first)...)
