@@ -141,9 +141,7 @@ func (r *restoring) create(ctx context.Context) (err error) {
 		return err
 	}
 	r.sayOmitted()
-	if !r.Quiet {
-		fmt.Fprintln(r.Says, "records are restored without their transactions, so a fork at an earlier offset can split one")
-	}
+	fmt.Fprintln(r.Says, "records are restored without their transactions, so a fork at an earlier offset can split one")
 	return r.restoreGroups(ctx)
 }
 
