@@ -256,5 +256,7 @@ func (j *journey) withRestore(at int) {
 		reported += j.active.succeed("topic", "backup", topic, "--to", dir) + j.other.succeed("topic", "restore", dir, "--groups")
 	}
 	contains(j.t, reported, `share group "workers" continues`, "delay")
+	// As the table of kinds says, a group that has read no topic is in no topic's backup, so the operator sets its configs.
+	j.other.configureGroup("never-used", j.active.groupConfigs("never-used"))
 	j.moved(kinds.Backup)
 }
