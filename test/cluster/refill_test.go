@@ -16,10 +16,8 @@ func TestWipedNodeIsRefilledFromAfar(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
 	const topic, partitions, linkMiB = "orders", 12, 40
-	mib, err := strconv.Atoi(os.Getenv("TROUPE_REFILL_MIB"))
-	if err != nil {
-		mib = 8 * partitions
-	}
+	mib, _ := strconv.Atoi(os.Getenv("TROUPE_REFILL_MIB"))
+	mib = max(mib, 8*partitions) // a segment has at least 1 MiB
 	c := Start(t, Room(0))
 	adm := admin(t, c)
 	segment := strconv.Itoa(mib << 20 / partitions / 8) // with few files, a replica gets entries instead
