@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -70,12 +71,61 @@ func beginBody(w http.ResponseWriter, size string) {
 	w.(http.Flusher).Flush()
 }
 
+// rejectInBody fails as S3 does once it has sent the status 200, and white space to keep the connection open.
+func rejectInBody(w http.ResponseWriter, q *http.Request, code string) {
+	io.Copy(io.Discard, q.Body)
+	setObjectHeaders(w)
+	fmt.Fprintf(w, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n%s<Error><Code>%s</Code></Error>", strings.Repeat(" ", 5000), code)
+}
+
+func TestErrorInTheBodyOfASuccessFailsEveryCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int32
+		got := callAll(t.Context(), bucketInMemory(t, "", func(w http.ResponseWriter, q *http.Request) {
+			requests.Add(1)
+			rejectInBody(w, q, "InternalError")
+		}))
+		for _, err := range got {
+			expectText(t, err, "InternalError")
+		}
+		if got, want := requests.Load(), int32(4*maxAttempts); got != want {
+			t.Errorf("got %d requests, want %d", got, want)
+		}
+	})
+}
+
+func TestOnlyAListingIsTakenForOne(t *testing.T) {
+	for body, status := range map[string]int{"<Status>busy</Status>": http.StatusOK, " ": http.StatusOK, "": http.StatusNoContent} {
+		synctest.Test(t, func(t *testing.T) {
+			b := bucketInMemory(t, "", func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Content-Type", "application/xml")
+				w.WriteHeader(status)
+				io.WriteString(w, body)
+			})
+			expectText(t, b.List(t.Context(), "", nil), "want a listing")
+		})
+	}
+}
+
+func TestRecordThatLooksLikeAnErrorIsRead(t *testing.T) {
+	const want = "<Error><Code>InternalError</Code></Error>"
+	b := bucketInMemory(t, "", func(w http.ResponseWriter, q *http.Request) {
+		setObjectHeaders(w)
+		http.ServeContent(w, q, "", time.Time{}, strings.NewReader("frame"+want))
+	})
+	got := make([]byte, len(want))
+	if err := b.Get(t.Context(), "x", int64(len("frame")), got); err != nil || string(got) != want {
+		t.Errorf("got %q, %v, want %q", got, err, want)
+	}
+}
+
 func TestEveryReadSurvivesOneFault(t *testing.T) {
 	for name, fault := range map[string]http.HandlerFunc{
 		"503":           func(w http.ResponseWriter, q *http.Request) { reject(w, q, http.StatusServiceUnavailable, "SlowDown") },
 		"a proxy's 502": func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "<html>", http.StatusBadGateway) },
 		"no response":   func(_ http.ResponseWriter, q *http.Request) { <-q.Context().Done() },
 		"a cut body":    func(w http.ResponseWriter, _ *http.Request) { beginBody(w, "3") },
+		"a 200's error": func(w http.ResponseWriter, q *http.Request) { rejectInBody(w, q, "InternalError") },
 		"a stalled body": func(w http.ResponseWriter, q *http.Request) {
 			beginBody(w, "3")
 			<-q.Context().Done()

@@ -88,6 +88,10 @@ func (t transport) send(ctx context.Context, q *http.Request) (*http.Response, e
 		return nil, err
 	}
 	r.Body = timedBody{watchedBody{r.Body, moved}, end}
+	if err := checkSuccess(q, r); err != nil {
+		r.Body.Close()
+		return nil, err
+	}
 	if !isS3Response(q, r) {
 		r.Body.Close()
 		return nil, foreignResponse{r.StatusCode, r.Header.Get("Content-Type")}
