@@ -16,7 +16,7 @@ type CollectorState struct {
 	Suspended string `json:"suspended,omitempty"`
 	// Adopting is set from an adoption until the claims of other clusters are removed.
 	Adopting bool `json:"adopting,omitempty"`
-	// Leftovers is set from an adoption until no key has a term that its partition has not reached.
+	// Leftovers is set from an adoption until the store has no upload with a term or an offset that its partition has not reached.
 	Leftovers bool `json:"leftovers,omitempty"`
 
 	// The fields below need metadata.RestoreLevel.
@@ -66,4 +66,7 @@ type ObjectReport struct {
 	Manifest     string         `json:"manifest,omitempty"`
 	ManifestSize int64          `json:"manifestSize,omitempty"`
 	Upload       string         `json:"upload,omitempty"`
+	// End is the high watermark, and Epochs are the last ones of RemoteLog. A node of an earlier release sends neither.
+	End    *int64       `json:"end,omitempty"`
+	Epochs []EpochStart `json:"epochs,omitempty"`
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/ops/doctor"
+	"github.com/troupe/troupe/wal/objects"
 )
 
 // collectorTimeout is how long the garbage collector waits for the controller.
@@ -36,7 +37,7 @@ func (n *Node) startCollector(i *metadata.Image) {
 	_, err := n.actors.system.Spawn(garbage.Spec(garbage.Options{
 		Node: n.configs(), Image: n.image.Load, Directory: n.actors.host, At: n.actors.system.At,
 		Store: n.objects.Bound, Go: n.o.Go, Context: n.lifetime.running, Random: n.o.Random, Marked: n.deps.marked,
-		Access:  n.o.recordAccess(),
+		Access: n.o.recordAccess(), Puts: n.objects.Bound.Counters[objects.Put].Requests.Load,
 		Publish: func(s garbage.Stats) { gc.stats.Store(&s) }, TrustsClock: n.monitor.TrustsClock,
 		Alter: func(q msg.AlterCollector, done func(error)) {
 			admin.Decide(client, collectorTimeout, func() *msg.AlterCollector { return new(q) },

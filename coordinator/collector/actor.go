@@ -28,6 +28,8 @@ type Options struct {
 	Go      func(job func())
 	Context context.Context
 	Random  io.Reader
+	// Puts returns the number of this node's writes to the store.
+	Puts func() int64
 	// TrustsClock reports whether restore points may expire.
 	TrustsClock func() bool
 	// Access is points.Root.Access.
@@ -121,9 +123,10 @@ func (a *actor) report(q *msg.ReportObjects, now time.Time) {
 		if s == nil {
 			continue
 		}
-		r := msg.ObjectReport{ID: id, Epoch: s.Epoch}
+		r := msg.ObjectReport{ID: id, Epoch: s.Epoch, End: new(s.HighWatermark)}
 		if t := s.Tier; t != nil {
 			r.Manifest, r.ManifestSize, r.Upload = t.Remote.Manifest, t.Remote.ManifestSize, t.Upload
+			r.Epochs = t.Remote.Epochs[max(0, len(t.Remote.Epochs)-reportedEpochs):]
 		}
 		q.Reports = append(q.Reports, r)
 	}
@@ -143,6 +146,9 @@ func (a *actor) advance(c *actors.Context) {
 	case a.led(msg.TopicPartition{Topic: msg.MetadataTopicID}, c.Now()) == nil:
 		a.core.standBy()
 	default:
+		if len(a.Image().Nodes()) == 1 { // the nodes of a larger cluster notice each other's older disks
+			a.core.puts = a.Puts()
+		}
 		if s := a.core.next(c.Now(), a.Image()); s != nil {
 			r, self := &running{step: s}, c.Self()
 			r.done = func(error) { _ = self.Post(r) } // a stopped actor needs no result

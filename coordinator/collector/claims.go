@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/wal/objects"
 )
 
 const (
@@ -13,12 +15,16 @@ const (
 	knownClaims = 64
 	// keptClaims is the number that stay in the store. A listing that overlaps the replacement of an only claim could miss both.
 	keptClaims = 2
+	// uploadClaimPause is the least time between two claims that follow uploads.
+	uploadClaimPause = 10 * time.Second
 )
 
 // claim is the progress of one claim. Its zero value begins a new one.
 type claim struct {
 	token  string // once it is committed
 	stored bool
+	// puts is core.puts with this claim's own PUT.
+	puts int64
 	// listedAt is when the claims were listed. The fields below are the result.
 	listedAt          time.Time
 	found             bool
@@ -45,6 +51,9 @@ func (c *core) nextOfClaim(now time.Time) *step {
 		return c.listClaims()
 	case now.Sub(k.listedAt) >= c.claimInterval():
 		return c.commitToken(now)
+	case c.puts > k.puts && now.Sub(k.listedAt) >= uploadClaimPause:
+		// A snapshot from before an upload then lacks a claim. That also shows it if it lacks the topic, or its log has grown again.
+		return c.commitToken(now)
 	}
 	return nil
 }
@@ -53,12 +62,12 @@ func (c *core) nextOfClaim(now time.Time) *step {
 func (c *core) commitToken(now time.Time) *step {
 	state, token := c.state, c.newToken()+c.handoverSuffix(now)
 	state.Claims = slices.Concat(state.Claims[max(0, len(state.Claims)+1-knownClaims):], []string{token})
-	return c.change(commit{state: state}, func() { c.claim = claim{token: token} })
+	return c.change(commit{state: state}, func() { c.claim = claim{token: token, puts: c.puts + 1} })
 }
 
 func (c *core) listClaims() *step {
 	var keys []string
-	return &step{list{claimsPrefix, func(key string) { keys = append(keys, key) }}, func(now time.Time) error {
+	return &step{list{claimsPrefix, func(o objects.Info) { keys = append(keys, o.Key) }}, func(now time.Time) error {
 		k, known := &c.claim, c.state.Claims
 		k.listedAt, k.found = now, slices.Contains(keys, claimsPrefix+k.token)
 		for _, key := range keys {

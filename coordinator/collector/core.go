@@ -15,6 +15,8 @@ type core struct {
 	// state is the one that this collector has last written or taken over.
 	state msg.CollectorState
 	claim claim
+	// puts counts the PUTs of a node that is alone in its cluster. Otherwise it does not change.
+	puts  int64
 	round *round // nil between rounds
 	// garbage is the result of the last round, which ended at markedAt. doomed are the keys of it that are being deleted.
 	garbage  *listing

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
+	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/remote"
 )
 
@@ -25,6 +26,8 @@ type world struct {
 	keys    []string
 	leader  msg.ObjectReport
 	results map[string]result
+	// ends has the offset after the last record of a key.
+	ends map[string]int64
 	// before is called with each effect, and may make it fail.
 	before func(effect any) error
 }
@@ -67,7 +70,7 @@ func (w *world) perform(effect any) {
 	case list:
 		for _, key := range w.keys {
 			if strings.HasPrefix(key, e.prefix) {
-				e.visit(key)
+				e.visit(objects.Info{Key: key})
 			}
 		}
 	case report:
@@ -75,6 +78,10 @@ func (w *world) perform(effect any) {
 	case read:
 		for _, m := range e.manifests {
 			e.visit(m.Key)
+		}
+	case readEnds:
+		for i, s := range e.suspects {
+			e.into[i] = w.ends[s.stored.Key]
 		}
 	case writeResult:
 		w.keys, w.results[e.stored.Key] = append(w.keys, e.stored.Key), *e.result

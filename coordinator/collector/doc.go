@@ -18,10 +18,11 @@
 // # Claims
 //
 // A copy of the cluster has the same ids and terms, and would take the original's objects for garbage. So the collector commits a random
-// token, puts it below claims/, and lists the claims: when it takes over, several times per grace period, and before it deletes. A token
-// that the metadata lacks suspends deletion. So do a listing without the new token, a key of a term that its partition has not
-// reached, and a log that was rolled back (coordinator/controller/collector.go). Claims continue meanwhile, so that the other
-// cluster stays suspended. An operator's adoption removes the other's claims, and discards what was found to be garbage.
+// token, puts it below claims/, and lists the claims: when it takes over, several times per grace period, after a single node's uploads,
+// and before it deletes. A token that the metadata lacks suspends deletion. So do a listing without the new token, and an upload with a
+// term or an offset that its partition has not reached (snapshots.go). The controller suspends it if a log was rolled back, or if all
+// nodes have new addresses (collector.go and copies.go in package controller). Claims continue meanwhile, so that the other cluster stays
+// suspended. An operator's adoption removes the other's claims, and discards what was found to be garbage.
 //
 // Each change of msg.CollectorState names the version that it replaces. A deposed collector therefore changes nothing.
 //

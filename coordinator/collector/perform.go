@@ -65,13 +65,20 @@ func (o *Options) perform(r *running) {
 	case list:
 		job(func() error {
 			return o.Store.List(o.Context, e.prefix, func(object objects.Info) error {
-				e.visit(object.Key)
+				e.visit(object)
 				return nil
 			})
 		})
 	case read:
 		for _, manifest := range e.manifests {
 			job(func() error { return o.auditManifest(r, e, manifest) })
+		}
+	case readEnds:
+		for i, s := range e.suspects {
+			job(func() (err error) {
+				e.into[i], err = remote.EndOf(remote.From(o.Context, o.Store), s.stored)
+				return err
+			})
 		}
 	case remove:
 		for _, key := range e.keys {

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/points"
+	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/remote"
 )
 
@@ -30,8 +31,10 @@ type round struct {
 	candidates []string
 	// results are the keys of what earlier rounds have handed over.
 	results []string
-	// terms has the greatest term in each partition's keys. ahead describes one that its leader has not reached.
+	// terms has the greatest term in each partition's keys. ahead describes a term or an offset that its leader has not reached.
 	terms        map[msg.TopicPartition]uint64
+	last         map[msg.TopicPartition][]lastKey
+	suspects     []suspect
 	ahead        string
 	claimsListed bool
 
@@ -52,9 +55,10 @@ type round struct {
 
 func (c *core) beginRound(now time.Time) *step {
 	r := &round{began: now, terms: map[msg.TopicPartition]uint64{}, reported: map[msg.TopicPartition]bool{}, uploads: map[uint64]bool{}}
+	r.last = map[msg.TopicPartition][]lastKey{}
 	r.audit = audit{listed: r.listing.has, owners: map[string][]msg.TopicPartition{}}
 	previous := c.garbage
-	return &step{list{"", func(key string) { r.add(key, previous) }}, func(now time.Time) error {
+	return &step{list{"", func(o objects.Info) { r.add(o.Key, o.Size, previous) }}, func(now time.Time) error {
 		r.listing.sort()
 		r.shared, r.lost = map[string]bool{}, map[msg.TopicPartition]int64{}
 		c.round, c.lost = r, r.lost
@@ -66,7 +70,7 @@ func (c *core) beginRound(now time.Time) *step {
 }
 
 // add takes a listed key. One that no upload has written is left alone: it may be a user's, or a later release's.
-func (r *round) add(key string, garbage *listing) {
+func (r *round) add(key string, size int64, garbage *listing) {
 	r.hasPoints = r.hasPoints || strings.HasPrefix(key, points.Prefix)
 	if isResult(key) && len(r.results) < requestsAtOnce {
 		r.results = append(r.results, key)
@@ -78,6 +82,9 @@ func (r *round) add(key string, garbage *listing) {
 	r.listing.add(key, k.Prefix())
 	id := msg.TopicPartition{Topic: k.Topic, Partition: k.Partition}
 	r.terms[id] = max(r.terms[id], k.Term)
+	if !k.OfPoint() && k.String() == key {
+		r.last[id] = keepLast(r.last[id], lastKey{k, size})
+	}
 	if garbage.has(key) && len(r.candidates) < maxDeletions(len(r.listing.objects)) {
 		r.candidates = append(r.candidates, key)
 	}
@@ -104,6 +111,9 @@ func (c *core) nextOfRound(image *metadata.Image) *step {
 			return c.listClaims()
 		}
 		return c.suspend(r.ahead)
+	}
+	if len(r.suspects) > 0 && r.ahead == "" {
+		return r.checkSuspects(image)
 	}
 	if missing := r.unreported(image); len(missing) > 0 {
 		return r.requestReports(missing, image)
@@ -143,6 +153,7 @@ func (r *round) requestReports(partitions []msg.TopicPartition, image *metadata.
 			r.unread = append(r.unread, remote.Ref{Key: of.Manifest, Size: of.ManifestSize})
 			r.audit.owners[of.Manifest] = append(r.audit.owners[of.Manifest], of.ID)
 		}
+		r.addSuspects(of)
 		if term := r.terms[of.ID]; term > uint64(of.Epoch) {
 			r.ahead = fmt.Sprintf("%s is in leader epoch %d, and has an object of epoch %d: it was rolled back, or a copy has written that",
 				describe(image, of.ID), of.Epoch, term)

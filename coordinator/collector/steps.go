@@ -6,6 +6,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/points"
+	"github.com/troupe/troupe/wal/objects"
 	"github.com/troupe/troupe/wal/remote"
 )
 
@@ -26,7 +27,7 @@ type (
 	put  struct{ key string }
 	list struct {
 		prefix string
-		visit  func(key string)
+		visit  func(objects.Info)
 	}
 	// report sends msg.ReportObjects to the leaders. It succeeds even if some don't respond.
 	report struct {
@@ -38,6 +39,11 @@ type (
 		manifests []remote.Ref
 		visit     func(key string)
 		audit     *audit
+	}
+	// readEnds sets the offset after the last record of each suspect.
+	readEnds struct {
+		suspects []suspect
+		into     []int64
 	}
 	remove struct{ keys []string }
 	// writeResult sets the size in stored.

@@ -3,10 +3,8 @@ package remote
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/troupe/troupe/wal"
@@ -110,23 +108,12 @@ func newestFirst(listing []objects.Info, ofPoints bool) (uploads []objects.Info)
 
 // describe returns the format of what is stored, and for an object its entry. Only the frames tell whether it has transactions, so the
 // entry claims that it has.
-func (r Rebuild) describe(get Get, stored objects.Info) (o Object, magic string, err error) {
-	trailer, err := get(stored.Key, stored.Size-trailerSize, trailerSize)
-	if err != nil {
-		return o, "", err
+func (r Rebuild) describe(get Get, stored objects.Info) (Object, string, error) {
+	o, footer, magic, err := identify(get, stored)
+	if footer == nil {
+		return o, magic, err
 	}
-	magic = string(trailer[4:8])
-	o = Object{Key: stored.Key, Size: stored.Size, FooterSize: int64(binary.BigEndian.Uint32(trailer)), MaxTimestamp: -1,
-		UploadedAt: r.UploadedAt, Transactional: true}
-	if magic != footerMagic && o.FooterSize == o.Size {
-		return o, magic, nil
-	}
-	o.Start = math.MaxInt64 // any offsets will do
-	footer, err := ReadFooter(get, o)
-	if err != nil {
-		return o, "", err
-	}
-	o.Start, o.End = footer.head.Start, footer.head.End
+	o.MaxTimestamp, o.UploadedAt, o.Transactional = -1, r.UploadedAt, true
 	for _, b := range footer.blocks {
 		o.MaxTimestamp = max(o.MaxTimestamp, b.MaxTimestamp)
 	}
