@@ -32,6 +32,7 @@ type kafkaListener struct {
 	served     conn.Listener  // how clients are served
 	sockets    []net.Listener // one, or two for localhost; none in a simulation
 	advertised metadata.Endpoint
+	chosen     metadata.Endpoint // see endpoint.Chosen
 	// certificates is nil without TLS.
 	certificates *certificates.Store
 }
@@ -100,6 +101,7 @@ func (n *Node) openKafkaListener(l Listener) (kafkaListener, error) {
 	if opened.advertised, err = endpoint.Advertised(n.lifetime.running, advertise, opened.address(), n.log); err != nil {
 		return opened, fmt.Errorf("determining the address to advertise for listener %s: %w; set it with --kafka-advertise", l.Name, err)
 	}
+	opened.chosen = endpoint.Chosen(opened.advertised, l.Advertise, l.Bind)
 	return opened, nil
 }
 

@@ -79,8 +79,8 @@ func (n *Node) startActors(context.Context) error {
 		Founding: controller.Founding{ClusterID: id.Cluster, Secret: id.Secret, Quorum: foundersOf(id), Configs: n.foundingConfigs(),
 			Users: n.foundingCredentials, Restoring: n.o.restores()},
 		Static: n.o.Static, Memory: n.o.Memory, Log: log, Random: n.o.Random, Applied: n.applyImage, Health: n.monitor, Planner: planner,
-		Access: n.o.access(),
-		Peers:  func(node msg.NodeID) msg.Target { return n.actors.system.At(node, msg.ControllerName) },
+		Access: n.o.access(), Addresses: n.presentAddresses,
+		Peers: func(node msg.NodeID) msg.Target { return n.actors.system.At(node, msg.ControllerName) },
 		Partition: func(node msg.NodeID, id msg.TopicPartition) msg.Target {
 			return n.actors.system.At(node, msg.PartitionName(id))
 		},

@@ -26,6 +26,8 @@ type network struct {
 	links     *peerlink.Links
 	relay     *relay.Relay
 	announcer *leaders.Announcer
+	// linkedAt has the msg.Endpoint that each node has advertised in its last link since this start.
+	linkedAt sync.Map
 
 	// The relay carries frames for the partitions (transport) and for all other actors (actorLink).
 	transport *partitions.Peers

@@ -146,6 +146,7 @@ func (n *Node) dialAddress(address string) string {
 func (n *Node) linkUp(peer peerlink.Identity) {
 	n.log.Debug().Int32("peer", peer.Node).Msg("linked")
 	n.network.joining.Record(peer)
+	n.network.linkedAt.Store(peer.Node, peer.Peer)
 	n.network.dialer.Prefetch(n.dialAddress(endpoint.HostPort(peer.Peer))) // the other node may have dialed
 	n.network.relay.LinkUp(peer.Node)
 	n.notifyLinked(peer.Node)

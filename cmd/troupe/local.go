@@ -160,6 +160,10 @@ func (l *local) arguments(i int) []string {
 	} else {
 		args = append(args, "--peer-tls", "off") // --set may make clients authenticate
 	}
+	if l.objectStore == "" {
+		// A copy of the directory has a store of its own. So the port is left open, and another --port does not suspend deletion.
+		args = append(args, "--peer-advertise", "127.0.0.1:0")
+	}
 	if l.demo {
 		args = append(args, "--commit-log-size", demoCommitLog)
 	}

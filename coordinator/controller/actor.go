@@ -64,7 +64,7 @@ func newActor(o Options, published **metadata.Image) *actor {
 	return &actor{Options: o, published: published, mayWaitAgain: true, member: member{requestedFrom: msg.NoNode}, core: &core{
 		node: o.Node, founding: o.Founding, settings: o.Settings.withDefaults(), static: o.Static, random: o.Random, health: o.Health,
 		memory: o.Memory, leadership: o.Leadership, image: *published, leader: msg.NoNode, answers: answers{after: (*published).Offset()},
-		access: o.Access,
+		access: o.Access, addresses: o.Addresses,
 	}}
 }
 

@@ -62,21 +62,31 @@ func (r *round) noteRollback(id msg.TopicPartition) {
 
 // keepObjectsOf suspends the deletion of objects if such a log refers to any. The store may have the only copy of what it has lost.
 func (r *round) keepObjectsOf(id msg.TopicPartition) {
-	state := r.image().Collector()
-	if r.image().StorageID() == "" || strings.Contains(state.Suspended, rolledBack) {
+	if r.image().StorageID() == "" || strings.Contains(r.image().Collector().Suspended, rolledBack) {
 		return
 	}
 	log := "the metadata log"
 	if p, exists := r.partition(id); exists {
 		t, _ := r.image().TopicByID(id.Topic)
-		if isFork := p.Beginning.Last > 0; !isFork && !configs.Tiered(r.image().Overrides(msg.TopicResource, t.Name)) {
+		if !mayHaveObjects(r.image(), t, p) {
 			return
 		}
 		log = fmt.Sprintf("partition %d of topic %s", id.Partition, t.Name)
 	} else if id.Topic != msg.MetadataTopicID {
 		return
 	}
-	state.Suspended = strings.TrimPrefix(state.Suspended+"; "+log+rolledBack, "; ")
+	r.suspendDeletion(log + rolledBack)
+}
+
+func mayHaveObjects(image *metadata.Image, t *metadata.Topic, p *metadata.Partition) bool {
+	isFork := p.Beginning.Last > 0
+	return isFork || configs.Tiered(image.Overrides(msg.TopicResource, t.Name))
+}
+
+// suspendDeletion adds a reason to those that an adoption has to confirm.
+func (r *round) suspendDeletion(reason string) {
+	state := r.image().Collector()
+	state.Suspended = strings.TrimPrefix(state.Suspended+"; "+reason, "; ")
 	r.must(nextCollector(state))
 }
 

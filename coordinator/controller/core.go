@@ -39,6 +39,8 @@ type core struct {
 	memory   int64
 	// leadership returns the last known leader of a partition. It is nil if this node doesn't track leadership.
 	leadership func(msg.TopicPartition) (msg.Leadership, bool)
+	// addresses is Options.Addresses.
+	addresses func() []msg.Endpoint
 
 	// image is the image last passed to the node. It holds committed changes only.
 	image *metadata.Image
@@ -299,6 +301,9 @@ func (c *core) decide() {
 		return
 	}
 	c.caughtUp = true
+	if c.awaitsLinks() {
+		return
+	}
 	if c.snapshotInProgress() || c.snapshotDue() {
 		c.continueSnapshot()
 		return
@@ -344,6 +349,9 @@ func (c *core) maintainCluster(r *round) {
 				r.must(metadata.UserCredentialSet{ScramCredential: credential})
 			}
 		}
+	}
+	if c.hasMoved() {
+		r.suspendDeletion(movedAway) // also while this node stops, as it may still register others
 	}
 	if !c.hasRegistration() && !c.stopping {
 		r.must(metadata.NodeRegistered{Registration: c.node})

@@ -40,6 +40,9 @@ type Options struct {
 	Static map[string]string
 	// Access says how this node's clients authenticate.
 	Access Access
+	// Addresses returns where the cluster is now known to be: the addresses that this node advertises, without the hosts and ports that
+	// nobody has chosen, and the peer addresses of the nodes that have linked to it since its start. It may be nil.
+	Addresses func() []msg.Endpoint
 	// Memory is that of this node in bytes, or 0 if it is unknown.
 	Memory int64
 	// Log is the partition __cluster_metadata-0 on this node. It must accept batches of 8 MiB.

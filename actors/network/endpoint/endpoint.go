@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,18 @@ func Advertised(ctx context.Context, given, bound string, log zerolog.Logger) (m
 		at.Host, err = machineName(ctx, log)
 	}
 	return at, err
+}
+
+// Chosen returns what the settings determine of an advertised address. The host is empty if it is the machine's name, and the port is 0 if
+// they leave it open. bind is the address that the listener was opened with.
+func Chosen(advertised msg.Endpoint, given, bind string) msg.Endpoint {
+	named, _ := Parse(cmp.Or(given, bind)) // Advertised has parsed it
+	bound, _ := Parse(bind)
+	if isUnspecified(named.Host) && isUnspecified(bound.Host) {
+		advertised.Host = ""
+	}
+	advertised.Port = named.Port
+	return advertised
 }
 
 func isUnspecified(host string) bool {

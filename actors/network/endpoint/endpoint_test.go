@@ -59,3 +59,15 @@ func TestUnresolvableMachineIsAdvertisedByRoutableAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestMachineNameAndOpenPortAreNotChosen(t *testing.T) {
+	for settings, want := range map[[2]string]string{
+		{"", "0.0.0.0:9092"}: ":9092", {":9092", "[::]:9092"}: ":9092", {"", "a:9092"}: "a:9092", {":9092", "a:1"}: "a:9092",
+		{"a:9092", "0.0.0.0:0"}: "a:9092", {"", "a:0"}: "a:0", {"a:0", "a:9092"}: "a:0",
+	} {
+		advertised, _ := Parse("a:9092")
+		if got := HostPort(Chosen(advertised, settings[0], settings[1])); got != want {
+			t.Errorf("advertising %q for %s: got %s, want %s", settings[0], settings[1], got, want)
+		}
+	}
+}
