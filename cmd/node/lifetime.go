@@ -21,6 +21,11 @@ type lifetime struct {
 	served    sync.WaitGroup // goroutines that serve listeners, or end with running
 	stopping  atomic.Bool
 	fatalOnce sync.Once
+
+	// stopOnce sets shutdown. That comes before the call of Stop if the node has stood down (displaced.go).
+	stopOnce   sync.Once
+	shutdown   *shutdown
+	stopCalled atomic.Bool
 }
 
 func newLifetime() lifetime {

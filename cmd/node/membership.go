@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 )
 
@@ -31,4 +32,7 @@ type membership struct {
 	recovered atomic.Bool
 	// removed is set once the node has learned that it was decommissioned.
 	removed atomic.Bool
+	// foreignCalls has a node of another cluster that has called, and displaced the reason why this node has stood down for one.
+	foreignCalls chan peerlink.Identity
+	displaced    atomic.Pointer[error]
 }

@@ -120,7 +120,7 @@ func (n *Node) start(ctx context.Context) error {
 		n.openDirectory, n.watchTLSHosts, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
 		n.enableLinks, n.awaitImage, n.checkMode, n.awaitClock, n.startRestorer, n.awaitRestore, n.objects.Await, n.addFirstUsers,
 		n.applyDeclaredUsers, n.serveKafka, n.startClusterLinks, n.awaitRoutes, n.servePublishers, n.serveConsumers, n.serveLogins,
-		n.announceListeners, n.startDiskBalancer, n.watchSeeds, n.awaitLeaders,
+		n.announceListeners, n.startDiskBalancer, n.watchSeeds, n.awaitLeaders, n.watchForeignCalls,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -31,12 +31,13 @@ import (
 // openLinks opens the listener for other nodes. They can send requests at once, and links once this node belongs to a
 // cluster.
 func (n *Node) openLinks(context.Context) error {
+	n.member.foreignCalls = make(chan peerlink.Identity, 1)
 	n.network.dialer = n.newDialer()
 	n.network.announcer = leaders.NewAnnouncer(n.o.ID, n.o.Clock, n.log)
 	n.network.peers = datadir.NewPeerAddresses(n.o.ID, n.log, n.connect)
 	n.network.joining = joining.New(joining.Options{
 		Seeds: n.seeds(), Identity: n.member.identity.Load, Image: n.image.Load, Peers: n.network.peers, Log: n.log,
-		Resolve: n.resolve, Confirm: n.confirm, Send: n.sendRequest, Admit: n.requestJoin,
+		Resolve: n.resolve, Confirm: n.confirm, Send: n.sendRequest, Admit: n.requestJoin, Foreign: n.noteForeignCall,
 	})
 	n.network.links = peerlink.New(peerlink.Options{
 		Self: n.self(), Clock: n.o.Clock, Log: n.log, Dial: n.network.dialer.Dial, Security: n.peerSecurity(),

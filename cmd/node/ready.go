@@ -13,6 +13,9 @@ import (
 // Serves returns the reason if clients should not be sent to this node, otherwise nil. It does not depend on any partition: one
 // without a leader would make all of its nodes fail at once, although they serve the others.
 func (n *Node) Serves() error {
+	if reason := n.member.displaced.Load(); reason != nil {
+		return *reason
+	}
 	if n.lifetime.stopping.Load() {
 		return errors.New("the node is stopping")
 	}

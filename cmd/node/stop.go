@@ -25,10 +25,33 @@ const (
 // their state and the store sync and unlock the directory. What has not finished when ctx ends is cut off, in the same
 // order; this only means that the next start has to recover. Only the first call has an effect.
 func (n *Node) Stop(ctx context.Context) error {
-	if n.lifetime.stopping.Swap(true) {
+	if n.lifetime.stopCalled.Swap(true) {
 		return nil
 	}
-	s := &shutdown{n: n, kafkaGrace: requestGrace}
+	s := n.stopServing(ctx)
+	if s == nil {
+		return nil
+	}
+	s.closeHTTP(ctx) // last, so that probes are answered throughout
+	n.lifetime.served.Wait()
+	n.authority.StopConfirming()
+	n.log.Info().Err(errors.Join(s.errs...)).Msg("stopped")
+	return errors.Join(s.errs...)
+}
+
+// stopServing stops all but the HTTP listener. A second call waits for the first. It returns nil if a simulation has ended the node.
+func (n *Node) stopServing(ctx context.Context) *shutdown {
+	n.lifetime.stopOnce.Do(func() {
+		if !n.lifetime.stopping.Swap(true) {
+			n.lifetime.shutdown = &shutdown{n: n, kafkaGrace: requestGrace}
+			n.lifetime.shutdown.run(ctx)
+		}
+	})
+	return n.lifetime.shutdown
+}
+
+func (s *shutdown) run(ctx context.Context) {
+	n := s.n
 	for _, step := range []func(context.Context){
 		s.announce,
 		s.closeClusterLinks,
@@ -49,14 +72,9 @@ func (n *Node) Stop(ctx context.Context) error {
 		n.closeTails,
 		s.closeLinks,
 		s.closeDirectories,
-		s.closeHTTP, // last, so that probes are answered throughout
 	} {
 		step(ctx)
 	}
-	n.lifetime.served.Wait()
-	n.authority.StopConfirming()
-	n.log.Info().Err(errors.Join(s.errs...)).Msg("stopped")
-	return errors.Join(s.errs...)
 }
 
 // shutdown has the steps of Stop. Each must cope with a node whose start has failed at any point.

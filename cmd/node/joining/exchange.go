@@ -42,6 +42,8 @@ type Options struct {
 	Send func(ctx context.Context, address string, request []byte) (peerlink.Identity, []byte, error)
 	// Admit has the controller add a node to the cluster, and sets its raft id in the answer.
 	Admit func(from peerlink.Identity, answer *bootstrap.Answer) error
+	// Foreign gets each node that reports its address, and has a cluster that this node does not belong to. It must not block.
+	Foreign func(from peerlink.Identity)
 }
 
 // Exchange sends a node's requests, and responds to those of others. It is safe for concurrent use.
@@ -128,6 +130,9 @@ func (e *Exchange) Answer(from peerlink.Identity, request []byte) []byte {
 	}
 	var r bootstrap.Request
 	err := json.Unmarshal(request, &r)
+	if r.What == bootstrap.AddressReport && from.Cluster != answer.Cluster {
+		e.o.Foreign(from)
+	}
 	switch {
 	case err != nil:
 	case r.What == bootstrap.JoinRequest:

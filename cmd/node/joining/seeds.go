@@ -43,6 +43,19 @@ func (e *Exchange) ForeignSeeds(ctx context.Context, seeds []string) (foreign []
 	return foreign
 }
 
+// ExpectsSelfAt reports whether a caller belongs to another cluster, which has a member with this node's id at the given address. A
+// stranger that has merely reached this node, through its seeds or a reused IP address, has another address for that id.
+func (e *Exchange) ExpectsSelfAt(ctx context.Context, caller peerlink.Identity, at msg.Endpoint) bool {
+	ctx, cancel := context.WithTimeout(ctx, JoinTimeout)
+	defer cancel()
+	self := e.o.Identity()
+	contacts := e.contactSeed(ctx, endpoint.HostPort(caller.Peer), func(peerlink.Identity, bootstrap.Answer) {})
+	return slices.ContainsFunc(contacts, func(c bootstrap.Contact) bool {
+		return c.Answer != nil && c.Answer.Cluster == caller.Cluster && !self.MayShareCluster(caller.Cluster) &&
+			c.Answer.Peers[self.Node] == at
+	})
+}
+
 // contact asks all addresses of all seeds at the same time which cluster they belong to.
 func (e *Exchange) contact(ctx context.Context, seeds []string,
 	responded func(peerlink.Identity, bootstrap.Answer)) map[string][]bootstrap.Contact {
