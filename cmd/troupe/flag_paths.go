@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"os"
 	"regexp"
 	"strings"
 
@@ -62,20 +61,10 @@ func checkPathFlags(flags *pflag.FlagSet, origins map[string]origin) (first erro
 			paths = input.Split(strings.Join(list.GetSlice(), ","), ",")
 		}
 		for _, path := range paths {
-			if f.Name == "data" && isURLNamedDirectory(path) {
-				continue
-			}
 			if err := input.CheckPath(path); err != nil && first == nil {
 				first = misusef("invalid %s: %w", name, err)
 			}
 		}
 	})
 	return first
-}
-
-// isURLNamedDirectory reports whether an earlier release has taken a URL for a path, and created it. If a node has its data there, it
-// must still start.
-func isURLNamedDirectory(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir() && input.CheckPath(path) != nil
 }

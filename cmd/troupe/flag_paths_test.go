@@ -99,12 +99,12 @@ func TestDirectoryNamedLikeAURLIsReachedAsTheErrorSays(t *testing.T) {
 	}
 }
 
-func TestNodeKeepsItsDataDirectoryThatIsNamedLikeAURL(t *testing.T) {
+func TestURLIsNoDataDirectoryEvenIfOneHasItsName(t *testing.T) {
 	t.Chdir(t.TempDir())
 	if err := os.MkdirAll("file:/old", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for url, want := range map[string]string{"file:///old": "is a directory of that name", "file:///new": "want a local path"} {
+	for url, want := range map[string]string{"file:///old": "put ./ before the URL", "./file:///old": "./file:///old"} {
 		if got := runShell(t, nil, "", "config", "--data", url); !strings.Contains(got, want) {
 			t.Errorf("--data %s: got %q, want %q", url, got, want)
 		}

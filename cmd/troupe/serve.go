@@ -208,12 +208,6 @@ func (s *settings) warnings() (lines []string) {
 	for _, err := range s.unresolved {
 		lines = append(lines, printable(err.Error(), ""))
 	}
-	for _, path := range append(s.directories(), s.objectStore) {
-		if isURLNamedDirectory(path) && (path != s.objectStore || !strings.HasPrefix(path, "s3:")) {
-			lines = append(lines, "a data directory or the object store is given as a URL, but is a directory of that name in the working "+
-				"directory: move it and give its path, or put ./ before the URL")
-		}
-	}
 	for _, u := range auth.FindUnenforced(s.kafkaConfig) {
 		lines = append(lines, printable(u.String(), ""))
 	}

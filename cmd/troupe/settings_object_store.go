@@ -23,7 +23,7 @@ func openObjectStore(location string, lookup func(string) (string, bool)) (objec
 		return nil, nil
 	}
 	if !strings.Contains(location, "://") && !strings.HasPrefix(location, "s3:") {
-		if err := input.CheckPath(location); err != nil && !isURLNamedDirectory(location) {
+		if err := input.CheckPath(location); err != nil {
 			return nil, fmt.Errorf("invalid object-store: %w", err)
 		}
 		dir, err := filepath.Abs(location)
