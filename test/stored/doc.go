@@ -21,6 +21,8 @@
 // 052baf3f has feature level 12, and adds a queue with finished.retention.ms.
 // 54cbcb11 adds a committed offset with the count of records that its group has lost to retention.
 //
+// The state of the streams library is in test/streams/testdata/stored.
+//
 // The release's own binary writes them, driven by the function write:
 //
 //	go test -tags e2e ./test/stored -run TestDirectories -stored.writer /path/to/troupe -stored.dir testdata/COMMIT
