@@ -114,6 +114,8 @@ type options struct {
 	tiered, points bool
 	// clocksAgree gives the nodes of a scenario the same time of day.
 	clocksAgree bool
+	// compaction keeps the logs of a scenario in files.
+	compaction bool
 	// configs replace static broker configs.
 	configs map[string]string
 }
@@ -126,6 +128,13 @@ func Seed(n uint64) Option { return func(o *options) { o.seed = n } }
 
 // Nodes sets the number of nodes. Their ids begin at 1.
 func Nodes(n int) Option { return func(o *options) { o.nodes = n } }
+
+// Compaction has the nodes of Test and Search compact topics. They keep their logs in files for that, which is slower than in memory.
+func Compaction() Option {
+	return func(o *options) { // the check of retention also rolls an idle segment
+		o.compaction, o.configs = true, map[string]string{"log.retention.check.interval.ms": "2000"}
+	}
+}
 
 // Verbose writes events to standard error as they happen.
 func Verbose() Option { return To(os.Stderr) }

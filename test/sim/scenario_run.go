@@ -126,7 +126,7 @@ func (b *bubble) run(t *testing.T, o options, scenario func(*testing.T, *Scenari
 
 func newScenario(t *testing.T, o options) *Scenario {
 	k := drawKnobs(o.seed, stream(o.seed, streamCluster))
-	k.files = false // an application can't tell, and logs in memory are faster
+	k.files = o.compaction
 	if o.clocksAgree {
 		k.skew = 0
 	}
