@@ -67,6 +67,19 @@ type GroupInfo struct {
 	Members []MemberInfo
 	// Committed is the committed offset, which is the next one to read, of each partition that has one.
 	Committed map[TopicPartition]int64
+	// Metadata has the text that was committed with an offset, unless it is empty.
+	Metadata map[TopicPartition]string
+}
+
+func (g *GroupInfo) addOffset(tp TopicPartition, offset int64, metadata string) {
+	g.Committed[tp] = offset
+	if metadata == "" {
+		return
+	}
+	if g.Metadata == nil {
+		g.Metadata = map[TopicPartition]string{}
+	}
+	g.Metadata[tp] = metadata
 }
 
 // MemberInfo describes a group member and the partitions that are assigned to it.
@@ -75,6 +88,8 @@ type MemberInfo struct {
 	ClientID string
 	Host     string
 	Assigned []TopicPartition
+	// Topics are those that it subscribes to by name. There are none if the cluster does not tell, as in a classic group's rebalance.
+	Topics []string
 }
 
 // ClusterInfo describes a cluster and its nodes.

@@ -26,7 +26,11 @@ type adminBackend interface {
 	// offsets is Offsets for at least these partitions.
 	offsets(ctx context.Context, topic string, partitions []int32, at Start) (map[int32]int64, error)
 	// commitOutside commits offsets without being a member.
-	commitOutside(ctx context.Context, group string, next map[TopicPartition]int64) error
+	commitOutside(ctx context.Context, group string, next map[TopicPartition]committedOffset) error
+	// stableOffsets is that of memberSession, without being a member.
+	stableOffsets(ctx context.Context, group string, partitions []TopicPartition) (map[TopicPartition]committedOffset, error)
+	// describe is details, and may leave out the configs.
+	describe(ctx context.Context, name string) (topicDetails, error)
 }
 
 // admin implements Admin over any protocol.

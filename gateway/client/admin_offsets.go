@@ -57,8 +57,15 @@ func ListOffsets(ctx context.Context, c Client, topic string, at Start) (map[int
 
 // SetGroupOffsets commits the offsets at which a consumer group continues, and creates the group if there is none. Partitions that are not
 // named keep theirs. It returns ErrGroupNotEmpty while the group has members.
-func SetGroupOffsets(ctx context.Context, c Client, group string, next map[TopicPartition]int64) (err error) {
-	inner := c.inner()
+func SetGroupOffsets(ctx context.Context, c Client, group string, next map[TopicPartition]int64) error {
+	offsets := map[TopicPartition]committedOffset{}
+	for tp, offset := range next {
+		offsets[tp] = committedOffset{Offset: offset}
+	}
+	return setGroupOffsets(ctx, c.inner(), group, offsets)
+}
+
+func setGroupOffsets(ctx context.Context, inner *client, group string, next map[TopicPartition]committedOffset) (err error) {
 	if len(next) == 0 {
 		return nil
 	}
@@ -70,8 +77,8 @@ func SetGroupOffsets(ctx context.Context, c Client, group string, next map[Topic
 	defer cancel()
 	var topic TopicInfo
 	for _, tp := range slices.SortedFunc(maps.Keys(next), compareTopicPartitions) { // the cluster would commit the valid ones
-		if next[tp] < 0 {
-			return errorf(kerr.OffsetOutOfRange, "%s: got offset %d for %v, want at least 0", operation, next[tp], tp)
+		if next[tp].Offset < 0 {
+			return errorf(kerr.OffsetOutOfRange, "%s: got offset %d for %v, want at least 0", operation, next[tp].Offset, tp)
 		}
 		if topic.Name != tp.Topic {
 			if topic, err = inner.Admin().Topic(ctx, tp.Topic); err != nil {
@@ -89,19 +96,20 @@ func SetGroupOffsets(ctx context.Context, c Client, group string, next map[Topic
 	return wrapError(operation, err)
 }
 
-func (a *kafkaAdmin) commitOutside(ctx context.Context, group string, next map[TopicPartition]int64) error {
+func (a *kafkaAdmin) commitOutside(ctx context.Context, group string, next map[TopicPartition]committedOffset) error {
 	offsets := kadm.Offsets{}
-	for tp, offset := range next {
-		offsets.AddOffset(tp.Topic, tp.Partition, offset, -1)
+	for tp, o := range next {
+		offsets.Add(kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata})
 	}
 	_, err := awaitFailover(ctx, a, func() (struct{}, error) { return struct{}{}, a.cl.CommitAllOffsets(ctx, group, offsets) })
 	return err
 }
 
-func (a natsAdmin) commitOutside(ctx context.Context, group string, next map[TopicPartition]int64) error {
+func (a natsAdmin) commitOutside(ctx context.Context, group string, next map[TopicPartition]committedOffset) error {
 	var request model.CommitRequest
 	for _, tp := range slices.SortedFunc(maps.Keys(next), compareTopicPartitions) {
-		request.Offsets = append(request.Offsets, model.Position{Topic: tp.Topic, Partition: tp.Partition, Offset: next[tp]})
+		request.Offsets = append(request.Offsets, model.Position{Topic: tp.Topic, Partition: tp.Partition, Offset: next[tp].Offset,
+			Metadata: next[tp].Metadata})
 	}
 	outsider := natsGroupSession{backend: a.backend, group: group}
 	return outsider.sendCommit(ctx, request)
@@ -111,7 +119,7 @@ func (a natsAdmin) offsets(ctx context.Context, topic string, partitions []int32
 	return a.backend.locate(ctx, topic, partitions, at, false)
 }
 
-func (a memoryAdmin) commitOutside(_ context.Context, group string, next map[TopicPartition]int64) error {
+func (a memoryAdmin) commitOutside(_ context.Context, group string, next map[TopicPartition]committedOffset) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	g := cmp.Or(a.groups[group], newMemoryGroup())
@@ -119,12 +127,31 @@ func (a memoryAdmin) commitOutside(_ context.Context, group string, next map[Top
 		return kerr.NonEmptyGroup
 	}
 	a.groups[group] = g
-	for tp, offset := range next {
-		g.committed[tp], g.metadata[tp] = offset, ""
+	for tp, o := range next {
+		g.committed[tp], g.metadata[tp] = o.Offset, o.Metadata
 	}
 	return nil
 }
 
 func (a memoryAdmin) offsets(ctx context.Context, topic string, _ []int32, at Start) (map[int32]int64, error) {
 	return a.Offsets(ctx, topic, at)
+}
+
+func (a *kafkaAdmin) stableOffsets(ctx context.Context, group string, partitions []TopicPartition) (map[TopicPartition]committedOffset,
+	error) {
+	outsider := kafkaGroupSession{cl: a.franz, group: group}
+	return outsider.stableOffsets(ctx, partitions)
+}
+
+func (a natsAdmin) stableOffsets(ctx context.Context, group string, partitions []TopicPartition) (map[TopicPartition]committedOffset,
+	error) {
+	outsider := natsGroupSession{backend: a.backend, group: group}
+	return outsider.stableOffsets(ctx, partitions)
+}
+
+func (a memoryAdmin) stableOffsets(_ context.Context, group string, partitions []TopicPartition) (map[TopicPartition]committedOffset,
+	error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return cmp.Or(a.groups[group], newMemoryGroup()).offsetsOf(partitions), nil
 }

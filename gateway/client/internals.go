@@ -75,6 +75,27 @@ func (internals) DescribeTopic(ctx context.Context, c Client, name string) (Topi
 	return d.TopicInfo, d.ID, d.Configs, err
 }
 
+func (internals) CountPartitions(ctx context.Context, c Client, topic string) (int, error) {
+	ctx, cancel := c.inner().cfg.withTimeout(ctx)
+	defer cancel()
+	d, err := c.inner().backend.admin().describe(ctx, topic)
+	return len(d.Partitions), wrapError("describing topic "+topic, err)
+}
+
+func (internals) StableOffsets(ctx context.Context, c Client, group string, partitions []TopicPartition) (
+	map[TopicPartition]committedOffset, error) {
+	ctx, cancel := c.inner().cfg.withTimeout(ctx)
+	defer cancel()
+	offsets, err := c.inner().backend.admin().stableOffsets(ctx, group, partitions)
+	return offsets, wrapError("looking up the offsets of group "+group, err)
+}
+
+func (internals) SetGroupOffsets(ctx context.Context, c Client, group string, next map[TopicPartition]committedOffset) error {
+	return setGroupOffsets(ctx, c.inner(), group, next)
+}
+
+func (internals) ClientName(c Client) string { return c.inner().cfg.name }
+
 func (internals) Join(ctx context.Context, c Client, group string, topics []string, opts []GroupOption) (any, error) {
 	return c.inner().joinBare(ctx, group, topics, opts)
 }

@@ -34,7 +34,7 @@ func (a *kafkaAdmin) describeGroup(ctx context.Context, name string) (GroupInfo,
 	info := GroupInfo{Name: name, State: g.State, Committed: map[TopicPartition]int64{}}
 	for _, m := range g.Members {
 		info.Members = append(info.Members, MemberInfo{ID: m.ID, ClientID: m.Client, Host: m.Host,
-			Assigned: flattenPartitions(m.Partitions())})
+			Assigned: flattenPartitions(m.Partitions()), Topics: m.Topics})
 	}
 	if g.Type == anygroup.Share { // it has no committed offsets
 		return info, nil
@@ -45,7 +45,7 @@ func (a *kafkaAdmin) describeGroup(ctx context.Context, name string) (GroupInfo,
 	}
 	offsets.Each(func(o kadm.OffsetResponse) {
 		if o.Err == nil && o.At >= 0 {
-			info.Committed[TopicPartition{o.Topic, o.Partition}] = o.At
+			info.addOffset(TopicPartition{o.Topic, o.Partition}, o.At, o.Metadata)
 		}
 	})
 	sort.Slice(info.Members, func(i, j int) bool { return info.Members[i].ID < info.Members[j].ID })

@@ -142,13 +142,16 @@ func (a memoryAdmin) Group(_ context.Context, name string) (GroupInfo, error) {
 	if g == nil {
 		return GroupInfo{}, errorf(kerr.GroupIDNotFound, "describing group %s: there is none", name)
 	}
-	info := GroupInfo{Name: name, State: "Stable", Committed: maps.Clone(g.committed)}
+	info := GroupInfo{Name: name, State: "Stable", Committed: map[TopicPartition]int64{}}
+	for tp, offset := range g.committed {
+		info.addOffset(tp, offset, g.metadata[tp])
+	}
 	if len(g.members) == 0 {
 		info.State = "Empty"
 	}
 	for _, s := range g.members {
 		info.Members = append(info.Members, MemberInfo{ID: s.id, ClientID: cmp.Or(s.cfg.memberName, s.backend.cfg.name), Host: "memory",
-			Assigned: s.owned()})
+			Assigned: s.owned(), Topics: slices.Clone(s.topics)})
 	}
 	return info, nil
 }

@@ -261,12 +261,16 @@ func (s *memoryGroupSession) remove() {
 func (s *memoryGroupSession) stableOffsets(_ context.Context, partitions []TopicPartition) (map[TopicPartition]committedOffset, error) {
 	s.backend.mu.Lock()
 	defer s.backend.mu.Unlock()
+	return s.group.offsetsOf(partitions), nil
+}
+
+func (g *memoryGroup) offsetsOf(partitions []TopicPartition) map[TopicPartition]committedOffset {
 	offsets := map[TopicPartition]committedOffset{}
 	for _, tp := range partitions {
 		offsets[tp] = committedOffset{Offset: -1}
-		if offset, ok := s.group.committed[tp]; ok {
-			offsets[tp] = committedOffset{Offset: offset, Metadata: s.group.metadata[tp]}
+		if offset, ok := g.committed[tp]; ok {
+			offsets[tp] = committedOffset{Offset: offset, Metadata: g.metadata[tp]}
 		}
 	}
-	return offsets, nil
+	return offsets
 }

@@ -38,11 +38,11 @@ func (a natsAdmin) Group(ctx context.Context, name string) (GroupInfo, error) {
 	info := GroupInfo{Name: name, State: d.State, Committed: map[TopicPartition]int64{}}
 	for _, m := range d.Members {
 		info.Members = append(info.Members, MemberInfo{ID: m.Member, ClientID: m.Client, Host: m.Host,
-			Assigned: decodePartitions(m.Assigned)})
+			Assigned: decodePartitions(m.Assigned), Topics: m.Topics})
 	}
 	for _, o := range d.Offsets {
 		if o.Error == nil && o.Offset >= 0 {
-			info.Committed[TopicPartition{o.Topic, o.Partition}] = o.Offset
+			info.addOffset(TopicPartition{o.Topic, o.Partition}, o.Offset, o.Metadata)
 		}
 	}
 	return info, nil

@@ -149,3 +149,11 @@ func (a memoryAdmin) deleteMessages(_ context.Context, before map[TopicPartition
 	}
 	return nil
 }
+
+func (a natsAdmin) describe(ctx context.Context, name string) (topicDetails, error) {
+	return a.details(ctx, name)
+}
+
+func (a memoryAdmin) describe(ctx context.Context, name string) (topicDetails, error) {
+	return a.details(ctx, name)
+}

@@ -28,6 +28,11 @@ var internals = bridge.Client.(interface {
 	GroupOf(ctx context.Context) string
 	IsTransient(err error) bool
 	DescribeTopic(ctx context.Context, c client.Client, name string) (client.TopicInfo, TopicID, map[string]string, error)
+	CountPartitions(ctx context.Context, c client.Client, topic string) (int, error)
+	StableOffsets(ctx context.Context, c client.Client, group string, partitions []client.TopicPartition) (
+		map[client.TopicPartition]Offset, error)
+	SetGroupOffsets(ctx context.Context, c client.Client, group string, next map[client.TopicPartition]Offset) error
+	ClientName(c client.Client) string
 	Join(ctx context.Context, c client.Client, group string, topics []string, opts []client.GroupOption) (any, error)
 	NewPartitionReader(c client.Client) (any, error)
 })

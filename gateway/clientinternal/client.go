@@ -51,3 +51,11 @@ func DescribeTopic(ctx context.Context, c client.Client, name string) (d TopicDe
 	d.TopicInfo, d.ID, d.Configs, err = internals.DescribeTopic(ctx, c, name)
 	return d, err
 }
+
+// CountPartitions returns the number of a topic's partitions, and uses no cache.
+func CountPartitions(ctx context.Context, c client.Client, topic string) (int, error) {
+	return internals.CountPartitions(ctx, c, topic)
+}
+
+// ClientName returns the name of client.WithName, or the default.
+func ClientName(c client.Client) string { return internals.ClientName(c) }

@@ -41,6 +41,17 @@ func Join(ctx context.Context, c client.Client, group string, topics []string, o
 	return m.(Member), nil
 }
 
+// StableOffsets is Member.Committed without a member.
+func StableOffsets(ctx context.Context, c client.Client, group string, partitions ...client.TopicPartition) (
+	map[client.TopicPartition]Offset, error) {
+	return internals.StableOffsets(ctx, c, group, partitions)
+}
+
+// SetGroupOffsets is client.SetGroupOffsets with metadata.
+func SetGroupOffsets(ctx context.Context, c client.Client, group string, next map[client.TopicPartition]Offset) error {
+	return internals.SetGroupOffsets(ctx, c, group, next)
+}
+
 // Fetched is what a PartitionReader has of a partition.
 type Fetched = bridge.Fetched[client.Message]
 

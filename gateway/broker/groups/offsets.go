@@ -196,7 +196,7 @@ func (g *Groups) describe(stable bool, r *Request) error {
 			d.Protocol = "classic"
 		}
 		for i := range q.Members {
-			d.Members = append(d.Members, g.described(&q.Members[i]))
+			d.Members = append(d.Members, g.described(r.From, &q.Members[i]))
 		}
 		if err := g.checkMembers(r.From, d.Members); err != nil {
 			d.Members, d.Error = []model.DescribedMember{}, model.ErrorOf(err)
@@ -250,10 +250,15 @@ func (g *Groups) describeAs(from *Caller, wanted groupType, group string, done f
 }
 
 // described converts a member for the answer. The assignments of classic members are opaque, and left out.
-func (g *Groups) described(m *msg.DescribedMember) model.DescribedMember {
+func (g *Groups) described(from *Caller, m *msg.DescribedMember) model.DescribedMember {
 	d := model.DescribedMember{Member: m.ID, Client: m.ClientID, Host: m.ClientHost, Epoch: m.Epoch, Assigned: []model.Partitions{}}
 	if m.InstanceID != nil {
 		d.Instance = *m.InstanceID
+	}
+	for _, topic := range m.Topics {
+		if rights.SeeAssignment.Allows(g.o.Authority, from.checked(), topic) {
+			d.Topics = append(d.Topics, topic)
+		}
 	}
 	for _, t := range m.Assigned {
 		d.Assigned = append(d.Assigned, model.Partitions{Topic: t.Name, Partitions: t.Partitions})

@@ -311,4 +311,6 @@ type DescribedMember struct {
 	Host     string       `json:"host"`
 	Epoch    int32        `json:"epoch"`
 	Assigned []Partitions `json:"assigned"`
+	// Topics are those of its subscription that the caller may describe.
+	Topics []string `json:"topics,omitempty"`
 }
