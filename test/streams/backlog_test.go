@@ -33,7 +33,7 @@ func regions(pace time.Duration) *streams.Topology {
 	clicks := streams.From(t, text("clicks"))
 	clicks.ForEach(func(ctx context.Context, _ streams.Record[string, string]) error { return sim.Work(ctx, pace) })
 	byRegion := streams.Rekey(streams.Rekey(clicks, "by-user", serde.String(), userOf), "by-region", serde.String(), regionOf)
-	finals := streams.ReduceWindows(byRegion, "minutes", streams.Tumbling(time.Minute).Final(), chain).Updates()
+	finals := streams.ReduceWindows(byRegion, "minutes", streams.Tumbling(time.Minute).Grace(0).Final(), chain).Updates()
 	streams.MapKey(finals, func(w streams.Windowed[string], _ string) string { return windowName(w.Key, w.Start) }).To(text("minutes"))
 	return t
 }

@@ -47,26 +47,32 @@ const (
 
 // Run creates the internal topics, joins the other instances, and processes records until ctx ends. Then it commits, leaves, and returns
 // nil. It outlasts failures of the cluster, and returns an error only for what needs a person: an invalid topology, a missing topic or
-// permission, a failed record, or state that can't be used.
+// permission, a failed record, state that can't be used, or results that it knows to be wrong. While the group has instances of another
+// topology, it waits for them to leave.
+//
+// If input was deleted before it was processed, the error is client.ErrOffsetOutOfRange, and the next Run continues after the gap.
 func (a *App) Run(ctx context.Context) error {
 	parts, err := a.topology.parts()
 	log, hooks := clientinternal.Observers(a.client)
-	if err := errors.Join(err, a.config.check(), a.config.checkDeadLetters(a.topology)); err != nil {
+	config := a.config.adaptTo(a.topology)
+	if err := errors.Join(err, config.check(), config.checkDeadLetters(a.topology), config.checkWatermarks(parts)); err != nil {
 		return err
 	}
 	if !a.running.CompareAndSwap(false, true) {
 		return fmt.Errorf("this instance of %s runs already: create another one with New", a.topology.name)
 	}
 	defer a.running.Store(false)
+	defer a.setReady(false)
 	log = log.With("application", a.topology.name)
 	id := a.topology.name + "-" + cmp.Or(a.config.instance, fmt.Sprintf("%016x", rand.Uint64()))
 	lossLog := clientinternal.LossLogger(a.client).With("application", a.topology.name)
-	warned, slow := map[Event]bool{}, &overrun{}
+	warned, slow, doubts := map[Event]bool{}, &overrun{}, &suspicion{suspects: map[string]suspect{}}
 	base, interrupt := interruptible(ctx)
 	for backoff := firstBackoff; ; backoff = min(2*backoff, lastBackoff) {
-		s := newSession(a, parts, &environment{config: a.config, topology: a.topology, log: log, lossLog: lossLog, hooks: hooks, base: base,
-			globals: map[int]Store{}, counts: map[Event]int64{}, warned: warned, overrun: slow})
+		s := newSession(a, parts, &environment{config: config, topology: a.topology, log: log, lossLog: lossLog, hooks: hooks, base: base,
+			globals: map[int]Store{}, counts: map[Event]int64{}, warned: warned, overrun: slow, suspicion: doubts})
 		err := s.run(id, interrupt)
+		clear(doubts.suspects)
 		if s.isHung() {
 			err = sendError{context.Cause(base)}
 			base, interrupt = interruptible(ctx)
@@ -75,6 +81,9 @@ func (a *App) Run(ctx context.Context) error {
 		switch retries := errors.As(err, &transient) && clientinternal.IsTransient(transient.error); {
 		case err == nil, ctx.Err() != nil && (retries || errors.Is(err, ctx.Err())):
 			return nil
+		case errors.Is(err, errWaited):
+			backoff = firstBackoff / 2
+			continue
 		case !retries:
 			return fmt.Errorf("application %s: %w", a.topology.name, withRemedy(err))
 		case s.commits > 0:

@@ -22,6 +22,9 @@ func textTopic(name string) serde.Topic[string, string] {
 
 var countsTopic = serde.Topic[string, int64]{Name: "counts", Key: serde.String(), Value: serde.Int64()}
 
+// idleWait is enough for watermarks with the default idle timeout to release the last records.
+const idleWait = 10 * time.Second
+
 // world is a cluster in memory, in virtual time.
 type world struct {
 	*testing.T
@@ -233,7 +236,9 @@ func TestStateThatDoesNotBelongToItsStepStopsTheApplication(t *testing.T) {
 	counting := build(func(in streams.Stream[string, string]) { streams.Count(in, "s") })
 	for name, test := range map[string]func(w world){
 		"another kind of step": func(w world) {
-			w.wantFailure(build(func(in streams.Stream[string, string]) { streams.CountWindows(in, "s", streams.Tumbling(time.Hour)) }),
+			w.wantFailure(build(func(in streams.Stream[string, string]) {
+				streams.CountWindows(in, "s", streams.Tumbling(time.Hour).Grace(0))
+			}),
 				"has the state of another step")
 		},
 		"a deleted changelog": func(w world) {
@@ -289,6 +294,7 @@ func TestJoinNeedsCopartitionedTopics(t *testing.T) {
 		_, stop := w.start(moved)
 		w.publish("users", "ann=Ann", "bob=Bob", "eve=Eve")
 		w.publish("orders", "ann=1", "bob=2", "eve=3")
+		time.Sleep(idleWait)
 		w.must(stop())
 		for _, m := range w.read("out") {
 			if strings.HasSuffix(string(m.Value), "alone") {
@@ -344,7 +350,7 @@ func TestMaxIdleWaitsForAnEmptyInput(t *testing.T) {
 func TestWindowsStayClosedAfterARestartAndCloseInSilence(t *testing.T) {
 	inWorld(t, []string{"clicks", "out", "late"}, func(w world) {
 		topology := streams.NewTopology("app")
-		streams.CountWindows(streams.From(topology, textTopic("clicks")), "n", streams.Tumbling(time.Minute).Final().LateTo("late")).
+		streams.CountWindows(streams.From(topology, textTopic("clicks")), "n", streams.Tumbling(time.Minute).Grace(0).Final().LateTo("late")).
 			To(serde.Topic[streams.Windowed[string], int64]{Name: "out", Key: streams.WindowKeys(serde.String()), Value: serde.Int64()})
 		click := func(seconds ...int64) {
 			for _, at := range seconds {
@@ -428,8 +434,9 @@ func TestBacklogInOrderIsNotLateAfterRepartitioning(t *testing.T) {
 		topology := streams.NewTopology("app")
 		clicks := streams.From(topology, textTopic("clicks"))
 		byPage := streams.Rekey(clicks, "by-page", serde.String(), func(_, v string) string { return v })
-		streams.CountWindows(byPage, "n", streams.Tumbling(time.Minute))
+		streams.CountWindows(byPage, "n", streams.Tumbling(time.Minute).Grace(0))
 		app, stop := w.start(topology)
+		time.Sleep(idleWait)
 		w.must(stop())
 		counts := app.Status().Counts
 		late, all := counts[streams.Event{Name: streams.EventLate, Step: "n"}],
@@ -455,7 +462,7 @@ func TestRenamedTableDoesNotBeginEmpty(t *testing.T) {
 func TestFilteredRecordDoesNotAdvanceStreamTime(t *testing.T) {
 	topology, in := streams.NewTopology("app"), textTopic("clicks")
 	plausible := streams.From(topology, in).Filter(func(_, v string) bool { return v != "future" })
-	streams.CountWindows(plausible, "n", streams.Tumbling(time.Minute))
+	streams.CountWindows(plausible, "n", streams.Tumbling(time.Minute).Grace(0))
 	d, err := streams.NewDriver(topology, streams.CloseAfterSilence(time.Second))
 	if err != nil {
 		t.Fatal(err)

@@ -32,6 +32,7 @@ type ownedTask struct {
 	blocker      lane
 	blockedSince time.Time
 	mark         stamp
+	marked       time.Time
 	// waitingSince is when it was first seen in the phase waiting, or the time of the last warning about that.
 	waitingSince time.Time
 	// idleSince is when the task began to wait for an input without records.
@@ -81,11 +82,14 @@ func (s *session) rebalance(r rebalance) error {
 			isIt := func(t *ownedTask) bool { return t.part == p && t.partition == partition }
 			if s.owns(p, partition) && !slices.ContainsFunc(s.tasks, isIt) {
 				s.tasks = append(s.tasks, s.newOwnedTask(p, partition))
+				for _, spec := range p.stores {
+					delete(s.app.unowned, storeName(spec, partition))
+				}
 			}
 		}
 	}
 	s.findAwaited()
-	s.ticked = time.Time{}
+	s.ticked, s.sawMembers = time.Time{}, time.Time{}
 	return nil
 }
 
@@ -103,9 +107,6 @@ func (s *session) newOwnedTask(p *part, partition int32) *ownedTask {
 	}
 	for _, through := range p.route {
 		t.route = append(t.route, routeField(through.step, s.topics[through.topic].ID))
-	}
-	for _, spec := range p.stores {
-		delete(s.app.unowned, storeName(spec, partition))
 	}
 	return t
 }
@@ -165,7 +166,7 @@ func (s *session) startWaiting() error {
 			}
 		}
 	}
-	if partitions == nil {
+	if partitions == nil || s.rivals.names != nil {
 		return nil
 	}
 	offsets, err := s.member.Committed(s.base, partitions...)
@@ -192,6 +193,11 @@ func (s *session) startWaiting() error {
 			}
 			t.copies = append(t.copies, c)
 		}
+		for _, in := range t.inputs {
+			if in.leadsAt >= 0 {
+				s.reader.Assign(in.TopicPartition, in.topicID, in.leadsAt)
+			}
+		}
 		t.phase = restoring
 	}
 	return nil
@@ -206,9 +212,9 @@ func (t *ownedTask) resume(offsets map[client.TopicPartition]clientinternal.Offs
 			return false
 		}
 		in.next, in.committed = max(o.Offset, 0), max(o.Offset, 0)
-		in.hasOffset, in.done = o.Offset >= 0, doneOf(o)
+		in.hasOffset = !isAtStart(o)
+		in.resumeDone(o)
 		t.before.add(in.TopicPartition, o)
-		t.changed = t.changed || !slices.Equal(routeOf(o.Metadata), t.route)
 	}
 	t.streamTime = t.before.streamTime
 	return true
@@ -252,7 +258,11 @@ func (s *session) restore() (busy bool, err error) {
 		}
 	}
 	for _, t := range s.tasks {
-		if t.phase == restoring && advance(t.copies) && s.hasGlobals {
+		if t.phase != restoring || !advance(t.copies) || !s.hasGlobals {
+			continue
+		}
+		var complete bool
+		if complete, err = s.restoreLeads(t); complete {
 			busy, err = true, s.start(t)
 		}
 	}
@@ -269,11 +279,17 @@ func (s *session) start(t *ownedTask) error {
 		if err != nil {
 			return err
 		}
-		if mismatch := cmp.Or(t.checkNewTable(state), t.before.check(state)); mismatch != nil {
+		if mismatch := s.checkState(t, c.spec, state.isNew); mismatch != nil {
 			return cmp.Or(s.checkOffsetsUnchanged(t), mismatch)
 		}
-		if err := s.checkKeys(t, state); err != nil {
+		if err := cmp.Or(s.checkKeys(t, state), s.checkMovedState(t, state)); err != nil {
 			return err
+		}
+		if !state.isNew {
+			s.warnOfUnknownRewinding(t, c.spec)
+		} else if t.before.hasOffsets && !t.before.wasReset {
+			s.lossLog.Warn("a new step begins without state, and does not get the records that were processed before", "step", c.spec.name,
+				"partition", t.partition)
 		}
 		if t.states[c.spec.index] = state; c.spec.resume != nil {
 			c.spec.resume(state)
@@ -282,7 +298,11 @@ func (s *session) start(t *ownedTask) error {
 	}
 	for _, in := range t.inputs {
 		s.reader.Assign(in.TopicPartition, in.topicID, in.next)
-		in.drained = s.now
+		in.drained, in.accumulators = s.now, strings.Join(s.accumulatorHashes(in.source), " ")
+		fields := t.describe(in)
+		in.description = strings.Join(fields, " ")
+		former, _ := fieldsOf(t.before.offsets[in.TopicPartition].Metadata)
+		t.changed = t.changed || !slices.Equal(fields, former) // so the offsets say at once what the application is
 	}
 	if s.watermarks {
 		s.openLanes(t)
@@ -301,29 +321,6 @@ func (s *session) checkOffsetsUnchanged(t *ownedTask) error {
 	}
 	if err != nil {
 		return sendError{err}
-	}
-	return nil
-}
-
-// checkNewTable rejects a table that would lack the records of its topic before the group's offset.
-func (t *ownedTask) checkNewTable(s *state) error {
-	for _, in := range t.inputs {
-		if in.source.table == s.spec && s.isNew && in.next > 0 {
-			return fmt.Errorf("table %s has no state, and would miss the first %d offsets of %v: set the offsets of group %s for "+
-				"that topic to 0, or reset the application", s.spec.name, in.next, in.TopicPartition, t.topology.name)
-		}
-	}
-	return nil
-}
-
-// checkNewRepartitionedTable is checkNewTable for the task before a RepartitionedTableFrom.
-func (t *ownedTask) checkNewRepartitionedTable() error {
-	in := t.inputs[0]
-	for _, to := range t.part.route {
-		wasWritten := slices.ContainsFunc(t.before.route, func(field string) bool { return strings.HasPrefix(field, to.step+"=") })
-		if to.isTable && to.feeder == in.source && in.next > 0 && t.before.isKnown && !wasWritten {
-			return fmt.Errorf("table %s would miss the first %d offsets of %v: reset the application", to.step, in.next, in.TopicPartition)
-		}
 	}
 	return nil
 }

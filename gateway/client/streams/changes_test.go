@@ -10,7 +10,6 @@ import (
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/client/streams"
-	"github.com/troupe/troupe/gateway/clientinternal"
 )
 
 func topologyOf(application string, steps func(in textStream)) *streams.Topology {
@@ -203,23 +202,6 @@ func TestDeletedOutputIsNotCreatedByWriting(t *testing.T) {
 	})
 }
 
-func TestOffsetsThatAreSetBackUnderStateAreReported(t *testing.T) {
-	inWorld(t, []string{"lines"}, func(w world) {
-		topology := topologyOf("app", func(in textStream) { streams.Count(in, "n") })
-		w.publish("lines", "k=v")
-		w.run(topology)
-		w.run(topology)
-		w.wantLogged("count twice", 0)
-		tool, err := clientinternal.Join(w.Context(), w.Client, "app", []string{"lines"})
-		w.must(err)
-		time.Sleep(time.Second)
-		lines := client.TopicPartition{Topic: "lines", Partition: w.read("lines")[0].Partition}
-		w.must(errors.Join(tool.Commit(w.Context(), map[client.TopicPartition]clientinternal.Offset{lines: {}}), tool.Leave()))
-		w.run(topology)
-		w.wantLogged("count twice", 1)
-	})
-}
-
 func TestRepartitionTopicMustKeepEventTimes(t *testing.T) {
 	inWorld(t, []string{"lines", "out"}, func(w world) {
 		w.must(w.Admin().CreateTopic(w.Context(), "app-moved-repartition",
@@ -232,7 +214,7 @@ func TestFailedAndLateRecordsCannotLoop(t *testing.T) {
 	inWorld(t, []string{"lines", "out"}, func(w world) {
 		w.wantFailure(copyThrough(), "topic lines is an input", streams.DeadLetters("lines"))
 		w.wantFailure(topologyOf("app", func(in textStream) {
-			streams.CountWindows(in.Repartition("moved"), "n", streams.Tumbling(time.Second).LateTo("lines"))
+			streams.CountWindows(in.Repartition("moved"), "n", streams.Tumbling(time.Second).Grace(0).LateTo("lines"))
 		}), "writes late records to its input lines")
 	})
 }

@@ -49,7 +49,7 @@ func (in *input) openChannels(senders int) {
 // admit removes the stamp of a message, and reports whether it has yet to be processed.
 func (in *input) admit(m *client.Message) (s stamp, isNew bool) {
 	s = stampOf(m)
-	m.Headers = withoutStamp(m.Headers)
+	m.Headers = revealDueTimes(withoutStamp(m.Headers))
 	return s, m.Offset >= in.done[s.sender]
 }
 
@@ -89,6 +89,7 @@ func (in *input) receive(t *ownedTask, reader clientinternal.PartitionReader, wa
 			*c, follows[n] = channel{watermark: -1, isAwaited: c.isAwaited}, true
 		}
 	}
+	skips := slices.Contains(follows, false)
 	for _, m := range messages {
 		in.sinceSeek += sizeOf(&m)
 		s, isNew := in.admit(&m)
@@ -98,7 +99,7 @@ func (in *input) receive(t *ownedTask, reader clientinternal.PartitionReader, wa
 		}
 		if c := in.channels[n]; follows[n] && isNew && m.Offset >= c.next {
 			s.seen = min(s.seen, t.now.UnixMilli()) // the sender's clock may be ahead
-			c.push(queued{s, m}, slices.Contains(follows, false))
+			c.push(queued{s, m}, skips)
 		}
 	}
 	for n, c := range in.channels {

@@ -149,7 +149,6 @@ func (s *session) commit() error {
 	}
 	s.now = time.Now()
 	s.committed = s.now
-	offsets := map[client.TopicPartition]clientinternal.Offset{}
 	var tasks []*ownedTask
 	var changes []logged
 	for _, t := range s.tasks {
@@ -159,16 +158,20 @@ func (s *session) commit() error {
 			continue
 		}
 		tasks, changes = append(tasks, t), append(changes, t.logChanges()...)
+		t.logStateOffsets()
 		if t.err != nil {
 			return t.err
-		}
-		metadata := t.metadata()
-		for _, in := range t.inputs {
-			offsets[in.TopicPartition] = clientinternal.Offset{Offset: in.position(), Metadata: metadata + in.doneField()}
 		}
 	}
 	if tasks == nil {
 		return nil
+	}
+	offsets, err := s.offsetsOf(tasks)
+	if err == nil {
+		err = s.checkPlacement(tasks)
+	}
+	if err != nil {
+		return err
 	}
 	if err := s.output.commit(s.member, offsets); err != nil {
 		return sendError{err}

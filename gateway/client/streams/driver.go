@@ -16,6 +16,8 @@ import (
 // Driver runs a topology in a unit test, without a cluster and without goroutines. Each topic has one partition, and each record is
 // processed to the end and committed before the call returns. Its clock begins in 1970, and moves only with Advance. It is not safe for
 // concurrent use. After an error, it does nothing more.
+//
+// Stream time is the same as in Run, also with watermarks, but no record waits for another input.
 type Driver struct {
 	env      *environment
 	tasks    []*task
@@ -23,6 +25,9 @@ type Driver struct {
 	// looped are messages that steps have written to a topic that the topology reads.
 	looped  []client.Message
 	written map[string][]client.Message
+	// stamped replaces looped for the repartition topics of a topology with watermarks, and marked is each task's last mark there.
+	stamped map[string][]queued
+	marked  map[*task]int64
 	offsets map[string]int64
 	// heard is when each task last had a record, or followed the clock.
 	heard  map[*task]time.Time
@@ -35,16 +40,16 @@ type driverInput struct {
 	decoder decoder
 }
 
-// NewDriver returns a Driver, or the mistakes of the topology. Of the options, those about failed records and silence have an effect.
+// NewDriver returns a Driver, or the mistakes of the topology. Of the options, those about failed records, silence and watermarks have
+// an effect.
 func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 	parts, err := t.parts()
-	c := configure(opts)
-	if err := errors.Join(err, c.checkDeadLetters(t)); err != nil {
+	c := configure(opts).adaptTo(t)
+	if err := errors.Join(err, c.checkDeadLetters(t), c.checkWatermarks(parts)); err != nil {
 		return nil, err
 	}
 	d := &Driver{decoders: map[string]driverInput{}, written: map[string][]client.Message{}, offsets: map[string]int64{},
-		heard: map[*task]time.Time{}, silent: map[*task]bool{}}
-	c.watermarks = false
+		heard: map[*task]time.Time{}, silent: map[*task]bool{}, stamped: map[string][]queued{}, marked: map[*task]int64{}}
 	discard := slog.New(slog.DiscardHandler)
 	d.env = &environment{config: c, topology: t, log: discard, lossLog: discard, base: context.Background(), findDelays: assumeDelays,
 		now: time.UnixMilli(0), send: d.capture, globals: map[int]Store{}, counts: map[Event]int64{}, warned: map[Event]bool{}}
@@ -55,7 +60,7 @@ func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 	}
 	for _, p := range parts {
 		task := newTask(d.env, p, 0, 1)
-		d.tasks = append(d.tasks, task)
+		d.tasks, d.marked[task] = append(d.tasks, task), -1
 		for _, s := range p.sources {
 			d.decoders[s.topic] = driverInput{task, s.newDecoder()}
 		}
@@ -67,9 +72,16 @@ func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 }
 
 func (d *Driver) capture(_ context.Context, m client.Message, _ bool) (*client.Future, error) {
+	var s stamp
+	isInternal := slices.ContainsFunc(d.env.topology.sources, func(in *source) bool { return in.topic == m.Topic && in.feeder != nil })
+	if isInternal {
+		s, _ = new(input).admit(&m)
+	}
 	m.Offset = int64(len(d.written[m.Topic]))
 	d.written[m.Topic] = append(d.written[m.Topic], m)
-	if d.reads(m.Topic) {
+	if isInternal && d.env.watermarks {
+		d.stamped[m.Topic] = append(d.stamped[m.Topic], queued{s, m})
+	} else if d.reads(m.Topic) {
 		d.looped = append(d.looped, m)
 	}
 	return nil, nil
@@ -115,7 +127,7 @@ func Send[K, V any](d *Driver, topic serde.Topic[K, V], key K, value V, at time.
 func (d *Driver) Advance(by time.Duration) error {
 	d.env.now = d.env.now.Add(by)
 	for _, t := range d.tasks {
-		if quiet := d.env.now.Sub(d.heard[t]); t.silence > 0 && (d.silent[t] || quiet >= t.silence) {
+		if quiet := d.env.now.Sub(d.heard[t]); t.followsClock() && (d.silent[t] || quiet >= t.silence) {
 			t.passTime(quiet)
 			d.heard[t], d.silent[t] = d.env.now, true
 		}
@@ -129,29 +141,91 @@ func (d *Driver) Advance(by time.Duration) error {
 func (d *Driver) Now() time.Time { return d.env.now }
 
 func (d *Driver) drain() {
-	for d.commit(); len(d.looped) > 0 && d.err == nil; d.commit() {
-		m := d.looped[0]
-		d.looped, m.Partition, m.Offset = d.looped[1:], 0, d.offsets[m.Topic]
-		d.offsets[m.Topic]++
-		if store := d.global(m.Topic); store != nil {
-			d.err = store.Write(appendRow(nil, &m))
+	for d.commit(); d.err == nil; d.commit() {
+		if topic := d.nextStamped(); topic != "" {
+			next := d.stamped[topic][0]
+			d.stamped[topic] = d.stamped[topic][1:]
+			d.process(topic, next.message, &next.stamp)
 			continue
 		}
-		in := d.decoders[m.Topic]
-		in.decoder.load(in.task, &m)
-		in.task.process(&m, in.decoder)
-		d.env.count(EventProcessed, m.Topic, 1)
-		d.heard[in.task], d.silent[in.task] = d.env.now, false
+		if len(d.looped) == 0 {
+			return
+		}
+		m := d.looped[0]
+		d.looped = d.looped[1:]
+		if store := d.global(m.Topic); store != nil {
+			d.err = store.Write(appendRow(nil, &m))
+		} else {
+			d.process(m.Topic, m, nil)
+		}
+	}
+}
+
+// nextStamped returns the repartition topic whose first record or mark is next, or "". Earlier tasks go first, so that a later one has all
+// that they send, and merges it as in Run.
+func (d *Driver) nextStamped() (topic string) {
+	var least []int64
+	for _, in := range d.env.topology.sources {
+		if len(d.stamped[in.topic]) == 0 {
+			continue
+		}
+		earlier := map[*part]bool{}
+		for _, feeders := range d.decoders[in.topic].task.part.feeders {
+			for _, p := range feeders {
+				earlier[p] = true
+			}
+		}
+		rank := []int64{int64(len(earlier)), d.stamped[in.topic][0].watermark, 1}
+		if in.isTable {
+			rank[2] = 0
+		}
+		if least == nil || slices.Compare(rank, least) < 0 {
+			topic, least = in.topic, rank
+		}
+	}
+	return topic
+}
+
+// process takes a record or a mark. Without a stamp, it is one of an input.
+func (d *Driver) process(topic string, m client.Message, s *stamp) {
+	in := d.decoders[topic]
+	isMark := s != nil && s.isMark
+	if !isMark {
+		m.Partition, m.Offset = 0, d.offsets[topic]
+		d.offsets[topic]++
+		if eventTime := in.decoder.load(in.task, &m); s == nil {
+			// Whether an event time is plausible depends on the machine's clock, as in Run.
+			s = new(in.task.stampOfRecord(eventTime, 0, slices.MaxFunc([]time.Time{d.env.now, time.Now()}, time.Time.Compare)))
+		}
+	}
+	if d.env.watermarks && !in.task.reach(*s) {
+		d.settle(in.task)
+	}
+	if isMark || d.err != nil {
+		return
+	}
+	in.task.process(&m, in.decoder)
+	d.env.count(EventProcessed, topic, 1)
+	d.heard[in.task], d.silent[in.task] = d.env.now, false
+}
+
+func (d *Driver) settle(t *task) {
+	for t.unsettled && t.err == nil && d.err == nil {
+		t.settle()
+	}
+	if d.err == nil {
+		d.err = t.err
 	}
 }
 
 func (d *Driver) commit() {
 	for _, t := range d.tasks {
-		for t.unsettled && t.err == nil && d.err == nil {
-			t.settle()
-		}
-		if d.err == nil {
-			d.err = t.err
+		d.settle(t)
+		if t.watermarks && t.streamTime > d.marked[t] {
+			d.marked[t] = t.streamTime
+			for _, to := range t.part.targets() {
+				d.stamped[to.topic] = append(d.stamped[to.topic], queued{stamp: stamp{watermark: t.streamTime, isMark: true}})
+			}
 		}
 		for _, spec := range t.part.stores {
 			if s := t.states[spec.index]; d.err == nil {

@@ -2,6 +2,7 @@ package streams
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -9,7 +10,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/gateway/clientinternal"
 	"github.com/troupe/troupe/gateway/due"
 	wire "github.com/troupe/troupe/wal/record"
 )
@@ -19,15 +19,50 @@ import (
 
 func isRequest(h client.Header) bool { return due.StagingOnly(h.Key) }
 
+func isDueTime(h client.Header) bool { return due.IsHeader(h.Key) }
+
+// hiddenPrefix precedes the key of a due time in a repartition topic, which has no delayed delivery. This is a stored format.
+const hiddenPrefix = "__streams."
+
+func hideDueTimes(headers []client.Header) []client.Header {
+	return rename(headers, func(key string) (string, bool) {
+		if !due.IsHeader(key) {
+			return "", false
+		}
+		return hiddenPrefix + key, true
+	})
+}
+
+func revealDueTimes(headers []client.Header) []client.Header {
+	return rename(headers, func(key string) (string, bool) {
+		key, isHidden := strings.CutPrefix(key, hiddenPrefix)
+		return key, isHidden && due.IsHeader(key)
+	})
+}
+
+// rename does not change the headers, which other steps share.
+func rename(headers []client.Header, newKey func(string) (_ string, changes bool)) []client.Header {
+	for n := range headers {
+		if key, changes := newKey(headers[n].Key); changes {
+			headers = slices.Clone(headers)
+			headers[n].Key = key
+		}
+	}
+	return headers
+}
+
 // vetHeaders removes the requests that the message's topic can't fulfil. It returns false if the step has failed.
 func (t *task) vetHeaders(m *client.Message) bool {
 	if !slices.ContainsFunc(m.Headers, isRequest) {
 		return true
 	}
-	support, err := t.findDelays(m.Topic)
-	if err != nil {
-		t.stop(sendError{err})
-		return false
+	var support delaySupport
+	if slices.ContainsFunc(m.Headers, isDueTime) {
+		var err error
+		if support, err = t.findDelays(m.Topic); err != nil {
+			t.stop(sendError{fmt.Errorf("writing the result of %s, which has a due time, to %s: %w", t.origin(), m.Topic, err)})
+			return false
+		}
 	}
 	var kept []client.Header
 	var dueTimes []wire.Header
@@ -59,22 +94,22 @@ type delaySupport struct {
 // delaySupportLasts is how long a topic's configs are used before they are requested again.
 const delaySupportLasts = 10 * time.Second
 
-// lookUpDelays is the findDelays of a session.
+// lookUpDelays is the findDelays of a session. It fails without the permission DescribeConfigs, or the record would be due at once.
 func (s *session) lookUpDelays(topic string) (delaySupport, error) {
 	if known, ok := s.delays[topic]; ok && s.now.Sub(known.asOf) < delaySupportLasts {
 		return known, nil
 	}
-	staging, err := clientinternal.DescribeTopic(s.output.lasting, s.app.client, topic)
-	if source := strings.TrimSpace(staging.Configs[due.SourceConfig]); err == nil && source != "" {
-		staging, err = clientinternal.DescribeTopic(s.output.lasting, s.app.client, source)
+	staging, err := s.app.client.Admin().TopicConfigs(s.output.lasting, topic)
+	if source := strings.TrimSpace(staging[due.SourceConfig]); err == nil && source != "" {
+		staging, err = s.app.client.Admin().TopicConfigs(s.output.lasting, source)
 	}
 	if err != nil && !errors.Is(err, client.ErrUnknownTopic) {
 		return delaySupport{}, err
 	}
 	found := delaySupport{asOf: s.now}
-	if strings.TrimSpace(staging.Configs[due.TargetConfig]) != "" {
+	if strings.TrimSpace(staging[due.TargetConfig]) != "" {
 		found.limit = due.DefaultMax
-		if ms, err := strconv.ParseInt(strings.TrimSpace(staging.Configs[due.MaxConfig]), 10, 64); err == nil {
+		if ms, err := strconv.ParseInt(strings.TrimSpace(staging[due.MaxConfig]), 10, 64); err == nil {
 			found.limit = time.Duration(ms) * time.Millisecond
 		}
 	}

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -30,8 +31,14 @@ type input struct {
 	answered, drained time.Time
 	committed         int64
 	processed         int64 // records since the last commit
-	// hasOffset is set if the group had an offset, so that any later start of the log is a loss.
+	// hasOffset is set once its position is one that the log has had, so that any later start of the log is a loss. gapEnd is such a
+	// start, before which it has stopped (gaps.go), or 0.
 	hasOffset bool
+	gapEnd    int64
+	// description is the constant part of its offset's metadata (progress.go).
+	description string
+	// accumulators ends its records in the topic of state offsets, and stateOffset is the last of those (rewind.go).
+	accumulators, stateOffset string
 
 	// seen is when the task learned of the records before the offset seenEnd.
 	seen, seenEnd int64
@@ -41,6 +48,8 @@ type input struct {
 	sinceSeek int // bytes
 	// done has for each sender the offset after its last record that a task with watermarks has processed.
 	done map[int]int64
+	// leadsAt is the offset of the record from which done has yet to be read, or -1 (done.go).
+	leadsAt int64
 }
 
 // recordsPerTake is how many records an input holds as Messages. The reader keeps the others in less memory.
@@ -82,14 +91,20 @@ func (in *input) fill(t *ownedTask, reader clientinternal.PartitionReader) bool 
 
 // take returns the next messages, which are valid until it is called again.
 func (in *input) take(t *ownedTask, reader clientinternal.PartitionReader) []client.Message {
+	if in.gapEnd > 0 {
+		return nil
+	}
 	clear(in.buffer)
 	got, err := reader.TakeInto(in.TopicPartition, in.buffer, recordsPerTake)
 	if err != nil {
 		t.stop(sendError{err})
 		return nil
 	}
-	if got.Reset && (in.next > 0 || in.hasOffset) {
-		in.reportReset(t, got)
+	if got.Reset && in.hasOffset && !in.acceptReset(t, got) {
+		return nil
+	}
+	if !in.hasOffset && !got.At.IsZero() {
+		in.hasOffset, t.changed = true, true
 	}
 	if got.Next > in.seenEnd {
 		in.seen, in.seenEnd = t.now.UnixMilli(), got.End
@@ -98,17 +113,23 @@ func (in *input) take(t *ownedTask, reader clientinternal.PartitionReader) []cli
 	return got.Messages
 }
 
-func (in *input) reportReset(t *ownedTask, got clientinternal.Fetched) {
+// acceptReset stops the input if its next records were deleted. It continues if the log has lost its end, since reading from the start
+// skips nothing.
+func (in *input) acceptReset(t *ownedTask, got clientinternal.Fetched) bool {
 	start := got.Next
 	if len(got.Messages) > 0 {
 		start = got.Messages[0].Offset
 	}
-	if start < in.next {
+	switch {
+	case start > in.next:
+		in.gapEnd, in.end, t.metGap = start, -1, true
+		return false
+	case start < in.next:
 		clear(in.done)
+		t.lossLog.Warn("an input ends before the next offset, and is read from its start", "partition", in.TopicPartition, "next", in.next,
+			"start", start)
 	}
-	t.count(EventLost, in.Topic, max(start-in.next, 0))
-	t.lossLog.Warn("an input does not have the next offset, and is read from its start", "partition", in.TopicPartition, "next", in.next,
-		"start", start)
+	return true
 }
 
 // isBehind reports whether records are on their way to the queue.
@@ -123,8 +144,10 @@ func (in *input) isExhausted(now time.Time) bool {
 
 // process leaves the record where it is if the task has to settle first.
 func (in *input) process(t *ownedTask) {
-	if t.watermarks && !t.reach(in) {
-		return
+	if t.watermarks {
+		if next, _ := (lane{in, in.chosen}).first(t); !t.reach(next) {
+			return
+		}
 	}
 	if in.channels != nil {
 		in.processChosen(t)
@@ -166,20 +189,21 @@ func (t *ownedTask) nextInput(reader clientinternal.PartitionReader) (earliest *
 	return earliest
 }
 
-// followClock implements CloseAfterSilence. Stream time does not pass the records that this instance has yet to repartition.
-// With watermarks, a task behind a repartition topic follows its senders instead.
+// followsClock reports whether the task has CloseAfterSilence. With watermarks, one behind a repartition topic follows its senders instead.
+func (t *task) followsClock() bool {
+	return t.silence > 0 && (!t.watermarks || len(t.part.feeders) == 0)
+}
+
+// followClock implements CloseAfterSilence.
 func (t *ownedTask) followClock() {
-	if t.silence <= 0 || t.watermarks && len(t.part.feeders) > 0 {
+	if !t.followsClock() {
 		return
 	}
-	horizon := int64(noHorizon)
-	for _, in := range t.inputs {
-		if horizon = min(horizon, in.horizon); !in.isExhausted(t.now) {
-			t.heard, t.silent = t.now, false
-		}
+	if slices.ContainsFunc(t.inputs, func(in *input) bool { return !in.isExhausted(t.now) }) {
+		t.heard, t.silent = t.now, false
 	}
-	if quiet := t.now.Sub(t.heard); (t.silent || quiet >= t.silence) && horizon > t.streamTime {
-		passed := time.Duration(min(quiet.Milliseconds(), horizon-t.streamTime)) * time.Millisecond
+	if quiet := t.now.Sub(t.heard); t.silent || quiet >= t.silence {
+		passed := quiet.Truncate(time.Millisecond)
 		t.passTime(passed)
 		t.heard, t.silent = t.heard.Add(passed), true
 	}

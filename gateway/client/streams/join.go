@@ -39,8 +39,8 @@ func (f joiner[K, L, R, O]) call(t *task, step string, key K, l L, hasLeft bool,
 	return result, ok
 }
 
-// Join joins each record with the value that a table has for its key at that moment. Records without one have no result. Those with a
-// null key or value are dropped. The topics must be co-partitioned.
+// Join joins each record with the value that a table has for its key at that moment. Records without one have no result, and count as
+// EventUnmatched. Those with a null key or value are dropped. The topics must be co-partitioned.
 func Join[K, V, T, O any](s Stream[K, V], table Table[K, T], f func(context.Context, K, V, T) (O, error)) Stream[K, O] {
 	return joinTable(s, table, innerJoin, innerJoiner(f))
 }
@@ -61,6 +61,8 @@ func joinTable[K, V, T, O any](s Stream[K, V], table Table[K, T], kind joinKind,
 	table.needLookups(kind.name)
 	out, isNull := derive[O](s, kind.name, nil), nullTest[V]()
 	connect(out, table.changes)
+	s.topology.noteLookup(out.node)
+	s.topology.noteKeyedStep(out.node, nil, true)
 	s.topology.keepNullKeys(out.node, kind)
 	s.each(func(t *task, r record[K, V]) {
 		if t.dropsNullKey(kind.name, r.noKey && !kind.left) || t.dropsNull(kind.name, isNull(r.value)) {
@@ -75,6 +77,7 @@ func joinTable[K, V, T, O any](s Stream[K, V], table Table[K, T], kind joinKind,
 			t.checkPlace(kind.name, table.keys.encodeOrNil(t.ctx, r.key)) // get has reported a failure
 		}
 		if !found && !kind.left {
+			t.count(EventUnmatched, kind.name, 1)
 			return
 		}
 		if result, ok := f.call(t, kind.name, r.key, r.value, true, value, found); ok {
@@ -106,6 +109,7 @@ func joinTables[K, L, R, O any](left Table[K, L], right Table[K, R], kind joinKi
 	right.needLookups(step)
 	out, isNull := derive[O](left.changes, step, nil), nullTest[O]()
 	connect(out, right.changes)
+	out.topology.noteKeyedStep(out.node, nil, true)
 	out.hold = max(out.hold, right.changes.hold)
 	// join returns the row of a key. ok is false if f has failed.
 	join := func(t *task, key K) (row record[K, O], hasLeft, hasRight, ok bool) {
@@ -186,14 +190,19 @@ func lookUp[K, V, G, T, O any](s Stream[K, V], table GlobalTable[G, T], key func
 	isNullKey := nullTest[G]()
 	s.each(func(t *task, r record[K, V]) {
 		var value T
-		var found bool
+		var found, hasKey bool
 		ok := !t.dropsNull(step, isNull(r.value)) && t.try(step, func() (err error) {
 			if wanted := key(r.key, r.value); !t.dropsNullKey(step, !kind.left && isNullKey(wanted)) {
 				value, found, err = table.get(t, wanted)
+				hasKey = true
 			}
 			return err
 		})
-		if !ok || !found && !kind.left {
+		if !ok || !hasKey {
+			return
+		}
+		if !found && !kind.left {
+			t.count(EventUnmatched, step, 1)
 			return
 		}
 		if result, ok := f.call(t, step, r.key, r.value, true, value, found); ok {

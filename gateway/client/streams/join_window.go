@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"time"
@@ -48,7 +49,7 @@ const (
 
 // joinSide is one input of a join. Its records are entries with the range of the key, the side, the time and a sequence number. Each has an
 // entry of the first index, with the time at which it expires. Those without a partner also have one of the second, with the end of
-// their wait and their value.
+// their wait and their value, if their side is outer. Otherwise the first entry has the value unmatched.
 type joinSide[K, V any] struct {
 	*keyValues[K, V]
 	tag string
@@ -68,6 +69,7 @@ func joinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 	connect(out, r)
 	l.topology.keepNullKeys(out.node, kind)
 	spec := l.topology.addStore(name, description, l.source)
+	l.topology.noteKeyedStep(out.node, spec, true)
 	before, after, grace := w.Before.Milliseconds(), w.After.Milliseconds(), w.Grace.Milliseconds()
 	spec.delay = max(l.delay, r.delay)
 	spec.hold, spec.dueIndex, spec.dueAfter, spec.hasRanges = max(l.hold, r.hold), secondIndex, grace+1, true
@@ -104,12 +106,17 @@ func joinStreams[K, L, R, O any](l Stream[K, L], r Stream[K, R], name string, w 
 	r.each(joinReceiver(right, left, emitRight, endWaits))
 	spec.followsTime, spec.settle = true, func(t *task, s *state) {
 		endWaits(t, s)
-		s.sweep(byEventTime, s.clocks[joinTime]-1, func(_ int64, id string, _ []byte) {
+		s.sweep(byEventTime, s.clocks[joinTime]-1, func(_ int64, id string, value []byte) {
 			s.put(keyRange(id[joinIDBytes:])+id[:joinIDBytes], nil)
+			if bytes.Equal(value, unmatched) {
+				t.count(EventUnmatched, name, 1)
+			}
 		})
 	}
 	return out
 }
+
+var unmatched = []byte{2}
 
 // joinIDBytes is the length of a record's side, time and sequence number. In an index, the key follows them.
 const joinIDBytes = 17
@@ -158,7 +165,11 @@ func joinReceiver[K, V, W any](own *joinSide[K, V], other *joinSide[K, W], emit 
 		id := own.tag + number(r.time) + number(s.observe(joinSequence, s.clocks[joinSequence]+1))
 		data = timed(r.time, data)
 		s.put(keyRange(key)+id, data)
-		s.putIndexed(byEventTime, byEventTime.key(r.time+own.keep, id+key), present)
+		expiry := present
+		if !own.isOuter && !matched {
+			expiry = unmatched
+		}
+		s.putIndexed(byEventTime, byEventTime.key(r.time+own.keep, id+key), expiry)
 		if own.isOuter && !matched {
 			s.putIndexed(secondIndex, secondIndex.key(r.time+own.after, id+key), data)
 		}
@@ -172,6 +183,9 @@ func (side *joinSide[K, V]) match(t *task, key string, from, to int64, visit fun
 		time, data := splitTimed(data)
 		if waiting := secondIndex.key(time+side.after, entry[len(prefix):]+key); side.isOuter && s.get(waiting) != nil {
 			s.put(waiting, nil)
+		}
+		if expiry := byEventTime.key(time+side.keep, entry[len(prefix):]+key); !side.isOuter && bytes.Equal(s.get(expiry), unmatched) {
+			s.put(expiry, present)
 		}
 		if value, ok := side.values.decode(t, data); ok {
 			visit(time, value)

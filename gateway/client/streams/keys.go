@@ -17,7 +17,7 @@ import (
 // partitioner.
 
 const misplacedRemedy = "have all producers use murmur2 (in librdkafka, partitioner=murmur2_random) for new topics, or repartition " +
-	"every side: streams with Repartition, and tables with RepartitionedTableFrom, then set Watermarks and reset the application"
+	"every side: streams with Repartition, and tables with RepartitionedTableFrom, and reset the application"
 
 // ErrMisplaced is the error of a query for a key that any instance may have, since the step's input was not partitioned by murmur2.
 var ErrMisplaced = errors.New("the step has keys that are not in the partition that murmur2 chooses: " + misplacedRemedy)
@@ -27,7 +27,12 @@ func (t *task) isMisplaced(key []byte) bool {
 }
 
 func (t *task) checkPlace(step string, key []byte) {
-	if t.isMisplaced(key) {
+	isMisplaced := t.isMisplaced(key)
+	t.hasMisplaced = t.hasMisplaced || isMisplaced
+	if t.hasMisplaced {
+		t.noteSuspect(isMisplaced)
+	}
+	if isMisplaced {
 		t.drop(EventMisplaced, step, "a record is not in the partition that murmur2 chooses for its key, so Locate misses it, and so "+
 			"does a join unless all sides have its partitioner and key schema: "+misplacedRemedy)
 	}
@@ -105,8 +110,8 @@ func (t *ownedTask) noteFingerprint(spec *storeSpec) (changed bool) {
 		return false
 	}
 	t.fingerprints = append(t.fingerprints, prefix+fingerprint)
-	return !slices.Contains(t.before.steps, prefix+fingerprint) &&
-		slices.ContainsFunc(t.before.steps, func(field string) bool { return strings.HasPrefix(field, prefix) })
+	return !slices.Contains(t.before.fields, prefix+fingerprint) &&
+		slices.ContainsFunc(t.before.fields, func(field string) bool { return strings.HasPrefix(field, prefix) })
 }
 
 // checkLaterKeys keeps a task from repartitioning by other bytes while the next one is restoring. Those records would stay in the wrong
@@ -137,6 +142,7 @@ func (s *session) checkKeys(t *ownedTask, state *state) error {
 			found++
 		}
 		if t.isMisplaced([]byte(key)) {
+			t.hasMisplaced = true
 			s.app.noteMisplaced(spec.name)
 		}
 		if changed || found > 0 && found+orphaned >= keysToCheck {

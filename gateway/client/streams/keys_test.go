@@ -24,7 +24,7 @@ func (w world) publishKeys(topic string, keys int, value []byte, partitioner cli
 	}
 }
 
-func TestJoinReportsAnotherPartitionerOnAnySideAndItsRemedyWorks(t *testing.T) {
+func TestJoinFailsIfItsSidesDisagreeOnAPartitionAndItsRemedyWorks(t *testing.T) {
 	for name, by := range map[string][2]client.Partitioner{
 		"stream": {byCRC, client.ByKey}, "table": {client.ByKey, byCRC}, "both": {byCRC, byCRC},
 	} {
@@ -36,15 +36,40 @@ func TestJoinReportsAnotherPartitionerOnAnySideAndItsRemedyWorks(t *testing.T) {
 				direct, moved := streams.NewTopology("app"), streams.NewTopology("app")
 				joinOf(textsOf(direct, "orders"), streams.TableFrom(direct, "users", textTopic("users")))
 				joinOf(textsOf(moved, "orders").Repartition("orders"), streams.RepartitionedTableFrom(moved, "users", textTopic("users")))
-				w.run(direct)
-				w.wantLogged("RepartitionedTableFrom", map[string]int{"stream": 1, "table": 1, "both": 2}[name])
-				w.wantFailure(moved, "reset the application", watermarks)
+				if name == "both" {
+					w.run(direct)
+					w.wantRecords("out", 40)
+					w.wantFailure(moved, "reset the application")
+				} else {
+					w.wantFailure(direct, "disagree on the partition of a key")
+					w.wantRecords("out", 0)
+				}
 				w.must(streams.Reset(w.Context(), w.Client, moved))
 				w.recreate("out")
-				_, stop := w.start(moved, watermarks)
-				time.Sleep(3 * time.Second)
+				_, stop := w.start(moved)
+				time.Sleep(idleWait)
 				w.must(stop())
 				w.wantValues("out", append(slices.Repeat([]string{"order alone"}, 10), slices.Repeat([]string{"order user"}, 30)...)...)
+			})
+		})
+	}
+}
+
+func TestJoinFailsIfOnlyOneSideIsRepartitionedOrComesLater(t *testing.T) {
+	for name, orders := range map[string]func(textStream) textStream{
+		"later":         func(s textStream) textStream { return s },
+		"repartitioned": func(s textStream) textStream { return s.Repartition("orders") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, []string{"orders", "users", "out"}, func(w world) {
+				topology := streams.NewTopology("app")
+				joinOf(orders(textsOf(topology, "orders")), streams.TableFrom(topology, "users", textTopic("users")))
+				w.publishKeys("users", 40, []byte("user"), byCRC)
+				_, stop := w.start(topology)
+				time.Sleep(idleWait)
+				w.publishKeys("orders", 40, []byte("order"), client.ByKey)
+				time.Sleep(idleWait)
+				wantErrorWith(w.T, stop(), "disagree on the partition of a key")
 			})
 		})
 	}

@@ -19,10 +19,8 @@ type lane struct {
 // first returns the stamp of the lane's next record or mark. A watermark of -1 waits for nothing.
 func (l lane) first(t *ownedTask) (_ stamp, found bool) {
 	switch {
-	case l.channel == nil && l.in.time > max(t.now.UnixMilli(), t.streamTime)+plausibleLead.Milliseconds():
-		return stamp{watermark: -1, seen: l.in.seen}, l.in.loaded
 	case l.channel == nil:
-		return stamp{watermark: l.in.time, seen: l.in.seen}, l.in.loaded
+		return t.stampOfRecord(l.in.time, l.in.seen, t.now), l.in.loaded
 	case len(l.channel.queue) == 0:
 		return stamp{}, false
 	}
@@ -130,16 +128,6 @@ func (t *ownedTask) receiveAny(reader clientinternal.PartitionReader) (received 
 		}
 	}
 	return received
-}
-
-// reach advances the watermark to an input's next record or mark, and reports whether all that is due by then is done.
-func (t *ownedTask) reach(in *input) bool {
-	s, _ := lane{in, in.chosen}.first(t)
-	t.seen, t.goal = max(t.seen, s.seen), max(t.goal, s.watermark)
-	if t.goal > t.streamTime {
-		t.settle()
-	}
-	return !t.unsettled && t.err == nil
 }
 
 func (in *input) processChosen(t *ownedTask) {

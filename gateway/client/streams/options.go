@@ -53,6 +53,14 @@ func configure(opts []Option) config {
 	return c
 }
 
+// adaptTo returns the config with which a topology runs.
+func (c config) adaptTo(t *Topology) config {
+	if t.needsWatermarks && !c.watermarks {
+		c.watermarks, c.idleTimeout, c.maxIdle = true, max(c.idleTimeout, c.maxIdle), 0
+	}
+	return c
+}
+
 func (c *config) checkDeadLetters(t *Topology) error {
 	if t.hasSource(c.deadLetters) {
 		return fmt.Errorf("%w: DeadLetters: topic %s is an input, so a record would fail again and again: choose another topic",
@@ -98,8 +106,10 @@ func ProcessingTimeout(d time.Duration) Option { return func(c *config) { c.proc
 
 // Watermarks makes results independent of the number and the speed of instances. Event time is carried through repartition topics, and a
 // record waits until all partitions before its task have passed its time. A partition without records or lag is waited for until
-// idleTimeout, 5 s by default; what it gets afterwards may be late. All instances must set the option, and none may be of release 0.3.0,
-// which would read watermarks as records.
+// idleTimeout, 5 s by default; what it gets afterwards may be late.
+//
+// A topology in which a repartition topic feeds a window, a join or a Processor with timers always has watermarks, and needs the option
+// only for another timeout. For other topologies, all instances must set it.
 func Watermarks(idleTimeout time.Duration) Option {
 	return func(c *config) { c.watermarks, c.idleTimeout = true, idleTimeout }
 }
@@ -109,7 +119,7 @@ func AtLeastOnce() Option { return func(c *config) { c.atLeastOnce = true } }
 
 // MaxIdle sets how long a task with several inputs waits for one that has no records, before it goes on with the others (Kafka's
 // max.task.idle.ms). By default it waits only for records that the cluster is known to have, and those that this instance has yet to
-// repartition.
+// repartition. In a topology that always has watermarks, it can only raise their idle timeout.
 func MaxIdle(d time.Duration) Option { return func(c *config) { c.maxIdle = d } }
 
 // CloseAfterSilence lets the stream time of a task advance with the machine's clock once it has had no records for this long, and no lag.

@@ -36,14 +36,14 @@ func TestRepartitioningWaitsForTasksThatRestore(t *testing.T) {
 	inWorld(t, []string{"lines"}, func(w world) {
 		topology := topologyOf("app", func(in textStream) {
 			streams.Count(in, "all")
-			streams.CountWindows(byValue(in, "moved"), "n", streams.Tumbling(time.Second))
+			streams.CountWindows(byValue(in, "moved"), "n", streams.Tumbling(time.Second).Grace(0))
 		})
 		w.run(topology)
 		delaysRestoring := w.beginWith(client.Message{Topic: "app-all-changelog", Key: []byte("k")})
 		w.publishBacklog("lines", 100, 1)
 		app, stop := w.start(topology)
 		w.must(delaysRestoring.Abort(w.Context()))
-		time.Sleep(time.Second)
+		time.Sleep(idleWait)
 		w.must(stop())
 		w.wantEvents(app, streams.EventProcessed, "app-moved-repartition", 100)
 		w.wantEvents(app, streams.EventLate, "n", 0)
@@ -69,7 +69,7 @@ func TestJoinWaitsForRecordsThatTheInstanceHasYetToRepartition(t *testing.T) {
 					few := byValue(textsOf(topology, "few"), "right")
 					streams.JoinStreams(move(slowly(textsOf(topology, "many"))), few, "j", streams.Within(0, 0), joinTexts).To(outTopic)
 					app, stop := w.start(topology, opts...)
-					time.Sleep(5 * time.Second)
+					time.Sleep(idleWait)
 					w.must(stop())
 					w.wantRecords("out", 100)
 					w.wantEvents(app, streams.EventLate, "j", 0)
@@ -77,6 +77,22 @@ func TestJoinWaitsForRecordsThatTheInstanceHasYetToRepartition(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestMergeWaitsForRecordsThatTheInstanceHasYetToRepartition(t *testing.T) {
+	inWorld(t, []string{"many", "few", "out"}, func(w world) {
+		w.publishBacklog("many", 1000, 1)
+		w.publishBacklog("few", 1000, 10)
+		topology := streams.NewTopology("app")
+		spread(slowly(textsOf(topology, "many")), "left", 1).Merge(spread(textsOf(topology, "few"), "right", 1)).To(outTopic)
+		_, stop := w.start(topology)
+		time.Sleep(3 * time.Second)
+		w.must(stop())
+		w.wantRecords("out", 1100)
+		if !slices.IsSortedFunc(w.read("out"), func(a, b client.Message) int { return a.Time.Compare(b.Time) }) {
+			w.Error("got results out of order, want them in the order of their times")
+		}
+	})
 }
 
 func TestTaskDoesNotWaitForWhatItRepartitionsToItself(t *testing.T) {
@@ -88,7 +104,7 @@ func TestTaskDoesNotWaitForWhatItRepartitionsToItself(t *testing.T) {
 }
 
 func finalConcat(s textStream) {
-	streams.ReduceWindows(s, "w", streams.Tumbling(time.Second).Final(), concat).To(windowsOut)
+	streams.ReduceWindows(s, "w", streams.Tumbling(time.Second).Grace(0).Final(), concat).To(windowsOut)
 }
 
 func (w world) publishAt(topic, key, value string, millis int64) {
@@ -148,7 +164,7 @@ func TestSilenceFollowsTheBacklogBeforeARepartitioning(t *testing.T) {
 				_, stop := w.start(topologyOf("app", func(in textStream) {
 					in.ForEach(func(context.Context, textRecord) error { time.Sleep(10 * time.Millisecond); return nil })
 					finalConcat(in.Filter(func(_, v string) bool { return v != "" }).Repartition("moved"))
-				}), streams.CloseAfterSilence(time.Second))
+				}), watermarks, streams.CloseAfterSilence(time.Second))
 				time.Sleep(3 * time.Second)
 				w.wantValues("out", test.during...)
 				time.Sleep(5 * time.Second)

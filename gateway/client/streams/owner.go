@@ -19,23 +19,23 @@ func errForeignTopic(topic, owner string) error {
 var signedBy = regexp.MustCompile(`^format \d+, .* in (\S+), \d+ partitions$`)
 
 // checkSigner rejects the header of a changelog that another application has written.
-func (t *Topology) checkSigner(topic string, header []byte) error {
-	if match := signedBy.FindStringSubmatch(signatureIn(header)); match != nil && match[1] != t.name {
+func checkSigner(application, topic string, header []byte) error {
+	if match := signedBy.FindStringSubmatch(signatureIn(header)); match != nil && match[1] != application {
 		return errForeignTopic(topic, match[1])
 	}
 	return nil
 }
 
 // checkOwner rejects an internal topic that is known to be another application's.
-func (t *Topology) checkOwner(ctx context.Context, c client.Client, topic string) error {
+func checkOwner(ctx context.Context, c client.Client, application, topic string) error {
 	var others []string
 	for at := range strings.LastIndex(topic, "-") {
-		if topic[at] == '-' && topic[:at] != t.name {
+		if topic[at] == '-' && topic[:at] != application {
 			others = append(others, topic[:at])
 		}
 	}
 	if others != nil && strings.HasSuffix(topic, changelogSuffix) {
-		return t.checkHeaders(ctx, c, topic)
+		return checkHeaders(ctx, c, application, topic)
 	}
 	for _, other := range others {
 		group, _ := c.Admin().Group(ctx, other) // most don't exist, or may not be described
@@ -49,7 +49,7 @@ func (t *Topology) checkOwner(ctx context.Context, c client.Client, topic string
 }
 
 // checkHeaders reads a changelog until it has seen the header of each partition.
-func (t *Topology) checkHeaders(ctx context.Context, c client.Client, topic string) error {
+func checkHeaders(ctx context.Context, c client.Client, application, topic string) error {
 	info, err := c.Admin().Topic(ctx, topic)
 	if errors.Is(err, client.ErrUnknownTopic) {
 		return nil
@@ -65,7 +65,7 @@ func (t *Topology) checkHeaders(ctx context.Context, c client.Client, topic stri
 			continue
 		}
 		seen[m.Partition] = true
-		if err := t.checkSigner(topic, m.Value); err != nil || len(seen) == len(info.Partitions) {
+		if err := checkSigner(application, topic, m.Value); err != nil || len(seen) == len(info.Partitions) {
 			return err
 		}
 	}

@@ -42,10 +42,11 @@ func Process[K, V, S, W any](s Stream[K, V], name string, p Processor[K, V, S, W
 	if p.OnRecord == nil {
 		s.topology.reject("the Processor of step %s needs OnRecord", name)
 	}
-	stored := newKeyValues(s.topology.addStore(name, "processor", s.source), s.keys, p.State)
+	stored := newKeyValues(s.topology.addStore(name, processorKind, s.source), s.keys, p.State)
 	out := derive[W](s, "processor "+name, nil)
 	out.moved = true
 	stored.spec.hold, stored.spec.isEmpty = s.hold, p.State == nil && p.OnTimer == nil
+	s.topology.noteKeyedStep(out.node, stored.spec, p.OnTimer != nil)
 	contextOf := func(t *task) *Context[K, S, W] { return &Context[K, S, W]{t, stored, out.next, p.OnTimer != nil} }
 	s.each(func(t *task, r record[K, V]) {
 		if _, ok := stateKey(t, &stored.keys, &r); ok {

@@ -7,7 +7,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -219,9 +218,6 @@ func OpenWindows[K, V any](ctx context.Context, in Instance, table WindowTable[K
 	return results, nil
 }
 
-// addressSeparator is between the application's name and the instance's address, in the client id of its group member.
-const addressSeparator = "@"
-
 // Partitioned is a Table that has state, or a WindowTable, with keys K.
 type Partitioned[K any] interface {
 	locate(ctx context.Context, key K) (*storeSpec, []byte, error)
@@ -261,7 +257,7 @@ func Locate[K any](ctx context.Context, a *App, table Partitioned[K], key K) (ad
 		if !slices.Contains(m.Assigned, tp) {
 			continue
 		}
-		address, found := strings.CutPrefix(m.ClientID, a.topology.name+addressSeparator)
+		address, found := a.topology.addressOf(m)
 		if !found {
 			return "", fmt.Errorf("the instance that has %v has no address: run it with the option Address", tp)
 		}

@@ -60,8 +60,8 @@ func TestAllReadsSeveralPagesAndStopsWhenAsked(t *testing.T) {
 
 func TestOpenWindowsAreThoseOfTheKeyThatHaveNotClosed(t *testing.T) {
 	for w, want := range map[streams.Windows]string{
-		streams.Tumbling(10 * milli): "[10,20]=q@12 [20,30]=st@24 ",
-		streams.Sessions(2 * milli):  "[12,12]=q@12 [22,24]=st@24 ",
+		streams.Tumbling(10 * milli).Grace(0): "[10,20]=q@12 [20,30]=st@24 ",
+		streams.Sessions(2 * milli).Grace(0):  "[12,12]=q@12 [22,24]=st@24 ",
 	} {
 		var table streams.WindowTable[string, string]
 		d := drive(t, func(t *streams.Topology) {

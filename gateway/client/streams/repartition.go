@@ -15,10 +15,17 @@ import (
 // deleted or no longer read. The task's last commit names those topics, also one of which the group has no offsets, or has lost them.
 func (s *session) checkRepartitionTopics(t *ownedTask) error {
 	if s.groupOffsets == nil {
+		if err := s.loadGroupOffsets(); err != nil {
+			return err
+		}
 		if err := s.checkGroup(); err != nil {
 			return err
 		}
 	}
+	return s.checkRoute(t)
+}
+
+func (s *session) checkRoute(t *ownedTask) error {
 	for _, field := range t.before.route {
 		if slices.Contains(t.route, field) || s.checkedRoute[field] {
 			continue
@@ -33,12 +40,9 @@ func (s *session) checkRepartitionTopics(t *ownedTask) error {
 
 // checkGroup finds repartition topics whose inputs have left the topology, too, and those that another application has had first.
 func (s *session) checkGroup() error {
-	if err := s.loadGroupOffsets(); err != nil {
-		return err
-	}
 	for _, in := range s.topology.sources {
 		if in.feeder != nil && s.groupOffsets[in.topic] == nil {
-			if err := s.topology.checkOwner(s.base, s.app.client, in.topic); err != nil {
+			if err := checkOwner(s.base, s.app.client, s.topology.name, in.topic); err != nil {
 				return err
 			}
 		}
@@ -62,6 +66,11 @@ func (s *session) loadGroupOffsets() error {
 	if err != nil {
 		return sendError{err}
 	}
+	s.setGroupOffsets(group)
+	return nil
+}
+
+func (s *session) setGroupOffsets(group client.GroupInfo) {
 	s.groupOffsets = map[string]map[int32]int64{}
 	for tp, offset := range group.Committed {
 		if s.groupOffsets[tp.Topic] == nil {
@@ -69,7 +78,6 @@ func (s *session) loadGroupOffsets() error {
 		}
 		s.groupOffsets[tp.Topic][tp.Partition] = offset
 	}
-	return nil
 }
 
 func (s *session) checkFormerRoute(field string) error {
@@ -138,6 +146,8 @@ func (s *session) rejectLoss(step, problem, remedy string) error {
 	if !slices.Contains(s.discarded, step) {
 		return fmt.Errorf("%s: %s, or give the records up with the option DiscardRepartitioned(%q)", problem, remedy, step)
 	}
-	s.lossLog.Warn("records are given up because of DiscardRepartitioned: "+problem, "step", step)
+	if s.isChecked {
+		s.lossLog.Warn("records are given up because of DiscardRepartitioned: "+problem, "step", step)
+	}
 	return nil
 }

@@ -170,8 +170,7 @@ func (c *logCopy) advance() (progressed bool, _ error) {
 			}
 			return false, sendError{fmt.Errorf("%v does not have offset %d, so its local state is discarded", c.partitionOf(at), at.next)}
 		case got.Reset && c.spec.source != nil:
-			c.session.lossLog.Warn("the start of a changelog was deleted, so its state may lack keys: reset the application to rebuild it",
-				"step", c.spec.name, "partition", at.partition)
+			return false, errLostState(c.spec, at.partition)
 		}
 		isFresh := c.spec.source == nil && got.Next == got.End && got.At.Sub(at.asOf) >= refreshEvery
 		if got.Next == at.next && !isFresh {

@@ -3,7 +3,6 @@ package streams
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -41,6 +40,13 @@ type session struct {
 	checkedRoute map[string]bool
 	// processed has the committed offsets of repartition topics that are not deleted yet.
 	processed map[client.TopicPartition]int64
+	// isChecked is set after the preflight, which has found stillFed, and may have read stateOffsets.
+	isChecked    bool
+	stillFed     map[*storeSpec]bool
+	stateOffsets map[string][]string
+	// rivals are the members with another topology, as of sawMembers.
+	rivals                   rivals
+	sawMembers, loggedRivals time.Time
 	// delays caches the results of lookUpDelays.
 	delays map[string]delaySupport
 	// These are the times at which periodic work was last done.
@@ -62,7 +68,8 @@ const (
 
 func newSession(a *App, parts []*part, e *environment) *session {
 	s := &session{environment: e, app: a, parts: parts, rebalances: make(chan rebalance, 16), over: make(chan struct{}),
-		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}, checkedRoute: map[string]bool{}}
+		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}, checkedRoute: map[string]bool{},
+		stillFed: map[*storeSpec]bool{}}
 	s.delays, e.findDelays = map[string]delaySupport{}, s.lookUpDelays
 	e.send, e.now = s.sendAndFollow, time.Now()
 	e.isOverdue, s.leave = s.turnIsOver, sync.OnceFunc(s.abortAndLeave)
@@ -74,7 +81,7 @@ func (s *session) run(transactionalID string, interrupt context.CancelCauseFunc)
 	if s.layout, err = s.app.prepareTopics(s.base, s.parts); err != nil {
 		return err
 	}
-	if err := s.checkWatermarks(); err != nil {
+	if err := s.awaitTurn(); err != nil {
 		return err
 	}
 	if s.reader, err = clientinternal.NewPartitionReader(s.app.client); err != nil {
@@ -117,12 +124,8 @@ func (s *session) join() (err error) {
 	for _, p := range s.parts {
 		sets = append(sets, p.topics())
 	}
-	name := "" // that of the client
-	if s.address != "" {
-		name = s.topology.name + addressSeparator + s.address
-	}
 	s.member, err = clientinternal.Join(s.base, s.app.client, s.topology.name, slices.Concat(sets...),
-		clientinternal.CopartitionedSets(sets...), client.SessionTimeout(s.sessionTimeout), clientinternal.MemberName(name),
+		clientinternal.CopartitionedSets(sets...), client.SessionTimeout(s.sessionTimeout), clientinternal.MemberName(s.memberName()),
 		client.OnAssigned(func(_ context.Context, assigned []client.TopicPartition) { notify(rebalance{assigned: assigned}) }),
 		client.OnRevoked(func(_ context.Context, revoked []client.TopicPartition) {
 			done := make(chan struct{})
@@ -137,6 +140,7 @@ func (s *session) join() (err error) {
 
 func (s *session) end() {
 	s.app.setTasks(nil)
+	s.app.setWaitsFor("")
 	for _, t := range s.tasks {
 		s.release(t)
 	}
@@ -183,6 +187,9 @@ func (s *session) work() (busy bool, err error) {
 	ticks := s.now.Sub(s.ticked) >= tick
 	if ticks {
 		s.ticked = s.now
+		if err := s.checkMembers(); err != nil {
+			return false, err
+		}
 		if err := s.startWaiting(); err != nil {
 			return false, err
 		}
@@ -207,6 +214,9 @@ func (s *session) work() (busy bool, err error) {
 			return false, err
 		}
 	}
+	if s.hasGaps() {
+		return false, s.skipGaps()
+	}
 	if ticks {
 		s.showProgress()
 	}
@@ -229,14 +239,14 @@ func (s *session) showProgress() {
 	}
 	var tasks []TaskStatus
 	for _, t := range s.tasks {
-		status := t.status()
-		if tasks = append(tasks, status); logs && t.phase == waiting {
+		status := t.status(s.rivals)
+		if tasks = append(tasks, status); logs && t.phase == waiting && s.rivals.names == nil {
 			s.logWait(t)
 		} else if logs && t.phase == restoring {
 			s.log.Info("a task restores its state", "topics", status.Topics, "partition", t.partition, "offsets_left", status.ToRestore)
 		} else if logs && t.blocker.in != nil && s.now.Sub(t.blockedSince) > longWait+2*s.idleTimeout {
 			t.blockedSince = s.now
-			s.lossLog.Warn("a task holds records back: check that all instances run, and have the option Watermarks", "topics",
+			s.lossLog.Warn("a task holds records back: check that all instances run, and have the option Watermarks if one has", "topics",
 				status.Topics, "partition", t.partition, "waits_for", status.WaitsFor)
 		}
 	}
@@ -269,19 +279,17 @@ func (s *session) maintain() error {
 		return err
 	}
 	s.trim(s.base)
-	var fixed []clientinternal.TopicDetails
+	var fixed []string
 	for _, c := range s.globalCopies {
-		fixed = append(fixed, c.topic)
+		fixed = append(fixed, c.topic.Name)
 	}
 	for _, in := range s.topology.sources {
-		if s.watermarks && in.feeder != nil { // each of its partitions needs a channel
-			fixed = append(fixed, s.topics[in.feeder.topic])
+		if s.watermarks && in.feeder != nil { // this instance may be the one that assigns its new partitions
+			fixed = append(fixed, in.feeder.topic)
 		}
 	}
-	for _, topic := range fixed {
-		if now, err := s.app.client.Admin().Topic(s.base, topic.Name); err == nil && len(now.Partitions) != len(topic.Partitions) {
-			return sendError{fmt.Errorf("topic %s has got more partitions", topic.Name)}
-		}
+	if err := s.checkPartitions(fixed); err != nil {
+		return err
 	}
 	return s.clearUnowned()
 }

@@ -83,16 +83,20 @@ type state struct {
 // openState returns the state in a store that is restored.
 func openState(t *task, spec *storeSpec, store Store) (*state, error) {
 	s := &state{task: t, spec: spec, store: store, clocks: [2]int64{-1, -1},
-		signature: fmt.Sprintf("format 1, %s of %s in %s, %d partitions", spec.kind, spec.name, t.topology.name, t.partitions),
-		first:     [2]string{byEventTime.key(0, ""), secondIndex.key(0, "")}}
+		first: [2]string{byEventTime.key(0, ""), secondIndex.key(0, "")}}
+	plain := fmt.Sprintf("%s of %s in %s, %d partitions", spec.kind, spec.name, t.topology.name, t.partitions)
+	s.signature = "format 1, " + plain
+	if spec.isRepartitioned {
+		s.signature = "format 1, repartitioned " + plain
+	}
 	header, err := store.Get(tagHeader)
 	if s.isNew = header == nil; s.isNew || err != nil {
 		return s, err
 	}
-	if err := t.topology.checkSigner(spec.topic, header); err != nil {
+	if err := checkSigner(t.topology.name, spec.topic, header); err != nil {
 		return nil, err
 	}
-	if found := signatureIn(header); found != s.signature {
+	if found := signatureIn(header); found != s.signature && found != "format 1, "+plain {
 		return nil, fmt.Errorf("topic %s has the state of another step: got %q, want %q; rename the step, or reset the application",
 			spec.topic, found, s.signature)
 	}

@@ -15,6 +15,8 @@ const (
 	EventLate   = "late"
 	EventNull   = "null"
 	EventFailed = "failed"
+	// EventUnmatched counts the records for which an inner join has no result, as they have found no partner.
+	EventUnmatched = "unmatched"
 	// EventMisplaced counts records whose producer has chosen the partition otherwise than by murmur2 of the key.
 	EventMisplaced = "misplaced"
 	// EventLost counts the offsets of each input topic that retention has deleted before they were processed.
@@ -33,8 +35,12 @@ type Event struct{ Name, Step string }
 
 // Status describes an instance as it was a moment ago.
 type Status struct {
-	Tasks  []TaskStatus
-	Counts map[Event]int64
+	// Ready is set while Run runs, once it has checked the topology against the application's state. It suits a readiness probe.
+	Ready bool
+	// WaitsFor describes what keeps the instance from starting tasks, such as instances of another topology, or is empty.
+	WaitsFor string
+	Tasks    []TaskStatus
+	Counts   map[Event]int64
 }
 
 // TaskStatus describes a task, which processes one partition of each of its topics.
@@ -56,7 +62,9 @@ type TaskStatus struct {
 func (a *App) Status() Status {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
-	return Status{Tasks: slices.Clone(a.status.Tasks), Counts: maps.Clone(a.status.Counts)}
+	status := a.status
+	status.Tasks, status.Counts = slices.Clone(status.Tasks), maps.Clone(status.Counts)
+	return status
 }
 
 // report takes over counts, and clears them.
@@ -83,13 +91,25 @@ func (a *App) noteMisplaced(step string) {
 	a.misplaced[step] = true
 }
 
+func (a *App) setReady(ready bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.status.Ready = ready
+}
+
+func (a *App) setWaitsFor(what string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.status.WaitsFor = what
+}
+
 func (a *App) setTasks(tasks []TaskStatus) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.status.Tasks = tasks
 }
 
-func (t *ownedTask) status() TaskStatus {
+func (t *ownedTask) status(others rivals) TaskStatus {
 	status := TaskStatus{Topics: t.part.topics(), Partition: t.partition, Running: t.phase == running}
 	for _, c := range t.copies {
 		status.ToRestore += c.remaining()
@@ -98,10 +118,14 @@ func (t *ownedTask) status() TaskStatus {
 		status.Lag, status.LagUnknown = status.Lag+max(in.end-in.position(), 0), status.LagUnknown || in.end < 0
 	}
 	switch {
+	case t.phase == waiting && others.names != nil:
+		status.WaitsFor = others.String()
 	case t.phase == waiting:
 		status.WaitsFor = "a transaction of its previous owner"
 	case t.phase == restoring:
 		status.WaitsFor = "its state and global tables"
+	case slices.ContainsFunc(t.inputs, func(in *input) bool { return in.gapEnd > 0 }):
+		status.WaitsFor = "the instance's other tasks to run, so that it can report deleted input"
 	case t.blocker.in != nil:
 		status.WaitsFor = t.blocker.String()
 	}

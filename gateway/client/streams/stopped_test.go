@@ -3,6 +3,7 @@ package streams_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -40,14 +41,19 @@ type deployment struct {
 	storage      streams.Storage
 	opts         []streams.Option
 	rounds       int64
+	// untimed leaves out the steps that need watermarks.
+	untimed bool
 }
 
 func (d *deployment) topology() *streams.Topology {
 	return topologyOf("app", func(in textStream) {
 		words := streams.Rekey(in, d.rekey, d.keys, func(_, word string) string { return word })
 		streams.Count(words, "n").To(countsTopic)
+		if d.untimed {
+			return
+		}
 		digest(words.WithValues(d.values), "w", d.windows)
-		streams.CountWindows(words, "s", streams.Sessions(1e4*time.Hour))
+		streams.CountWindows(words, "s", streams.Sessions(1e4*time.Hour).Grace(0))
 		streams.JoinStreams(words, words, "j", streams.Within(0, time.Hour), joinTexts)
 		streams.Process(words, "p", echo)
 		d.more(words)
@@ -64,7 +70,7 @@ func (d *deployment) publishRound() {
 func (d *deployment) runRound() error {
 	d.publishRound()
 	_, stop := d.start(d.topology(), append(d.opts, streams.WithStorage(d.storage))...)
-	time.Sleep(2 * time.Second)
+	time.Sleep(idleWait)
 	return stop()
 }
 
@@ -117,23 +123,24 @@ func (d *deployment) commitAsEarlierRelease() {
 		tp := client.TopicPartition{Topic: topics[n/4], Partition: n % 4}
 		offsets, err := tool.Committed(d.Context(), tp)
 		d.must(err)
-		offsets[tp] = clientinternal.Offset{Offset: offsets[tp].Offset, Metadata: fingerprints.ReplaceAllString(offsets[tp].Metadata, "")}
+		offsets[tp] = clientinternal.Offset{Offset: offsets[tp].Offset, Metadata: laterFields.ReplaceAllString(offsets[tp].Metadata, "")}
 		d.must(tool.Commit(d.Context(), offsets))
 	}
 	d.must(tool.Leave())
 }
 
-var fingerprints = regexp.MustCompile(` \w+:\w+`)
+var laterFields = regexp.MustCompile(` (\w+:|[/~@])\w*`)
 
 func (d *deployment) grow(topic string) { d.must(d.Admin().AddPartitions(d.Context(), topic, 6)) }
 
 const otherKeys = "use the former Serde and schema for its keys"
 
-// changesWhileStopped continue with exact counts, unless they name an error or a warning. That a cluster keeps the offsets of a stopped
-// application, and forgets its transactional ids, is in test/streams.
+// changesWhileStopped continue with exact counts, unless they name an error, a warning, or that they lose input. That a cluster keeps the
+// offsets of a stopped application, and forgets its transactional ids, is in test/streams.
 var changesWhileStopped = map[string]struct {
 	change       func(*deployment)
 	fails, warns string
+	loses        bool
 }{
 	"a year passes":             {change: func(*deployment) { time.Sleep(365 * 24 * time.Hour) }},
 	"an upgrade":                {change: (*deployment).commitAsEarlierRelease},
@@ -155,7 +162,7 @@ var changesWhileStopped = map[string]struct {
 	"value schema": {change: func(d *deployment) { d.values = withSchemaID("2") }},
 	"value Serde":  {change: func(d *deployment) { d.values = serde.JSON[string]() }, fails: "if its type has changed"},
 
-	"partitions of the input":        {change: func(d *deployment) { d.grow("lines") }, fails: "keys have moved"},
+	"partitions of the input":        {change: func(d *deployment) { d.grow("lines") }},
 	"partitions of a changelog":      {change: func(d *deployment) { d.grow("app-n-changelog") }, fails: "keys have moved"},
 	"partitions of a repartitioning": {change: func(d *deployment) { d.grow("app-moved-repartition") }, fails: "keys have moved"},
 	"partitions of the output":       {change: func(d *deployment) { d.grow("counts") }},
@@ -166,9 +173,9 @@ var changesWhileStopped = map[string]struct {
 		fails: "would count twice"},
 
 	"retention of processed input":   {change: func(d *deployment) { d.expire("lines") }},
-	"retention of unprocessed input": {change: func(d *deployment) { d.publishRound(); d.expire("lines") }, warns: "the next offset"},
+	"retention of unprocessed input": {change: func(d *deployment) { d.publishRound(); d.expire("lines") }, loses: true},
 	"retention of held records": {change: func(d *deployment) { d.holdBack(); d.expire("app-moved-repartition") },
-		warns: "the next offset"},
+		loses: true},
 	"retention of a changelog": {change: func(d *deployment) { d.expire("app-n-changelog"); d.storage = nil }, fails: "is lost"},
 	"retention of a part of it": {change: func(d *deployment) {
 		before, err := d.Admin().Offsets(d.Context(), "app-w-changelog", client.Latest())
@@ -176,13 +183,13 @@ var changesWhileStopped = map[string]struct {
 		tp := client.TopicPartition{Topic: "app-w-changelog", Partition: client.ByKey(&client.Message{Key: []byte("1word0")}, 4)}
 		d.expireBefore(tp, before[tp.Partition])
 		d.storage = nil
-	}, warns: "its state may lack keys"},
+	}, fails: "is lost"},
 
-	"window size":   {change: func(d *deployment) { d.windows = streams.Tumbling(time.Minute) }, fails: "the state of another step"},
+	"window size":   {change: func(d *deployment) { d.windows = streams.Tumbling(time.Minute).Grace(0) }, fails: "the state of another step"},
 	"grace period":  {change: func(d *deployment) { d.windows = d.windows.Grace(time.Minute) }},
 	"new step":      {change: func(d *deployment) { d.more = func(s textStream) { streams.Count(s, "new") } }, warns: "without state"},
 	"removed step":  {change: func(d *deployment) { d.more = func(textStream) {} }},
-	"renamed Rekey": {change: func(d *deployment) { d.rekey = "other" }, fails: "set the group's offsets"},
+	"renamed Rekey": {change: func(d *deployment) { d.rekey = "other" }},
 
 	"lost local state": {change: func(d *deployment) { d.storage = nil }},
 	"stale local state": {change: func(d *deployment) {
@@ -194,7 +201,7 @@ var changesWhileStopped = map[string]struct {
 	}},
 	"watermarks on":                     {change: func(d *deployment) { d.opts = []streams.Option{watermarks} }},
 	"watermarks on, with held records":  {change: func(d *deployment) { d.holdBack(); d.opts = []streams.Option{watermarks} }},
-	"watermarks off, with held records": {change: func(d *deployment) { d.holdBack(); d.opts = nil }},
+	"watermarks off, with held records": {change: func(d *deployment) { d.holdBack(); d.opts, d.untimed = nil, true }},
 	"at least once":                     {change: func(d *deployment) { d.opts = append(d.opts, streams.AtLeastOnce()) }},
 }
 
@@ -204,7 +211,7 @@ func TestApplicationContinuesOrNamesTheRemedyAfterAnyChangeWhileItIsStopped(t *t
 			t.Run(name+mode, func(t *testing.T) {
 				inWorld(t, []string{"lines", "counts"}, func(w world) {
 					d := &deployment{world: w, keys: withSchemaID("1"), values: withSchemaID("1"), rekey: "moved", opts: opts,
-						windows: streams.Tumbling(time.Hour), more: func(s textStream) { streams.ToTable(s, "t") },
+						windows: streams.Tumbling(time.Hour).Grace(0), more: func(s textStream) { streams.ToTable(s, "t") },
 						storage: streams.InMemory()}
 					w.must(d.runRound())
 					test.change(d)
@@ -216,6 +223,14 @@ func TestApplicationContinuesOrNamesTheRemedyAfterAnyChangeWhileItIsStopped(t *t
 						w.recreate("counts")
 						w.log.Reset()
 						err = d.runRound()
+					}
+					if test.loses {
+						if !errors.Is(err, client.ErrOffsetOutOfRange) {
+							w.Errorf("got %v, want ErrOffsetOutOfRange", err)
+						}
+						w.must(d.runRound())
+						w.wantLogged("level=WARN", 0)
+						return
 					}
 					w.must(err)
 					if test.warns == "" {

@@ -90,8 +90,9 @@ func read[K, V any](t *Topology, topic serde.Topic[K, V], from *source, eventTim
 	from.newDecoder = func() decoder {
 		return &topicDecoder[K, V]{topic: topic, source: from, eventTime: eventTime, next: next}
 	}
-	return Stream[K, V]{topology: t, source: t.addSource(from), node: t.addTopicNode(topic.Name, inputs...), next: next, keys: topic.Key,
-		values: topic.Value}
+	node := t.addTopicNode(topic.Name, inputs...)
+	t.nodes[node].source = from
+	return Stream[K, V]{topology: t, source: t.addSource(from), node: node, next: next, keys: topic.Key, values: topic.Value}
 }
 
 // WithValues returns the stream with a Serde for its values. Steps that store or repartition values need one after Map or a join.
@@ -202,8 +203,8 @@ func Rekey[K, V, L any](s Stream[K, V], name string, keys serde.Serde[L], key fu
 }
 
 // Repartition moves each record to the partition of its key, through the topic APPLICATION-NAME-repartition. That gets as many partitions
-// as the topics that the result is joined or merged with, or else as the stream's own. Records without a key are dropped, unless a left or
-// outer join follows.
+// as the topics that the result is joined or merged with. Otherwise it gets those of the state behind it or of the stream, and keeps them
+// when the stream's topic grows. Records without a key are dropped, unless a left or outer join follows.
 func (s Stream[K, V]) Repartition(name string) Stream[K, V] {
 	s.topology.claimName(name)
 	return s.repartition(name)
@@ -216,7 +217,7 @@ func (s Stream[K, V]) repartition(name string) Stream[K, V] {
 	out.hold = s.hold
 	s.each(func(t *task, r record[K, V]) {
 		if !t.dropsNullKey(name, r.noKey && !s.topology.nodes[out.node].keepsNullKeys) {
-			r.headers = t.stamped(r.headers)
+			r.headers = t.stamped(hideDueTimes(r.headers))
 			write(t, r)
 		}
 	})

@@ -69,7 +69,9 @@ func (kv *keyValues[K, V]) update(t *task, entry string, r record[K, V], next *r
 
 func newTable[K, V, A any](s Stream[K, V], name, kind string, values serde.Serde[A]) Table[K, A] {
 	kv := newKeyValues(s.topology.addStore(name, kind, s.source), s.keys, values)
-	return Table[K, A]{changes: derive(s, kind+" "+name, values), get: kv.get, keys: &kv.keys, stored: kv}
+	changes := derive(s, kind+" "+name, values)
+	s.topology.noteKeyedStep(changes.node, kv.spec, false)
+	return Table[K, A]{changes: changes, get: kv.get, keys: &kv.keys, stored: kv}
 }
 
 // TableFrom reads a topic as a table, in the order of its offsets. A null value deletes its key, and records without a key are dropped.
@@ -81,19 +83,20 @@ func TableFrom[K, V any](t *Topology, name string, topic serde.Topic[K, V]) Tabl
 }
 
 // RepartitionedTableFrom is TableFrom for a topic with another partitioner or number of partitions. Its records and tombstones move as
-// with Repartition. All records of a key must be in one partition of the topic.
+// with Repartition. It continues the state of a TableFrom with its name. If a key has records in two partitions, as after the topic has
+// grown, they are in the order of their times only with watermarks.
 func RepartitionedTableFrom[K, V any](t *Topology, name string, topic serde.Topic[K, V]) Table[K, V] {
 	moved := read(t, topic, &source{isTable: true}, nil).repartition(name)
 	moved.source.isTable = true
 	table := ToTable(moved, name)
-	table.stored.spec.kind = "repartitioned table"
+	table.stored.spec.isRepartitioned = true
 	return table
 }
 
 // ToTable is TableFrom for a stream.
 func ToTable[K, V any](s Stream[K, V], name string) Table[K, V] {
 	s.needPartitioned(name, true)
-	table := newTable(s, name, "table", s.values)
+	table := newTable(s, name, tableKind, s.values)
 	s.each(func(t *task, r record[K, V]) {
 		if key, ok := stateKey(t, &table.stored.keys, &r); ok {
 			table.stored.update(t, tagData+key, r, table.changes.next)

@@ -35,6 +35,9 @@ type environment struct {
 	isOverdue func() bool
 	overrun   *overrun
 	watchdog  watchdog
+	// suspicion is nil for a Driver. metGap is set once an input has stopped at deleted records.
+	suspicion *suspicion
+	metGap    bool
 }
 
 // task runs a part of the topology for one partition number.
@@ -62,6 +65,8 @@ type task struct {
 	unsettled bool
 	// changed is set if there is anything to commit.
 	changed bool
+	// hasMisplaced is set once it has met a key for which murmur2 chooses another partition.
+	hasMisplaced bool
 }
 
 func newTask(e *environment, p *part, partition, partitions int32) *task {

@@ -64,8 +64,8 @@ func failingSteps() map[string]func(*streams.Topology, textStream) {
 			streams.ToTable(in.WithValues(pickySerde(invalid)), "table").To(outTopic)
 		},
 		"sum":      func(_ *streams.Topology, in textStream) { streams.Aggregate(in, "sum", sum).To(outTopic) },
-		"windows":  windows("windows", streams.Tumbling(10*milli)),
-		"sessions": windows("sessions", streams.Sessions(10*milli)),
+		"windows":  windows("windows", streams.Tumbling(10*milli).Grace(0)),
+		"sessions": windows("sessions", streams.Sessions(10*milli).Grace(0)),
 		"left join": func(t *streams.Topology, in textStream) {
 			streams.LeftJoin(in, tableOf(t, "r"), joinTexts).To(outTopic)
 		},
@@ -126,7 +126,7 @@ func TestEachKindOfStepStopsOrSkipsOrWritesADeadLetter(t *testing.T) {
 func TestOnlyInvalidDataOfASerdeIsSkipped(t *testing.T) {
 	reading := func(err error) driven {
 		return drive(t, func(t *streams.Topology) {
-			streams.ReduceWindows(streams.From(t, pickyTopic("in", err)), "w", streams.Tumbling(10*milli), concat).To(windowsOut)
+			streams.ReduceWindows(streams.From(t, pickyTopic("in", err)), "w", streams.Tumbling(10*milli).Grace(0), concat).To(windowsOut)
 		}, streams.DeadLetters("dead"))
 	}
 	d := reading(errors.Join(serde.ErrInvalid, errBadValue))

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,28 +47,58 @@ func (a *App) prepareTopics(ctx context.Context, parts []*part) (*layout, error)
 		}
 		l.topics[name] = details
 	}
-	if err := l.countPartitions(parts); err != nil {
+	existing, err := a.countInternalPartitions(ctx, parts)
+	if err == nil {
+		err = l.countPartitions(parts, existing)
+	}
+	if err != nil {
 		return nil, err
 	}
 	for _, p := range parts {
-		internal := map[string]map[string]string{}
-		for _, s := range p.sources {
-			if s.feeder != nil {
-				internal[s.topic] = repartitionConfigs
+		for _, name := range p.internalTopics() {
+			configs := repartitionConfigs
+			if strings.HasSuffix(name, changelogSuffix) {
+				configs = changelogConfigs
 			}
-		}
-		for _, s := range p.stores {
-			internal[s.topic] = changelogConfigs
-		}
-		for _, name := range slices.Sorted(maps.Keys(internal)) {
-			details, err := a.internalTopic(ctx, name, client.TopicConfig{Partitions: l.partitions[p], Replicas: a.config.replicas,
-				Configs: internal[name]})
-			if l.topics[name] = details; err != nil {
+			if n := existing[name]; n > 0 && n != l.partitions[p] {
+				return nil, cmp.Or(checkOwner(ctx, a.client, a.topology.name, name), errOtherPartitions(p, name, n, l.partitions[p]))
+			}
+			if l.topics[name], err = a.internalTopic(ctx, name, l.partitions[p], configs); err != nil {
 				return nil, err
 			}
 		}
 	}
-	return l, nil
+	if name := a.topology.stateOffsetsTopic(); name != "" {
+		l.topics[name], err = a.internalTopic(ctx, name, 1, stateOffsetsConfigs)
+	}
+	return l, err
+}
+
+// grownRemedy keeps the state, since a new repartition topic gets its number of partitions, and so sends each key to where it is.
+const grownRemedy = "put Repartition before the steps with state, and use RepartitionedTableFrom instead of TableFrom; with the same " +
+	"names, the steps keep their state, so don't reset the application"
+
+func errOtherPartitions(p *part, topic string, got, want int32) error {
+	if inputs := p.inputs(); len(inputs) > 0 && got < want {
+		return fmt.Errorf("topic %s has %d partitions, but %s has %d, so keys have moved: %s", inputs[0].topic, want, topic, got, grownRemedy)
+	}
+	return fmt.Errorf("topic %s has %d partitions, want %d as the other topics of its tasks: keys have moved, so reset the application",
+		topic, got, want)
+}
+
+// countInternalPartitions returns the number of partitions of each internal topic that exists.
+func (a *App) countInternalPartitions(ctx context.Context, parts []*part) (map[string]int32, error) {
+	existing := map[string]int32{}
+	for _, p := range parts {
+		for _, name := range p.internalTopics() {
+			n, err := clientinternal.CountPartitions(ctx, a.client, name)
+			if err != nil && !errors.Is(err, client.ErrUnknownTopic) {
+				return nil, sendError{err}
+			}
+			existing[name] = int32(n)
+		}
+	}
+	return existing, nil
 }
 
 func (a *App) externalTopics() []string {
@@ -88,8 +119,9 @@ func (a *App) externalTopics() []string {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// countPartitions gives each part the partitions of its topics. One that has only repartition topics gets those of the part before it.
-func (l *layout) countPartitions(parts []*part) error {
+// countPartitions gives each part the partitions of its topics. One that reads only repartition topics keeps those that its internal
+// topics have, or else gets those of the part before it.
+func (l *layout) countPartitions(parts []*part, existing map[string]int32) error {
 	byRoot := map[*source]int32{}
 	for _, p := range parts {
 		var counts []string
@@ -102,7 +134,11 @@ func (l *layout) countPartitions(parts []*part) error {
 		}
 		if differ {
 			return fmt.Errorf("topics that are joined or merged must have the same number of partitions, but %s: call Repartition on the "+
-				"streams that differ from the others, or use a Global table", strings.Join(counts, ", "))
+				"streams that differ from the others, use RepartitionedTableFrom for such tables, or use a Global table",
+				strings.Join(counts, ", "))
+		}
+		for _, name := range p.internalTopics() {
+			byRoot[root] = cmp.Or(byRoot[root], existing[name])
 		}
 	}
 	for _, p := range parts {
@@ -115,7 +151,9 @@ func (l *layout) countPartitions(parts []*part) error {
 	return nil
 }
 
-func (a *App) internalTopic(ctx context.Context, name string, want client.TopicConfig) (clientinternal.TopicDetails, error) {
+func (a *App) internalTopic(ctx context.Context, name string, partitions int32, configs map[string]string) (clientinternal.TopicDetails,
+	error) {
+	want := client.TopicConfig{Partitions: partitions, Replicas: a.config.replicas, Configs: configs}
 	details, err := clientinternal.DescribeTopic(ctx, a.client, name)
 	if errors.Is(err, client.ErrUnknownTopic) {
 		if err = a.client.Admin().CreateTopic(ctx, name, want); errors.Is(err, client.ErrInvalidConfig) {
@@ -130,12 +168,8 @@ func (a *App) internalTopic(ctx context.Context, name string, want client.TopicC
 	if err != nil {
 		return details, sendError{err}
 	}
-	if got := len(details.Partitions); got != int(want.Partitions) {
-		if err := a.topology.checkOwner(ctx, a.client, name); err != nil {
-			return details, err
-		}
-		return details, fmt.Errorf("topic %s has %d partitions, want %d as the topics that it is derived from: keys have moved, so reset "+
-			"the application", name, got, want.Partitions)
+	if got := len(details.Partitions); got != int(partitions) && !strings.HasSuffix(name, stateOffsetsSuffix) {
+		return details, sendError{fmt.Errorf("topic %s was just created with %d partitions instead of %d", name, got, partitions)}
 	}
 	for _, config := range []string{"cleanup.policy", "message.timestamp.type"} {
 		if got, wanted := details.Configs[config], want.Configs[config]; got != "" && wanted != "" && got != wanted {
@@ -154,47 +188,4 @@ func (a *App) awaitTopic(ctx context.Context, name string) (clientinternal.Topic
 		}
 		time.Sleep(firstBackoff)
 	}
-}
-
-// Reset deletes the offsets, the changelogs and the repartition topics of an application, so that it begins anew at the start of its
-// inputs. All instances must have stopped. They discard their stores by themselves. Output topics stay, as do the topics of steps that the
-// topology no longer has. It is safe to repeat. It deletes nothing if one of the topics belongs to another application, or is
-// protected from deletion.
-func Reset(ctx context.Context, c client.Client, t *Topology) error {
-	parts, err := t.parts()
-	if err != nil {
-		return err
-	}
-	var internal []string
-	for _, p := range parts {
-		for _, s := range p.sources {
-			if s.feeder != nil {
-				internal = append(internal, s.topic)
-			}
-		}
-		for _, s := range p.stores {
-			internal = append(internal, s.topic)
-		}
-	}
-	for _, name := range internal {
-		if err := t.checkOwner(ctx, c, name); err != nil {
-			return fmt.Errorf("resetting %s: %w", t.name, err)
-		}
-		// With the offsets gone and a changelog left, the application would count its input twice.
-		if details, err := clientinternal.DescribeTopic(ctx, c, name); err == nil && details.Configs["deletion.protection"] == "true" {
-			return fmt.Errorf("resetting %s: topic %s is protected from deletion: set its config deletion.protection to false first",
-				t.name, name)
-		}
-	}
-	if err := c.Admin().DeleteGroup(ctx, t.name); errors.Is(err, client.ErrGroupNotEmpty) {
-		return fmt.Errorf("resetting %s: stop all its instances, and wait for the session timeout of killed ones: %w", t.name, err)
-	} else if err != nil && !errors.Is(err, client.ErrUnknownGroup) {
-		return fmt.Errorf("resetting %s: %w", t.name, err)
-	}
-	for _, name := range internal {
-		if err := c.Admin().DeleteTopic(ctx, name); err != nil && !errors.Is(err, client.ErrUnknownTopic) {
-			return fmt.Errorf("resetting %s: %w", t.name, err)
-		}
-	}
-	return nil
 }

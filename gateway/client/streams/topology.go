@@ -18,6 +18,8 @@ type Topology struct {
 	names   map[string]bool
 	nodes   []node
 	errs    []error
+	// needsWatermarks is set if a repartition topic feeds a step that goes by event time.
+	needsWatermarks bool
 }
 
 // source is a topic that tasks read.
@@ -34,6 +36,11 @@ type source struct {
 	newDecoder func() decoder
 	// joined leads to the source that stands for the part.
 	joined *source
+	// feeds has the steps, in any part, whose state its records change. partners are the sources whose keys meet its own in a step.
+	feeds    []*storeSpec
+	partners []*source
+	// isKeyed is set if a step of its own part goes by its keys, and isLookedUp if it feeds a table with which a stream is joined.
+	isKeyed, isLookedUp bool
 }
 
 func (s *source) root() *source {
@@ -59,6 +66,8 @@ type storeSpec struct {
 	source *source
 	// kind says how the state is to be read. Another one can't continue it.
 	kind string
+	// isRepartitioned is set for the table of a RepartitionedTableFrom.
+	isRepartitioned bool
 	// settle handles what has become due, such as windows that have closed. It may be nil.
 	settle func(*task, *state)
 	// resume looks at state that was restored, before any record. It may be nil.
@@ -76,11 +85,16 @@ type storeSpec struct {
 	isEmpty bool
 }
 
+const tableKind, processorKind = "table", "processor"
+
 // node is a box of the diagram.
 type node struct {
 	label   string
 	isTopic bool
 	inputs  []int
+	// source is set for a topic that tasks read, and isLookup for the join of a stream with a table.
+	source   *source
+	isLookup bool
 	// keepsNullKeys is set if a later step has results for records without a key.
 	keepsNullKeys bool
 }
@@ -150,19 +164,6 @@ func (t *Topology) addTopicNode(topic string, inputs ...int) int {
 	n := t.addNode(topic, inputs...)
 	t.nodes[n].isTopic = true
 	return n
-}
-
-// upstream returns a node and all that lead to it.
-func (t *Topology) upstream(n int) map[int]bool {
-	found := map[int]bool{n: true}
-	for ; n >= 0; n-- { // inputs are older than their node
-		for _, from := range t.nodes[n].inputs {
-			if found[n] {
-				found[from] = true
-			}
-		}
-	}
-	return found
 }
 
 // keepNullKeys has the repartitioning before a left or outer join pass on records without a key.

@@ -28,21 +28,22 @@ func TestMistakesInATopologyAreNamed(t *testing.T) {
 		"input of step b has keys":          func(_ topology, in textStream) { streams.Count(streams.Process(in, "a", obedient), "b") },
 		"needs OnRecord":                    func(_ topology, in textStream) { streams.Process(in, "a", textProcessor{}) },
 		"inputs from two topologies":        func(_ topology, in textStream) { in.Merge(textsOf(streams.NewTopology("other"), "x")) },
-		"step w has windows of 0s every 0s": windows(streams.Tumbling(0)),
-		"windows of 1ms every 2ms":          windows(streams.Hopping(milli, 2*milli)),
-		"1 to 10000 times the advance":      windows(streams.Hopping(time.Hour, milli)),
-		"got 1µs, want whole milliseconds":  windows(streams.Sessions(time.Microsecond)),
+		"step w has windows of 0s every 0s": windows(streams.Tumbling(0).Grace(0)),
+		"windows of 1ms every 2ms":          windows(streams.Hopping(milli, 2*milli).Grace(0)),
+		"1 to 10000 times the advance":      windows(streams.Hopping(time.Hour, milli).Grace(0)),
+		"got 1µs, want whole milliseconds":  windows(streams.Sessions(time.Microsecond).Grace(0)),
 		"got -1ms, want whole milliseconds": windows(streams.Tumbling(milli).Grace(-milli)),
 		"invalid duration in step j": func(_ topology, in textStream) {
 			streams.JoinStreams(in, in, "j", streams.Within(-milli, 0), joinTexts)
 		},
-		"needs Serde and Add": func(_ topology, in textStream) { streams.Aggregate(in, "a", streams.Aggregator[string, string, int]{}) },
+		"without a grace period": windows(streams.Tumbling(milli)),
+		"needs Serde and Add":    func(_ topology, in textStream) { streams.Aggregate(in, "a", streams.Aggregator[string, string, int]{}) },
 		"needs Merge": func(_ topology, in textStream) {
-			streams.AggregateWindows(in, "a", streams.Sessions(milli),
+			streams.AggregateWindows(in, "a", streams.Sessions(milli).Grace(0),
 				streams.Aggregator[string, string, string]{Serde: serde.String(), Add: joinTexts[string, string]})
 		},
 		"a table of windows can't be in a join": func(_ topology, in textStream) {
-			table := streams.CountWindows(in, "w", streams.Tumbling(milli)).Table
+			table := streams.CountWindows(in, "w", streams.Tumbling(milli).Grace(0)).Table
 			streams.JoinTables[streams.Windowed[string], int64, int64, int64](table, table, nil)
 		},
 		"a step has inputs from two": func(t topology, _ textStream) {
@@ -65,7 +66,7 @@ func TestMistakesInATopologyAreNamed(t *testing.T) {
 func TestTopologyPrintsAsAFlowchart(t *testing.T) {
 	top := streams.NewTopology("app")
 	joined := streams.Join(textsOf(top, `<"in">`).Repartition("moved"), tableOf(top, "users"), joinTexts)
-	streams.ReduceWindows(joined.WithValues(serde.String()), "w", streams.Tumbling(time.Second).LateTo("late"), concat).To(windowsOut)
+	streams.ReduceWindows(joined.WithValues(serde.String()), "w", streams.Tumbling(time.Second).Grace(0).LateTo("late"), concat).To(windowsOut)
 	want := `flowchart TD
   n0[("#lt;#quot;in#quot;>")]
   n1[("app-moved-repartition")]

@@ -7,7 +7,8 @@ import (
 )
 
 // A repartition topic may look empty while records are on their way: in the inputs of the tasks before it, in a transaction, or in a
-// fetch. An instance knows those that pass through itself, so a task can wait for them before it goes on with another input or the clock.
+// fetch. An instance knows those that pass through itself, so a task can wait for them before it goes on with another input. With
+// watermarks, it waits for the records of all instances instead.
 
 // noHorizon is after all event times.
 const noHorizon = lastTime + 1
@@ -43,7 +44,7 @@ func (s *session) findAwaited() {
 	s.awaited = map[string][]*input{}
 	for _, t := range s.tasks {
 		for _, in := range t.inputs {
-			if s.watermarks || t.part.feeders[in.source] == nil || len(t.inputs) == 1 && !t.part.repartitions && s.silence <= 0 {
+			if s.watermarks || t.part.feeders[in.source] == nil || len(t.inputs) == 1 && !t.part.repartitions {
 				continue
 			}
 			if s.awaited[in.Topic] == nil {

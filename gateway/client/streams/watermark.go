@@ -10,7 +10,7 @@ import (
 	"github.com/troupe/troupe/gateway/client"
 )
 
-// With the option Watermarks, a task's stream time is its watermark. Each record that it repartitions has a stamp with that, and a commit
+// With watermarks, a task's stream time is its watermark. Each record that it repartitions has a stamp with that, and a commit
 // adds a mark, which is a stamp without a record, to all partitions. The next task orders by stamps (merge.go).
 //
 // When marks are sent depends on timing, so they must not affect results. Stream time therefore advances before a record is processed,
@@ -19,8 +19,11 @@ import (
 // stampHeader has "SENDER WATERMARK SEEN" in a record, and "SENDER WATERMARK SEEN IDLE" in a mark. This is a stored format.
 const stampHeader = "__streams.watermark"
 
-// maxSenders limits the tasks that write one repartition topic, since the metadata of an offset has a number for each.
-const maxSenders = 400
+// maxSenders bounds the memory that a corrupt stamp can cost. No topic has as many partitions.
+const maxSenders = 1 << 20
+
+// marksPerSecond limits the marks of all tasks of a part, since each sends one to every partition.
+const marksPerSecond = 50_000
 
 type stamp struct {
 	// sender is the partition of the task, or noSender.
@@ -32,7 +35,7 @@ type stamp struct {
 	isMark       bool
 }
 
-// noSender stands for instances without the option.
+// noSender stands for instances without watermarks.
 const noSender = -1
 
 func (s stamp) header() client.Header {
@@ -111,11 +114,15 @@ func (s *session) sendMarks(t *ownedTask) {
 	if mark.watermark == t.mark.watermark && mark.idleAt-t.mark.idleAt <= s.idleTimeout.Milliseconds()/2 {
 		return
 	}
-	t.mark = mark
-	for _, to := range t.part.route {
-		if !t.part.writes(to) {
-			continue
-		}
+	targets, marks := t.part.targets(), 0
+	for _, to := range targets {
+		marks += int(t.partitions) * len(s.topics[to.topic].Partitions)
+	}
+	if s.now.Sub(t.marked) < time.Duration(marks)*time.Second/marksPerSecond {
+		return
+	}
+	t.mark, t.marked = mark, s.now
+	for _, to := range targets {
 		for partition := range int32(len(s.topics[to.topic].Partitions)) {
 			t.publish(client.Message{Topic: to.topic, Partition: partition, Time: s.now, Headers: []client.Header{mark.header()}}, false)
 		}
@@ -174,20 +181,32 @@ func (s *state) advance(eventTime int64) int64 {
 // plausibleLead is how far a record may be ahead of both the clock and the watermark, and still advance that if it is filtered out.
 const plausibleLead = time.Minute
 
+// stampOfRecord returns the stamp of a record of an input. A watermark of -1 waits for nothing.
+func (t *task) stampOfRecord(eventTime, seen int64, clock time.Time) stamp {
+	if eventTime > max(clock.UnixMilli(), t.streamTime)+plausibleLead.Milliseconds() {
+		eventTime = -1
+	}
+	return stamp{watermark: eventTime, seen: seen}
+}
+
+// reach advances the watermark to a stamp, and reports whether all that is due by then is done.
+func (t *task) reach(s stamp) bool {
+	t.seen, t.goal = max(t.seen, s.seen), max(t.goal, s.watermark)
+	if t.goal > t.streamTime {
+		t.settle()
+	}
+	return !t.unsettled && t.err == nil
+}
+
 // senders returns how many tasks write a repartition topic.
 func (s *session) senders(p *part, in *source) int { return int(s.partitions[p.feeders[in][0]]) }
 
-func (s *session) checkWatermarks() error {
-	for _, p := range s.parts {
+func (c *config) checkWatermarks(parts []*part) error {
+	for _, p := range parts {
 		for _, in := range p.sources {
-			switch {
-			case !s.watermarks || in.feeder == nil:
-			case p.feeders[in] == nil:
-				return fmt.Errorf("%w: Watermarks: the result of step %s is joined or merged with its own input, and would wait for "+
+			if c.watermarks && in.feeder != nil && p.feeders[in] == nil {
+				return fmt.Errorf("%w: the result of step %s is joined or merged with its own input, so its watermark would wait for "+
 					"itself: call Repartition on that side, too", client.ErrOption, in.step)
-			case s.senders(p, in) > maxSenders:
-				return fmt.Errorf("%w: Watermarks: the input of step %s has %d partitions, want at most %d", client.ErrOption, in.step,
-					s.senders(p, in), maxSenders)
 			}
 		}
 	}

@@ -58,7 +58,7 @@ var firstStages = map[string]func(t *streams.Topology, in textStream) textStream
 		return spread(digest(spread(in, "a", 11), "w", streams.Hopping(14*time.Second, 7*time.Second).Grace(time.Second)), "z", 3)
 	},
 	"sessions": func(_ *streams.Topology, in textStream) textStream {
-		return spread(digest(spread(in, "a", 11), "w", streams.Sessions(5*time.Second)), "z", 3)
+		return spread(digest(spread(in, "a", 11), "w", streams.Sessions(5*time.Second).Grace(0)), "z", 3)
 	},
 	"timers": func(_ *streams.Topology, in textStream) textStream {
 		return spread(streams.Process(spread(in, "a", 11), "p", echo), "z", 3)
@@ -85,7 +85,7 @@ func reprocess(t *testing.T, stage string, instances, disorder int, seed uint64)
 		for n := range 2*instances - 1 {
 			topology, pace := streams.NewTopology("app"), time.Duration(5+faults.IntN(100))*time.Millisecond
 			in := textsOf(topology, "lines").Filter(func(_, _ string) bool { time.Sleep(pace); return true })
-			digest(firstStages[stage](topology, in), "last", streams.Tumbling(10*time.Second)).To(windowsOut)
+			digest(firstStages[stage](topology, in), "last", streams.Tumbling(10*time.Second).Grace(0)).To(windowsOut)
 			if n >= instances {
 				w.must(stops[n%instances]())
 			}
@@ -227,8 +227,10 @@ func TestWatermarksRejectWhatTheyCannotOrder(t *testing.T) {
 		w.wantFailure(topologyOf("app", func(in textStream) { in.Merge(byValue(in, "moved")) }), "would wait for itself", watermarks)
 		w.run(topologyOf("app", func(in textStream) { in.Repartition("too").Merge(byValue(in, "moved")) }), watermarks)
 		w.wantFailure(copyThrough(), "remove MaxIdle", watermarks, streams.MaxIdle(time.Second))
-		w.must(w.Admin().AddPartitions(w.Context(), "lines", 401))
-		w.wantFailure(copyThrough("wide"), "has 401 partitions, want at most 400", watermarks)
+		ownResult := topologyOf("own", func(in textStream) { streams.Join(in, streams.ToTable(byValue(in, "moved"), "t"), joinTexts) })
+		w.wantFailure(ownResult, "call Repartition on that side")
+		_, err := streams.NewDriver(ownResult)
+		wantErrorWith(w.T, err, "call Repartition on that side")
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 // in the partition, reaches the window's end plus the grace period. Its state is deleted then, and further records for it are late.
 type Windows struct {
 	size, advance, gap, grace time.Duration
-	sessions, final           bool
+	hasGrace, sessions, final bool
 	lateTopic                 string
 }
 
@@ -28,9 +28,10 @@ func Hopping(size, advance time.Duration) Windows { return Windows{size: size, a
 // stream time has passed its end plus gap plus the grace period.
 func Sessions(gap time.Duration) Windows { return Windows{gap: gap, sessions: true} }
 
-// Grace keeps windows open for that much longer in stream time, for records that are out of order. There is none by default.
+// Grace keeps windows open for that much longer in stream time, for records that are out of order. All windows need it. With 0, a
+// record is late as soon as its partition has had one for a later window.
 func (w Windows) Grace(d time.Duration) Windows {
-	w.grace = d
+	w.grace, w.hasGrace = d, true
 	return w
 }
 
@@ -59,6 +60,10 @@ const maxWindowsPerRecord = 10_000
 
 func (w Windows) check(t *Topology, step string) {
 	t.checkDurations(step, w.size, w.advance, w.gap, w.grace)
+	if !w.hasGrace {
+		t.reject("step %s has windows without a grace period: call Grace with the time by which records may be out of order, or with 0 "+
+			"to drop them", step)
+	}
 	if !w.sessions && (w.advance <= 0 || w.advance > w.size || w.size/w.advance > maxWindowsPerRecord) {
 		t.reject("step %s has %s: want a positive size of 1 to %d times the advance", step, w.describe(), maxWindowsPerRecord)
 	}
@@ -131,6 +136,7 @@ func AggregateWindows[K, V, A any](s Stream[K, V], name string, w Windows, a Agg
 	spec.followsTime, spec.delay = true, s.delay
 	out := Stream[Windowed[K], A]{topology: s.topology, source: s.source, next: &receivers[Windowed[K], A]{}, keys: WindowKeys(s.keys),
 		values: a.Serde, moved: true, node: s.topology.addNode(a.kind+" "+name+": "+w.describe(), s.node)}
+	s.topology.noteKeyedStep(out.node, spec, true)
 	spec.hold, spec.dueAfter, spec.hasRanges = s.hold, w.grace.Milliseconds(), w.sessions
 	if w.sessions {
 		spec.dueAfter += w.gap.Milliseconds() + 1
@@ -169,8 +175,8 @@ func lateReceiver[K, V any](s Stream[K, V], step, topic string, node int) func(*
 		write = writer(serde.Topic[K, V]{Name: topic, Key: s.keys, Value: s.values})
 	}
 	return func(t *task, r record[K, V]) {
-		t.drop(EventLate, step, "a record has arrived after its window has closed: set the option Watermarks if the step is a join or "+
-			"behind a repartition topic, raise its idle timeout or the grace period, or keep such records with LateTo or LateTopic")
+		t.drop(EventLate, step, "a record has arrived after its window has closed: raise the grace period, or the idle timeout with the "+
+			"option Watermarks, or keep such records with LateTo or LateTopic")
 		write(t, r)
 	}
 }

@@ -32,7 +32,7 @@ func TestWindowTakesRecordsUntilItsEndPlusGrace(t *testing.T) {
 }
 
 func TestRecordThatIsLateForOneHoppingWindowCountsInTheOthers(t *testing.T) {
-	d := driveWindows(t, streams.Hopping(7*milli, 3*milli).LateTo("late"))
+	d := driveWindows(t, streams.Hopping(7*milli, 3*milli).Grace(0).LateTo("late"))
 	d.send("in a=p@2", "a[0,7]=p@2")
 	d.send("in a=q@6", "a[0,7]=pq@6", "a[3,10]=q@6", "a[6,13]=q@6")
 	d.send("in a=r@7", "a[3,10]=qr@7", "a[6,13]=qr@7")
@@ -81,7 +81,7 @@ func TestSessionClosesAfterGapAndGraceAndIsNeverReopened(t *testing.T) {
 }
 
 func TestSilenceClosesWindowsOnlyIfAskedTo(t *testing.T) {
-	w := streams.Tumbling(100 * milli).Final()
+	w := streams.Tumbling(100 * milli).Grace(0).Final()
 	d := driveWindows(t, w)
 	d.send("in a=p@10")
 	d.advance(time.Hour)
@@ -102,7 +102,7 @@ func TestSilenceClosesWindowsOnlyIfAskedTo(t *testing.T) {
 }
 
 func TestMoreWindowsThanTheBudgetCloseBeforeTheNextRecord(t *testing.T) {
-	d := driveWindows(t, streams.Tumbling(10*milli).Final())
+	d := driveWindows(t, streams.Tumbling(10*milli).Grace(0).Final())
 	var want []string
 	for n := range streams.SweepBudget + 2 {
 		d.send(fmt.Sprintf("in %04d=x@1", n))

@@ -49,7 +49,7 @@ func topology(kind, name, output string) *streams.Topology {
 	t := streams.NewTopology(name)
 	events := streams.From(t, text(stream))
 	if kind == "count" {
-		streams.CountWindows(events, "state", streams.Tumbling(time.Minute)).To(
+		streams.CountWindows(events, "state", streams.Tumbling(time.Minute).Grace(0)).To(
 			serde.Topic[streams.Windowed[string], int64]{Name: output, Key: streams.WindowKeys(serde.String()), Value: serde.Int64()})
 		return t
 	}
