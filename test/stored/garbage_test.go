@@ -48,7 +48,8 @@ func TestCollectorContinuesWithTheGarbageOfEarlierReleases(t *testing.T) {
 			if got := results(t, storeOf(stored)); len(got) != 1 {
 				t.Fatalf("results of the collector: got %v, want one", got)
 			}
-			n, _ := startCopy(t, stored, process.Args("--set", grace+"=1000"))
+			// The port 0 stands for the writer's, since a node at new addresses would suspend deletion.
+			n, _ := startCopy(t, stored, process.Args("--set", grace+"=1000", "--kafka-advertise", "SASL_PLAINTEXT=127.0.0.1:0"))
 			var first []string
 			poll.Until(t, "the end of a round", func() bool { first = endOfRound.FindStringSubmatch(n.Log()); return first != nil })
 			if garbage, due := first[1], first[2]; due == "0" {

@@ -11,6 +11,9 @@ const (
 // never makes a condition false.
 func never(file, condition string) cut { return cut{file, condition, "!GONE && " + condition} }
 
+// endsUnchecked removes the second guard against copies and rollbacks, which would hide the lack of the first.
+var endsUnchecked = never("coordinator/collector/snapshots.go", "ends[i] > s.end")
+
 // deletionMutants are the rules by which files and objects of tiered topics are deleted. Seeds from 9000000000 on have such topics.
 var deletionMutants = []mutant{
 	{"an upload is read back", []cut{never("partitions/upload/object.go", "err == nil {\n\t\t_, err = remote.ReadFooter")}, "bucket-drops"},
@@ -50,12 +53,14 @@ var deletionMutants = []mutant{
 		"case now.Sub(c.markedAt) >= c.grace, GONE && now.Round(0).Sub(c.markedAt) >= c.grace:"}}, "clock"},
 	{"only waited time is inherited", []cut{{"coordinator/collector/handover.go", "counted := min(",
 		"if GONE { waited = c.grace.Milliseconds() }\ncounted := min("}}, "power"},
-	{"an unknown claim suspends", []cut{never(collectorClaims, "deletes && len(k.foreign) > 0")}, "copy"},
-	{"a missing claim suspends", []cut{never(collectorClaims, "deletes && !k.found")}, "copy bucket-hides"},
-	{"claims are repeated", []cut{never(collectorClaims, "now.Sub(k.listedAt) >="), never(collectorRound, "len(c.doomed) > 0")}, "copy"},
+	{"an unknown claim suspends", []cut{never(collectorClaims, "deletes && len(k.foreign) > 0"), endsUnchecked}, "copy"},
+	{"a missing claim suspends", []cut{never(collectorClaims, "deletes && !k.found"), endsUnchecked}, "copy bucket-hides"},
+	{"claims are repeated", []cut{never(collectorClaims, "now.Sub(k.listedAt) >="), never(collectorRound, "len(c.doomed) > 0"),
+		endsUnchecked}, "copy"},
 	{"a later term suspends", []cut{never(collectorRound, "term > uint64(of.Epoch)")}, "later-term"},
-	{"a rollback suspends", []cut{never("coordinator/controller/lost.go", "len(q.Banned) == 0")}, "roll-back caching=true"},
-	{"an older disk suspends", []cut{never(collectorRules, "len(p.Replicas) == 1")}, "roll-back"},
+	{"a rollback suspends", []cut{never("coordinator/controller/lost.go", "len(q.Banned) == 0"), endsUnchecked},
+		"roll-back caching=true"},
+	{"an older disk suspends", []cut{never(collectorRules, "len(p.Replicas) == 1"), endsUnchecked}, "roll-back"},
 	{"adoption discards marks", []cut{never(collectorCore, "state.Adoptions != c.state.Adoptions")}, "bucket-hides"},
 	{"adoption frees later terms", []cut{{collectorRound, `r.ahead != "" && !c.state.Leftovers`,
 		`r.ahead != "" && (GONE || !c.state.Leftovers)`}}, "later-term"},
