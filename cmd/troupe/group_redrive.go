@@ -27,17 +27,24 @@ func (s shell) groupRedrive() *cobra.Command {
 	var r redriving
 	c := &cobra.Command{
 		Use:   "redrive GROUP",
-		Short: "Send the dead letters of a share group back to it",
-		Long: "Has the records that the group's dead letters point to delivered again, with all their attempts. Nothing is written to\n" +
-			"their topic, so other groups see no duplicates. Letters of other groups are left alone, and so are those that arrive after\n" +
-			"the command has begun.\n\n" +
+		Short: "Send the dead letters of a group back to it",
+		Long: "Has the records that a share group's dead letters point to delivered again, with all their attempts. Nothing is\n" +
+			"written to their topic, so other groups see no duplicates. Letters of other groups are left alone, and so are those that\n" +
+			"arrive after the command has begun.\n\n" +
 			"The committed offsets of the group " + redrive.GroupPrefix + "GROUP remember what was sent, so the command can be\n" +
 			"interrupted and repeated. It exits with 1 if records can't be sent because their topic no longer has them.\n" +
 			"With --republish, the copies in the letters of such records are published to the topic, for all its readers. That needs\n" +
 			"Write on the topic, and includes the records that earlier runs have reported as gone.\n\n" +
-			"It needs Read on the group, on its topics and on its dead-letter topic, and uses the HTTP listener of any node (--operator).",
-		Example: "  troupe group redrive mailer",
-		Args:    arguments(cobra.ExactArgs(1)),
+			"For the letters of the Go SDK's DeadLetter, name their topic with --dead-letter-topic. Their copies are published to the\n" +
+			"topics that they came from. If another group reads such a topic, or if it is compacted or has conditional writes, the\n" +
+			"command fails, and needs a --retry-topic. It exits with 1 if a letter lacks parts of its record, or a copy is rejected.\n" +
+			"The letters of a stream application are never sent back, since its other steps have already counted their records.\n\n" +
+			"It needs Read on the group and on its dead-letter topic. It also needs Read on a share group's topics, or with\n" +
+			"--dead-letter-topic, Write on the topics that get the copies. It uses the HTTP listener of any node (--operator).",
+		Example: "  troupe group redrive mailer\n" +
+			"  troupe group redrive billing --dead-letter-topic orders.dlq\n" +
+			"  troupe group redrive billing --dead-letter-topic orders.dlq --retry-topic orders.retry",
+		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.ValidArgsFunction = completeGroups(&r.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -60,15 +67,32 @@ func (s shell) groupRedrive() *cobra.Command {
 		} else {
 			r.print(c.OutOrStdout())
 		}
-		if r.total.Gone > 0 {
-			err = errors.Join(err, fmt.Errorf("%s could not be sent back: the topic no longer has them, or the group has no offsets in "+
-				"their partition; their letters stay in %s", counted(r.total.Gone, "record"), r.next.Topic))
-		}
-		return err
+		return errors.Join(err, r.unsent())
 	}
 	s.operatorFlags(c, &r.operator)
 	c.Flags().BoolVar(&r.next.Republish, "republish", false, "publish the copy in a letter if its topic no longer has the record")
+	c.Flags().StringVar(&r.next.DeadLetterTopic, "dead-letter-topic", "", "the `TOPIC` that the group's program passes to DeadLetter")
+	c.Flags().StringVar(&r.next.RetryTopic, "retry-topic", "", "publish those letters to this `TOPIC`, instead of where they came from")
 	return c
+}
+
+// streamsGetNoRedrive is why the letters of a stream application are skipped.
+const streamsGetNoRedrive = "a stream application gets no redrive, since its other steps have already counted the record, and would " +
+	"count it twice"
+
+// unsent returns an error if the run has left records that the user wanted to send.
+func (r *redriving) unsent() error {
+	gone := counted(r.total.Gone, "record")
+	switch {
+	case r.total.Gone > 0 && r.next.DeadLetterTopic != "":
+		return fmt.Errorf("%s could not be sent back; their letters stay in %s", gone, r.next.Topic)
+	case r.total.Gone > 0:
+		return fmt.Errorf("%s could not be sent back: the topic no longer has them, or the group has no offsets in their partition; their "+
+			"letters stay in %s", gone, r.next.Topic)
+	case r.total.OfStreams > 0 && r.total.Sent == 0 && r.next.DeadLetterTopic != "":
+		return errors.New("nothing was sent back; to correct the results of a stream application, reset it, and let it reprocess its input")
+	}
+	return nil
 }
 
 // advance sends one request. An interrupt waits for its response, so that the counts are complete.
@@ -88,18 +112,36 @@ func (r *redriving) advance(ctx context.Context) (step, error) {
 }
 
 func (r *redriving) print(out io.Writer) {
-	fmt.Fprintf(out, "sent %s back to group %s\n", counted(r.total.Sent, "record"), printable(r.group, ""))
+	if sent := counted(r.total.Sent, "record"); r.next.RetryTopic != "" {
+		fmt.Fprintf(out, "sent %s of group %s to topic %s\n", sent, printable(r.group, ""), printable(r.next.RetryTopic, ""))
+	} else {
+		fmt.Fprintf(out, "sent %s back to group %s\n", sent, printable(r.group, ""))
+	}
 	if r.total.Republished > 0 {
 		fmt.Fprintf(out, "published %s again\n", counted(r.total.Republished, "record"))
 	}
-	if r.total.Skipped > 0 {
-		fmt.Fprintf(out, "skipped %s that this group did not write\n", counted(r.total.Skipped, "record"))
+	if others := r.total.Skipped - r.total.OfStreams; others > 0 {
+		fmt.Fprintf(out, "skipped %s that this group did not write\n", counted(others, "record"))
+	}
+	if r.total.OfStreams > 0 {
+		fmt.Fprintf(out, "skipped %s: %s\n", counted(r.total.OfStreams, "letter"), streamsGetNoRedrive)
+	}
+	r.printUnsent(out)
+}
+
+func (r *redriving) printUnsent(out io.Writer) {
+	label, ofConsumer := "gone", r.next.DeadLetterTopic != ""
+	if ofConsumer {
+		label = "not sent"
 	}
 	for _, o := range r.total.GoneRecords {
-		fmt.Fprintf(out, "gone: %s:%d at offset %d\n", printable(o.Topic, ""), o.Partition, o.Offset)
+		fmt.Fprintf(out, "%s: %s:%d at offset %d\n", label, printable(o.Topic, ""), o.Partition, o.Offset)
 	}
 	if more := r.total.Gone - int64(len(r.total.GoneRecords)); more > 0 {
-		fmt.Fprintf(out, "gone: %d more\n", more)
+		fmt.Fprintf(out, "%s: %d more\n", label, more)
+	}
+	if partial := r.total.Gone - r.total.Copies; partial > 0 && ofConsumer {
+		fmt.Fprintf(out, "parts of the record are omitted in %s: read the original in its topic\n", counted(partial, "letter"))
 	}
 	if r.total.Rejection != "" {
 		fmt.Fprintf(out, "not published: %s\n", printable(r.total.Rejection, ""))

@@ -21,6 +21,8 @@ import (
 // .delivery.count and .message, as those of a queue. Its publisher has opts, and is closed with c. A dead letter that is too
 // large is sent again, alone and compressed with zstd, unless opts choose another codec. If it still exceeds the 1 MiB that NATS carries,
 // its value is left out, and if need be its key and its own headers. The header __dlq.errors.omitted says so, and where the original is.
+//
+// `troupe group redrive GROUP --dead-letter-topic TOPIC` sends the letters back.
 func DeadLetter(c Client, topic string, handle Handler, opts ...PublisherOption) Handler {
 	if topic == "" || configurePublisher(opts).acks != AcksAll {
 		return func(context.Context, Message) error {
@@ -100,7 +102,7 @@ func exceedsPayload(err error) bool {
 func noteOmitted(letter, original Message, what string) Message {
 	note := fmt.Appendf(nil, "%s, as the letter is too large for NATS; the original is at offset %d of partition %d of %s", what,
 		original.Offset, original.Partition, original.Topic)
-	letter.Headers = append(slices.Clip(letter.Headers), Header{queue.LetterHeaders + "omitted", note})
+	letter.Headers = append(slices.Clip(letter.Headers), Header{queue.OmittedHeader, note})
 	return letter
 }
 

@@ -58,7 +58,7 @@ import (
 //	POST /admin/logs/verify?rate=BYTES    check the logs of this node, reading BYTES per second; one line for each
 //	GET  /admin/groups/GROUP/why          recent events of a consumer group, and why it lags
 //	GET  /admin/groups/GROUP/queue        the records of a share group by their state, and why it is behind (queues.go)
-//	POST /admin/groups/GROUP/redrive      send the next dead letters of a share group back
+//	POST /admin/groups/GROUP/redrive      send the next dead letters of a group back
 //	POST /admin/groups/GROUP/purge        finish all records of a share group
 //	GET  /admin/transactions/ID/why       recent events of a transactional id, and what its transaction waits for
 //	POST /admin/transactions/ID/abort     abort the open transaction of a transactional id, and fence its producer

@@ -29,8 +29,8 @@
 //
 // GET /admin/groups/GROUP/queue returns the states of a queue's jobs, with "expiring", "lost", and the first 100 bytes of each partition's
 // "blocked_key". POST to purge finishes all jobs. POST to redrive sends dead letters back for about a second. To republish them, begin with
-// the body {"republish": true}. Send "next" of each response as the body of the following request, until "remaining" is 0. If a response
-// has "waiting", pause first.
+// the body {"republish": true}. For the letters of the SDK's DeadLetter, begin with "dead_letter_topic", and perhaps "retry_topic". Send
+// "next" of each response as the body of the following request, until "remaining" is 0. If a response has "waiting", pause first.
 //
 // GET /admin/balance/status returns whether the balancer is paused, and up to ten obstacles for each node. GET /admin/balance/plan returns
 // the dry run, without the moves that need space which other moves free. POST /admin/balance balances now, and is rejected during a pause.

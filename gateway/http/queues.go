@@ -68,10 +68,14 @@ func (a *administration) serveRedrive(w http.ResponseWriter, q *http.Request) {
 			}
 		}
 		progress, err := a.redrive.Send(q.Context(), clientOf(q), q.PathValue("group"), plan)
-		if errors.Is(err, kerr.TopicAuthorizationFailed) && plan.Republish {
+		switch denied := errors.Is(err, kerr.TopicAuthorizationFailed); {
+		case denied && plan.DeadLetterTopic != "":
+			return nil, &missingRight{"READ on the dead-letter topic, and WRITE on the retry topic or else on the group's topics",
+				kerr.TopicAuthorizationFailed}
+		case denied && plan.Republish:
 			return nil, &missingRight{"READ and WRITE on the group's topics, and READ on its dead-letter topic",
 				kerr.TopicAuthorizationFailed}
-		} else if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		case denied:
 			return nil, &missingRight{"READ on the group's topics and on its dead-letter topic", kerr.TopicAuthorizationFailed}
 		}
 		return progress, asNotFound(err)

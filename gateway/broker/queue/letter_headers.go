@@ -8,6 +8,8 @@ const (
 	HomeIDHeader  = LetterHeaders + "dlq.id"
 	// CopyHeader marks a letter that has all of its record.
 	CopyHeader = LetterHeaders + "copy"
+	// OmittedHeader says which parts of its record a letter of the SDK lacks.
+	OmittedHeader = LetterHeaders + "omitted"
 )
 
 // The values of CopyHeader. KeylessCopy means that the record had no key, whether or not the letter has one.

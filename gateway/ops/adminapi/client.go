@@ -72,7 +72,7 @@ func (c Client) Queue(ctx context.Context, group string) (explain.Queue, error) 
 	return get[explain.Queue](ctx, c, "groups/"+url.PathEscape(group)+"/queue")
 }
 
-// Redrive sends the next dead letters of a share group back.
+// Redrive sends the next dead letters of a group back.
 func (c Client) Redrive(ctx context.Context, group string, next redrive.Plan) (redrive.Progress, error) {
 	return post[redrive.Progress](ctx, c, "groups/"+url.PathEscape(group)+"/redrive", next)
 }

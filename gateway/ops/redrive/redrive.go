@@ -34,13 +34,17 @@ const (
 	coordinatorTimeout = 10 * time.Second
 )
 
-// Plan is the body of a request. It has at most Republish in the first one of a run, and is then the Next of the previous response.
+// Plan is the body of a request. The first one of a run has no Topic and no Ranges. Later ones are the Next of the previous response.
 type Plan struct {
 	// Topic is the dead-letter topic, and Ranges are its offsets that have yet to be looked at.
 	Topic  string  `json:"topic,omitempty"`
 	Ranges []Range `json:"ranges,omitempty"`
 	// Republish has the copy in a letter published to its topic if the record is gone. That needs Write on the topic.
 	Republish bool `json:"republish,omitempty"`
+	// DeadLetterTopic names the topic that a program passes to the SDK's DeadLetter. The copies in its letters are published, to RetryTopic
+	// or else to the topics that they came from.
+	DeadLetterTopic string `json:"dead_letter_topic,omitempty"`
+	RetryTopic      string `json:"retry_topic,omitempty"`
 }
 
 // Range has the offsets of a partition from From up to but not including Until.
@@ -55,10 +59,13 @@ type Result struct {
 	// Sent counts the records that the group gets again.
 	Sent int64 `json:"sent"`
 	// Gone counts those that their topic no longer has, or in whose partition the group has no offsets. GoneRecords names the first ones.
+	// With Plan.DeadLetterTopic, they are those whose letter has no whole copy, or whose copy was rejected.
 	Gone        int64    `json:"gone"`
 	GoneRecords []Origin `json:"gone_records"`
-	// Skipped counts the records of the dead-letter topic that are no letters of this group.
-	Skipped int64 `json:"skipped"`
+	// Skipped counts the records of the dead-letter topic that are no letters of this group. OfStreams counts those of them that a
+	// stream application has written.
+	Skipped   int64 `json:"skipped"`
+	OfStreams int64 `json:"of_streams,omitempty"`
 	// Republished counts the copies that were published, and Copies the gone records whose letter has one that was not.
 	Republished int64 `json:"republished,omitempty"`
 	Copies      int64 `json:"copies,omitempty"`
@@ -68,7 +75,7 @@ type Result struct {
 
 // Add adds the result of a later request.
 func (r *Result) Add(o Result) {
-	r.Sent, r.Gone, r.Skipped = r.Sent+o.Sent, r.Gone+o.Gone, r.Skipped+o.Skipped
+	r.Sent, r.Gone, r.Skipped, r.OfStreams = r.Sent+o.Sent, r.Gone+o.Gone, r.Skipped+o.Skipped, r.OfStreams+o.OfStreams
 	r.Republished, r.Copies, r.Rejection = r.Republished+o.Republished, r.Copies+o.Copies, cmp.Or(r.Rejection, o.Rejection)
 	r.GoneRecords = append(r.GoneRecords, o.GoneRecords[:max(0, min(len(o.GoneRecords), maxNamedGone-len(r.GoneRecords)))]...)
 }
@@ -101,25 +108,34 @@ type Sender struct {
 
 // step is one request.
 type step struct {
-	broker *broker.Broker
-	client *auth.Client
-	group  string
-	topic  *metadata.Topic
+	broker    *broker.Broker
+	authority *auth.Authority
+	client    *auth.Client
+	group     string
+	topic     *metadata.Topic
 	// mayRead returns an error once the client has lost access to the topic.
 	mayRead func() error
-	// read has the partitions in which the group has offsets, as origins with offset 0.
-	read      map[Origin]bool
-	bookmarks map[int32]bookmark
+	// read has the partitions in which the group has offsets, as origins with offset 0. For a consumer, partition 0 stands for its topic.
+	read map[Origin]bool
+	// isShareGroup and otherGroups are looked up only for the letters of the SDK's DeadLetter, which workers can use, too.
+	isShareGroup bool
+	otherGroups  []msg.ListedGroup
+	bookmarks    map[int32]bookmark
 	// copyMemory is what is reserved for the copies of a round.
 	copyMemory int
 	Progress
 }
 
 // Send sends back the next dead letters of a group. The client needs Read on the group, on its dead-letter topic, and on the topics that
-// the letters point to. ctx has the reservation of the request.
+// the letters point to. For a consumer's letters, it needs Write on their destination instead of the last. ctx has the
+// reservation of the request.
 func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, plan Plan) (*Progress, error) {
-	t := &step{broker: s.Broker(), client: client, group: group, read: map[Origin]bool{}, bookmarks: map[int32]bookmark{}}
+	t := &step{broker: s.Broker(), authority: s.Authority, client: client, group: group, read: map[Origin]bool{},
+		bookmarks: map[int32]bookmark{}}
 	if err := cmp.Or(rights.JoinGroup.Check(s.Authority, client, group), share.CheckLevel(t.broker.Admin().Image())); err != nil {
+		return nil, err
+	}
+	if err := plan.checkOptions(); err != nil {
 		return nil, err
 	}
 	if _, busy := s.busy.LoadOrStore(group, true); busy {
@@ -127,7 +143,7 @@ func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, pl
 			group)
 	}
 	defer s.busy.Delete(group)
-	err := t.prepare(ctx, s.Authority, plan)
+	err := t.prepare(ctx, plan)
 	if err == nil {
 		err = t.run(ctx)
 	}
@@ -139,9 +155,9 @@ func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, pl
 }
 
 // prepare looks up what the rounds need. It waits for failovers itself, since it has no plan yet with which the client could continue.
-func (t *step) prepare(ctx context.Context, authority *auth.Authority, plan Plan) error {
+func (t *step) prepare(ctx context.Context, plan Plan) error {
 	t.Next = plan
-	if err := t.retry(ctx, isFailover, func() error { return t.findTopic(authority, plan) }); err != nil {
+	if err := t.retry(ctx, isFailover, func() error { return t.findTopic(plan) }); err != nil {
 		return err
 	}
 	if n := roundBytes + partitionBytes*(len(t.read)+len(t.topic.Partitions)); !budget.FromContext(ctx).Grow(ctx.Done(), n) {
@@ -149,6 +165,9 @@ func (t *step) prepare(ctx context.Context, authority *auth.Authority, plan Plan
 	}
 	return t.retry(ctx, isFailover, func() error {
 		err := t.loadBookmarks()
+		if err == nil && plan.ofConsumer() {
+			err = t.findReaders()
+		}
 		if err == nil && plan.Topic == "" {
 			t.Next, err = t.newPlan(ctx)
 		}
@@ -156,22 +175,39 @@ func (t *step) prepare(ctx context.Context, authority *auth.Authority, plan Plan
 	})
 }
 
-// findTopic looks up the group's partitions and its dead-letter topic, and checks that the plan is one for that.
-func (t *step) findTopic(authority *auth.Authority, plan Plan) error {
+// findQueue looks up the partitions of a share group, and returns the name of its dead-letter topic.
+func (t *step) findQueue() (string, error) {
 	shares := &msg.DescribeShares{Group: t.group}
-	if err := t.coordinate(t.group, shares); err != nil {
-		return err
+	if err := t.coordinate(t.group, shares); errors.Is(err, kerr.GroupIDNotFound) {
+		return "", msg.Errorf(kerr.GroupIDNotFound, "share group %.255s not found; for a consumer group, name the topic of its letters "+
+			"with --dead-letter-topic", t.group)
+	} else if err != nil {
+		return "", err
 	}
 	for _, p := range shares.Partitions {
 		t.read[Origin{Topic: p.Topic, Partition: p.Partition}] = true
 	}
 	name := t.broker.Shares().Config(t.group).DeadLetters
 	if name == "" {
-		return msg.Errorf(kerr.InvalidRequest, "group %.255s has no dead-letter topic, so it drops the records that it gives up: set %s",
-			t.group, configs.DeadLetterTopic)
+		return "", msg.Errorf(kerr.InvalidRequest, "group %.255s has no dead-letter topic, so it drops the records that it gives up: "+
+			"set %s", t.group, configs.DeadLetterTopic)
 	}
-	t.mayRead = func() error { return rights.Consume.Check(authority, t.client, name) }
-	err := t.mayRead()
+	return name, nil
+}
+
+// findTopic looks up the dead-letter topic, and checks that the plan is one for that.
+func (t *step) findTopic(plan Plan) (err error) {
+	name := plan.DeadLetterTopic
+	if plan.ofConsumer() {
+		err = t.checkNamedTopics()
+	} else {
+		name, err = t.findQueue()
+	}
+	if err != nil {
+		return err
+	}
+	t.mayRead = func() error { return rights.Consume.Check(t.authority, t.client, name) }
+	err = t.mayRead()
 	if err == nil {
 		t.topic, err = t.broker.Topic(t.client, name)
 	}
@@ -211,7 +247,8 @@ func (t *step) loadBookmarks() error {
 
 // newPlan returns the plan for all that the dead-letter topic has now.
 func (t *step) newPlan(ctx context.Context) (Plan, error) {
-	plan := Plan{Topic: t.topic.Name, Republish: t.Next.Republish}
+	plan := t.Next
+	plan.Topic = t.topic.Name
 	for p := range int32(len(t.topic.Partitions)) {
 		log, err := t.broker.Reader().Status(ctx, t.client, t.topic.Name, p, model.Start{From: model.FromEarliest}, "")
 		if err != nil {
@@ -254,7 +291,7 @@ func (t *step) dropFinished() (remaining int64) {
 	for i := range t.Next.Ranges {
 		r := &t.Next.Ranges[i]
 		mark := t.bookmarks[r.Partition]
-		r.From = mark.next(r.From, t.Next.Republish)
+		r.From = mark.next(r.From, t.Next.publishes())
 		remaining += max(r.Until-r.From, 0)
 	}
 	t.Next.Ranges = slices.DeleteFunc(t.Next.Ranges, func(r Range) bool { return r.From >= r.Until })

@@ -33,12 +33,16 @@ func (t *step) readLetter(r *fetch.Record, origin Origin) letter {
 		return ""
 	}
 	id, kind := header(queue.TopicIDHeader), header(queue.CopyHeader)
-	l := letter{at: r.Offset, Origin: origin, hasCopy: kind != "" || id == "" && r.Value != nil} // Kafka and 0.3.0 write neither header
+	l := letter{at: r.Offset, Origin: origin, hasCopy: kind != ""}
+	if id == "" && header(queue.OmittedHeader) == "" {
+		// Kafka, 0.3.0 and the SDK write no id. The first two may leave the record out, but write letters only for share groups.
+		l.hasCopy = l.hasCopy || r.Value != nil || t.Next.ofConsumer() && (r.Key != nil || !t.isShareGroup)
+	}
 	if header(queue.HomeIDHeader) == t.topic.ID.String() {
 		source, exists := t.broker.Admin().Image().Topic(origin.Topic)
 		l.stale = !exists || source.ID.String() != id
 	}
-	if !l.hasCopy || !t.Next.Republish {
+	if !l.hasCopy || !t.Next.publishes() {
 		return l
 	}
 	l.copied.Value = bytes.Clone(r.Value)
@@ -63,7 +67,7 @@ func (t *step) reserveCopies(ctx context.Context, size int) error {
 }
 
 // republish publishes the copies of the records that are gone, with the client's permissions and quotas.
-func (t *step) republish(ctx context.Context, letters []letter) (err error) {
+func (t *step) republish(ctx context.Context, letters []letter) (published int64, err error) {
 	byTopic := map[string][]*letter{}
 	for i := range letters {
 		if l := &letters[i]; l.gone && l.hasCopy {
@@ -71,43 +75,42 @@ func (t *step) republish(ctx context.Context, letters []letter) (err error) {
 		}
 	}
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
-		if t.reads(topic) {
-			err = cmp.Or(err, t.publish(ctx, topic, byTopic[topic]))
-		} else { // a forged letter could otherwise have the client write anywhere
-			t.Add(Result{Rejection: fmt.Sprintf("the group has no offsets in topic %s: start a worker first", topic)})
+		if !t.mayPublish(topic) {
+			t.Add(Result{Rejection: fmt.Sprintf("the group has no offsets in topic %s: start a member first", topic)})
+			continue
 		}
+		n, failure := t.publish(ctx, topic, byTopic[topic])
+		published, err = published+n, cmp.Or(err, failure)
 	}
-	return err
+	return published, err
 }
 
-func (t *step) reads(topic string) bool {
+// mayPublish reports whether the user has named the destination of a topic's copies, or the group reads it. A forged letter could
+// otherwise have the client write anywhere.
+func (t *step) mayPublish(source string) bool {
 	for p := range t.read {
-		if p.Topic == topic {
+		if p.Topic == source {
 			return true
 		}
 	}
-	return false
+	return t.Next.RetryTopic != ""
 }
 
 // publish leaves a copy that the topic rejects as gone, so that it does not hold up the others.
-func (t *step) publish(ctx context.Context, topic string, letters []*letter) (failure error) {
-	records := make([]model.Outgoing, len(letters))
-	for i, l := range letters {
-		records[i] = model.Outgoing{Record: l.copied, Partition: model.AnyPartition}
-	}
-	published, err := t.broker.AwaitPublish(ctx, t.client, topic, records)
+func (t *step) publish(ctx context.Context, source string, letters []*letter) (n int64, failure error) {
+	published, err := t.broker.AwaitPublish(ctx, t.client, t.destination(source), t.address(source, letters))
 	if err != nil {
 		published = slices.Repeat([]model.Published{{Err: err}}, len(letters))
 	}
 	for i, l := range letters {
 		switch err := published[i].Err; {
 		case err == nil:
-			l.gone, t.Republished = false, t.Republished+1
+			l.gone, n = false, n+1
 		case errors.Is(err, kerr.InvalidRecord) || errors.Is(err, kerr.MessageTooLarge):
 			t.Add(Result{Rejection: err.Error()})
 		default:
 			l.failed, failure = true, cmp.Or(failure, err)
 		}
 	}
-	return failure
+	return n, failure
 }

@@ -26,6 +26,8 @@ const (
 	bookmarkLife = 100 * 365 * 24 * time.Hour
 	// longestTopic is the length of the longest name that a topic can have.
 	longestTopic = 249
+	// streamsHeaders begins the headers of a stream application's dead letter (KIP-1034).
+	streamsHeaders = "__streams.errors."
 )
 
 // letter is a dead letter of the group, at an offset of the dead-letter topic.
@@ -45,7 +47,9 @@ type letter struct {
 type batch struct {
 	letters []letter
 	others  []int64
-	next    int64
+	// ofStreams are those of the others that a stream application has written.
+	ofStreams []int64
+	next      int64
 	// copyBytes is the memory of their copies.
 	copyBytes int
 }
@@ -61,17 +65,21 @@ func (t *step) round(ctx context.Context, r *Range) error {
 	if err == nil {
 		err = t.reserveCopies(ctx, b.copyBytes)
 	}
+	if err == nil && t.Next.ofConsumer() {
+		err = t.checkDestinations(b.letters)
+	}
 	if err == nil && !known && len(b.letters) > 0 { // nothing is sent if bookmarks can't be stored at all
 		err = t.save(r.Partition, mark)
 	}
 	if err != nil {
 		return err
 	}
-	// From here on the end of ctx is ignored: what is reopened has to be saved.
-	err = t.reopen(b.letters)
-	if t.Next.Republish {
-		err = cmp.Or(err, t.republish(context.WithoutCancel(ctx), b.letters))
+	if t.Next.ofConsumer() && !known && len(b.letters) == 0 { // naming a wrong topic leaves no bookmark, and has the same result again
+		t.pass(r, b)
+		return nil
 	}
+	// From here on the end of ctx is ignored: what is sent has to be saved.
+	err = t.send(context.WithoutCancel(ctx), b.letters)
 	var left []int64
 	for _, l := range b.letters {
 		if l.failed {
@@ -87,18 +95,38 @@ func (t *step) round(ctx context.Context, r *Range) error {
 			t.Copies, left = t.Copies+1, append(left, l.at)
 		}
 	}
-	if t.Next.Republish { // also letters that have been deleted
+	if t.Next.publishes() { // also letters that have been deleted
 		mark.left = mark.left.without(r.From, b.next)
 	}
 	if t.broker.Admin().Image().Level() >= metadata.JobsLevel {
 		mark.left = mark.left.with(left)
 	}
-	r.From = b.next
-	passed, _ := slices.BinarySearch(b.others, b.next)
-	t.Skipped += int64(passed)
+	t.pass(r, b)
 	mark.advance(b.next)
 	t.bookmarks[r.Partition] = mark
 	return cmp.Or(t.save(r.Partition, mark), err)
+}
+
+// send has the group get the records of letters again, and counts them. It marks the letters that are gone or have failed.
+func (t *step) send(ctx context.Context, letters []letter) error {
+	if t.Next.ofConsumer() {
+		return t.sendCopies(ctx, letters)
+	}
+	err := t.reopen(letters)
+	if !t.Next.Republish {
+		return err
+	}
+	published, failure := t.republish(ctx, letters)
+	t.Republished += published
+	return cmp.Or(err, failure)
+}
+
+// pass moves a range to the end of a batch, and counts the other records before it.
+func (t *step) pass(r *Range, b batch) {
+	r.From = b.next
+	skipped, _ := slices.BinarySearch(b.others, b.next)
+	ofStreams, _ := slices.BinarySearch(b.ofStreams, b.next)
+	t.Add(Result{Skipped: int64(skipped), OfStreams: int64(ofStreams)})
 }
 
 func (o Origin) partition() Origin { return Origin{Topic: o.Topic, Partition: o.Partition} }
@@ -119,13 +147,18 @@ func (t *step) readLetters(ctx context.Context, r *Range, mark *bookmark) (b bat
 			return false
 		}
 		origin, ours := originOf(one, t.group)
+		ofStreams := isOfStreams(one)
+		ours = ours && !ofStreams
 		switch {
 		case !ours && one.Offset >= mark.offset:
 			b.others = append(b.others, one.Offset)
-		case ours && (!mark.has(one.Offset) || t.Next.Republish && mark.left.next(one.Offset) == one.Offset):
+			if ofStreams {
+				b.ofStreams = append(b.ofStreams, one.Offset)
+			}
+		case ours && (!mark.has(one.Offset) || t.Next.publishes() && mark.left.next(one.Offset) == one.Offset):
 			l := t.readLetter(one, origin)
 			b.letters = append(b.letters, l)
-			if l.hasCopy && t.Next.Republish {
+			if l.hasCopy && t.Next.publishes() {
 				b.copyBytes += one.Size() + len(one.Headers)*headerMemory
 			}
 		}
@@ -156,6 +189,17 @@ func originOf(r *fetch.Record, group string) (_ Origin, ours bool) {
 	p, errPartition := strconv.ParseUint(partition, 10, 31)
 	o, errOffset := strconv.ParseUint(offset, 10, 63)
 	return Origin{strings.ToValidUTF8(topic, "?"), int32(p), int64(o)}, ours && topic != "" && errPartition == nil && errOffset == nil
+}
+
+// isOfStreams reports whether a record is a stream application's dead letter. A letter about a letter has the headers of both, and its own
+// come last.
+func isOfStreams(r *fetch.Record) bool {
+	for _, h := range slices.Backward(r.Headers) {
+		if ofStreams := strings.HasPrefix(h.Key, streamsHeaders); ofStreams || h.Key == queue.GroupHeader {
+			return ofStreams
+		}
+	}
+	return false
 }
 
 // reopen has the records of letters delivered again, and counts them. It marks the letters that are gone or have failed.
