@@ -40,7 +40,7 @@ type OtherTest struct {
 
 var otherTests = map[string]*OtherTest{
 	"docs/start/tutorial.md":             {"test/manual", "TestREADMEAndTutorialWorkAsWritten", 14},
-	"docs/build/testing-applications.md": {"test/sim", "TestManualsSearchesRunInTheirOwnModule", 8},
+	"docs/build/testing-applications.md": {"test/sim", "TestManualsSearchesRunInTheirOwnModule", 9},
 }
 
 // IsGuide reports whether the page is a guide. Of the manual's other pages, only the Go examples are run.

@@ -17,7 +17,7 @@ var _ = flag.Bool("rewrite", false, "write the golden files")
 const rewriteCommand = "go test -tags e2e ./test/lint -run GoldenFile -rewrite"
 
 // publicFolders hold the Go packages that users import.
-var publicFolders = []string{"gateway/client", "test/cluster", "test/sim"}
+var publicFolders = []string{"gateway/client", "test/cluster", "test/serdetest", "test/sim"}
 
 // notPublic are the packages in publicFolders that users can import and that the manual does not show, each with the reason.
 var notPublic = map[string]string{

@@ -48,6 +48,7 @@ func TestExampleInItsOwnModulePassesAndFindsAnEarlyCommit(t *testing.T) {
 	}
 	for _, want := range []string{
 		`--- PASS: TestOrderIsRead `, `--- PASS: TestOrderSurvivesANode `, `--- PASS: TestOrderSurvivesANodeOverKafka `,
+		`--- PASS: TestPaymentSchemaIsCompatible `,
 		`--- PASS: TestEveryOrderIsBilled `, `--- FAIL: TestEarlyCommit/seed=\d+ `, `order \d+ is not billed`,
 		`-run '\^TestEarlyCommit\$/\^seed=\d+\$'`, `s  a is killed`, `group billing, topic orders: b owns 0,1,2,3 \(committed 0@`,
 	} {
@@ -71,10 +72,13 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/serde"
+	"github.com/troupe/troupe/gateway/client/serde/avroserde"
+	"github.com/troupe/troupe/test/serdetest"
 	"github.com/troupe/troupe/test/cluster"
 )
 
-` + page.Section(t, "a-cluster-in-memory", "go")[0].Text + overNATS + overKafka
+` + page.Section(t, "a-cluster-in-memory", "go")[0].Text + page.Section(t, "serdes-with-schemas", "go")[0].Text + overNATS + overKafka
 }
 
 func replaceOnce(t *testing.T, text, old, with string) string {

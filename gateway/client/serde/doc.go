@@ -15,7 +15,8 @@
 //	m, err := orders.Encode(ctx, "alice", Order{Item: "apple"})
 //	key, order, err := orders.Decode(ctx, m)
 //
-// Topic.Handler and Topic.Publish do the same for the handler of a group, and for a publisher.
+// Topic.Handler and Topic.Publish do the same for the handler of a group, and for a publisher. For tests, test/serdetest has a
+// registry in memory.
 //
 // # Null
 //

@@ -37,6 +37,8 @@ type Config struct {
 	Token          func(context.Context) (string, error)
 	TLS            *tls.Config
 	Dial           func(ctx context.Context, network, address string) (net.Conn, error)
+	// Transport, if it is set, carries the requests in place of connections.
+	Transport http.RoundTripper
 	// Timeout is that of one attempt.
 	Timeout time.Duration
 }
@@ -96,6 +98,9 @@ func New(config Config) (*Client, error) {
 	// A redirect would take the credentials to an address that the user has not chosen.
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.config, c.http = config, http.Client{Transport: transport, CheckRedirect: stay}
+	if config.Transport != nil {
+		c.http.Transport = config.Transport
+	}
 	return c, nil
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/test/clients/serde/testdata/shop"
+	"github.com/troupe/troupe/test/serdetest"
 )
 
 const encryptsPII = `ENCRYPT rule "pii"`
@@ -69,7 +70,7 @@ func (w *world) addVersion(rules object) {
 // inBubble runs a test on a virtual clock. Its registry is reached through pipes, and intercept may respond in its place.
 func inBubble(t *testing.T, intercept func(http.ResponseWriter, *http.Request) bool, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{T: t, handler: newHandler()}
+		w := &world{T: t, handler: serdetest.NewRegistry()}
 		w.registry = w.connect("http://registry.invalid", serde.WithDialer(func(context.Context, string, string) (net.Conn, error) {
 			near, far := net.Pipe()
 			go func() {

@@ -3,60 +3,25 @@
 package serde
 
 import (
-	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"reflect"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
-	"github.com/rs/zerolog"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/serde/avroserde"
 	"github.com/troupe/troupe/gateway/client/serde/jsonserde"
 	"github.com/troupe/troupe/gateway/client/serde/protoserde"
-	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaclient"
-	"github.com/troupe/troupe/gateway/schema/storage"
-	"github.com/troupe/troupe/wal/record"
+	"github.com/troupe/troupe/test/serdetest"
 )
-
-// memoryLog is the registry's topic in memory.
-type memoryLog struct {
-	mu      sync.Mutex
-	records []record.Record
-}
-
-func (*memoryLog) MinID() int { return 1 }
-
-func (*memoryLog) Create() error { return nil }
-
-func (*memoryLog) Topic() (msg.TopicID, bool) { return msg.TopicID{1}, true }
-
-func (l *memoryLog) Read(_ context.Context, at storage.Position) (storage.Page, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return storage.Page{Records: l.records[at.Offset:], Next: storage.Position{Topic: msg.TopicID{1}, Offset: int64(len(l.records))}}, nil
-}
-
-func (l *memoryLog) Append(_ context.Context, at storage.Position, records []record.Record) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for i, r := range records {
-		r.Offset = at.Offset + int64(i)
-		l.records = append(l.records, r)
-	}
-	return nil
-}
 
 // world is an empty registry with a client.
 type world struct {
@@ -67,13 +32,8 @@ type world struct {
 	requests atomic.Int64
 }
 
-func newHandler() http.Handler {
-	return registry.New(registry.Options{Store: registry.NewStore(&memoryLog{}, zerolog.Nop()),
-		Client: func(*http.Request) *auth.Client { return nil }})
-}
-
 func newWorld(t *testing.T) *world {
-	w := &world{T: t, handler: newHandler()}
+	w := &world{T: t, handler: serdetest.NewRegistry()}
 	w.url = w.serve(func(to http.ResponseWriter, q *http.Request) {
 		w.requests.Add(1)
 		w.handler.ServeHTTP(to, q)
