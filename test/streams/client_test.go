@@ -16,16 +16,13 @@ import (
 // These tests are of what streams need from the client, where that takes a fault. test/clients/sdk has the rest.
 
 // connect returns the client of an instance that does nothing by itself.
-func (c *counting) connect(name string) (*sim.Instance, client.Client) {
-	start, clients := c.Start, make(chan client.Client, 1)
-	if c.protocol == "kafka" {
-		start = c.StartKafka
-	}
-	i := start(name, func(ctx context.Context, connected client.Client) error {
+func connect(s *sim.Scenario, protocol, name string, opts ...client.Option) (*sim.Instance, client.Client) {
+	clients := make(chan client.Client, 1)
+	i := starter(s, protocol)(name, func(ctx context.Context, connected client.Client) error {
 		clients <- connected
 		<-ctx.Done()
 		return nil
-	})
+	}, opts...)
 	return i, <-clients
 }
 
@@ -41,14 +38,14 @@ func (c *counting) join(with client.Client) clientinternal.Member {
 
 func TestMemberCommitsNothingAfterItHasLostItsPartitions(t *testing.T) {
 	withCounter(t, 1, func(t *testing.T, c *counting) {
-		a, ofA := c.connect("a")
+		a, ofA := connect(c.Scenario, c.protocol, "a")
 		old, words := c.join(ofA), client.TopicPartition{Topic: "words"}
 		tx, err := client.NewTransactionalPublisher(ofA, "a").Begin(t.Context())
 		must(t, err)
 		_, err = tx.Publish(t.Context(), client.Message{Topic: "counts"})
 		must(t, err)
 		a.Pause()
-		_, ofB := c.connect("b")
+		_, ofB := connect(c.Scenario, c.protocol, "b")
 		must(t, c.join(ofB).Leave()) // so the partition is free again
 		a.Resume()
 		err = old.CommitWith(t.Context(), tx, map[client.TopicPartition]clientinternal.Offset{words: {Offset: 1}})
@@ -64,7 +61,7 @@ func TestMemberCommitsNothingAfterItHasLostItsPartitions(t *testing.T) {
 
 func TestPublishingWaitsForItsTopicNoLongerThanItsTransactionLasts(t *testing.T) {
 	withCounter(t, 1, func(t *testing.T, c *counting) {
-		a, ofA := c.connect("a")
+		a, ofA := connect(c.Scenario, c.protocol, "a")
 		tx, err := client.NewTransactionalPublisher(ofA, "a", client.TransactionTimeout(time.Second)).Begin(t.Context())
 		must(t, err)
 		a.Pause()

@@ -33,16 +33,31 @@ func logOf(name string) client.Option {
 	return client.WithLogger(slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{Level: slog.LevelDebug})).With("instance", name))
 }
 
-// slot is a place for an instance of the shop. It has at most one fault at a time.
+// slot is a place for an instance of an application. It has at most one fault at a time.
 type slot struct {
 	*sim.Instance
 	s              *sim.Scenario
 	name, protocol string
 	disk           *disk // nil if its state is in memory
 	opts           []streams.Option
+	run            func(context.Context, client.Client, ...streams.Option) error
 	// repair ends the fault, at the time repairAt.
 	repair   func()
 	repairAt time.Time
+}
+
+// newSlot draws the options of an instance.
+func newSlot(s *sim.Scenario, name, protocol string, hasDisk bool) *slot {
+	p := &slot{s: s, name: name, protocol: protocol, opts: []streams.Option{streams.SessionTimeout(sessionTimeout),
+		streams.TransactionTimeout(s.Between(3*time.Second, 12*time.Second)),
+		streams.CommitEvery(s.Between(50*time.Millisecond, time.Second))}}
+	if hasDisk {
+		p.disk = newDisk()
+	}
+	if s.Rand().IntN(2) == 0 {
+		p.opts = append(p.opts, streams.InstanceName(name))
+	}
+	return p
 }
 
 func (p *slot) start() {
@@ -52,8 +67,7 @@ func (p *slot) start() {
 		opts = append([]streams.Option{streams.WithStorage(p.disk)}, opts...)
 	}
 	start := starter(p.s, p.protocol)
-	p.Instance = start(p.name, func(ctx context.Context, c client.Client) error { return streams.New(c, shop(), opts...).Run(ctx) },
-		logOf(p.name))
+	p.Instance = start(p.name, func(ctx context.Context, c client.Client) error { return p.run(ctx, c, opts...) }, logOf(p.name))
 }
 
 func (p *slot) stop(t *testing.T) {
@@ -103,14 +117,9 @@ func runShopWithFaults(t *testing.T, s *sim.Scenario, protocol string) {
 	random := s.Rand()
 	m, slots, withDisk := newModel(random.Uint64()), make([]*slot, 3), random.IntN(2)
 	for n := range slots {
-		p := &slot{s: s, name: fmt.Sprintf("%c", 'a'+n), protocol: protocol, opts: []streams.Option{streams.SessionTimeout(sessionTimeout),
-			streams.TransactionTimeout(s.Between(3*time.Second, 12*time.Second)),
-			streams.CommitEvery(s.Between(50*time.Millisecond, time.Second))}}
-		if n%2 == withDisk {
-			p.disk = newDisk()
-		}
-		if random.IntN(2) == 0 {
-			p.opts = append(p.opts, streams.InstanceName(p.name))
+		p := newSlot(s, fmt.Sprintf("%c", 'a'+n), protocol, n%2 == withDisk)
+		p.run = func(ctx context.Context, c client.Client, opts ...streams.Option) error {
+			return streams.New(c, shop(), opts...).Run(ctx)
 		}
 		slots[n] = p
 		p.start()
