@@ -48,9 +48,9 @@ func (n *Node) isAlone() bool { return len(n.image.Load().Quorum()) <= 1 }
 
 // standDown stops all but the HTTP listener, whose /readyz has the reason.
 func (n *Node) standDown(caller peerlink.Identity) {
-	err := fmt.Errorf("node %d has founded a cluster of its own, but node %d of cluster %q expects its member %[1]d at this address, %[4]s. "+
-		"If this node is that member, and has lost its disk, stop it, move its data directory aside, and start it with --seeds %q. "+
-		"Otherwise restart it with another --peer address. See docs/deploy/clusters.md#two-clusters-instead-of-one",
+	err := fmt.Errorf("node %d has founded a cluster of its own, but node %d of cluster %q expects its member %[1]d at this address, "+
+		"%[4]s. If this node is that member, and has lost its disk, stop it, move its data directory aside, and start it with "+
+		"--seeds %q. Otherwise restart it with another --peer address. See docs/deploy/clusters.md#two-clusters-instead-of-one",
 		n.o.ID, caller.Node, caller.Cluster, endpoint.HostPort(n.peerAddress()), endpoint.HostPort(caller.Peer))
 	n.member.displaced.Store(&err)
 	n.log.Error().Err(err).Msg("this node stops serving clients")
