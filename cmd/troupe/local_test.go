@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
 )
@@ -174,6 +175,26 @@ func TestALocalClusterSurvivesAKill(t *testing.T) {
 	if conn, err := net.DialTimeout("tcp", strings.Split(bootstrap, ",")[0], time.Second); err == nil {
 		conn.Close()
 		t.Error("node 1 outlives the command")
+	}
+}
+
+func TestALocalClusterOnAnotherPortKeepsDeletingObjects(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	data := filepath.Join(t.TempDir(), "data")
+	for _, step := range [][2]string{
+		{"topic create events --set remote.storage.enable=true", "created"}, {"storage adopt", "deletion is not suspended"},
+	} {
+		l := local{port: freePort(t)}
+		w := localTown(t, "--nodes", "1", "--data", data, "--port", strconv.Itoa(l.port))
+		w.until("ready bootstrap=")
+		env := map[string]string{"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_OPERATOR": l.address(1, httpPort)}
+		if got := runShell(t, env, "", strings.Fields(step[0])...); !strings.Contains(got, step[1]) {
+			t.Fatalf("%s: got %q, want %q", step[0], got, step[1])
+		}
+		w.cmd.Process.Signal(syscall.SIGTERM)
+		for range w.lines {
+		}
 	}
 }
 
