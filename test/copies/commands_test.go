@@ -69,7 +69,7 @@ func (r *round) succeeded(cmd *exec.Cmd, err error, excuses []string) bool {
 
 // judge reports whether a copy was made. It may fail only with one of the excuses, and must not doubt its transactions.
 func (r *round) judge(what, says string, err error, excuses []string) bool {
-	if strings.Contains(says, "part of a transaction") {
+	if strings.Contains(says, "part of a transaction") && !strings.Contains(what, acceptLoss) {
 		r.Errorf("%s: got %s, want no warning", what, says)
 	}
 	if err == nil {
@@ -113,7 +113,7 @@ func (r *round) setEnds(s *snapshot, output []byte) {
 // collect copies the topic that a fork or a restore has made once more, and then reads and deletes it.
 func (r *round) collect(at site, name string, cmd *exec.Cmd, s *snapshot) {
 	r.setEnds(s, outputOf(cmd))
-	r.copyAgain(at, name, fmt.Sprint(cmd.Stderr), s)
+	r.copyAgain(at, name, s)
 	r.readCopy(at, name, s)
 }
 
@@ -224,6 +224,9 @@ func (r *round) finishImports(meanwhile func()) {
 			continue
 		}
 		s := &snapshot{what: "import of " + t.name, of: t, began: r.now(), ends: r.offsets(t.name, r.target.admin.ListEndOffsets)}
+		if !t.expires { // its import may have gaps
+			r.forkCopyInThePast(r.target, t.name, s)
+		}
 		r.read(r.target, t.name, s)
 		s.starts = r.offsets(t.name, r.source.admin.ListStartOffsets) // it skips what retention has deleted in between
 	}

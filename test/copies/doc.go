@@ -4,7 +4,7 @@
 // compacted all the time, and one loses its records to retention. Meanwhile the binary forks them, now and at past points, backs
 // them up, restores the backups in a second cluster, and imports them there. Backups and imports are stopped for a while.
 // Each round also makes what chance seldom does: an open transaction before a backup, a tombstone while a copy is stopped, and points
-// within a transaction. Forks and restored topics are copied once more.
+// within a transaction. Forks, restored topics and imports are copied once more.
 //
 // A copy that reports success must have
 //
@@ -14,8 +14,8 @@
 //
 // Of a compacted topic, it must have the last of these records for each key, and may lack a deleted key. It may lack what retention
 // has deleted. It may fail only with an error that names compaction or retention, in a topic that has them. An import may
-// fail only because a tombstone was removed before it was copied. The fork of a copy at a past point may lack keys, and the fork of a
-// restored topic may have part of a transaction, but only if a command has warned of that.
+// fail only because a tombstone was removed before it was copied. A warning excuses nothing. The fork of a restored or imported topic
+// at a past point may lack keys, or have part of a transaction, but only if the command has failed without --accept-loss.
 //
 // Each round also flips a bit in a tiered object. The restores of its topic and of the cluster must name the loss, or how to find it.
 //

@@ -67,10 +67,8 @@ type snapshot struct {
 	// The copy stands for the offsets from starts up to but not including ends.
 	starts, ends [partitions]int64
 	records      []*kgo.Record
-	// mayLackKeys is set if a command has warned that the values of a past point may have been compacted.
-	mayLackKeys bool
-	// maySplit is set for a past point of a restored topic, if the restore has said that its records are without their transactions.
-	maySplit bool
+	// confirmed is set if the command has failed without --accept-loss. The copy may then lack keys, and have part of a transaction.
+	confirmed bool
 }
 
 type place struct {
@@ -115,7 +113,7 @@ func (m *model) check(s *snapshot) error {
 			}
 		}
 		isPlain := len(w.records) == 1 && w.records[0].ProducerID < 0
-		if some && !s.maySplit || w.committed > 0 && (w.committed < s.began || isPlain && within) {
+		if some && !s.confirmed || w.committed > 0 && (w.committed < s.began || isPlain && within) {
 			required = append(required, records...)
 		}
 	}
@@ -130,7 +128,7 @@ func (m *model) check(s *snapshot) error {
 		case shown[placeOf(r)] != nil || r.Offset < s.starts[r.Partition]:
 		case r.Offset >= s.ends[r.Partition]:
 			return fmt.Errorf("got the ends %v, want %s: it was committed before, or its transaction is in the copy", s.ends, describe(r))
-		case s.of.compacted && (s.mayLackKeys || kept != nil && kept.Offset > r.Offset):
+		case s.of.compacted && (s.confirmed || kept != nil && kept.Offset > r.Offset):
 		case s.of.purged && (kept == nil || kept.Value == nil) && deleted[keyOf(r)] > r.Offset:
 		default:
 			return fmt.Errorf("got %s as the last of its key, want %s", describe(kept), describe(r))

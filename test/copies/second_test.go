@@ -21,46 +21,58 @@ import (
 
 // This file makes copies of copies, and restores a point whose store has a flipped bit.
 
-// copyAgain copies a copy in some of the ways. The model judges these by the same writes. said is the output that has made the first one.
-func (r *round) copyAgain(at site, name, said string, first *snapshot) {
-	again := func(what string, began int64, args ...string) {
-		second := fmt.Sprint("second", r.random.Uint64())
-		var cmd *exec.Cmd
-		var err error
-		poll.Until(r, "the new topic has kept its leaders", func() bool {
-			cmd = r.command(at, freeze(append(args, second, "--json")...)...)
-			err = cmd.Run()
-			return !strings.Contains(fmt.Sprint(cmd.Stderr), "NOT_LEADER_FOR_PARTITION")
-		})
-		if r.succeeded(cmd, err, first.of.excuses()) {
-			s := &snapshot{what: what + " of the " + first.what, of: first.of, began: began}
-			if slices.Contains(args, "--at") {
-				s.mayLackKeys = lacksKeys.MatchString(said + fmt.Sprint(cmd.Stderr))
-				s.maySplit = strings.Contains(said, "without their transactions")
-			}
-			r.setEnds(s, outputOf(cmd))
-			for p, end := range first.ends { // after these, a fork has the markers that abort its open transactions
-				s.ends[p] = min(s.ends[p], end)
-			}
-			r.readCopy(at, second, s)
-		}
-	}
-	if last := slices.Max(first.ends[:]); last > 0 {
-		offset := fmt.Sprint(r.random.Int64N(last))
-		again("fork at "+offset, 0, "topic", "fork", "--at", offset, name)
-	}
+// acceptLoss is the flag without which a copy must match the model.
+const acceptLoss = "--accept-loss"
+
+// copyAgain copies a copy in some of the ways. The model judges these by the same writes.
+func (r *round) copyAgain(at site, name string, first *snapshot) {
+	r.forkCopyInThePast(at, name, first)
 	switch r.random.IntN(3) {
 	case 0:
-		again("fork", first.began, "topic", "fork", name)
+		r.copyOnceMore(at, first, "fork", first.began, "topic", "fork", name)
 	case 1:
 		dir := filepath.Join(r.TempDir(), "backup")
 		if backup := r.command(at, "topic", "backup", name, "--to", dir); r.succeeded(backup, backup.Run(), first.of.excuses()) {
-			again("backup", first.began, "topic", "restore", dir, "--as")
+			r.copyOnceMore(at, first, "backup", first.began, "topic", "restore", dir, "--as")
 		}
 	}
 }
 
-var lacksKeys = regexp.MustCompile(`lacks? (the )?keys`)
+func (r *round) forkCopyInThePast(at site, name string, first *snapshot) {
+	if last := slices.Max(first.ends[:]); last > 0 {
+		offset := fmt.Sprint(r.random.Int64N(last))
+		r.copyOnceMore(at, first, "fork at "+offset, 0, "topic", "fork", "--at", offset, name)
+	}
+}
+
+// copyOnceMore runs a command whose last argument is the name of the new copy, and reads that. Only a copy in the target lacks the history
+// of its original, so only there may a fork of the past ask for a confirmation.
+func (r *round) copyOnceMore(at site, first *snapshot, what string, began int64, args ...string) {
+	s := &snapshot{what: what + " of the " + first.what, of: first.of, began: began}
+	second := fmt.Sprint("second", r.random.Uint64())
+	var cmd *exec.Cmd
+	var err error
+	run := func(flags ...string) {
+		poll.Until(r, "the new topic has kept its leaders", func() bool {
+			cmd = r.command(at, freeze(slices.Concat(args, []string{second, "--json"}, flags)...)...)
+			err = cmd.Run()
+			return !strings.Contains(fmt.Sprint(cmd.Stderr), "NOT_LEADER_FOR_PARTITION")
+		})
+	}
+	run()
+	if err != nil && at == r.target && slices.Contains(args, "--at") && strings.Contains(fmt.Sprint(cmd.Stderr), acceptLoss) {
+		s.confirmed = true
+		run(acceptLoss)
+	}
+	if !r.succeeded(cmd, err, first.of.excuses()) {
+		return
+	}
+	r.setEnds(s, outputOf(cmd))
+	for p, end := range first.ends { // after these, a fork has the markers that abort its open transactions
+		s.ends[p] = min(s.ends[p], end)
+	}
+	r.readCopy(at, second, s)
+}
 
 // say runs a command in the target, and returns its output.
 func (r *round) say(args ...string) (string, error) {
