@@ -36,8 +36,9 @@ func (n *Node) httpOptions() http.Options {
 	return http.Options{
 		Ready: n.Ready, InSync: n.InSync, Serves: n.Serves, CaughtUp: n.CaughtUp, ClusterInSync: n.ClusterInSync, Linked: n.Linked,
 		Limitations: n.Limitations, Metrics: n.registry, NamedMetrics: n.gatherNamed, Admin: n.gateways.admin.Load,
-		StopWarnings:    n.stopWarnings,
-		ObjectStore:     http.ObjectStore{Describe: n.objects.Describe, Replace: n.objects.Replace, CheckDeletion: n.objects.CheckDeletion},
+		StopWarnings: n.stopWarnings,
+		ObjectStore: http.ObjectStore{Describe: n.objects.Describe, Replace: n.objects.Replace, CheckDeletion: n.objects.CheckDeletion,
+			CheckAdoption: n.objects.CheckAdoption},
 		RecoverMetadata: n.RecoverMetadata, AnonymousRecovery: n.o.AnonymousRecovery, Restorer: n.topicRestorer,
 		VerifyLogs: n.verifyLogs, AdminAnywhere: n.o.AdminAnywhere, Pprof: n.o.Pprof, Authority: n.authority, TLS: n.o.TLS,
 		Schemas: n.schemas, Expansion: n.expansion, SchemaLimits: n.schemaLimits, SchemaServer: n.schemaServer, Quotas: n.quotas,

@@ -362,5 +362,5 @@ func (s *settings) declareStore(f *pflag.FlagSet) {
 	f.BoolVar(&s.restoreAllowGaps, "restore-allow-gaps", false,
 		"if objects are missing, or those of untiered topics are corrupt, restore the other records, and log the gaps")
 	f.BoolVar(&s.restoreReadOnly, "restore-read-only", false,
-		"restore with read-only credentials: don't wait for the cluster's claim in the store; this prevents no writes")
+		"change nothing in the object store, as for a rehearsal; a running original may then delete objects that the cluster needs")
 }

@@ -18,13 +18,25 @@ const adoptAttempts = 10
 func (s ObjectStore) describeDeletion(c *admin.Client, q *http.Request) (any, error) {
 	if q.URL.Query().Has("check") {
 		state, err := s.CheckDeletion(q.Context())
-		return adminapi.Deletion{Suspended: state.Suspended}, err
+		return previewAdoption(c, state), err
 	}
 	return adminapi.Deletion{Suspended: c.Image().Collector().Suspended}, nil
 }
 
+// previewAdoption adds what retention will delete, which a restored cluster holds back until then.
+func previewAdoption(c *admin.Client, state msg.CollectorState) adminapi.Deletion {
+	d := adminapi.Deletion{Suspended: state.Suspended}
+	if state.RestoredFrom != "" {
+		d.Shortened, d.Unchecked = c.TopicsBeyondRetention()
+	}
+	return d
+}
+
 // adopt resumes deletion. With the parameter "reason", it does so only if the operator has seen every reason not to.
 func (s ObjectStore) adopt(c *admin.Client, q *http.Request) (any, error) {
+	if err := s.CheckAdoption(); err != nil {
+		return nil, err
+	}
 	confirmed := q.URL.Query().Get("reason")
 	for attempt := 1; ; attempt++ {
 		state, err := s.CheckDeletion(q.Context())
@@ -35,10 +47,11 @@ func (s ObjectStore) adopt(c *admin.Client, q *http.Request) (any, error) {
 			return nil, msg.Errorf(kerr.InvalidRequest, "nothing was changed, since the reason is not the one that was confirmed; "+
 				"check it and try again: deletion is suspended because %s", state.Suspended)
 		}
+		was := previewAdoption(c, state)
 		adopt := func() *msg.AlterCollector { return &msg.AlterCollector{State: state.Adopted()} }
 		_, err = admin.AwaitDuring(q.Context(), c, adminTimeout, adopt)
 		if attempt == adoptAttempts || !errors.Is(err, kerr.InvalidUpdateVersion) {
-			return adminapi.Deletion{Suspended: state.Suspended}, err
+			return was, err
 		}
 	}
 }

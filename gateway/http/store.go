@@ -16,6 +16,8 @@ type ObjectStore struct {
 	Replace func(context.Context) error
 	// CheckDeletion returns the collector's state as it will be once the collector has seen the store's present claims.
 	CheckDeletion func(context.Context) (msg.CollectorState, error)
+	// CheckAdoption returns an error if the node must not adopt the store.
+	CheckAdoption func() error
 }
 
 func (s ObjectStore) describe(*admin.Client, *http.Request) (any, error) { return s.Describe(), nil }

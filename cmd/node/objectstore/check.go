@@ -38,7 +38,7 @@ const (
 type Options struct {
 	// Store is nil if the node has none.
 	Store objects.Store
-	// RestoreReadOnly means that a restore expects to have no right to write to the store.
+	// RestoreReadOnly keeps a restored cluster from changing the store.
 	RestoreReadOnly bool
 	Configs         configs.Node
 	Image           func() *metadata.Image
@@ -69,12 +69,16 @@ type Access struct {
 	failure atomic.Pointer[error]
 	// candidate is the storage id that this node proposes while the cluster has none. Only the one running check uses it.
 	candidate string
-	// warnedOfClaim is set once a restore that expected a read-only store has found its claim. Only the one running check uses it.
-	warnedOfClaim bool
 }
 
 // New returns an access that is not verified before Watch.
-func New(o Options) *Access { return &Access{o: o, Bound: objects.Bind(o.Store)} }
+func New(o Options) *Access {
+	store := o.Store
+	if o.RestoreReadOnly {
+		store = guardedStore{store, o.isReadOnly}
+	}
+	return &Access{o: o, Bound: objects.Bind(store)}
+}
 
 // ApplyConfigs must see an image before the partitions do, or they could upload to a store that the image has replaced.
 func (a *Access) ApplyConfigs(i *metadata.Image) {

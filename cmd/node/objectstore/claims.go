@@ -25,10 +25,6 @@ func (a *Access) checkClaim(ctx context.Context) error {
 		return err
 	case !claims.HasOwn(a.o.Image().Collector()):
 		return errUnclaimed
-	case a.o.RestoreReadOnly && !a.warnedOfClaim:
-		a.warnedOfClaim = true
-		a.o.Log.Warn().Msg("the store accepts this cluster's writes, which --restore-read-only does not prevent: its claim suspends " +
-			"deletion in a running original; after a rehearsal, stop this cluster, and run `troupe storage adopt` on the original")
 	}
 	return nil
 }

@@ -2,5 +2,5 @@
 // uses it, and keeps checking that it works.
 //
 // check.go reads the cluster's marker, or proposes one. claims.go finds out whether a restored cluster and its original protect each
-// other's objects, and replace.go makes another store the cluster's.
+// other's objects, read_only.go keeps a rehearsal from writing, and replace.go makes another store the cluster's.
 package objectstore

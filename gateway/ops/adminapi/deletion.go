@@ -9,6 +9,10 @@ import (
 type Deletion struct {
 	// Suspended is the reason why it does not, or empty.
 	Suspended string `json:"suspended"`
+	// Shortened are the topics of a restored cluster that have records beyond their retention, which applies after the adoption. Unchecked
+	// are those of which that is unknown. Only CheckDeletion and AdoptStore return them.
+	Shortened []string `json:"shortened,omitempty"`
+	Unchecked []string `json:"unchecked,omitempty"`
 }
 
 // Deletion returns the present state.

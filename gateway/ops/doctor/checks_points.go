@@ -27,7 +27,8 @@ const manualPointSeconds = 24 * 60 * 60
 func (all *findings) checkRestorePoints(e *Examination) {
 	if slices.ContainsFunc(e.nodes, func(n *node) bool { return n.report != nil && n.report.RestorePoints.Unclaimed }) {
 		all.add(Problem, "disks", "the restored cluster has no claim in the object store, so the original may delete objects that it needs",
-			"allow the nodes to write to the store; until then, keep the original stopped")
+			"unless this is a rehearsal, keep the original stopped until the nodes may write to the store, and run without "+
+				"--restore-read-only")
 	}
 	at := slices.IndexFunc(e.nodes, func(n *node) bool { return n.report != nil && n.report.RestorePoints.HasStore })
 	lacksStore := func(n *node) bool {
