@@ -26,6 +26,8 @@ type listedPoint struct {
 	Topics     int       `json:"topics"`
 	Partitions int       `json:"partitions"`
 	Bytes      int64     `json:"bytes"`
+	// State is unverified, present (the objects exist, and were not read), ok or corrupt.
+	State string `json:"state"`
 	// Problems names what is missing or corrupt.
 	Problems []string `json:"problems,omitempty"`
 }
@@ -76,7 +78,7 @@ func (s shell) storagePoints() *cobra.Command {
 		}
 		return errors.Join(failures...)
 	}
-	c.Flags().BoolVar(&l.verify, "verify", false, "check that all objects of the points exist")
+	c.Flags().BoolVar(&l.verify, "verify", false, "check that all objects of the points exist, without reading their records")
 	c.Flags().BoolVar(&l.deep, "verify-records", false, "also download all records, tiered ones too, and check their checksums")
 	jsonFlag(c, &l.asJSON)
 	return c
@@ -120,9 +122,22 @@ func (l *pointListing) add(ctx context.Context, whole objects.Store, from restor
 		case err != nil:
 			return err
 		}
-		l.rows = append(l.rows, listedPoint{from.Storage, d.ID, d.Time, p.Cluster, p.Topics, p.Partitions, p.Bytes, problems})
+		l.rows = append(l.rows, listedPoint{from.Storage, d.ID, d.Time, p.Cluster, p.Topics, p.Partitions, p.Bytes,
+			l.stateOf(problems), problems})
 	}
 	return nil
+}
+
+func (l *pointListing) stateOf(problems []string) string {
+	switch {
+	case len(problems) > 0:
+		return "corrupt"
+	case l.deep:
+		return "ok"
+	case l.verify:
+		return "present"
+	}
+	return "unverified"
 }
 
 // verifyAll returns the problems of each point, and shows its progress.
@@ -174,13 +189,7 @@ func (l *pointListing) print(out io.Writer) (err error) {
 	rows := [][]string{{"STORAGE@POINT", "TIME", "CLUSTER", "TOPICS", "SIZE", "STATE"}}
 	var problems []error
 	for _, p := range l.rows {
-		state := "unverified"
-		if len(p.Problems) > 0 {
-			state = "corrupt"
-		} else if l.verify || l.deep {
-			state = "ok"
-		}
-		rows = append(rows, []string{p.Storage + "@" + p.Point, rfc3339(p.Time), p.Cluster, fmt.Sprint(p.Topics), sized(p.Bytes), state})
+		rows = append(rows, []string{p.Storage + "@" + p.Point, rfc3339(p.Time), p.Cluster, fmt.Sprint(p.Topics), sized(p.Bytes), p.State})
 		for _, text := range p.Problems {
 			problems = append(problems, fmt.Errorf("point %s: %s", p.Point, printable(text, "")))
 		}
@@ -189,6 +198,9 @@ func (l *pointListing) print(out io.Writer) (err error) {
 		err = printJSON(out, l.rows)
 	} else {
 		err = table(out, rows)
+	}
+	if l.verify && !l.deep && !l.asJSON {
+		fmt.Fprintln(l.notes, "the records were not read: only --verify-records finds corrupt ones")
 	}
 	return errors.Join(append(problems, err)...)
 }

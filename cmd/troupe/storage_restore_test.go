@@ -235,7 +235,7 @@ func TestFailedRestoreNamesItsCauseAndCanBeCorrected(t *testing.T) {
 	c.expectFailedStart("put the id, without a newline, into the object " + from.Storage + "/marker")
 	c.must(os.WriteFile(marker, []byte(from.Storage), 0o600))
 
-	c.expect("storage points --verify", from.Storage+"@", " ok\n", "verified 2 of 2 points")
+	c.expect("storage points --verify", from.Storage+"@", " present\n", "verified 2 of 2 points", "records were not read")
 	files, _ := filepath.Glob(filepath.Join(c.store, from.Storage, "*", "0", "*"))
 	for _, file := range files {
 		if data, _ := os.ReadFile(file); strings.HasPrefix(string(data), "TF") && strings.Contains(string(data), "\x06old") {
