@@ -15,7 +15,7 @@ var ownKeys = map[string]bool{
 	"max.schema.memory": true, "max.schema.subjects": true, "max.schema.versions": true, "max.group.memory.per.coordinator": true,
 	"accept.stored.batches": true, "write.caching": true, "log.write.caching": true, "message.id.window.count": true,
 	"confluent.key.schema.validation": true, "confluent.key.subject.name.strategy": true, "confluent.value.schema.validation": true,
-	"confluent.value.subject.name.strategy": true, "message.id.window.ms": true, "import.source": true,
+	"confluent.value.subject.name.strategy": true, "message.id.window.ms": true, "import.source": true, "import.ends": true,
 	"log.scrubber.interval.ms": true, "log.scrubber.io.max.bytes.per.second": true, GarbageGrace: true,
 	msg.ConditionsConfig: true, MaxKeys: true, MaxKeysPerNode: true, "clock.max.offset.ms": true,
 	"validate.compressed.records": true, "log.validate.compressed.records": true, "log.cleaner.absent.replica.wait.ms": true,

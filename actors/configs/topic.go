@@ -92,6 +92,11 @@ var topicKeys = []*Key{
 		Effect: noThrottle,
 	},
 	{
+		Name: "import.ends", Type: String, Default: is(""), explain: explainImportEnds, whenSet: true, Copy: MarksCopy,
+		Doc: "Not in Kafka: for each partition, the offset up to which a restore, an import or a link has copied the records, or -1 if " +
+			"that is unknown. The offsets are separated by commas, and missing ones are 0. A fork before them needs --accept-loss.",
+	},
+	{
 		Name: "import.source", Type: String, Default: is(""), whenSet: true, Copy: MarksCopy,
 		Doc: "Not in Kafka: the ids of the Kafka cluster and of the topic there that `troupe import` copies into this one. Once " +
 			"accept.stored.batches is false, the import of the topic is finished. The staging topic of a restore has the value backup.",

@@ -6,12 +6,13 @@ import "time"
 const (
 	StoredBatchesConfig = "accept.stored.batches"
 	ImportSourceConfig  = "import.source"
+	ImportEndsConfig    = "import.ends"
 	LinkNameConfig      = "link.name"
 	LinkPathConfig      = "link.path"
 )
 
 // CopyConfigs are the configs that make a topic the copy of one in another cluster. A fork, backup or copy of it must not have them.
-var CopyConfigs = []string{ImportSourceConfig, StoredBatchesConfig, LinkNameConfig, LinkPathConfig}
+var CopyConfigs = []string{ImportSourceConfig, ImportEndsConfig, StoredBatchesConfig, LinkNameConfig, LinkPathConfig}
 
 // BackupSource is the ImportSourceConfig of the topic in which a restore stages its records.
 const BackupSource = "backup"

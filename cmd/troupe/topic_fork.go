@@ -24,6 +24,7 @@ type forking struct {
 	configs  map[string]string
 	dryRun   bool
 	skipACLs bool
+	accepted bool // --accept-loss
 	timed    bool // --timeout was given
 	says     io.Writer
 }
@@ -56,12 +57,14 @@ func (s shell) topicFork() *cobra.Command {
 		"the `POINT` up to which the new topic gets records: now, an offset, a time as 2006-01-02T15:04:05Z, or a duration ago such as 15m")
 	c.Flags().Var(assignments{&f.configs}, "set", "a topic config that replaces that of the source, `KEY=VALUE`"+unitsHelp)
 	skipACLsFlag(c, &f.skipACLs, escapeDenialsUsage)
+	c.Flags().BoolVar(&f.accepted, "accept-loss", false,
+		"fork a restored or imported topic at an earlier point, although that may split a transaction or lack keys")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show which records the new topic would get; create nothing")
 	return c
 }
 
 func (f *forking) run(ctx context.Context, out io.Writer, source, name string) error {
-	q := adminapi.Fork{Topic: name, Configs: f.configs, ValidateOnly: f.dryRun, SkipACLs: f.skipACLs}
+	q := adminapi.Fork{Topic: name, Configs: f.configs, ValidateOnly: f.dryRun, SkipACLs: f.skipACLs, AcceptLoss: f.accepted}
 	var ranges []reset.Move
 	if f.at != "now" || f.dryRun {
 		var err error

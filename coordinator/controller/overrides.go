@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // overridesAfter returns a resource's overrides after its operations are applied.
@@ -76,6 +77,9 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 			return err
 		}
 		if err := r.checkFinishedRetentionLevel(key); err != nil {
+			return err
+		}
+		if err := r.checkImportEndsLevel(key); err != nil {
 			return err
 		}
 		if err := r.checkRacks(t, key, changed[key]); err != nil {
@@ -183,4 +187,12 @@ func checkOverride(t msg.ResourceType, name, value string) error {
 func unknownConfig(t msg.ResourceType, name string) error {
 	kind := map[msg.ResourceType]string{msg.TopicResource: "topic", msg.BrokerResource: "broker", msg.GroupResource: "group"}[t]
 	return msg.Errorf(kerr.InvalidConfig, "Unknown %s config name: %s. DescribeConfigs lists those that there are.", kind, name)
+}
+
+// checkImportEndsLevel rejects that config while the next controller may be one that does not know it.
+func (r *round) checkImportEndsLevel(key string) error {
+	if key != msg.ImportEndsConfig {
+		return nil
+	}
+	return r.image().CheckLevel(metadata.ImportEndsLevel, "setting "+key)
 }

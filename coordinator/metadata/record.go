@@ -91,6 +91,9 @@ const LastingKeysLevel = 13
 // PositionsLevel is the feature level from which on every node takes a position of /events that names its cluster and topic.
 const PositionsLevel = 13
 
+// ImportEndsLevel is the feature level from which on every node knows msg.ImportEndsConfig.
+const ImportEndsLevel = 13
+
 // LowestLevel is the lowest feature level that this program supports.
 const LowestLevel = 1
 

@@ -64,7 +64,7 @@ func (a *administration) fork(c *admin.Client, w http.ResponseWriter, q *http.Re
 		}
 	}
 	forked, err := a.broker().AwaitFork(q.Context(), clientOf(q), admin.ForkTopic{Source: source, Name: f.Topic, Ends: f.Ends,
-		Configs: f.Configs, OnlyConfigs: f.OnlyConfigs, ValidateOnly: f.ValidateOnly})
+		Configs: f.Configs, OnlyConfigs: f.OnlyConfigs, AcceptLoss: f.AcceptLoss, ValidateOnly: f.ValidateOnly})
 	if err != nil {
 		return nil, err
 	}

@@ -30,6 +30,8 @@ type ForkTopic struct {
 	// Configs replace those of the source with the same names, or all if OnlyConfigs is set.
 	Configs     map[string]string
 	OnlyConfigs bool
+	// AcceptLoss allows a point before the start of the source's history (kinds.HistoryStarts).
+	AcceptLoss bool
 	// ValidateOnly only checks the request.
 	ValidateOnly bool
 }
@@ -92,7 +94,12 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 	if err := checkUntieredFork(image, &q, false); err != nil {
 		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
 	}
-	warnings := append(c.warnOfCopiedSource(image, source, &q), warnOfDelays(image, &q)...)
+	history := c.historyOf(image, source)
+	warnings, err := history.check(&q)
+	if err != nil {
+		return nil, fmt.Errorf("forking topic %s: %w", q.Source, err)
+	}
+	warnings = append(warnings, warnOfDelays(image, &q)...)
 	tooLarge, err := c.create(ctx, topic, true)
 	if tooLarge != "" {
 		warnings = append(warnings, tooLarge)
@@ -131,6 +138,7 @@ func (c *Client) fork(ctx context.Context, q ForkTopic) (*ForkedTopic, error) {
 		err = msg.Errorf(kerr.InvalidPartitions, "it got more partitions meanwhile; nothing was created, try again")
 	}
 	if err == nil {
+		history.passOn(image, topic, forked)
 		_, err = c.create(ctx, topic, false)
 	}
 	if err != nil {

@@ -120,32 +120,41 @@ func TestSurveyIsResumedUntilItIsCompleteOrItsClientLeaves(t *testing.T) {
 	}
 }
 
-func TestForkOfCopiedTopicWarnsOfWhatItMayLack(t *testing.T) {
+func TestForkBeforeTheEndOfACopyNeedsAConfirmation(t *testing.T) {
 	set := func(key, value string) metadata.Record {
 		return metadata.ConfigSet{Resource: "topic", Name: "orders", Key: key, Value: value}
 	}
 	compacted, imported, unfinished := set("cleanup.policy", "compact"), set("import.source", "x"), set("accept.stored.batches", "true")
-	restored := metadata.PartitionBegun{Topic: msg.TopicID{1}, Beginning: msg.Beginning{Last: 3, End: 10}}
+	begun, noted := metadata.PartitionBegun{Topic: msg.TopicID{1}, Beginning: msg.Beginning{Last: 3, End: 10}}, set("import.ends", "10")
 	for _, c := range []struct {
-		records []metadata.Record
-		end     int64
-		want    string
+		records  []metadata.Record
+		end      int64
+		rejected bool
+		warning  string
 	}{
-		{[]metadata.Record{restored, compacted}, 9, "began as a copy, up to offset 10"},
-		{[]metadata.Record{restored, compacted}, 10, ""},
-		{[]metadata.Record{restored}, 9, ""},
-		{[]metadata.Record{imported}, 9, "part of a transaction"},
-		{[]metadata.Record{compacted}, 9, ""},
-		{[]metadata.Record{imported, compacted}, 9, "was imported"},
-		{[]metadata.Record{imported, compacted}, -1, ""},
-		{[]metadata.Record{imported, unfinished}, -1, "is not finished"},
-		{[]metadata.Record{set("import.source", "backup"), unfinished}, -1, ""},
+		{[]metadata.Record{begun, compacted}, 9, true, "began as a copy, up to offset 10"},
+		{[]metadata.Record{begun, compacted}, 10, false, ""},
+		{[]metadata.Record{begun, compacted, set("import.ends", "0")}, 9, false, ""},
+		{[]metadata.Record{begun}, 9, false, ""},
+		{[]metadata.Record{compacted}, 9, false, ""},
+		{[]metadata.Record{noted}, 9, true, "part of a transaction"},
+		{[]metadata.Record{imported, noted}, 10, false, ""},
+		{[]metadata.Record{imported}, 99, true, "whose end is unknown"},
+		{[]metadata.Record{set("import.ends", "-1")}, 99, true, "whose end is unknown"},
+		{[]metadata.Record{imported, compacted}, -1, false, ""},
+		{[]metadata.Record{imported, noted, unfinished}, 99, true, "whose end is unknown"},
+		{[]metadata.Record{imported, unfinished}, -1, false, "still copies"},
+		{[]metadata.Record{set("import.source", "backup"), unfinished}, -1, false, ""},
 	} {
 		image := imageWithOrders(t, c.records...)
 		topic, _ := image.Topic("orders")
-		got := strings.Join(new(Client).warnOfCopiedSource(image, topic, &ForkTopic{Ends: []int64{c.end}}), "")
-		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
-			t.Errorf("at %d after %+v: got %q, want %q", c.end, c.records, got, c.want)
+		history := new(Client).historyOf(image, topic)
+		if _, err := history.check(&ForkTopic{Ends: []int64{c.end}}); (err != nil) != c.rejected {
+			t.Errorf("at %d after %+v: got %v, want a rejection: %t", c.end, c.records, err, c.rejected)
+		}
+		warnings, err := history.check(&ForkTopic{Ends: []int64{c.end}, AcceptLoss: true})
+		if got := strings.Join(warnings, ""); err != nil || !strings.Contains(got, c.warning) || (got == "") != (c.warning == "") {
+			t.Errorf("confirmed at %d after %+v: got %q, %v; want %q", c.end, c.records, got, err, c.warning)
 		}
 	}
 }

@@ -108,6 +108,7 @@ func (e *ending) open(ctx context.Context, topics []topic) error {
 	for n := range topics {
 		names[n] = topics[n].name
 	}
+	e.noteEnds(ctx, topics)
 	off := []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: storedConfig}}
 	for some := range slices.Chunk(names, 200) {
 		answers, err := i.target.AlterTopicConfigs(ctx, off, some...)

@@ -55,7 +55,11 @@ func (c *change) failover(ctx context.Context) error {
 		case linkapi.Failed:
 			configs = append(configs, c.openTopic(topics[n], nil))
 		default:
-			configs = append(configs, c.openTopic(topics[n], endsOf(positions[n])))
+			opened := c.openTopic(topics[n], endsOf(positions[n]))
+			if slices.ContainsFunc(positions[n], func(at msg.Position) bool { return at.End < 0 }) {
+				delete(opened.Configs, msg.ImportEndsConfig) // without a leader, the end of the copy is unknown
+			}
+			configs = append(configs, opened)
 		}
 	}
 	return c.store(ctx, configs)
@@ -110,7 +114,9 @@ func (c *change) chooseTopics(all []linkapi.TopicStatus) (chosen []linkapi.Topic
 func (c *change) openTopic(t *metadata.Topic, shared []int64) msg.LinkedConfigs {
 	c.link.Topics[t.Name] = msg.LinkTopic{State: msg.TopicFailedOver, ID: t.ID, Shared: shared}
 	origin := c.image.Overrides(msg.TopicResource, t.Name)[msg.ImportSourceConfig]
-	return msg.LinkedConfigs{ID: t.ID, Configs: map[string]string{msg.ImportSourceConfig: origin}}
+	opened := msg.LinkedConfigs{ID: t.ID, Configs: map[string]string{msg.ImportSourceConfig: origin}}
+	kinds.NoteHistoryStarts(c.image, opened.Configs, shared)
+	return opened
 }
 
 // reopenTopic forgets that a topic is closed, and returns the configs that it had before.

@@ -76,6 +76,8 @@ type Fork struct {
 	Original string `json:"original,omitempty"`
 	// SkipACLs creates the topic although a DENY of reading the source, or the original, does not apply to it.
 	SkipACLs bool `json:"skip_acls,omitempty"`
+	// AcceptLoss allows a point within the records that a restore, an import or a link has copied to the source.
+	AcceptLoss bool `json:"accept_loss,omitempty"`
 }
 
 // Forked is the response to POST /admin/topics/TOPIC/fork. ID is empty if the request was only validated. Partitions

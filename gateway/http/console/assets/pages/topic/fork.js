@@ -17,10 +17,13 @@ export async function fork(page) {
         <label class="field wide"><span>Only records before</span>
           <input name="before" type="datetime-local" step="1">
           <small>Leave it empty for all records. Transactions that were open at that point are aborted in the fork.</small></label>
+        <label class="check"><input type="checkbox" name="accept"> If that is before a restore or an import, accept the loss of keys and of
+          parts of transactions</label>
       </div>`,
     act: async (given) => {
       const ends = given.get('before') ? await api(`${page.at}/offsets?time=${new Date(given.get('before')).getTime()}`) : undefined;
-      forked = await request(`/admin/${page.at}/fork`, { body: { topic: given.get('name'), ends } });
+      const body = { topic: given.get('name'), ends, accept_loss: given.has('accept') || undefined };
+      forked = await request(`/admin/${page.at}/fork`, { body });
       return `Created ${forked.topic} from ${page.name}.`;
     },
   });
