@@ -303,9 +303,9 @@ func forkRestoredTopic(c *copyTest) {
 	dir, err := c.backUp(func() {})
 	c.must(err)
 	c.troupe("topic restore %s --as %s-copy", dir, c.topic)
-	got := c.troupe("topic fork %s-copy %s-past --at 1", c.topic, c.topic)
-	if want := "! warning: partition 0 of " + c.topic + "-copy began as a copy"; !strings.Contains(got, want) {
-		c.Errorf("got %s, want %q", got, want)
+	c.troupe("topic fork %s-copy %s-past --at 1", c.topic, c.topic) // no record was replaced, and none had a transaction
+	if got, want := c.troupe("consume %s-past --until-end", c.topic), "1\n"; got != want {
+		c.Errorf("got %q, want %q", got, want)
 	}
 }
 

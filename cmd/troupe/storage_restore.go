@@ -85,6 +85,9 @@ func (s shell) storageRestore() *cobra.Command {
 		"the id of a `POINT`, or the latest time for one: 2006-01-02T15:04:05Z, or a duration ago such as 3h")
 	c.Flags().Var(assignments{&q.Configs}, "set", "a topic config that replaces that of the point, `KEY=VALUE`"+unitsHelp)
 	c.Flags().BoolVar(&q.AllowGaps, "allow-gaps", false, "if objects are missing or corrupt, restore the other records, and name the gaps")
+	c.Flags().BoolVar(&q.AcceptLoss, "accept-loss", false,
+		"restore a tiered topic with missing objects without downloading it, although its consumers stop at them")
+	c.MarkFlagsMutuallyExclusive("allow-gaps", "accept-loss")
 	skipACLsFlag(c, &q.SkipACLs, escapeDenialsUsage)
 	c.Flags().BoolVar(&q.Groups, "groups", false, "also set the offsets and configs that groups had; they must have no members")
 	return c

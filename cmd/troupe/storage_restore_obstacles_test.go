@@ -1,19 +1,17 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/long"
-	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 	"github.com/troupe/troupe/wal/objects"
 )
@@ -79,32 +77,54 @@ func TestPartitionsWithoutManifestsAreRestoredEmptyOnRequest(t *testing.T) {
 	}
 }
 
-// vault rejects writes until it is unlocked.
-type vault struct {
-	objects.Store
-	unlocked atomic.Bool
-}
-
-func (v *vault) Put(ctx context.Context, key string, parts ...[]byte) error {
-	if !v.unlocked.Load() {
-		return os.ErrPermission
-	}
-	return v.Store.Put(ctx, key, parts...)
-}
-
-func TestRestoreFromAReadOnlyStoreIsAFaultUntilItHasClaimed(t *testing.T) {
+func TestReadOnlyRestoreChangesNothingInTheStoreUntilItIsStartedWithoutTheFlag(t *testing.T) {
 	c := fromStoredPoint(t)
-	store := &vault{Store: c.options.ObjectStore}
-	c.options.ObjectStore, c.options.RestoreReadOnly = store, true
+	listed := func() (all []objects.Info) {
+		c.must(c.options.ObjectStore.List(t.Context(), "", func(o objects.Info) error { all = append(all, o); return nil }))
+		return all
+	}
+	before := listed()
+	c.options.RestoreReadOnly = true
 	c.must(c.start())
 	c.expectRestored("orders")
 	c.expectRestored("history")
 	c.await("cluster doctor", "has no claim")
 	c.await("cluster status", "can't use the object store")
-	store.unlocked.Store(true)
-	poll.NoError(t, func() error {
-		return poll.Want(!strings.Contains(c.run("cluster doctor"), "has no claim"), "got the finding with a writable store, want none")
-	})
+	c.expect("storage adopt --yes", "restart all nodes without that flag", "exit 1")
+	c.node.Stop(t.Context())
+	if after := listed(); !slices.Equal(after, before) {
+		t.Errorf("got the objects %v, want %v", after, before)
+	}
+	c.options.RestoreReadOnly = false
+	c.must(c.start())
+	c.expect("storage adopt --yes", "deletion resumes")
+	c.node.Stop(t.Context())
+	c.options.RestoreReadOnly = true // it has no effect after the adoption
+	c.must(c.start())
+	c.expect("cluster backup")
+}
+
+func TestAdoptNamesTheTopicsThatRetentionWillShorten(t *testing.T) {
+	t.Parallel()
+	c := newPointCluster(t, scratch.Dir(t))
+	c.options.Static["log.retention.check.interval.ms"] = "3600000"
+	c.must(c.start())
+	for name, config := range map[string]string{"old": "retention.ms=1d", "kept": "retention.ms=30d", "large": "retention.ms=-1"} {
+		c.expect("topic create " + name + " -p 1 --set " + config)
+		for range 3 {
+			old := &kgo.Record{Topic: name, Value: []byte("old"), Timestamp: time.Now().AddDate(0, 0, -10)}
+			c.must(c.connect().ProduceSync(t.Context(), old).FirstErr())
+		}
+	}
+	c.expect("topic create empty -p 1 --set retention.ms=1s")
+	c.expect("topic alter large --set retention.bytes=1")
+	c.expect("cluster backup")
+	restored := restoredFrom(t, c.store)
+	restored.must(restored.start())
+	restored.await("storage adopt < no", "will shorten these topics: large, old.\n! To keep")
+	restored.expect("topic alter old --set retention.ms=-1")
+	restored.expect("storage adopt --yes", "deletion resumes", "will shorten these topics: large.\n")
+	restored.expect("consume old --until-end", "^old\nold\nold\n$")
 }
 
 func TestAdoptFindsAClaimBeforeTheCollectorDoes(t *testing.T) {
@@ -146,8 +166,9 @@ func TestRestoresDoNotLetRetentionDeleteRecordsUnnoticed(t *testing.T) {
 	c.expect("storage restore orders --as tight.a", "--set retention.ms=86400000", "exit 1")
 	c.expect("storage restore orders --as tight.a --set retention.ms=86400000")
 
+	c.expect("topic restore "+dir+" --as wide.b", "gets retention.ms=2592000000", "restored wide.b")
+	c.expect("topic restore "+dir+" --as tight.b", "--set retention.ms=86400000", "exit 1")
+	c.expect("topic restore " + dir + " --as tight.b --set retention.ms=86400000")
 	c.expect("topic restore "+dir+" --dry-run", "^the backup is intact")
 	c.expect("topic restore "+dir+" --dry-run --set retention.ms=1000", "--set retention.ms=-1")
-	c.expect("cluster config --set log.retention.bytes=1")
-	c.expect("topic restore "+dir+" --as b --set retention.ms=1000", "--set retention.ms=-1", "--set retention.bytes=-1")
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/long"
-	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/scratch"
 )
 
@@ -65,6 +64,7 @@ func TestConsumersPassTheGapsOfARestoredTieredTopic(t *testing.T) {
 	c.expect("storage points --verify", "offsets 1 to 2", "offsets 4 to 4", "exit 1")
 
 	restored := restoredFrom(t, c.store)
+	restored.expectFailedStart("--restore-skip=events")
 	restored.options.RestoreAllowGaps = true
 	c.must(restored.start())
 	restored.expect("consume events -p 0 --until-end", "^a\nb\nc\nflipped\nd\n$")
@@ -72,7 +72,8 @@ func TestConsumersPassTheGapsOfARestoredTieredTopic(t *testing.T) {
 
 	c = restored
 	c.spoil("flipped", "flopped")
-	flags := c.remedies("storage restore events --as rest", `again with (--at .*)`, "offsets 1 to 2", "offsets 4 to 4")
+	c.expect("storage restore events --as rest", "--allow-gaps", "--accept-loss", "exit 1")
+	flags := c.remedies("storage restore events --as rest --accept-loss", `again with (--at .*)`, "offsets 1 to 2", "offsets 4 to 4")
 	c.expect("topic delete rest")
 	c.expect("storage restore events --as rest "+flags[0], "the offsets 1 to 2", "the offsets 4 to 4", "the offsets 6 to 6")
 	c.expect("consume rest -p 0 --until-end", "^a\nb\nc\nd\n$")
@@ -143,9 +144,10 @@ func TestRemediesOfAFailedRestoreSalvageTheTieredTopicThatItCreated(t *testing.T
 		c.expect("produce events < " + value)
 		c.expect("cluster backup")
 	}
-	c.spoil("missing", "")
 	c.spoil("billing", "bulling") // the groups' topic comes last
 	same := restoredFrom(t, c.store)
+	same.expectFailedStart("--restore-allow-gaps")
+	c.spoil("missing", "")
 	same.expectFailedStart("--restore-allow-gaps and empty data directories")
 
 	logged := same.recordLog()
@@ -275,42 +277,22 @@ func TestErrorsOfARestoreNameTheTopicAndFlagsThatGetPast(t *testing.T) {
 	restored.expect("consume orders --until-end", "^a\n$")
 }
 
-func TestReadOnlyRestoreWarnsIfItCanWrite(t *testing.T) {
-	c := fromStoredPoint(t)
-	logged := c.recordLog()
-	c.options.RestoreReadOnly = true
-	c.must(c.start())
-	const want = "which --restore-read-only does not prevent"
-	poll.NoError(t, func() error {
-		return poll.Want(strings.Contains(logged(), want), "got the log %s, want %q", logged(), want)
-	})
-}
-
-func TestRestoresWarnOnlyOfUnreadObjectsAndLostCompaction(t *testing.T) {
+func TestRestoresWarnOnlyOfUnreadObjects(t *testing.T) {
 	c := newOrders(t)
 	c.expect("topic create events -p 1 --set remote.storage.enable=true")
 	c.expect("topic create table -p 1 --set cleanup.policy=compact")
 	c.expect("produce events < a")
 	c.expect("produce table --key k < a")
 	c.expect("cluster backup")
-	saved := filepath.Join(scratch.Dir(t), "saved")
-	c.expect("topic backup table --to " + saved)
-	const unread, compacted, uncompact = "--verify-records", "can lack keys", " --set cleanup.policy=delete"
-	for line, want := range map[string]string{
-		"storage restore events --as a":                                   unread,
-		"storage restore events --as b --allow-gaps":                      "",
-		"storage restore events --as c --set remote.storage.enable=false": "",
-		"storage restore table --as d":                                    "",
-		"storage restore table --as e" + uncompact:                        compacted,
-		"topic restore " + saved + " --as f":                              "",
-		"topic restore " + saved + " --as g" + uncompact:                  compacted,
-		"topic restore " + saved + " --dry-run" + uncompact:               compacted,
+	const unread = "--verify-records"
+	for line, warns := range map[string]bool{
+		"storage restore events --as a":                                   true,
+		"storage restore events --as b --allow-gaps":                      false,
+		"storage restore events --as c --set remote.storage.enable=false": false,
+		"storage restore table --as d":                                    false,
 	} {
-		got := c.run(line)
-		for _, warning := range []string{unread, compacted} {
-			if strings.Contains(got, warning) != (warning == want) || !strings.Contains(got, "restored") {
-				t.Errorf("%s: got %s, want a restore with the warning %q and no other", line, got, want)
-			}
+		if got := c.run(line); strings.Contains(got, unread) != warns || !strings.Contains(got, "restored") {
+			t.Errorf("%s: got %s, want a restore with %q: %t", line, got, unread, warns)
 		}
 	}
 	for _, skipped := range [][]string{nil, {"events"}} {

@@ -12,11 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/mirror/backup"
-	"github.com/troupe/troupe/gateway/mirror/schemas"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 )
@@ -33,6 +31,7 @@ type restoring struct {
 	skipACLs      bool
 	skipSchemas   bool
 	schemaContext string
+	acceptLoss    bool
 
 	dir    string
 	backup *backup.Backup
@@ -46,8 +45,8 @@ func (s shell) topicRestore() *cobra.Command {
 		Short: "Create a topic from a backup",
 		Long: "The topic gets the records, offsets, timestamps and configs of the backup, which `troupe topic backup` made, in this or\n" +
 			"another cluster. It appears when everything is restored. Corrupt and incomplete backups are rejected before anything is\n" +
-			"changed. retention.ms also applies to restored records: use --set retention.ms=-1 to keep old ones.",
-		Example: "  troupe topic restore /backup/orders\n  troupe topic restore /backup/orders --as orders-yesterday --set retention.ms=-1",
+			"changed. If retention would delete restored records at once, it is lifted, unless --set names a retention.",
+		Example: "  troupe topic restore /backup/orders\n  troupe topic restore /backup/orders --as orders-yesterday",
 		Args:    arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -73,6 +72,7 @@ func (s shell) topicRestore() *cobra.Command {
 	skipACLsFlag(c, &r.skipACLs, escapeDenialsUsage)
 	c.Flags().BoolVar(&r.skipSchemas, "skip-schemas", false, "don't add the records' schemas to the schema registry")
 	c.Flags().StringVar(&r.schemaContext, "schema-context", "", "add the schemas to the registry's context `NAME`, which has ids of its own")
+	c.Flags().BoolVar(&r.acceptLoss, "accept-loss", false, "restore even if records may be decoded with other schemas than their own")
 	c.Flags().BoolVar(&r.dryRun, "dry-run", false, "only check the backup; create nothing")
 	return c
 }
@@ -86,7 +86,7 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 	}
 	r.warnOfGaps()
 	if r.dryRun {
-		err = r.backup.WarnOfCleanup(r.says, r.dir, r.backup.Configs, r.configs)
+		err = r.backup.PreviewConfigs(ctx, r.says, r.dir, r.configs)
 	} else {
 		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
@@ -113,9 +113,8 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 // warnOfGaps names what the user who made the backup could not see.
 func (r *restoring) warnOfGaps() {
 	if r.backup.Configs == nil && r.configs["cleanup.policy"] == "" && r.configs["retention.ms"] == "" {
-		fmt.Fprintln(r.says, "warning: the backup was made without the DescribeConfigs permission, so the topic gets the "+
-			"cluster's defaults, and retention may delete its records at once: "+
-			"give the original's cleanup.policy and retention.ms with --set")
+		fmt.Fprintln(r.says, "warning: the backup was made without the DescribeConfigs permission, so the topic keeps all records, and "+
+			"otherwise gets the cluster's defaults: give the original's configs with --set")
 	}
 	if r.groups && len(r.backup.Groups)+len(r.backup.ShareGroups) == 0 {
 		fmt.Fprintln(r.says,
@@ -133,27 +132,13 @@ func (r *restoring) create(ctx context.Context) error {
 	err = r.backup.Restore(ctx, backup.RestoreOptions{
 		Options: backup.Options{Client: cl, Dir: r.dir, Says: r.says, Quiet: r.asJSON},
 		Name:    r.name, ReplicationFactor: r.replicas, Configs: r.configs, Groups: r.groups, Timeout: r.timeout, Fork: r.fork,
-		SkipSchemas: r.skipSchemas, SchemaContext: r.schemaContext,
+		SkipSchemas: r.skipSchemas, SchemaContext: r.schemaContext, AcceptLoss: r.acceptLoss,
 	})
 	if err != nil {
 		return err
 	}
 	propagation.AwaitTopics(ctx, cl, r.name)
-	if r.name == msg.SchemasTopic {
-		r.skipSchemaIDs(ctx, &schemas.Registry{Client: cl, Clock: clock.System()})
-	}
 	return nil
-}
-
-// skipSchemaIDs only warns of a failure, since the topic is restored, and repeating the command would fail.
-func (r *restoring) skipSchemaIDs(ctx context.Context, registry *schemas.Registry) {
-	const lost = "warning: schemas that were registered after this backup are lost"
-	if first, err := registry.SkipIDs(ctx); err == nil {
-		fmt.Fprintf(r.says, "%s; new schemas get ids from %d on\n", lost, first)
-	} else {
-		fmt.Fprintf(r.says, "%s, and new ones may get their ids; before any is registered, use `troupe cluster config` to raise "+
-			"schema.registry.min.id to %d above the last id: %v\n", lost, schemas.SkippedIDs, err)
-	}
 }
 
 // fork implements backup.RestoreOptions.Fork.

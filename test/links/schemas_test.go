@@ -70,7 +70,7 @@ func TestCopiesBetweenSeparateRegistriesBringSchemasOrWarn(t *testing.T) {
 	contains(t, west.restore(registry), "TOPIC_ALREADY_EXISTS")
 	fees := east.backUp("fees")
 	contains(t, west.restore(fees), "other schemas under the id 3", "--schema-context", "exit status 1")
-	contains(t, west.restore(fees, "--as", "bare", "--skip-schemas"), "warning: the schemas are not restored", "restored bare")
+	contains(t, west.restore(fees, "--as", "bare", "--accept-loss"), "warning: the schemas are not restored", "restored bare")
 	contains(t, west.restore(fees, "--as", "apart", "--schema-context", "east"), "/contexts/.east", "restored apart")
 	west.awaitResponse("GET", "/contexts/.east/schemas/ids/3/schema", "", `"int"`)
 	west.awaitSchema(3, "float")

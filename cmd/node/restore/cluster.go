@@ -143,13 +143,10 @@ func (c *Cluster) check(ctx context.Context, p *Point) error {
 	c.damage = map[string][]Damage{}
 	for _, d := range damage {
 		c.damage[d.Topic] = append(c.damage[d.Topic], d)
-		text := "the restore point has lost records, which can't be read after a restore"
-		if d.Restorable && !c.o.AllowGaps {
-			text += ", and consumers will stop there; " + tieredLossRemedy
-		} else if !c.o.AllowGaps {
+		if !c.o.AllowGaps {
 			lost = append(lost, d.Topic)
 		}
-		c.r.o.Log.Error().Stringer("cause", d).Msg(text)
+		c.r.o.Log.Error().Stringer("cause", d).Msg("the restore point has lost records, which can't be read after a restore")
 	}
 	if lost != nil {
 		return msg.Errorf(kerr.InvalidRecord, "point %s has missing or corrupt objects: choose one that passes `troupe storage points "+

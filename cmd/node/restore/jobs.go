@@ -142,7 +142,11 @@ func (r *Restorer) runJob(ctx context.Context, name string, j *job) (err error) 
 		return err
 	}
 	if name == msg.SchemasTopic {
-		warnings = append(warnings, t.skipLostSchemaIDs(ctx))
+		lost, err := t.skipLostSchemaIDs(ctx)
+		if err != nil {
+			return t.explain(err)
+		}
+		warnings = append(warnings, lost)
 	}
 	r.locked(func() {
 		s := &j.status
@@ -188,6 +192,8 @@ func (t *topicRestore) findSource(ctx context.Context, q *adminapi.Restore) erro
 			t.point.ID)
 	}
 	t.configs = t.point.configsOf(t.source, kinds.Backup)
+	t.inheritPolicy()
+	t.noteHistoryStarts()
 	maps.Copy(t.configs, q.Configs)
 	return nil
 }
@@ -201,16 +207,13 @@ func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore, readAll 
 	if _, err := t.request(ctx, nil); err != nil {
 		return nil, err
 	}
-	losses, err := t.reviewLosses(ctx, readAll)
+	losses, err := t.reviewLosses(ctx, q.AcceptLoss, readAll)
 	if err != nil {
 		return nil, err
 	}
 	warnings = append(warnings, losses...)
 	if t.refersToStore() && !t.allowGaps {
 		warnings = append(warnings, unreadObjects)
-	}
-	if t.point.isCompacted(t.source) && !t.config().Compact {
-		warnings = append(warnings, kinds.LostCompaction)
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.point.image.Overrides(msg.TopicResource, q.Source))) {
 		if _, kept := t.configs[key]; !kept {
@@ -220,8 +223,8 @@ func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore, readAll 
 	return warnings, nil
 }
 
-// reviewLosses returns warnings for the losses that stay in a tiered topic, or an error for those that need gaps.
-func (t *topicRestore) reviewLosses(ctx context.Context, readAll ObjectCheck) (warnings []string, _ error) {
+// reviewLosses returns warnings for the accepted losses that stay in a tiered topic, or an error for all others.
+func (t *topicRestore) reviewLosses(ctx context.Context, accepted bool, readAll ObjectCheck) (warnings []string, _ error) {
 	if t.allowGaps && !t.staysInStore() { // the download finds them
 		return nil, nil
 	}
@@ -239,6 +242,10 @@ func (t *topicRestore) reviewLosses(ctx context.Context, readAll ObjectCheck) (w
 			return nil, msg.Errorf(kerr.InvalidRecord, "restore point %s has lost records: %s; %s", t.point.ID, d, lossRemedy)
 		}
 		warnings = append(warnings, "some records are lost, and can't be read: "+d.String())
+	}
+	if !accepted {
+		return nil, msg.Errorf(kerr.InvalidRecord, "restore point %s has lost records: %s; %s, which downloads their partitions; with "+
+			"--accept-loss, nothing is downloaded, and consumers stop at the loss", t.point.ID, damage[0], lossRemedy)
 	}
 	return append(warnings, fmt.Sprintf("consumers will stop at lost records: to get those after them, delete topic %s, and restore it "+
 		"again with --at %s --allow-gaps", t.name, t.point.ID)), nil

@@ -53,9 +53,9 @@ func (t *topicRestore) explain(err error) error {
 
 // explainFounder adds the flags that get past the failure of a log.
 func (t *topicRestore) explainFounder(err error) error {
-	flag, remedy := "--allow-gaps", lossRemedy
+	remedy := lossRemedy
 	if t.ofCluster {
-		flag, remedy = "--restore-allow-gaps", t.gapsRemedy
+		remedy = t.gapsRemedy
 	}
 	if !t.allowGaps {
 		return withRemedy(err, remedy, kerr.InvalidRecord)
@@ -64,7 +64,7 @@ func (t *topicRestore) explainFounder(err error) error {
 		err = withRemedy(err, "try another point with --at", kerr.InvalidRecord)
 	}
 	if len(t.salvaged) > 0 {
-		err = withRemedy(err, "without "+flag+", tiered partitions with lost objects are not downloaded", kerr.KafkaStorageError)
+		err = withRemedy(err, "`troupe storage restore --accept-loss` downloads no tiered partitions", kerr.KafkaStorageError)
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 
 // skipLostSchemaIDs keeps a restored registry from reusing the ids that were given after the point, which the records of other topics
 // still have. It must precede the creation of the topic, and returns the warning for the operator.
-func (t *topicRestore) skipLostSchemaIDs(ctx context.Context) string {
+func (t *topicRestore) skipLostSchemaIDs(ctx context.Context) (warning string, _ error) {
 	lost := "the schemas that were registered after point " + t.point.ID + " are lost, so the records that use them can't be decoded"
 	last, err := t.point.lastSchemaID(remote.From(ctx, t.o.Store), t.source)
 	if err != nil {
@@ -28,8 +28,8 @@ func (t *topicRestore) skipLostSchemaIDs(ctx context.Context) string {
 		err = q.Resources[0].Err
 	}
 	if err != nil {
-		return fmt.Sprintf("%s; new schemas may get their ids, so before any is registered, run `troupe cluster config --set %s=%d`: %v",
-			lost, configs.MinSchemaID, first, err)
+		return "", fmt.Errorf("new schemas could get the ids of lost ones, since %s can't be raised to %d: %w; nothing was "+
+			"created, try again", configs.MinSchemaID, first, err)
 	}
-	return fmt.Sprintf("%s; new schemas get ids from %d on", lost, first)
+	return fmt.Sprintf("%s; new schemas get ids from %d on", lost, first), nil
 }

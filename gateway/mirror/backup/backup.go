@@ -49,6 +49,9 @@ func (b *backingUp) run(ctx context.Context, topic string) (err error) {
 		return err
 	}
 	b.backup = Backup{Topic: topic, Created: time.Now().UTC(), Partitions: make([]Partition, len(b.topic.Partitions))}
+	if b.backup.Cluster, err = clusterID(ctx, b.admin); err != nil {
+		return err
+	}
 	if err := b.readConfigs(ctx); errors.Is(err, kerr.TopicAuthorizationFailed) {
 		fmt.Fprintf(b.Says, "the backup has no configs: to see those of %s, you need describe-configs on it\n", topic)
 	} else if err != nil {
@@ -79,6 +82,14 @@ func (b *backingUp) run(ctx context.Context, topic string) (err error) {
 	return b.backup.write(b.Dir)
 }
 
+func clusterID(ctx context.Context, admin *kadm.Client) (string, error) {
+	described, err := admin.BrokerMetadata(ctx)
+	if err != nil {
+		return "", fmt.Errorf("requesting the cluster's id: %w", err)
+	}
+	return described.Cluster, nil
+}
+
 func makeEmptyDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
@@ -90,16 +101,20 @@ func makeEmptyDir(dir string) error {
 	return err
 }
 
-// readConfigs adds the configs that were set for the topic, without those of an import and of delayed delivery.
+// readConfigs adds the configs that are in effect for the topic, without those of an import and of delayed delivery.
 func (b *backingUp) readConfigs(ctx context.Context) error {
 	all, err := kafkaclient.ConfigsOfTopic(ctx, b.admin, b.backup.Topic)
 	if err != nil {
 		return err
 	}
-	b.backup.Configs = map[string]string{}
+	b.backup.Configs, b.backup.Inherited = map[string]string{}, map[string]string{}
 	for _, c := range all {
 		switch kind := kinds.OfConfig(c.Key); {
-		case c.Source != kmsg.ConfigSourceDynamicTopicConfig || c.Value == nil:
+		case c.Value == nil:
+		case c.Source != kmsg.ConfigSourceDynamicTopicConfig:
+			if kind == kinds.TopicConfigs {
+				b.backup.Inherited[c.Key] = *c.Value
+			}
 		case kind.CarriedBy(kinds.Backup), kind == kinds.Placement: // the restore leaves those out
 			b.backup.Configs[c.Key] = *c.Value
 		case kind != kinds.Cluster:

@@ -27,4 +27,8 @@
 //
 // The records are first written to a topic of their own, the staging topic. The restored topic is a fork of that one, so it appears at
 // once, with everything in it (restore.go). The registry gets the schemas just before that (restore_schemas.go).
+//
+// The topic gets the configs that its original had in effect (restore_configs.go), and a retention that keeps its records
+// (restore_retention.go). Whatever would lose or misread records fails the restore before the topic exists, unless the operator has
+// confirmed it.
 package backup

@@ -38,6 +38,10 @@ type Backup struct {
 	Created    time.Time         `json:"created"`
 	Configs    map[string]string `json:"configs"`
 	Partitions []Partition       `json:"partitions"`
+	// Inherited has the configs that were in effect without being set for the topic. It and Cluster, which is the id of the topic's
+	// cluster, are missing in backups of earlier releases.
+	Inherited map[string]string `json:"inherited_configs,omitempty"`
+	Cluster   string            `json:"cluster,omitempty"`
 	// Groups is missing in backups of earlier releases.
 	Groups []Group `json:"groups,omitempty"`
 	// ShareGroups are apart from them, as earlier releases would restore them as consumer groups.

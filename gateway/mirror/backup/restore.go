@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,7 +15,6 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/wal/record"
@@ -36,6 +33,8 @@ type RestoreOptions struct {
 	// SkipSchemas leaves the registry alone. SchemaContext is the context that gets the schemas, without its dot.
 	SkipSchemas   bool
 	SchemaContext string
+	// AcceptLoss confirms that records may be decoded with other schemas than their own.
+	AcceptLoss bool
 	// Timeout is how long to wait for a response.
 	Timeout time.Duration
 	// Fork creates the new topic as a fork of the staging topic, with exactly these configs, or checks that this is possible.
@@ -49,6 +48,8 @@ type restoring struct {
 	cluster *kadm.Client
 	staging kadm.TopicDetail
 	tiered  bool // the staging topic
+	// sameCluster is set if the backup was made in this cluster, which never gives a schema's id to another one.
+	sameCluster bool
 }
 
 // Restore creates a topic from the backup. Whatever happens, the staging topic is deleted.
@@ -67,40 +68,24 @@ func created(responses kadm.CreateTopicResponses, err error) error {
 	return err
 }
 
-// topicConfigs returns the configs of the restored topic.
-func (r *restoring) topicConfigs(ctx context.Context) (map[string]string, error) {
-	configs := map[string]string{}
-	for _, key := range slices.Sorted(maps.Keys(r.backup.Configs)) {
-		if kind := kinds.OfConfig(key); kind.CarriedBy(kinds.Backup) {
-			configs[key] = r.backup.Configs[key]
-		} else if _, replaced := r.Configs[key]; !replaced {
-			fmt.Fprintf(r.Says, "the topic is restored without %s=%q: %s\n", key, r.backup.Configs[key], kind.In(kinds.Backup).Note)
-		}
-	}
-	maps.Copy(configs, r.Configs)
-	return configs, r.dropUnusableTiering(ctx, configs)
-}
-
 func (r *restoring) create(ctx context.Context) (err error) {
-	configs, err := r.topicConfigs(ctx)
+	id, err := clusterID(ctx, r.cluster)
 	if err != nil {
 		return err
 	}
+	r.sameCluster = id != "" && id == r.backup.Cluster
 	partitions := int32(len(r.backup.Partitions))
-	validated, err := r.cluster.ValidateCreateTopics(ctx, partitions, r.ReplicationFactor, kafkaclient.Pointers(configs), r.Name)
-	err = created(validated, err)
+	plan, err := r.planConfigs(ctx)
 	if errors.Is(err, kerr.TopicAlreadyExists) && r.Name == msg.SchemasTopic {
 		return r.completeRegistry(ctx, err)
 	}
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(r.restoreSchemas(ctx, true), r.warnOfSchemas()); err != nil {
+	if err := r.checkSchemas(ctx); err != nil {
 		return err
 	}
-	if err := r.backup.WarnOfCleanup(r.Says, r.Dir, configs, effectiveConfigs(validated[r.Name])); err != nil {
-		return err
-	}
+	configs := plan.configs
 	staging := r.Name + auth.RestoringSuffix
 	stagingConfigs := map[string]string{
 		"accept.stored.batches": "true", "cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1",
@@ -134,14 +119,17 @@ func (r *restoring) create(ctx context.Context) (err error) {
 			return fmt.Errorf("partition %d: %w; nothing was created", r.backup.Partitions[i].Partition, err)
 		}
 	}
-	if err := r.restoreSchemas(ctx, false); err != nil {
+	if err := plan.keepRecords(ctx); err != nil { // again, as they have aged meanwhile
+		return err
+	}
+	if err := r.restoreSchemas(ctx); err != nil {
 		return err
 	}
 	if err := r.forkStaging(ctx, configs); err != nil {
 		return err
 	}
 	r.sayOmitted()
-	fmt.Fprintln(r.Says, "records are restored without their transactions, so a fork at an earlier offset can split one")
+	plan.say(r.Says)
 	return r.restoreGroups(ctx)
 }
 

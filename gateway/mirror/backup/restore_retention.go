@@ -1,54 +1,99 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
+	"math"
 	"path/filepath"
-	"slices"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
+	"regexp"
+	"strconv"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/configs"
-	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/wal/record"
 )
 
-// WarnOfCleanup warns if a topic would delete records of the backup in dir at once, or hide that they were compacted. Later configs
-// replace earlier ones, and a retention that none of them has counts as unlimited.
-func (b *Backup) WarnOfCleanup(to io.Writer, dir string, layers ...map[string]string) error {
-	own := map[string]string{"retention.ms": "-1"}
-	for _, layer := range layers {
-		maps.Copy(own, layer)
+// keepRecords adjusts the retention so that it deletes no restored record, and fails unless the cluster then accepts the configs.
+func (p *configPlan) keepRecords(ctx context.Context) error {
+	limits, err := p.limits()
+	for err == nil {
+		for _, l := range limits {
+			if err := p.adjust(l); err != nil {
+				return err
+			}
+		}
+		p.followDefaults()
+		if _, err = p.validate(ctx, p.configs); err == nil {
+			return nil
+		}
+		if learnBound(limits, err) {
+			err = nil
+		}
 	}
-	config, now := configs.Topic(configs.Layers{Own: own}), clock.System().Now()
-	if configs.Topic(configs.Layers{Own: b.Configs}).Compact && !config.Compact {
-		fmt.Fprintln(to, "warning:", kinds.LostCompaction)
+	return err
+}
+
+// limits returns the topic's retention by time and by size, with what the records need.
+func (p *configPlan) limits() ([]*Limit, error) {
+	age, size := &Limit{Config: RetentionTime, Allowed: math.MaxInt64}, &Limit{Config: RetentionBytes, Allowed: math.MaxInt64}
+	for _, l := range []*Limit{age, size} {
+		value, err := strconv.ParseInt(p.value(l.Config), 10, 64)
+		l.Value, l.Unknown = value, err != nil || !p.isOwn(l.Config) && p.backup.Inherited[l.Config] == ""
 	}
-	if !config.Delete {
+	if !p.config().Delete {
+		age.Unknown, size.Unknown = false, false
+		return []*Limit{age, size}, nil
+	}
+	now := clock.System().Now().UnixMilli()
+	for _, part := range p.backup.Partitions {
+		first, err := part.firstTimestamp(p.dir)
+		if err != nil {
+			return nil, err
+		}
+		if first >= 0 {
+			age.Needed = max(age.Needed, now-first)
+		}
+		size.Needed = max(size.Needed, part.bytes())
+	}
+	return []*Limit{age, size}, nil
+}
+
+// adjust changes nothing that the operator has chosen.
+func (p *configPlan) adjust(l *Limit) error {
+	if _, chosen := p.chosen[l.Config]; chosen {
+		if l.Value >= 0 && l.Needed > l.Value {
+			p.notes[l.Config] = fmt.Sprintf("warning: the backup has records beyond %s=%d, which may be deleted right after the restore: "+
+				"to keep them, restore with --set %[1]s=-1", l.Config, l.Value)
+		}
 		return nil
 	}
-	exceeded := map[string]bool{}
-	for _, p := range b.Partitions {
-		first, err := p.firstTimestamp(dir)
-		if err != nil {
-			return err
-		}
-		if config.RetentionTime >= 0 && first >= 0 && now.Sub(time.UnixMilli(first)) > config.RetentionTime {
-			exceeded["retention.ms"] = true
-		}
-		if config.RetentionBytes >= 0 && p.bytes() > config.RetentionBytes {
-			exceeded["retention.bytes"] = true
+	value, note, err := l.Adjust()
+	if value != "" && value != p.value(l.Config) {
+		p.configs[l.Config] = value
+		if !l.Unknown || l.Config == RetentionTime || len(p.defaults) > 0 { // otherwise the size is probably unlimited anyway
+			p.notes[l.Config] = note
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(exceeded)) {
-		fmt.Fprintf(to, "warning: the backup has records beyond %s=%s, which may be deleted right after the restore: to keep them, "+
-			"restore with --set %[1]s=-1\n", key, own[key])
+	return err
+}
+
+// boundInError matches the rejection of a retention. Reading the bounds themselves would need a permission on the cluster.
+var boundInError = regexp.MustCompile(`invalid (retention\.\w+) for topic .* bounds of prefix (\S+) allow (?:at most |from \d+ to )?(\d+):`)
+
+// learnBound reports whether an error names a tighter bound than a limit had.
+func learnBound(limits []*Limit, rejection error) bool {
+	found := boundInError.FindStringSubmatch(rejection.Error())
+	if found == nil {
+		return false
 	}
-	return nil
+	allowed, err := strconv.ParseInt(found[3], 10, 64)
+	for _, l := range limits {
+		if err == nil && l.Config == found[1] && allowed < l.Allowed {
+			l.Allowed, l.Prefix = allowed, found[2]
+			return true
+		}
+	}
+	return false
 }
 
 // firstTimestamp returns that of the first batch that has one, or -1. Retention deletes nothing behind a batch that it keeps.
@@ -69,15 +114,4 @@ func (p *Partition) firstTimestamp(dir string) (int64, error) {
 		}
 	}
 	return first, nil
-}
-
-// effectiveConfigs returns what the cluster has reported for a new topic, its defaults included.
-func effectiveConfigs(created kadm.CreateTopicResponse) map[string]string {
-	values := map[string]string{}
-	for key, c := range created.Configs {
-		if c.Value != nil {
-			values[key] = *c.Value
-		}
-	}
-	return values
 }

@@ -3,12 +3,14 @@ package backup
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/schemas"
 	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -34,17 +36,36 @@ func (s *Schemas) inContext(topic, context string) (all *catalog.Catalog, byID, 
 
 const useOwnRegistry = "decode the records only with the registry that they were written with"
 
-// warnOfSchemas names the schemas that are not restored.
-func (r *restoring) warnOfSchemas() (err error) {
+// checkSchemas fails if the cluster would decode the restored records with other schemas than their own, and names the schemas that are
+// not restored. It adds none.
+func (r *restoring) checkSchemas(ctx context.Context) (err error) {
+	if r.Name == msg.SchemasTopic {
+		return r.prepareRegistry(ctx)
+	}
 	s := r.backup.Schemas
 	if s == nil {
-		if s, err = r.backup.findSchemas(r.Dir, catalog.New(), r.Says); err != nil {
+		if s, err = r.backup.findSchemas(r.Dir, catalog.New(), io.Discard); err != nil {
 			return err
 		}
 	}
-	if len(s.Missing) > 0 {
-		fmt.Fprintf(r.Says, "warning: records seem to name schemas by %s, and the backup lacks these: %s\n", schemas.ListIDs(s.Missing),
-			useOwnRegistry)
+	if len(s.Missing)+len(s.Versions) == 0 {
+		return nil
+	}
+	here, _, err := r.registry().ReadPermitted(ctx)
+	if err != nil && !schemas.IsDenied(err) && !r.AcceptLoss {
+		return fmt.Errorf("%w; nothing was created: try again, or skip the check of the schemas with --accept-loss", err)
+	} else if err != nil {
+		here = catalog.New()
+	}
+	if err := r.checkMissingSchemas(here, s.Missing); err != nil {
+		return err
+	}
+	from, byID, _ := s.inContext(r.backup.Topic, "."+r.SchemaContext)
+	if _, conflicting := here.Compare(from, byID); len(conflicting) > 0 {
+		if !r.AcceptLoss {
+			return conflictError(conflicting)
+		}
+		r.SkipSchemas = true
 	}
 	if r.SkipSchemas && len(s.Versions) > 0 {
 		fmt.Fprintf(r.Says, "warning: the schemas are not restored: %s\n", useOwnRegistry)
@@ -52,18 +73,48 @@ func (r *restoring) warnOfSchemas() (err error) {
 	return nil
 }
 
-// restoreSchemas adds the schemas to the registry, or only checks their ids. A registry that can't be read or changed causes a warning,
-// since a restore needs no permission on it.
-func (r *restoring) restoreSchemas(ctx context.Context, validateOnly bool) error {
+func (r *restoring) registry() *schemas.Registry {
+	return &schemas.Registry{Client: r.Client, Clock: clock.System()}
+}
+
+func conflictError(ids []int) error {
+	return fmt.Errorf("this cluster has other schemas under %s, so the records would decode wrongly; nothing was created: give the "+
+		"backup's schemas a context of their own with --schema-context NAME, or leave them out with --accept-loss", schemas.ListIDs(ids))
+}
+
+// checkMissingSchemas fails if this cluster has schemas under the ids whose schemas the backup lacks, since they can't be compared.
+func (r *restoring) checkMissingSchemas(here *catalog.Catalog, missing []string) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	if !r.sameCluster && !r.AcceptLoss && r.SchemaContext == "" && here.LastID() > 0 {
+		named, err := r.backup.findSchemas(r.Dir, here, io.Discard)
+		if err != nil {
+			return err
+		}
+		taken := slices.DeleteFunc(named.IDs, func(id int) bool { return !slices.Contains(missing, schemaid.ID{Number: id}.String()) })
+		if len(taken) > 0 {
+			return fmt.Errorf("the backup lacks the schemas that its records name by %s, and this cluster may have other ones there, so "+
+				"the records may decode wrongly; nothing was created: back up the topic with Read on its subjects, or confirm that with "+
+				"--accept-loss", schemas.ListIDs(taken))
+		}
+	}
+	fmt.Fprintf(r.Says, "warning: records seem to name schemas by %s, and the backup lacks these: %s\n", schemas.ListIDs(missing),
+		useOwnRegistry)
+	return nil
+}
+
+// restoreSchemas adds the schemas to the registry. Without them, the ids of another cluster may stand for other schemas, now or later.
+func (r *restoring) restoreSchemas(ctx context.Context) error {
 	if r.SkipSchemas || r.backup.Schemas == nil || len(r.backup.Schemas.Versions) == 0 {
 		return nil
 	}
 	from, byID, byGUID := r.backup.Schemas.inContext(r.backup.Topic, "."+r.SchemaContext)
-	here := schemas.Registry{Client: r.Client, Clock: clock.System()}
+	here := r.registry()
 	var conflicting []int
 	var added []record.Record
 	err := here.Change(ctx, func() []record.Record {
-		if _, conflicting = here.Catalog.Compare(from, byID); len(conflicting) > 0 || validateOnly {
+		if _, conflicting = here.Catalog.Compare(from, byID); len(conflicting) > 0 {
 			return nil
 		}
 		added = here.Catalog.Merge(from, slices.Concat(byID, byGUID), true)
@@ -71,11 +122,11 @@ func (r *restoring) restoreSchemas(ctx context.Context, validateOnly bool) error
 	})
 	switch {
 	case len(conflicting) > 0:
-		return fmt.Errorf("this cluster has other schemas under %s, so the records would decode wrongly; nothing was created: give the "+
-			"backup's schemas a context of their own with --schema-context NAME, or leave them out with --skip-schemas",
-			schemas.ListIDs(conflicting))
-	case validateOnly:
-	case schemas.IsDenied(err) && hasAll(ctx, &here, from, slices.Concat(byID, byGUID)):
+		return conflictError(conflicting)
+	case schemas.IsDenied(err) && hasAll(ctx, here, from, slices.Concat(byID, byGUID)):
+	case err != nil && !r.sameCluster && !r.AcceptLoss:
+		return fmt.Errorf("the schemas can't be restored, so the records may decode wrongly: %w; nothing was created: restore with Read, "+
+			"Write and DescribeConfigs on topic %s, or leave the schemas out with --accept-loss", err, msg.SchemasTopic)
 	case err != nil:
 		fmt.Fprintf(r.Says, "warning: the schemas are not restored, so %s: %v\n", useOwnRegistry, err)
 	case r.SchemaContext != "":
@@ -95,50 +146,4 @@ func hasAll(ctx context.Context, here *schemas.Registry, from *catalog.Catalog, 
 	}
 	missing, conflicting := permitted.Compare(from, versions)
 	return len(missing)+len(conflicting) == 0
-}
-
-// completeRegistry restores a backup of the registry's own topic if the restores of other topics have created that, so that the topics of
-// a cluster can be restored in any order. It returns exists if the registry has anything that the backup would overwrite.
-func (r *restoring) completeRegistry(ctx context.Context, exists error) error {
-	var records []record.Record
-	from := catalog.New()
-	if err := r.backup.eachRecord(r.Dir, func(one *record.Record) {
-		records = append(records, record.Record{Key: slices.Clone(one.Key), Value: slices.Clone(one.Value)})
-		_ = from.Apply(*one) // the registry skips what it can't read, too
-	}); err != nil {
-		return err
-	}
-	here := schemas.Registry{Client: r.Client, Clock: clock.System()}
-	if err := here.Read(ctx); err != nil {
-		return exists
-	}
-	_, conflicting := here.Catalog.Compare(from, from.All())
-	if len(conflicting) > 0 || slices.ContainsFunc(here.Catalog.All(), func(ours *catalog.Version) bool {
-		theirs := from.Version(ours.Subject, ours.Version)
-		return theirs != nil && theirs.ID != ours.ID
-	}) {
-		return exists
-	}
-	for len(records) > 0 {
-		n, overtaken := 0, false
-		for size := 0; n < len(records) && size < restoreRequestBytes; n++ {
-			size += len(records[n].Key) + len(records[n].Value)
-		}
-		err := here.Change(ctx, func() []record.Record {
-			overtaken = here.HasOwn
-			if overtaken {
-				return nil
-			}
-			return records[:n]
-		})
-		if overtaken {
-			return exists
-		}
-		if err != nil {
-			return err
-		}
-		records = records[n:]
-	}
-	fmt.Fprintf(r.Says, "other restores have created %s, so its records follow theirs, at other offsets\n", msg.SchemasTopic)
-	return nil
 }

@@ -77,7 +77,3 @@ func OfConfig(name string) *Kind {
 	}
 	return TopicConfigs
 }
-
-// LostCompaction is the warning of a restore that turns compaction off. A fork warns of missing keys only if its source is compacted.
-const LostCompaction = "the original was compacted, and the restored topic is not: a fork of it at a point before the restore can lack " +
-	"keys without a warning, so fork it only at later points"

@@ -57,8 +57,8 @@ var (
 			"cluster has not set or can't have; tiered storage needs an object store here, and is never turned off"),
 		Switchover: yes, Failover: lags, Failback: with("those that change in the former source are named"),
 		Import: partly("as they were when the topic was created; later changes are named"),
-		Backup: partly("those that were set for the topic, and no defaults"), Fork: yes,
-		Restore: with("also the defaults"), WayBack: setThere}}
+		Backup: with("also those that were defaults, unless they concern durability or the cluster rejects them"),
+		Fork:   yes, Restore: with("also the defaults"), WayBack: setThere}}
 	Indexes = &Kind{"message ids and key indexes", row{
 		Link: with("leaders read them from the records"), Switchover: yes, Failover: lags, Failback: yes,
 		Import: yes, Backup: yes, Fork: yes,

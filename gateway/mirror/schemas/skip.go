@@ -14,26 +14,23 @@ import (
 // SkippedIDs is how many ids a registry may have given after it was backed up.
 const SkippedIDs = 100_000
 
-// SkipIDs keeps a restored registry from giving the ids that its original may have given since. It returns the lowest id of new schemas.
-func (r *Registry) SkipIDs(ctx context.Context) (first int, _ error) {
-	if err := r.Read(ctx); err != nil {
-		return 0, err
-	}
-	admin := kadm.NewClient(r.Client)
-	lowest, err := lowestID(ctx, admin, int32(r.leader))
-	if first = r.Catalog.LastID() + SkippedIDs; err != nil || lowest >= first {
-		return lowest, err
-	}
-	responses, err := admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: configs.MinSchemaID, Value: new(strconv.Itoa(first))}})
+// SetLowestID sets the lowest id of new schemas.
+func (r *Registry) SetLowestID(ctx context.Context, first int) error {
+	change := kadm.AlterConfig{Name: configs.MinSchemaID, Value: new(strconv.Itoa(first))}
+	responses, err := kadm.NewClient(r.Client).AlterBrokerConfigs(ctx, []kadm.AlterConfig{change})
 	for _, response := range responses {
 		err = errors.Join(err, kafkaclient.SayWhy(response.Err, response.ErrMessage))
 	}
-	return first, err
+	return err
 }
 
-// lowestID returns the config of one node, since the cluster's defaults would lack a static value.
-func lowestID(ctx context.Context, admin *kadm.Client, node int32) (lowest int, _ error) {
-	described, err := admin.DescribeBrokerConfigs(ctx, node)
+// LowestID returns the lowest id of new schemas. It asks one node, since the cluster's defaults would lack a static value.
+func (r *Registry) LowestID(ctx context.Context) (lowest int, _ error) {
+	node, err := r.anyNode(ctx)
+	if err != nil {
+		return 0, err
+	}
+	described, err := kadm.NewClient(r.Client).DescribeBrokerConfigs(ctx, int32(node))
 	for _, d := range described {
 		err = errors.Join(err, kafkaclient.SayWhy(d.Err, d.ErrMessage))
 		for _, c := range d.Configs {

@@ -16,6 +16,8 @@ type Restore struct {
 	Configs map[string]string `json:"configs,omitempty"`
 	// AllowGaps restores the remaining records if objects are missing or corrupt. The warnings name the gaps.
 	AllowGaps bool `json:"allow_gaps,omitempty"`
+	// AcceptLoss restores a tiered topic with missing objects without downloading it. Its consumers stop at the first of them.
+	AcceptLoss bool `json:"accept_loss,omitempty"`
 	// SkipACLs is that of Fork.
 	SkipACLs bool `json:"skip_acls,omitempty"`
 	// Groups has the response list the groups that had read the source. The caller commits their offsets.
