@@ -34,13 +34,18 @@ type permission struct {
 
 const internalTopics, group, transactionalIDs = "internal topics", "group", "transactional ids"
 
+const internalNames = "-changelog|-repartition|-state-offsets"
+
 var permissions = []permission{
 	{"in", kadm.OpRead, ".in"}, {"global", kadm.OpRead, ".global"}, {"out", kadm.OpWrite, ".out"},
-	{internalTopics, kadm.OpCreate, "-changelog|-repartition"}, {internalTopics, kadm.OpRead, "-changelog|-repartition"},
-	{internalTopics, kadm.OpWrite, "-changelog|-repartition"}, {internalTopics, kadm.OpDelete, ""},
+	{internalTopics, kadm.OpCreate, internalNames}, {internalTopics, kadm.OpRead, internalNames},
+	{internalTopics, kadm.OpWrite, internalNames}, {internalTopics, kadm.OpDelete, ""},
 	{internalTopics, kadm.OpDescribeConfigs, ""}, {group, kadm.OpRead, "GROUP"}, {group, kadm.OpDelete, ""},
 	{transactionalIDs, kadm.OpWrite, "TRANSACTIONAL_ID"},
 }
+
+// dueTimes is a permission that only an application needs whose results have due times, and that no user has.
+var dueTimes = permission{"out", kadm.OpDescribeConfigs, "due time.*DescribeConfigs"}
 
 // rule gives the permission to the user with the application's name.
 func (p permission) rule(app string) *kadm.ACLBuilder {
@@ -56,19 +61,32 @@ func (p permission) rule(app string) *kadm.ACLBuilder {
 	return rule.Topics(app + "." + p.resource)
 }
 
-func translator(app string) *streams.Topology {
+type texts = *streams.Context[string, string, string]
+
+var postpone = streams.Processor[string, string, string, string]{
+	OnRecord: func(_ context.Context, p texts, r streams.Record[string, string]) error {
+		r.Headers = []client.Header{{Key: "troupe-delay-ms", Value: []byte("60000")}}
+		return p.Emit(r)
+	},
+}
+
+func translator(app string, delays bool) *streams.Topology {
 	t := streams.NewTopology(app)
 	translated := streams.Lookup(streams.From(t, text(app+".in")), streams.Global(t, "global", text(app+".global")),
 		func(key, _ string) string { return key }, func(_ context.Context, _, _, word string) (string, error) { return word, nil })
 	byWord := streams.Rekey(translated.WithValues(serde.String()), "by-word", serde.String(), func(_, word string) string { return word })
-	sprint(streams.Count(byWord, "n").Updates()).To(text(app + ".out"))
+	counts := sprint(streams.Count(byWord, "n").Updates())
+	if delays {
+		counts = streams.Process(counts, "postpone", postpone)
+	}
+	counts.To(text(app + ".out"))
 	return t
 }
 
 func TestDocumentedPermissionsSufficeAndAMissingOneIsNamed(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	cases, users := append([]permission{{resource: "nothing"}}, permissions...), map[string]string{"admin": "secret"}
+	cases, users := append([]permission{{resource: "nothing"}, dueTimes}, permissions...), map[string]string{"admin": "secret"}
 	for protocol := range protocols {
 		for n := range cases {
 			users[fmt.Sprint(protocol, n)] = "secret"
@@ -116,7 +134,7 @@ func runWithout(t *testing.T, missing permission, app string, admin, user client
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	ended := make(chan error, 1)
-	go func() { defer cancel(); ended <- streams.New(user, translator(app)).Run(ctx) }()
+	go func() { defer cancel(); ended <- streams.New(user, translator(app, missing == dueTimes)).Run(ctx) }()
 	if missing.named != "" {
 		err := <-ended
 		text := fmt.Sprint(err)
@@ -129,7 +147,7 @@ func runWithout(t *testing.T, missing permission, app string, admin, user client
 	cancel()
 	must(t, errors.Join(err, <-ended))
 	poll.Until(t, "an empty group", func() bool { // on a busy machine, it may have a member that the instance has given up
-		err = streams.Reset(t.Context(), user, translator(app))
+		err = streams.Reset(t.Context(), user, translator(app, false))
 		return !errors.Is(err, client.ErrGroupNotEmpty)
 	})
 	if (err != nil) != (missing.operation == kadm.OpDelete) {

@@ -5,7 +5,7 @@
 //	clicks := streams.From(t, serde.Topic[string, Click]{Name: "clicks", Key: serde.String(), Value: serde.JSON[Click]()})
 //	counts := streams.CountWindows(clicks, "count", streams.Tumbling(time.Minute).Grace(10*time.Second).Final())
 //	counts.To(serde.Topic[streams.Windowed[string], int64]{Name: "counts", Key: streams.WindowKeys(serde.String()), Value: serde.Int64()})
-//	err := streams.New(c, t, streams.Watermarks(5*time.Second)).Run(ctx)
+//	err := streams.New(c, t).Run(ctx)
 //
 // A Topology is built once, and can be run by any number of instances (App), or in a unit test (Driver). Steps that change a type are
 // functions, since methods can't have type parameters. Mistakes in a topology are returned by App.Run and NewDriver. docs/build/streams.md
@@ -18,9 +18,10 @@
 // (commit.go). The consumer group only assigns partitions and fences commits: a client.PartitionReader reads inputs, changelogs and global
 // tables. A second goroutine only leaves the group if a step hangs (watchdog.go).
 //
-// With Watermarks, repartitioned records carry their sender's stream time (watermark.go). A task sorts them into a channel for each sender
-// (channels.go), and merges those in a fixed order (merge.go). Without the option, it waits only for records that its own instance has yet
-// to repartition (upstream.go).
+// A topology has watermarks if a repartition topic feeds a step that goes by event time (graph.go), or with the option. Repartitioned
+// records then carry their sender's stream time (watermark.go). A task sorts them into a channel for each sender (channels.go), merges
+// those in a fixed order (merge.go), and commits how far it is with each (done.go). Without watermarks, it waits only for records that its
+// own instance has yet to repartition (upstream.go).
 //
 // A step writes to a buffer (buffer.go). A commit sends the buffer to the step's changelog. Only when it is confirmed does the buffer reach
 // the Store, together with the changelog's offset. So a Store always equals a prefix of its changelog, and every failure is handled alike:
@@ -31,6 +32,11 @@
 // group's offsets are stable, and then reads its changelogs to the high watermark.
 // Records in a repartition topic exist nowhere else, so no task runs if a change would leave them behind (repartition.go).
 // Nor does one whose stored keys would not be found again (keys.go).
+//
+// The metadata of each offset says what the topology was (progress.go). Before an instance joins, it compares its own with that
+// (preflight.go), checks that no tool has set the offsets back (rewind.go), and waits for instances of another topology to leave
+// (rollout.go). Before it commits, it looks for added partitions, and for joined topics that place a key differently (placement.go).
+// Deleted input fails once (gaps.go). A reset takes the topics from the topology (reset.go), or from that metadata (reset_plan.go).
 //
 // Reading order: topology.go and stream.go; task.go and state.go; the steps in table.go, windows.go, window_sessions.go, join.go,
 // join_window.go and processor.go; then app.go, session.go, assignment.go, restore.go and commit.go.
@@ -44,8 +50,9 @@
 //   - Closed windows can't be queried, so that the grace period bounds the state. Write their results to a topic.
 //   - WindowKeys writes start and end for all windows, and output is partitioned by all its bytes. Use MapKey for another format.
 //   - Merged streams must be co-partitioned. A step with state would otherwise see a key in two tasks.
-//   - Watermarks orders records across instances. In Kafka Streams, the fastest instance makes the records of the others late.
-//   - A join waits for records that its instance has yet to repartition. Otherwise one side would run ahead on a backlog, and lose pairs.
+//   - Watermarks order records across instances. In Kafka Streams, the fastest instance makes the records of the others late, and one side
+//     of a join runs ahead on a backlog. A watermark also advances for a record that is dropped before its repartition topic, and stays
+//     behind by the time for which earlier steps hold results back.
 //   - A table from a topic has a changelog of its own, so that it is committed with the offsets.
 //   - Final results and records without a partner come as soon as stream time allows. Kafka Streams emits them at most once a second, and
 //     on a later record.
@@ -63,8 +70,8 @@
 //
 // # Rejected changes
 //
-// Run fails if a changelog has the state of another kind of step or of other windows, if a step's keys are encoded otherwise, if the inputs
-// have more partitions than the internal topics, if either a changelog or the group's offsets were deleted, if a removed step returns after
-// its inputs were processed, if a new table reads a topic for which the group has offsets, or if repartitioned records would be left
-// behind.
+// Run fails if a changelog has the state of another kind of step or of other windows, if a step's keys are encoded otherwise, if an input
+// has more partitions than the state of its tasks, if a changelog or its first records were deleted, if the group's offsets were deleted
+// or set back, if a removed step returns after its inputs were processed, if a new table reads a topic for which the group has offsets, or
+// if repartitioned records would be left behind.
 package streams

@@ -32,11 +32,15 @@ func (t *Topology) stateOffsetsTopic() string {
 
 func stateOffsetKey(tp client.TopicPartition) string { return fmt.Sprint(tp.Topic, "/", tp.Partition) }
 
-// accumulatorHashes returns the hashes of a source's records in the topic of state offsets.
+func (l *layout) accumulatorHash(in *source, spec *storeSpec) string {
+	input, changelog := l.topics[in.topic].ID, l.topics[spec.topic].ID
+	return shortHash(slices.Concat(input[:], changelog[:], []byte(spec.name)))
+}
+
+// accumulatorHashes returns the hashes in a source's records.
 func (l *layout) accumulatorHashes(in *source) (hashes []string) {
 	for _, spec := range in.accumulators() {
-		input, changelog := l.topics[in.topic].ID, l.topics[spec.topic].ID
-		hashes = append(hashes, shortHash(slices.Concat(input[:], changelog[:], []byte(spec.name))))
+		hashes = append(hashes, l.accumulatorHash(in, spec))
 	}
 	return hashes
 }
@@ -113,7 +117,7 @@ func (s *session) warnOfUnknownRewinding(t *ownedTask, spec *storeSpec) {
 		if !isSetFromOutside(t.before.offsets[in.TopicPartition]) || !slices.Contains(in.source.accumulators(), spec) {
 			continue
 		}
-		if fields := s.stateOffsets[stateOffsetKey(in.TopicPartition)]; s.stateOffsets != nil && len(fields) == 0 {
+		if s.stateOffsets != nil && !slices.Contains(s.stateOffsets[stateOffsetKey(in.TopicPartition)], s.accumulatorHash(in.source, spec)) {
 			s.lossLog.Warn("offsets were set from outside, and it is not known which records the state has: if they were set back, "+
 				"reset the application, since records count twice", "step", spec.name, "input", in.TopicPartition)
 		}

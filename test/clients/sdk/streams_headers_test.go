@@ -38,7 +38,7 @@ func streamsPassOnOnlyTheHeadersThatAnOutputTakes(t *testing.T, w *world) {
 	topology := streams.NewTopology("app-" + in)
 	records := streams.From(topology, text(in))
 	records.To(text(plain))
-	records.To(text(delaying))
+	records.Repartition("moved").To(text(delaying))
 	app := w.start(streams.New(c, topology, streams.DeadLetters(letters)).Run)
 	for topic, want := range map[string][]string{
 		plain:    {"3600000: 0", "soon: 0", "true: 0", "last: 1"},

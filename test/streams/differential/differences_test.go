@@ -18,6 +18,13 @@ func (t topology) dependsOnRetention(earlier []input, r input) bool {
 	return t.has("streams") && t.hasExpiredPartner(earlier, r) || t.has("sessions") && t.final && t.reopensSession(earlier, r)
 }
 
+// advancesOnlyTheWatermark reports whether a record that is dropped for its key would advance time in a topology with watermarks.
+func (t topology) advancesOnlyTheWatermark(earlier []input, r input) bool {
+	isDropped := r.key == "null" && (t.variant == "windows" || t.variant == "sessions") ||
+		t.variant == "rekey" && otherKey(nil, parse(r.value)) == nil
+	return t.kind == "chain" && isDropped && r.time > streamTime(earlier)
+}
+
 func streamTime(records []input) (latest int64) {
 	for _, r := range records {
 		latest = max(latest, r.time)

@@ -99,7 +99,7 @@ func (t topology) generate(seed int) (inputs []input) {
 		if random.IntN(7) == 0 {
 			r.value = "null"
 		}
-		if !t.dependsOnRetention(inputs, r) {
+		if !t.dependsOnRetention(inputs, r) && !t.advancesOnlyTheWatermark(inputs, r) {
 			inputs = append(inputs, r)
 		}
 	}
