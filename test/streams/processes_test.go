@@ -226,6 +226,7 @@ func TestEachResultComesOnceWithApacheKafka(t *testing.T) {
 		b.awaitCommit()
 	})
 	alternateCommits(t, b.client)
+	rollOutAndReset(t, b.client)
 }
 
 // alternateCommits commits transactions with and without messages, which end with different versions of EndTxn.
