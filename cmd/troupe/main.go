@@ -130,7 +130,7 @@ func (s shell) commandBuilders() map[string]func() *cobra.Command {
 		"group": s.group, "txn": s.txn, "user": s.user, "acl": s.acl, "quota": s.quota, "token": s.token, "produce": s.produce,
 		"consume": s.consume, "perf": s.perf, "log": s.logCommand, "import": s.importCommand, "link": s.link, "cert": s.cert,
 		"storage": s.storage, "sim": simCommand, "schema": s.schema, "registry": s.rpkRegistry, "lookup": s.lookUpKey, "queue": s.queue,
-		"top": s.top, "migrate": s.migrate, "bounds": s.bounds, "version": versionCommand,
+		"top": s.top, "migrate": s.migrate, "bounds": s.bounds, "streams": s.streams, "version": versionCommand,
 	}
 }
 

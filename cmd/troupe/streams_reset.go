@@ -1,0 +1,141 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/streams"
+)
+
+func (s shell) streams() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "streams",
+		Short: "Reset applications of the Go streams library",
+		Args:  holdsCommands,
+		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	c.AddCommand(s.streamsReset())
+	return c
+}
+
+// streamsResetting holds the flags of streams reset.
+type streamsResetting struct {
+	remote
+	to                  string
+	execute, acceptLoss bool
+}
+
+// streamsResetView is the output of streams reset.
+type streamsResetView struct {
+	Application string               `json:"application"`
+	Executed    bool                 `json:"executed"`
+	Delete      []string             `json:"delete"`
+	Inputs      []streamsResetOffset `json:"inputs"`
+	Caveats     []string             `json:"caveats"`
+}
+
+type streamsResetOffset struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Table     bool   `json:"table"`
+	From      int64  `json:"from"`
+	To        int64  `json:"to"`
+}
+
+func (s shell) streamsReset() *cobra.Command {
+	var q streamsResetting
+	c := &cobra.Command{
+		Use:   "reset APPLICATION --to POSITION",
+		Short: "Delete the state of a stopped application, so that it processes its inputs again",
+		Long: "Deletes the changelogs and repartition topics that the application's commits have recorded, and sets its offsets.\n" +
+			"Tables are always read from their start. Output topics stay. Without --execute it only shows what it would do.",
+		Example: "  troupe streams reset earnings --to 2h\n" +
+			"  troupe streams reset earnings --to start --execute",
+		Args: arguments(cobra.ExactArgs(1)),
+	}
+	c.ValidArgsFunction = completeGroups(&q.remote)
+	c.RunE = func(c *cobra.Command, args []string) error { return q.run(c, args[0]) }
+	s.remoteFlags(c, &q.remote)
+	f := c.Flags()
+	f.StringVar(&q.to, "to", "",
+		"where its streams begin: `start, end, or TIME`; a time is 2006-01-02T15:04:05Z, or a duration ago such as 15m")
+	f.BoolVar(&q.execute, "execute", false, "reset the application, instead of only showing the plan")
+	f.BoolVar(&q.acceptLoss, "accept-loss", false, "reset it even if a replay may have other results, as after a joined table was compacted")
+	return c
+}
+
+func (q *streamsResetting) run(c *cobra.Command, application string) error {
+	from, err := parseStart(q.to, time.Now())
+	if err != nil || from.offset != nil {
+		return misusef("invalid --to: got %q, want start, end, a time as 2006-01-02T15:04:05Z, or a duration ago such as 15m", q.to)
+	}
+	cl, err := q.open(c.Context())
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	group, err := cl.Admin().Group(c.Context(), application)
+	if errors.Is(err, client.ErrUnknownGroup) {
+		return noGroup(application)
+	} else if err != nil {
+		return err
+	}
+	plan, err := streams.PlanReset(c.Context(), cl, application, from.start())
+	if err != nil {
+		return err
+	}
+	if q.execute && len(plan.Caveats) > 0 && !q.acceptLoss {
+		return fmt.Errorf("a replay of %s may have other results, so nothing was changed: %s; to reset it nevertheless, add --accept-loss",
+			printable(application, ""), strings.Join(plan.Caveats, "; "))
+	}
+	if len(plan.Caveats) > 0 && !q.acceptLoss {
+		fmt.Fprintln(c.ErrOrStderr(), "warning: a replay may have other results, so --execute needs --accept-loss:",
+			strings.Join(plan.Caveats, "; "))
+	}
+	if q.execute {
+		if err := plan.Execute(c.Context()); err != nil {
+			return err
+		}
+	} else if len(group.Members) > 0 {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: %s has instances that run, so --execute will be rejected; stop them first\n",
+			printable(application, ""))
+	}
+	return q.print(c.OutOrStdout(), application, plan)
+}
+
+func (q *streamsResetting) print(out io.Writer, application string, plan *streams.ResetPlan) error {
+	view := streamsResetView{Application: application, Executed: q.execute, Delete: append([]string{}, plan.Delete...),
+		Caveats: append([]string{}, plan.Caveats...)}
+	rows := [][]string{{"TOPIC", "PARTITION", "READ AS", "FROM", "TO"}}
+	for _, in := range plan.Inputs {
+		view.Inputs = append(view.Inputs, streamsResetOffset{in.Topic, in.Partition, in.IsTable, in.From, in.To})
+		kind := "stream"
+		if in.IsTable {
+			kind = "table"
+		}
+		rows = append(rows, []string{in.Topic, fmt.Sprint(in.Partition), kind, known(in.From), fmt.Sprint(in.To)})
+	}
+	if q.asJSON {
+		return printJSON(out, view)
+	}
+	if err := table(out, rows); err != nil {
+		return err
+	}
+	verb := "would delete"
+	if q.execute {
+		verb = "deleted"
+	}
+	for _, topic := range plan.Delete {
+		fmt.Fprintln(out, verb, topic)
+	}
+	if !q.execute {
+		fmt.Fprintln(out, "nothing was changed; repeat the command with --execute to reset the application")
+	}
+	return nil
+}
