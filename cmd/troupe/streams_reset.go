@@ -66,7 +66,8 @@ func (s shell) streamsReset() *cobra.Command {
 	f.StringVar(&q.to, "to", "",
 		"where its streams begin: `start, end, or TIME`; a time is 2006-01-02T15:04:05Z, or a duration ago such as 15m")
 	f.BoolVar(&q.execute, "execute", false, "reset the application, instead of only showing the plan")
-	f.BoolVar(&q.acceptLoss, "accept-loss", false, "reset it even if a replay may have other results, as after a joined table was compacted")
+	f.BoolVar(&q.acceptLoss, "accept-loss", false,
+		"reset it even if a replay may have other results, as after a joined table was compacted")
 	return c
 }
 

@@ -350,7 +350,8 @@ func TestMaxIdleWaitsForAnEmptyInput(t *testing.T) {
 func TestWindowsStayClosedAfterARestartAndCloseInSilence(t *testing.T) {
 	inWorld(t, []string{"clicks", "out", "late"}, func(w world) {
 		topology := streams.NewTopology("app")
-		streams.CountWindows(streams.From(topology, textTopic("clicks")), "n", streams.Tumbling(time.Minute).Grace(0).Final().LateTo("late")).
+		streams.CountWindows(streams.From(topology, textTopic("clicks")), "n",
+			streams.Tumbling(time.Minute).Grace(0).Final().LateTo("late")).
 			To(serde.Topic[streams.Windowed[string], int64]{Name: "out", Key: streams.WindowKeys(serde.String()), Value: serde.Int64()})
 		click := func(seconds ...int64) {
 			for _, at := range seconds {

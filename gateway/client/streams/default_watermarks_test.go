@@ -17,19 +17,23 @@ func TestOnlyTopologiesThatNeedWatermarksWaitForAnIdlePartition(t *testing.T) {
 		steps func(in, moved textStream)
 		waits bool
 	}{
-		"a count":                {func(_, moved textStream) { streams.Count(moved, "n") }, false},
-		"windows before":         {func(in, _ textStream) { finalConcat(in) }, false},
-		"windows":                {func(_, moved textStream) { finalConcat(moved) }, true},
-		"timers":                 {func(_, moved textStream) { streams.Process(moved, "p", echo) }, true},
-		"a join with a table":    {func(_, moved textStream) { streams.Join(moved, streams.ToTable(moved, "t"), joinTexts) }, true},
-		"a join of streams":      {func(_, moved textStream) { streams.JoinStreams(moved, moved, "j", streams.Within(0, 0), joinTexts) }, true},
-		"a processor, no timers": {func(_, moved textStream) { streams.Process(moved, "p", textProcessor{OnRecord: obedient.OnRecord}) }, false},
+		"a count":             {func(_, moved textStream) { streams.Count(moved, "n") }, false},
+		"windows before":      {func(in, _ textStream) { finalConcat(in) }, false},
+		"windows":             {func(_, moved textStream) { finalConcat(moved) }, true},
+		"timers":              {func(_, moved textStream) { streams.Process(moved, "p", echo) }, true},
+		"a join with a table": {func(_, moved textStream) { streams.Join(moved, streams.ToTable(moved, "t"), joinTexts) }, true},
+		"a join of streams": {func(_, moved textStream) {
+			streams.JoinStreams(moved, moved, "j", streams.Within(0, 0), joinTexts)
+		}, true},
+		"a processor, no timers": {func(_, moved textStream) {
+			streams.Process(moved, "p", textProcessor{OnRecord: obedient.OnRecord})
+		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, []string{"lines", "out"}, func(w world) {
 				w.publish("lines", "k=v")
-				app := w.run(topologyOf("app", func(in textStream) { test.steps(in, in.Repartition("moved")) }), streams.MaxIdle(time.Minute),
-					streams.SkipFailed())
+				app := w.run(topologyOf("app", func(in textStream) { test.steps(in, in.Repartition("moved")) }),
+					streams.MaxIdle(time.Minute), streams.SkipFailed())
 				w.wantEvents(app, streams.EventProcessed, "app-moved-repartition", map[bool]int64{false: 1}[test.waits])
 			})
 		})

@@ -96,7 +96,8 @@ func TestSilenceClosesNoWindowBeforeAnOuterJoinHasEmittedItsRecords(t *testing.T
 	for _, step := range []time.Duration{milli, time.Second} {
 		d := drive(t, func(t *streams.Topology) {
 			joined := outerJoinOf(t).WithValues(serde.String()).Filter(func(string, string) bool { return true })
-			streams.ReduceWindows(textsOf(t, "other").Merge(joined), "w", streams.Tumbling(10*milli).Grace(0).Final(), concat).To(windowsOut)
+			streams.ReduceWindows(textsOf(t, "other").Merge(joined), "w", streams.Tumbling(10*milli).Grace(0).Final(), concat).
+				To(windowsOut)
 		}, streams.CloseAfterSilence(milli))
 		d.send("l a=p@9")
 		for range 8 * milli / step {

@@ -166,7 +166,8 @@ func (s *session) checkState(t *ownedTask, spec *storeSpec, isNew bool) error {
 	case isNew:
 		return t.checkNewTable(spec)
 	case listed && p.hasKinds && !slices.Contains(p.fields, kindField(spec)):
-		return fmt.Errorf("topic %s has the state of another step than %q; rename the step, or reset the application", spec.topic, spec.kind)
+		return fmt.Errorf("topic %s has the state of another step than %q; rename the step, or reset the application", spec.topic,
+			spec.kind)
 	case s.atLeastOnce:
 	case !p.hasOffsets && !s.isMovedBehindRepartitioning(t, spec):
 		return fmt.Errorf("%s has state, but group %s has no offsets for its inputs, so records would count twice: reset the application, "+

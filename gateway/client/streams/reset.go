@@ -97,7 +97,8 @@ func (r *resetter) checkTopics(ctx context.Context) error {
 		}
 	}
 	for _, name := range r.topics() {
-		if details, err := clientinternal.DescribeTopic(ctx, r.client, name); err == nil && details.Configs["deletion.protection"] == "true" {
+		details, err := clientinternal.DescribeTopic(ctx, r.client, name)
+		if err == nil && details.Configs["deletion.protection"] == "true" {
 			return fmt.Errorf("topic %s is protected from deletion: set its config deletion.protection to false first", name)
 		}
 	}

@@ -142,9 +142,9 @@ func (r *resetter) readRecord(group client.GroupInfo, topics []client.TopicInfo)
 	for _, topic := range slices.Sorted(maps.Keys(traits)) {
 		in := resetInput{topic: topic, traits: traits[topic]}
 		if in.traits == "" {
-			return nil, fmt.Errorf("its offsets for %s don't say what the application is, as a tool, another library or an earlier release "+
-				"has committed them: run the application once with this release of the Go library, delete the offsets if it no longer reads "+
-				"the topic, or call streams.Reset", topic)
+			return nil, fmt.Errorf("its offsets for %s don't say what the application is, as a tool, another library or an earlier "+
+				"release has committed them: run the application once with this release of the Go library, delete the offsets if it no "+
+				"longer reads the topic, or call streams.Reset", topic)
 		}
 		for _, field := range own[topic] {
 			in.changelog = max(in.changelog, changelogs[field])

@@ -117,7 +117,8 @@ func (s *session) warnOfUnknownRewinding(t *ownedTask, spec *storeSpec) {
 		if !isSetFromOutside(t.before.offsets[in.TopicPartition]) || !slices.Contains(in.source.accumulators(), spec) {
 			continue
 		}
-		if s.stateOffsets != nil && !slices.Contains(s.stateOffsets[stateOffsetKey(in.TopicPartition)], s.accumulatorHash(in.source, spec)) {
+		fields := s.stateOffsets[stateOffsetKey(in.TopicPartition)]
+		if s.stateOffsets != nil && !slices.Contains(fields, s.accumulatorHash(in.source, spec)) {
 			s.lossLog.Warn("offsets were set from outside, and it is not known which records the state has: if they were set back, "+
 				"reset the application, since records count twice", "step", spec.name, "input", in.TopicPartition)
 		}

@@ -80,7 +80,8 @@ func TestOffsetsMayBeSetBackWhereNothingCountsTwice(t *testing.T) {
 	inWorld(t, []string{"lines", "users", "counts"}, func(w world) {
 		with := func(table string) *streams.Topology {
 			t := streams.NewTopology("app")
-			streams.Count(streams.Join(textsOf(t, "lines"), streams.TableFrom(t, table, textTopic("users")), joinTexts), "n").To(countsTopic)
+			streams.Count(streams.Join(textsOf(t, "lines"), streams.TableFrom(t, table, textTopic("users")), joinTexts), "n").
+				To(countsTopic)
 			return t
 		}
 		w.publish("users", "ann=Ann")

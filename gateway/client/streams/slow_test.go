@@ -72,7 +72,8 @@ func TestInterruptedRecordIsRepeatedWithMoreTime(t *testing.T) {
 func TestSlowResultsOfOneRecordAreCommittedInParts(t *testing.T) {
 	for name, steps := range map[string]func(in textStream) textStream{
 		"windows": func(in textStream) textStream {
-			return streams.MapKey(digest(in, "w", streams.Tumbling(time.Second).Grace(0)), func(w streams.Windowed[string], _ string) string {
+			finals := digest(in, "w", streams.Tumbling(time.Second).Grace(0))
+			return streams.MapKey(finals, func(w streams.Windowed[string], _ string) string {
 				return w.Key
 			})
 		},

@@ -185,7 +185,8 @@ var changesWhileStopped = map[string]struct {
 		d.storage = nil
 	}, fails: "is lost"},
 
-	"window size":   {change: func(d *deployment) { d.windows = streams.Tumbling(time.Minute).Grace(0) }, fails: "the state of another step"},
+	"window size": {change: func(d *deployment) { d.windows = streams.Tumbling(time.Minute).Grace(0) },
+		fails: "the state of another step"},
 	"grace period":  {change: func(d *deployment) { d.windows = d.windows.Grace(time.Minute) }},
 	"new step":      {change: func(d *deployment) { d.more = func(s textStream) { streams.Count(s, "new") } }, warns: "without state"},
 	"removed step":  {change: func(d *deployment) { d.more = func(textStream) {} }},

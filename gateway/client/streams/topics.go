@@ -80,7 +80,8 @@ const grownRemedy = "put Repartition before the steps with state, and use Repart
 
 func errOtherPartitions(p *part, topic string, got, want int32) error {
 	if inputs := p.inputs(); len(inputs) > 0 && got < want {
-		return fmt.Errorf("topic %s has %d partitions, but %s has %d, so keys have moved: %s", inputs[0].topic, want, topic, got, grownRemedy)
+		return fmt.Errorf("topic %s has %d partitions, but %s has %d, so keys have moved: %s", inputs[0].topic, want, topic, got,
+			grownRemedy)
 	}
 	return fmt.Errorf("topic %s has %d partitions, want %d as the other topics of its tasks: keys have moved, so reset the application",
 		topic, got, want)

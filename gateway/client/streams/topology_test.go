@@ -66,7 +66,8 @@ func TestMistakesInATopologyAreNamed(t *testing.T) {
 func TestTopologyPrintsAsAFlowchart(t *testing.T) {
 	top := streams.NewTopology("app")
 	joined := streams.Join(textsOf(top, `<"in">`).Repartition("moved"), tableOf(top, "users"), joinTexts)
-	streams.ReduceWindows(joined.WithValues(serde.String()), "w", streams.Tumbling(time.Second).Grace(0).LateTo("late"), concat).To(windowsOut)
+	streams.ReduceWindows(joined.WithValues(serde.String()), "w", streams.Tumbling(time.Second).Grace(0).LateTo("late"), concat).
+		To(windowsOut)
 	want := `flowchart TD
   n0[("#lt;#quot;in#quot;>")]
   n1[("app-moved-repartition")]
