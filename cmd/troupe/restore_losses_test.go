@@ -13,6 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/scratch"
 )
 
@@ -148,4 +150,40 @@ func TestRestoreNeverLetsRecordsDecodeWithOtherSchemasUnconfirmed(t *testing.T) 
 	shop.await("consume orders --decode --until-end", `"price"`)
 	deleteRegistry()
 	shop.expect("topic restore "+foreign+" --accept-loss", "restored _schemas")
+}
+
+func TestRestoreWithoutPermissionsOnTheRegistryNeedsAConfirmation(t *testing.T) {
+	t.Parallel()
+	shop := startedWith(t, nil)
+	shop.expect(registerCommand(t, "orders", "price"))
+	shop.expect(`produce orders --schema latest < {"price":7}`)
+	orders, registry := shop.backUpTopic("orders"), shop.backUpTopic("_schemas")
+	kafka, http, _ := serveNodeWith(t, func(o *node.Options) {
+		o.Kafka = []node.Listener{{Name: "SASL_PLAINTEXT", Bind: "127.0.0.1:0"}}
+		o.Static["sasl.jaas.config"] = `PlainLoginModule required user_admin="pw" user_creator="pw";`
+		o.Static["super.users"] = "User:admin"
+	})
+	as := func(user, line string) string {
+		login := savedAs(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"+
+			`sasl.jaas.config=PlainLoginModule required username="`+user+`" password="pw";`)
+		return runShell(t, map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http, "TROUPE_CLIENT_CONFIG": login}, "",
+			strings.Fields(line)...)
+	}
+	for _, backup := range [][2]string{{"orders", orders}, {"_schemas", registry}} {
+		topic, dir := backup[0], backup[1]
+		expectParts(t, as("admin", "acl add creator create --topic "+topic), "not exit")
+		expectParts(t, as("creator", "topic restore "+dir), "nothing was created", "--accept-loss", "exit 1")
+		expectParts(t, as("creator", "topic restore "+dir+" --accept-loss"), "restored "+topic, "not exit")
+	}
+}
+
+func TestForkOfAnImportedTopicNeedsAConfirmationOnlyBeforeItsEnd(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	source, c := startedWith(t, nil), startedWith(t, nil)
+	source.expect("produce orders < a\nb")
+	c.expect("import --finish --topic orders --from " + source.node.KafkaAddr())
+	c.expect("produce orders < c\nd")
+	c.expect("topic fork orders before --at 1", "up to offset 2", "--accept-loss", "exit 1")
+	c.expect("topic fork orders after --at 3", "^created after")
 }

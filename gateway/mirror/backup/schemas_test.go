@@ -44,7 +44,9 @@ func TestRestoreOfAnEarlierReleasesBackupWarnsOnlyIfRecordsNameSchemas(t *testin
 		r := &restoring{}
 		r.backup, r.Dir = backupOf(t, record.Record{Value: []byte(value)})
 		r.Says = &said
-		if err := r.warnOfSchemas(); err != nil || strings.Contains(said.String(), "warning") != want {
+		s, err := r.backup.findSchemas(r.Dir, catalog.New(), &said)
+		err = errors.Join(err, r.checkMissingSchemas(catalog.New(), s.Missing))
+		if err != nil || strings.Contains(said.String(), "warning") != want {
 			t.Errorf("%q: got %q, %v, want a warning: %t", value, &said, err, want)
 		}
 	}
