@@ -113,6 +113,8 @@ type LinkTopic struct {
 	ID TopicID `json:"id"`
 	// Shared has for each partition an offset before which both clusters have the same records. It is nil if none is known.
 	Shared []int64 `json:"shared,omitempty"`
+	// FailoverTime is when a failover has opened the topic, in milliseconds. It is 0 after a switchover, and below metadata.SetBackLevel.
+	FailoverTime int64 `json:"failover_time,omitempty"`
 	// Configs are the overrides that a closed topic had before.
 	Configs map[string]string `json:"configs,omitempty"`
 	// Origin is the ImportSourceConfig that a rewinding topic gets, and Fork the topic that keeps its records. A closed topic has an Origin
@@ -197,6 +199,8 @@ type CopyProgress struct {
 	Failure string        `json:"failure,omitempty"`
 	// Stale is set if the node no longer copies the partition.
 	Stale bool `json:"stale,omitempty"`
+	// Unheard is set if the last fetch has failed, so that End is outdated.
+	Unheard bool `json:"unheard,omitempty"`
 }
 
 // ReturnedTopic describes the original of a topic that has failed over.

@@ -9,6 +9,9 @@ import (
 // partition of the response then has in the same field. On a partition of AlterShareGroupOffsets it has the JSON of a ShareState.
 const ShareStateTag = 0x74726f
 
+// SetBackTag is a tagged field of OffsetCommit that only links may use. It has CommitOffsets.SetBackBefore in 8 bytes.
+const SetBackTag = 0x74726f
+
 // ShareDetails is what a copy needs of a share group's partition, beyond its start offset.
 type ShareDetails struct {
 	// Partitions is how many the topic had when the group began to read this one.

@@ -179,6 +179,9 @@ type CommitOffsets struct {
 	// Transaction is set if the offsets are to be committed with a transaction (TxnOffsetCommit): they become visible
 	// when its commit marker is written, and vanish if it is aborted.
 	Transaction *OffsetsTransaction `json:"Transaction,omitempty"`
+	// SetBackBefore, unless it is 0, is the time of a link's failover in milliseconds. The group may have members then, offsets that were
+	// committed since that time stay, and -1 deletes an offset. It needs metadata.SetBackLevel.
+	SetBackBefore int64 `json:"SetBackBefore,omitempty"`
 }
 
 // OffsetsTransaction is the transaction that offsets are committed with.

@@ -90,11 +90,18 @@ func (c *core) commit(q *msg.CommitOffsets) error {
 	}
 	for i := range q.Offsets {
 		o := &q.Offsets[i]
+		at := namedPartition{o.Topic, o.Partition}
+		if q.SetBackBefore != 0 && g.hasCommittedSince(at, q.SetBackBefore) {
+			continue
+		}
 		v, valid := c.acceptOffset(q, o)
 		if !valid {
 			continue
 		}
-		at := namedPartition{o.Topic, o.Partition}
+		if q.SetBackBefore != 0 && v.offset < 0 {
+			c.dropOffsets(g, func(other namedPartition, _ offset) bool { return other == at })
+			continue
+		}
 		c.noteJump(g, at, v)
 		g.offsets.set(at, v)
 		g.measureCommit(at, v)
@@ -102,6 +109,12 @@ func (c *core) commit(q *msg.CommitOffsets) error {
 	}
 	c.forgetUnused(g) // the group may have been created for a commit without valid offsets
 	return nil
+}
+
+// hasCommittedSince takes a time in milliseconds. The offset of an open transaction counts, since a later write would outlast its commit.
+func (g *group) hasCommittedSince(at namedPartition, since int64) bool {
+	v, exists := g.offsets.get(at)
+	return exists && v.committed >= since || g.isPending(at)
 }
 
 // acceptOffset returns what is to be stored for an offset of a commit. If that is invalid, it sets the item's Err.
@@ -164,6 +177,9 @@ func (c *core) committer(q *msg.CommitOffsets) (*group, error) {
 		return nil, kerr.GroupIDNotFound
 	case !ok:
 		return nil, kerr.IllegalGeneration
+	}
+	if _, isShare := g.kind.(*shared); q.SetBackBefore != 0 && !isShare {
+		return g, nil
 	}
 	return g, g.kind.checkCommit(c, g, q)
 }

@@ -35,9 +35,13 @@ func (s *coreTest) parseRequest(d *datadriven.TestData) request {
 	case "consume":
 		return s.consumeRequest(d, a, group)
 	case "commit":
-		return &msg.CommitOffsets{Completion: asked, Group: group, Epoch: int32(a.number("generation", -1)), MemberID: a.id("id"),
+		q := &msg.CommitOffsets{Completion: asked, Group: group, Epoch: int32(a.number("generation", -1)), MemberID: a.id("id"),
 			InstanceID:  a.optional("instance"),
 			KnowsEpochs: a.has("v9"), Retention: a.duration("retention", -1), Offsets: a.offsets(), Transaction: a.transaction()}
+		if a.has("failover") {
+			q.SetBackBefore = s.now.Add(-a.duration("failover", 0)).UnixMilli()
+		}
+		return q
 	case "marker":
 		return a.markers(asked)
 	case "fetch":

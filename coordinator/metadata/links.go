@@ -16,6 +16,9 @@ const LinksLevel = 7
 // CloudLinksLevel is the feature level from which on links authenticate with OAUTHBEARER and AWS_MSK_IAM.
 const CloudLinksLevel = 9
 
+// SetBackLevel is the feature level from which on a failover records its time, and group coordinators set offsets back for it.
+const SetBackLevel = 13
+
 // LinkSet creates or replaces a link. It is written for AlterLink.
 type LinkSet struct{ msg.ClusterLink }
 

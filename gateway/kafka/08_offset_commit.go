@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"encoding/binary"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,6 +29,11 @@ func (s *Server) offsetCommit(c *conn.Call, req *kmsg.OffsetCommitRequest) {
 	if req.RetentionTimeMillis >= 0 && c.Version <= 4 {
 		q.Retention = time.Duration(min(req.RetentionTimeMillis, maxRetention.Milliseconds())) * time.Millisecond
 	}
+	req.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == msg.SetBackTag && len(value) == 8 && c.Client().IsLink() {
+			q.SetBackBefore = int64(binary.BigEndian.Uint64(value))
+		}
+	})
 	s.commitOffsets(c, req.Topics, c.Version >= 10, q, func(results []committedPartition) {
 		resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
 		for _, t := range req.Topics {
