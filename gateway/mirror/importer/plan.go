@@ -33,17 +33,19 @@ const (
 
 // plan is what a topic needs.
 type plan struct {
-	name        string
-	state       State
-	from, to    kadm.TopicDetail
-	origin      string             // import.source
-	configs     map[string]*string // with which to create it
-	lost        []string           // configs that can't be copied, with the reason
-	differ      []ConfigDifference
-	changes     []kadm.AlterConfig // with which the copy follows
-	policy      policy
-	delayTarget string // where the original delivers delayed records, or ""
-	err         error  // why a cluster does not describe it; only name is set then
+	name     string
+	state    State
+	from, to kadm.TopicDetail
+	origin   string             // import.source
+	configs  map[string]*string // with which to create it
+	// replicas is the replication factor of new copies, and keptReplicas that of a deleted copy if it was higher.
+	replicas, keptReplicas int16
+	lost                   []string // configs that can't be copied, with the reason
+	differ                 []ConfigDifference
+	changes                []kadm.AlterConfig // with which the copy follows
+	policy                 policy
+	delayTarget            string // where the original delivers delayed records, or ""
+	err                    error  // why a cluster does not describe it; only name is set then
 	// The others concern links: link.path, the link that has copied the topic, and why what is here keeps it from being copied.
 	path     []string
 	owner    string
@@ -101,7 +103,7 @@ func (i *Importer) planAll(ctx context.Context) ([]plan, error) {
 			continue
 		}
 		t := from.topics[name]
-		p := plan{name: name, state: Missing, from: t, origin: i.sourceCluster + "/" + msg.TopicID(t.ID).String()}
+		p := plan{name: name, state: Missing, from: t, replicas: replicas, origin: i.sourceCluster + "/" + msg.TopicID(t.ID).String()}
 		own := replicas
 		if t, exists := to.topics[here]; exists {
 			p.to = t

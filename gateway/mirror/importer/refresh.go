@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ func (i *Importer) refresh(ctx context.Context, first bool) error {
 	if len(plans) == 0 && first {
 		return errors.New("the source has no topic to copy; it lists only those on which the import's user has Describe")
 	}
+	i.problem("the replication factors of copies", i.keepReplicas(ctx, plans))
 	copyACLs := i.aclsFirst()
 	for n := range plans {
 		if plans[n].err != nil {
@@ -168,7 +170,7 @@ func (i *Importer) create(ctx context.Context, p *plan, validateOnly bool) error
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.TimeoutMillis, q.ValidateOnly = int32(i.Timeout.Milliseconds()), validateOnly
 	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = i.here(p.name), int32(len(p.from.Partitions)), i.ReplicationFactor
+	t.Topic, t.NumPartitions, t.ReplicationFactor = i.here(p.name), int32(len(p.from.Partitions)), cmp.Or(p.keptReplicas, i.ReplicationFactor)
 	stored := "true"
 	p.configs[sourceConfig], p.configs[storedConfig] = &p.origin, &stored
 	if i.Link != nil {

@@ -97,7 +97,11 @@ func (m *Manager) rewind(ctx context.Context, link *msg.ClusterLink, name string
 			return err
 		}
 	}
-	return m.createEmpty(name, replicationFactor(&link.Settings), configs)
+	replicas := replicationFactor(&link.Settings)
+	if fork, exists := m.image().Topic(t.Fork); exists { // it has the replicas of the topic
+		replicas = int16(len(fork.Partitions[0].Replicas))
+	}
+	return m.createEmpty(name, replicas, configs)
 }
 
 // checkKept returns nil if a fork has all records of a topic, on all of its replicas.

@@ -56,9 +56,6 @@ func (c *change) closeMoved(ctx context.Context) error {
 		return err
 	}
 	if len(open) > 0 {
-		for _, t := range open { // for those that have to be copied anew
-			c.link.Settings.ReplicationFactor = max(c.link.Settings.ReplicationFactor, int16(len(t.Partitions[0].Replicas)))
-		}
 		if err := c.store(ctx, configs); err != nil || c.out.Pending != "" {
 			return err
 		}
