@@ -50,9 +50,13 @@ var clusterLinkMetrics = metrics[link.Stats]{
 		"link"), gauge, func(s *link.Stats) float64 { return float64(s.Problems) }},
 }
 
+var linkedLagMetrics = metrics[link.TopicStats]{
+	{newDesc("cluster_link", "lag_records", "Offsets of the source that the partitions led here lack. It is absent while that is unknown, "+
+		"as when the link is paused or can't reach the source.", "link", "topic"), gauge,
+		func(s *link.TopicStats) float64 { return float64(s.LagRecords) }},
+}
+
 var linkedTopicMetrics = metrics[link.TopicStats]{
-	{newDesc("cluster_link", "lag_records", "Offsets that the source had when it was last heard, and that the partitions led here lack.",
-		"link", "topic"), gauge, func(s *link.TopicStats) float64 { return float64(s.LagRecords) }},
 	{newDesc("cluster_link", "lag_seconds", "Age of the last moment of which the partitions led here have all records of the source.",
 		"link", "topic"), gauge, func(s *link.TopicStats) float64 { return s.LagSeconds }},
 	{newDesc("cluster_link", "failed", "1 if the link can't copy the topic until an operator acts.", "link", "topic"), gauge,
@@ -67,6 +71,7 @@ type clusterLinkCollector struct{ n *Node }
 // Describe implements prometheus.Collector.
 func (clusterLinkCollector) Describe(to chan<- *prometheus.Desc) {
 	clusterLinkMetrics.describe(to)
+	linkedLagMetrics.describe(to)
 	linkedTopicMetrics.describe(to)
 }
 
@@ -80,6 +85,9 @@ func (c clusterLinkCollector) Collect(to chan<- prometheus.Metric) {
 		clusterLinkMetrics.collect(to, &s, s.Name)
 		for name, topic := range s.Topics {
 			linkedTopicMetrics.collect(to, topic, s.Name, name)
+			if !topic.LagUnknown {
+				linkedLagMetrics.collect(to, topic, s.Name, name)
+			}
 		}
 	}
 }

@@ -24,6 +24,7 @@ type importing struct {
 	replicas         int16
 	maxRate          string
 	dryRun, finish   bool
+	acceptLoss       bool
 
 	says io.Writer
 }
@@ -55,6 +56,8 @@ func (s shell) importCommand() *cobra.Command {
 	copyFlags(f, &m.filter, &m.replicas, &m.maxRate)
 	f.BoolVar(&m.dryRun, "dry-run", false, "only show how the clusters differ; change nothing")
 	f.BoolVar(&m.finish, "finish", false, "exit when everything is copied and the source gets nothing new, and let producers write here")
+	f.BoolVar(&m.acceptLoss, "accept-loss", false,
+		"continue although records would be missing or misread here; without it, the error names each case")
 	return c
 }
 
@@ -89,6 +92,9 @@ func (m *importing) check() (o importer.Options, err error) {
 	if m.dryRun && m.finish {
 		return o, misusef("--dry-run changes nothing, and --finish does: give one of them")
 	}
+	if m.dryRun && m.acceptLoss {
+		return o, misusef("--dry-run changes nothing that --accept-loss could allow: give one of them")
+	}
 	if err := m.filter.Check(); err != nil {
 		return o, misuse{err}
 	}
@@ -97,7 +103,7 @@ func (m *importing) check() (o importer.Options, err error) {
 		return o, err
 	}
 	o = m.filter.Options()
-	o.BytesPerSecond, o.Timeout, o.ReplicationFactor = int(limit), m.timeout, m.replicas
+	o.BytesPerSecond, o.Timeout, o.ReplicationFactor, o.AcceptLoss = int(limit), m.timeout, m.replicas, m.acceptLoss
 	if o.Source, err = m.sourceConnector(); err != nil {
 		return o, err
 	}

@@ -21,18 +21,14 @@ func (s shell) link() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(s.linkCreate(), s.linkList(), s.linkStatus(), s.linkFailover(), s.linkSwitchover(), s.linkFailback(),
-		s.linkAction(linkapi.Pause, "Stop copying until the link is resumed", "The copies stay read-only."),
-		s.linkResume(), s.linkRotate(),
-		s.linkAction(linkapi.Delete, "Delete a link, and keep its topics",
-			"The copies stay read-only: fail over first to open them. A new link from the same source continues them. Topics that have\n"+
-				"failed over can't fail back afterwards."))
+		s.linkPause(), s.linkResume(), s.linkRotate(), s.linkDelete())
 	return c
 }
 
 // linking holds the flags that the commands of links share.
 type linking struct {
 	operator
-	dryRun bool
+	dryRun, acceptLoss bool
 }
 
 func (s shell) linkFlags(c *cobra.Command, l *linking) {
@@ -40,11 +36,23 @@ func (s shell) linkFlags(c *cobra.Command, l *linking) {
 	c.Flags().BoolVar(&l.dryRun, "dry-run", false, "only show what would change; change nothing")
 }
 
-func (s shell) linkAction(action linkapi.Action, short, long string) *cobra.Command {
+func (s shell) linkPause() *cobra.Command {
+	return s.linkAction(&linking{}, linkapi.Pause, "Stop copying until the link is resumed", "The copies stay read-only.")
+}
+
+func (s shell) linkDelete() *cobra.Command {
 	var l linking
+	c := s.linkAction(&l, linkapi.Delete, "Delete a link, and keep its topics",
+		"The copies stay read-only: fail over first to open them. A new link from the same source continues them. Topics that have\n"+
+			"failed over can't fail back afterwards, so they need --accept-loss.")
+	c.Flags().BoolVar(&l.acceptLoss, "accept-loss", false, "give up the failback of topics that have failed over")
+	return c
+}
+
+func (s shell) linkAction(l *linking, action linkapi.Action, short, long string) *cobra.Command {
 	c := &cobra.Command{Use: string(action) + " LINK", Short: short, Long: short + ".\n" + long, Args: arguments(cobra.ExactArgs(1))}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		outcome, err := l.api().ChangeLink(c.Context(), args[0], action, linkapi.Change{DryRun: l.dryRun})
+		outcome, err := l.api().ChangeLink(c.Context(), args[0], action, linkapi.Change{DryRun: l.dryRun, AcceptLoss: l.acceptLoss})
 		if err != nil {
 			return err
 		}
@@ -54,7 +62,7 @@ func (s shell) linkAction(action linkapi.Action, short, long string) *cobra.Comm
 		}
 		return l.printOutcome(c.OutOrStdout(), outcome)
 	}
-	s.linkFlags(c, &l)
+	s.linkFlags(c, l)
 	return c
 }
 

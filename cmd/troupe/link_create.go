@@ -45,6 +45,7 @@ func (s shell) linkCreate() *cobra.Command {
 	f.StringVar(&l.prefix, "prefix", "", "`TEXT` that precedes the names of the copies; such a link copies no ACLs or quotas, and can't be reversed")
 	f.BoolVar(&l.replace, "replace", false, "replace all settings and the credentials of an existing link; see also link rotate")
 	f.BoolVar(&l.force, "force", false, "with --replace: drop the link's --topic, --exclude, --exclude-group or --skip if they are omitted")
+	f.BoolVar(&l.acceptLoss, "accept-loss", false, "copy records although their schema ids stand for other schemas in this cluster")
 	copyFlags(f, &l.filter, &l.replicas, &l.maxRate)
 	return c
 }
@@ -73,8 +74,8 @@ func (l *linkCreation) run(ctx context.Context, out io.Writer, name string) erro
 	if settings.Bootstrap == "" {
 		return misusef("--from HOST:PORT is required: a Kafka listener of the cluster to copy")
 	}
-	outcome, err := l.api().ChangeLink(ctx, name, linkapi.Create,
-		linkapi.Change{DryRun: l.dryRun, Settings: &settings, Credentials: credentials, Replace: l.replace, Confirmed: l.force})
+	outcome, err := l.api().ChangeLink(ctx, name, linkapi.Create, linkapi.Change{DryRun: l.dryRun, Settings: &settings,
+		Credentials: credentials, Replace: l.replace, Confirmed: l.force, AcceptLoss: l.acceptLoss})
 	if err != nil {
 		return err
 	}

@@ -47,6 +47,9 @@ func (s shell) linkSwitchover() *cobra.Command {
 		if r.maxPause <= 0 {
 			return misusef("--max-pause %s: want a positive duration such as 30s", r.maxPause)
 		}
+		if cancel && r.acceptLoss {
+			return misusef("--cancel loses nothing that --accept-loss could allow: give one of them")
+		}
 		if cancel {
 			return r.run(c, args[0], reversal.Reversal.Cancel)
 		}
@@ -54,6 +57,8 @@ func (s shell) linkSwitchover() *cobra.Command {
 	}
 	s.reversalFlags(c, &r)
 	c.Flags().DurationVar(&r.maxPause, "max-pause", 30*time.Second, "how long no cluster may take producers")
+	c.Flags().BoolVar(&r.acceptLoss, "accept-loss", false,
+		"continue although records would be missing, skipped or misread here; without it, the error names each case")
 	c.Flags().BoolVar(&cancel, "cancel", false, "open the source again after a switchover that was interrupted")
 	return c
 }
@@ -72,6 +77,8 @@ func (s shell) linkFailback() *cobra.Command {
 	}
 	c.RunE = func(c *cobra.Command, args []string) error { return r.run(c, args[0], reversal.Reversal.Failback) }
 	s.reversalFlags(c, &r)
+	c.Flags().BoolVar(&r.acceptLoss, "accept-loss", false,
+		"close a source that is in use, and delete the offsets there of groups that the link does not copy")
 	return c
 }
 
@@ -105,7 +112,7 @@ func (r *reversing) run(c *cobra.Command, name string, steps func(reversal.Rever
 		warned[warning] = true
 	}
 	result, err := steps(reversal.Reversal{Link: name, Source: source.api(), Target: r.api(), Reverse: r.reverse, MaxPause: r.maxPause,
-		DryRun: r.dryRun, Clock: clock.System(), Waiting: sayWaiting(c.ErrOrStderr()), Warn: warn}, ctx)
+		DryRun: r.dryRun, AcceptLoss: r.acceptLoss, Clock: clock.System(), Waiting: sayWaiting(c.ErrOrStderr()), Warn: warn}, ctx)
 	for _, warning := range result.Warnings {
 		warn(warning)
 	}

@@ -39,8 +39,8 @@ func (s shell) linkStatus() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status LINK",
 		Short: "Show a link's topics, their lag, and what keeps them from being copied",
-		Long: "LAG counts the offsets that the source had when it was last heard, and that the copy lacks. BEHIND is the age of the\n" +
-			"last moment of which the copy has all records, so it grows while the source is unreachable.",
+		Long: "LAG counts the offsets of the source that the copy lacks. BEHIND is the age of the last moment of which the copy has all\n" +
+			"records. While the link is paused or the source is unreachable, LAG is unknown, and BEHIND grows.",
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -59,16 +59,11 @@ func (s shell) linkStatus() *cobra.Command {
 
 // totalLag sums up the topics that follow.
 func totalLag(l *linkapi.Status) *linkapi.TopicStatus {
-	total := &linkapi.TopicStatus{State: linkapi.FailedOver, LagRecords: new(int64), LagSeconds: new(float64)}
-	for _, t := range l.Topics {
-		if t.State != linkapi.Following {
-			continue
-		}
-		if total.State = t.State; t.LagRecords == nil || t.LagSeconds == nil {
-			return &t
-		}
-		*total.LagRecords, *total.LagSeconds = *total.LagRecords+*t.LagRecords, max(*total.LagSeconds, *t.LagSeconds)
+	if !l.Has(linkapi.Following) {
+		return &linkapi.TopicStatus{State: linkapi.FailedOver}
 	}
+	total := &linkapi.TopicStatus{State: linkapi.Following}
+	total.LagRecords, total.LagSeconds = l.TotalLag()
 	return total
 }
 

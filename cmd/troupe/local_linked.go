@@ -207,6 +207,7 @@ func (p *linkedPair) rehearsal() [][]string {
 			link("failover", a) + " --yes"},
 		{fmt.Sprintf("Let %s return, and take a record that %s lacks", b.name, a.name), "kill -CONT " + strings.Join(pids, " "),
 			produce("stray", b)},
-		{fmt.Sprintf("Fail back, so that %s follows %s again, and keeps that record in a fork", b.name, a.name), reverse("failback", a, b)},
+		{fmt.Sprintf("Fail back, so that %s follows %s again, and keeps that record in a fork", b.name, a.name),
+			reverse("failback", a, b) + " --accept-loss"},
 	}
 }

@@ -69,7 +69,8 @@ func (m *migrating) with(c *cobra.Command, use func(context.Context, *waves.Migr
 	}
 	defer target.Close()
 	migration, err := waves.Open(ctx, waves.Options{Admin: m.api(), Watch: m.watch, DryRun: m.dryRun, Waiting: sayWaiting(c.ErrOrStderr()),
-		SkipACLs: m.skipACLs, Clusters: importer.Options{Source: connect, Target: target, Timeout: m.timeout, Clock: clock.System()}})
+		SkipACLs: m.skipACLs, AcceptLoss: m.acceptLoss,
+		Clusters: importer.Options{Source: connect, Target: target, Timeout: m.timeout, Clock: clock.System()}})
 	if err != nil {
 		return err
 	}
@@ -108,6 +109,8 @@ func (s shell) migrateMove() *cobra.Command {
 	s.linkFlags(c, &m.linking)
 	m.sourceFlags(c)
 	skipACLsFlag(c, &m.skipACLs, "move imported topics although the source's `acls` stay behind, as their mode is off here")
+	c.Flags().BoolVar(&m.acceptLoss, "accept-loss", false,
+		"continue although records would be missing, misread or delivered twice; without it, the error names each case")
 	c.Flags().StringArrayVar(&requested.Topics, "topic", nil,
 		"a topic that the application writes, `PATTERN` with * and ?; repeat for more")
 	c.Flags().StringArrayVar(&requested.Groups, "group", nil,

@@ -18,7 +18,8 @@ import (
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
-// These methods run the code of the commands `troupe link`, and repeat it until it succeeds.
+// These methods run the code of the commands `troupe link`, and repeat it until it succeeds. They act as with --accept-loss, since
+// tests leave clients running in both clusters.
 
 // pairLink is the name of a pair's link.
 const pairLink = "dr"
@@ -74,7 +75,7 @@ func (p *Pair) Switchover() {
 func (p *Pair) reversal(source, target *Cluster) reversal.Reversal {
 	bootstrap, credentials := target.asSource()
 	return reversal.Reversal{Link: pairLink, Source: source.askAdmin, Target: target.askAdmin, MaxPause: hangAfter, AllowEmpty: true,
-		Clock: clock.System(), Waiting: func(reason string) { p.t.Logf("link %s waits: %s", pairLink, reason) },
+		AcceptLoss: true, Clock: clock.System(), Waiting: func(reason string) { p.t.Logf("link %s waits: %s", pairLink, reason) },
 		Reverse: func(context.Context) (string, msg.LinkCredentials, error) { return bootstrap, credentials, nil }}
 }
 

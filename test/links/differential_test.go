@@ -3,6 +3,7 @@
 package links
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -79,17 +80,16 @@ func TestMovedApplicationObservesTheSame(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+max(*seeds, 1); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { compareJourneys(t, seed) })
 	}
-	drawn := usualSequences
-	if *seeds > 0 {
-		drawn = nil
-		for n := range *seeds {
-			drawn = append(drawn, *firstSeed+n)
-		}
-	}
-	for some := range slices.Chunk(drawn, sequencesAtOnce) {
+	for first := 0; first < cmp.Or(int(*seeds), len(usualSequences)); first += sequencesAtOnce {
 		t.Run("sequences", func(t *testing.T) {
-			for _, seed := range some {
-				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runSequence(t, seed) })
+			for n := first; n < min(first+sequencesAtOnce, cmp.Or(int(*seeds), len(usualSequences))); n++ {
+				seed := *firstSeed + uint64(n)
+				random := rand.New(rand.NewPCG(seed, 1))
+				steps := drawSequence(random)
+				if *seeds == 0 {
+					steps = usualSequences[n]
+				}
+				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runSequence(t, random, steps) })
 			}
 		})
 	}
@@ -97,8 +97,13 @@ func TestMovedApplicationObservesTheSame(t *testing.T) {
 
 const sequencesAtOnce = 4
 
-// usualSequences are the seeds that run without -links.seeds. They draw each step but the switchover and the long wait.
-var usualSequences = []uint64{15, 29}
+// usualSequences run without -links.seeds. They have each kind of step but the long wait.
+var usualSequences = [][]step{
+	{{name: "restart"}, {name: "restore with an old gap"}, {name: "move", test: testHasLeft}, {name: "back"},
+		{name: "rollback", snapshot: 3}, {name: "back"}},
+	{{name: "restore"}, {name: "switchover", test: testRuns}, {name: "restore with an old gap"}, {name: "switchover", accepts: true},
+		{name: "failover and failback", test: testRuns}},
+}
 
 var withAdmin = []cluster.Option{cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin")}
 
@@ -224,7 +229,7 @@ func (j *journey) withFailover(at int) {
 
 func (j *journey) withFailback(at int) {
 	j.withFailover(at)
-	j.t.Log(j.active.reverse("failback", j.other))
+	j.t.Log(j.active.reverse("failback", j.other, "--accept-loss")) // the lost round may have left members there
 	j.awaitTopics()
 	j.switchOver()
 }
@@ -243,7 +248,9 @@ func (s *site) succeed(args ...string) string {
 
 func (j *journey) withImport(at int) {
 	j.runTo(at)
-	reported := j.other.succeed("import", "--from", j.active.kafka, "--from-config", j.active.flags[1], "--finish")
+	finish := []string{"import", "--from", j.active.kafka, "--from-config", j.active.flags[1], "--finish"}
+	contains(j.t, j.other.troupe(finish...), "delayed records are pending in the source's staged", "exit status")
+	reported := j.other.succeed(append(finish, "--accept-loss")...)
 	contains(j.t, reported, "staged is without troupe.delay.target", "share group workers continues", "not copied: users ann")
 	j.moved(kinds.Import)
 }

@@ -142,6 +142,9 @@ func (d *drill) injectFaults() {
 // reverse runs a switchover or a failback. After the first round of a soak, a node dies meanwhile, and the command is repeated.
 func (d *drill) reverse(command string, target, source *site) {
 	args := reversing(command, "dr", source)
+	if command == "failback" { // the lost cluster returns with the members of its groups
+		args = append(args, "--accept-loss")
+	}
 	if d.round == 0 {
 		poll.NoError(d.t, func() error { // while leaders return to a restarted node, the lag is unknown for a moment
 			out, err := target.try(args...)

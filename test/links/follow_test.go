@@ -42,6 +42,11 @@ func TestLink(t *testing.T) {
 		"reports records that it has missed":         testGapIsReported,
 		"deletes only what it has copied":            testOnlyCopiesAreDeleted,
 		"keeps a failback's fork out of the way":     testForkStaysOutOfTheWay,
+		"deletes the offsets that only a test has":   testSwitchoverAfterATest,
+		"sets groups back in a failover":             testFailoverAfterATest,
+		"sets a queue back when its workers stop":    testFailoverBesideTestWorkers,
+		"fails back after the end of a transaction":  testMarkerIsNoUseOfTheSource,
+		"has no lag in records while it is paused":   testLagOfAPausedLink,
 		"lets a stream processor continue":           testStreamsContinue,
 	})
 }
@@ -142,7 +147,7 @@ func testSchemas(t *testing.T, east, west *site) {
 	// Both clusters register a schema after a failover. The records of either must decode in both after the failback.
 	contains(t, east.link("failover", "schemas", "--yes"), "give new schemas the ids from")
 	lost, kept := west.register("d", "float"), east.register("d", "double")
-	contains(t, east.link(reversing("failback", "schemas", west)...), "add the source's schemas with the id 4")
+	contains(t, east.link(reversing("failback", "schemas", west, "--accept-loss")...), "add the source's schemas with the id 4")
 	for _, s := range []*site{east, west} {
 		s.awaitSchema(kept, "double")
 		s.awaitSchema(lost, "float")
@@ -318,7 +323,7 @@ func testFailoverOfOneTopic(t *testing.T, east, west *site) {
 	contains(t, west.link("status", "one"), "THE SOURCE TAKES WRITES")
 	west.awaitValues("one-kept", "a", "b")
 
-	west.link(reversing("failback", "one", east)...)
+	west.link(reversing("failback", "one", east, "--accept-loss")...)
 	east.awaitValues("one-moved", "a", "in west")
 	east.awaitValues(east.status("one").Forks[0].Fork, "a", "in east")
 	east.produce("one-kept", "c")
@@ -338,7 +343,7 @@ func testFailbackOfGrownTopic(t *testing.T, east, west *site) {
 	check(t, errors.Join(err, grown.Error()))
 	check(t, west.connect().ProduceSync(west.ctx(), &kgo.Record{Topic: name, Partition: 1, Value: []byte("b")}).FirstErr())
 	east.produce(name, "lost")
-	west.link(reversing("failback", name, east)...)
+	west.link(reversing("failback", name, east, "--accept-loss")...)
 	east.awaitValues(name, "a", "b")
 	east.awaitCopy(name, west)
 	east.awaitValues(east.status(name).Forks[0].Fork, "a", "lost")

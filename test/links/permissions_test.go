@@ -229,7 +229,8 @@ func TestDenialsOutlastFailoverAndFailback(t *testing.T) {
 	west.awaitValues("dlq.eve")
 
 	east.produce(payroll, "b")
-	west.link(reversing("failback", "dr", east.site, "--source-config", east.flags[1], "--reverse-config", west.flags[1])...)
+	west.link(reversing("failback", "dr", east.site, "--source-config", east.flags[1], "--reverse-config", west.flags[1],
+		"--accept-loss")...)
 	fork := east.status("dr").Forks[0].Fork
 	east.link("delete", "dr")
 	east.awaitValues(fork, "a", "b")

@@ -70,6 +70,7 @@ func TestRunbookMovesClientsAndRecoversRecords(t *testing.T) {
 	east.produce(orders, "lost")
 	east.commit(billing, orders, 3)
 	p.East.KillAll()
+	west.awaitUnknownLag("dr", orders)
 	contains(t, west.linkFails("failover", "dr"), "Type the name of the link", "nothing was changed")
 	west.rejectsProducers(orders)
 	west.rehearse(west, "failover", "dr", "--yes")
@@ -329,7 +330,7 @@ func testReopenedSourceIsReported(t *testing.T, east, west *site) {
 	contains(t, west.linkFails(reversing("switchover", name, east)...), "failback")
 	east.produce(name, "east")
 	west.produce(name, "west")
-	west.link(reversing("failback", name, east)...)
+	west.link(reversing("failback", name, east, "--accept-loss")...)
 	east.awaitValues(name, "a", "west")
 }
 

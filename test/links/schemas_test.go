@@ -82,7 +82,11 @@ func TestCopiesBetweenSeparateRegistriesBringSchemasOrWarn(t *testing.T) {
 	contains(t, west.troupe("import", "--from", east.kafka, "--topic", "fees", "--dry-run"), warnings...)
 	contains(t, west.troupe("import", "--from", east.kafka, "--dry-run"), warnings...)
 	contains(t, west.linkFails("create", "whole", "--from", east.kafka, "--topic", "_schemas"), "exclude it")
-	contains(t, west.link("create", "in", "--from", east.kafka, "--topic", "fees", "--prefix", "east."), warnings...)
+	contains(t, west.troupe("import", "--from", east.kafka, "--topic", "fees"), warnings[0], "--accept-loss", "exit status 1")
+	west.link("create", "innocent", "--from", east.kafka, "--topic", "foreign", "--prefix", "other.")
+	create := []string{"create", "in", "--from", east.kafka, "--topic", "fees", "--prefix", "east."}
+	contains(t, west.linkFails(create...), warnings[0], "--accept-loss")
+	contains(t, west.link(append(create, "--accept-loss")...), warnings...)
 	poll.NoError(t, func() error {
 		return equal("a warning", strings.Contains(west.link("status", "in"), warnings[0]), true)
 	})

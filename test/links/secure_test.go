@@ -215,7 +215,8 @@ func TestUsersFollowWithTheirPasswords(t *testing.T) {
 	east.revoke(reader("cem"))
 	east.setPassword("ann", "fourth")
 	west.create("uncopied", 1)
-	failback := reversing("failback", "dr", west.site, "--source-config", west.flags[1], "--reverse-config", east.forLink())
+	failback := reversing("failback", "dr", west.site, "--source-config", west.flags[1], "--reverse-config", east.forLink(),
+		"--accept-loss")
 	preview := east.link(append(failback, "--dry-run")...)
 	if contains(t, preview, "has no copy: uncopied", `user "both"`); strings.Contains(preview, `user "ann"`) {
 		t.Errorf("got %s, want that ann is not left out", preview)

@@ -20,12 +20,14 @@ import (
 
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/process"
 )
 
 // This file has the sequences of the differential test. Their rule is that the application sees after each step what it would see without
-// the steps, unless the output of a step has named the difference. A rollback may lose what followed its snapshot.
+// the steps. A warning excuses nothing: a step that would make a difference has to fail first, and to name it, until it is confirmed. Only
+// a failover may lose what was not copied, and a rollback what followed its snapshot.
 //
 // The application appends to the first partition of its topic. Its group stays one record behind there, and never advances in the second,
 // quiet partition. Each cluster also has a group of its own that reads the topic, and that the link excludes.
@@ -42,7 +44,15 @@ const (
 type step struct {
 	name     string
 	snapshot int
+	// test says whether a consumer with the id of the application's group has read the copy just before a step that opens it.
+	test testConsumer
+	// accepts is set if such a step confirms a gap of the copy, instead of having it copied anew.
+	accepts bool
 }
+
+type testConsumer string
+
+const testHasLeft, testRuns testConsumer = "after a test", "during a test"
 
 // drawSequence ends with a step that moves the application, so that it also sees what the others have done to the copy.
 func drawSequence(random *rand.Rand) (steps []step) {
@@ -53,10 +63,14 @@ func drawSequence(random *rand.Rand) (steps []step) {
 			names = []string{"back", "back", "back"}
 		}
 		if n < stepsOfSequence-1 {
-			names = append(names, "restart", "restore", "restore with gaps", "wait")
+			names = append(names, "restart", "restore", "restore with gaps", "restore with an old gap", "wait")
 			names = append(names, slices.Repeat([]string{"rollback"}, 2*(n-oldest))...)
 		}
 		s, isMoved := step{name: names[random.IntN(len(names))]}, moved[n]
+		if !isMoved && slices.Contains([]string{"move", "switchover", "failover and failback"}, s.name) {
+			s.test = []testConsumer{"", testHasLeft, testRuns}[random.IntN(3)]
+			s.accepts = random.IntN(2) == 0
+		}
 		switch s.name {
 		case "move", "back":
 			isMoved = !isMoved
@@ -84,9 +98,14 @@ type sequence struct {
 	written []string
 	mayLack map[string]bool
 	unread  string
-	// said is the output of the last step. mayRepeat is set once a step has named repeated records.
-	said      string
+	// confirmed has the errors that the last step has got past with a flag. mayRepeat is set once one has named repeated records.
+	confirmed string
 	mayRepeat bool
+	hadGaps   bool
+	// step is the one that comes next, or runs.
+	step step
+	// endTest stops the consumer of a test. It is nil if the step has none.
+	endTest   func()
 	snapshots []diskSnapshot
 }
 
@@ -97,9 +116,7 @@ type diskSnapshot struct {
 	moved   bool
 }
 
-func runSequence(t *testing.T, seed uint64) {
-	random := rand.New(rand.NewPCG(seed, 1))
-	steps := drawSequence(random)
+func runSequence(t *testing.T, random *rand.Rand, steps []step) {
 	t.Log(steps)
 	opts := []cluster.Option{cluster.Tiered()}
 	waits := slices.Contains(steps, step{name: "wait"})
@@ -116,16 +133,18 @@ func runSequence(t *testing.T, seed uint64) {
 	q.install()
 	for n, s := range steps {
 		q.snapshots = append(q.snapshots, diskSnapshot{written: len(q.written), moved: q.moved})
-		if slices.Contains(steps, step{"rollback", n}) {
+		if slices.Contains(steps, step{name: "rollback", snapshot: n}) {
 			q.snapshots[n].dir = copyDisk(t, q.nodes[q.here].Node(1))
 		}
+		q.step = s
 		q.work()
-		q.said = ""
+		q.confirmed = ""
+		q.startTest(s.test)
 		map[string]func(){"move": q.move, "back": q.back, "switchover": q.switchOver, "failover and failback": q.failOverAndBack,
 			"restart": q.restart, "restore": func() { q.restore("") }, "restore with gaps": q.restoreWithGaps, "wait": q.outlastOffsets,
-			"rollback": func() { q.rollBack(q.snapshots[s.snapshot]) }}[s.name]()
+			"restore with an old gap": q.restoreWithGaps, "rollback": func() { q.rollBack(q.snapshots[s.snapshot]) }}[s.name]()
 		if err := q.compare(); err != nil {
-			t.Fatalf("after step %d of %v: %v; the step has said:\n%s", n+1, steps, err, q.said)
+			t.Fatalf("after step %d of %v: %v; it has confirmed:\n%s", n+1, steps, err, q.confirmed)
 		}
 	}
 }
@@ -166,6 +185,9 @@ func (q *sequence) work() {
 			s.produce(ledger, next(20)...)
 		}
 	}
+	if q.step.name == "restore with an old gap" {
+		s.produce(ledger, next(20)...)
+	}
 	s.awaitValue(ledger, q.unread)
 	if !q.moved {
 		q.replaceFailedCopy()
@@ -193,7 +215,7 @@ func (q *sequence) commit() int64 {
 // replaceFailedCopy applies the remedy that the link names if it finds a gap in its copy.
 func (q *sequence) replaceFailedCopy() {
 	q.here.awaitTopic("dr", ledger, "follows, or names a gap", func(t linkapi.TopicStatus) bool {
-		if len(q.mayLack) > 0 && strings.Contains(t.Failure, "restored with gaps") {
+		if q.hadGaps && strings.Contains(t.Failure, "restored with gaps") {
 			q.t.Log(t.Failure)
 			q.here.deleteTopic(ledger)
 			return true
@@ -209,10 +231,10 @@ func (q *sequence) awaitRecords() {
 	})
 }
 
-// compare returns the differences that no step has named.
+// compare returns the differences that no step has confirmed.
 func (q *sequence) compare() error {
 	read := q.active().read(ledger)
-	q.mayRepeat = q.mayRepeat || strings.Contains(q.said, "get some twice") || strings.Contains(q.said, "others have written")
+	q.mayRepeat = q.mayRepeat || strings.Contains(q.confirmed, "get some twice") || strings.Contains(q.confirmed, "others have written")
 	certain := func(values []string) (kept []string) {
 		for _, value := range values {
 			if !q.mayLack[value] && !(q.mayRepeat && slices.Contains(kept, value)) {
@@ -230,7 +252,7 @@ func (q *sequence) compare() error {
 		errs = append(errs, equal("what is unread", certain(q.active().unreadBy(service, read, 0)), certain([]string{q.unread})))
 	}
 	for _, s := range []*site{q.old, q.here} {
-		if !strings.Contains(q.said, namesExcluded) {
+		if !strings.Contains(q.confirmed, namesExcluded) {
 			errs = append(errs, equal("the offset of the excluded group", s.offsetsOf(excluded)[0].At, 1))
 		}
 	}
@@ -257,51 +279,131 @@ func (s *site) unreadBy(group string, read []partition, number int32) (values []
 	return values
 }
 
-func (q *sequence) migrate(line string) {
-	q.said += q.try(line)
-	if strings.Contains(q.said, "exit status") || strings.Contains(q.said, "signal:") {
-		q.t.Fatalf("troupe migrate %s: got %s, want success", line, q.said)
+// startTest has a member of the application's group read all of the copy.
+func (q *sequence) startTest(test testConsumer) {
+	q.endTest = nil
+	if test == "" {
+		return
+	}
+	member := q.here.connect(kgo.ConsumerGroup(service), kgo.ConsumeTopics(ledger), kgo.DisableAutoCommit())
+	for read := map[string]bool{}; !read[q.unread] || !read["unread"]; {
+		records := franz.Poll(q.t, member, 1).Records()
+		check(q.t, member.CommitRecords(q.here.ctx(), records...))
+		for _, r := range records {
+			read[string(r.Value)] = true
+		}
+	}
+	q.endTest = member.Close
+	if test == testHasLeft {
+		member.Close()
+	}
+}
+
+func hasFailed(output string) bool {
+	return strings.Contains(output, "exit status") || strings.Contains(output, "signal:")
+}
+
+// insist runs a command, and repeats it with a flag if it has failed and named that flag. It returns the output of the success.
+func (q *sequence) insist(flag string, run func(flags ...string) string) string {
+	said := run()
+	if hasFailed(said) && strings.Contains(said, flag) {
+		q.confirmed = said
+		said = run(flag)
+	}
+	if hasFailed(said) {
+		q.t.Fatalf("got %s, want success", said)
+	}
+	return said
+}
+
+// uncopied returns the values that the copy lacks.
+func (q *sequence) uncopied() []string {
+	copied := valuesOf(q.here.read(ledger))
+	return slices.DeleteFunc(valuesOf(q.old.read(ledger)), func(value string) bool { return slices.Contains(copied, value) })
+}
+
+func (q *sequence) giveUp(values []string) {
+	for _, value := range values {
+		q.mayLack[value] = true
+	}
+}
+
+// open runs a step that promises to lose nothing. It applies the remedies for a test. A gap is remedied or confirmed.
+func (q *sequence) open(run func(flags ...string) string) {
+	q.insist("--accept-loss", func(flags ...string) string {
+		said := run(flags...)
+		if hasFailed(said) && q.endTest != nil && strings.Contains(said, service) {
+			q.endTest()
+			said = run(flags...)
+		}
+		if hasFailed(said) && strings.Contains(said, "if that was a test, delete the group here") {
+			q.here.succeed("group", "delete", service)
+			said = run(flags...)
+		}
+		if !hasFailed(said) {
+			return said
+		}
+		lacking := q.uncopied()
+		if len(lacking) == 0 || !strings.Contains(said, "has a gap") {
+			q.t.Fatalf("got %s, want success, or the gap of %v", said, lacking)
+		}
+		if q.step.accepts {
+			q.giveUp(lacking)
+			return said
+		}
+		q.here.deleteTopic(ledger)
+		q.awaitRecords()
+		q.here.commit(excluded, ledger, 1)
+		return run(flags...)
+	})
+	if q.endTest != nil {
+		q.endTest()
+	}
+}
+
+func (q *sequence) migrating(line string) func(flags ...string) string {
+	return func(flags ...string) string { return q.try(line + " " + strings.Join(flags, " ")) }
+}
+
+func (q *sequence) reversing(command string, more ...string) func(flags ...string) string {
+	return func(flags ...string) string {
+		said, err := q.here.try(reversing(command, "dr", q.old, append(flags, more...)...)...)
+		if err != nil {
+			return err.Error()
+		}
+		return said
 	}
 }
 
 func (q *sequence) move() {
-	defer q.expectNamedGap()()
-	q.migrate("move app --topic " + ledger + " --group " + service)
+	q.open(q.migrating("move app --topic " + ledger + " --group " + service))
 	q.moved = true
 }
 
-// expectNamedGap returns a check for after a step that promises to lose nothing, for which the log of an earlier restore is not enough.
-func (q *sequence) expectNamedGap() func() {
-	lacksRecords := len(valuesOf(q.here.read(ledger))) < len(valuesOf(q.old.read(ledger)))
-	return func() {
-		if lacksRecords {
-			contains(q.t, q.said, "gap")
-		}
-	}
-}
-
-// back uses --force, with which each obstacle is still named.
 func (q *sequence) back() {
-	q.migrate("back app --yes --force")
+	q.insist("--force", q.migrating("back app --yes"))
 	q.moved = false
 	q.awaitRecords()
 }
 
-// reverse runs a switchover or a failback, after which the former source has the link.
-func (q *sequence) reverse(command string) {
-	q.said += q.here.link(reversing(command, "dr", q.old)...)
+// swapRoles follows a switchover or a failback, after which the former source has the link.
+func (q *sequence) swapRoles() {
 	q.old, q.here = q.here, q.old
 	q.awaitRecords()
 }
 
 func (q *sequence) switchOver() {
-	defer q.expectNamedGap()()
-	q.reverse("switchover")
+	q.open(q.reversing("switchover"))
+	q.swapRoles()
 }
 
 // failOverAndBack may leave a record in the source that the application never sees.
 func (q *sequence) failOverAndBack() {
+	q.giveUp(q.uncopied())
 	q.here.link("failover", "dr", "--yes")
+	if q.endTest != nil {
+		q.endTest()
+	}
 	if q.waits { // the application starts late, but within the retention of its last commit
 		time.Sleep(offsetsRetention / 2)
 		q.moved = true
@@ -311,14 +413,16 @@ func (q *sequence) failOverAndBack() {
 		q.commit()
 		q.moved = false
 	}
-	if q.random.IntN(3) > 0 {
+	isInUse := q.random.IntN(3) > 0
+	if isInUse {
 		q.old.produce(ledger, "stray")
 	}
-	rehearsed := q.here.link(reversing("failback", "dr", q.old, "--dry-run")...)
-	q.reverse("failback")
+	said := q.insist("--accept-loss", q.reversing("failback"))
+	q.swapRoles()
+	check(q.t, equal("the use of the source is in "+q.confirmed, strings.Contains(q.confirmed, "THE SOURCE IS IN USE"), isInUse))
 	loses := q.here.offsetsOf(excluded) == nil
-	beforeWait, _, _ := strings.Cut(q.said, "waiting: the source rewinds") // the command may be killed there
-	for _, said := range []string{rehearsed, beforeWait} {
+	beforeWait, _, _ := strings.Cut(said, "waiting: the source rewinds") // the command may be killed there
+	for _, said := range []string{q.confirmed, beforeWait} {
 		if strings.Contains(said, namesExcluded) != loses {
 			q.t.Fatalf("got %s, want %s in it: %t", said, namesExcluded, loses)
 		}
@@ -358,27 +462,32 @@ func putDiskBack(t *testing.T, n *cluster.Node, dir string) {
 
 func (q *sequence) rollBack(to diskSnapshot) {
 	putDiskBack(q.t, q.nodes[q.here].Node(1), to.dir)
-	for _, value := range q.written[to.written:] {
-		q.mayLack[value] = true
-	}
+	q.giveUp(q.written[to.written:])
 	q.moved, q.unread = to.moved, ""
 }
 
-// restoreWithGaps loses the objects that have one of the values, which is often the oldest.
+// restoreWithGaps loses the objects that have one of the values, or the oldest. Its flag confirms what the application loses
+// if it runs here, and not what it would lose by a later move.
 func (q *sequence) restoreWithGaps() {
 	values := valuesOf(q.here.read(ledger)[:1])
-	q.restore(values[q.random.IntN(len(values))*q.random.IntN(2)])
+	chosen := values[0]
+	if q.step.name == "restore with gaps" {
+		chosen = values[q.random.IntN(len(values))]
+	}
+	said := q.restore(chosen)
 	left := valuesOf(q.here.read(ledger)[:1])
-	for _, value := range values {
-		if !slices.Contains(left, value) {
-			contains(q.t, q.said, "of topic "+ledger+" lacks the offsets")
-			q.mayLack[value] = true
-		}
+	lost := slices.DeleteFunc(values, func(value string) bool { return slices.Contains(left, value) })
+	if len(lost) > 0 {
+		contains(q.t, said, "of topic "+ledger+" lacks the offsets")
+	}
+	q.hadGaps = true
+	if q.moved {
+		q.giveUp(lost)
 	}
 }
 
 // restore replaces the cluster here with its newest point. The binary fills the data directory, and the node then continues with it.
-func (q *sequence) restore(lost string) {
+func (q *sequence) restore(lost string) (log string) {
 	n, store := q.nodes[q.here].Node(1), q.nodes[q.here].ObjectStore()
 	point := regexp.MustCompile(`\w+@[-.\w]+`).FindString(q.here.succeed("cluster", "backup"))
 	n.Kill()
@@ -396,8 +505,8 @@ func (q *sequence) restore(lost string) {
 	}
 	restorer := process.Start(q.t, process.Dir(n.Dir), process.Args(args...))
 	check(q.t, restorer.Stop())
-	q.said = restorer.Log()
 	n.Start()
 	q.here.succeed("storage", "adopt", "--yes")
 	q.here.link("resume", "dr")
+	return restorer.Log()
 }

@@ -20,7 +20,10 @@ func testPendingRecordsAreKept(t *testing.T, east, west *site) {
 	east.create(staging, 1, "troupe.delay.target="+name)
 	contains(t, west.link("create", name, "--from", east.kafka, "--topic", name+"*", "--skip", "groups"), "troupe.delay.target="+name)
 	west.awaitFollowing(name, name, staging)
-	contains(t, west.link(reversing("switchover", name, east)...), staging+" is without troupe.delay.target", "group configs (skipped)")
+	poll.NoError(t, func() error { return east.post("/events/"+name+"?delay_ms=86400000", "tomorrow") })
+	contains(t, west.linkFails(reversing("switchover", name, east)...), "pending in the source's "+staging, "nothing was changed")
+	contains(t, west.link(reversing("switchover", name, east, "--accept-loss")...), staging+" is without troupe.delay.target",
+		"group configs (skipped)")
 	west.awaitConfig(staging, "retention.ms", "-1")
 }
 
@@ -68,11 +71,14 @@ func testForkStaysOutOfTheWay(t *testing.T, east, west *site) {
 	east.produce(name, "a")
 	west.link("create", name, "--from", east.kafka, "--topic", name+"*", "--exclude-group", "matched-excluded")
 	west.awaitValues(name, "a")
-	west.link("failover", name, "--yes")
+	west.link("pause", name)
 	east.produce(name, "lost")
 	east.commit("matched-excluded", name, 2)
-	for _, flags := range [][]string{{"--dry-run"}, nil} {
-		contains(t, west.link(reversing("failback", name, east, flags...)...), `"matched-excluded" LOSES ITS OFFSETS`, "\nmatched,0,1\n")
+	west.link("failover", name, "--yes")
+	lost := []string{`"matched-excluded" LOSES ITS OFFSETS`, "\nmatched,0,1\n"}
+	contains(t, west.linkFails(reversing("failback", name, east)...), append(lost, "nothing was changed")...)
+	for _, flags := range [][]string{{"--accept-loss", "--dry-run"}, {"--accept-loss"}} {
+		contains(t, west.link(reversing("failback", name, east, flags...)...), lost...)
 	}
 	fork := east.status(name).Forks[0].Fork
 	east.produce(fork, "later")
@@ -120,7 +126,10 @@ func TestFailbackRestoresNoAccess(t *testing.T) {
 			`users: "ann" was changed`, "has deleted, in orders:0")
 	}
 	east.awaitFollowing("dr", orders)
-	contains(t, east.reverse("switchover", west), `users: "mallory" is not copied`, "loses them after a switchover, in orders:0")
+	const trimmed = "loses them after a switchover, in orders:0"
+	contains(t, east.linkFails(reversing("switchover", "dr", west.site, "--source-config", west.flags[1], "--reverse-config",
+		east.flags[1])...), trimmed, "nothing was changed")
+	contains(t, east.reverse("switchover", west, "--accept-loss"), `users: "mallory" is not copied`, trimmed)
 	for _, s := range []secureSite{east, west} {
 		s.awaitReaders("bob")
 		s.awaitLogin("bob", "new", true)

@@ -31,8 +31,7 @@ func TestLinkCopiesTieredHistoryAfterAnOutageOfTheStore(t *testing.T) {
 }
 
 // The restored topic becomes a copy by a switchover, since the restore of a whole cluster takes much longer.
-func TestRestoredCopyIsNamedUntilItIsCopiedAnew(t *testing.T) {
-	const warning = "the copy of restored was restored or recovered by force"
+func TestRestoredCopyWithoutAGapIsNeitherNamedNorRejected(t *testing.T) {
 	p := startPair(t, 1, cluster.Tiered())
 	east, west := visit(t, p.East), visit(t, p.West)
 	east.create(orders, 1)
@@ -43,12 +42,10 @@ func TestRestoredCopyIsNamedUntilItIsCopiedAnew(t *testing.T) {
 	west.awaitFollowing("dr", orders, "restored")
 	west.link(reversing("switchover", "dr", east)...)
 	east.awaitFollowing("dr", orders, "restored")
-	contains(t, east.link("status", "dr"), warning)
-	contains(t, east.link(reversing("switchover", "dr", west, "--dry-run")...), warning)
-	contains(t, east.link("failover", "dr", "--dry-run"), warning)
-	migration{t, west, east}.run("move shop --topic restored --dry-run", warning)
-
-	east.deleteTopic("restored")
-	east.awaitValues("restored", "a", "b")
-	poll.NoError(t, func() error { return equal("a warning", strings.Contains(east.link("status", "dr"), warning), false) })
+	east.link(reversing("switchover", "dr", west, "--dry-run")...)
+	migration{t, west, east}.run("move shop --topic restored --dry-run")
+	east.link("pause", "dr")
+	for _, said := range []string{east.link("status", "dr"), east.link("failover", "dr", "--dry-run")} {
+		check(t, equal("a gap in "+said, strings.Contains(said, "gap"), false))
+	}
 }

@@ -196,7 +196,8 @@ func TestPendingDelayedRecordsMoveWithTheirTarget(t *testing.T) {
 	for _, topic := range []string{name, staging} {
 		m.refuses("move notices --topic "+topic, "pending in the source's notices.later", "--topic notices --topic notices.later")
 	}
-	m.run("move notices --topic notices --topic "+staging, "the source delivers them to its own notices, too")
+	m.refuses("move notices --topic notices --topic "+staging, "both clusters would deliver them", "--accept-loss")
+	m.run("move notices --accept-loss --topic notices --topic "+staging, "the source delivers them to its own notices, too")
 	contains(t, here.troupe("topic", "delayed", staging, "--operator", here.http), "1 record pending")
 	check(t, old.alter(staging, "troupe.delay.target", "")) // the remedy of the warning
 
@@ -369,7 +370,8 @@ func testLinkAfterMove(t *testing.T, old, here *site) {
 	m.run("move relinked --topic relinked")
 	here.produce(name, "a")
 	here.link("failover", name, "--topic", opened, "--yes")
-	here.link("delete", name)
+	contains(t, here.linkFails("delete", name), ": "+opened+" has failed over")
+	here.link("delete", name, "--accept-loss")
 	create := []string{"create", again, "--from", old.kafka, "--topic", name + "*"}
 	contains(t, here.linkFails(create...), "relinked-opened was opened to producers here", "exclude it")
 	contains(t, here.link(append(create, "--exclude", opened)...), "leave out relinked, which has moved here with application relinked")

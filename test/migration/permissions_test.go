@@ -57,12 +57,16 @@ func TestImportNamesWhatTheSourceDenies(t *testing.T) {
 	command.kill()
 	administer("acl add mover read --topic orders")
 
-	contains(t, fails(t, source, target, login, "--finish"), "group other/team", "Describe on the group", "not finished")
+	contains(t, fails(t, source, target, login, "--finish"), "would finish without topics on which", "--accept-loss", "nothing was changed")
+	contains(t, fails(t, source, target, login, "--finish", "--accept-loss"), "group other/team", "Describe on the group",
+		"not finished")
 	if got, want := committed(t, target), `["orders",0,0,"","orders",1,0,""]`; got != want {
 		t.Errorf("the group that can be read has the offsets %s, want %s", got, want)
 	}
 	contains(t, run(t, source, target, login, "--dry-run"), "importing", "not compared: group other/team")
-	contains(t, run(t, source, target, login, "--finish", "--exclude-group", "other*"), "finished")
+	contains(t, run(t, source, target, login, "--finish", "--topic", "orders", "--exclude-group", "other*"), "finished")
+	administer("acl add mover describe --topic ord --prefix")
+	contains(t, run(t, source, target, login, "--finish", "--topic", "ord*", "--exclude-group", "other*"), "finished")
 }
 
 // TestImportDeletesOnlyTheRulesThatItHasCreated revokes ACLs and quotas between two processes, and after the import is finished.

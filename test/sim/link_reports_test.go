@@ -72,15 +72,16 @@ func TestErrorOfTheACLsIsNamedAtOnceAndHoldsUpNoRecord(t *testing.T) {
 	}, recordInEast)
 }
 
+func shortRetention(o *options) {
+	if o.id == "west" {
+		o.knobs.skew = 0 // it may exceed the retention
+		o.configs = map[string]string{"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "1000"}
+	}
+}
+
 func TestOffsetOfAQuietPartitionIsRenewedAfterEachTenthOfItsRetention(t *testing.T) {
 	long.Test(t)
 	const seconds, renewals = 80, 80 / 6
-	shortRetention := func(o *options) {
-		if o.id == "west" {
-			o.knobs.skew = 0 // it may exceed the retention
-			o.configs = map[string]string{"offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "1000"}
-		}
-	}
 	withLink(t, func(ctx context.Context, s *switchovers) error {
 		if _, err := s.copyOffset(ctx, s.clients[s.active], "billing"); err != nil {
 			return err

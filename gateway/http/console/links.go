@@ -137,7 +137,7 @@ func describeLink(s *linkapi.Status) Link {
 			}
 		}
 	}
-	l.LagRecords, l.LagSeconds = totalLag(l.Topics)
+	l.LagRecords, l.LagSeconds = s.TotalLag()
 	slices.SortStableFunc(l.Topics, func(a, b LinkedTopic) int {
 		return cmp.Or(cmp.Compare(b.urgency(), a.urgency()), cmp.Compare(b.wholeSeconds(), a.wholeSeconds()))
 	})
@@ -151,23 +151,6 @@ func (l Link) brief() Link {
 	l.Warnings = nil
 	l.Forks = atMost(l.Forks, maxListedPerLink)
 	return l
-}
-
-func totalLag(topics []LinkedTopic) (*int64, *float64) {
-	records, seconds, follows := int64(0), 0.0, false
-	for _, t := range topics {
-		if t.State != linkapi.Following {
-			continue
-		}
-		if t.LagRecords == nil || t.LagSeconds == nil {
-			return nil, nil
-		}
-		records, seconds, follows = records+*t.LagRecords, max(seconds, *t.LagSeconds), true
-	}
-	if !follows {
-		return nil, nil
-	}
-	return &records, &seconds
 }
 
 func (t *LinkedTopic) urgency() int {

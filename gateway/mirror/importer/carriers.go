@@ -128,8 +128,10 @@ func (i *Importer) CheckPermissions(ctx context.Context) (err error) {
 		}
 	}
 	if i.Offsets {
-		_, unread := i.sourceOffsets(ctx, func(string) bool { return false })
-		err = errors.Join(err, unread)
+		topics := byName(i.copied())
+		found, unread := i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] != nil })
+		_, unnoted := i.noteOffsets(ctx, found, nil, topics) // a group that was just deleted in the source is no obstacle
+		err = errors.Join(err, unread, unnoted)
 	}
 	i.warnOfUncarried(ctx)
 	i.warnOfTrimmed(ctx)

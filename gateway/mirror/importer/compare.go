@@ -43,6 +43,8 @@ type comparison struct {
 	// await waits until the copy has reached an offset. It is nil if nothing is copied meanwhile.
 	await  func(ctx context.Context, offset int64) error
 	memory Memory
+	// missed, if it is set, gets the offsets of the tombstones that only the source has.
+	missed map[orphans.Key]int64
 }
 
 // lastOffsets is how many offsets at the end of a copy are compared at first.
@@ -98,7 +100,8 @@ type walk struct {
 	source, here *cursor
 	last         *position
 	// open are the values that only one log has, and that no later record has replaced, each with that log.
-	open orphans.Set[*cursor]
+	open   orphans.Set[*cursor]
+	missed map[orphans.Key]int64
 }
 
 // position is where a record is. only is nil if both logs have it.
@@ -109,7 +112,7 @@ type position struct {
 
 func (c *comparison) walkFrom(offset int64) *walk {
 	return &walk{policy: c.policy, source: newCursor(c.source, offset, c.memory), here: newCursor(c.here, offset, c.memory),
-		open: orphans.Set[*cursor]{}}
+		open: orphans.Set[*cursor]{}, missed: c.missed}
 }
 
 // merge compares the records before end.
@@ -163,6 +166,9 @@ func (w *walk) single(only *cursor, r *summary) error {
 		return w.unmatched(*w.last)
 	case r.hasKey: // compaction removes records without a key
 		w.open.Add(r.key, r.offset, r.tombstone, only)
+		if w.missed != nil && r.tombstone && only == w.source {
+			w.missed[r.key] = r.offset
+		}
 	}
 	return nil
 }
@@ -214,11 +220,4 @@ func (w *walk) confirm(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// DescribeGaps is the warning for copies that were restored or recovered by force.
-func DescribeGaps(topics []string) string {
-	return fmt.Sprintf("the copy of %s was restored or recovered by force, and may have a gap that is never filled, unless the other "+
-		"cluster was copied from it afterwards; while it follows, delete it here, and it is copied anew, without the offsets of groups "+
-		"that only this cluster has; once it takes producers, only the other cluster has the records of such a gap", SomeOf(topics))
 }

@@ -185,3 +185,30 @@ func TestCompactionDuringAComparisonIsNoMismatch(t *testing.T) {
 		}
 	}
 }
+
+func TestGapIsFoundOnlyWhereTheSourceHasRecords(t *testing.T) {
+	for _, c := range []struct {
+		name, source, here string
+		policy             policy
+		want               int64
+	}{
+		{"whole", "a=1 b=1 c=1", "a=1 b=1", deleted, 0},
+		{"markers", "a=1 . b=1 . .", "a=1 . b=1 . .", deleted, 0},
+		{"first records", "a=1 b=1 c=1", ". . c=1", deleted, 2},
+		{"between markers", "a=1 . b=1 . c=1 . d=1", "a=1 . . . c=1 . d=1", deleted, 4},
+		{"two gaps", "a=1 b=1 c=1 d=1 e=1", ". b=1 . d=1 e=1", deleted, 3},
+		{"last records", "a=1 b=1 c=1", "a=1 .", deleted, 2},
+		{"deleted in the source", "x x c=1", "a=1 . c=1", deleted, 0},
+		{"deleted here", "a=1 b=1 c=1", "x x c=1", deleted, 0},
+		{"a replaced value", "a=1 b=1 a=2", ". b=1 a=2", compacted, 0},
+		{"a key", "a=1 b=1 c=1", ". b=1 c=1", compacted, 3},
+		{"a tombstone", "a=1 a c=1", "a=1 . c=1", compacted, 3},
+		{"a tombstone that was compacted here", "a=1 a c=1", ". . c=1", compacted, 0},
+		{"a tombstone before a new value", "a=1 a a=2", "a=1 . a=2", compacted, 0},
+	} {
+		got, err := (&comparison{source: logOf(c.source), here: logOf(c.here), policy: c.policy}).findGap(t.Context())
+		if got != c.want || err != nil {
+			t.Errorf("%s: got a gap before offset %d and the error %v, want %d", c.name, got, err, c.want)
+		}
+	}
+}

@@ -119,8 +119,8 @@ func (i *Importer) warnOfAhead(all []Committed) {
 		}
 	}
 	if groups != nil && i.Link != nil {
-		lines = append(lines, fmt.Sprintf("group %s has read further here than in the source, and would skip those records after a "+
-			"failover; unless it has moved here, delete it here, and it is copied anew", SomeOf(groups)))
+		lines = append(lines, fmt.Sprintf("group %s has read further here than in the source, and a switchover or a failover sets it "+
+			"back; if it has moved here, delete it in the source, or leave it out with --exclude-group", SomeOf(groups)))
 	}
 	i.warn("groups that are ahead", lines...)
 }
@@ -166,12 +166,7 @@ func (i *Importer) deleteOffsets(ctx context.Context, s *snapshot) error {
 	if err != nil {
 		return err
 	}
-	stays, suspects := map[sharePlace]bool{}, map[string]bool{}
-	for group, offsets := range found.groups {
-		for _, c := range offsets {
-			stays[sharePlace{group, place{c.Topic, c.Partition}}] = true
-		}
-	}
+	stays, suspects := found.places(), map[string]bool{}
 	isGone := func(group string, at place) bool {
 		_, opens := s.ends[at]
 		return opens && !stays[sharePlace{group, at}]
@@ -213,6 +208,35 @@ func (i *Importer) deleteOffsets(ctx context.Context, s *snapshot) error {
 		}
 	}
 	i.warn(kinds.DeletedOffsets.Name, kept...)
+	return err
+}
+
+// deleteTestOffsets deletes what the groups of a switchover's final snapshot have committed only here, in partitions that they have not
+// begun to read in the source. Those with members here keep their offsets.
+func (i *Importer) deleteTestOffsets(ctx context.Context, s *snapshot) error {
+	if len(s.offsets.groups) == 0 {
+		return nil
+	}
+	listed, unlisted := kafkaclient.AllGroups(ctx, i.Target)
+	copied, unmarked := i.copiedOffsets(ctx)
+	if err := errors.Join(unlisted, unmarked); err != nil {
+		return err
+	}
+	idle := *s.offsets
+	idle.listed = map[string]bool{}
+	for group := range idle.groups {
+		if listed[group].State == "Empty" {
+			idle.listed[group] = true
+		}
+	}
+	opens := func(topic string) bool {
+		_, exists := s.ends[place{topic, 0}]
+		return exists
+	}
+	notes, err := i.deleteOwnOffsets(ctx, &idle, copied, opens)
+	for _, note := range notes {
+		i.Say(note)
+	}
 	return err
 }
 

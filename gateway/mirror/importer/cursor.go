@@ -175,11 +175,17 @@ func (c *cursor) relocate(ctx context.Context, end int64) error {
 
 // has moves to an offset ahead, and reports whether the log has a record there.
 func (c *cursor) has(ctx context.Context, offset int64) (bool, error) {
-	c.from, c.next = max(c.from, offset), max(c.next, offset)
+	r, err := c.first(ctx, offset, offset+1)
+	return r != nil, err
+}
+
+// first moves to an offset ahead, and returns the first record from there on, or nil if there is none before end.
+func (c *cursor) first(ctx context.Context, from, end int64) (*summary, error) {
+	c.from, c.next = max(c.from, from), max(c.next, from)
 	for {
-		r, err := c.peek(ctx, offset+1)
-		if r == nil || r.offset == offset {
-			return r != nil, err
+		r, err := c.peek(ctx, end)
+		if r == nil || r.offset >= from {
+			return r, err
 		}
 		c.skip()
 	}

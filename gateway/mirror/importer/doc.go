@@ -13,7 +13,10 @@
 //	sync      copies the other kinds of state (gateway/mirror/kinds), each by its carrier (carriers.go)
 //	Settle    compares all kinds for the last time, before the topics open; what stays different is named (warnings.go)
 //
-// A cluster link (gateway/mirror/link) runs an Importer in each node, for the partitions that the node leads (link.go).
+// A step that would lose or misread records fails first, unless the operator accepts that (losses.go, gaps.go).
+//
+// A cluster link (gateway/mirror/link) runs an Importer in each node, for the partitions that the node leads (link.go). Without its source,
+// a Standby renews the copied offsets, and after a failover sets groups back to those of the source (noted_offsets.go).
 //
 // Applications can move one at a time (gateway/mirror/waves). What has moved no longer follows the source (ownership.go).
 //

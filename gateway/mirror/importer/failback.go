@@ -61,7 +61,10 @@ func (i *Importer) PrepareFailback(ctx context.Context, topics func(string) bool
 
 // DescribeTrimmed names the copies that lack old records of their originals, as they may after a drill or a failback.
 func (i *Importer) DescribeTrimmed(ctx context.Context, topics []string) []string {
-	trimmed := i.trimmedHere(ctx, topics)
+	return describeTrimmed(i.trimmedHere(ctx, topics))
+}
+
+func describeTrimmed(trimmed []string) []string {
 	if trimmed == nil {
 		return nil
 	}
@@ -78,6 +81,14 @@ func (i *Importer) warnOfTrimmed(ctx context.Context) bool {
 
 // trimmedHere returns the partitions whose logs are known to start later here than in the source.
 func (i *Importer) trimmedHere(ctx context.Context, topics []string) (trimmed []string) {
+	for at := range i.laterStarts(ctx, topics) {
+		trimmed = append(trimmed, place{i.here(at.topic), at.partition}.String())
+	}
+	return trimmed
+}
+
+// laterStarts returns the log start offsets here that are known to lie after those in the source.
+func (i *Importer) laterStarts(ctx context.Context, topics []string) map[place]int64 {
 	if len(topics) == 0 {
 		return nil
 	}
@@ -87,12 +98,13 @@ func (i *Importer) trimmedHere(ctx context.Context, topics []string) (trimmed []
 	}
 	to, _ := i.target.ListStartOffsets(ctx, copies...) // first, since it follows the source
 	from, _ := i.source.ListStartOffsets(ctx, topics...)
+	later := map[place]int64{}
 	from.Each(func(o kadm.ListedOffset) {
-		if o.Err == nil && to[i.here(o.Topic)][o.Partition].Offset > o.Offset {
-			trimmed = append(trimmed, place{i.here(o.Topic), o.Partition}.String())
+		if start := to[i.here(o.Topic)][o.Partition].Offset; o.Err == nil && start > o.Offset {
+			later[place{o.Topic, o.Partition}] = start
 		}
 	})
-	return trimmed
+	return later
 }
 
 // keepChanges marks the rules that this cluster has revoked or changed after the other one had copied them.

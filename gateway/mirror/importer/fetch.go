@@ -127,6 +127,7 @@ func (l *lane) receive(ctx context.Context, p *partition, r *kmsg.FetchResponseT
 	p.stable.Store(r.LastStableOffset)
 	p.end.Store(r.HighWatermark)
 	p.seen.Store(true)
+	p.unheard.Store(false)
 	c := chunks{next: p.ahead, firstEpoch: p.epoch, lastEpoch: p.epoch, memory: l.importer.Memory.begin(ctx)}
 	if err := c.addFetched(r); err != nil {
 		if !isMismatch(err) {
@@ -157,6 +158,7 @@ func (i *Importer) restartAdvice() string {
 
 func (p *partition) fetchFailed() {
 	p.fetchedAt = time.Time{}
+	p.unheard.Store(true)
 	p.doubt()
 }
 

@@ -91,6 +91,9 @@ func (e *ending) copyRest(ctx context.Context) (ready bool, err error) {
 	if err := i.refresh(ctx, false); err != nil {
 		return false, err
 	}
+	if err := i.checkFinish(ctx); err != nil {
+		return false, err
+	}
 	ends := map[string][]int64{}
 	for _, t := range i.copied() {
 		for _, p := range t.partitions {

@@ -42,6 +42,19 @@ type groupOffsets struct {
 	isShare map[string]bool
 	// listed has all groups, and elsewhere those that have, or may have, offsets in other topics. It is nil if listing has failed.
 	listed, elsewhere map[string]bool
+	// complete is set if nothing has failed.
+	complete bool
+}
+
+// places returns where the groups have offsets.
+func (g *groupOffsets) places() map[sharePlace]bool {
+	all := map[sharePlace]bool{}
+	for group, offsets := range g.groups {
+		for _, c := range offsets {
+			all[sharePlace{group, place{c.Topic, c.Partition}}] = true
+		}
+	}
+	return all
 }
 
 func (i *Importer) copiesGroup(group string) bool {
@@ -101,7 +114,9 @@ func (i *Importer) sourceOffsets(ctx context.Context, wanted func(topic string) 
 			found.active = append(found.active, name)
 		}
 	}
-	return found, errors.Join(listErr, err, errShares)
+	err = errors.Join(listErr, err, errShares)
+	found.complete = err == nil
+	return found, err
 }
 
 // compareOffsets adds what this cluster has to the offsets of the source, and returns them sorted by group. It leaves out the groups

@@ -41,6 +41,8 @@ type Options struct {
 	Offsets, ACLs, Quotas, Users bool
 	// Say is called with what is worth a line, such as that a topic was created.
 	Say func(string)
+	// AcceptLoss lets an import begin and finish although records would be lost or misread (losses.go).
+	AcceptLoss bool
 	// FinalEnds, if it is set, has the offsets at which the selected topics must finish, while another import continues with the others.
 	FinalEnds map[string][]int64
 	// Link is nil for an import.
@@ -127,8 +129,8 @@ func targetOf(o *Options) *cluster {
 	return &cluster{name: "this cluster", isOwn: true, timeout: o.Timeout, clock: o.Clock}
 }
 
-// New connects to the source.
-func New(ctx context.Context, o Options) (*Importer, error) {
+// unconnected returns an Importer that can only use this cluster.
+func unconnected(o Options) *Importer {
 	o.Clock = cmp.Or(o.Clock, clock.System())
 	var saying sync.Mutex
 	say := o.Say
@@ -146,6 +148,15 @@ func New(ctx context.Context, o Options) (*Importer, error) {
 	if o.BytesPerSecond > 0 {
 		i.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), o.BytesPerSecond)
 	}
+	if o.Link != nil {
+		i.ledger, i.from.ofLink = i.moves, true
+	}
+	return i
+}
+
+// New connects to the source.
+func New(ctx context.Context, o Options) (*Importer, error) {
+	i := unconnected(o)
 	client, err := o.Source(ctx, kgo.WithHooks(&i.identity))
 	if err != nil {
 		return nil, err
@@ -155,8 +166,8 @@ func New(ctx context.Context, o Options) (*Importer, error) {
 	for _, admin := range []*kadm.Client{i.source, i.target} {
 		admin.SetTimeoutMillis(int32(o.Timeout.Milliseconds()))
 	}
-	if i.from.ofLink = o.Link != nil; o.Link != nil {
-		i.ledger, i.sourceLedger = i.moves, &ledger{topic: linkLedger, cluster: i.from, client: client}
+	if o.Link != nil {
+		i.sourceLedger = &ledger{topic: linkLedger, cluster: i.from, client: client}
 	}
 	if err = i.checkClusters(ctx); err == nil {
 		err = i.checkVersions(ctx)
@@ -225,6 +236,7 @@ func (i *Importer) Copy(ctx context.Context, finish bool) error {
 	i.dealLanes = func() { i.openLanes(ctx, &work) }
 	if i.Link != nil {
 		i.problem(topicsProblem, i.refresh(ctx, false))
+		work.Go(func() { i.watchGaps(ctx) })
 	} else if anything, err := i.begin(ctx, finish); !anything {
 		return err
 	}
@@ -236,6 +248,9 @@ func (i *Importer) Copy(ctx context.Context, finish bool) error {
 // begin takes an import's first look at the clusters, and reports whether there is anything to copy.
 func (i *Importer) begin(ctx context.Context, finish bool) (anything bool, err error) {
 	if err := i.checkRequested(ctx, finish); err != nil {
+		return false, err
+	}
+	if err := i.checkStart(ctx, finish); err != nil {
 		return false, err
 	}
 	if i.ACLs {

@@ -84,17 +84,7 @@ const moveKind = "moves"
 
 // Moves returns the applications that have ever moved from the source, sorted by name.
 func (i *Importer) Moves(ctx context.Context) ([]Move, error) {
-	return i.moves.movesFrom(ctx, i.sourceCluster)
-}
-
-// ReadMoves is like Moves, and does not connect to the source. It needs Target, Timeout and Clock.
-func ReadMoves(ctx context.Context, o Options, sourceCluster string) ([]Move, error) {
-	l := &ledger{topic: linkLedger, cluster: targetOf(&o), client: o.Target}
-	return l.movesFrom(ctx, sourceCluster)
-}
-
-func (l *ledger) movesFrom(ctx context.Context, sourceCluster string) ([]Move, error) {
-	entries, err := l.below(ctx, rulePrefix(moveKind, sourceCluster))
+	entries, err := i.moves.below(ctx, rulePrefix(moveKind, i.sourceCluster))
 	all := make([]Move, len(entries))
 	for n, name := range sortedKeys(entries) {
 		if err := json.Unmarshal([]byte(entries[name]), &all[n]); err != nil {

@@ -41,10 +41,14 @@ func (i *Importer) takeSnapshot(ctx context.Context) error {
 	i.noteGroups(s.offsets)
 	all, err := i.compareOffsets(ctx, s.offsets)
 	i.warnOfAhead(all)
-	if err == nil && !slices.ContainsFunc(all, func(c Committed) bool { return c.moves(c.Source) }) {
+	equal := slices.DeleteFunc(slices.Clone(all), func(c Committed) bool { return !c.isEqual() })
+	noted, unnoted := i.noteOffsets(ctx, s.offsets, equal, topics)
+	unread = errors.Join(unread, unnoted)
+	isDue := func(c Committed) bool { return c.moves(c.Source) || noted != nil && !noted.has(&c) }
+	if err == nil && !slices.ContainsFunc(all, isDue) {
 		i.problem("committing offsets", nil)
 		i.warn(busyGroups)
-		return errors.Join(unread, i.recordOffsets(ctx, s.offsets, slices.DeleteFunc(all, func(c Committed) bool { return !c.isEqual() })))
+		return errors.Join(unread, i.recordOffsets(ctx, s.offsets, equal))
 	}
 	unread = errors.Join(unread, i.restoreOffsets(ctx, s, all))
 	if err := i.refresh(ctx, false); err != nil { // the output may be in a new topic
@@ -163,7 +167,7 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 	}
 	i.committed = s.taken
 	if s.final {
-		if err := i.deleteOffsets(ctx, s); err != nil {
+		if err := errors.Join(i.deleteOffsets(ctx, s), i.deleteTestOffsets(ctx, s)); err != nil {
 			return err
 		}
 	}
@@ -172,7 +176,7 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 		return err
 	}
 	all = slices.DeleteFunc(all, func(c Committed) bool { return i.hasMoved(c.Group) })
-	var equal, due []Committed
+	var equal, reached, due []Committed
 	topics := byName(i.copied())
 	for _, c := range all {
 		end, exists := s.ends[place{c.Topic, c.Partition}]
@@ -181,15 +185,20 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 		if c.isEqual() {
 			equal = append(equal, c)
 		}
-		if !exists || topics[c.Topic] == nil || !c.moves(at) {
+		if !exists || topics[c.Topic] == nil {
 			continue
 		}
+		moves := c.moves(at)
 		if s.offsets.isShare[c.Group] && at != c.Source { // the state belongs to its start offset
 			c.metadata = ""
 		}
 		c.Source = at
-		due = append(due, c)
+		reached = append(reached, c)
+		if moves {
+			due = append(due, c)
+		}
 	}
+	_, unnoted := i.noteOffsets(ctx, s.offsets, reached, nil) // first, so that a failover never sets back what the link has committed
 	done, busy, err := i.setOffsets(ctx, s.offsets, due)
 	var lines []string
 	if busy != nil {
@@ -197,7 +206,7 @@ func (i *Importer) commitOffsets(ctx context.Context, s *snapshot) error {
 	}
 	i.warn(busyGroups, lines...)
 	equal = slices.DeleteFunc(equal, func(c Committed) bool { return slices.Contains(busy, c.Group) })
-	return errors.Join(unread, err, i.recordOffsets(ctx, s.offsets, append(equal, done...)))
+	return errors.Join(unread, unnoted, err, i.recordOffsets(ctx, s.offsets, append(equal, done...)))
 }
 
 // setOffsets gives groups here the offsets in Source, and returns those that were set. busy are the groups with members.

@@ -22,6 +22,7 @@ type partition struct {
 	start, stable, end atomic.Int64
 	seen               atomic.Bool  // the three are known
 	caughtUp           atomic.Bool  // the last fetch has reached the last stable offset
+	unheard            atomic.Bool  // the last fetch has failed
 	trimmed            atomic.Int64 // the log start that the target was given; deleteBefore changes it
 	skipped            int64        // the end of the last gap
 

@@ -45,6 +45,8 @@ type plan struct {
 	changes                []kadm.AlterConfig // with which the copy follows
 	policy                 policy
 	delayTarget            string // where the original delivers delayed records, or ""
+	noDelays               string // why the copy does not deliver them, or ""
+	retention              int64  // retention.ms of the original, or 0 if it is unknown
 	err                    error  // why a cluster does not describe it; only name is set then
 	// The others concern links: link.path, the link that has copied the topic, and why what is here keeps it from being copied.
 	path     []string

@@ -16,7 +16,8 @@ func (p *partition) completeAsOf(moment int64) {
 func (p *partition) progress(now int64) msg.CopyProgress {
 	next, stable, end := p.next.Load(), p.stable.Load(), p.end.Load()
 	c := msg.CopyProgress{Topic: p.topic.name, Partition: p.number, Next: next, Start: p.start.Load(), End: end,
-		Open: next >= stable && stable < end, Verified: p.verified.Load() > 0, Checked: p.isChecked(), Behind: p.behind(now)}
+		Open: next >= stable && stable < end, Verified: p.verified.Load() > 0, Checked: p.isChecked(), Behind: p.behind(now),
+		Unheard: p.unheard.Load()}
 	if err := p.stopped(); err != nil {
 		c.Failure = err.Error()
 	}

@@ -170,7 +170,8 @@ func (i *Importer) create(ctx context.Context, p *plan, validateOnly bool) error
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.TimeoutMillis, q.ValidateOnly = int32(i.Timeout.Milliseconds()), validateOnly
 	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = i.here(p.name), int32(len(p.from.Partitions)), cmp.Or(p.keptReplicas, i.ReplicationFactor)
+	t.Topic, t.NumPartitions = i.here(p.name), int32(len(p.from.Partitions))
+	t.ReplicationFactor = cmp.Or(p.keptReplicas, i.ReplicationFactor)
 	stored := "true"
 	p.configs[sourceConfig], p.configs[storedConfig] = &p.origin, &stored
 	if i.Link != nil {

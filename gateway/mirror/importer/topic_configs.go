@@ -73,6 +73,8 @@ func (i *Importer) whyNoDelays(topic string, from *clusterView) string {
 func (p *plan) compareConfigs(t topicConfigs) {
 	p.configs = map[string]*string{}
 	p.delayTarget = configs.TopicNamedBy(valueOf(t.from[msg.DelayTargetConfig]))
+	p.noDelays = t.noDelays
+	p.retention, _ = strconv.ParseInt(valueOf(t.from["retention.ms"]), 10, 64)
 	wanted := p.wantedConfigs(&t)
 	for _, key := range sortedKeys(wanted) {
 		c, have := wanted[key], t.to[key]

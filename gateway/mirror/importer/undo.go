@@ -95,7 +95,9 @@ func (c *comparison) isEqual(ctx context.Context, from, end int64) bool {
 type OwnGroup struct {
 	Name          string
 	Moved, Active bool
-	Offsets       []kadm.Offset
+	// Uncopied is set if the link leaves the group out. Otherwise the source has none of these offsets.
+	Uncopied bool
+	Offsets  []kadm.Offset
 }
 
 // OwnGroups returns such groups of some topics, which are named as in this cluster.
@@ -111,7 +113,7 @@ func (i *Importer) OwnGroups(ctx context.Context, topics []string) (all []OwnGro
 	copied, _ := i.sourceOffsets(ctx, func(topic string) bool { return slices.Contains(topics, i.here(topic)) })
 	here, err := i.offsetsHere(ctx, listed.Groups(), func(name string) bool { return listed[name].ProtocolType == overview.ShareType })
 	for _, name := range sortedKeys(here) {
-		g := OwnGroup{Name: name, Moved: i.hasMoved(name), Active: listed[name].State != "Empty"}
+		g := OwnGroup{Name: name, Moved: i.hasMoved(name), Active: listed[name].State != "Empty", Uncopied: !i.copiesGroup(name)}
 		for _, o := range here[name].Sorted() {
 			replaces := func(c Committed) bool { return i.here(c.Topic) == o.Topic && c.Partition == o.Partition }
 			if o.At >= 0 && slices.Contains(topics, o.Topic) && !slices.ContainsFunc(copied.groups[name], replaces) {

@@ -18,7 +18,9 @@ import (
 // probeName is the name of a topic and a group that no cluster has. A user who may describe it may describe any name.
 const probeName = "troupe-import-probe"
 
-func isPattern(name string) bool { return strings.ContainsAny(name, `*?[\`) }
+const wildcards = `*?[\`
+
+func isPattern(name string) bool { return strings.ContainsAny(name, wildcards) }
 
 // sourceLacks reports whether a topic does not exist in the source.
 func (i *Importer) sourceLacks(ctx context.Context, topic string) (bool, error) {
@@ -94,17 +96,35 @@ func (i *Importer) unlisted(ctx context.Context) (notes []string) {
 	if err != nil {
 		notes = append(notes, err.Error())
 	}
-	if len(i.Requested) == 0 || slices.ContainsFunc(i.Requested, isPattern) {
-		if _, err := i.sourceLacks(ctx, probeName); isDenial(err) {
-			notes = append(notes, "topics on which the import's user lacks Describe, if there are any: the source hides them; grant "+
-				"Describe on the topic *, or name each topic with --topic")
-		}
+	return append(notes, i.hidden(ctx)...)
+}
+
+// hidden describes the topics and groups that the source may have without listing them.
+func (i *Importer) hidden(ctx context.Context) (notes []string) {
+	if i.hidesTopics(ctx) {
+		notes = append(notes, "topics on which the import's user lacks Describe, if there are any: the source hides them; grant "+
+			"Describe on the topic *, or name each topic with --topic")
 	}
 	if i.Offsets && i.hidesGroups(ctx) {
 		notes = append(notes, "groups on which the import's user lacks Describe, if there are any: the source hides them; grant Describe "+
 			"on the cluster")
 	}
 	return notes
+}
+
+// hidesTopics reports whether the user may not describe all that is requested. A prefixed ACL does for a pattern that begins with it.
+func (i *Importer) hidesTopics(ctx context.Context) bool {
+	requested := i.Requested
+	if len(requested) == 0 {
+		requested = []string{"*"}
+	}
+	return slices.ContainsFunc(requested, func(pattern string) bool {
+		if !isPattern(pattern) {
+			return false
+		}
+		_, err := i.sourceLacks(ctx, pattern[:strings.IndexAny(pattern, wildcards)]+probeName)
+		return isDenial(err)
+	})
 }
 
 // hidesGroups reports whether the user has Describe neither on all groups nor on the cluster, which DescribeAcls needs too.

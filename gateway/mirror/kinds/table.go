@@ -20,7 +20,7 @@ var (
 	ownLife      = no("a copy outlives its original")
 	noGroups     = no("groups begin anew in a topic with another name")
 	ofCluster    = no("they belong to the cluster, and a backup holds one topic")
-	withRegistry = with("with the topic `_schemas`; otherwise missing and conflicting ids are named")
+	withRegistry = with("with the topic `_schemas`; otherwise missing ids are named, and conflicting ones need `--accept-loss`")
 	withGroups   = with("with `restore --groups`")
 	keepsCopy    = no("the copy stays and fails, which blocks a switchover: delete it, or fail it over")
 	twice        = no("the copy would deliver the original's records again; set the delay configs to have it deliver")
@@ -67,7 +67,8 @@ var (
 	Delays = &Kind{"delayed delivery", row{
 		Link:       with("unless the link has a prefix, or leaves out one of the two topics or the scheduler's group"),
 		Switchover: yes, Failover: lags, Failback: yes,
-		Import: no("the source keeps delivering; set the delay configs here when the producers have moved"),
+		Import: no("the source keeps delivering, so pending records need `--accept-loss`; set the delay configs here when the " +
+			"producers have moved"),
 		Backup: twice, Fork: twice,
 		Restore: with("once you set `delayed.delivery.enable=true`"),
 		WayBack: partly("pending records need `--force`, unless the source has the same staging topic and that goes back, too")}}
@@ -82,7 +83,8 @@ var (
 // The kinds that belong to a group.
 var (
 	Offsets = &Kind{"group offsets", row{
-		Link: with("with their metadata, unless the group has members here"), Switchover: yes, Failover: lags, Failback: yes,
+		Link: with("with their metadata, unless the group has members here"), Switchover: yes,
+		Failover: Cell{Lagging, "a group that has read further here is set back"}, Failback: yes,
 		Import: yes, Backup: withGroups, Fork: noGroups, Restore: yes,
 		WayBack: with("translated, also for the groups that stay; a group that is new since the move needs `--group`")}}
 	DeletedOffsets = &Kind{"deletions of groups and offsets", row{

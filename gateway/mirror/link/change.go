@@ -43,13 +43,13 @@ type action struct {
 }
 
 var actions = map[linkapi.Action]action{
-	linkapi.Create:   {(*change).create, []string{"settings", "credentials", "replace", "confirmed"}, false},
+	linkapi.Create:   {(*change).create, []string{"settings", "credentials", "replace", "confirmed", "accept_loss"}, false},
 	linkapi.Pause:    {(*change).pause, nil, true},
 	linkapi.Resume:   {(*change).resume, []string{"topics", "confirmed"}, true},
 	linkapi.Failover: {(*change).failover, []string{"topics"}, true},
-	linkapi.Delete:   {(*change).delete, nil, false},
-	linkapi.Demote:   {(*change).demote, []string{"settings", "credentials", "handover"}, false},
-	linkapi.Promote:  {(*change).promote, []string{"handover"}, true},
+	linkapi.Delete:   {(*change).delete, []string{"accept_loss"}, false},
+	linkapi.Demote:   {(*change).demote, []string{"settings", "credentials", "handover", "accept_loss"}, false},
+	linkapi.Promote:  {(*change).promote, []string{"handover", "accept_loss"}, true},
 	linkapi.Abort:    {(*change).abort, []string{"handover"}, true},
 	linkapi.Reopen:   {(*change).reopen, []string{"handover"}, false},
 	linkapi.Follow:   {(*change).follow, []string{"handover"}, true},
@@ -97,7 +97,7 @@ func (m *Manager) Change(ctx context.Context, name string, what linkapi.Action, 
 
 func (a action) check(q *linkapi.Change) error {
 	given := map[string]bool{"settings": q.Settings != nil, "credentials": q.Credentials != msg.LinkCredentials{}, "replace": q.Replace,
-		"topics": q.Topics != nil, "handover": q.Handover != nil, "confirmed": q.Confirmed}
+		"topics": q.Topics != nil, "handover": q.Handover != nil, "confirmed": q.Confirmed, "accept_loss": q.AcceptLoss}
 	for member, set := range given {
 		switch used := slices.Contains(a.members, member); {
 		case set && !used:
@@ -266,6 +266,9 @@ func (c *change) delete(ctx context.Context) error {
 	}
 	if len(c.topicsIn(msg.TopicClosed))+len(c.topicsIn(msg.TopicRewinding)) > 0 {
 		return c.unfinished()
+	}
+	if err := c.checkLosses(c.pendingFailback(ctx)); err != nil {
+		return err
 	}
 	c.say("delete link %s", c.link.Name)
 	if copies := copiesOf(c.image, &c.link); len(copies) > 0 {

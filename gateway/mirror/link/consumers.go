@@ -34,12 +34,7 @@ func (m *Manager) addConsumers(ctx context.Context, link *msg.ClusterLink, s *li
 		if len(r.topics) == 0 {
 			return
 		}
-		client, err := connect()
-		if err == nil {
-			defer client.Close()
-			err = r.find(ctx, client)
-		}
-		if err != nil {
+		if err := r.connectAndFind(ctx, connect); err != nil {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("the list of consumers that were not moved may be incomplete: %v", err))
 		}
 		s.Consumers = append(s.Consumers, r.sorted()...)
@@ -55,16 +50,10 @@ func (m *Manager) markMoved(ctx context.Context, link *msg.ClusterLink, s *linka
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	var moves []importer.Move
-	client, err := m.o.Connect()
-	if err == nil {
-		defer client.Close()
-		moves, err = importer.ReadMoves(ctx, importer.Options{Target: client, Timeout: patience, Clock: m.clock}, link.SourceCluster)
-	}
+	owners, err := m.owners(ctx, link)
 	if err != nil {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("it is not known whether applications have migrated here: %v", err))
 	}
-	owners := importer.DecideOwnership(moves, nil)
 	s.Consumers = slices.DeleteFunc(s.Consumers, func(c linkapi.Consumer) bool { return !c.InSource && owners.Group(c.Group).Move != nil })
 	for n, t := range s.Topics {
 		if t.Source != nil {
@@ -73,11 +62,30 @@ func (m *Manager) markMoved(ctx context.Context, link *msg.ClusterLink, s *linka
 	}
 }
 
+// owners returns what has migrated here from a link's source.
+func (m *Manager) owners(ctx context.Context, link *msg.ClusterLink) (owners importer.Ownership, err error) {
+	err = m.withStandby(link, func(s *importer.Standby) error {
+		moves, err := s.Moves(ctx)
+		owners = importer.DecideOwnership(moves, nil)
+		return err
+	})
+	return owners, err
+}
+
 // readers collects the groups of a cluster whose members are assigned some topics.
 type readers struct {
 	topics   map[string]bool
 	inSource bool
 	groups   map[string]linkapi.Consumer
+}
+
+func (r *readers) connectAndFind(ctx context.Context, connect func() (*kgo.Client, error)) error {
+	client, err := connect()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return r.find(ctx, client)
 }
 
 func (r *readers) find(ctx context.Context, client *kgo.Client) error {

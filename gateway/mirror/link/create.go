@@ -149,7 +149,8 @@ func (c *change) checkConnection(ctx context.Context) error {
 }
 
 // plan connects to the source, and returns what the link would copy. It sets the link's SourceCluster, or checks it if it is set.
-// If the link selects its topics anew, the source's ACLs must not stay behind unless it skips them.
+// If the link selects its topics anew, the source's ACLs must not stay behind unless it skips them, and its schema ids must not
+// conflict. Other obstacles come before that conflict, since nobody can accept them.
 func (c *change) plan(ctx context.Context, selectsAnew bool) ([]importer.Planned, []string, error) {
 	link := c.link
 	i, closeAll, err := c.m.newImporter(ctx, &link, zerolog.Nop())
@@ -165,6 +166,9 @@ func (c *change) plan(ctx context.Context, selectsAnew bool) ([]importer.Planned
 	if err == nil && c.Handover == nil {
 		notes = append(notes, i.Uncarried(ctx)...)
 		c.out.Warnings = compareBrokers(ctx, i)
+	}
+	if err == nil && c.Handover == nil && selectsAnew && !c.AcceptLoss && c.checkPlan(planned) == nil {
+		err = importer.Refusal(i.ConflictingSchemas(ctx, i.Selected))
 	}
 	return planned, notes, err
 }

@@ -108,7 +108,7 @@ func (c *change) prepareFailback(ctx context.Context) error {
 		return rejected("the clusters can't be compared, so the reverse link is not started; run the command again: %v", err)
 	}
 	if c.DryRun {
-		c.previewRewinds(ctx)
+		return c.previewRewinds(ctx)
 	}
 	return nil
 }
@@ -327,7 +327,12 @@ func (c *change) follow(ctx context.Context) (err error) {
 				"`troupe link failback` there", p.Topic)
 		}
 	}
+	if err := c.forgetOffsets(ctx, c.out.Points); err != nil {
+		return err
+	}
 	rewinds := c.planRewinds(ctx, c.out.Points)
+	lost := c.lostOffsets(ctx, rewinds)
+	c.out.Warnings = append(c.out.Warnings, lost...)
 	c.out.Changes, c.out.LeftBehind = []string{}, c.leftBehind(&c.link.Settings)
 	for _, p := range c.out.Points {
 		shared, isRewound := rewinds[p.Topic]
@@ -348,8 +353,17 @@ func (c *change) follow(ctx context.Context) (err error) {
 	return c.store(ctx, nil)
 }
 
+// forgetOffsets keeps a failover from setting groups back to what the link has noted before these topics took producers.
+func (c *change) forgetOffsets(ctx context.Context, closed []linkapi.Point) error {
+	topics := map[string]bool{}
+	for _, p := range closed {
+		topics[p.Topic] = true
+	}
+	return c.m.withStandby(&c.link, func(s *importer.Standby) error { return s.ForgetOffsets(ctx, topics) })
+}
+
 // planRewinds returns the closed topics that have more than the target's points, with the offsets to which they return, or nil for those
-// that are copied anew. closed has their ends here. It warns of the groups that lose their offsets.
+// that are copied anew. closed has their ends here.
 func (c *change) planRewinds(ctx context.Context, closed []linkapi.Point) map[string][]int64 {
 	shared, rewinds := map[string][]int64{}, map[string][]int64{}
 	for _, p := range c.Handover.Topics {
@@ -367,31 +381,31 @@ func (c *change) planRewinds(ctx context.Context, closed []linkapi.Point) map[st
 			rewinds[p.Topic] = entry.Shared
 		}
 	}
-	if len(rewinds) > 0 {
-		c.warnOfLostOffsets(ctx, rewinds)
-	}
 	return rewinds
 }
 
-// previewRewinds is planRewinds for a dry run, in which the topics may still grow.
-func (c *change) previewRewinds(ctx context.Context) {
+// previewRewinds checks the rewinds in a dry run, in which the topics may still grow.
+func (c *change) previewRewinds(ctx context.Context) error {
 	topics, points := c.closedTopics()
 	positions, err := c.m.positions(topics)
 	if err != nil {
-		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf(unknownLostOffsets, err))
-		return
+		return c.checkLosses([]string{fmt.Sprintf(unknownLostOffsets, err)})
 	}
 	for n := range points {
 		points[n].Ends = endsOf(positions[n])
 	}
-	c.planRewinds(ctx, points)
+	return c.checkLosses(c.lostOffsets(ctx, c.planRewinds(ctx, points)))
 }
 
 const unknownLostOffsets = "groups that the link does not copy lose their offsets in the topics that the former source rewinds, and " +
 	"can't be looked up; check them there with `troupe group list`: %v"
 
-// warnOfLostOffsets names the offsets that rewinds delete, and that the reverse link does not bring back.
-func (c *change) warnOfLostOffsets(ctx context.Context, rewinds map[string][]int64) {
+// lostOffsets names the offsets that rewinds delete, in groups that the reverse link leaves out. It warns of those that other groups lose,
+// since the other cluster lacks them: they belong to what the failover has lost.
+func (c *change) lostOffsets(ctx context.Context, rewinds map[string][]int64) (losses []string) {
+	if len(rewinds) == 0 {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout) // a command waits for the step
 	defer cancel()
 	following := c.link
@@ -403,11 +417,16 @@ func (c *change) warnOfLostOffsets(ctx context.Context, rewinds map[string][]int
 		groups, err = i.OwnGroups(ctx, slices.Collect(maps.Keys(rewinds)))
 	}
 	for _, g := range groups {
-		c.out.Warnings = append(c.out.Warnings, describeLostOffsets(g, "the former source", rewinds))
+		if text := describeLostOffsets(g, "the former source", rewinds); g.Uncopied {
+			losses = append(losses, text)
+		} else {
+			c.out.Warnings = append(c.out.Warnings, text)
+		}
 	}
 	if err != nil {
-		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf(unknownLostOffsets, err))
+		losses = append(losses, fmt.Sprintf(unknownLostOffsets, err))
 	}
+	return losses
 }
 
 // isPrefix reports whether the same partitions end no later in a than in b.

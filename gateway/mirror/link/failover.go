@@ -17,6 +17,7 @@ import (
 // failover opens copies to producers. It asks the source nothing, and needs no node but those of the metadata log's majority.
 func (c *change) failover(ctx context.Context) error {
 	status := c.m.statusOf(c.image, &c.link)
+	status.Warnings = append(status.Warnings, c.m.gapWarnings(ctx, c.image, &c.link)...)
 	chosen, err := c.chooseTopics(status.Topics)
 	if err != nil {
 		return err
@@ -48,28 +49,35 @@ func (c *change) failover(ctx context.Context) error {
 	}
 	positions, _ := c.m.positions(topics) // of a partition without a leader, no offset is known to be shared
 	var configs []msg.LinkedConfigs
+	var now int64
+	if c.image.Level() >= metadata.SetBackLevel {
+		now = c.m.clock.Now().UnixMilli()
+	}
 	for n, s := range chosen {
 		switch s.State {
 		case linkapi.Closed: // the other cluster was lost during a switchover, or an undo is given up
 			configs = append(configs, c.reopenTopic(s.Topic))
 		case linkapi.Failed:
-			configs = append(configs, c.openTopic(topics[n], nil))
+			configs = append(configs, c.openTopic(topics[n], nil, now))
 		default:
-			opened := c.openTopic(topics[n], endsOf(positions[n]))
+			opened := c.openTopic(topics[n], endsOf(positions[n]), now)
 			if slices.ContainsFunc(positions[n], func(at msg.Position) bool { return at.End < 0 }) {
 				delete(opened.Configs, msg.ImportEndsConfig) // without a leader, the end of the copy is unknown
 			}
 			configs = append(configs, opened)
 		}
 	}
-	return c.store(ctx, configs)
+	if err := c.store(ctx, configs); err != nil {
+		return err
+	}
+	c.setGroupsBack(ctx)
+	return nil
 }
 
 // warningsOf says what a failover loses beyond the lag of its topics.
 func warningsOf(s *linkapi.Status) (warnings []string) {
 	if s.State == linkapi.Paused {
-		warnings = append(warnings, "the link is paused: the source may have more than the lag shows, and after a pause as long as "+
-			"offsets.retention.minutes, groups have no offsets here")
+		warnings = append(warnings, "the link is paused: the copies lack all that the source has got since")
 	}
 	for _, t := range s.Topics {
 		if t.State == linkapi.Failed {
@@ -111,8 +119,8 @@ func (c *change) chooseTopics(all []linkapi.TopicStatus) (chosen []linkapi.Topic
 }
 
 // openTopic notes that a copy has failed over, and returns its configs. It keeps its origin.
-func (c *change) openTopic(t *metadata.Topic, shared []int64) msg.LinkedConfigs {
-	c.link.Topics[t.Name] = msg.LinkTopic{State: msg.TopicFailedOver, ID: t.ID, Shared: shared}
+func (c *change) openTopic(t *metadata.Topic, shared []int64, failoverTime int64) msg.LinkedConfigs {
+	c.link.Topics[t.Name] = msg.LinkTopic{State: msg.TopicFailedOver, ID: t.ID, Shared: shared, FailoverTime: failoverTime}
 	origin := c.image.Overrides(msg.TopicResource, t.Name)[msg.ImportSourceConfig]
 	opened := msg.LinkedConfigs{ID: t.ID, Configs: map[string]string{msg.ImportSourceConfig: origin}}
 	kinds.NoteHistoryStarts(c.image, opened.Configs, shared)
@@ -124,7 +132,8 @@ func (c *change) reopenTopic(name string) msg.LinkedConfigs {
 	entry := c.link.Topics[name]
 	delete(c.link.Topics, name)
 	if isUndoing(entry) {
-		c.link.Topics[name] = msg.LinkTopic{State: msg.TopicFailedOver, ID: entry.ID, Shared: entry.Shared}
+		c.link.Topics[name] = msg.LinkTopic{State: msg.TopicFailedOver, ID: entry.ID, Shared: entry.Shared,
+			FailoverTime: entry.FailoverTime}
 	}
 	return msg.LinkedConfigs{ID: entry.ID, Configs: entry.Configs}
 }

@@ -37,6 +37,9 @@ func (c *change) promote(ctx context.Context) (err error) {
 		return err
 	}
 	points := slices.DeleteFunc(slices.Clone(c.Handover.Topics), c.isOpen)
+	if len(points) == 0 && c.DryRun && !c.Handover.Planned {
+		return c.checkLosses(c.sourceInUse(ctx))
+	}
 	if len(points) == 0 {
 		c.recoverSchemas(ctx)
 		return nil
@@ -47,7 +50,7 @@ func (c *change) promote(ctx context.Context) (err error) {
 			return err
 		}
 		c.out.Warnings = c.linkWarnings()
-		return nil
+		return c.checkSwitchover(ctx, points)
 	}
 	// Once a topic is open, abort fails, so the source stays closed.
 	if len(points) == len(c.Handover.Topics) && c.link.Version != c.Handover.Version {
@@ -71,12 +74,17 @@ func (c *change) promote(ctx context.Context) (err error) {
 		return nil
 	}
 	c.out.Warnings = c.linkWarnings()
+	if len(points) == len(c.Handover.Topics) && !c.isMove() { // a consumer may have started here since the dry run
+		if err := c.checkLosses(c.busyGroups(ctx, points)); err != nil {
+			return err
+		}
+	}
 	if len(topics) > topicsPerChange {
 		topics, c.out.Pending = topics[:topicsPerChange], "more topics have to be opened"
 	}
 	var configs []msg.LinkedConfigs
 	for _, t := range topics {
-		configs = append(configs, c.openTopic(t, ends[t.Name]))
+		configs = append(configs, c.openTopic(t, ends[t.Name], 0))
 	}
 	c.out.Changes = []string{"open to producers here: " + someOf(namesOf(topics))}
 	return c.store(ctx, configs)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/clock"
@@ -19,6 +20,9 @@ type returnedTopic struct {
 	// end is the sum of its end offsets, and shared are the offsets up to which the copy has its records.
 	end    int64
 	shared []int64
+	// first are its ends when it was first seen, and grown is set while it is open whether the last growth has brought records.
+	first []int64
+	grown bool
 	// compareAt is when to compare the records next. It is zero if they were compared.
 	compareAt time.Time
 }
@@ -74,11 +78,13 @@ func sourceEnds(ctx context.Context, source *kadm.Client, cluster string, topics
 func (r *runner) noteSource(ctx context.Context, link *msg.ClusterLink, names []string, ends kadm.ListedOffsets, topics kadm.TopicDetails) {
 	returned, due := map[string]returnedTopic{}, map[string][]int64{}
 	for _, name := range names {
-		t := r.observe(link, name, ends[name], msg.TopicID(topics[name].ID))
+		returned[name] = r.observe(link, name, ends[name], msg.TopicID(topics[name].ID))
+	}
+	r.findWritten(ctx, link, returned)
+	for name, t := range returned {
 		if t.reachable && t.shared != nil && !t.compareAt.IsZero() && !t.compareAt.After(r.manager.clock.Now()) {
 			due[name] = t.shared
 		}
-		returned[name] = t
 	}
 	var again time.Time
 	if err := r.manager.confirmShared(ctx, *link, due); err != nil && ctx.Err() == nil {
@@ -99,6 +105,46 @@ func (r *runner) noteSource(ctx context.Context, link *msg.ClusterLink, names []
 	r.returned = returned
 }
 
+// findWritten marks the originals that have grown by records. A source that returns also writes the markers of its open transactions.
+// Growth that can't be read counts as records.
+func (r *runner) findWritten(ctx context.Context, link *msg.ClusterLink, returned map[string]returnedTopic) {
+	grown := map[string][]int64{}
+	for name, t := range returned {
+		if t.grown && t.reachable {
+			grown[name] = t.first
+		}
+	}
+	last, err := r.manager.lastTimestamps(ctx, link, grown)
+	if ctx.Err() != nil {
+		return
+	}
+	for name := range grown {
+		t := returned[name]
+		t.grown, t.Written = false, last[name] != nil || err != nil
+		if t.Written {
+			t.compareAt = r.manager.clock.Now()
+			r.log.Warn().Str("topic", name).Msg("the source of a cluster link takes writes for a topic that has failed over: stop its " +
+				"producers, and run `troupe link failback`; if they are to stay there, run `troupe link resume`")
+		}
+		returned[name] = t
+	}
+}
+
+// lastTimestamps connects to the source for importer.Importer.LastTimestamps.
+func (m *Manager) lastTimestamps(ctx context.Context, link *msg.ClusterLink, from map[string][]int64) (map[string][]int64, error) {
+	if len(from) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	i, closeAll, err := m.newImporter(ctx, link, zerolog.Nop())
+	if err != nil {
+		return nil, err
+	}
+	defer closeAll()
+	return i.LastTimestamps(ctx, from)
+}
+
 // observe returns what is known of an original, except for Ahead, once the source has told its id and ends.
 func (r *runner) observe(link *msg.ClusterLink, name string, ends map[int32]kadm.ListedOffset, id msg.TopicID) returnedTopic {
 	r.mu.Lock()
@@ -111,12 +157,15 @@ func (r *runner) observe(link *msg.ClusterLink, name string, ends map[int32]kadm
 	}
 	entry := link.Topics[link.Settings.Prefix+name]
 	t, seen := before, before.copy == entry.ID
-	t.copy, t.reachable, t.end, t.Written = entry.ID, true, end, seen && (before.Written || end > before.end)
-	if t.Written && !before.Written {
-		r.log.Warn().Str("topic", name).Msg("the source of a cluster link takes writes for a topic that has failed over: stop its " +
-			"producers, and run `troupe link failback`; if they are to stay there, run `troupe link resume`")
+	t.copy, t.reachable, t.end, t.Written = entry.ID, true, end, seen && before.Written
+	t.grown = seen && !t.Written && (before.grown || end > before.end)
+	if !seen || end < before.end {
+		t.first = make([]int64, len(ends))
+		for p := range t.first {
+			t.first[p] = ends[int32(p)].Offset
+		}
 	}
-	if !seen || !before.reachable || end < before.end || t.Written != before.Written { // it may have lost records meanwhile
+	if !seen || !before.reachable || end < before.end { // it may have lost records meanwhile
 		t.shared, t.compareAt = entry.Shared, r.manager.clock.Now()
 	}
 	if describeTopic(r.manager.image(), link.Settings.Prefix+name, "").Origin != id {

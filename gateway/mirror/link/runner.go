@@ -57,6 +57,8 @@ func (r *runner) restart(ctx context.Context, link *msg.ClusterLink) {
 	ctx, r.cancel = context.WithCancel(ctx)
 	r.work.Go(func() { r.rewindAll(ctx, link) })
 	r.work.Go(func() { r.watchCertificate(ctx, link) })
+	r.work.Go(func() { r.renewOffsets(ctx, link) })
+	r.work.Go(func() { r.setGroupsBack(ctx, link) })
 	if link.Paused && !link.FailedOver {
 		return
 	}
@@ -102,6 +104,30 @@ func (r *runner) copy(ctx context.Context, link *msg.ClusterLink) error {
 // newImporter connects to both clusters. closeAll closes the connections.
 func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log zerolog.Logger) (_ *importer.Importer, closeAll func(),
 	err error) {
+	o, err := m.importerOptions(link, log)
+	if err != nil {
+		return nil, nil, err
+	}
+	i, err := importer.New(ctx, o)
+	if err != nil {
+		o.Target.Close()
+		return nil, nil, err
+	}
+	return i, func() { i.Close(); o.Target.Close() }, nil
+}
+
+// withStandby connects to this cluster for the time of use.
+func (m *Manager) withStandby(link *msg.ClusterLink, use func(*importer.Standby) error) error {
+	o, err := m.importerOptions(link, zerolog.Nop())
+	if err != nil {
+		return err
+	}
+	defer o.Target.Close()
+	return use(importer.NewStandby(o))
+}
+
+// importerOptions connects to this cluster. The caller closes Target.
+func (m *Manager) importerOptions(link *msg.ClusterLink, log zerolog.Logger) (_ importer.Options, err error) {
 	s := link.Settings
 	o := filterOf(&s).Options()
 	selects := o.Selected
@@ -139,16 +165,9 @@ func (m *Manager) newImporter(ctx context.Context, link *msg.ClusterLink, log ze
 	for _, f := range link.Forks {
 		o.Link.Rewound[strings.TrimPrefix(f.Topic, s.Prefix)] = f.From
 	}
-	if o.Target, err = m.o.Connect(); err != nil {
-		return nil, nil, err
-	}
 	o.Clock = m.clock
-	i, err := importer.New(ctx, o)
-	if err != nil {
-		o.Target.Close()
-		return nil, nil, err
-	}
-	return i, func() { i.Close(); o.Target.Close() }, nil
+	o.Target, err = m.o.Connect()
+	return o, err
 }
 
 func filterOf(s *msg.LinkSettings) importer.Filter {

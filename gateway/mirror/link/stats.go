@@ -20,7 +20,9 @@ type Stats struct {
 
 // TopicStats describe the partitions of a topic that this node leads. The coordinator adds what concerns the whole topic.
 type TopicStats struct {
+	// LagRecords means nothing if LagUnknown is set.
 	LagRecords    int64
+	LagUnknown    bool
 	LagSeconds    float64
 	Failed        bool
 	SourceWritten bool
@@ -49,14 +51,15 @@ func (m *Manager) Stats() (all []Stats) {
 				m.leaderOf(msg.TopicPartition{Topic: t.ID, Partition: c.Partition}) == m.o.Node {
 				own := of(c.Topic)
 				own.LagRecords, own.LagSeconds = own.LagRecords+lagOf(&c), max(own.LagSeconds, c.Behind.Seconds())
-				own.Failed = own.Failed || c.Failure != ""
+				own.Failed, own.LagUnknown = own.Failed || c.Failure != "", own.LagUnknown || !isLagKnown(&c)
 			}
 		}
 		for source, since := range r.unknownLags(image, link, report.Partitions) {
 			of(source).LagSeconds = max(of(source).LagSeconds, m.clock.Now().Sub(since).Seconds())
+			of(source).LagUnknown = true
 		}
 		for source := range report.Failures {
-			of(source).Failed = true
+			of(source).Failed, of(source).LagUnknown = true, true
 		}
 		for source, t := range report.Returned {
 			if stateOf(image, link, link.Settings.Prefix+source) == msg.TopicFailedOver {

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
@@ -64,6 +64,7 @@ func (m *Manager) Status(ctx context.Context, name string) (*linkapi.Status, err
 		return nil, err
 	}
 	s := m.statusOf(image, link)
+	s.Warnings = append(s.Warnings, m.gapWarnings(ctx, image, link)...)
 	m.addConsumers(ctx, link, s)
 	m.markMoved(ctx, link, s)
 	return s, nil
@@ -88,7 +89,7 @@ func (m *Manager) statusOf(image *metadata.Image, link *msg.ClusterLink) *linkap
 	}
 	slices.Sort(s.Problems)
 	s.Problems, s.Skipped = slices.Compact(s.Problems), coordinator.Skipped
-	s.Warnings = slices.Concat(coordinator.Warnings, m.gapWarnings(image, link), certificateWarnings(link, m.clock.Now()))
+	s.Warnings = slices.Concat(coordinator.Warnings, certificateWarnings(link, m.clock.Now()))
 	s.Topics = topicsOf(image, link, r.progress(), &coordinator)
 	for _, f := range link.Forks {
 		if _, exists := image.Topic(f.Fork); exists {
@@ -106,23 +107,6 @@ func (m *Manager) statusOf(image *metadata.Image, link *msg.ClusterLink) *linkap
 		s.State = linkapi.Following
 	}
 	return s
-}
-
-// gapWarnings names the copies that were restored or recovered by force. A link compares only the last records with the source, so it
-// does not find an earlier gap.
-func (m *Manager) gapWarnings(image *metadata.Image, link *msg.ClusterLink) []string {
-	restored := slices.DeleteFunc(copiesOf(image, link), func(t *metadata.Topic) bool {
-		for p := range int32(len(t.Partitions)) {
-			if led, _ := m.o.Admin.Directory.Leadership(msg.TopicPartition{Topic: t.ID, Partition: p}); msg.FollowsLoss(led.Epoch) {
-				return false
-			}
-		}
-		return true
-	})
-	if len(restored) == 0 {
-		return nil
-	}
-	return []string{importer.DescribeGaps(namesOf(restored))}
 }
 
 func topicsOf(image *metadata.Image, link *msg.ClusterLink, progress map[place]msg.CopyProgress,
@@ -170,13 +154,12 @@ func describeTopic(image *metadata.Image, name string, state linkapi.State) link
 	return s
 }
 
-// addProgress sums up the partitions of a topic. Its lag is unknown if that of one is. A failed partition may have diverged, and
-// then its end does not tell what it lacks.
+// addProgress sums up the partitions of a topic. Its lag is unknown if that of one is.
 func addProgress(s *linkapi.TopicStatus, source string, progress map[place]msg.CopyProgress) {
 	records, seconds, counted, timed := int64(0), 0.0, true, true
 	for p := range int32(s.Partitions) {
 		c, known := progress[place{source, p}]
-		counted, timed = counted && known && c.Failure == "", timed && known && c.Behind >= 0
+		counted, timed = counted && known && isLagKnown(&c), timed && known && c.Behind >= 0
 		records, seconds = records+lagOf(&c), max(seconds, c.Behind.Seconds())
 		s.OpenTransaction, s.Failure = s.OpenTransaction || c.Open, cmp.Or(s.Failure, c.Failure)
 	}
@@ -186,6 +169,15 @@ func addProgress(s *linkapi.TopicStatus, source string, progress map[place]msg.C
 	if timed {
 		s.LagSeconds = &seconds
 	}
+}
+
+// longestSilence is well above the time for which a fetch waits at the source.
+const longestSilence = 3 * time.Second
+
+// isLagKnown reports whether the source has lately told its end. A copy that lacks nothing falls behind only while the source is silent.
+// A failed partition may have diverged, and then its end does not tell what it lacks.
+func isLagKnown(c *msg.CopyProgress) bool {
+	return c.Failure == "" && !c.Stale && !c.Unheard && (lagOf(c) > 0 || c.Behind <= longestSilence)
 }
 
 func lagOf(c *msg.CopyProgress) int64 { return max(c.End-max(c.Next, c.Start), 0) }

@@ -39,6 +39,7 @@ const (
 	// Demote closes topics to producers, and creates the paused link in the other direction. It returns where they end.
 	Demote Action = "demote"
 	// Promote opens the copies once they have reached these ends. In a failback they are open, and it recovers the source's schemas.
+	// The dry runs of Demote and Promote fail if the reversal would lose records.
 	Promote Action = "promote"
 	// Abort makes sure that no Promote succeeds which was sent before. It fails if one has. It restarts the link, so a dry run
 	// without topics checks that the link can connect again.
@@ -75,6 +76,8 @@ type Change struct {
 	Topics []string `json:"topics,omitempty"`
 	// Confirmed lets Resume move the records that only this cluster has to forks, and Create drop what limited an existing link.
 	Confirmed bool `json:"confirmed,omitempty"`
+	// AcceptLoss lets Create, Delete, Demote and Promote continue although records would be lost or misread. They warn of that instead.
+	AcceptLoss bool `json:"accept_loss,omitempty"`
 	// Handover is for the steps of a switchover or a failback.
 	Handover *Handover `json:"handover,omitempty"`
 	// Application names the one that moves, for the audit log. It is a parameter of the query, which earlier releases ignore.
@@ -186,6 +189,31 @@ func (s *Status) Has(state State) bool {
 	return slices.ContainsFunc(s.Topics, func(t TopicStatus) bool { return t.State == state })
 }
 
+// TotalLag returns the sum of LagRecords and the maximum of LagSeconds of the topics that follow. Each is nil if none follows, or if it is
+// unknown for one.
+func (s *Status) TotalLag() (records *int64, seconds *float64) {
+	if !s.Has(Following) {
+		return nil, nil
+	}
+	records, seconds = new(int64), new(float64)
+	for _, t := range s.Topics {
+		if t.State != Following {
+			continue
+		}
+		if t.LagRecords == nil {
+			records = nil
+		} else if records != nil {
+			*records += *t.LagRecords
+		}
+		if t.LagSeconds == nil {
+			seconds = nil
+		} else if seconds != nil {
+			*seconds = max(*seconds, *t.LagSeconds)
+		}
+	}
+	return records, seconds
+}
+
 // TopicStatus is a topic of a link.
 type TopicStatus struct {
 	// Topic is the name in this cluster.
@@ -195,8 +223,9 @@ type TopicStatus struct {
 	ID         msg.TopicID `json:"id,omitzero"`
 	Origin     msg.TopicID `json:"origin,omitzero"`
 	Partitions int         `json:"partitions"`
-	// LagRecords counts the offsets that the source had when it was last heard, and that the copy lacks. LagSeconds is the age of the last
-	// moment of which the copy has all records: it grows while the source is unreachable. Each is null if it is unknown.
+	// LagRecords counts the offsets of the source that the copy lacks. LagSeconds is the age of the last moment of which the copy has all
+	// records. Each is null if it is unknown. While the link is paused or the source is unreachable, the first is null, and the
+	// second grows.
 	LagRecords *int64   `json:"lag_records"`
 	LagSeconds *float64 `json:"lag_seconds"`
 	// OpenTransaction is set if the copy waits for a transaction in the source.

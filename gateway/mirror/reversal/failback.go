@@ -2,9 +2,11 @@ package reversal
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"strings"
+	"slices"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
@@ -23,41 +25,37 @@ func (r Reversal) Resume(ctx context.Context, topics []string, confirmed bool) (
 	return outcome, err
 }
 
-// warnOfUse names the clients that a failback is about to shut out of the source, or to rewind.
-func (r *run) warnOfUse(ctx context.Context) error {
-	status, err := r.Target.Link(ctx, r.Link) // a list of links lacks the consumers
-	if err != nil {
-		return err
-	}
-	var uses []string
-	for _, t := range status.Topics {
-		if t.Source != nil && t.Source.Written {
-			uses = append(uses, t.Topic+" has got records since the failover")
-		}
-	}
-	for _, c := range status.Consumers {
-		if c.InSource {
-			uses = append(uses, fmt.Sprintf("group %s reads there", c.Group))
-		}
-	}
-	if uses == nil {
+// checkLosses has both clusters look for what the failback would lose, unless an earlier run has closed the source. The error has the
+// findings of both, since one flag accepts them.
+func (r *run) checkLosses(ctx context.Context, trial linkapi.Change) error {
+	if r.hasBegun(trial.Handover) {
 		return nil
 	}
-	const shown = 10
-	if more := len(uses) - shown; more > 0 {
-		uses = append(uses[:shown], fmt.Sprintf("and %d more", more))
+	changes := r.result.Changes
+	trial.DryRun = true
+	_, inUse := r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{DryRun: true, AcceptLoss: r.AcceptLoss, Handover: trial.Handover})
+	var rewinds error
+	if !r.AcceptLoss { // otherwise a later step names them
+		warnings := r.result.Warnings
+		_, rewinds = r.send(ctx, &r.Source, linkapi.Demote, trial)
+		r.result.Warnings = warnings
 	}
-	remedy := "`troupe link switchover` there opens it again after the failback"
-	if r.DryRun {
-		remedy = "run `troupe link resume` instead"
-	}
-	warning := fmt.Sprintf("THE SOURCE IS IN USE (%s), and a failback closes it and moves its newer records to forks; if the clients "+
-		"are to stay there, %s", strings.Join(uses, ", "), remedy)
-	r.result.Warnings = append(r.result.Warnings, warning)
-	if r.Warn != nil {
-		r.Warn(warning)
+	r.result.Changes = changes
+	if err := errors.Join(inUse, rewinds); err != nil {
+		return fmt.Errorf("%w\nnothing was changed", err)
 	}
 	return nil
+}
+
+// hasBegun reports whether the source has closed a topic of a handover.
+func (r *run) hasBegun(h *linkapi.Handover) bool {
+	ids := map[msg.TopicID]bool{}
+	for _, p := range h.Topics {
+		ids[p.ID] = true
+	}
+	return r.there != nil && slices.ContainsFunc(r.there.Topics, func(t linkapi.TopicStatus) bool {
+		return t.State != linkapi.FailedOver && ids[t.Origin]
+	})
 }
 
 func (r *run) failBack(ctx context.Context) error {
@@ -70,13 +68,14 @@ func (r *run) failBack(ctx context.Context) error {
 	if none {
 		return fmt.Errorf("no topic of link %s has failed over: `troupe link switchover` reverses a link that works", r.Link)
 	}
-	if err := r.warnOfUse(ctx); err != nil {
-		return err
-	}
 	demotion, err := r.demotion(ctx, h)
+	if err == nil {
+		err = r.checkLosses(ctx, demotion)
+	}
 	if err != nil {
 		return err
 	}
+	demotion.AcceptLoss = r.DryRun && r.AcceptLoss // only a dry run checks, and an older source rejects the member
 	if _, err := r.send(ctx, &r.Source, linkapi.Demote, demotion); err != nil {
 		return err
 	}

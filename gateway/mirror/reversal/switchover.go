@@ -42,7 +42,11 @@ func (r *run) switchOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{DryRun: true, Handover: h}); err != nil {
+	checked, err := r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{DryRun: true, AcceptLoss: r.AcceptLoss, Handover: h})
+	if err != nil {
+		if r.there != nil && r.there.Has(linkapi.Closed) {
+			return fmt.Errorf("%w\nTHE SOURCE REJECTS PRODUCERS since an earlier run: run the command again, with or without --cancel", err)
+		}
 		return fmt.Errorf("%w\nnothing was changed", err)
 	}
 	if r.DryRun {
@@ -50,6 +54,9 @@ func (r *run) switchOver(ctx context.Context) error {
 		return nil
 	}
 	r.result.Changes, r.result.Warnings = []string{}, nil
+	if r.AcceptLoss { // no later step names what was accepted
+		r.result.Warnings = checked.Warnings
+	}
 	if err := r.move(ctx, demotion); err != nil {
 		if failed := r.revert(context.WithoutCancel(ctx)); failed != nil {
 			return fmt.Errorf("%w\nTHE SOURCE MAY REJECT PRODUCERS, as the switchover could not be cancelled: %v\nrun the command again, "+
@@ -123,7 +130,7 @@ func (r *run) move(ctx context.Context, demotion linkapi.Change) error {
 				p.Ends = ends[p.Topic]
 			}
 		}
-		err = r.step(ctx, &r.Target, linkapi.Promote, h)
+		_, err = r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{AcceptLoss: r.AcceptLoss, Handover: h})
 	}
 	if r.there == nil || !r.there.Has(linkapi.Closed) {
 		r.result.PausedSeconds = r.Clock.Now().Sub(began).Seconds()

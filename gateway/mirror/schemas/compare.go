@@ -3,8 +3,14 @@ package schemas
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
+
+const advice = "consumers of the copies must use the source's schema registry"
 
 // Uncopied returns the warnings for a link or an import that copies records without the source's registry.
 func Uncopied(ctx context.Context, source, here *Registry) (warnings []string, _ error) {
@@ -18,17 +24,44 @@ func Uncopied(ctx context.Context, source, here *Registry) (warnings []string, _
 	if err := here.Read(ctx); err != nil {
 		return nil, fmt.Errorf("this cluster: %w", err)
 	}
-	const advice = "consumers of the copies must use the source's schema registry"
 	missing, conflicting := here.Catalog.Compare(source.Catalog, theirs)
 	if len(conflicting) > 0 {
-		warnings = append(warnings, fmt.Sprintf("this cluster has other schemas than the source under %s, and would DECODE SUCH RECORDS "+
-			"WRONGLY: %s", ListIDs(conflicting), advice))
+		warnings = append(warnings, DescribeConflicts(conflicting))
 	}
 	if len(missing) > 0 {
 		warnings = append(warnings, fmt.Sprintf("the source's schemas are not copied, and this cluster lacks %s: %s",
 			ListIDs(missing), advice))
 	}
 	return warnings, nil
+}
+
+// Conflicting returns the ids that stand for other schemas here, and that the records of some topics may have. It leaves out the subjects
+// that are named after other topics. Without schemas here, it does not read the source.
+func Conflicting(ctx context.Context, source, here *Registry, topics func(string) bool) (ids []int, _ error) {
+	if err := here.Read(ctx); err != nil {
+		return nil, fmt.Errorf("this cluster: %w", err)
+	}
+	if len(here.Catalog.All()) == 0 {
+		return nil, nil
+	}
+	if err := source.Read(ctx); err != nil {
+		return nil, fmt.Errorf("the source: %w", err)
+	}
+	used := slices.DeleteFunc(source.Catalog.All(), func(v *catalog.Version) bool {
+		named := subjectOfTopic.FindStringSubmatch(v.Subject)
+		return named != nil && !topics(named[1])
+	})
+	_, ids = here.Catalog.Compare(source.Catalog, used)
+	return ids, nil
+}
+
+// subjectOfTopic matches the subject of a topic's keys or values, in any context.
+var subjectOfTopic = regexp.MustCompile(`([^:]+)-(?:key|value)$`)
+
+// DescribeConflicts names the ids that stand for other schemas here.
+func DescribeConflicts(ids []int) string {
+	return fmt.Sprintf("this cluster has other schemas than the source under %s, and would DECODE SUCH RECORDS WRONGLY: %s", ListIDs(ids),
+		advice)
 }
 
 // Unchecked returns the warning for an error of Uncopied.

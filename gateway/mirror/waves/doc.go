@@ -9,7 +9,8 @@
 //	           to the source (write_back.go), gives it the groups (back_groups.go), and rewinds the copies (rewind.go), for which
 //	           alone it needs all nodes
 //
-// Each kind of state is carried back or named in the preview (kinds.WayBack). What loses records needs Force.
+// Each kind of state is carried back or named in the preview (kinds.WayBack). What loses records needs Force, and in a move
+// AcceptLoss.
 //
 // The source can't be closed, so a move only observes that it is quiet. The groups are frozen before that observation, which gives a
 // commit of an import the time to land. A link's importers are restarted.

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/mirror/importer"
@@ -171,23 +169,22 @@ func (a *arrival) check(ctx context.Context) (obstacles []string, _ error) {
 			add("%v", err)
 		}
 	}
-	a.warnOfGaps()
+	for _, loss := range a.importer.MoveLosses(ctx, slices.Concat(a.usage.Topics, inputOf(a.usage, a.seen.groups))) {
+		obstacles = append(obstacles, a.unlessAccepted(loss)...)
+	}
 	here, err := a.here.groups(ctx, nil)
 	delays, errDelays := a.checkDelays(ctx)
 	return slices.Concat(obstacles, delays, membersIn(a.here.name, here, a.usage.Groups), a.aheadHere(here)),
 		cmp.Or(err, errDelays, a.checkLink(ctx))
 }
 
-// warnOfGaps names the application's copies that were restored or recovered by force.
-func (a *arrival) warnOfGaps() {
-	restored := those(a.following(distinct(slices.Concat(a.usage.Topics, inputOf(a.usage, a.seen.groups)))), func(topic string) bool {
-		return slices.ContainsFunc(a.topics[topic].Here.Partitions.Sorted(), func(p kadm.PartitionDetail) bool {
-			return msg.FollowsLoss(p.LeaderEpoch)
-		})
-	})
-	if len(restored) > 0 {
-		a.warn("%s", importer.DescribeGaps(restored))
+// unlessAccepted returns a loss as an obstacle, or warns of it.
+func (a *arrival) unlessAccepted(loss string) []string {
+	if a.AcceptLoss {
+		a.warn("%s", loss)
+		return nil
 	}
+	return []string{loss + "; " + importer.AcceptLossAdvice}
 }
 
 // aheadHere names the groups whose offsets the move would set back. Only their owner knows whether that was a test or real work.

@@ -2,7 +2,6 @@ package waves
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,7 +14,8 @@ import (
 func isScheduler(name string) bool { return strings.HasPrefix(name, msg.DelayGroupPrefix) }
 
 // checkDelays keeps a staging topic and its target together while records are pending in the source. Without the staging topic, they would
-// never arrive here. Without the target, they would arrive by its copy, and again after its move.
+// never arrive here. Without the target, they would arrive by its copy, and again after its move. If both move, both
+// clusters deliver them, since a move changes nothing in the source.
 func (a *arrival) checkDelays(ctx context.Context) (obstacles []string, _ error) {
 	opens := func(topic string) bool { return slices.Contains(a.usage.Topics, topic) && !a.wasOpened(topic) }
 	stays := func(topic string) bool {
@@ -26,13 +26,16 @@ func (a *arrival) checkDelays(ctx context.Context) (obstacles []string, _ error)
 		if _, exists := a.topics[target]; !exists || !opens(staging) && !(opens(target) && stays(staging)) {
 			continue
 		}
-		switch pending, err := a.hasPending(ctx, staging); {
+		switch pending, err := a.importer.HasPending(ctx, a.topics[staging].Source); {
 		case err != nil:
-			return nil, fmt.Errorf("looking for delayed records in the source's %s: %w", staging, err)
+			return nil, err
 		case !pending:
 		case stays(staging) || stays(target):
 			obstacles = append(obstacles, fmt.Sprintf("delayed records are pending in the source's %s: wait for their delivery, or move "+
 				"both topics with --topic %s --topic %[1]s", staging, target))
+		case !a.AcceptLoss:
+			obstacles = append(obstacles, a.unlessAccepted(fmt.Sprintf("delayed records are pending in the source's %s, and both clusters "+
+				"would deliver them: wait for their delivery", staging))...)
 		default:
 			if err := a.warnOfPending(ctx, staging, target); err != nil {
 				return nil, err
@@ -40,27 +43,6 @@ func (a *arrival) checkDelays(ctx context.Context) (obstacles []string, _ error)
 		}
 	}
 	return obstacles, nil
-}
-
-// hasPending reports whether the source has a record at or after its scheduler's offset, which is that of the oldest pending one.
-func (a *arrival) hasPending(ctx context.Context, staging string) (bool, error) {
-	ends, errEnds := a.source.ends(ctx, []string{staging})
-	stable, errStable := a.source.stableEnds(ctx, []string{staging})
-	if err := errors.Join(errEnds, errStable); err != nil {
-		return false, err
-	}
-	t, scheduler := a.topics[staging], a.seen.groups[msg.DelayGroupPrefix+staging]
-	for n, end := range ends[staging] {
-		if stable.at(staging, int32(n)) < end { // an open transaction hides the records
-			return true, nil
-		}
-		log, _ := a.importer.Logs(&t, int32(n))
-		from, _ := scheduler.offsetIn(staging, int32(n))
-		if first, err := firstRecord(ctx, log, from, end); err != nil || first >= 0 {
-			return err == nil, err
-		}
-	}
-	return false, nil
 }
 
 func (a *arrival) warnOfPending(ctx context.Context, staging, target string) error {

@@ -28,6 +28,8 @@ type Options struct {
 	DryRun bool
 	// SkipACLs lets an application move whose ACLs stay behind in the source.
 	SkipACLs bool
+	// AcceptLoss lets an application move although it would miss, repeat or misread records.
+	AcceptLoss bool
 	// Waiting is called when the reason for a wait changes.
 	Waiting func(reason string)
 }
@@ -216,7 +218,7 @@ func (m *Migration) abort(ctx context.Context, name string, c linkapi.Change) er
 func (m *Migration) importUntil(ctx context.Context, topics []string, final map[string][]int64, look func() (string, error)) error {
 	o := m.Clusters
 	o.Selected, o.Say = func(topic string) bool { return slices.Contains(topics, topic) }, func(string) {}
-	o.FinalEnds, o.Offsets = final, false
+	o.FinalEnds, o.Offsets, o.AcceptLoss = final, false, true // the move has made its checks
 	i, err := importer.New(ctx, o)
 	if err != nil {
 		return err

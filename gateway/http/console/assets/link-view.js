@@ -23,7 +23,8 @@ function kind(link, stale) {
 export function flow(link, stale) {
   const addresses = link.source.split(',');
   const copies = link.state === 'following' || link.state === 'failed';
-  const lag = link.lag_seconds === null ? nothing : html`${seconds(link.lag_seconds)} and ${plural(link.lag_records, 'record')} behind`;
+  const records = link.lag_records === null ? 'an unknown number of records' : plural(link.lag_records, 'record');
+  const lag = link.lag_seconds === null ? nothing : html`${seconds(link.lag_seconds)} and ${records} behind`;
   return html`<div class="flow" role="group" aria-label="From the source to this cluster">
     <div class="end"><span class="quiet">Source</span>
       <b title=${link.source}>${addresses[0]}${addresses.length > 1 ? html` <span class="quiet">+${addresses.length - 1}</span>` : nothing}</b>

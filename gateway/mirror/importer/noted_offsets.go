@@ -1,0 +1,172 @@
+package importer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"strings"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
+)
+
+// A link can't overwrite the offsets of a group that has members here, and does not lower those that members have committed. A test with
+// the id of a production group would so make that group skip records after a failover. Therefore the link notes the source's offsets in the
+// ledger, once the records that were written before them are here, and a failover restores them (set_back.go).
+//
+// A note lasts while the source has offsets of the group in the topic. A link with a prefix notes nothing, since its copies are there to be
+// read.
+const noteKind = "source offsets"
+
+// note has the source's offsets of a group in a topic.
+type note struct {
+	// Copy is the id of the topic here. One that is copied anew may not have reached these offsets.
+	Copy     msg.TopicID      `json:"copy"`
+	Share    bool             `json:"share,omitempty"`
+	Offsets  map[int32]int64  `json:"offsets"`
+	Metadata map[int32][]byte `json:"metadata,omitempty"`
+	// Found is what a failover has found here, if it has to wait for the workers of a share group.
+	Found map[int32]mark `json:"found,omitempty"`
+}
+
+// maxNoteBytes keeps a note far below max.message.bytes. A larger one goes without its metadata.
+const maxNoteBytes = 64 << 10
+
+type groupTopic struct{ group, topic string }
+
+type notes map[groupTopic]*note
+
+func (all notes) has(c *Committed) bool {
+	n := all[groupTopic{c.Group, c.Topic}]
+	if n == nil {
+		return false
+	}
+	offset, exists := n.Offsets[c.Partition]
+	return exists && offset == c.Source
+}
+
+// encode returns "" for a note without offsets, which deletes it.
+func (n *note) encode() string {
+	if n == nil || len(n.Offsets) == 0 {
+		return ""
+	}
+	value, _ := json.Marshal(n) // numbers and bytes always encode
+	if len(value) > maxNoteBytes {
+		bare := *n
+		bare.Metadata = nil
+		value, _ = json.Marshal(bare)
+	}
+	return string(value)
+}
+
+func (i *Importer) loadNotes(ctx context.Context) (notes, error) {
+	entries, err := i.ledger.below(ctx, rulePrefix(noteKind, i.sourceCluster))
+	all := notes{}
+	for name, value := range entries {
+		topic, group, _ := strings.Cut(name, " ")
+		n := &note{Offsets: map[int32]int64{}, Metadata: map[int32][]byte{}}
+		if json.Unmarshal([]byte(value), n) == nil && n.Offsets != nil && n.Metadata != nil {
+			all[groupTopic{group, topic}] = n
+		}
+	}
+	return all, err
+}
+
+// storeNotes deletes the notes that are nil.
+func (i *Importer) storeNotes(ctx context.Context, changed notes) error {
+	entries := map[string]string{}
+	for of, n := range changed {
+		entries[rulePrefix(noteKind, i.sourceCluster)+of.topic+" "+of.group] = n.encode()
+	}
+	return i.ledger.store(ctx, entries)
+}
+
+// noteOffsets notes some offsets of the source, and returns all notes, or nil if it keeps none. In the topics of surveyed, it forgets the
+// offsets that the source no longer has.
+func (i *Importer) noteOffsets(ctx context.Context, found *groupOffsets, reached []Committed, surveyed map[string][]*partition) (notes,
+	error) {
+	if i.Link == nil || i.Link.Prefix != "" {
+		return nil, nil
+	}
+	all, err := i.loadNotes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	before, topics := map[groupTopic]string{}, byName(i.copied())
+	for of, n := range all {
+		before[of] = n.encode()
+	}
+	if found.complete && surveyed != nil {
+		all.dropMissing(found, surveyed)
+	}
+	for _, c := range reached {
+		if partitions := topics[c.Topic]; len(partitions) > 0 {
+			all.add(&c, msg.TopicID(partitions[0].topic.places.Load().to.ID), found.isShare[c.Group])
+		}
+	}
+	changed := maps.Clone(all)
+	maps.DeleteFunc(changed, func(of groupTopic, n *note) bool { return n.encode() == before[of] })
+	return all, i.storeNotes(ctx, changed)
+}
+
+func (all notes) add(c *Committed, id msg.TopicID, isShare bool) {
+	of := groupTopic{c.Group, c.Topic}
+	if all[of] == nil || all[of].Copy != id {
+		all[of] = &note{Copy: id, Offsets: map[int32]int64{}, Metadata: map[int32][]byte{}}
+	}
+	n := all[of]
+	n.Share, n.Found, n.Offsets[c.Partition], n.Metadata[c.Partition] = isShare, nil, c.Source, []byte(c.metadata)
+	if c.metadata == "" {
+		delete(n.Metadata, c.Partition)
+	}
+}
+
+func (all notes) dropMissing(found *groupOffsets, surveyed map[string][]*partition) {
+	stays := found.places()
+	for of, n := range all {
+		for p := range n.Offsets {
+			if surveyed[of.topic] != nil && !stays[sharePlace{of.group, place{of.topic, p}}] {
+				delete(n.Offsets, p)
+				delete(n.Metadata, p)
+			}
+		}
+	}
+}
+
+// notesOf returns the notes of the groups that the link copies, in some copies, which are given with their ids.
+func (s *Standby) notesOf(ctx context.Context, copies map[string]msg.TopicID) (notes, error) {
+	all, err := s.i.loadNotes(ctx)
+	if len(all) > 0 {
+		err = errors.Join(err, s.i.loadMovedGroups(ctx))
+	}
+	maps.DeleteFunc(all, func(of groupTopic, n *note) bool { return copies[of.topic] != n.Copy || !s.i.copiesGroup(of.group) })
+	return all, err
+}
+
+// BusyGroups returns the groups that have members here, although the link copies their offsets in some copies.
+func (s *Standby) BusyGroups(ctx context.Context, copies map[string]msg.TopicID) (busy []string, _ error) {
+	all, err := s.notesOf(ctx, copies)
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	listed, err := kafkaclient.AllGroups(ctx, s.i.Target)
+	for of := range all {
+		if state := listed[of.group].State; state != "" && state != "Empty" && state != "Dead" {
+			busy = append(busy, of.group)
+		}
+	}
+	return busy, err
+}
+
+// ForgetOffsets deletes the notes of topics that become copies again. They date from before this cluster took their producers.
+func (s *Standby) ForgetOffsets(ctx context.Context, topics map[string]bool) error {
+	all, err := s.i.loadNotes(ctx)
+	gone := notes{}
+	for of := range all {
+		if topics[of.topic] {
+			gone[of] = nil
+		}
+	}
+	return errors.Join(err, s.i.storeNotes(ctx, gone))
+}
