@@ -95,9 +95,8 @@ func (q *streamsResetting) run(c *cobra.Command, application string) error {
 		return fmt.Errorf("a replay of %s may have other results, so nothing was changed: %s; to reset it nevertheless, add --accept-loss",
 			printable(application, ""), strings.Join(plan.Caveats, "; "))
 	}
-	if len(plan.Caveats) > 0 && !q.acceptLoss {
-		fmt.Fprintln(c.ErrOrStderr(), "warning: a replay may have other results, so --execute needs --accept-loss:",
-			strings.Join(plan.Caveats, "; "))
+	for _, caveat := range plan.Caveats {
+		fmt.Fprintln(c.ErrOrStderr(), "warning: a replay may have other results, which --accept-loss confirms:", caveat)
 	}
 	if q.execute {
 		if err := plan.Execute(c.Context()); err != nil {

@@ -213,6 +213,7 @@ func (t *ownedTask) resume(offsets map[client.TopicPartition]clientinternal.Offs
 		}
 		in.next, in.committed = max(o.Offset, 0), max(o.Offset, 0)
 		in.hasOffset = !isAtStart(o)
+		t.hasMisplaced = t.hasMisplaced || strings.Contains(traitsOf(o.Metadata), traitMisplaced)
 		in.resumeDone(o)
 		t.before.add(in.TopicPartition, o)
 	}

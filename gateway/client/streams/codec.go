@@ -138,7 +138,8 @@ func (d *topicDecoder[K, V]) deliver(t *task) {
 		t.fail(d.topic.Name, d.err)
 		return
 	}
-	if !isInternal || !t.watermarks {
+	// A plausible time has advanced the watermark already. Any other would hold up its partition, so it counts only for windows and timers.
+	if !t.watermarks || !isInternal && t.topology.closesByTime {
 		t.inputTime = d.first.time
 	}
 	d.next.send(t, d.first)

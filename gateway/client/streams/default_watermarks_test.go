@@ -92,3 +92,20 @@ func TestInnerJoinsCountRecordsWithoutAPartner(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordFromTheFutureDoesNotHoldUpAJoinWithATable(t *testing.T) {
+	inWorld(t, []string{"orders", "users", "out"}, func(w world) {
+		topology := streams.NewTopology("app")
+		joinOf(textsOf(topology, "orders").Repartition("orders"), streams.TableFrom(topology, "users", textTopic("users")))
+		w.publishAt("orders", "k0", "v", time.Now().Add(50*time.Minute).UnixMilli())
+		_, stop := w.start(topology)
+		const rounds = 20
+		for range rounds {
+			w.publishRound("orders", map[string]int64{})
+		}
+		if got, want := len(w.read("out")), 20*(rounds-2); got < want {
+			w.Errorf("got %d results while all partitions have records, want at least %d", got, want)
+		}
+		w.must(stop())
+	})
+}

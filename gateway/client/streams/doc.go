@@ -34,8 +34,10 @@
 // Nor does one whose stored keys would not be found again (keys.go).
 //
 // The metadata of each offset says what the topology was (progress.go). Before an instance joins, it compares its own with that
-// (preflight.go), checks that no tool has set the offsets back (rewind.go), and waits for instances of another topology to leave
-// (rollout.go). Before it commits, it looks for added partitions, and for joined topics that place a key differently (placement.go).
+// (preflight.go and moved.go), checks that no tool has set the offsets back (rewind.go), and waits for instances of another topology to
+// leave (rollout.go).
+//
+// Before it commits, it looks for added partitions, and for joined topics that place a key differently (placement.go).
 // Deleted input fails once (gaps.go). A reset takes the topics from the topology (reset.go), or from that metadata (reset_plan.go).
 //
 // Reading order: topology.go and stream.go; task.go and state.go; the steps in table.go, windows.go, window_sessions.go, join.go,

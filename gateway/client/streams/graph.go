@@ -15,6 +15,7 @@ func (t *Topology) noteKeyedStep(n int, spec *storeSpec, usesTime bool) {
 		return box.inputs
 	})
 	for _, in := range own {
+		t.closesByTime = t.closesByTime || usesTime && spec != nil
 		t.needsWatermarks = t.needsWatermarks || usesTime && in.feeder != nil
 		in.isKeyed = in.isKeyed || spec == nil || !spec.isEmpty
 		for _, other := range own {

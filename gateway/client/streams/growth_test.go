@@ -1,12 +1,14 @@
 package streams_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/streams"
 	"github.com/troupe/troupe/test/long"
 )
@@ -36,6 +38,8 @@ func TestStateThatFollowsAGrownInputIsKeptByTheRemedy(t *testing.T) {
 				w.publishRound("lines", want)
 				wantErrorWith(w.T, stop(), "put Repartition before the steps with state")
 				wantErrorWith(w.T, streams.Reset(w.Context(), w.Client, counting()), "put Repartition before the steps with state")
+				_, err := streams.PlanReset(w.Context(), w.Client, "app", client.Earliest())
+				wantErrorWith(w.T, err, "put Repartition before the steps with state")
 				for range 2 {
 					w.run(topologyOf("app", func(in textStream) { streams.Count(in.Repartition("moved"), "n").To(countsTopic) }))
 					w.wantCounts(want)
@@ -110,5 +114,84 @@ func TestWatermarksServeMoreSendersThanMetadataCanList(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		w.must(stop())
 		w.wantSequence(2*senders - 1)
+	})
+}
+
+// After doubling, each key stays or goes to a new partition, so none looks misplaced.
+func TestWindowsDoNotCloseOnceTheirInputHasGrown(t *testing.T) {
+	inWorld(t, []string{"lines", "out"}, func(w world) {
+		hold := make(chan struct{})
+		topology := topologyOf("app", func(in textStream) {
+			finalConcat(in.Filter(func(_, v string) bool {
+				if v == "b" {
+					<-hold
+				}
+				return true
+			}))
+		})
+		key := keyOf(func(m *client.Message) bool { return client.ByKey(m, 8) == client.ByKey(m, 4) })
+		w.publishAt("lines", key, "a", 1)
+		_, stop := w.start(topology)
+		w.publishAt("lines", key, "b", 5000)
+		time.Sleep(time.Second)
+		w.must(w.Admin().AddPartitions(w.Context(), "lines", 8))
+		close(hold)
+		time.Sleep(time.Second)
+		wantErrorWith(w.T, stop(), "put Repartition before")
+		w.wantRecords("out", 0)
+	})
+}
+
+func keyOf(fits func(*client.Message) bool) string {
+	for n := 0; ; n++ {
+		if key := fmt.Sprint(n); fits(&client.Message{Key: []byte(key)}) {
+			return key
+		}
+	}
+}
+
+func TestRejectedDeploymentAfterGrowthLeavesNoTopicThatSpoilsTheRemedy(t *testing.T) {
+	inWorld(t, []string{"lines", "counts"}, func(w world) {
+		w.run(counting())
+		w.must(w.Admin().AddPartitions(w.Context(), "lines", 6))
+		steps := func(in textStream) { alsoCounting(in); streams.Count(in, "n") }
+		w.wantFailure(topologyOf("app", steps), "put Repartition before")
+		w.run(topologyOf("app", func(in textStream) { steps(in.Repartition("moved")) }))
+	})
+}
+
+func TestStateOfAnotherPartitionerIsNotMovedBehindARepartition(t *testing.T) {
+	for name, step := range map[string]func(textStream){
+		"count": func(in textStream) { streams.Count(in, "n") },
+		"processor": func(in textStream) {
+			streams.Process(in, "n", textProcessor{State: serde.String(), OnRecord: echoRecord})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, []string{"lines"}, func(w world) {
+				direct, moved := topologyOf("app", step), topologyOf("app", func(in textStream) { step(in.Repartition("moved")) })
+				w.publishKeys("lines", 40, []byte("v"), byCRC)
+				old, stop := w.start(direct)
+				w.wantFailure(moved, "not partitioned by murmur2: reset the application")
+				w.wantTasks(old, 4)
+				w.must(stop())
+				w.must(w.Admin().AddPartitions(w.Context(), "lines", 6))
+				w.must(w.planReset(client.Earliest()).Execute(w.Context()))
+				w.run(moved)
+			})
+		})
+	}
+}
+
+func echoRecord(_ context.Context, p echoing, r textRecord) error { return p.Put(r.Key, r.Value) }
+
+func TestAddedRepartitionCanBeRolledBackAndForth(t *testing.T) {
+	inWorld(t, []string{"lines", "counts"}, func(w world) {
+		want := map[string]int64{}
+		for _, shape := range []string{"direct", "repartitioned", "repartitioned", "direct", "repartitioned"} {
+			w.publishRound("lines", want)
+			w.run(countingShapes[shape]())
+		}
+		w.wantCounts(want)
 	})
 }

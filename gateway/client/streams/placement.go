@@ -1,11 +1,13 @@
 package streams
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -58,12 +60,15 @@ func (t *task) noteSuspect(isMisplaced bool) {
 
 // checkPlacement is called before tasks commit.
 //
-// A task with watermarks waits for each task before it, and must not pass the time of one that it does not know. All that it has
-// processed was written before this lookup. So if that finds no new partition, the records of any later one are younger.
+// A task must not pass the time of a partition that nobody reads yet: one with keys of its state, or one whose task it would wait for.
+// All that it has processed was written before this lookup. So if that finds no new partition, the records of any later one are younger.
 func (s *session) checkPlacement(tasks []*ownedTask) error {
 	topics, suspects := map[string]bool{}, s.suspicion.suspects
 	for _, t := range tasks {
 		for _, in := range t.inputs {
+			if in.source.isKeyed && in.source.feeder == nil {
+				topics[in.Topic] = true
+			}
 			if in.channels == nil {
 				continue
 			}
@@ -91,16 +96,21 @@ func (s *session) checkPlacement(tasks []*ownedTask) error {
 
 // checkPartitions ends the session if one of the topics has got more partitions. The next one knows them, or can't continue.
 func (s *session) checkPartitions(topics []string) error {
-	for _, topic := range topics {
-		switch n, err := clientinternal.CountPartitions(s.output.lasting, s.app.client, topic); {
-		case errors.Is(err, client.ErrUnknownTopic): // its reader reports that
-		case err != nil:
-			return sendError{err}
-		case n > len(s.topics[topic].Partitions):
-			return sendError{fmt.Errorf("topic %s has got more partitions", topic)}
-		}
+	errs := make([]error, len(topics))
+	var lookups sync.WaitGroup
+	for at, topic := range topics {
+		lookups.Go(func() {
+			switch n, err := clientinternal.CountPartitions(s.output.lasting, s.app.client, topic); {
+			case errors.Is(err, client.ErrUnknownTopic): // its reader reports that
+			case err != nil:
+				errs[at] = sendError{err}
+			case n > len(s.topics[topic].Partitions):
+				errs[at] = sendError{fmt.Errorf("topic %s has got more partitions", topic)}
+			}
+		})
 	}
-	return nil
+	lookups.Wait()
+	return cmp.Or(errs...)
 }
 
 // compareWith rejects a suspect whose key the other side of its join has in another partition.
@@ -143,22 +153,4 @@ func (s *session) compareWith(other *source, all map[string]suspect) error {
 func errDisagreement(record suspect, other string) error {
 	return fmt.Errorf("topics that are joined or merged disagree on the partition of a key, so their records would not meet: %v has the "+
 		"key, and %s; %s", record, other, misplacedRemedy)
-}
-
-// checkMovedState rejects state that has come behind a repartition topic, if that would send one of its keys to another task. A
-// Processor may store any key.
-func (s *session) checkMovedState(t *ownedTask, state *state) error {
-	if t.before.hasOffsets || state.isNew || state.spec.kind == processorKind || !s.isMovedBehindRepartitioning(t, state.spec) {
-		return nil
-	}
-	if err := s.commit(); err != nil { // the search may take longer than a transaction may
-		return err
-	}
-	for key := range state.storedKeys() {
-		if t.isMisplaced([]byte(key)) {
-			return fmt.Errorf("step %s has keys in partition %d that its repartition topic sends to another: reset the application",
-				state.spec.name, t.partition)
-		}
-	}
-	return t.err
 }

@@ -58,7 +58,7 @@ func (s *session) preflight(group client.GroupInfo) error {
 	if err != nil {
 		return err
 	}
-	s.noteFedSteps(offsets)
+	s.noteFeeding(offsets)
 	s.setGroupOffsets(group)
 	for t := range s.allTasks(offsets) {
 		if err := s.checkAhead(t, unlisted, len(group.Members) > 0); err != nil {
@@ -94,6 +94,9 @@ func (s *session) checkAhead(t *ownedTask, unlisted map[stateOfTask]bool, others
 			if err := s.checkState(t, spec, !t.before.lists(spec) && !unlisted[stateOfTask{spec, t.partition}]); err != nil {
 				return err
 			}
+		}
+		if err := s.checkBypass(t, spec); err != nil {
+			return err
 		}
 		if othersRun && !spec.isEmpty && t.noteFingerprint(spec) {
 			return fmt.Errorf("the keys of step %s are encoded otherwise than in the instances that run: %s", spec.name, keysRemedy)
@@ -159,20 +162,5 @@ func (s *session) awaitStable(partitions []client.TopicPartition) (groupOffsets,
 			return offsets, nil
 		}
 		time.Sleep(tick / 3)
-	}
-}
-
-// noteFedSteps finds the steps for which an input's last commit says that it has fed them.
-func (s *session) noteFedSteps(offsets groupOffsets) {
-	for in, tp := range s.partitionsOfSources() {
-		if in.feeder != nil || isSetFromOutside(offsets[tp]) {
-			continue
-		}
-		fields, _ := fieldsOf(offsets[tp].Metadata)
-		for _, spec := range in.feeds {
-			if slices.Contains(fields, stepHash(spec)) || slices.Contains(fields, fedPrefix+stepHash(spec)) {
-				s.stillFed[spec] = true
-			}
-		}
 	}
 }

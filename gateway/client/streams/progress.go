@@ -21,13 +21,15 @@ import (
 //	HASH:HASH   a step, and the fingerprint of its keys (keys.go)
 //	STEP=HASH   a repartition topic of the task's route, with a hash of the topic's id
 //	~HASH       a step with state that the input feeds through a repartition topic, or whose changelog a reset deletes
+//	<HASH       such a step that was the task's own, and so may return to it
 //	^HASH       a step whose repartition topic a reset deletes
-//	@TRAITS     a letter for each trait of the input. Release 0.9.0 writes neither this field nor those with /, ~ and ^
+//	@TRAITS     a letter for each trait of the input. Release 0.9.0 writes neither this field nor those with /, ~, < and ^
 //	+LEADS      the last field: the records after the offset that are processed (done.go)
 const (
 	progressFormat = "streams/1"
 	kindPrefix     = "/"
 	fedPrefix      = "~"
+	formerPrefix   = "<"
 	movedPrefix    = "^"
 	traitsPrefix   = "@"
 )
@@ -40,6 +42,7 @@ const (
 	traitLookedUp    = "j" // source.isLookedUp
 	traitCounted     = "c" // it has records in the topic of state offsets
 	traitLoop        = "o" // it is an output, too
+	traitMisplaced   = "m" // a step has got keys from it for which murmur2 chooses another partition
 	traitAtStart     = "s" // the offset stands for the start of the log, wherever that is
 	traitReset       = "z" // a reset has set the offset
 )
@@ -121,8 +124,12 @@ func (t *ownedTask) describe(in *input) []string {
 		fields = append(fields, stepHash(spec), kindField(spec))
 	}
 	for _, spec := range in.source.feeds {
-		if !slices.Contains(t.part.stores, spec) {
-			fields = append(fields, fedPrefix+stepHash(spec))
+		if slices.Contains(t.part.stores, spec) {
+			continue
+		}
+		fields = append(fields, fedPrefix+stepHash(spec))
+		if former := formerPrefix + stepHash(spec); t.before.lists(spec) || slices.Contains(t.before.fields, former) {
+			fields = append(fields, former)
 		}
 	}
 	return slices.Concat(fields, t.fingerprints, t.route, []string{t.topology.traitsOf(in.source)})
@@ -131,8 +138,11 @@ func (t *ownedTask) describe(in *input) []string {
 // metadata returns all fields but the last.
 func (t *ownedTask) metadata(in *input) string {
 	text := progressFormat + " " + strconv.FormatInt(t.streamTime, 10) + " " + in.description
+	if t.hasMisplaced && in.source.isKeyed {
+		text += traitMisplaced
+	}
 	if !in.hasOffset {
-		return text + traitAtStart
+		text += traitAtStart
 	}
 	return text
 }
@@ -168,13 +178,19 @@ func (s *session) checkState(t *ownedTask, spec *storeSpec, isNew bool) error {
 	case listed && p.hasKinds && !slices.Contains(p.fields, kindField(spec)):
 		return fmt.Errorf("topic %s has the state of another step than %q; rename the step, or reset the application", spec.topic,
 			spec.kind)
-	case s.atLeastOnce:
-	case !p.hasOffsets && !s.isMovedBehindRepartitioning(t, spec):
+	case s.isMovedBehindRepartitioning(t, spec) && s.feeding[spec].isMisplaced:
+		return errMisplacedState(spec)
+	case p.wasReset && !listed:
+		return fmt.Errorf("%s has state from before the reset: delete topic %s, or reset the application with streams.Reset", place,
+			spec.topic)
+	case s.atLeastOnce, s.isMovedBehindRepartitioning(t, spec):
+	case !p.hasOffsets:
 		return fmt.Errorf("%s has state, but group %s has no offsets for its inputs, so records would count twice: reset the application, "+
 			"or set the group's offsets for %s, to the start of a topic that is new", place, t.topology.name,
 			strings.Join(t.part.topics(), " and "))
-	case p.isKnown && !listed:
-		return fmt.Errorf("%s has state, but its inputs were processed without it since: rename the step, or reset the application", place)
+	case p.isKnown && !listed && !slices.Contains(p.fields, formerPrefix+stepHash(spec)):
+		return fmt.Errorf("%s has state, but its inputs were processed without it since: rename the step or delete topic %s to begin "+
+			"without state, or reset the application", place, spec.topic)
 	}
 	return nil
 }
@@ -182,12 +198,6 @@ func (s *session) checkState(t *ownedTask, spec *storeSpec, isNew bool) error {
 func errLostState(spec *storeSpec, partition int32) error {
 	return fmt.Errorf("the state of step %s in partition %d is lost, as topic %s was deleted or has lost its first records: reset the "+
 		"application, or rename the step to begin without state", spec.name, partition, spec.topic)
-}
-
-// isMovedBehindRepartitioning reports whether a step that reads only new repartition topics gets the same input as before through them.
-// That input's offsets say what its state has, so it continues.
-func (s *session) isMovedBehindRepartitioning(t *ownedTask, spec *storeSpec) bool {
-	return len(t.part.inputs()) == 0 && s.stillFed[spec]
 }
 
 // checkNewTable rejects a table that would lack the records of its topic before the group's offset.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -74,7 +75,7 @@ func (r *resetter) reset(ctx context.Context) error {
 		} else if split != "" {
 			return errors.New(split)
 		}
-		found, err := r.findCaveats(ctx, in)
+		found, err := r.findCaveats(ctx, in, client.Earliest())
 		if err != nil {
 			return err
 		}
@@ -154,7 +155,16 @@ func (r *resetter) findSplitKey(ctx context.Context, in resetInput, from client.
 }
 
 // findCaveats says why the replay of an input may have other results than its first run.
-func (r *resetter) findCaveats(ctx context.Context, in resetInput) (caveats []string, _ error) {
+func (r *resetter) findCaveats(ctx context.Context, in resetInput, from client.Start) (caveats []string, _ error) {
+	if from == client.Earliest() && (in.has(traitCounted) || in.has(traitTable) || in.has(traitLookedUp)) {
+		starts, err := r.client.Admin().Offsets(ctx, in.topic, from)
+		if err != nil && !errors.Is(err, client.ErrUnknownTopic) {
+			return nil, err
+		}
+		if slices.ContainsFunc(slices.Collect(maps.Values(starts)), func(start int64) bool { return start > 0 }) {
+			caveats = append(caveats, "the first records of "+in.topic+" were deleted, so what the state has of them is lost")
+		}
+	}
 	if in.has(traitLoop) {
 		caveats = append(caveats, "the application also writes its input "+in.topic+", so the records of earlier runs are processed "+
 			"together with the new ones, unless you delete them")

@@ -1,7 +1,9 @@
 package streams
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -92,7 +94,7 @@ func (p *ResetPlan) addInput(ctx context.Context, in resetInput, group client.Gr
 	if err != nil {
 		return err
 	}
-	traits := strings.NewReplacer(traitAtStart, "", traitReset, "").Replace(in.traits) + traitReset
+	traits := strings.NewReplacer(traitAtStart, "", traitMisplaced, "", traitReset, "").Replace(in.traits) + traitReset
 	metadata := strings.Join(slices.Concat([]string{progressFormat, "-1"}, record, []string{traits}), " ")
 	for _, partition := range slices.Sorted(maps.Keys(starts)) {
 		move := ResetOffset{client.TopicPartition{Topic: in.topic, Partition: partition}, -1, starts[partition], in.has(traitTable)}
@@ -109,10 +111,12 @@ func (p *ResetPlan) addInput(ctx context.Context, in resetInput, group client.Gr
 	if err != nil {
 		return err
 	}
-	if split != "" {
-		p.Caveats = append(p.Caveats, split)
+	if split != "" && !in.has(traitMisplaced) {
+		return errors.New(split)
+	} else if split != "" { // a Repartition can't keep such state, so its Run asks for a reset
+		p.Caveats = append(p.Caveats, "topic "+in.topic+" has grown, so the results are wrong unless the application now has a Repartition")
 	}
-	caveats, err := r.findCaveats(ctx, in)
+	caveats, err := r.findCaveats(ctx, in, from)
 	p.Caveats = append(p.Caveats, caveats...)
 	return err
 }
@@ -123,7 +127,10 @@ func (r *resetter) readRecord(group client.GroupInfo, topics []client.TopicInfo)
 	traits, own, all := map[string]string{}, map[string][]string{}, map[string]bool{}
 	for tp := range group.Committed {
 		fields, _ := fieldsOf(group.Metadata[tp])
-		traits[tp.Topic], own[tp.Topic] = max(traits[tp.Topic], traitsOf(group.Metadata[tp])), append(own[tp.Topic], fields...)
+		own[tp.Topic] = append(own[tp.Topic], fields...)
+		if !strings.Contains(traits[tp.Topic], traitMisplaced) {
+			traits[tp.Topic] = cmp.Or(traitsOf(group.Metadata[tp]), traits[tp.Topic])
+		}
 		for _, field := range fields {
 			if step, _, isRoute := strings.Cut(field, "="); isRoute {
 				field = movedPrefix + shortHash([]byte(step))
@@ -143,8 +150,8 @@ func (r *resetter) readRecord(group client.GroupInfo, topics []client.TopicInfo)
 		in := resetInput{topic: topic, traits: traits[topic]}
 		if in.traits == "" {
 			return nil, fmt.Errorf("its offsets for %s don't say what the application is, as a tool, another library or an earlier "+
-				"release has committed them: run the application once with this release of the Go library, delete the offsets if it no "+
-				"longer reads the topic, or call streams.Reset", topic)
+				"release has committed them: let the application commit once with this release of the Go library, delete the "+
+				"offsets if it no longer reads the topic, or call streams.Reset", topic)
 		}
 		for _, field := range own[topic] {
 			in.changelog = max(in.changelog, changelogs[field])

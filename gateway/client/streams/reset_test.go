@@ -88,7 +88,7 @@ func TestResetWithoutARecordIsRejected(t *testing.T) {
 		w.run(counting())
 		w.moveGroup("lines", client.Latest())
 		_, err := streams.PlanReset(w.Context(), w.Client, "app", client.Earliest())
-		wantErrorWith(w.T, err, "run the application once")
+		wantErrorWith(w.T, err, "let the application commit once")
 		w.run(counting())
 		w.planReset(client.Earliest())
 	})
@@ -106,5 +106,32 @@ func TestReplayAgainstACompactedTableIsAnnouncedAndCounted(t *testing.T) {
 		}
 		w.must(streams.Reset(w.Context(), w.Client, countingUsers()))
 		w.wantLogged("table users is compacted", 1)
+	})
+}
+
+func TestResetSaysWhatOnlyTheStateStillHas(t *testing.T) {
+	inWorld(t, []string{"lines", "users", "counts"}, func(w world) {
+		w.publish("users", "ann=Ann")
+		w.publish("lines", "ann=1")
+		w.runUntilIdle(countingUsers())
+		(&deployment{world: w}).expire("users")
+		(&deployment{world: w}).expire("lines")
+		for from, want := range map[client.Start]int{client.Earliest(): 2, client.Latest(): 1} {
+			if got := w.planReset(from).Caveats; len(got) != want || !strings.Contains(got[want-1], "first records of users were deleted") {
+				w.Errorf("from %v: got the caveats %q, want %d, with one about the table", from, got, want)
+			}
+		}
+	})
+}
+
+func TestStepThatReturnsAfterAResetNamesItsTopic(t *testing.T) {
+	inWorld(t, []string{"lines", "counts"}, func(w world) {
+		w.publish("lines", "k=v")
+		w.run(counting(alsoCounting))
+		w.run(counting())
+		w.must(w.planReset(client.Earliest()).Execute(w.Context()))
+		w.wantFailure(counting(alsoCounting), "delete topic app-also-changelog")
+		w.must(w.Admin().DeleteTopic(w.Context(), "app-also-changelog"))
+		w.run(counting(alsoCounting))
 	})
 }

@@ -102,9 +102,10 @@ func (s *session) checkRewinding(offsets groupOffsets, stateOffsets map[string][
 	if rewound == nil {
 		return nil
 	}
-	remedy := "reset the application to process its inputs again"
+	remedy := "reset the application with streams.Reset to process its inputs again"
 	if canUndo {
-		remedy += ", or continue by setting these offsets, a line each for `troupe group reset --from-file`: " + strings.Join(former, " ")
+		remedy += ", or set these offsets, a line each for `troupe group reset --from-file`, after which it runs, and can then be reset " +
+			"with `troupe streams reset`: " + strings.Join(former, " ")
 	}
 	return fmt.Errorf("the offsets of group %s were deleted or set back in %s, so records would count twice in the state: %s",
 		s.topology.name, strings.Join(rewound, ", "), remedy)

@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -34,11 +35,15 @@ var topologyInName = regexp.MustCompile(topologyMarker + "([0-9a-f]{8})")
 // errWaited ends a session that has waited for other instances. The next one finds the topics and offsets as they have left them.
 var errWaited = errors.New("the instances of another topology have left")
 
-// id is the same for topologies with the same inputs, internal topics and kinds of state.
+// id is the same for topologies with the same inputs, internal topics and kinds of state, if they form the same tasks.
 func (t *Topology) id() string {
-	var lines []string
+	parts := map[*source]string{} // the least topic of each
 	for _, in := range t.sources {
-		lines = append(lines, in.topic)
+		parts[in.root()] = min(cmp.Or(parts[in.root()], in.topic), in.topic)
+	}
+	lines := []string{fmt.Sprint(t.needsWatermarks)}
+	for _, in := range t.sources {
+		lines = append(lines, in.topic+" "+parts[in.root()])
 	}
 	for _, spec := range t.stores {
 		lines = append(lines, spec.topic+" "+spec.kind)

@@ -23,6 +23,8 @@ func counting(more ...func(textStream)) *streams.Topology {
 
 func alsoCounting(in textStream) { streams.Count(in, "also") }
 
+func movedCounting(in textStream) { alsoCounting(in.Repartition("moved")) }
+
 func (w world) wantWaiting(app *streams.App) {
 	w.Helper()
 	if got := app.Status(); !got.Ready || len(got.Tasks) > 0 || !strings.Contains(got.WaitsFor, "another topology") {
@@ -66,6 +68,19 @@ func TestInstancesWithOtherFunctionsShareTheTasks(t *testing.T) {
 	})
 }
 
+func TestJoinOfTheSameInputsIsAnotherTopology(t *testing.T) {
+	inWorld(t, []string{"orders", "users", "out"}, func(w world) {
+		apart, joined := streams.NewTopology("app"), streams.NewTopology("app")
+		textsOf(apart, "orders").To(outTopic)
+		streams.TableFrom(apart, "users", textTopic("users"))
+		joinOf(textsOf(joined, "orders"), streams.TableFrom(joined, "users", textTopic("users")))
+		_, stopOld := w.start(apart)
+		next, stopNext := w.start(joined)
+		w.wantWaiting(next)
+		w.must(errors.Join(stopNext(), stopOld()))
+	})
+}
+
 func TestRejectedChangeFailsWhileTheOldInstancesRun(t *testing.T) {
 	withKeys := func(id string) *streams.Topology {
 		t, lines := streams.NewTopology("app"), textTopic("lines")
@@ -78,6 +93,7 @@ func TestRejectedChangeFailsWhileTheOldInstancesRun(t *testing.T) {
 	for want, versions := range map[string][]*streams.Topology{
 		"the state of another step": {counting(), topologyOf("app", func(in textStream) { streams.Reduce(in, "n", concat) })},
 		"processed without it":      {counting(alsoCounting), counting(), counting(alsoCounting)},
+		"without it since":          {counting(movedCounting), counting(), counting(movedCounting)},
 		"would miss the first":      {counting(), table},
 		"encoded otherwise":         {withKeys("1"), withKeys("2")},
 		"has unprocessed records":   {topologyOf("app", func(in textStream) { finalConcat(in.Repartition("moved")) }), counting()},

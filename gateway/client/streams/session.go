@@ -40,9 +40,9 @@ type session struct {
 	checkedRoute map[string]bool
 	// processed has the committed offsets of repartition topics that are not deleted yet.
 	processed map[client.TopicPartition]int64
-	// isChecked is set after the preflight, which has found stillFed, and may have read stateOffsets.
+	// isChecked is set after the preflight, which has found feeding, and may have read stateOffsets.
 	isChecked    bool
-	stillFed     map[*storeSpec]bool
+	feeding      map[*storeSpec]feeding
 	stateOffsets map[string][]string
 	// rivals are the members with another topology, as of sawMembers.
 	rivals                   rivals
@@ -69,7 +69,7 @@ const (
 func newSession(a *App, parts []*part, e *environment) *session {
 	s := &session{environment: e, app: a, parts: parts, rebalances: make(chan rebalance, 16), over: make(chan struct{}),
 		owned: map[client.TopicPartition]bool{}, processed: map[client.TopicPartition]int64{}, checkedRoute: map[string]bool{},
-		stillFed: map[*storeSpec]bool{}}
+		feeding: map[*storeSpec]feeding{}}
 	s.delays, e.findDelays = map[string]delaySupport{}, s.lookUpDelays
 	e.send, e.now = s.sendAndFollow, time.Now()
 	e.isOverdue, s.leave = s.turnIsOver, sync.OnceFunc(s.abortAndLeave)

@@ -54,14 +54,18 @@ func (a *App) prepareTopics(ctx context.Context, parts []*part) (*layout, error)
 	if err != nil {
 		return nil, err
 	}
+	for _, p := range parts { // before any is created, as it would have the wrong number for the remedy
+		for _, name := range p.internalTopics() {
+			if n := existing[name]; n > 0 && n != l.partitions[p] {
+				return nil, cmp.Or(checkOwner(ctx, a.client, a.topology.name, name), errOtherPartitions(p, name, n, l.partitions[p]))
+			}
+		}
+	}
 	for _, p := range parts {
 		for _, name := range p.internalTopics() {
 			configs := repartitionConfigs
 			if strings.HasSuffix(name, changelogSuffix) {
 				configs = changelogConfigs
-			}
-			if n := existing[name]; n > 0 && n != l.partitions[p] {
-				return nil, cmp.Or(checkOwner(ctx, a.client, a.topology.name, name), errOtherPartitions(p, name, n, l.partitions[p]))
 			}
 			if l.topics[name], err = a.internalTopic(ctx, name, l.partitions[p], configs); err != nil {
 				return nil, err
@@ -76,7 +80,7 @@ func (a *App) prepareTopics(ctx context.Context, parts []*part) (*layout, error)
 
 // grownRemedy keeps the state, since a new repartition topic gets its number of partitions, and so sends each key to where it is.
 const grownRemedy = "put Repartition before the steps with state, and use RepartitionedTableFrom instead of TableFrom; with the same " +
-	"names, the steps keep their state, so don't reset the application"
+	"names, the steps keep their state if the producers use murmur2, so don't reset unless Run then asks for it"
 
 func errOtherPartitions(p *part, topic string, got, want int32) error {
 	if inputs := p.inputs(); len(inputs) > 0 && got < want {

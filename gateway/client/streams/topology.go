@@ -20,6 +20,8 @@ type Topology struct {
 	errs    []error
 	// needsWatermarks is set if a repartition topic feeds a step that goes by event time.
 	needsWatermarks bool
+	// closesByTime is set if any step has windows or timers. Otherwise watermarks only order records.
+	closesByTime bool
 }
 
 // source is a topic that tasks read.
