@@ -218,3 +218,17 @@ func TestFailedAndLateRecordsCannotLoop(t *testing.T) {
 		}), "writes late records to its input lines")
 	})
 }
+
+func TestMetadataOfATaskWithTwoHundredStepsFits(t *testing.T) {
+	inWorld(t, []string{"lines"}, func(w world) {
+		w.run(topologyOf("app", func(in textStream) {
+			for n := range 200 {
+				streams.Count(in, fmt.Sprint("step", n))
+			}
+		}))
+		group, err := w.Admin().Group(w.Context(), "app")
+		if got := len(group.Metadata[client.TopicPartition{Topic: "lines"}]); err != nil || got == 0 || got > 4096 {
+			w.Errorf("got metadata of %d bytes and %v, want 1 to 4096", got, err)
+		}
+	})
+}

@@ -18,6 +18,9 @@ func (t *Topology) noteKeyedStep(n int, spec *storeSpec, usesTime bool) {
 		t.closesByTime = t.closesByTime || usesTime && spec != nil
 		t.needsWatermarks = t.needsWatermarks || usesTime && in.feeder != nil
 		in.isKeyed = in.isKeyed || spec == nil || !spec.isEmpty
+		if spec != nil && spec.kind == processorKind { // nothing says that its keys have to meet
+			continue
+		}
 		for _, other := range own {
 			if other != in && !slices.Contains(in.partners, other) {
 				in.partners = append(in.partners, other)

@@ -142,7 +142,7 @@ func (s *session) checkKeys(t *ownedTask, state *state) error {
 			found++
 		}
 		if t.isMisplaced([]byte(key)) {
-			t.hasMisplaced = t.hasMisplaced || spec.kind != processorKind || !t.before.hasKinds // a Processor may store any key
+			t.hasMisplaced = t.hasMisplaced || spec.kind != processorKind || !t.before.hasTraits // a Processor may store any key
 			s.app.noteMisplaced(spec.name)
 		}
 		if changed || found > 0 && found+orphaned >= keysToCheck {

@@ -1,6 +1,7 @@
 package streams_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/client/serde"
 	"github.com/troupe/troupe/gateway/client/streams"
 )
 
@@ -70,6 +72,50 @@ func TestJoinFailsIfOnlyOneSideIsRepartitionedOrComesLater(t *testing.T) {
 				w.publishKeys("orders", 40, []byte("order"), client.ByKey)
 				time.Sleep(idleWait)
 				wantErrorWith(w.T, stop(), "disagree on the partition of a key")
+			})
+		})
+	}
+}
+
+func TestKeysInOtherPartitionsDoNotFailAnApplicationWithRightResults(t *testing.T) {
+	join := func(t *streams.Topology) {
+		joinOf(textsOf(t, "orders"), streams.TableFrom(t, "users", textTopic("users")))
+	}
+	for name, test := range map[string]struct {
+		steps   func(*streams.Topology)
+		prepare func(world)
+		results int
+	}{
+		"a processor": {func(t *streams.Topology) {
+			forward := textProcessor{OnRecord: func(_ context.Context, p echoing, r textRecord) error { return p.Emit(r) }}
+			streams.Process(textsOf(t, "orders").Merge(textsOf(t, "users")), "p", forward).To(outTopic)
+		}, func(w world) { w.publishKeys("users", 40, []byte("user"), byCRC) }, 80},
+		"outdated rows": {join, func(w world) {
+			w.publishKeys("users", 40, []byte("user"), byCRC)
+			w.publishKeys("users", 40, []byte("user"), client.ByKey)
+		}, 40},
+		"skipped records": {func(t *streams.Topology) {
+			streams.Count(textsOf(t, "orders").Merge(textsOf(t, "users")), "n").
+				To(serde.Topic[string, int64]{Name: "out", Value: serde.Int64()})
+		}, func(w world) {
+			w.publishKeys("users", 40, []byte("user"), byCRC)
+			w.moveGroup("users", client.Latest())
+			p := w.Publisher(client.PartitionBy(client.ByPartition))
+			for n := range int32(8) { // so that each task has a misplaced key
+				_, err := p.Publish(w.Context(), client.Message{Topic: "orders", Partition: n % 4, Key: fmt.Append(nil, "stray", n),
+					Value: []byte{}})
+				w.must(err)
+			}
+		}, 48},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, []string{"orders", "users", "out"}, func(w world) {
+				topology := streams.NewTopology("app")
+				test.steps(topology)
+				test.prepare(w)
+				w.publishKeys("orders", 40, []byte("order"), client.ByKey)
+				w.run(topology)
+				w.wantRecords("out", test.results)
 			})
 		})
 	}

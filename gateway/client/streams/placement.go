@@ -55,7 +55,14 @@ func (t *task) noteSuspect(isMisplaced bool) {
 		return
 	}
 	in := t.part.sources[slices.IndexFunc(t.part.sources, func(in *source) bool { return in.topic == m.Topic })]
-	s.suspects[string(m.Key)] = suspect{in, m.Partition, m.Offset, isMisplaced}
+	if in.feeder != nil && isMisplaced || slices.ContainsFunc(in.partners, in.needs) {
+		s.suspects[string(m.Key)] = suspect{in, m.Partition, m.Offset, isMisplaced}
+	}
+}
+
+// needs reports whether a source's records have to find those of another. A table's row that no stream meets may be merely outdated.
+func (s *source) needs(other *source) bool {
+	return slices.Contains(s.partners, other) && (!s.isTable || other.isTable)
 }
 
 // checkPlacement is called before tasks commit.
@@ -113,10 +120,11 @@ func (s *session) checkPartitions(topics []string) error {
 	return cmp.Or(errs...)
 }
 
-// compareWith rejects a suspect whose key the other side of its join has in another partition.
+// compareWith rejects a suspect whose key the other side of its join has only in other partitions. Of a stream, it looks only at
+// what this session may process, since the application may have skipped the rest.
 func (s *session) compareWith(other *source, all map[string]suspect) error {
 	suspects := maps.Clone(all)
-	maps.DeleteFunc(suspects, func(_ string, record suspect) bool { return !slices.Contains(record.in.partners, other) })
+	maps.DeleteFunc(suspects, func(_ string, record suspect) bool { return !record.in.needs(other) })
 	if other.feeder != nil {
 		for _, key := range slices.Sorted(maps.Keys(suspects)) {
 			if record := suspects[key]; record.isMisplaced && record.in.feeder == nil {
@@ -137,14 +145,27 @@ func (s *session) compareWith(other *source, all map[string]suspect) error {
 	}
 	for partition := range starts {
 		starts[partition] -= int64(sampleRecords / len(starts))
+		if !other.isTable {
+			starts[partition] = max(starts[partition], s.firstOffsets[client.TopicPartition{Topic: other.topic, Partition: partition}])
+		}
 	}
 	if starts, err = s.app.client.Admin().Offsets(ctx, other.topic, client.AtOffsets(starts)); err != nil {
 		return nil
 	}
+	elsewhere := map[string]string{}
 	for m, err := range s.app.client.Consumer(other.topic, client.From(client.AtOffsets(starts)), client.ReadCommitted(), client.UntilEnd(),
 		client.EndAtOpenTransactions()).Messages(ctx) {
-		if record, found := suspects[string(m.Key)]; err == nil && found && m.Key != nil && m.Partition != record.partition {
-			return errDisagreement(record, fmt.Sprintf("offset %d of %s[%d] has it, too", m.Offset, m.Topic, m.Partition))
+		switch record, found := suspects[string(m.Key)]; {
+		case err != nil || !found || m.Key == nil:
+		case m.Partition == record.partition:
+			delete(suspects, string(m.Key))
+		default:
+			elsewhere[string(m.Key)] = fmt.Sprintf("offset %d of %s[%d] has it, too", m.Offset, m.Topic, m.Partition)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(suspects)) {
+		if elsewhere[key] != "" {
+			return errDisagreement(suspects[key], elsewhere[key])
 		}
 	}
 	return nil

@@ -60,6 +60,7 @@ func (s *session) preflight(group client.GroupInfo) error {
 	}
 	s.noteFeeding(offsets)
 	s.setGroupOffsets(group)
+	s.firstOffsets = group.Committed
 	for t := range s.allTasks(offsets) {
 		if err := s.checkAhead(t, unlisted, len(group.Members) > 0); err != nil {
 			return err

@@ -54,8 +54,8 @@ type progress struct {
 	offsets       map[client.TopicPartition]clientinternal.Offset
 	// hasOffsets is set if any input has an offset, and isKnown if one has such metadata. A tool that sets offsets writes none.
 	hasOffsets, isKnown bool
-	// hasKinds is set if the metadata has the kinds of its steps, and wasReset if a reset has written it.
-	hasKinds, wasReset bool
+	// hasTraits is set if the metadata has that field, and wasReset if a reset has written it.
+	hasTraits, wasReset bool
 }
 
 func shortHash(data []byte) string { return strconv.FormatUint(uint64(crc32.ChecksumIEEE(data)), 36) }
@@ -117,11 +117,17 @@ func isAtStart(o clientinternal.Offset) bool {
 	return o.Offset < 0 || o.Offset == 0 && (isSetFromOutside(o) || strings.Contains(traitsOf(o.Metadata), traitAtStart))
 }
 
+// maxKinds is the number of steps beyond which their kinds are left out of the metadata, and only compared when a task starts.
+const maxKinds = 64
+
 // describe returns the fields for an input that don't change while the task runs.
 func (t *ownedTask) describe(in *input) []string {
 	var fields []string
 	for _, spec := range t.part.stores {
-		fields = append(fields, stepHash(spec), kindField(spec))
+		fields = append(fields, stepHash(spec))
+		if len(t.part.stores) <= maxKinds {
+			fields = append(fields, kindField(spec))
+		}
 	}
 	for _, spec := range in.source.feeds {
 		if slices.Contains(t.part.stores, spec) {
@@ -159,12 +165,16 @@ func (p *progress) add(input client.TopicPartition, o clientinternal.Offset) {
 		p.streamTime, p.fields, p.isKnown = max(p.streamTime, streamTime), append(p.fields, fields...), true
 		p.route = append(p.route, routeOf(fields)...)
 		traits := traitsOf(o.Metadata)
-		p.hasKinds, p.wasReset = p.hasKinds || traits != "", p.wasReset || strings.Contains(traits, traitReset)
+		p.hasTraits, p.wasReset = p.hasTraits || traits != "", p.wasReset || strings.Contains(traits, traitReset)
 	}
 }
 
 // lists reports whether the task had a step with state at its last commit.
 func (p *progress) lists(spec *storeSpec) bool { return slices.Contains(p.fields, stepHash(spec)) }
+
+func (p *progress) hasKinds() bool {
+	return slices.ContainsFunc(p.fields, func(field string) bool { return strings.HasPrefix(field, kindPrefix) })
+}
 
 // checkState rejects state that does not belong to the offsets. isNew says that the step's changelog has none for the task. Without
 // transactions, state may be ahead of the first commit.
@@ -175,7 +185,7 @@ func (s *session) checkState(t *ownedTask, spec *storeSpec, isNew bool) error {
 		return errLostState(spec, t.partition)
 	case isNew:
 		return t.checkNewTable(spec)
-	case listed && p.hasKinds && !slices.Contains(p.fields, kindField(spec)):
+	case listed && p.hasKinds() && !slices.Contains(p.fields, kindField(spec)):
 		return fmt.Errorf("topic %s has the state of another step than %q; rename the step, or reset the application", spec.topic,
 			spec.kind)
 	case s.isMovedBehindRepartitioning(t, spec) && s.feeding[spec].isMisplaced:

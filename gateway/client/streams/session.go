@@ -44,6 +44,8 @@ type session struct {
 	isChecked    bool
 	feeding      map[*storeSpec]feeding
 	stateOffsets map[string][]string
+	// firstOffsets are those that the group had at the preflight.
+	firstOffsets map[client.TopicPartition]int64
 	// rivals are the members with another topology, as of sawMembers.
 	rivals                   rivals
 	sawMembers, loggedRivals time.Time
