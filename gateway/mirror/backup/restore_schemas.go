@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 
 	"github.com/troupe/troupe/actors/clock"
@@ -44,12 +43,19 @@ func (r *restoring) checkSchemas(ctx context.Context) (err error) {
 	}
 	s := r.backup.Schemas
 	if s == nil {
-		if s, err = r.backup.findSchemas(r.Dir, catalog.New(), io.Discard); err != nil {
+		if s, err = r.backup.findSchemas(r.Dir, catalog.New()); err != nil {
 			return err
 		}
 	}
 	if len(s.Missing)+len(s.Versions) == 0 {
 		return nil
+	}
+	if r.sameCluster && r.SchemaContext == "" {
+		r.SchemaContext = s.Context
+	}
+	if len(s.Doubtful) > 0 && !r.sameCluster && !r.AcceptLoss {
+		return fmt.Errorf("%s, so the records may decode wrongly; nothing was created: confirm that with --accept-loss, and add "+
+			"--skip-schemas to leave them out", describeDoubt(s.Doubtful))
 	}
 	here, _, err := r.registry().ReadPermitted(ctx)
 	if err != nil && !schemas.IsDenied(err) && !r.AcceptLoss {
@@ -88,7 +94,7 @@ func (r *restoring) checkMissingSchemas(here *catalog.Catalog, missing []string)
 		return nil
 	}
 	if !r.sameCluster && !r.AcceptLoss && r.SchemaContext == "" && here.LastID() > 0 {
-		named, err := r.backup.findSchemas(r.Dir, here, io.Discard)
+		named, err := r.backup.findSchemas(r.Dir, here)
 		if err != nil {
 			return err
 		}

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"maps"
 	"path/filepath"
 	"slices"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/schemas"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
@@ -25,6 +23,13 @@ type Schemas struct {
 	Missing []string `json:"missing,omitempty"`
 	// Versions are all versions of the topic's subjects, and of the subjects that these refer to.
 	Versions []*catalog.Version `json:"versions,omitempty"`
+	// Context is where the registry had them, without its dot. Their subjects are stored without it.
+	Context string `json:"context,omitempty"`
+	// Doubtful are the IDs for which the records may mean the schema of another context.
+	Doubtful []int `json:"doubtful,omitempty"`
+
+	// named has all ids of the records. It is not stored.
+	named []schemaid.ID
 }
 
 // found returns IDs and GUIDs.
@@ -51,17 +56,20 @@ func (b *backingUp) readSchemas(ctx context.Context) (err error) {
 	case !whole:
 		why += ", or you lack Read on their subjects or on those that they refer to"
 	}
-	if b.backup.Schemas, err = b.backup.findSchemas(b.Dir, registry, b.Says); err != nil {
+	if b.backup.Schemas, err = b.backup.findSchemasInContexts(b.Dir, registry); err != nil {
 		return err
 	}
 	if missing := b.backup.Schemas.Missing; len(missing) > 0 {
 		fmt.Fprintf(b.Says, "warning: records seem to name schemas by %s, and the backup lacks these: %s\n", schemas.ListIDs(missing), why)
 	}
+	if doubtful := b.backup.Schemas.Doubtful; len(doubtful) > 0 {
+		fmt.Fprintf(b.Says, "warning: %s, so a restore in another cluster needs --accept-loss\n", describeDoubt(doubtful))
+	}
 	return nil
 }
 
-// findSchemas looks up the schemas that the records name.
-func (b *Backup) findSchemas(dir string, registry *catalog.Catalog, says io.Writer) (*Schemas, error) {
+// findSchemas looks up the schemas that the records name in the default context.
+func (b *Backup) findSchemas(dir string, registry *catalog.Catalog) (*Schemas, error) {
 	keys, values := newNamedIDs(registry, b.Topic+"-key"), newNamedIDs(registry, b.Topic+"-value")
 	err := b.eachRecord(dir, func(r *record.Record) {
 		keys.add(schemaid.Key(r))
@@ -71,10 +79,8 @@ func (b *Backup) findSchemas(dir string, registry *catalog.Catalog, says io.Writ
 	slices.SortFunc(ids, func(a, b schemaid.ID) int {
 		return cmp.Or(cmp.Compare(a.Number, b.Number), slices.Compare(a.GUID[:], b.GUID[:]))
 	})
-	s := &Schemas{}
-	ids = slices.Compact(ids)
-	warnOfContexts(says, b.Topic, registry, ids)
-	for _, id := range ids {
+	s := &Schemas{named: slices.Compact(ids)}
+	for _, id := range s.named {
 		var named []*catalog.Version
 		if keys.ids[id] && !keys.numbers || values.ids[id] && !values.numbers {
 			named = registry.Named(id)
@@ -90,20 +96,6 @@ func (b *Backup) findSchemas(dir string, registry *catalog.Catalog, says io.Writ
 	}
 	s.Versions = subjectsOf(b.Topic, s.found(), registry)
 	return s, err
-}
-
-// warnOfContexts warns if only another context than the default one has an id under the topic's subjects.
-func warnOfContexts(says io.Writer, topic string, registry *catalog.Catalog, ids []schemaid.ID) {
-	for _, id := range ids {
-		for _, v := range slices.Concat(registry.NamedFor(topic+"-key", id), registry.NamedFor(topic+"-value", id)) {
-			if catalog.ContextOf(v.Subject) != catalog.DefaultContext {
-				fmt.Fprintf(says, "warning: the records seem to use the schemas of %q, but a backup has only those of the default "+
-					"context, with which they may decode wrongly: back up %s too, and restore with --skip-schemas\n", v.Subject,
-					msg.SchemasTopic)
-				return
-			}
-		}
-	}
 }
 
 // eachRecord leaves out what can't be decoded: a topic that does not validate its records may have such batches, and is still backed up.

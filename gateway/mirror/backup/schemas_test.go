@@ -32,7 +32,7 @@ func TestSchemasAreFoundInValuesAndHeadersAndNotInNumbers(t *testing.T) {
 	b, dir := backupOf(t, record.Record{Key: binary.BigEndian.AppendUint64(nil, 4<<24), Value: schemaid.Prefix(1)},
 		record.Record{Value: []byte("x"), Headers: []record.Header{{Key: schemaid.ValueHeader, Value: schemaid.Prefix(2)}}},
 		record.Record{Value: []byte("x"), Headers: []record.Header{{Key: schemaid.ValueHeader, Value: append([]byte{1}, guid[:]...)}}})
-	s, err := b.findSchemas(dir, registry, t.Output())
+	s, err := b.findSchemas(dir, registry)
 	if got, want := fmt.Sprint(s.IDs, s.GUIDs, s.Missing, len(s.Versions), err), fmt.Sprintf("[1 2] [%s] [4] 3 <nil>", guid); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -44,7 +44,7 @@ func TestRestoreOfAnEarlierReleasesBackupWarnsOnlyIfRecordsNameSchemas(t *testin
 		r := &restoring{}
 		r.backup, r.Dir = backupOf(t, record.Record{Value: []byte(value)})
 		r.Says = &said
-		s, err := r.backup.findSchemas(r.Dir, catalog.New(), &said)
+		s, err := r.backup.findSchemas(r.Dir, catalog.New())
 		err = errors.Join(err, r.checkMissingSchemas(catalog.New(), s.Missing))
 		if err != nil || strings.Contains(said.String(), "warning") != want {
 			t.Errorf("%q: got %q, %v, want a warning: %t", value, &said, err, want)
