@@ -45,7 +45,7 @@ func (s shell) topicRestore() *cobra.Command {
 		Short: "Create a topic from a backup",
 		Long: "The topic gets the records, offsets, timestamps and configs of the backup, which `troupe topic backup` made, in this or\n" +
 			"another cluster. It appears when everything is restored. Corrupt and incomplete backups are rejected before anything is\n" +
-			"changed. If retention would delete restored records at once, it is lifted, unless --set names a retention.",
+			"changed. If retention would soon delete restored records, it is lifted, unless --set names a retention.",
 		Example: "  troupe topic restore /backup/orders\n  troupe topic restore /backup/orders --as orders-yesterday",
 		Args:    arguments(cobra.ExactArgs(1)),
 	}
@@ -87,6 +87,7 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 	r.warnOfGaps()
 	if r.dryRun {
 		err = r.backup.PreviewConfigs(ctx, r.says, r.dir, r.configs)
+		fmt.Fprintln(r.says, "the cluster was not checked: its bounds, topics, schemas or ACLs may still reject the restore")
 	} else {
 		ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
@@ -103,7 +104,7 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 	}
 	done := "restored"
 	if r.dryRun {
-		done = "the backup is intact and can be restored as"
+		done = "the backup is intact, and has the records for"
 	}
 	_, err = fmt.Fprintf(out, "%s %s: %s, %d bytes\n", done, r.name, counted(int64(len(r.backup.Partitions)), "partition"),
 		r.backup.Bytes())
