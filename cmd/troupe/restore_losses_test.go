@@ -77,6 +77,40 @@ func TestRestoresLiftARetentionThatWouldDeleteTheirRecords(t *testing.T) {
 	c.expectConfigs("unchanged", nil)
 }
 
+func TestRestoresLiftARetentionOnlyWithinItsMargin(t *testing.T) {
+	t.Parallel()
+	c := startedWith(t, nil)
+	topics := map[string]struct {
+		retention, age time.Duration
+		want           string
+	}{"long-due": {240 * time.Hour, 217 * time.Hour, "-1"}, "long-kept": {240 * time.Hour, 215 * time.Hour, "864000000"},
+		"short-due": {time.Hour, 40 * time.Minute, "-1"}, "short-kept": {time.Hour, 10 * time.Minute, "3600000"}}
+	for name, topic := range topics {
+		c.expect(fmt.Sprintf("topic create %s -p 1 --set retention.ms=%d", name, topic.retention.Milliseconds()))
+		c.must(c.connect().ProduceSync(t.Context(), &kgo.Record{Topic: name, Timestamp: time.Now().Add(-topic.age)}).FirstErr())
+	}
+	c.expect("cluster backup")
+	for name, topic := range topics {
+		for prefix, restore := range map[string]string{"a-": "topic restore " + c.backUpTopic(name), "b-": "storage restore " + name} {
+			c.expect(restore + " --as " + prefix + name)
+			c.expectConfigs(prefix+name, map[string]string{"retention.ms": topic.want})
+		}
+	}
+}
+
+func TestRetentionIsLiftedIfTheOriginalMayHaveBeenCompacted(t *testing.T) {
+	t.Parallel()
+	c := startedWith(t, map[string]string{"log.cleanup.policy": "compact"})
+	c.expect("topic create table -p 1 --set retention.ms=1d --set retention.bytes=1000000")
+	c.expect("produce table --key k < v")
+	dir := c.backUpTopic("table")
+	c.forget(dir, "inherited_configs")
+	c.expect("topic restore "+dir+" --as unknown", "gets cleanup.policy=delete", "gets retention.ms=-1", "value of 86400000")
+	c.expectConfigs("unknown", map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"})
+	c.expect("topic restore " + dir + " --as chosen --set cleanup.policy=delete")
+	c.expectConfigs("chosen", map[string]string{"cleanup.policy": "delete", "retention.ms": "86400000", "retention.bytes": "1000000"})
+}
+
 func TestRestoredTopicKeepsTheDefaultsOfItsOriginal(t *testing.T) {
 	t.Parallel()
 	original := startedWith(t, map[string]string{"log.cleanup.policy": "compact", "message.max.bytes": "5000000", "log.roll.ms": "60000"})
@@ -96,9 +130,12 @@ func TestRestoredTopicKeepsTheDefaultsOfItsOriginal(t *testing.T) {
 	original.expectConfigs("unknown", map[string]string{"cleanup.policy": "delete", "retention.ms": "-1"})
 
 	original.expect("cluster backup")
-	original.expect("cluster config --set log.cleanup.policy=delete")
-	original.expect("storage restore table --as before")
-	original.expectConfigs("before", map[string]string{"cleanup.policy": "compact"})
+	original.expect("cluster config --set log.cleanup.policy=delete --set log.retention.ms=3600000 --set message.max.bytes=2000000 " +
+		"--set log.roll.ms=7200000")
+	original.expect("bounds set before segment.ms=1h..")
+	original.expect("storage restore table --as before", `without segment.ms="60000"`)
+	original.expectConfigs("before", map[string]string{"cleanup.policy": "compact", "retention.ms": "604800000",
+		"max.message.bytes": "5000000"})
 }
 
 func TestForkOfARestoredTopicsPastNeedsAConfirmation(t *testing.T) {
@@ -150,6 +187,24 @@ func TestRestoreNeverLetsRecordsDecodeWithOtherSchemasUnconfirmed(t *testing.T) 
 	shop.await("consume orders --decode --until-end", `"price"`)
 	deleteRegistry()
 	shop.expect("topic restore "+foreign+" --accept-loss", "restored _schemas")
+}
+
+func TestBackupOfATopicWithSchemasInAContextNeverDecodesWronglyUnconfirmed(t *testing.T) {
+	t.Parallel()
+	shop, hr, empty := startedWith(t, nil), startedWith(t, nil), startedWith(t, nil)
+	shop.expect(registerCommand(t, "orders", "price"), "with id 1\n")
+	shop.expect(`produce orders --schema latest < {"price":7}`)
+	hr.expect(registerCommand(t, "people", "age"), "with id 1\n")
+	hr.expect("topic restore " + shop.backUpTopic("orders") + " --schema-context old")
+	orders := hr.backUpTopic("orders")
+	hr.expect("topic restore "+orders+" --as renamed", "/contexts/.old", "restored renamed")
+
+	renamed := hr.backUpTopic("renamed")
+	hr.expect("topic restore "+renamed+" --as same", "restored same")
+	empty.expect("topic restore "+renamed, "may have the wrong ones", "--accept-loss", "--skip-schemas", "exit 1")
+	empty.expect("topic restore "+renamed+" --accept-loss --skip-schemas", "restored renamed")
+	empty.expect("topic restore "+orders, "restored orders")
+	empty.await("consume orders --decode --until-end", `"price"`)
 }
 
 func TestRestoreWithoutPermissionsOnTheRegistryNeedsAConfirmation(t *testing.T) {

@@ -109,7 +109,8 @@ func TestAdoptNamesTheTopicsThatRetentionWillShorten(t *testing.T) {
 	c := newPointCluster(t, scratch.Dir(t))
 	c.options.Static["log.retention.check.interval.ms"] = "3600000"
 	c.must(c.start())
-	for name, config := range map[string]string{"old": "retention.ms=1d", "kept": "retention.ms=30d", "large": "retention.ms=-1"} {
+	for name, config := range map[string]string{"old": "retention.ms=1d", "kept": "retention.ms=12d", "large": "retention.ms=-1",
+		"soon": "retention.ms=250h"} {
 		c.expect("topic create " + name + " -p 1 --set " + config)
 		for range 3 {
 			old := &kgo.Record{Topic: name, Value: []byte("old"), Timestamp: time.Now().AddDate(0, 0, -10)}
@@ -121,9 +122,9 @@ func TestAdoptNamesTheTopicsThatRetentionWillShorten(t *testing.T) {
 	c.expect("cluster backup")
 	restored := restoredFrom(t, c.store)
 	restored.must(restored.start())
-	restored.await("storage adopt < no", "will shorten these topics: large, old.\n! To keep")
+	restored.await("storage adopt < no", "will shorten these topics: large, old, soon.\n! To keep")
 	restored.expect("topic alter old --set retention.ms=-1")
-	restored.expect("storage adopt --yes", "deletion resumes", "will shorten these topics: large.\n")
+	restored.expect("storage adopt --yes", "deletion resumes", "will shorten these topics: large, soon.\n")
 	restored.expect("consume old --until-end", "^old\nold\nold\n$")
 }
 
@@ -169,6 +170,6 @@ func TestRestoresDoNotLetRetentionDeleteRecordsUnnoticed(t *testing.T) {
 	c.expect("topic restore "+dir+" --as wide.b", "gets retention.ms=2592000000", "restored wide.b")
 	c.expect("topic restore "+dir+" --as tight.b", "--set retention.ms=86400000", "exit 1")
 	c.expect("topic restore " + dir + " --as tight.b --set retention.ms=86400000")
-	c.expect("topic restore "+dir+" --dry-run", "^the backup is intact")
+	c.expect("topic restore "+dir+" --dry-run --as tight.c", "^the backup is intact", "the cluster was not checked")
 	c.expect("topic restore "+dir+" --dry-run --set retention.ms=1000", "--set retention.ms=-1")
 }

@@ -3,17 +3,24 @@ package restore
 import (
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/mirror/backup"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
-// inheritPolicy keeps the cleanup.policy that the topic had as a default, if the cluster has another default by now.
-func (t *topicRestore) inheritPolicy() {
-	const key = "cleanup.policy"
-	then := configs.Resolve(msg.TopicResource, key, t.point.original().Topic(t.point.image, t.source.Name))
-	now := configs.Resolve(msg.TopicResource, key, t.o.Admin.Configs.Topic(t.o.Admin.Image(), ""))
-	if *then.Value != *now.Value {
-		t.configs[key] = *then.Value
+// defaults returns those of topics at the point, and now.
+func (t *topicRestore) defaults() backup.Defaults {
+	return backup.Defaults{Original: topicDefaults(t.point.original().Topic(t.point.image, "")),
+		Here: topicDefaults(t.o.Admin.Configs.Topic(t.o.Admin.Image(), ""))}
+}
+
+func topicDefaults(layers configs.Layers) map[string]string {
+	values := map[string]string{}
+	for _, k := range configs.Keys(msg.TopicResource) {
+		if v := configs.Resolve(msg.TopicResource, k.Name, layers); v.Value != nil && kinds.OfConfig(k.Name) == kinds.TopicConfigs {
+			values[k.Name] = *v.Value
+		}
 	}
+	return values
 }
 
 // noteHistoryStarts guards the topic against forks of a past that it lacks. A point does not say how far its topics were compacted.

@@ -192,7 +192,7 @@ func (t *topicRestore) findSource(ctx context.Context, q *adminapi.Restore) erro
 			t.point.ID)
 	}
 	t.configs = t.point.configsOf(t.source, kinds.Backup)
-	t.inheritPolicy()
+	t.defaults().InheritCleanup(t.configs)
 	t.noteHistoryStarts()
 	maps.Copy(t.configs, q.Configs)
 	return nil
@@ -204,9 +204,18 @@ func (t *topicRestore) review(ctx context.Context, q *adminapi.Restore, readAll 
 	if err != nil {
 		return nil, err
 	}
-	if _, err := t.request(ctx, nil); err != nil {
+	check := func() error {
+		_, err := t.request(ctx, nil)
+		return err
+	}
+	if err := check(); err != nil {
 		return nil, err
 	}
+	rejected, err := t.defaults().InheritOthers(t.configs, check)
+	if err != nil {
+		return nil, err
+	}
+	warnings = append(warnings, slices.Sorted(maps.Values(rejected))...)
 	losses, err := t.reviewLosses(ctx, q.AcceptLoss, readAll)
 	if err != nil {
 		return nil, err

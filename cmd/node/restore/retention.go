@@ -6,9 +6,10 @@ import (
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/backup"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
-// adjustRetention gives the topic the longest retention that its bounds allow, if its own exceeds that or would delete records at once.
+// adjustRetention gives the topic the longest retention that its bounds allow, if its own exceeds that or would soon delete records.
 // It changes nothing that the operator has chosen.
 func (t *topicRestore) adjustRetention(chosen map[string]string) (warnings []string, _ error) {
 	for _, l := range t.limits() {
@@ -37,7 +38,8 @@ func (t *topicRestore) limits() []backup.Limit {
 	}
 	for _, p := range t.point.partitions[t.source.ID] {
 		if config.Delete && hasRecords(&p) {
-			age.Needed, size.Needed = max(age.Needed, now-p.Remote.OldestTime), max(size.Needed, p.Remote.Bytes)
+			age.Needed = max(age.Needed, kinds.RetentionFor(now-p.Remote.OldestTime))
+			size.Needed = max(size.Needed, p.Remote.Bytes)
 		}
 	}
 	return []backup.Limit{age, size}

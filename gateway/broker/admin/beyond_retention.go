@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
 const (
@@ -16,8 +17,8 @@ const (
 	limitsPerRequest = 100 * limitsPerPartition
 )
 
-// TopicsBeyondRetention returns the topics that have records which their retention does not cover, and those of which a leader has not
-// told. Both are sorted.
+// TopicsBeyondRetention returns the topics that have records which their retention does not cover with the margin of
+// kinds.AgeKeptBy, and those of which a leader has not told. Both are sorted.
 func (c *Client) TopicsBeyondRetention() (beyond, unknown []string) {
 	image := c.Image()
 	var mu sync.Mutex
@@ -77,7 +78,7 @@ func (c *Client) retentionLimits() map[msg.NodeID][]msg.LogLimits {
 		}
 		retained, all := msg.LogLimits{Time: -1, Bytes: config.RetentionBytes}, msg.LogLimits{Time: -1, Bytes: math.MaxInt64}
 		if config.RetentionTime >= 0 {
-			retained.Time, all.Time = max(now.Add(-config.RetentionTime).UnixMilli(), 0), 0
+			retained.Time, all.Time = max(now.UnixMilli()-kinds.AgeKeptBy(config.RetentionTime.Milliseconds()), 0), 0
 		}
 		for p := range t.Partitions {
 			id := msg.TopicPartition{Topic: t.ID, Partition: int32(p)}

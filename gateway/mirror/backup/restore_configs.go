@@ -2,28 +2,17 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
-)
-
-const cleanupPolicy = "cleanup.policy"
-
-var (
-	// cleanupConfigs decide which records a topic keeps, so a restore never leaves them to defaults that it can't see.
-	cleanupConfigs = []string{cleanupPolicy, RetentionTime, RetentionBytes, "delete.retention.ms", "min.compaction.lag.ms"}
-	// durabilityConfigs depend on a cluster's nodes and disks, so another cluster's defaults for them don't apply.
-	durabilityConfigs = []string{"min.insync.replicas", "write.caching", "unclean.leader.election.enable"}
 )
 
 // configPlan chooses the configs of a restored topic.
@@ -37,6 +26,8 @@ type configPlan struct {
 
 	// configs are set for the topic, and defaults are the cluster's, as far as they are known.
 	configs, defaults map[string]string
+	// policyUnknown is set if the original may have been compacted, so that its retention may have had no effect.
+	policyUnknown bool
 	// notes say how the topic differs from its original, by config.
 	notes map[string]string
 }
@@ -47,16 +38,12 @@ func (b *Backup) newConfigPlan(dir string, chosen map[string]string) *configPlan
 		if kind := kinds.OfConfig(key); kind.CarriedBy(kinds.Backup) {
 			p.configs[key] = value
 		} else if _, replaced := chosen[key]; !replaced {
-			p.leaveOut(key, value, kind.In(kinds.Backup).Note)
+			p.notes[key] = describeLeftOut(key, value, kind.In(kinds.Backup).Note)
 		}
 	}
 	maps.Copy(p.configs, chosen)
 	p.inheritCleanup()
 	return p
-}
-
-func (p *configPlan) leaveOut(key, value, reason string) {
-	p.notes[key] = fmt.Sprintf("the topic is restored without %s=%q: %s", key, value, reason)
 }
 
 func (p *configPlan) say(to io.Writer) {
@@ -109,17 +96,15 @@ func effectiveConfigs(created kadm.CreateTopicResponse) map[string]string {
 // inheritCleanup sets the cleanupConfigs that the original had as defaults. If the policy is unknown, only the one that keeps every record
 // is safe.
 func (p *configPlan) inheritCleanup() {
-	for _, key := range cleanupConfigs {
-		if value, known := p.backup.Inherited[key]; known && !p.sets(key) {
-			p.configs[key] = value
-		}
-	}
+	Defaults{Original: p.backup.Inherited}.InheritCleanup(p.configs)
 	switch {
 	case p.sets(cleanupPolicy):
 	case p.backup.Topic == msg.SchemasTopic:
 		p.configs[cleanupPolicy] = "compact"
 	default:
-		p.configs[cleanupPolicy] = "delete"
+		p.configs[cleanupPolicy], p.policyUnknown = "delete", true
+		p.notes[cleanupPolicy] = "the topic gets cleanup.policy=delete, since the backup names none: if the original was compacted, " +
+			"set that with `troupe topic alter`"
 	}
 }
 
@@ -144,38 +129,18 @@ func (p *configPlan) followDefaults() {
 	}
 }
 
-// inheritOthers sets the other configs that the original had as defaults, if they differ here.
 func (p *configPlan) inheritOthers(ctx context.Context) error {
-	for _, key := range slices.Sorted(maps.Keys(p.backup.Inherited)) {
-		value := p.backup.Inherited[key]
-		known, exists := configs.Lookup(msg.TopicResource, key)
-		if !exists || p.sets(key) || slices.Contains(cleanupConfigs, key) || slices.Contains(durabilityConfigs, key) {
-			continue
-		}
-		here, described := p.defaults[key]
-		if !described && known.Default != nil {
-			here = *known.Default
-		}
-		if here == value {
-			continue
-		}
-		if rejection, err := p.setIfAccepted(ctx, key, value); err != nil {
-			return err
-		} else if rejection != "" {
-			p.leaveOut(key, value, rejection)
-		}
-	}
-	return nil
+	notes, err := Defaults{Original: p.backup.Inherited, Here: p.defaults}.InheritOthers(p.configs, p.checker(ctx))
+	maps.Copy(p.notes, notes)
+	return err
 }
 
-func (p *configPlan) setIfAccepted(ctx context.Context, key, value string) (rejection string, _ error) {
-	p.configs[key] = value
-	_, err := p.validate(ctx, p.configs)
-	if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.UnsupportedVersion) {
-		delete(p.configs, key)
-		return err.Error(), nil
+// checker returns a function that fails if the cluster rejects the current configs.
+func (p *configPlan) checker(ctx context.Context) func() error {
+	return func() error {
+		_, err := p.validate(ctx, p.configs)
+		return err
 	}
-	return "", err
 }
 
 // noteHistoryStarts guards the topic against forks of its past (kinds.HistoryStarts). Transactions and compaction leave unused offsets, so
@@ -192,7 +157,7 @@ func (p *configPlan) noteHistoryStarts(ctx context.Context) error {
 	if whole { // a compacted topic without the config is taken for a copy up to its beginning
 		ends = []int64{0}
 	}
-	rejection, err := p.setIfAccepted(ctx, msg.ImportEndsConfig, configs.FormatImportEnds(ends))
+	rejection, err := setIfAccepted(p.configs, msg.ImportEndsConfig, configs.FormatImportEnds(ends), p.checker(ctx))
 	if rejection != "" && !whole {
 		p.notes[msg.ImportEndsConfig] = "warning: not all nodes are upgraded, so nothing will prevent a fork at an earlier offset, " +
 			"which can split a transaction or lack keys"

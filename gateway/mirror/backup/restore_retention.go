@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -36,12 +37,19 @@ func (p *configPlan) keepRecords(ctx context.Context) error {
 // limits returns the topic's retention by time and by size, with what the records need.
 func (p *configPlan) limits() ([]*Limit, error) {
 	age, size := &Limit{Config: RetentionTime, Allowed: math.MaxInt64}, &Limit{Config: RetentionBytes, Allowed: math.MaxInt64}
+	deletes := p.config().Delete
 	for _, l := range []*Limit{age, size} {
 		value, err := strconv.ParseInt(p.value(l.Config), 10, 64)
-		l.Value, l.Unknown = value, err != nil || !p.isOwn(l.Config) && p.backup.Inherited[l.Config] == ""
+		l.Value = value
+		switch {
+		case !deletes:
+		case err != nil || !p.isOwn(l.Config) && p.backup.Inherited[l.Config] == "":
+			l.Doubt = "the backup names none"
+		case p.policyUnknown:
+			l.Doubt = fmt.Sprintf("the original's value of %s had no effect if it was compacted", p.backup.Configs[l.Config])
+		}
 	}
-	if !p.config().Delete {
-		age.Unknown, size.Unknown = false, false
+	if !deletes {
 		return []*Limit{age, size}, nil
 	}
 	now := clock.System().Now().UnixMilli()
@@ -51,7 +59,7 @@ func (p *configPlan) limits() ([]*Limit, error) {
 			return nil, err
 		}
 		if first >= 0 {
-			age.Needed = max(age.Needed, now-first)
+			age.Needed = max(age.Needed, kinds.RetentionFor(now-first))
 		}
 		size.Needed = max(size.Needed, part.bytes())
 	}
@@ -62,7 +70,7 @@ func (p *configPlan) limits() ([]*Limit, error) {
 func (p *configPlan) adjust(l *Limit) error {
 	if _, chosen := p.chosen[l.Config]; chosen {
 		if l.Value >= 0 && l.Needed > l.Value {
-			p.notes[l.Config] = fmt.Sprintf("warning: the backup has records beyond %s=%d, which may be deleted right after the restore: "+
+			p.notes[l.Config] = fmt.Sprintf("warning: %s=%d will soon delete restored records: "+
 				"to keep them, restore with --set %[1]s=-1", l.Config, l.Value)
 		}
 		return nil
@@ -70,7 +78,8 @@ func (p *configPlan) adjust(l *Limit) error {
 	value, note, err := l.Adjust()
 	if value != "" && value != p.value(l.Config) {
 		p.configs[l.Config] = value
-		if !l.Unknown || l.Config == RetentionTime || len(p.defaults) > 0 { // otherwise the size is probably unlimited anyway
+		// A size that neither the backup nor the cluster names is probably unlimited anyway.
+		if l.Doubt == "" || l.Config == RetentionTime || p.isOwn(l.Config) || len(p.defaults) > 0 {
 			p.notes[l.Config] = note
 		}
 	}
