@@ -54,6 +54,11 @@ func (n *Node) awaitRestore(ctx context.Context) error {
 			"directories, or to none", id)
 	}
 	state := image.Collector()
+	if state.RestoredFrom == "" && n.o.RestoreReadOnly {
+		return errors.New("--restore-read-only is for a restore, but the node belongs to a cluster that uses the object store as its " +
+			"own: to rehearse a restore, start with empty data directories and seeds of their own; to run this cluster, which then " +
+			"changes the store, remove the flag")
+	}
 	if state.RestoredFrom == "" {
 		return nil
 	}

@@ -79,11 +79,7 @@ func TestPartitionsWithoutManifestsAreRestoredEmptyOnRequest(t *testing.T) {
 
 func TestReadOnlyRestoreChangesNothingInTheStoreUntilItIsStartedWithoutTheFlag(t *testing.T) {
 	c := fromStoredPoint(t)
-	listed := func() (all []objects.Info) {
-		c.must(c.options.ObjectStore.List(t.Context(), "", func(o objects.Info) error { all = append(all, o); return nil }))
-		return all
-	}
-	before := listed()
+	before := c.listObjects()
 	c.options.RestoreReadOnly = true
 	c.must(c.start())
 	c.expectRestored("orders")
@@ -92,16 +88,46 @@ func TestReadOnlyRestoreChangesNothingInTheStoreUntilItIsStartedWithoutTheFlag(t
 	c.await("cluster status", "can't use the object store")
 	c.expect("storage adopt --yes", "restart all nodes without that flag", "exit 1")
 	c.node.Stop(t.Context())
-	if after := listed(); !slices.Equal(after, before) {
+	if after := c.listObjects(); !slices.Equal(after, before) {
 		t.Errorf("got the objects %v, want %v", after, before)
 	}
 	c.options.RestoreReadOnly = false
 	c.must(c.start())
 	c.expect("storage adopt --yes", "deletion resumes")
 	c.node.Stop(t.Context())
-	c.options.RestoreReadOnly = true // it has no effect after the adoption
+	c.options.RestoreReadOnly = true
+	if err := c.start(); err == nil || !strings.Contains(err.Error(), "remove the flag") {
+		t.Fatalf("with the flag after the adoption: got %v, want a failed start with the remedy", err)
+	}
+	c.options.RestoreReadOnly = false
 	c.must(c.start())
 	c.expect("cluster backup")
+}
+
+func TestReadOnlyRestoreRejectsTheDirectoryOfTheOriginal(t *testing.T) {
+	t.Parallel()
+	c := newPointCluster(t, scratch.Dir(t))
+	c.must(c.start())
+	c.expect("topic create orders -p 1")
+	c.expect("cluster backup")
+	c.node.Stop(t.Context())
+	before := c.listObjects()
+	c.options.RestoreFrom.Storage, c.options.RestoreReadOnly = c.node.Image().StorageID(), true
+	if err := c.start(); err == nil || !strings.Contains(err.Error(), "start with empty data directories") {
+		t.Fatalf("got %v, want a failed start with the remedy", err)
+	}
+	c.options.Dir = scratch.Dir(t)
+	c.must(c.start())
+	c.expect("topic describe orders")
+	c.node.Stop(t.Context())
+	if after := c.listObjects(); !slices.Equal(after, before) {
+		t.Errorf("got the objects %v, want %v", after, before)
+	}
+}
+
+func (c *pointCluster) listObjects() (all []objects.Info) {
+	c.must(c.options.ObjectStore.List(c.Context(), "", func(o objects.Info) error { all = append(all, o); return nil }))
+	return all
 }
 
 func TestAdoptNamesTheTopicsThatRetentionWillShorten(t *testing.T) {

@@ -38,7 +38,7 @@ const (
 type Options struct {
 	// Store is nil if the node has none.
 	Store objects.Store
-	// RestoreReadOnly keeps a restored cluster from changing the store.
+	// RestoreReadOnly keeps the node from changing the store.
 	RestoreReadOnly bool
 	Configs         configs.Node
 	Image           func() *metadata.Image
@@ -75,7 +75,7 @@ type Access struct {
 func New(o Options) *Access {
 	store := o.Store
 	if o.RestoreReadOnly {
-		store = guardedStore{store, o.isReadOnly}
+		store = readOnlyStore{store}
 	}
 	return &Access{o: o, Bound: objects.Bind(store)}
 }
