@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/http"
@@ -65,6 +66,31 @@ func TestEmptiedFirstNodeStopsServingUntilItIsStartedWithSeeds(t *testing.T) {
 	o.Dir, o.Seeds = scratch.Dir(t), []string{seed}
 	if got, want := start(t, o).ClusterID(), nodes[1].ClusterID(); got != want {
 		t.Errorf("after the remedy: got the cluster %s, want %s", got, want)
+	}
+}
+
+func TestEmptiedOnlyVoterJoinsOnceTheMetadataIsRecovered(t *testing.T) {
+	t.Parallel()
+	nodes := growFromOne(t, 2)
+	stop(t, nodes[0])
+	o := withPeers(options(t, scratch.Dir(t)), nodes[1].PeerAddr())
+	o.Peer = nodes[0].o.Peer
+	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
+	defer cancel()
+	var emptied *Node
+	started := make(chan error, 1)
+	go func() {
+		var err error
+		emptied, err = Start(ctx, o)
+		started <- err
+	}()
+	poll.NoError(t, func() error { return nodes[1].RecoverMetadata(ctx) })
+	if err := <-started; err != nil {
+		t.Fatalf("after the recovery: got %v, want the node to start", err)
+	}
+	defer stop(t, emptied)
+	if got, want := emptied.ClusterID(), nodes[1].ClusterID(); got != want {
+		t.Errorf("got the cluster %s, want %s", got, want)
 	}
 }
 
