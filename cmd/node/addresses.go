@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/actors/network/endpoint"
 )
 
 // KafkaAddr returns the bound address of the first listener for Kafka clients.
@@ -30,22 +29,6 @@ func (n *Node) PeerAddr() string {
 
 // peerAddress returns the advertised address of the listener for other nodes.
 func (n *Node) peerAddress() msg.Endpoint { return n.listeners.advertisedPeer }
-
-// presentAddresses implements controller.Options.Addresses.
-func (n *Node) presentAddresses() (all []msg.Endpoint) {
-	for _, l := range n.listeners.kafka {
-		all = append(all, l.chosen)
-	}
-	if n.listeners.peer != nil {
-		all = append(all, endpoint.Chosen(n.peerAddress(), n.o.PeerAdvertise, n.o.Peer))
-	}
-	for _, at := range n.network.linkedAt.Range {
-		if at := at.(msg.Endpoint); at.Port != 0 {
-			all = append(all, at)
-		}
-	}
-	return all
-}
 
 // HTTPAddr returns the bound address of the HTTP listener for operators, "" if it is closed.
 func (n *Node) HTTPAddr() string {

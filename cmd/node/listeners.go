@@ -23,6 +23,8 @@ type listeners struct {
 	peer           net.Listener
 	advertisedPeer msg.Endpoint
 	http           net.Listener // for operators, nil if it is closed
+	// former is what was chosen at the last start, nil if that is unknown.
+	former *addressChoices
 }
 
 // kafkaListener is a bound listener for Kafka clients and its advertised address.

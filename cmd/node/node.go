@@ -117,8 +117,9 @@ func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.guardReloads,
 		n.bindListeners, n.serveHTTP, n.watchProviders,
-		n.openDirectory, n.watchTLSHosts, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies, n.startActors,
-		n.enableLinks, n.awaitImage, n.checkMode, n.awaitClock, n.startRestorer, n.awaitRestore, n.objects.Await, n.addFirstUsers,
+		n.openDirectory, n.readAddressChoices, n.watchTLSHosts, n.readUsers, n.openLinks, n.joinCluster, n.openBus, n.setDependencies,
+		n.startActors, n.enableLinks, n.awaitImage, n.saveAddressChoices, n.checkMode, n.awaitClock,
+		n.startRestorer, n.awaitRestore, n.objects.Await, n.addFirstUsers,
 		n.applyDeclaredUsers, n.serveKafka, n.startClusterLinks, n.awaitRoutes, n.servePublishers, n.serveConsumers, n.serveLogins,
 		n.announceListeners, n.startDiskBalancer, n.watchSeeds, n.awaitLeaders, n.watchForeignCalls,
 	} {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -74,6 +75,59 @@ func TestNodeAtNewAddressesKeepsItsObjectsUntilItIsAdopted(t *testing.T) {
 	expectSuspension(t, n, "after the adoption", "")
 }
 
+func TestPeerAddressOnLoopbackExcusesOnlyOneMovedListener(t *testing.T) {
+	t.Parallel()
+	o, free := options(t, scratch.Dir(t)), ports.Free(t, 6)
+	o.ObjectStore, o.Peer, o.HTTP = objects.Directory(scratch.Dir(t)), free[0], free[1]
+	restartAt := func(n *Node, kafka, http string) *Node {
+		stop(t, n)
+		o.Kafka, o.HTTP = []Listener{{Name: "PLAINTEXT", Bind: kafka}}, http
+		return start(t, o)
+	}
+	n := start(t, o)
+	createTiered(t, n)
+	n = restartAt(n, free[2], free[1])
+	expectSuspension(t, n, "with another Kafka address", "")
+	n = restartAt(n, free[2], free[3])
+	expectSuspension(t, n, "with another HTTP address", "")
+	n = restartAt(n, free[4], free[5])
+	expectSuspension(t, n, "with only the peer address left", "new addresses")
+}
+
+func TestDefaultedHostDoesNotStandInForAChosenOne(t *testing.T) {
+	t.Parallel()
+	o, free := options(t, scratch.Dir(t)), ports.Free(t, 2)
+	o.ObjectStore, o.Kafka[0].Bind, o.Peer = objects.Directory(scratch.Dir(t)), free[0], free[1]
+	o.Listen = func(network, address string) (net.Listener, error) {
+		return net.Listen(network, withHost("127.0.0.1", address))
+	}
+	n := start(t, o)
+	createTiered(t, n)
+	o.Peer = withHost("0.0.0.0", o.Peer)
+	for _, step := range []struct{ when, advertise, want string }{
+		{"with defaulted hosts", "", ""},
+		{"with a chosen host", "prod.invalid", "new addresses"},
+		{"after a restart", "prod.invalid", ""},
+		{"with another chosen host", "staging.invalid", "new addresses"},
+		{"without the chosen host", "", "new addresses"},
+		{"with defaulted hosts again", "", ""},
+	} {
+		stop(t, n)
+		o.Kafka = []Listener{{Name: "PLAINTEXT", Bind: withHost("0.0.0.0", free[0])}}
+		if step.advertise != "" {
+			o.Kafka[0].Advertise = withHost(step.advertise, free[0])
+		}
+		n = start(t, o)
+		expectSuspension(t, n, step.when, step.want)
+		adopt(t, n)
+	}
+	for _, at := range n.presentAddresses() {
+		if at.Host != "" {
+			t.Errorf("with defaulted hosts: got the address %v, want one that matches a container's former name", at)
+		}
+	}
+}
+
 func TestClusterIsTakenForACopyOnlyIfAllItsAddressesChangeAtOnce(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
@@ -118,8 +172,12 @@ func TestNodeOnASnapshotKeepsLaterUploadsUntilItIsAdopted(t *testing.T) {
 	}
 	n := start(t, o)
 	createTiered(t, n)
-	upload(n, 1)
 	stored := filepath.Join(store, n.Image().StorageID(), "claims")
+	poll.Until(t, "the first claim", func() bool {
+		found, _ := os.ReadDir(stored)
+		return len(found) > 0
+	})
+	upload(n, 1)
 	check(os.CopyFS(snapshot, os.DirFS(o.Dir)))
 	check(os.CopyFS(claims, os.DirFS(stored)))
 	upload(start(t, o), 2)

@@ -2,6 +2,7 @@
 //
 //	node.json             whose the directory is; coordinator/bootstrap defines its content
 //	node.json.copy        the same, for the operator to restore it from
+//	listeners.json        which addresses were chosen at the last start, in the first directory of a node with an object store
 //	peers.json            the last known addresses of the other nodes, in the first directory only
 //	managed-users.json    the users of a Kafka container's last start (cmd/node/declared), in the first directory only
 //	certified-hosts.json  the hosts that the listeners' certificates have had, in the first directory only
