@@ -42,7 +42,7 @@ var commandLines = map[string]string{
 	"link status": "dr", "link failback": "dr --source-operator localhost:1", "link switchover": "dr --source-operator localhost:1",
 	"topic produce": "orders", "topic consume": "orders", "topic delayed": "orders", "lookup": "orders k",
 	"group alter": "billing --set share.ordering=key", "group configs": "billing", "group delete-offsets": "billing --topic orders",
-	"group redrive": "billing", "storage restore": "orders",
+	"group redrive": "billing", "storage restore": "orders", "streams reset": "earnings --to start",
 	"txn abort": "mover", "txn describe": "mover", "txn why": "mover", "user add": "bob", "user password": "bob", "user remove": "bob",
 	"queue create": "jobs", "queue delete": "jobs", "queue describe": "jobs", "queue purge": "jobs", "queue redrive": "jobs",
 	"bounds set":    "shop. partitions=1",

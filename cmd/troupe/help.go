@@ -16,7 +16,7 @@ const helpWidth = 120
 // commandSections groups the commands of the root's help.
 var commandSections = []struct{ title, names string }{
 	{"Run a broker", "local serve config"},
-	{"Topics and records", "topic produce consume lookup schema group queue txn"},
+	{"Topics and records", "topic produce consume lookup schema group queue streams txn"},
 	{"Operate a cluster", "cluster top partition log storage migrate import link"},
 	{"Security", "user acl token quota bounds cert"},
 	{"Test and measure", "perf sim"},

@@ -44,7 +44,7 @@ func scrapeAllMetrics(t *testing.T) string {
 	var text string
 	poll.NoError(t, func() error {
 		text = scrapeMetrics(t, readyAddress(t, first, "http"), trust)
-		return poll.Want(strings.Contains(text, "troupe_delay_") && strings.Contains(text, "troupe_cluster_link_lag"),
+		return poll.Want(strings.Contains(text, "troupe_delay_") && strings.Contains(text, "troupe_cluster_link_lag_records"),
 			"got %s, want metrics of delays and of a linked topic", text)
 	})
 	return text
