@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -80,7 +83,8 @@ func testFailoverAfterATest(t *testing.T, east, west *site) {
 	const name, own, moved, gone, barrier = "probed", "probed-own", "probed-moved", "probed-gone", "probed-barrier"
 	linkWithGroup(name, east, west, name, moved, gone)
 	migration{t, east, west}.run("move probed --group " + moved)
-	for group, unread := range map[string]int{name: 3, moved: 3, gone: 3, own: 4} {
+	test := west.join(name, name, 3)
+	for group, unread := range map[string]int{moved: 3, gone: 3, own: 4} {
 		west.join(group, name, unread)
 	}
 	east.succeed("group", "delete", gone)
@@ -90,11 +94,70 @@ func testFailoverAfterATest(t *testing.T, east, west *site) {
 	east.commit(barrier, name, 2) // the first copy may be from a list of groups that is older than the deletion
 	poll.NoError(t, func() error { return west.hasCommitted(barrier, name, 2) })
 
-	west.link("failover", name, "--yes")
+	west.link("pause", name)
+	planned := west.link("failover", name, "--dry-run")
+	contains(t, planned, "would set back to the offsets of the source: group probed\n", `group "probed" HAS MEMBERS HERE`, "kgo")
+	check(t, west.hasOffsets(name, "0:2:", "1:2:"))
+	said := west.link("failover", name, "--yes")
 	poll.NoError(t, func() error { return west.hasOffsets(name, "0:0:in the source") })
 	for _, group := range []string{own, moved, gone} {
 		check(t, west.hasOffsets(group, "0:2:", "1:2:"))
 	}
+
+	west.produce(name, "c")
+	check(t, test.CommitRecords(west.ctx(), franz.Poll(t, test, 1).Records()...))
+	test.Close()
+	west.resetAsAdvised(said, "HAS MEMBERS HERE")
+	check(t, west.hasOffsets(name, "0:0:", "1:0:"))
+	west.resetAsAdvised(said, "if it has moved here and is no test")
+	check(t, west.hasOffsets(name, "0:2:", "1:2:"))
+}
+
+// resetAsAdvised runs the `troupe group reset` of the only warning that has some words.
+func (s *site) resetAsAdvised(output, words string) {
+	s.t.Helper()
+	advice := regexp.MustCompile(words+".*`troupe (group reset .*)`:\n((?:\\S+,\\d+,\\d+\n)+)").FindAllStringSubmatch(output, -1)
+	check(s.t, equal("the number of such warnings in "+output, len(advice), 1))
+	file := filepath.Join(s.t.TempDir(), "offsets.csv")
+	check(s.t, os.WriteFile(file, []byte(advice[0][2]), 0o600))
+	s.succeed(strings.Fields(strings.Replace(advice[0][1], "FILE", file, 1))...)
+}
+
+// The groups have read only one topic in the source. The others fail over before it and after it.
+func testFailoverOfTopicsThatOnlyATestHasRead(t *testing.T, east, west *site) {
+	const name, early, late, queue, own = "peeked", "peeked-early", "peeked-late", "peeked-queue", "peeked-own"
+	topics := []string{early, name, late}
+	for _, topic := range topics {
+		east.create(topic, 1)
+		east.produce(topic, "a", "b")
+	}
+	east.commit(name, name, 1)
+	poll.NoError(t, func() error { return overview.SetShareStarts(east.ctx(), east.admin, queue, offsetIn(name, 1, "")) })
+	west.link("create", name, "--from", east.kafka, "--topic", name+"*")
+	hasStarts := func(want ...string) error {
+		states := kafkaclient.ReadShareStates(west.ctx(), west.client, []string{queue})[queue]
+		var got []string
+		for _, o := range states.Starts.Sorted() {
+			got = append(got, fmt.Sprint(o.Topic, ":", o.At))
+		}
+		return errors.Join(states.Err, equal("the start offsets", got, want))
+	}
+	poll.NoError(t, func() error { return errors.Join(west.hasCommitted(name, name, 1), hasStarts(name+":1")) })
+	for _, topic := range []string{early, late} {
+		west.awaitValues(topic, "a", "b")
+		west.commit(name, topic, 2)
+		west.commit(own, topic, 2)
+		check(t, overview.SetShareStarts(west.ctx(), west.admin, queue, offsetIn(topic, 2, "")))
+	}
+	contains(t, west.link("failover", name, "--topic", early, "--yes"), early+",0,2")
+	poll.NoError(t, func() error {
+		return errors.Join(west.hasOffsets(name, "0:1:", "0:2:"), hasStarts(name+":1", late+":2"))
+	})
+	check(t, overview.SetShareStarts(west.ctx(), west.admin, queue, offsetIn(early, 1, ""))) // the application's own progress
+	west.link("failover", name, "--topic", name, "--yes")
+	west.link("failover", name, "--yes")
+	poll.NoError(t, func() error { return errors.Join(west.hasOffsets(name, "0:1:"), hasStarts(name+":1", early+":1")) })
+	check(t, west.hasOffsets(own, "0:2:", "0:2:"))
 }
 
 func testFailoverBesideTestWorkers(t *testing.T, east, west *site) {

@@ -46,9 +46,9 @@ func (all notes) has(c *Committed) bool {
 	return exists && offset == c.Source
 }
 
-// encode returns "" for a note without offsets, which deletes it.
+// encode returns "" for an empty note, which deletes it.
 func (n *note) encode() string {
-	if n == nil || len(n.Offsets) == 0 {
+	if n == nil || len(n.Offsets)+len(n.Found) == 0 {
 		return ""
 	}
 	value, _ := json.Marshal(n) // numbers and bytes always encode
@@ -130,6 +130,9 @@ func (all notes) dropMissing(found *groupOffsets, surveyed map[string][]*partiti
 				delete(n.Offsets, p)
 				delete(n.Metadata, p)
 			}
+		}
+		if surveyed[of.topic] != nil { // the failover was undone
+			n.Found = nil
 		}
 	}
 }

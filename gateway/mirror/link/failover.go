@@ -45,6 +45,7 @@ func (c *change) failover(ctx context.Context) error {
 	}
 	c.reserveSchemaIDs(ctx, chosen)
 	if c.DryRun {
+		c.setGroupsBack(ctx, topics)
 		return nil
 	}
 	positions, _ := c.m.positions(topics) // of a partition without a leader, no offset is known to be shared
@@ -70,7 +71,7 @@ func (c *change) failover(ctx context.Context) error {
 	if err := c.store(ctx, configs); err != nil {
 		return err
 	}
-	c.setGroupsBack(ctx)
+	c.setGroupsBack(ctx, topics)
 	return nil
 }
 
