@@ -6,6 +6,7 @@ import (
 	"errors"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -52,6 +53,26 @@ func testFalseAlarm(t *testing.T, east, west *site) {
 
 	west.link("failover", name, "--yes")
 	west.awaitTopic(name, name, "has an idle source", func(t linkapi.TopicStatus) bool { return t.Source != nil && !t.Source.Written })
+}
+
+func TestFailbackKnowsOfWritesWithOldTimestampsAfterARestart(t *testing.T) {
+	p := startPair(t, 1)
+	east, west := visit(t, p.East), visit(t, p.West)
+	name := linkTopic("replayed", east, west)
+	west.awaitValues(name, "a")
+	west.link("failover", name, "--yes")
+	west.awaitTopic(name, name, "has a source", func(t linkapi.TopicStatus) bool { return t.Source != nil })
+	p.West.KillAll()
+	old := &kgo.Record{Topic: name, Value: []byte("b"), Timestamp: time.Now().Add(-time.Hour)}
+	check(t, east.client.ProduceSync(east.ctx(), old).FirstErr())
+	p.West.StartAll()
+	contains(t, west.linkFails(reversing("failback", name, east)...), "THE SOURCE IS IN USE", "nothing was changed")
+	west.awaitTopic(name, name, "is written in the source", func(t linkapi.TopicStatus) bool { return t.Source != nil && t.Source.Written })
+
+	west.link("resume", name)
+	west.awaitValues(name, "a", "b")
+	west.link("failover", name, "--yes")
+	west.link(reversing("failback", name, east)...)
 }
 
 func TestResumeKeepsOwnRecordsInAForkEvenIfTopicsCannotBeDeleted(t *testing.T) {

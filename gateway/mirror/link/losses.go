@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -148,30 +147,48 @@ func (c *change) sourceInUse(ctx context.Context) []string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
+	opened := openedByFailover(c.image, &c.link)
+	var first map[string][]int64
+	unread := c.m.withStandby(&c.link, func(s *importer.Standby) (err error) {
+		first, err = s.FirstEnds(ctx, opened)
+		return err
+	})
 	groups := readers{topics: originals}
 	err := groups.connectAndFind(ctx, func() (*kgo.Client, error) { return c.m.connector(&c.link)(ctx) })
-	if err = errors.Join(err, c.addWritten(ctx, written)); err != nil {
+	if err = errors.Join(err, c.addGrown(ctx, first, written), c.addNewer(ctx, opened, written)); err != nil {
 		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf("not all clients of the source may be known: %v", err))
 	}
-	var uses []string
-	if len(written) > 0 {
-		uses = append(uses, someOf(slices.Sorted(maps.Keys(written)))+" has got records since the failover")
+	const remedy = "if the clients are to stay there, as after a drill, run `troupe link resume` instead"
+	members := "group " + someOf(slices.Sorted(maps.Keys(groups.groups))) + " has members"
+	switch {
+	case len(written) > 0:
+		uses := someOf(slices.Sorted(maps.Keys(written))) + " has got records since the failover"
+		if len(groups.groups) > 0 {
+			uses += "; " + members
+		}
+		return []string{fmt.Sprintf("THE SOURCE IS IN USE (%s), and a failback closes it and moves its newer records to forks: %s", uses,
+			remedy)}
+	case unread != nil:
+		return []string{importer.Unchecked(unread)}
+	case len(groups.groups) > 0:
+		return []string{members + " in the source, which a failback closes: if they have crashed, wait for their session timeout, " +
+			"usually 45 s, and try again; if they run, stop them; " + remedy}
 	}
-	if len(groups.groups) > 0 {
-		names := someOf(slices.Sorted(maps.Keys(groups.groups)))
-		uses = append(uses, "group "+names+" reads there, or has members that died within their session timeout")
-	}
-	if uses == nil {
-		return nil
-	}
-	return []string{fmt.Sprintf("THE SOURCE IS IN USE (%s), and a failback closes it and moves its newer records to forks: if the clients "+
-		"are to stay there, as after a drill, run `troupe link resume` instead", strings.Join(uses, "; "))}
+	return nil
 }
 
-// addWritten adds the originals whose last records are newer than the failover. The coordinator sees only the growth since it has first
-// reached the source, and forgets that when it restarts.
-func (c *change) addWritten(ctx context.Context, written map[string]bool) error {
-	opened, shared := openedByFailover(c.image, &c.link), map[string][]int64{}
+// addGrown adds the originals with records beyond their first ends, which a coordinator that has just started does not report yet.
+func (c *change) addGrown(ctx context.Context, first map[string][]int64, written map[string]bool) error {
+	last, err := c.m.lastTimestamps(ctx, &c.link, first)
+	for name := range last {
+		written[name] = true
+	}
+	return err
+}
+
+// addNewer adds the originals whose last records are newer than the failover. These may precede the first ends.
+func (c *change) addNewer(ctx context.Context, opened map[string]msg.LinkTopic, written map[string]bool) error {
+	shared := map[string][]int64{}
 	for name, t := range opened {
 		shared[name] = t.Shared
 	}

@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"maps"
 	"strings"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 )
 
 // returnedTopic is what was last seen of the original of a topic that has failed over.
@@ -23,6 +25,8 @@ type returnedTopic struct {
 	// first are its ends when it was first seen, and grown is set while it is open whether the last growth has brought records.
 	first []int64
 	grown bool
+	// storeAt is when to reconcile first with the ledger. It is zero if that was done.
+	storeAt time.Time
 	// compareAt is when to compare the records next. It is zero if they were compared.
 	compareAt time.Time
 }
@@ -30,7 +34,7 @@ type returnedTopic struct {
 // watchEvery is how often the source is asked for these originals.
 const watchEvery = 2 * time.Second
 
-// compareAgainAfter is the pause after a comparison that has failed.
+// compareAgainAfter is the pause after a comparison, or an access to the ledger, that has failed.
 const compareAgainAfter = 30 * time.Second
 
 // watchSource looks for records that the source has, or gets, in topics that have failed over.
@@ -80,6 +84,7 @@ func (r *runner) noteSource(ctx context.Context, link *msg.ClusterLink, names []
 	for _, name := range names {
 		returned[name] = r.observe(link, name, ends[name], msg.TopicID(topics[name].ID))
 	}
+	r.keepFirstEnds(ctx, link, returned)
 	r.findWritten(ctx, link, returned)
 	for name, t := range returned {
 		if t.reachable && t.shared != nil && !t.compareAt.IsZero() && !t.compareAt.After(r.manager.clock.Now()) {
@@ -103,6 +108,58 @@ func (r *runner) noteSource(ctx context.Context, link *msg.ClusterLink, names []
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.returned = returned
+}
+
+// keepFirstEnds stores the first ends of the originals, or takes those that an earlier coordinator has stored.
+func (r *runner) keepFirstEnds(ctx context.Context, link *msg.ClusterLink, returned map[string]returnedTopic) {
+	m, prefix := r.manager, link.Settings.Prefix
+	due := openedByFailover(m.image(), link)
+	maps.DeleteFunc(due, func(name string, _ msg.LinkTopic) bool {
+		t := returned[strings.TrimPrefix(name, prefix)]
+		return !t.reachable || t.storeAt.IsZero() || t.storeAt.After(m.clock.Now())
+	})
+	if len(due) == 0 {
+		return
+	}
+	request, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var stored map[string][]int64
+	err := m.withStandby(link, func(s *importer.Standby) (err error) {
+		if stored, err = s.FirstEnds(request, due); err != nil {
+			return err
+		}
+		fresh := map[string][]int64{}
+		for name := range due {
+			if t := returned[strings.TrimPrefix(name, prefix)]; stored[name] == nil || sum(stored[name]) > t.end { // it has lost records
+				fresh[name], stored[name] = t.first, t.first
+			}
+		}
+		return s.StoreFirstEnds(request, due, fresh)
+	})
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		r.log.Warn().Err(err).Msg("the ends of a cluster link's source can't be stored yet, so a restart would forget that it takes writes")
+	}
+	for name := range due {
+		original := strings.TrimPrefix(name, prefix)
+		t := returned[original]
+		if err != nil {
+			t.storeAt = m.clock.Now().Add(compareAgainAfter)
+		} else {
+			t.first, t.storeAt = stored[name], time.Time{}
+			t.grown = !t.Written && t.end > sum(t.first)
+		}
+		returned[original] = t
+	}
+}
+
+func sum(offsets []int64) (total int64) {
+	for _, offset := range offsets {
+		total += offset
+	}
+	return total
 }
 
 // findWritten marks the originals that have grown by records. A source that returns also writes the markers of its open transactions.
@@ -160,7 +217,7 @@ func (r *runner) observe(link *msg.ClusterLink, name string, ends map[int32]kadm
 	t.copy, t.reachable, t.end, t.Written = entry.ID, true, end, seen && before.Written
 	t.grown = seen && !t.Written && (before.grown || end > before.end)
 	if !seen || end < before.end {
-		t.first = make([]int64, len(ends))
+		t.first, t.storeAt = make([]int64, len(ends)), r.manager.clock.Now()
 		for p := range t.first {
 			t.first[p] = ends[int32(p)].Offset
 		}
