@@ -86,7 +86,7 @@ func (r *run) awaitLag(ctx context.Context) error {
 // check rejects a switchover that would not get done within its pause.
 func (r *run) check() error {
 	if len(r.here.Topics) == 0 {
-		return fmt.Errorf("link %s has no topics", r.Link)
+		return fmt.Errorf("link %s has no topics: if it is about to copy one, try again when `troupe link status %[1]s` shows that", r.Link)
 	}
 	for _, t := range r.here.Topics {
 		begun := r.there != nil && slices.ContainsFunc(r.there.Topics, func(s linkapi.TopicStatus) bool {
