@@ -47,6 +47,8 @@ func TestLink(t *testing.T) {
 		"sets groups back in topics new to them":     testFailoverOfTopicsThatOnlyATestHasRead,
 		"sets a queue back when its workers stop":    testFailoverBesideTestWorkers,
 		"fails back after the end of a transaction":  testMarkerIsNoUseOfTheSource,
+		"fails back once the members have left":      testFailbackBesideMembers,
+		"fails back unchecked only if confirmed":     testFailbackWithoutTheCheck,
 		"has no lag in records while it is paused":   testLagOfAPausedLink,
 		"lets a stream processor continue":           testStreamsContinue,
 	})

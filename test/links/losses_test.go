@@ -6,6 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -196,6 +199,35 @@ func testMarkerIsNoUseOfTheSource(t *testing.T, east, west *site) {
 	check(t, producer.EndTransaction(east.ctx(), kgo.TryAbort))
 	west.awaitTopic(name, name, "lacks its marker, too", isAhead(2))
 	west.link(reversing("failback", name, east)...)
+}
+
+func testFailbackBesideMembers(t *testing.T, east, west *site) {
+	name := linkTopic("attended", east, west)
+	west.awaitValues(name, "a")
+	member := east.join(name, name, 1)
+	west.link("failover", name, "--yes")
+	contains(t, west.linkFails(reversing("failback", name, east)...), "group attended has members", "wait for their session timeout")
+	member.Close()
+	west.link(reversing("failback", name, east)...)
+}
+
+// The proxy gives the node the API of release 0.9.0, which rejects accept_loss and does not report a check.
+func testFailbackWithoutTheCheck(t *testing.T, east, west *site) {
+	name := linkTopic("unchecked", east, west)
+	west.link("failover", name, "--yes")
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		status, response := west.request(r.Method, r.URL.RequestURI(), strings.ReplaceAll(string(body), `"accept_loss"`, `"unknown"`))
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, strings.ReplaceAll(response, `"checked"`, `"unknown"`))
+	}))
+	defer proxy.Close()
+	earlier := *west
+	earlier.http = proxy.Listener.Addr().String()
+	contains(t, earlier.linkFails(reversing("failback", name, east)...), "has not checked", "upgrade the nodes", "nothing was changed")
+	contains(t, earlier.link(reversing("failback", name, east, "--accept-loss")...), "has not checked")
+	east.rejectsProducers(name)
 }
 
 // awaitUnknownLag waits until the lag in records is unknown, while that in seconds is known, in the commands, the console and the metrics.

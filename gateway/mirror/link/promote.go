@@ -38,6 +38,7 @@ func (c *change) promote(ctx context.Context) (err error) {
 	}
 	points := slices.DeleteFunc(slices.Clone(c.Handover.Topics), c.isOpen)
 	if len(points) == 0 && c.DryRun && !c.Handover.Planned {
+		c.out.Checked = true
 		return c.checkLosses(c.sourceInUse(ctx))
 	}
 	if len(points) == 0 {

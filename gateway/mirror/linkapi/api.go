@@ -123,6 +123,8 @@ type Outcome struct {
 	TopicsAgeSeconds *float64 `json:"topics_age_seconds,omitempty"`
 	// Warnings name the state that is not carried, and what went wrong with the link before a Failover.
 	Warnings []string `json:"warnings,omitempty"`
+	// Checked is set by the dry run of Promote in a failback, once it has looked for clients of the source. Earlier releases don't look.
+	Checked bool `json:"checked,omitempty"`
 	// Points is the result of Demote.
 	Points []Point `json:"points,omitempty"`
 	// Staging is a result of Demote in a switchover: the topics that deliver delayed records.

@@ -33,7 +33,7 @@ func (r *run) checkLosses(ctx context.Context, trial linkapi.Change) error {
 	}
 	changes := r.result.Changes
 	trial.DryRun = true
-	_, inUse := r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{DryRun: true, AcceptLoss: r.AcceptLoss, Handover: trial.Handover})
+	inUse := r.checkUse(ctx, trial.Handover)
 	var rewinds error
 	if !r.AcceptLoss { // otherwise a later step names them
 		warnings := r.result.Warnings
@@ -45,6 +45,23 @@ func (r *run) checkLosses(ctx context.Context, trial linkapi.Change) error {
 		return fmt.Errorf("%w\nnothing was changed", err)
 	}
 	return nil
+}
+
+// checkUse has this cluster look for clients of the source. The first request accepts no loss, since a node that lacks the check would
+// reject that member.
+func (r *run) checkUse(ctx context.Context, h *linkapi.Handover) error {
+	const unchecked = "the node of this cluster runs an earlier release, and has not checked whether the source is in use"
+	outcome, err := r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{DryRun: true, Handover: h})
+	switch {
+	case err != nil && r.AcceptLoss:
+		_, err = r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{DryRun: true, AcceptLoss: true, Handover: h})
+	case err != nil, outcome.Checked:
+	case r.AcceptLoss:
+		r.result.Warnings = append(r.result.Warnings, unchecked)
+	default:
+		err = errors.New(unchecked + ": upgrade the nodes, or use the `troupe` of their release; --accept-loss closes the source anyway")
+	}
+	return err
 }
 
 // hasBegun reports whether the source has closed a topic of a handover.
