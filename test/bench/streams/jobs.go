@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/bench/figures"
@@ -121,7 +122,9 @@ func (c *contender) follow(ctx context.Context, job string) (first, last progres
 		case <-time.After(20 * time.Millisecond):
 		}
 		now, err := c.progressOf(ctx, job)
-		if err != nil {
+		if errors.Is(err, kerr.CoordinatorNotAvailable) { // the first job's request has just created the topic of offsets
+			continue
+		} else if err != nil {
 			return first, last, err
 		}
 		if now.records > last.records {
