@@ -10,7 +10,7 @@ import (
 // A member with the reset latest begins at the ends of its partitions. Unless those are stored, the next session begins at later ends, and
 // skips the records in between. With earliest, nobody would count the records that retention deletes before they are read. So a member
 // that has asked for latest commits its starts as soon as they are known, and any other one from its first commit on. A managed client sees
-// each assignment, and decides the rest by itself.
+// each assignment, and decides all this by itself. It may look for the end later than its session, and would then replace a stored start.
 
 // TopicSize is the id of a topic and its number of partitions. It is zero for an unknown topic.
 type TopicSize struct {
@@ -56,7 +56,7 @@ func (m *Member) isAdded(p *partition) bool {
 
 // noteStart handles the offset at which a partition begins.
 func (m *Member) noteStart(p *partition) {
-	p.done, p.startUnstored = p.position, !m.settings.Managed || m.storesAtOnce()
+	p.done, p.startUnstored = p.position, !m.settings.Managed
 	switch {
 	case slices.ContainsFunc(m.partitions, func(other *partition) bool { return other.start != nil && other.retryAt.IsZero() }):
 		// One commit is enough for all. A partition that has failed before may take long, so it is not awaited.
