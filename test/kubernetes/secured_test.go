@@ -126,7 +126,7 @@ func TestAlertsAndDashboardUseMetricsThatNodesHave(t *testing.T) {
 	p := startSecured(t)
 	linkFromAnotherCluster(t, p)
 	var all string
-	const lag = "\ntroupe_cluster_link_lag_seconds{" // a node has it once it leads a copy
+	const lag = "\ntroupe_cluster_link_lag_records{" // a node has it once it leads a copy, and has heard the source
 	poll.Until(t, "the metric of a link's lag", func() bool { all = scrape(t, p); return strings.Contains(all, lag) })
 	for _, file := range []string{"rules", "dashboard"} {
 		var names []string
