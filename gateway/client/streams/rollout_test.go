@@ -1,6 +1,7 @@
 package streams_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -156,24 +157,27 @@ func TestOneOfTwoTopologiesInAGroupLeaves(t *testing.T) {
 	}
 }
 
+// Either may join first and run for a moment, so neither has state that the other lacks.
 func TestTopologiesThatStartAtOnceNeverShareTheTasks(t *testing.T) {
-	inWorld(t, []string{"lines", "counts"}, func(w world) {
-		w.publish("lines", "a=1", "b=1", "c=1", "d=1", "e=1")
-		results := make(chan int64)
-		for _, topology := range []*streams.Topology{counting(), counting(alsoCounting)} {
-			go func() {
-				app, stop := w.start(topology)
-				time.Sleep(2 * time.Second)
-				processed := app.Status().Counts[streams.Event{Name: streams.EventProcessed, Step: "lines"}]
-				time.Sleep(time.Millisecond)
-				if err := stop(); err != nil {
-					w.Error(err)
-				}
-				results <- processed
-			}()
+	inWorld(t, []string{"lines", "other", "counts"}, func(w world) {
+		wider := counting()
+		textsOf(wider, "other")
+		ctx, cancel := context.WithCancel(w.Context())
+		defer cancel()
+		working, waiting, ended := streams.New(w.Client, counting()), streams.New(w.Client, wider), make(chan error)
+		for _, app := range []*streams.App{working, waiting} {
+			go func() { ended <- app.Run(ctx) }()
 		}
-		if a, b := <-results, <-results; a+b != 5 || a*b != 0 {
-			w.Errorf("got %d and %d records at the two instances, want all five at one", a, b)
+		time.Sleep(2 * time.Second)
+		want := map[string]int64{}
+		w.publishRound("lines", want)
+		if len(working.Status().Tasks) == 0 {
+			working, waiting = waiting, working
 		}
+		w.wantEvents(working, streams.EventProcessed, "lines", 20)
+		w.wantWaiting(waiting)
+		cancel()
+		w.must(errors.Join(<-ended, <-ended))
+		w.wantCounts(want)
 	})
 }
