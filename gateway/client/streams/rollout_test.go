@@ -142,7 +142,8 @@ func TestOneOfTwoTopologiesInAGroupLeaves(t *testing.T) {
 				app, stop := w.start(counting())
 				other := w.joinAs(name, test.topics...)
 				group, err := w.Admin().Group(w.Context(), "app")
-				if w.must(err); (len(group.Members) == 1) != test.leaves {
+				w.must(err)
+				if (len(group.Members) == 1) != test.leaves {
 					w.Errorf("got the members %v, want the instance to leave: %t", group.Members, test.leaves)
 				}
 				if test.leaves {
