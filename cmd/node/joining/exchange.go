@@ -114,10 +114,11 @@ func (e *Exchange) Record(peer peerlink.Identity) {
 }
 
 // mayBeMember reports whether a peer may be another member of this node's cluster. A node is often among its own seeds, and one that
-// was decommissioned runs until somebody stops it.
+// was decommissioned runs until somebody stops it. A member ignores an empty node, which may have a member's id and found a cluster of
+// its own. If it joins instead, it reports its address.
 func (e *Exchange) mayBeMember(cluster string, peer peerlink.Identity) bool {
 	self := e.o.Identity()
-	return peer.Node != self.Node && self.MayShareCluster(cluster) && !e.o.Image().Removed(peer.Directory)
+	return peer.Node != self.Node && (!self.IsMember() || cluster == self.Cluster) && !e.o.Image().Removed(peer.Directory)
 }
 
 // Answer answers a request of another node (bootstrap.Request).
