@@ -50,6 +50,11 @@ func (d *disk) mount(p *process) (inside.Store, partitions.FileLinks, error) {
 	if err := d.openStore(p.clock.Now, failed); err != nil {
 		return nil, nil, err
 	}
+	if d.cluster.o.compaction { // now that the commit log is replayed
+		if err := d.ledger.backdate(p.clock.Now()); err != nil {
+			return nil, nil, err
+		}
+	}
 	return d.real, p.relay, nil
 }
 

@@ -3,12 +3,14 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/troupe/troupe/wal"
 )
@@ -313,6 +315,17 @@ func (l *ledger) bringBack(dir string, kept map[string]uint64, r *rand.Rand) err
 		}
 	}
 	return nil
+}
+
+// backdate gives all files a virtual time. After a crash, a segment's age counts from its modification time. The machine's is years ahead,
+// so the segment would never be rolled and compacted.
+func (l *ledger) backdate(now time.Time) error {
+	return filepath.WalkDir(l.dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		return os.Chtimes(path, now, now)
+	})
 }
 
 // copyTo creates a file with the content and the modification time of f.
