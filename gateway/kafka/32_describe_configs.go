@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -58,7 +59,12 @@ func (s *Server) describeConfigs(c *conn.Call, req *kmsg.DescribeConfigsRequest)
 		out := kmsg.NewDescribeConfigsResponseResource()
 		out.ResourceType, out.ResourceName = r.ResourceType, r.ResourceName
 		values, err := []configs.Value(nil), errTooManyConfigs
-		if size <= maxDescribedBytes {
+		_, stored := findTag(&r.UnknownTags, model.StoredConfigsTag)
+		switch {
+		case size > maxDescribedBytes:
+		case stored && r.ResourceType == kmsg.ConfigResourceTypeBroker:
+			values, err = s.storedConfigs(r.ResourceName), nil
+		default:
 			values, err = s.configsOf(msg.ResourceType(r.ResourceType), r.ResourceName)
 		}
 		out.ErrorCode, out.ErrorMessage = msg.Code(err), errorText(err)
@@ -101,16 +107,24 @@ func (s *Server) configsOf(t msg.ResourceType, name string) ([]configs.Value, er
 }
 
 func (s *Server) brokerConfigs(name string) ([]configs.Value, error) {
-	image := s.Image()
-	cluster := image.Overrides(msg.BrokerResource, "")
 	if name == "" {
-		all := configs.Describe(msg.BrokerResource, configs.Layers{Cluster: cluster})
-		return slices.DeleteFunc(all, func(v configs.Value) bool { return v.Source != configs.DynamicDefaultBroker }), nil
+		return s.storedConfigs(name), nil
 	}
 	if name != strconv.Itoa(int(s.Node)) {
 		return nil, msg.Errorf(kerr.InvalidRequest, "describe the configs of broker %q at broker %d: ask that broker", name, s.Node)
 	}
-	return configs.Describe(msg.BrokerResource, s.configs.Node().Broker(image)), nil
+	return configs.Describe(msg.BrokerResource, s.configs.Node().Broker(s.Image())), nil
+}
+
+// storedConfigs returns the dynamic configs of a node, or without a name those of the cluster.
+func (s *Server) storedConfigs(node string) []configs.Value {
+	image := s.Image()
+	layers := configs.Layers{Cluster: image.Overrides(msg.BrokerResource, "")}
+	if node != "" {
+		layers.Own = image.Overrides(msg.BrokerResource, node)
+	}
+	all := configs.Describe(msg.BrokerResource, layers)
+	return slices.DeleteFunc(all, func(v configs.Value) bool { return v.Source == configs.Default })
 }
 
 func describeConfig(v configs.Value, req *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {
