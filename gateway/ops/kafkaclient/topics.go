@@ -15,6 +15,10 @@ func TopicNamed(ctx context.Context, admin *kadm.Client, name string) (kadm.Topi
 	if err != nil {
 		return kadm.TopicDetail{}, fmt.Errorf("looking up topic %s: %w", name, err)
 	}
+	return topicAmong(topics, name)
+}
+
+func topicAmong(topics kadm.TopicDetails, name string) (kadm.TopicDetail, error) {
 	t := topics[name]
 	if errors.Is(t.Err, kerr.UnknownTopicOrPartition) || t.Err == nil && len(t.Partitions) == 0 {
 		return t, NoTopic(name)
