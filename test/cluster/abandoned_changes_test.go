@@ -56,7 +56,7 @@ var changeWays = map[string]func(ctx context.Context, c changer, topic string) e
 		return err
 	},
 	"console": func(ctx context.Context, c changer, topic string) error {
-		_, err := c.call(ctx, http.MethodPost, "/console/api/topics/"+topic+"/settings", `{"retention.ms":"1000"}`)
+		_, err := c.call(ctx, http.MethodPost, "/console/api/topics/"+topic+"/settings?accept_loss=true", `{"retention.ms":"1000"}`)
 		return err
 	},
 }

@@ -1,16 +1,14 @@
 package console
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
+	"github.com/troupe/troupe/gateway/ops/deletion"
 )
 
 var nodeSettingRoutes = []route{
@@ -35,9 +33,9 @@ func (q *request) nodeIDs() (all []msg.NodeID) {
 	return all
 }
 
-// chosenNode returns the parameter node, or msg.NoNode without one.
-func (q *request) chosenNode() (msg.NodeID, error) {
-	query, err := q.query("node")
+// chosenNode returns the parameter node, or msg.NoNode without one. The request may also have the other parameters.
+func (q *request) chosenNode(others ...string) (msg.NodeID, error) {
+	query, err := q.query(append(others, "node")...)
 	if err != nil || !query.Has("node") {
 		return msg.NoNode, err
 	}
@@ -76,15 +74,13 @@ func changeNodeSettings(q *request) (any, error) {
 	if err := q.require(rights.AlterClusterConfigs, ""); err != nil {
 		return nil, err
 	}
-	node, err := q.chosenNode()
+	node, err := q.chosenNode(acceptLoss)
 	if err != nil {
 		return nil, err
 	}
-	alter := func(ctx context.Context, admin *kadm.Client, changes []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
-		if node == msg.NoNode {
-			return admin.AlterBrokerConfigs(ctx, changes)
-		}
-		return admin.AlterBrokerConfigs(ctx, changes, node)
+	var change deletion.Change
+	if node != msg.NoNode {
+		change.Node = new(int32(node))
 	}
-	return q.alterSettings(msg.BrokerResource, "changing the broker configs", alter)
+	return q.alterSettings(change, "changing the broker configs")
 }

@@ -42,6 +42,8 @@ const (
 	listedBytes = 512
 	// groupBytes is the same for a group in a list.
 	groupBytes = 2 << 10
+	// estimatedBytes is the same for a topic or a partition whose records a change of configs may delete.
+	estimatedBytes = 2 << 10
 )
 
 func (r route) method() string { method, _, _ := strings.Cut(r.pattern, " "); return method }

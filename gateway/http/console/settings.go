@@ -3,18 +3,25 @@ package console
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/ops/configcheck"
+	"github.com/troupe/troupe/gateway/ops/deletion"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // Setting is a config of a topic or a node, as Kafka's DescribeConfigs answers it.
@@ -124,15 +131,18 @@ func changeSettings(q *request) (any, error) {
 	if err := q.require(rights.AlterTopicConfigs, name); err != nil {
 		return nil, err
 	}
-	alter := func(ctx context.Context, admin *kadm.Client, changes []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
-		return admin.AlterTopicConfigs(ctx, changes, name)
+	if _, err := q.query(acceptLoss); err != nil {
+		return nil, err
 	}
-	return q.alterSettings(msg.TopicResource, "changing "+name, alter)
+	return q.alterSettings(deletion.Change{Topic: name}, "changing "+name)
 }
 
-// alterSettings sets the configs in the body, and resets those with null. The response has a body only if a config has no effect.
-func (q *request) alterSettings(t msg.ResourceType, what string,
-	alter func(context.Context, *kadm.Client, []kadm.AlterConfig) (kadm.AlterConfigsResponses, error)) (any, error) {
+// acceptLoss is the parameter that confirms a change which deletes records. Without it, such a change fails with lossCode.
+const acceptLoss, lossCode = "accept_loss", "DELETES_RECORDS"
+
+// alterSettings completes a change with the configs in the body, of which those with null are reset, and makes it. The response has a
+// body only if a config has no effect.
+func (q *request) alterSettings(change deletion.Change, what string) (any, error) {
 	var to map[string]*string
 	if err := q.decode(&to); err != nil {
 		return nil, err
@@ -140,34 +150,69 @@ func (q *request) alterSettings(t msg.ResourceType, what string,
 	if len(to) == 0 {
 		return nil, errNoChange
 	}
-	admin, err := q.admin()
+	t := msg.BrokerResource
+	if change.Topic != "" {
+		t = msg.TopicResource
+	}
+	change.Set = map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(to)) {
+		if to[key] != nil {
+			change.Set[key] = *to[key]
+			continue
+		}
+		if _, known := configs.Lookup(t, key); !known {
+			return nil, fail(http.StatusUnprocessableEntity, "%s: there is no config %.100q", what, key)
+		}
+		change.Unset = append(change.Unset, key)
+	}
+	cl, err := q.kafka()
 	if err != nil {
 		return nil, err
 	}
-	var changes []kadm.AlterConfig
-	var set []string
-	for _, key := range slices.Sorted(maps.Keys(to)) {
-		one := kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: to[key]}
-		if one.Value == nil {
-			one.Op = kadm.DeleteConfig
-		} else {
-			set = append(set, key)
-		}
-		changes = append(changes, one)
-	}
-	ctx, cancel := context.WithTimeout(q.Context(), changeTimeout)
-	defer cancel()
-	changed, err := alter(ctx, admin, changes)
-	if err != nil {
-		return nil, adminErr(what, err, "")
-	}
-	for _, c := range changed {
-		if err := adminErr(what, c.Err, c.ErrMessage); err != nil {
+	if change.ConcernsRecords() && q.URL.Query().Get(acceptLoss) != "true" {
+		if err := q.checkLoss(cl, change, what); err != nil {
 			return nil, err
 		}
 	}
-	if warnings := configcheck.Dynamic(t, set); warnings != nil {
+	if err := q.sendSettings(cl, change, what, false); err != nil {
+		return nil, err
+	}
+	if warnings := configcheck.Dynamic(t, slices.Sorted(maps.Keys(change.Set))); warnings != nil {
 		return map[string][]string{"warnings": warnings}, nil
 	}
 	return nil, nil
+}
+
+// estimateTimeout limits each wait for the nodes while the records are counted that a change would delete.
+const estimateTimeout = 5 * time.Second
+
+// checkLoss fails if a change would delete records. If the change is also invalid, the error says that instead.
+func (q *request) checkLoss(cl *kgo.Client, change deletion.Change, what string) error {
+	if err := q.reserveForEstimate(change.Topic); err != nil {
+		return err
+	}
+	loss := deletion.Estimate(q.Context(), kafkaclient.Cluster{Client: cl, Timeout: estimateTimeout}, change, clock.System().Now())
+	if loss.IsNone() {
+		return nil
+	}
+	if err := q.sendSettings(cl, change, what, true); err != nil {
+		return err
+	}
+	return &Error{Message: fmt.Sprintf("This change %s. That can't be undone.", loss), Code: lossCode, status: http.StatusConflict}
+}
+
+// reserveForEstimate reserves the memory for the offsets and a few configs of a topic, or of all topics without a name.
+func (q *request) reserveForEstimate(topic string) error {
+	if topic != "" {
+		return q.reserveForTopics(topic)
+	}
+	image := q.console.o.Admin().Image()
+	return guard.Reserve(q.Context(), estimatedBytes*(image.TopicCount()+image.Partitions()))
+}
+
+func (q *request) sendSettings(cl *kgo.Client, change deletion.Change, what string, validateOnly bool) error {
+	ctx, cancel := context.WithTimeout(q.Context(), changeTimeout)
+	defer cancel()
+	text, err := change.Send(ctx, cl, validateOnly)
+	return adminErr(what, err, text)
 }

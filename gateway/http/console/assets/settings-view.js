@@ -1,5 +1,6 @@
 // The list of the configs of a topic or a node.
 import { html, nothing } from './vendor/lit-html.js';
+import { api } from './api.js';
 import { badge, bytes, count, duration, plural, toast } from './ui.js';
 
 /**
@@ -54,6 +55,21 @@ function setting(page, s, instead) {
 export const valueField = (s) => s.type === 'BOOLEAN'
   ? html`<select name="value">${['true', 'false'].map((v) => html`<option ?selected=${s.value === v}>${v}</option>`)}</select>`
   : html`<input name="value" type=${s.sensitive ? 'password' : 'text'} value=${s.value ?? ''} autocomplete="off" spellcheck="false" class="mono">`;
+
+/** Sends a change from a dialog with the fields given. One that deletes records fails with a box to tick, which confirms only that change. */
+export async function saveSettings(path, body, given, parameters = {}) {
+  const change = JSON.stringify([parameters, body]);
+  const query = new URLSearchParams(parameters);
+  if (given.get('accepted') === change) query.set('accept_loss', 'true');
+  try {
+    return await api(`${path}?${query}`, { body });
+  } catch (failure) {
+    if (failure.code === 'DELETES_RECORDS') {
+      failure.field = html`<label class="check"><input type="checkbox" name="accepted" value=${change}> Delete these records</label>`;
+    }
+    throw failure;
+  }
+}
 
 /** Shows the warnings in the response to a change, and reports whether it has any. */
 export function showWarnings(response) {

@@ -146,7 +146,7 @@ export function dialog(content, opened = () => {}) {
 /**
  * Asks before a change, carries it out, and says what happened. A failure stays in the dialog, which can be tried again.
  * @param {{title: string, text: any, button: string, danger?: boolean, act: (form: FormData) => Promise<string | void>}} change text may have form
- *   fields; act returns what to report
+ *   fields; act returns what to report, and its failure may have a further field
  * @returns {Promise<boolean>} whether the change was made
  */
 export async function confirm({ title, text, button, danger = false, act }) {
@@ -157,6 +157,7 @@ export async function confirm({ title, text, button, danger = false, act }) {
         <h2>${title}</h2>
         <div>${text}</div>
         ${failure ? html`<div class="notice bad" role="alert">${failure.message}</div>` : nothing}
+        ${failure?.field ?? nothing}
         <div class="actions">
           <button type="button" ?disabled=${busy} @click=${() => host.close('')}>Cancel</button>
           <button class=${danger ? 'danger' : 'main'} ?disabled=${busy}>${busy ? 'Working…' : button}</button>

@@ -89,7 +89,7 @@ test('partitions are shown and added', async (t) => {
   assert.equal(await page.getByRole('row').count(), 1 + 5, 'rows of the table of partitions');
 });
 
-test('a setting is changed and reset', async (t) => {
+test('a setting is changed and reset, and a change that deletes records is confirmed', async (t) => {
   await publish('settled', { id: 1 });
   const page = await open(t, '/topics/settled/settings');
   assert.equal(await page.getByRole('listitem').first().getAttribute('aria-label'), 'retention.ms', 'the first setting');
@@ -100,8 +100,14 @@ test('a setting is changed and reset', async (t) => {
   await page.getByLabel('Value for settled').fill('soon');
   await page.keyboard.press('Enter');
   await page.getByRole('dialog').getByRole('alert').waitFor();
-  await page.getByLabel('Value for settled').fill('60000');
+  await page.getByLabel('Value for settled').fill('7');
   await page.keyboard.press('Enter');
+  await page.getByRole('dialog').getByText('This change deletes 1 record of settled by age.').waitFor();
+  await page.getByLabel('Delete these records').check();
+  await page.getByLabel('Value for settled').fill('60000'); // the tick was for another value
+  await page.keyboard.press('Enter');
+  await page.getByRole('checkbox', { name: 'Delete these records', checked: false }).check();
+  await page.getByRole('dialog').getByRole('button', { name: 'Change' }).click();
   await setting.getByText('60000 = 1 min').waitFor();
   await setting.getByText('otherwise 604800000, the default').waitFor();
   await setting.getByRole('button', { name: 'Reset' }).click();

@@ -1,7 +1,7 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api } from '../api.js';
 import { Page } from '../page.js';
-import { otherwise, settingsView, showWarnings, valueField } from '../settings-view.js';
+import { otherwise, saveSettings, settingsView, showWarnings, valueField } from '../settings-view.js';
 import { confirm } from '../ui.js';
 
 const usual = ['auto.create.topics.enable', 'num.partitions', 'default.replication.factor', 'min.insync.replicas', 'log.retention.ms',
@@ -50,7 +50,7 @@ export default class Configs extends Page {
           ${s.cluster_wide ? nothing : html`<option value=${node} ?selected=${isForNode(s)}>Node ${node}</option>`}
         </select></label></div>`,
       button: 'Change',
-      act: (given) => this.set(s, s.sensitive ? given.get('value') : given.get('value').trim(), given.get('node')),
+      act: (given) => this.set(s, s.sensitive ? given.get('value') : given.get('value').trim(), given.get('node'), given),
     })) this.reload();
   }
 
@@ -60,12 +60,12 @@ export default class Configs extends Page {
       title: `Reset ${s.name} for ${isForNode(s) ? `node ${node}` : 'all nodes'}?`,
       text: html`<p>Node ${node} then uses ${otherwise(s)}.</p>`,
       button: 'Reset',
-      act: () => this.set(s, null, isForNode(s) ? String(node) : ''),
+      act: (given) => this.set(s, null, isForNode(s) ? String(node) : '', given),
     })) this.reload();
   }
 
-  async set(s, value, node) {
-    const response = await api('settings' + (node && `?node=${node}`), { body: { [s.name]: value } });
+  async set(s, value, node, given) {
+    const response = await saveSettings('settings', { [s.name]: value }, given, node ? { node } : {});
     if (showWarnings(response)) return '';
     return `${s.name} is ${value === null ? 'reset' : 'changed'} for ${node ? `node ${node}` : 'all nodes'}.`;
   }

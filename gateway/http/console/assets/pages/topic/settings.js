@@ -1,6 +1,6 @@
 import { html } from '../../vendor/lit-html.js';
 import { api } from '../../api.js';
-import { otherwise, settingsView, showWarnings, valueField } from '../../settings-view.js';
+import { otherwise, saveSettings, settingsView, showWarnings, valueField } from '../../settings-view.js';
 import { confirm } from '../../ui.js';
 import { TopicPage } from './topic.js';
 
@@ -24,7 +24,7 @@ export default class Settings extends TopicPage {
       title: `Change ${s.name}`,
       text: html`<p>${s.text}</p><label class="field"><span>Value for ${this.name}</span>${valueField(s)}</label>`,
       button: 'Change',
-      act: (given) => this.set(s, given.get('value').trim()),
+      act: (given) => this.set(s, given.get('value').trim(), given),
     })) this.reload();
   }
 
@@ -33,12 +33,12 @@ export default class Settings extends TopicPage {
       title: `Reset ${s.name}?`,
       text: html`<p>The topic then uses ${otherwise(s)}.</p>`,
       button: 'Reset',
-      act: () => this.set(s, null),
+      act: (given) => this.set(s, null, given),
     })) this.reload();
   }
 
-  async set(s, value) {
-    const response = await api(this.at + '/settings', { body: { [s.name]: value } });
+  async set(s, value, given) {
+    const response = await saveSettings(this.at + '/settings', { [s.name]: value }, given);
     this.summarize();
     if (showWarnings(response)) return '';
     return value === null ? `${s.name} is reset.` : `${s.name} is ${value || 'empty'} now.`;
