@@ -123,7 +123,7 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 		return nil, err
 	}
 	v := &verdict{Mode: string(auth.ModeIn(configs))}
-	superOn, nodes, unknown := findSuperUser(ctx, kadm.NewClient(cl), who.Principal)
+	superOn, nodes, unknown := findSuperUser(ctx, cl, who.Principal)
 	if len(superOn) > 0 || isSuperUser(configs["super.users"], who.Principal) {
 		v.Allowed, v.Reason = true, fmt.Sprintf("%s is one of super.users", who.Principal)
 		if unknown == nil && len(superOn) < nodes {
@@ -170,21 +170,22 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 
 // findSuperUser returns the nodes on which a principal is a super user, and the number of running nodes. It waits only briefly for a
 // dead node. After an error, some nodes are missing.
-func findSuperUser(ctx context.Context, admin *kadm.Client, p auth.Principal) (on []int32, nodes int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	brokers, err := admin.ListBrokers(ctx)
+func findSuperUser(ctx context.Context, cl *kgo.Client, p auth.Principal) (on []int32, nodes int, err error) {
+	cluster := kafkaclient.Cluster{Client: cl, Timeout: 5 * time.Second}
+	members, err := cluster.Members(ctx)
 	if err != nil {
-		return nil, 0, fmt.Errorf("listing the nodes: %w", err)
+		return nil, 0, err
 	}
-	described, err := describeBrokers(ctx, admin, brokers.NodeIDs())
-	for _, c := range described {
-		if c.Name == "super.users" && isSuperUser(c.Value, p) {
-			on = append(on, c.Nodes...)
+	running := slices.DeleteFunc(slices.Clone(members.All), func(node int32) bool { return slices.Contains(members.Fenced, node) })
+	described := cluster.NodeConfigs(ctx, members, running, "", "super.users")
+	names := func(c kafkaclient.Config) bool { return c.Value != nil && isSuperUser(*c.Value, p) }
+	for _, node := range running {
+		err = errors.Join(err, described[node].Err)
+		if slices.ContainsFunc(described[node].List, names) {
+			on = append(on, node)
 		}
 	}
-	slices.Sort(on)
-	return on, len(brokers), err
+	return on, len(running), err
 }
 
 func isSuperUser(list string, p auth.Principal) bool {

@@ -38,12 +38,17 @@ func unsignedTokenOf(who string) string {
 
 func (s aclShell) run(who, command string) string {
 	s.Helper()
+	return runShell(s.T, s.envOf(who), "", strings.Fields(command)...)
+}
+
+func (s aclShell) envOf(who string) map[string]string {
+	s.Helper()
 	env := maps.Clone(s.env)
 	env["TROUPE_TOKEN_FILE"] = filepath.Join(s.TempDir(), "token")
 	if err := os.WriteFile(env["TROUPE_TOKEN_FILE"], []byte(unsignedTokenOf(who)), 0o600); err != nil {
 		s.Fatal(err)
 	}
-	return runShell(s.T, env, "", strings.Fields(command)...)
+	return env
 }
 
 // want runs a command as a user, whose groups follow its name. The output must have each part, and none that begins with a minus.

@@ -10,12 +10,13 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/configcheck"
+	"github.com/troupe/troupe/gateway/ops/deletion"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 )
@@ -37,6 +38,7 @@ var brokerConfigSources = map[kmsg.ConfigSource]string{
 // clusterConfigs holds the flags of cluster config.
 type clusterConfigs struct {
 	remote
+	secondLook
 	set   map[string]string
 	unset []string
 	node  string
@@ -48,14 +50,16 @@ func (s shell) clusterConfig() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "config",
 		Short: "Show or change the broker configs of a running cluster",
-		Long: "Without --set and --unset, shows the broker configs that are set on the running nodes. A change is\n" +
-			"stored in the cluster, and needs no restart. A value for one node overrides the cluster's, which overrides the static\n" +
-			"value that a node was started with.",
+		Long: "Without --set and --unset, shows the broker configs that are set. Of a node that is down, it shows those that the\n" +
+			"cluster stores, and exits with 1. A change is stored in the cluster, also for a node that is down, and needs no restart.\n" +
+			"A value for one node overrides the cluster's, which overrides the static value that a node was started with.\n" +
+			"A change that would delete existing records, such as a shorter log.retention.ms, says how many, and needs --accept-loss.",
 		Example: "  troupe cluster config --set min.insync.replicas=2\n  troupe cluster config --node 2 --unset log.retention.ms",
 		Args:    arguments(cobra.NoArgs),
 		RunE:    func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
 	s.remoteFlags(c, &o.remote)
+	o.addFlags(c, "change the configs although that deletes records")
 	c.Flags().Var(assignments{&o.set}, "set", "set a broker config, `KEY=VALUE`; durations and sizes can have units, as in "+
 		"log.retention.ms=7d; repeat for more")
 	c.Flags().StringArrayVar(&o.unset, "unset", nil, "remove the stored value of a broker config, `KEY`; repeat for more")
@@ -65,117 +69,185 @@ func (s shell) clusterConfig() *cobra.Command {
 }
 
 func (o *clusterConfigs) run(c *cobra.Command) error {
-	if o.all && len(o.set)+len(o.unset) > 0 {
+	changes := len(o.set)+len(o.unset) > 0
+	if o.all && changes {
 		return misusef("--all shows configs: give it without --set and --unset")
 	}
-	var only []int32
+	if !changes && (o.dryRun || o.acceptLoss) {
+		return misusef("--dry-run and --accept-loss need --set or --unset")
+	}
+	var only *int32
 	if c.Flags().Changed("node") {
 		id, err := nodeID(o.node)
 		if err != nil {
 			return err
 		}
-		only = []int32{id}
+		only = &id
 	}
 	if err := convertUnits(c.ErrOrStderr(), o.set); err != nil {
 		return err
 	}
 	cl, err := o.connect(c.Context())
-	admin, err := o.asAdmin(cl, err)
 	if err != nil {
 		return err
 	}
-	defer admin.Close()
-	brokers, err := admin.ListBrokers(c.Context())
+	defer cl.Close()
+	found, err := requestNodeConfigs(c.Context(), o.asCluster(cl), only)
 	if err != nil {
-		return fmt.Errorf("listing the nodes: %w", err)
-	}
-	nodes := slices.DeleteFunc(brokers.NodeIDs(), func(id int32) bool { return only != nil && id != only[0] })
-	if len(nodes) == 0 {
-		return fmt.Errorf("node %s is down or does not exist; `troupe cluster status` lists the nodes", o.node)
-	}
-	if len(o.set)+len(o.unset) > 0 {
-		err := o.alter(c, admin, only, nodes)
-		if err == nil && only == nil {
-			propagation.AwaitConfigs(c.Context(), cl, kmsg.ConfigResourceTypeBroker, "")
-		}
 		return err
 	}
-	shown, err := describeBrokers(c.Context(), admin, nodes)
+	if changes {
+		return o.alter(c, cl, only, found)
+	}
+	shown, failed := found.list()
 	if len(shown) == 0 {
-		return err
+		return failed
 	}
 	shown = slices.DeleteFunc(shown, func(b brokerConfig) bool { return !o.all && b.Source == "default" })
-	return errors.Join(o.print(c.OutOrStdout(), shown), err)
+	return errors.Join(o.print(c.OutOrStdout(), shown), failed)
 }
 
-// alteredBrokers is the output of a change. It has no values, as they may be secrets.
-type alteredBrokers struct {
-	Set   []string `json:"set,omitempty"`
-	Unset []string `json:"unset,omitempty"`
+// nodeConfigs are the configs of some nodes.
+type nodeConfigs struct {
+	members *kafkaclient.Members
+	// byNode has only the stored configs of the nodes in silent, or an error if even these are unknown.
+	byNode map[int32]kafkaclient.Configs
+	silent map[int32]error
 }
 
-// alter changes the configs of the node in only, or of the cluster. Then it warns of running nodes on which that has no effect.
-func (o *clusterConfigs) alter(c *cobra.Command, admin *kadm.Client, only, running []int32) error {
-	done := alteredBrokers{sortedKeys(o.set), o.unset}
-	changed := slices.Concat(done.Set, done.Unset)
-	ctx, cancel := context.WithTimeout(c.Context(), o.timeout)
-	defer cancel()
-	inForce, _ := describeBrokers(ctx, admin, running) // a node that does not respond must not prevent the change
-	for _, key := range changed {                      // the removal of a misspelled name would succeed
-		_, known := configs.Lookup(msg.BrokerResource, key)
-		described := slices.ContainsFunc(inForce, func(b brokerConfig) bool { return b.Name == key })
-		if !known && !described && !strings.HasPrefix(key, "listener.name.") {
-			return misusef("%q is not a broker config; `troupe cluster config --all` lists them", key)
-		}
-	}
-	responses, err := admin.AlterBrokerConfigs(c.Context(), configChanges(o.set, o.unset), only...)
-	for _, r := range responses {
-		if r.Err != nil {
-			err = kafkaclient.SayWhy(r.Err, r.ErrMessage)
-		}
-	}
+// requestNodeConfigs asks one node, or else all.
+func requestNodeConfigs(ctx context.Context, cluster kafkaclient.Cluster, only *int32) (*nodeConfigs, error) {
+	members, err := cluster.Members(ctx)
 	if err != nil {
-		return fmt.Errorf("changing broker configs: %w", err)
+		return nil, err
 	}
-	for _, b := range inForce {
-		if only == nil && b.Source == "node" && slices.Contains(changed, b.Name) {
-			fmt.Fprintf(c.ErrOrStderr(), "warning: the nodes %v keep their own value of %s; remove it with --node and --unset\n", b.Nodes,
-				printable(b.Name, ""))
+	nodes := members.All
+	if only != nil {
+		if !slices.Contains(nodes, *only) {
+			return nil, fmt.Errorf("there is no node %d; `troupe cluster status` lists the nodes", *only)
+		}
+		nodes = []int32{*only}
+	}
+	b := &nodeConfigs{members, cluster.NodeConfigs(ctx, members, nodes, ""), map[int32]error{}}
+	for _, node := range nodes {
+		if err := b.byNode[node].Err; err != nil {
+			b.silent[node], b.byNode[node] = err, cluster.StoredConfigs(ctx, members, node)
 		}
 	}
-	printWarnings(c.ErrOrStderr(), configcheck.Dynamic(msg.BrokerResource, done.Set))
-	if o.asJSON {
-		return printJSON(c.OutOrStdout(), done)
-	}
-	_, err = fmt.Fprintln(c.OutOrStdout(), "altered", printable(strings.Join(changed, ", "), ""))
-	return err
+	return b, nil
 }
 
-// describeBrokers returns the configs of nodes, sorted by name. After an error, some nodes are missing.
-func describeBrokers(ctx context.Context, admin *kadm.Client, nodes []int32) (all []brokerConfig, failed error) {
-	for _, node := range nodes {
-		described, err := admin.DescribeBrokerConfigs(ctx, node)
-		var own kadm.ResourceConfig
-		if err == nil {
-			own, err = described.On(fmt.Sprint(node), func(r *kadm.ResourceConfig) error { return r.Err })
+// list returns the configs sorted by name. With an error, some are missing.
+func (b *nodeConfigs) list() (all []brokerConfig, failed error) {
+	for _, node := range sortedKeys(b.byNode) {
+		if err := b.silent[node]; err != nil {
+			failed = errors.Join(failed, fmt.Errorf("the list of configs is incomplete: %w", err))
 		}
-		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("requesting the configs of node %d: %w", node, err))
-		}
-		for _, c := range own.Configs {
-			b := brokerConfig{Name: c.Key, Value: c.MaybeValue(), Source: cmp.Or(brokerConfigSources[c.Source], "default")}
-			if c.Sensitive {
-				b.Value = hidden
+		for _, c := range b.byNode[node].List {
+			one := brokerConfig{Name: c.Name, Value: *cmp.Or(c.Value, new("")), Source: cmp.Or(brokerConfigSources[c.Source], "default")}
+			if c.IsSensitive {
+				one.Value = hidden
 			}
-			at := slices.IndexFunc(all, func(o brokerConfig) bool { return o.Name == b.Name && o.Value == b.Value && o.Source == b.Source })
+			at := slices.IndexFunc(all, func(o brokerConfig) bool {
+				return o.Name == one.Name && o.Value == one.Value && o.Source == one.Source
+			})
 			if at < 0 {
-				at, all = len(all), append(all, b)
+				at, all = len(all), append(all, one)
 			}
 			all[at].Nodes = append(all[at].Nodes, node)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b brokerConfig) int { return cmp.Compare(a.Name, b.Name) })
 	return all, failed
+}
+
+// nodesWith returns the nodes that have a stored value of a config from a source, even if another value overrides it.
+func (b *nodeConfigs) nodesWith(key string, source kmsg.ConfigSource) []int32 {
+	has := func(c kafkaclient.Config) bool {
+		return c.Name == key && slices.ContainsFunc(c.ConfigSynonyms, func(s kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) bool {
+			return s.Name == key && s.Source == source
+		})
+	}
+	return slices.DeleteFunc(sortedKeys(b.byNode), func(node int32) bool { return !slices.ContainsFunc(b.byNode[node].List, has) })
+}
+
+// checkNames rejects unknown configs. The cluster would accept the removal of any name.
+func (o *clusterConfigs) checkNames(found *nodeConfigs) error {
+	for _, key := range slices.Concat(sortedKeys(o.set), o.unset) {
+		_, known := configs.Lookup(msg.BrokerResource, key)
+		for _, described := range found.byNode {
+			known = known || isDescribed(described, key)
+		}
+		if !known && (!strings.HasPrefix(key, "listener.name.") || slices.Contains(o.unset, key)) {
+			return misusef("%q is not a broker config; `troupe cluster config --all` lists them", key)
+		}
+	}
+	return nil
+}
+
+// alteredBrokers is the output of a change. It has no values, as they may be secrets.
+type alteredBrokers struct {
+	Set    []string      `json:"set,omitempty"`
+	Unset  []string      `json:"unset,omitempty"`
+	Loss   deletion.Loss `json:"loss,omitzero"`
+	DryRun bool          `json:"dry_run,omitempty"`
+}
+
+// alter changes the configs of one node, or else of the cluster.
+func (o *clusterConfigs) alter(c *cobra.Command, cl *kgo.Client, only *int32, found *nodeConfigs) error {
+	if err := o.checkNames(found); err != nil {
+		return err
+	}
+	through := found.members.Responder
+	if only != nil && found.silent[*only] == nil { // only the node itself can compare a value with its static one
+		through = cl.Broker(int(*only))
+	}
+	change := deletion.Change{Node: only, Set: o.set, Unset: o.unset}
+	loss, err := o.changeConfigs(c.Context(), c.ErrOrStderr(), o.asCluster(cl), through, change)
+	if err != nil {
+		return fmt.Errorf("changing broker configs: %w", err)
+	}
+	done := alteredBrokers{sortedKeys(o.set), o.unset, loss, o.dryRun}
+	if only == nil && !o.dryRun {
+		propagation.AwaitConfigs(c.Context(), cl, kmsg.ConfigResourceTypeBroker, "")
+	}
+	o.explainEffect(c.ErrOrStderr(), only, found)
+	switch {
+	case o.asJSON:
+		return printJSON(c.OutOrStdout(), done)
+	case o.dryRun:
+		return printDryRun(c.OutOrStdout(), loss)
+	}
+	_, err = fmt.Fprintln(c.OutOrStdout(), "altered", printable(strings.Join(slices.Concat(done.Set, done.Unset), ", "), ""))
+	return err
+}
+
+// explainEffect says where a change has no effect, given the configs before it.
+func (o *clusterConfigs) explainEffect(says io.Writer, only *int32, before *nodeConfigs) {
+	source, owner := kmsg.ConfigSourceDynamicDefaultBrokerConfig, "the cluster"
+	if only != nil {
+		source, owner = kmsg.ConfigSourceDynamicBrokerConfig, fmt.Sprint("node ", *only)
+	}
+	for _, key := range o.unset {
+		if len(before.nodesWith(key, source)) == 0 && (only == nil || before.byNode[*only].Err == nil) {
+			fmt.Fprintf(says, "%s was not set for %s\n", printable(key, ""), owner)
+		}
+	}
+	printWarnings(says, configcheck.Dynamic(msg.BrokerResource, sortedKeys(o.set)))
+	if only != nil {
+		return
+	}
+	for _, key := range slices.Concat(sortedKeys(o.set), o.unset) {
+		if nodes := before.nodesWith(key, kmsg.ConfigSourceDynamicBrokerConfig); len(nodes) > 0 {
+			fmt.Fprintf(says, "warning: the nodes %v keep their own value of %s; remove it with --node and --unset\n", nodes,
+				printable(key, ""))
+		}
+	}
+	for _, node := range sortedKeys(before.byNode) {
+		if before.byNode[node].Err != nil {
+			fmt.Fprintf(says, "warning: %s, and keeps any value of its own\n", printable(before.silent[node].Error(), ""))
+		}
+	}
 }
 
 func (o *clusterConfigs) print(out io.Writer, shown []brokerConfig) error {

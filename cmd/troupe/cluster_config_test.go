@@ -37,8 +37,12 @@ func TestBrokerConfigsAreSetShownAndUnset(t *testing.T) {
 		{"--set log.retention.ms=soon", "exit 1"},
 		{"--set log.retension.ms=1", "not a broker config"},
 		{"--unset log.retension.ms", "not a broker config"},
+		{"--unset listener.name.other.no.such.config", "not a broker config"},
+		{"--unset log.retention.bytes", "log.retention.bytes was not set for the cluster"},
+		{"--node 1 --unset log.retention.ms", "log.retention.ms was not set for node 1"},
+		{"--dry-run", "need --set or --unset"},
 		{"--set node.id=5", "exit 1"},
-		{"--node 7", "node 7 is down or does not exist"},
+		{"--node 7", "there is no node 7"},
 	} {
 		got := runShell(t, env, "", strings.Fields("cluster config "+step[0])...)
 		if !strings.Contains(strings.Join(strings.Fields(got), " "), step[1]) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,12 +44,18 @@ func (s shell) clusterLogLevel() *cobra.Command {
 			return err
 		}
 		levels, rows := []nodeLogLevel{}, [][]string{{"NODE", "LEVEL"}}
+		inForce, errs := make([]string, len(nodes)), make([]error, len(nodes))
+		var requests sync.WaitGroup
+		for i, n := range nodes {
+			requests.Go(func() { inForce[i], errs[i] = r.applyLogLevel(c.Context(), cl, n, level) })
+		}
+		requests.Wait()
 		var failed error
-		for _, n := range nodes {
-			if now, err := r.applyLogLevel(c.Context(), cl, n, level); err != nil {
-				failed = errors.Join(failed, fmt.Errorf("the log level of node %d: %w", n.ID, err))
+		for i, n := range nodes {
+			if errs[i] != nil {
+				failed = errors.Join(failed, fmt.Errorf("the log level of node %d: %w", n.ID, errs[i]))
 			} else {
-				levels, rows = append(levels, nodeLogLevel{n.ID, now}), append(rows, []string{fmt.Sprint(n.ID), now})
+				levels, rows = append(levels, nodeLogLevel{n.ID, inForce[i]}), append(rows, []string{fmt.Sprint(n.ID), inForce[i]})
 			}
 		}
 		if r.asJSON {

@@ -2,126 +2,197 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
+// partitionMove holds the flags of cluster move.
+type partitionMove struct {
+	operator
+	secondLook
+	to              []string
+	cancel, release bool
+}
+
+// plannedMove is a partition's replicas before and after a move.
+type plannedMove struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	From      []int32 `json:"from"`
+	To        []int32 `json:"to"`
+}
+
+func (m plannedMove) String() string {
+	return fmt.Sprintf("%s:%d from %s to %s", m.Topic, m.Partition, joined(m.From), joined(m.To))
+}
+
 func (s shell) clusterMove() *cobra.Command {
-	var o operator
-	var to string
-	var cancel, release bool
+	var o partitionMove
 	c := &cobra.Command{
 		Use:   "move TOPIC[:PARTITION]… --to NODE,…",
 		Short: "Reassign partitions to other nodes, or cancel their moves",
 		Long: "Moves partitions to the nodes of --to. The first node gets the preferred leader; with several partitions, each next one\n" +
 			"begins one node later, which spreads the leaders. With leader.racks, the racks decide first.\n" +
 			"A topic without a partition means all of its partitions. Old replicas are removed only when the new ones are complete.\n" +
+			"Fewer nodes than a partition has replicas lower its replication factor, which needs --accept-loss.\n" +
 			"The balancer leaves these partitions alone, also after --cancel, until --release.",
 		Args: arguments(cobra.MinimumNArgs(1)),
+		RunE: func(c *cobra.Command, args []string) error { return o.run(c, args) },
 	}
 	c.ValidArgsFunction = completeTopics(&o.remote)
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if release && (cancel || to != "") {
-			return misusef("give --release without --to and --cancel")
-		}
-		nodes, err := moveTo(to, cancel || release)
-		if err != nil {
-			return err
-		}
-		client, err := o.connect(c.Context())
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		chosen, err := choose(c.Context(), kadm.NewClient(client), args)
-		if err != nil {
-			return err
-		}
-		if release {
-			return o.release(c.Context(), c.OutOrStdout(), args)
-		}
-		return o.move(c.Context(), client, c.OutOrStdout(), chosen, nodes)
-	}
-	s.operatorFlags(c, &o)
+	s.operatorFlags(c, &o.operator)
 	detachFlag(c, &o.detach)
-	c.Flags().StringVar(&to, "to", "", "the nodes to move to, `NODE,…`, the preferred leader first")
-	c.Flags().BoolVar(&cancel, "cancel", false, "cancel the moves of these partitions instead")
-	c.Flags().BoolVar(&release, "release", false, "let the balancer move these partitions again instead")
+	o.addFlags(c, "move the partitions although they are left with fewer replicas")
+	c.Flags().StringSliceVar(&o.to, "to", nil, "the nodes to move to, `NODE,…`, the preferred leader first")
+	c.Flags().BoolVar(&o.cancel, "cancel", false, "cancel the moves of these partitions instead")
+	c.Flags().BoolVar(&o.release, "release", false, "let the balancer move these partitions again instead")
 	return c
 }
 
-// moveTo parses --to and --cancel. It returns nil to cancel.
-func moveTo(to string, cancel bool) ([]int32, error) {
-	if cancel != (to == "") {
+// targets checks the flags, and returns the nodes of --to.
+func (o *partitionMove) targets() (nodes []int32, _ error) {
+	switch {
+	case o.release && (o.cancel || len(o.to) > 0):
+		return nil, misusef("give --release without --to and --cancel")
+	case (o.cancel || o.release) != (len(o.to) == 0):
 		return nil, misusef("give either --to NODE,… or --cancel")
+	case len(o.to) == 0 && (o.dryRun || o.acceptLoss):
+		return nil, misusef("--dry-run and --accept-loss need --to")
 	}
-	var nodes []int32
-	for _, text := range input.Split(to, ",") {
-		id, err := nodeID(text)
+	for _, text := range o.to {
+		id, err := nodeID(strings.TrimSpace(text))
 		if err != nil {
 			return nil, err
 		}
 		if slices.Contains(nodes, id) {
-			return nil, misusef("--to %s: node %d is named twice", to, id)
+			return nil, misusef("--to %s: node %d is named twice", strings.Join(o.to, ","), id)
 		}
 		nodes = append(nodes, id)
 	}
 	return nodes, nil
 }
 
-// chosen is a partition that the command's arguments select.
-type chosen struct {
-	topic     string
-	partition int32
-}
-
-// choose resolves arguments of the form TOPIC[:PARTITION].
-func choose(ctx context.Context, admin *kadm.Client, args []string) ([]chosen, error) {
-	var all []chosen
-	for _, arg := range args {
-		name, number, one := strings.Cut(arg, ":")
-		topic, err := kafkaclient.TopicNamed(ctx, admin, name)
-		if err != nil {
-			return nil, err
-		}
-		if !one {
-			for _, p := range sortedPartitions(topic) {
-				all = append(all, chosen{name, p.Partition})
-			}
-			continue
-		}
-		p, err := strconv.ParseInt(number, 10, 32)
-		if err != nil {
-			return nil, misusef("invalid partition in %q: got %q, want an integer from 0", arg, number)
-		}
-		if err := kafkaclient.CheckPartition(topic.Topic, len(topic.Partitions), int32(p)); err != nil {
-			return nil, err
-		}
-		all = append(all, chosen{name, int32(p)})
+func (o *partitionMove) run(c *cobra.Command, args []string) error {
+	nodes, err := o.targets()
+	if err != nil {
+		return err
 	}
-	return all, nil
+	ctx, out := c.Context(), c.OutOrStdout()
+	client, err := o.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	m, partitions, err := chooseWithMetadata(ctx, o.asCluster(client), args)
+	if err != nil {
+		return err
+	}
+	if o.release {
+		return o.releaseAll(ctx, out, args)
+	}
+	moves := make([]plannedMove, len(partitions))
+	for i, p := range partitions {
+		first := i % max(1, len(nodes))
+		moves[i] = plannedMove{p.topic, p.partition, m.Topics[p.topic].Partitions[p.partition].Replicas,
+			slices.Concat(nodes[first:], nodes[:first])}
+	}
+	if o.cancel {
+		if err := o.start(ctx, client, moves); err != nil {
+			return err
+		}
+		return o.sayMoved(out, partitions, nil)
+	}
+	loss := lostReplicas(ctx, o.timeout, client, moves)
+	if o.dryRun {
+		return o.showMoves(c, client, moves, loss)
+	}
+	if loss != "" && !o.acceptLoss {
+		return unconfirmedLoss(loss)
+	}
+	if err := o.start(ctx, client, moves); err != nil {
+		return err
+	}
+	if !o.detach {
+		concerns := func(w msg.Obstacle) bool { return slices.Contains(partitions, chosen{w.Topic, w.Partition}) }
+		if err := o.waitWith(ctx, client, out, o.explained(ctx, concerns, arrivalOf(partitions, nodes))); err != nil {
+			return partlyMoved(err, moves)
+		}
+	}
+	return o.sayMoved(out, partitions, nodes)
 }
 
-func (o *operator) move(ctx context.Context, client *kgo.Client, out io.Writer, partitions []chosen, nodes []int32) error {
-	var req kadm.AlterPartitionAssignmentsReq
-	for i, p := range partitions {
-		if nodes == nil {
-			req.CancelAssign(p.topic, p.partition)
-			continue
+// lostReplicas says which moves lower a replication factor, or returns "". Replicas that an unfinished move adds don't count, if the
+// cluster tells which these are.
+func lostReplicas(ctx context.Context, timeout time.Duration, client *kgo.Client, moves []plannedMove) string {
+	var fewer kadm.TopicsSet
+	for _, m := range moves {
+		if len(m.To) < len(m.From) {
+			fewer.Add(m.Topic, m.Partition)
 		}
-		first := i % len(nodes)
-		req.Assign(p.topic, p.partition, slices.Concat(nodes[first:], nodes[:first]))
+	}
+	if fewer == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	moving, _ := kadm.NewClient(client).ListPartitionReassignments(ctx, fewer)
+	var lowered []string
+	for _, m := range moves {
+		if factor := len(m.From) - len(moving[m.Topic][m.Partition].AddingReplicas); len(m.To) < factor {
+			lowered = append(lowered, fmt.Sprintf("%s:%d from %d to %d", m.Topic, m.Partition, factor, len(m.To)))
+		}
+	}
+	if lowered == nil {
+		return ""
+	}
+	return "the move lowers the replication factor of " + someOf(lowered)
+}
+
+func (o *partitionMove) showMoves(c *cobra.Command, client *kgo.Client, moves []plannedMove, loss string) error {
+	members, err := o.asCluster(client).Members(c.Context())
+	if err != nil {
+		return err
+	}
+	for _, node := range moves[0].To {
+		if !slices.Contains(members.All, node) {
+			return fmt.Errorf("there is no node %d; `troupe cluster status` lists the nodes", node)
+		}
+	}
+	if loss != "" {
+		printWarnings(c.ErrOrStderr(), []string{loss + ", and needs --accept-loss"})
+	}
+	if o.asJSON {
+		return printJSON(c.OutOrStdout(), struct {
+			Plan []plannedMove `json:"plan"`
+		}{moves})
+	}
+	for _, m := range moves {
+		fmt.Fprintln(c.OutOrStdout(), "would move", m)
+	}
+	return nil
+}
+
+// start begins the moves, or cancels those without a target.
+func (o *partitionMove) start(ctx context.Context, client *kgo.Client, moves []plannedMove) error {
+	var req kadm.AlterPartitionAssignmentsReq
+	for _, m := range moves {
+		if len(m.To) == 0 {
+			req.CancelAssign(m.Topic, m.Partition)
+		} else {
+			req.Assign(m.Topic, m.Partition, m.To)
+		}
 	}
 	admin := kadm.NewClient(client)
 	admin.SetTimeoutMillis(int32(o.timeout.Milliseconds()))
@@ -129,23 +200,31 @@ func (o *operator) move(ctx context.Context, client *kgo.Client, out io.Writer, 
 	if err != nil {
 		return fmt.Errorf("moving partitions: %w", err)
 	}
-	errs := map[string]error{}
-	for _, a := range answers.Sorted() {
-		if a.Err != nil {
-			name := fmt.Sprintf("%s:%d", a.Topic, a.Partition)
-			errs[name] = fmt.Errorf("%s: %w", name, kafkaclient.SayWhy(a.Err, a.ErrMessage))
+	var accepted []plannedMove
+	for _, m := range moves {
+		if a := answers[m.Topic][m.Partition]; a.Err != nil {
+			err = errors.Join(err, fmt.Errorf("%s:%d: %w", m.Topic, m.Partition, kafkaclient.SayWhy(a.Err, a.ErrMessage)))
+		} else {
+			accepted = append(accepted, m)
 		}
 	}
-	if err := eachOf(errs); err != nil {
-		return err
+	if err != nil {
+		return partlyMoved(err, accepted)
 	}
-	if nodes != nil && !o.detach {
-		concerns := func(w msg.Obstacle) bool { return slices.Contains(partitions, chosen{w.Topic, w.Partition}) }
-		if err := o.waitWith(ctx, client, out, o.explained(ctx, concerns, arrivalOf(partitions, nodes))); err != nil {
-			return err
+	return nil
+}
+
+// partlyMoved adds to an error the moves that the cluster has accepted.
+func partlyMoved(err error, accepted []plannedMove) error {
+	all := []error{err}
+	for _, m := range accepted {
+		if len(m.To) == 0 {
+			all = append(all, fmt.Errorf("cancelled nevertheless: the move of %s:%d", m.Topic, m.Partition))
+		} else {
+			all = append(all, fmt.Errorf("started nevertheless: the move of %s", m))
 		}
 	}
-	return o.sayMoved(out, partitions, nodes)
+	return errors.Join(all...)
 }
 
 func (o *operator) sayMoved(out io.Writer, partitions []chosen, nodes []int32) error {
@@ -209,16 +288,19 @@ func sameNodes(a, b []int32) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// release lets the balancer move the partitions of arguments that choose has accepted.
-func (o *operator) release(ctx context.Context, out io.Writer, args []string) error {
+// releaseAll lets the balancer move the partitions of arguments that choose has accepted.
+func (o *operator) releaseAll(ctx context.Context, out io.Writer, args []string) error {
 	released := 0
-	for _, arg := range args {
+	for i, arg := range args {
 		topic, number, one := strings.Cut(arg, ":")
 		partition := -1
 		if one {
 			partition, _ = strconv.Atoi(number)
 		}
 		done, err := o.api().Release(ctx, topic, int32(partition))
+		if err != nil && i > 0 {
+			return fmt.Errorf("%w\nreleased nevertheless: %s", err, strings.Join(args[:i], ", "))
+		}
 		if err != nil {
 			return err
 		}

@@ -46,8 +46,8 @@ var commandLines = map[string]string{
 	"txn abort": "mover", "txn describe": "mover", "txn why": "mover", "user add": "bob", "user password": "bob", "user remove": "bob",
 	"queue create": "jobs", "queue delete": "jobs", "queue describe": "jobs", "queue purge": "jobs", "queue redrive": "jobs",
 	"bounds set":    "shop. partitions=1",
-	"bounds remove": "shop.",
-	"user import":   "../../gateway/mirror/kraft/testdata",
+	"bounds remove": "shop.", "topic delete-records": "orders --before end",
+	"user import": "../../gateway/mirror/kraft/testdata",
 }
 
 // commands returns all commands that do something, by their names without the program's.

@@ -34,7 +34,7 @@ func TestRecordsThatAGroupHasLostAreShown(t *testing.T) {
 	if err != nil || deleted.Error() != nil {
 		t.Fatal(err, deleted)
 	}
-	test.want("", "topic alter logs --set retention.ms=1", "altered")
+	test.want("", "topic alter logs --set retention.ms=1 --accept-loss", "altered")
 	test.eventuallyScrapes("troupe_retention_deleted_offsets_total 1000")
 	test.want("", "topic alter logs --unset retention.ms", "altered")
 	test.want("x\n", "produce logs")

@@ -63,7 +63,7 @@ func (r *remote) elect(ctx context.Context, client *kgo.Client, out io.Writer, a
 	admin := kadm.NewClient(client)
 	var wanted kadm.TopicsSet
 	if len(args) > 0 {
-		partitions, err := choose(ctx, admin, args)
+		partitions, err := choose(ctx, r.asCluster(client), args)
 		if err != nil {
 			return err
 		}

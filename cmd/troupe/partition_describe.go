@@ -6,10 +6,10 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -79,7 +79,7 @@ func (s shell) partitionDescribe() *cobra.Command {
 }
 
 func (o *operator) describe(ctx context.Context, client *kgo.Client, args []string) ([]partitionView, error) {
-	partitions, err := choose(ctx, kadm.NewClient(client), args)
+	partitions, err := choose(ctx, o.asCluster(client), args)
 	if err != nil {
 		return nil, err
 	}
@@ -93,23 +93,53 @@ func (o *operator) describe(ctx context.Context, client *kgo.Client, args []stri
 		if !found {
 			return nil, fmt.Errorf("partition %s:%d was deleted", p.topic, p.partition)
 		}
-		one := v.describe(p, metadata)
-		if detail, err := o.api().Partition(ctx, p.topic, p.partition); err == nil {
-			one.add(detail)
-		}
-		all = append(all, one)
+		all = append(all, v.describe(p, metadata))
 	}
-	o.addTransactions(ctx, client, all)
+	o.addDetails(ctx, v, all)
+	o.addTransactions(ctx, client, v, all)
 	return all, nil
 }
 
+// responds reports whether a node has just responded, so that a further request to it is worth the wait.
+func (v *clusterView) responds(node int32) bool {
+	n := v.Node(node)
+	return n != nil && strings.HasPrefix(n.State, overview.Alive)
+}
+
+// detailRequests is how many partitions are described at a time.
+const detailRequests = 16
+
+// addDetails adds what the leaders report within one timeout.
+func (o *operator) addDetails(ctx context.Context, v *clusterView, all []partitionView) {
+	if o.chooseListener(ctx) != nil { // the requests below share its result
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.timeout)
+	defer cancel()
+	var requests sync.WaitGroup
+	slots := make(chan struct{}, detailRequests)
+	for i, p := range all {
+		if !v.responds(p.Leader) {
+			continue
+		}
+		slots <- struct{}{}
+		requests.Go(func() {
+			defer func() { <-slots }()
+			if detail, err := o.api().Partition(ctx, p.Topic, p.Partition); err == nil {
+				all[i].add(detail)
+			}
+		})
+	}
+	requests.Wait()
+}
+
 // addTransactions adds the transactions that hold back readers. What the nodes don't report soon is left out.
-func (o *operator) addTransactions(ctx context.Context, client *kgo.Client, all []partitionView) {
+func (o *operator) addTransactions(ctx context.Context, client *kgo.Client, v *clusterView, all []partitionView) {
 	ctx, cancel := context.WithTimeout(ctx, min(overview.LeaderTimeout, o.timeout/2))
 	defer cancel()
 	var led []chosen
 	for _, p := range all {
-		if p.Leader >= 0 {
+		if v.responds(p.Leader) {
 			led = append(led, chosen{p.Topic, p.Partition})
 		}
 	}

@@ -116,12 +116,12 @@ func (o *recovery) choose(ctx context.Context, says io.Writer, args []string) ([
 	if o.leaderless {
 		return o.withoutLeader(ctx, says)
 	}
-	admin, err := o.admin(ctx)
+	client, err := o.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer admin.Close()
-	return choose(ctx, admin, []string{strings.Join(args, ":")})
+	defer client.Close()
+	return choose(ctx, o.asCluster(client), []string{strings.Join(args, ":")})
 }
 
 // withoutLeader returns the partitions without a leader that have a replica on the node. A node that has died still

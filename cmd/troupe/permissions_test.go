@@ -46,7 +46,7 @@ var operatorSteps = [][]string{
 	{"quota set", "user:eve producer_byte_rate=5"},
 	{"quota list", "", "user:gone"},
 	{"quota remove", "user:gone producer_byte_rate"},
-	{"cluster config --set", "log.retention.ms=99999999"},
+	{"cluster config --set", "log.retention.ms=999999999"},
 	{"cluster config", ""},
 	{"cluster log-level", "info"},
 	{"bounds list", "--json", `"in_use": "2"`, "-incomplete"},

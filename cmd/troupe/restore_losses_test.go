@@ -131,7 +131,7 @@ func TestRestoredTopicKeepsTheDefaultsOfItsOriginal(t *testing.T) {
 
 	original.expect("cluster backup")
 	original.expect("cluster config --set log.cleanup.policy=delete --set log.retention.ms=3600000 --set message.max.bytes=2000000 " +
-		"--set log.roll.ms=7200000")
+		"--set log.roll.ms=7200000 --accept-loss")
 	original.expect("bounds set before segment.ms=1h..")
 	original.expect("storage restore table --as before", `without segment.ms="60000"`)
 	original.expectConfigs("before", map[string]string{"cleanup.policy": "compact", "retention.ms": "604800000",
@@ -179,7 +179,7 @@ func TestRestoreNeverLetsRecordsDecodeWithOtherSchemasUnconfirmed(t *testing.T) 
 
 	deleteRegistry := func() {
 		shop.expect("topic alter _schemas --set deletion.protection=false")
-		shop.expect("topic delete _schemas")
+		shop.expect("topic delete _schemas --accept-loss")
 	}
 	deleteRegistry()
 	shop.expect("topic restore "+foreign, "topics such as orders may decode wrongly", "--accept-loss", "exit 1")

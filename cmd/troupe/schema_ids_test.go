@@ -26,13 +26,13 @@ func TestSchemaIDsAreNotReusedAfterTheRegistryIsDeleted(t *testing.T) {
 	test.wantHTTP("POST /console/api/topics/_schemas/partitions", `{"partitions": 2}`, "422", "only with one partition")
 
 	const protected, lift = "is protected from deletion", "topic alter _schemas --set deletion.protection=false"
-	test.want("", "topic delete _schemas", protected, "exit 1")
+	test.want("", "topic delete _schemas --accept-loss", protected, "exit 1")
 	test.wantHTTP("DELETE /console/api/topics/_schemas", "", "422", protected)
 	test.want("", registerCommand(t, "second", "count"), "with id 2\n")
 
 	test.want("", lift, "altered")
 	test.want("", "cluster doctor", "troupe topic alter _schemas --set deletion.protection=true")
-	test.want("", "topic delete _schemas", "deleted _schemas", "the records that use them can't be decoded")
+	test.want("", "topic delete _schemas --accept-loss", "deleted _schemas", "the records that use them can't be decoded")
 	test.want("", registerCommand(t, "people", "age"), "with id ")
 	test.want("", "consume orders --decode --until-end", "it names schema 1, which the registry", "exit 1")
 
@@ -61,7 +61,7 @@ func TestSchemaIDsAreNotReusedAfterTheRegistryIsRestored(t *testing.T) {
 	c.expect("storage restore _schemas --as earlier")
 	c.expect(registerCommand(t, "notes", "count"), "with id 3\n")
 	c.expect("topic alter _schemas --set deletion.protection=false")
-	c.expect("topic delete _schemas")
+	c.expect("topic delete _schemas --accept-loss")
 	c.expect("cluster config --set schema.registry.min.id=1") // as in a cluster that has never had the topic
 	c.expect("storage restore _schemas", "restored _schemas", "are lost", "new schemas get ids from 100001 on")
 	c.expect(registerCommand(t, "people", "age"), "with id 100001\n")

@@ -21,8 +21,7 @@ var commandAliases = map[string]string{
 }
 
 const (
-	deleteRecordsAdvice = "no command deletes records; Kafka's kafka-delete-records.sh does, and so does retention: " +
-		"`troupe topic alter TOPIC --set retention.ms=1h`"
+	deleteRecordsAdvice = "use `troupe topic delete-records TOPIC[:PARTITION] --before POSITION`"
 	deleteOffsetsAdvice = "use `troupe group delete-offsets GROUP --topic TOPIC`"
 )
 
@@ -32,7 +31,6 @@ var commandAdvice = map[string]string{
 	"topic describe-storage": "use `troupe topic describe TOPIC`",
 	"topic trim-prefix":      deleteRecordsAdvice,
 	"topic trim":             deleteRecordsAdvice,
-	"topic delete-records":   deleteRecordsAdvice,
 	"group offset-delete":    deleteOffsetsAdvice,
 	"group seek":             "use `troupe group reset GROUP --to POSITION --execute`; a number is an offset there, not a timestamp",
 	"cluster health":         "use `troupe cluster status`, or in scripts `troupe cluster check HOST:PORT`",

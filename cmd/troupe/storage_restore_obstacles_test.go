@@ -144,7 +144,7 @@ func TestAdoptNamesTheTopicsThatRetentionWillShorten(t *testing.T) {
 		}
 	}
 	c.expect("topic create empty -p 1 --set retention.ms=1s")
-	c.expect("topic alter large --set retention.bytes=1")
+	c.expect("topic alter large --set retention.bytes=1 --accept-loss")
 	c.expect("cluster backup")
 	restored := restoredFrom(t, c.store)
 	restored.must(restored.start())

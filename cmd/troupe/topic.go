@@ -17,7 +17,7 @@ func (s shell) topic() *cobra.Command {
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(s.topicCreate(), s.topicList(), s.topicDescribe(), s.topicAlter(), s.topicDelete(), s.topicFork(), s.topicBackup(),
-		s.topicRestore(), s.topicDelayed(), unlisted(s.produce()), unlisted(s.consume()))
+		s.topicRestore(), s.topicDelayed(), s.topicDeleteRecords(), unlisted(s.produce()), unlisted(s.consume()))
 	return c
 }
 
@@ -45,6 +45,16 @@ func sortedPartitions(t kadm.TopicDetail) []kadm.PartitionDetail {
 	}
 	sort.Slice(all, func(i, j int) bool { return all[i].Partition < all[j].Partition })
 	return all
+}
+
+// leastFactor returns the number of replicas of the partition that has the fewest.
+func leastFactor(t kadm.TopicDetail) (least int) {
+	for i, p := range sortedPartitions(t) {
+		if i == 0 || len(p.Replicas) < least {
+			least = len(p.Replicas)
+		}
+	}
+	return least
 }
 
 // joined formats a list of node ids.

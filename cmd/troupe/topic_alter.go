@@ -1,25 +1,20 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/deletion"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
-	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/propagation"
-	"github.com/troupe/troupe/gateway/ops/queues"
 )
 
 // alteredTopic is the output of topic alter.
@@ -29,192 +24,165 @@ type alteredTopic struct {
 	Unset      []string `json:"unset,omitempty"`
 	Partitions int      `json:"partitions,omitempty"`
 	Factor     int16    `json:"replication_factor,omitempty"`
+	// Changes are those that were made, or in a dry run those that would be.
+	Changes []topicChange `json:"changes,omitempty"`
+	Loss    deletion.Loss `json:"loss,omitzero"`
+	DryRun  bool          `json:"dry_run,omitempty"`
+}
+
+// topicChange is a change of a config, or of the number of partitions or replicas. A config without a value of the topic's own has nil.
+type topicChange struct {
+	Name string  `json:"name"`
+	Old  *string `json:"old"`
+	New  *string `json:"new"`
+}
+
+func (c topicChange) String() string {
+	shown := func(value *string) string {
+		if value == nil {
+			return "the default"
+		}
+		return shellWord(*value)
+	}
+	return printable(fmt.Sprintf("%s from %s to %s", c.Name, shown(c.Old), shown(c.New)), "")
+}
+
+// topicAlteration holds the flags of topic alter.
+type topicAlteration struct {
+	operator
+	secondLook
+	set        map[string]string
+	unset      []string
+	partitions int
+	factor     int16
 }
 
 func (s shell) topicAlter() *cobra.Command {
-	var (
-		r          operator
-		set        map[string]string
-		unset      []string
-		partitions int
-		factor     int16
-	)
+	var o topicAlteration
 	c := &cobra.Command{
 		Use:   "alter TOPIC",
 		Short: "Change a topic's configs or replication factor, or add partitions",
+		Long: "A change that would delete existing records, such as a shorter retention or another cleanup.policy, says how many, and\n" +
+			"needs --accept-loss. So does one whose loss can't be counted, as when a partition is offline.",
 		Example: "  troupe topic alter orders --set retention.ms=7d --unset max.message.bytes\n  troupe topic alter orders " +
 			"--partitions 6\n  troupe topic alter orders --replication-factor 3",
 		Args: arguments(cobra.ExactArgs(1)),
+		RunE: func(c *cobra.Command, args []string) error { return o.run(c, args[0]) },
 	}
-	c.ValidArgsFunction = completeTopics(&r.remote)
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if c.Flags().Changed("replication-factor") && factor < 1 {
-			return misusef("invalid --replication-factor: got %d, want 1 or more", factor)
-		}
-		if len(set) == 0 && len(unset) == 0 && partitions == 0 && factor == 0 {
-			return misusef("nothing to change: give --set, --unset or --partitions, or --replication-factor")
-		}
-		if err := prepareConfigs(c.ErrOrStderr(), msg.TopicResource, set); err != nil {
-			return err
-		}
-		cl, err := r.connect(c.Context())
-		admin, err := r.asAdmin(cl, err)
-		if err != nil {
-			return err
-		}
-		defer admin.Close()
-		topic, err := kafkaclient.TopicNamed(c.Context(), admin, args[0])
-		if err != nil {
-			return err
-		}
-		warning := keyIndexWarning(c.Context(), admin, topic, set)
-		if err := alterConfigs(c.Context(), cl, args[0], set, unset); err != nil {
-			return err
-		}
-		fmt.Fprint(c.ErrOrStderr(), warning)
-		var changed []string
-		if len(set)+len(unset) > 0 {
-			changed = append(changed, "configs")
-		}
-		if err := widen(c.Context(), c.ErrOrStderr(), admin, args[0], partitions); err != nil {
-			return partlyAltered(err, changed)
-		}
-		if partitions > 0 {
-			changed = append(changed, "partitions")
-			propagation.AwaitTopics(c.Context(), cl, args[0])
-			warnOfMovedKeys(c.Context(), cl, args[0], c.ErrOrStderr())
-		}
-		if err := r.changeFactor(c.Context(), c.ErrOrStderr(), args[0], factor); err != nil {
-			return partlyAltered(err, changed)
-		}
-		if r.asJSON {
-			return printJSON(c.OutOrStdout(), alteredTopic{args[0], pairs(set), unset, partitions, factor})
-		}
-		_, err = fmt.Fprintln(c.OutOrStdout(), "altered", args[0])
-		return err
-	}
-	s.operatorFlags(c, &r)
-	detachFlag(c, &r.detach)
-	c.Flags().Int16VarP(&factor, "replication-factor", "r", 0, "the new replication factor; the balancer chooses the nodes")
-	c.Flags().Var(assignments{&set}, "set", "set a topic config, `KEY=VALUE`"+unitsHelp)
-	c.Flags().StringArrayVar(&unset, "unset", nil, "reset a topic config to its default, `KEY`; repeat for more")
-	c.Flags().IntVarP(&partitions, "partitions", "p", 0, "the new total number of partitions")
+	c.ValidArgsFunction = completeTopics(&o.remote)
+	s.operatorFlags(c, &o.operator)
+	detachFlag(c, &o.detach)
+	o.addFlags(c, "change the configs although that deletes records")
+	c.Flags().Int16VarP(&o.factor, "replication-factor", "r", 0, "the new replication factor; the balancer chooses the nodes")
+	c.Flags().Var(assignments{&o.set}, "set", "set a topic config, `KEY=VALUE`"+unitsHelp)
+	c.Flags().StringArrayVar(&o.unset, "unset", nil, "reset a topic config to its default, `KEY`; repeat for more")
+	c.Flags().IntVarP(&o.partitions, "partitions", "p", 0, "the new total number of partitions")
 	return c
 }
 
-// partlyAltered adds to an error what the command has changed before it, since each kind of change is a request of its own.
-func partlyAltered(err error, changed []string) error {
-	if len(changed) == 0 {
+func (o *topicAlteration) checkFlags(c *cobra.Command) error {
+	switch {
+	case c.Flags().Changed("replication-factor") && o.factor < 1:
+		return misusef("invalid --replication-factor: got %d, want 1 or more", o.factor)
+	case c.Flags().Changed("partitions") && o.partitions < 1:
+		return misusef("invalid --partitions: got %d, want 1 or more", o.partitions)
+	case len(o.set) == 0 && len(o.unset) == 0 && o.partitions == 0 && o.factor == 0:
+		return misusef("nothing to change: give --set, --unset or --partitions, or --replication-factor")
+	}
+	return prepareConfigs(c.ErrOrStderr(), msg.TopicResource, o.set)
+}
+
+func (o *topicAlteration) run(c *cobra.Command, name string) error {
+	if err := o.checkFlags(c); err != nil {
 		return err
 	}
-	return fmt.Errorf("%w\nthe topic's %s were changed nevertheless", err, strings.Join(changed, " and "))
-}
-
-// changeFactor sets a topic's replication factor unless that is 0, and waits until all partitions have it.
-func (o *operator) changeFactor(ctx context.Context, says io.Writer, topic string, factor int16) error {
-	if factor == 0 {
-		return nil
-	}
-	set, err := o.api().SetReplicationFactor(ctx, topic, factor)
-	warnOfMemory(says, set.Warning)
-	if err != nil || o.detach {
+	cl, err := o.connect(c.Context())
+	admin, err := o.asAdmin(cl, err)
+	if err != nil {
 		return err
 	}
-	concerns := func(w msg.Obstacle) bool { return w.Topic == topic }
-	return o.wait(ctx, says, o.explained(ctx, concerns, func(v, _ *clusterView) step { return v.factorProgress(topic, factor) }))
-}
-
-func (v *clusterView) factorProgress(topic string, factor int16) step {
-	at := slices.IndexFunc(v.Topics, func(t kmsg.MetadataResponseTopic) bool { return *t.Topic == topic })
-	if at < 0 {
-		return step{err: fmt.Errorf("topic %s was deleted", topic)}
-	}
-	s := step{all: int64(len(v.Topics[at].Partitions))}
-	var unled []string
-	for _, p := range v.Topics[at].Partitions {
-		moves := func(m overview.Move) bool { return m.Topic == topic && m.Partition == p.Partition }
-		if len(p.Replicas) == int(factor) && len(p.ISR) > int(factor)/2 && !slices.ContainsFunc(v.Moves, moves) {
-			s.done++
-		} else if p.Leader < 0 {
-			unled = append(unled, fmt.Sprintf("%s:%d", topic, p.Partition))
-		}
-	}
-	s.finished, s.says = s.done == s.all, fmt.Sprintf("%d of %s with replication factor %d", s.done, counted(s.all, "partition"), factor)
-	if len(unled) > 0 {
-		s.says += "; without a leader: " + someOf(unled)
-	}
-	return s
-}
-
-// configChanges returns the changes that --set and --unset ask for.
-func configChanges(set map[string]string, unset []string) (changes []kadm.AlterConfig) {
-	for _, key := range sortedKeys(set) {
-		value := set[key]
-		changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
-	}
-	for _, key := range unset {
-		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
-	}
-	return changes
-}
-
-func alterConfigs(ctx context.Context, cl *kgo.Client, topic string, set map[string]string, unset []string) error {
-	changes := configChanges(set, unset)
-	if len(changes) == 0 {
-		return nil
-	}
-	answers, err := kadm.NewClient(cl).AlterTopicConfigs(ctx, changes, topic)
+	defer admin.Close()
+	m, err := o.asCluster(cl).Metadata(c.Context(), name)
 	if err != nil {
-		return fmt.Errorf("altering topic %s: %w", topic, err)
+		return err
 	}
-	for _, a := range answers {
-		if a.Err != nil {
-			return fmt.Errorf("altering topic %s: %w", topic, kafkaclient.SayWhy(a.Err, a.ErrMessage))
-		}
-	}
-	propagation.AwaitConfigs(ctx, cl, kmsg.ConfigResourceTypeTopic, topic)
-	return nil
-}
-
-func widen(ctx context.Context, says io.Writer, admin *kadm.Client, topic string, partitions int) error {
-	if partitions == 0 {
-		return nil
-	}
-	answers, err := admin.UpdatePartitions(ctx, partitions, topic)
+	topic, err := m.Topic(name)
 	if err != nil {
-		return fmt.Errorf("adding partitions to topic %s: %w", topic, err)
+		return err
 	}
-	for _, a := range answers.Sorted() {
-		if errors.Is(a.Err, kerr.InvalidPartitions) {
-			return fmt.Errorf("changing topic %s to %d partitions: %w; partitions can be added, but not removed", topic, partitions,
-				kafkaclient.SayWhy(a.Err, a.ErrMessage))
-		}
-		if a.Err != nil {
-			return fmt.Errorf("adding partitions to topic %s: %w", topic, kafkaclient.SayWhy(a.Err, a.ErrMessage))
-		}
-		warnOfMemory(says, a.ErrMessage)
+	if err := o.checkSizes(c.Context(), cl, admin, topic); err != nil {
+		return err
 	}
-	return nil
+	done := alteredTopic{Topic: name, Set: pairs(o.set), Unset: o.unset, Partitions: o.partitions, Factor: o.factor, DryRun: o.dryRun}
+	if len(o.set)+len(o.unset) > 0 {
+		if err := o.alterConfigs(c, cl, m, &done); err != nil {
+			return fmt.Errorf("altering topic %s: %w", name, err)
+		}
+	}
+	if err := o.resize(c, cl, admin, topic, &done); err != nil {
+		return partlyAltered(err, done.Changes)
+	}
+	switch {
+	case o.asJSON:
+		return printJSON(c.OutOrStdout(), done)
+	case o.dryRun:
+		for _, change := range done.Changes {
+			fmt.Fprintln(c.OutOrStdout(), "would change", change)
+		}
+		return printDryRun(c.OutOrStdout(), done.Loss)
+	}
+	_, err = fmt.Fprintln(c.OutOrStdout(), "altered", name)
+	return err
 }
 
-// warnOfMovedKeys names what relies on the partitions of a topic's keys, as far as the user may see that.
-func warnOfMovedKeys(ctx context.Context, cl *kgo.Client, topic string, warnings io.Writer) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the change is made, and must not wait for a coordinator that is down
-	defer cancel()
-	admin := kadm.NewClient(cl)
-	groups, _ := admin.ListGroupsByType(ctx, []string{overview.ShareType})
-	read := overview.ShareOffsets(ctx, admin, groups.Groups()...)
-	for _, group := range groups.Groups() {
-		if len(read[group].Offsets[topic]) == 0 {
+func (o *topicAlteration) alterConfigs(c *cobra.Command, cl *kgo.Client, m *kafkaclient.Metadata, done *alteredTopic) (err error) {
+	ctx, cluster, name := c.Context(), o.asCluster(cl), done.Topic
+	before := cluster.TopicConfigs(ctx, m.Responder, []string{name})[name]
+	if before.Err != nil {
+		return before.Err
+	}
+	own := before.Overrides(kmsg.ConfigSourceDynamicTopicConfig)
+	for _, key := range o.unset { // the cluster accepts the removal of any name
+		if _, known := configs.Lookup(msg.TopicResource, key); !known && !isDescribed(before, key) {
+			return misusef("%q is not a topic config; %s", key, topicConfigAdvice(key))
+		}
+	}
+	warning := keyIndexWarning(ctx, kadm.NewClient(cl), m.Topics[name], o.set)
+	done.Loss, err = o.changeConfigs(ctx, c.ErrOrStderr(), cluster, m.Responder, deletion.Change{Topic: name, Set: o.set, Unset: o.unset})
+	if err != nil {
+		return err
+	}
+	fmt.Fprint(c.ErrOrStderr(), warning)
+	old, next := kafkaclient.Pointers(own), kafkaclient.Pointers(o.set)
+	for _, key := range slices.Concat(sortedKeys(o.set), o.unset) {
+		if old[key] == nil && next[key] == nil {
+			fmt.Fprintf(c.ErrOrStderr(), "%s was not set for topic %s\n", key, name)
 			continue
 		}
-		if own, _ := kafkaclient.OwnConfigsOfGroup(ctx, cl, group); own["share.ordering"] == "key" {
-			fmt.Fprintf(warnings, "warning: group %s keeps the order of keys only within a partition, and keys move now: new records "+
-				"can overtake unfinished ones; pause the producers until its lag is 0\n", printable(group, ""))
-		}
+		done.Changes = append(done.Changes, topicChange{key, old[key], next[key]})
 	}
-	if staging, _ := queues.StagingTopic(ctx, admin, topic); staging != "" {
-		fmt.Fprintf(warnings, "warning: delayed records keep their partition only while %s has as many partitions as %s; add some there "+
-			"only when none is pending, or keys lose their order\n", staging, topic)
+	if !o.dryRun {
+		propagation.AwaitConfigs(ctx, cl, kmsg.ConfigResourceTypeTopic, name)
 	}
+	return nil
+}
+
+func topicConfigAdvice(unknown string) string {
+	if near := similarTopicConfigs(unknown); len(near) > 0 {
+		return "did you mean " + strings.Join(near, " or ") + "?"
+	}
+	return "give one name with each --unset, as `troupe topic describe TOPIC --configs` lists them"
+}
+
+// isDescribed reports whether a node has a config, which may be newer than this program.
+func isDescribed(described kafkaclient.Configs, key string) bool {
+	return slices.ContainsFunc(described.List, func(c kafkaclient.Config) bool { return c.Name == key })
+}
+
+// partlyAltered adds to an error what the command has changed before it, since each kind of change is a request of its own.
+func partlyAltered(err error, changes []topicChange) error {
+	for _, change := range changes {
+		err = fmt.Errorf("%w\nchanged nevertheless: %s", err, change)
+	}
+	return err
 }

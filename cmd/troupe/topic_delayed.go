@@ -59,7 +59,7 @@ func printDelayed(out io.Writer, d *rest.Delayed) error {
 		} else if r.Key != nil {
 			key = *r.Key
 		}
-		rows = append(rows, []string{r.DeliverAt.Format("2006-01-02T15:04:05.000Z"), strconv.Itoa(int(r.Partition)),
+		rows = append(rows, []string{r.DeliverAt.UTC().Format("2006-01-02T15:04:05.000Z"), strconv.Itoa(int(r.Partition)),
 			strconv.FormatInt(r.Offset, 10), key, strconv.Itoa(r.ValueBytes)})
 	}
 	err = table(out, rows)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -32,21 +33,28 @@ var internalContents = map[string]string{
 
 func (s shell) topicDelete() *cobra.Command {
 	var r remote
-	var ifExists bool
+	var ifExists, acceptLoss bool
 	c := &cobra.Command{
 		Use:   "delete TOPIC…",
 		Short: "Delete topics and all their records",
-		Long: "The topic _schemas has all schemas of the registry, so it is protected: set its config deletion.protection to false\n" +
+		Long: "Deleting an internal topic, such as __consumer_offsets, needs --accept-loss.\n" +
+			"The topic _schemas has all schemas of the registry, so it is protected: set its config deletion.protection to false\n" +
 			"first. New schemas then don't get the ids that old records still name.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.ValidArgsFunction = completeTopics(&r)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		admin, err := r.asAdmin(r.connect(c.Context()))
+		cl, err := r.connect(c.Context())
+		admin, err := r.asAdmin(cl, err)
 		if err != nil {
 			return err
 		}
 		defer admin.Close()
+		if !acceptLoss {
+			if err := checkNoneInternal(c.Context(), r.asCluster(cl), names); err != nil {
+				return err
+			}
+		}
 		answers, err := admin.DeleteTopics(c.Context(), names...)
 		if err != nil {
 			return fmt.Errorf("deleting topics: %w", err)
@@ -74,7 +82,26 @@ func (s shell) topicDelete() *cobra.Command {
 	}
 	s.remoteFlags(c, &r)
 	c.Flags().BoolVar(&ifExists, "if-exists", false, "succeed if a topic does not exist")
+	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, "also delete internal topics, with the state that the cluster keeps in them")
 	return c
+}
+
+// checkNoneInternal fails if one of the topics is internal, unless it is known not to exist.
+func checkNoneInternal(ctx context.Context, cluster kafkaclient.Cluster, names []string) error {
+	internal := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return internalContents[name] == "" })
+	if len(internal) == 0 {
+		return nil
+	}
+	m, err := cluster.Metadata(ctx, internal...)
+	if err != nil {
+		return err
+	}
+	for _, name := range internal {
+		if !errors.Is(m.Topics[name].Err, kerr.UnknownTopicOrPartition) {
+			return unconfirmedLoss(fmt.Sprintf("%s is an internal topic, and has %s", name, internalContents[name]))
+		}
+	}
+	return nil
 }
 
 func printDeleted(c *cobra.Command, asJSON bool, gone []deletedTopic) error {

@@ -8,15 +8,14 @@ import (
 	"io"
 	"sort"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
-	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // describedTopic is a topic in the output of topic describe.
@@ -54,9 +53,9 @@ func (s shell) topicDescribe() *cobra.Command {
 	var r remote
 	var configs bool
 	c := &cobra.Command{
-		Use:   "describe TOPIC…",
+		Use:   "describe [TOPIC…]",
 		Short: "Show topics with their partitions, offsets and configs",
-		Args:  arguments(cobra.MinimumNArgs(1)),
+		Long:  "Without a TOPIC, describes all topics that `troupe topic list` shows.",
 	}
 	c.ValidArgsFunction = completeTopics(&r)
 	c.RunE = func(c *cobra.Command, names []string) error {
@@ -65,115 +64,117 @@ func (s shell) topicDescribe() *cobra.Command {
 			return err
 		}
 		defer cl.Close()
-		all := []describedTopic{}
-		for _, name := range names {
-			t, err := retried(c.Context(), r.timeout, func() (describedTopic, error) { return describe(c.Context(), cl, name, configs) })
-			if err != nil {
-				return err
-			}
-			if t.Configs == nil {
-				fmt.Fprintf(c.ErrOrStderr(), "warning: the configs of %s are not shown: that needs the DescribeConfigs permission\n", name)
-			}
-			all = append(all, t)
+		all, failed := describeTopics(c.Context(), c.ErrOrStderr(), r.asCluster(cl), names, configs)
+		if len(all) == 0 && failed != nil {
+			return failed
 		}
 		if r.asJSON {
-			return printJSON(c.OutOrStdout(), all)
+			return errors.Join(printJSON(c.OutOrStdout(), all), failed)
 		}
+		noteIfNone(c, len(all) == 0, "topics")
 		for _, t := range all {
 			if err := t.print(c.OutOrStdout()); err != nil {
 				return err
 			}
 		}
-		return nil
+		return failed
 	}
 	s.remoteFlags(c, &r)
 	c.Flags().BoolVar(&configs, "configs", false, "show all configs, not only those set on the topic")
 	return c
 }
 
-// describe collects what the cluster knows about a topic.
-func describe(ctx context.Context, cl *kgo.Client, name string, allConfigs bool) (describedTopic, error) {
-	admin := kadm.NewClient(cl)
-	topic, err := kafkaclient.TopicNamed(ctx, admin, name)
+// topicFacts is what the nodes report about some topics, besides their metadata.
+type topicFacts struct {
+	starts, ends map[kafkaclient.Partition]kafkaclient.Offset
+	sizes        map[kafkaclient.Partition]kafkaclient.Size
+	configs      map[string]kafkaclient.Configs
+}
+
+// describeTopics describes the named topics, or else all. With an error, it returns the others.
+func describeTopics(ctx context.Context, says io.Writer, cluster kafkaclient.Cluster, names []string, allConfigs bool) (
+	[]describedTopic, error,
+) {
+	m, err := cluster.Metadata(ctx, names...)
 	if err != nil {
-		return describedTopic{}, err
+		return nil, err
 	}
-	starts, err := admin.ListStartOffsets(ctx, name)
-	if err != nil && !ofParts(err) {
-		return describedTopic{}, fmt.Errorf("requesting the start offsets of %s: %w", name, err)
+	if len(names) == 0 {
+		m.Topics.FilterInternal()
+		names = m.Topics.Names()
 	}
-	ends, err := admin.ListEndOffsets(ctx, name)
-	if err != nil && !ofParts(err) {
-		return describedTopic{}, fmt.Errorf("requesting the end offsets of %s: %w", name, err)
-	}
-	sizes, tiers := partitionSizes(ctx, cl, topic)
-	d := describedTopic{Topic: name, ID: topicID(topic.ID), Internal: topic.IsInternal}
-	for _, p := range sortedPartitions(topic) {
-		one := describedPartition{
-			Partition: p.Partition, Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, InSync: p.ISR,
-			Start: overview.OffsetIn(starts, name, p.Partition), End: overview.OffsetIn(ends, name, p.Partition),
-			Bytes: sizes[p.Partition], Tier: tiers[p.Partition],
+	facts := requestTopicFacts(ctx, cluster, m)
+	all := []describedTopic{}
+	var failed error
+	for _, name := range names {
+		topic, err := m.Topic(name)
+		if err != nil {
+			failed = errors.Join(failed, err)
+			continue
 		}
-		if p.Err != nil {
-			one.Error = p.Err.Error()
+		if err := facts.configs[name].Err; lacksRight(err) && !allConfigs {
+			fmt.Fprintf(says, "warning: the configs of %s are not shown: that needs the DescribeConfigs permission\n", name)
+		} else if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("requesting the configs of %s: %w", name, err))
+		}
+		all = append(all, facts.describe(topic, allConfigs))
+	}
+	return all, failed
+}
+
+// requestTopicFacts sends all requests at once, and none for the offsets of partitions without a leader.
+func requestTopicFacts(ctx context.Context, cluster kafkaclient.Cluster, m *kafkaclient.Metadata) (f topicFacts) {
+	var all, led []kafkaclient.Partition
+	m.Topics.EachPartition(func(p kadm.PartitionDetail) {
+		id := kafkaclient.Partition{Topic: p.Topic, Number: p.Partition}
+		all = append(all, id)
+		if p.Leader >= 0 {
+			led = append(led, id)
+		}
+	})
+	var requests sync.WaitGroup
+	requests.Go(func() { f.configs = cluster.TopicConfigs(ctx, m.Responder, m.Topics.Names()) })
+	requests.Go(func() { f.starts = cluster.OffsetsAt(ctx, m, led, kafkaclient.LogStart) })
+	requests.Go(func() { f.ends = cluster.OffsetsAt(ctx, m, led, kafkaclient.LogEnd) })
+	requests.Go(func() { f.sizes = cluster.Sizes(ctx, m, all) })
+	requests.Wait()
+	return f
+}
+
+func (f topicFacts) describe(topic kadm.TopicDetail, allConfigs bool) describedTopic {
+	d := describedTopic{Topic: topic.Topic, ID: topicID(topic.ID), Internal: topic.IsInternal}
+	for _, p := range sortedPartitions(topic) {
+		id := kafkaclient.Partition{Topic: topic.Topic, Number: p.Partition}
+		one := describedPartition{Partition: p.Partition, Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, InSync: p.ISR,
+			Start: -1, End: -1, Bytes: -1}
+		if p.Leader >= 0 {
+			one.Start, one.End = f.starts[id].At, f.ends[id].At
+		}
+		if size, reported := f.sizes[id]; reported {
+			one.Bytes, one.Tier = size.Bytes, size.Tier
+		}
+		if err := cmp.Or(p.Err, f.starts[id].Err, f.ends[id].Err); err != nil {
+			one.Error = err.Error()
 		}
 		d.Partitions = append(d.Partitions, one)
 	}
-	d.Configs, err = topicConfigs(ctx, admin, name, allConfigs)
-	if lacksRight(err) && !allConfigs {
-		return d, nil
+	if f.configs[topic.Topic].Err != nil {
+		return d
 	}
-	return d, err
+	d.Configs = []describedConfig{}
+	for _, c := range f.configs[topic.Topic].List {
+		if allConfigs || c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+			d.Configs = append(d.Configs, describedConfig{c.Name, *cmp.Or(c.Value, new("")), c.Source.String()})
+		}
+	}
+	sort.Slice(d.Configs, func(i, j int) bool { return d.Configs[i].Key < d.Configs[j].Key })
+	return d
 }
 
 // ofParts reports whether only some partitions or nodes failed to respond, so that the result is incomplete.
 func ofParts(err error) bool {
 	var parts *kadm.ShardErrors
 	return errors.As(err, &parts)
-}
-
-// partitionSizes returns the size of the largest replica of each partition, or -1 if it is not known, and what tiered ones have uploaded.
-func partitionSizes(ctx context.Context, cl *kgo.Client, topic kadm.TopicDetail) (map[int32]int64, map[int32]*model.TierSizes) {
-	sizes, tiers := map[int32]int64{}, map[int32]*model.TierSizes{}
-	for p := range topic.Partitions {
-		sizes[p] = -1
-	}
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: topic.Topic, Partitions: topic.Partitions.Numbers()}}
-	for _, node := range cl.RequestSharded(ctx, req) {
-		if node.Err != nil {
-			continue
-		}
-		for _, dir := range node.Resp.(*kmsg.DescribeLogDirsResponse).Dirs {
-			for _, t := range dir.Topics {
-				for _, p := range t.Partitions {
-					sizes[p.Partition] = max(sizes[p.Partition], p.Size)
-					tiers[p.Partition] = cmp.Or(tiers[p.Partition], model.FindTierSizes(p.UnknownTags.Each))
-				}
-			}
-		}
-	}
-	return sizes, tiers
-}
-
-func topicConfigs(ctx context.Context, admin *kadm.Client, name string, all bool) ([]describedConfig, error) {
-	resources, err := admin.DescribeTopicConfigs(ctx, name)
-	if err != nil {
-		return nil, fmt.Errorf("requesting the configs of %s: %w", name, err)
-	}
-	configs := []describedConfig{}
-	for _, r := range resources {
-		if r.Err != nil {
-			return nil, fmt.Errorf("requesting the configs of %s: %w", name, kafkaclient.SayWhy(r.Err, r.ErrMessage))
-		}
-		for _, c := range r.Configs {
-			if all || c.Source == kmsg.ConfigSourceDynamicTopicConfig {
-				configs = append(configs, describedConfig{c.Key, c.MaybeValue(), c.Source.String()})
-			}
-		}
-	}
-	sort.Slice(configs, func(i, j int) bool { return configs[i].Key < configs[j].Key })
-	return configs, nil
 }
 
 func (t describedTopic) print(w io.Writer) error {

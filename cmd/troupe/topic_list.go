@@ -26,7 +26,8 @@ func (s shell) topicList() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List topics with their sizes",
-		Long: "SIZE is the disk space of one replica of each partition, as its leader reports it. It is - if you lack the Describe\n" +
+		Long: "REPLICAS is the least replication factor among a topic's partitions.\n" +
+			"SIZE is the disk space of one replica of each partition, as its leader reports it. It is - if you lack the Describe\n" +
 			"permission on the cluster, or if a leader does not respond within --detail-timeout.",
 		Args: arguments(cobra.NoArgs),
 	}
@@ -36,18 +37,17 @@ func (s shell) topicList() *cobra.Command {
 			return err
 		}
 		defer cl.Close()
-		admin := kadm.NewClient(cl)
-		list := admin.ListTopics
-		if internal {
-			list = admin.ListTopicsWithInternal
-		}
-		topics, err := retried(c.Context(), r.timeout, func() (kadm.TopicDetails, error) { return list(c.Context()) })
+		m, err := r.asCluster(cl).Metadata(c.Context())
 		if err != nil {
-			return fmt.Errorf("listing topics: %w", err)
+			return err
+		}
+		topics := m.Topics
+		if !internal {
+			topics.FilterInternal()
 		}
 		all := []listedTopic{}
 		for _, t := range topics.Sorted() {
-			all = append(all, listedTopic{t.Topic, topicID(t.ID), len(t.Partitions), t.Partitions.NumReplicas(), t.IsInternal, -1})
+			all = append(all, listedTopic{t.Topic, topicID(t.ID), len(t.Partitions), leastFactor(t), t.IsInternal, -1})
 		}
 		sizing.request(c, cl, func(ctx context.Context, admin *kadm.Client) error {
 			sizes, err := topicSizes(ctx, admin, topics)

@@ -29,11 +29,13 @@ func TestProtectedTopicsStayWhileTemporaryOnesGo(t *testing.T) {
 	test.want("", "topic delete orders", "deleted orders")
 }
 
-func TestDeletingAnInternalTopicWarns(t *testing.T) {
+func TestDeletingAnInternalTopicNeedsAConfirmation(t *testing.T) {
 	t.Parallel()
 	test := newTxnTest(t)
 	test.want("a", "produce notes", "produced 1 record")
 	test.want("", "consume notes --group readers --until-end", "a")
-	test.want("", "topic delete __consumer_offsets", "deleted __consumer_offsets\n",
+	test.want("", "topic delete notes __consumer_offsets", "has the committed offsets", "nothing was changed", "exit 1")
+	test.want("", "topic list --internal", "notes", "__consumer_offsets")
+	test.want("", "topic delete __consumer_offsets --accept-loss", "deleted __consumer_offsets\n",
 		"! warning: __consumer_offsets was an internal topic, and had the committed offsets")
 }

@@ -22,7 +22,7 @@ func (o *abortion) abortHanging(c *cobra.Command) error {
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	partitions, err := choose(c.Context(), admin, []string{o.partition})
+	partitions, err := choose(c.Context(), o.asCluster(client), []string{o.partition})
 	if err != nil {
 		return err
 	}

@@ -102,7 +102,7 @@ var alertedFaults = []struct {
 		n.Start()
 	}},
 	{"partition without quorum", Direct(), func(m *monitored, n *Node, raises func(...string)) {
-		m.run("cluster move orders:0 --to 1,3")
+		m.run("cluster move orders:0 --to 1,3 --accept-loss")
 		n.Kill()
 		n.Wipe()
 		raises("TroupePartitionsOffline")

@@ -58,7 +58,7 @@ func (m *monitored) shrink(topic, config string) {
 	m.create(topic, min(3, len(m.running())), nil)
 	m.awaitHealthy()
 	id := m.topicID(topic)
-	m.run("topic alter %s --set %s", topic, config)
+	m.run("topic alter %s --set %s --accept-loss", topic, config)
 	poll.NoError(m.t, func() error {
 		for _, n := range m.running() {
 			for p := range 4 {

@@ -83,7 +83,7 @@ func TestLostPartitionsAreReportedAndStartEmpty(t *testing.T) {
 	}
 	for _, topic := range []string{"solo", "moved", "_schemas", "__transaction_state"} {
 		troupe.want("", "topic alter "+topic+" --replication-factor 1", "altered")
-		troupe.run("", "cluster move "+topic+":0 --to 3")
+		troupe.run("", "cluster move "+topic+":0 --to 3 --accept-loss")
 	}
 	troupe.run("old\nold\n", "produce solo")
 	troupe.want("", "group reset readers --topic solo --to end --execute", "solo")

@@ -270,7 +270,7 @@ func testCompactionInTheDrill(t *testing.T, east, west *site) {
 	west.awaitFollowing(name, name, table)
 	west.awaitValues(name, "a")
 	west.link("failover", name, "--yes")
-	contains(t, west.troupe("topic", "alter", name, "--set", "cleanup.policy=compact"), "altered")
+	contains(t, west.troupe("topic", "alter", name, "--set", "cleanup.policy=compact", "--accept-loss"), "altered")
 	contains(t, west.linkFails("resume", name), "history is compacted only here", "--yes")
 	west.commit("history-reader", name, 1)
 	contains(t, west.link("resume", name, "--yes"), "history is compacted only here", "history,0,1")

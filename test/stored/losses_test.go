@@ -35,7 +35,10 @@ func writeLoss(t *testing.T, n *process.Node) {
 		put(t, cl, expiredTopic, "k", "deleted")
 	}
 	commit(storedLoss.To - storedLoss.Offsets)
-	run(t, *writer, n, "topic", "alter", expiredTopic, "--set", "retention.ms=1")
+	shortened, err := kadm.NewClient(cl).AlterTopicConfigs(patience(t), []kadm.AlterConfig{{Name: "retention.ms", Value: new("1")}},
+		expiredTopic)
+	must(t, err)
+	must(t, shortened[0].Err)
 	poll.Until(t, "the loss to be counted", func() bool { return readLoss(t, n) == storedLoss })
 	run(t, *writer, n, "topic", "alter", expiredTopic, "--set", "retention.ms=-1")
 	commit(put(t, cl, expiredTopic, "k", "read") + 1)

@@ -95,7 +95,7 @@ var creations = []creation{
 		call: func(u user) error {
 			return u.Client.Admin().SetGroupConfigs(u.ctx(), u.name, map[string]string{"share.delivery.count.limit": "7"})
 		}, lateBy: "nats", use: func(u user) error { return u.shows("group configs NAME", " 7") }},
-	{name: "a cluster's config is shown", command: "cluster config --set log.retention.ms=987654NUMBER", use: func(u user) error {
+	{name: "a cluster's config is shown", command: "cluster config --set log.roll.ms=987654NUMBER", use: func(u user) error {
 		return u.shows("topic describe known --configs", "987654"+u.number())
 	}},
 	{name: "a fork is described", given: []string{"topic create NAME.source"}, command: "topic fork NAME.source NAME", use: describeTopic},
