@@ -65,6 +65,7 @@ type access struct {
 	delegated      bool // user and password are those of a delegation token
 	mechanism      string
 	tokenFile      string
+	records        clientconfig.Records
 }
 
 // access resolves the flags, and asks for the password if that is missing.
@@ -101,6 +102,7 @@ func (s shell) warn(err error) { printWarnings(s.err, []string{err.Error()}) }
 func (a *access) apply(c *clientconfig.Config, warn func(error)) error {
 	a.bootstrap, a.mechanism, a.tokenFile = c.Bootstrap, c.Mechanism, c.TokenFile
 	a.user, a.password, a.delegated = c.User, c.Password, c.Delegated
+	a.records = c.Records
 	if !c.TLS {
 		return nil
 	}

@@ -5,9 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -15,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/clientinternal"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
@@ -28,22 +33,25 @@ type consuming struct {
 	untilEnd      bool
 	follow        bool
 	readCommitted bool
+	endsAtOpen    bool // a bounded read does not wait for open transactions
 	group         string
 	format        string
 	null          string
-	schemas       schemaDecoding
+	schemas       *schemaDecoding
 }
 
 func (s shell) consume() *cobra.Command {
-	q := consuming{}
+	q := consuming{schemas: &schemaDecoding{}}
 	c := &cobra.Command{
 		Use:   "consume TOPIC",
 		Short: "Print records",
 		Long: "consume prints the records of a topic, starting at --from, and then waits for new ones until it is interrupted.\n" +
 			"With --until-end, --last or --count it exits earlier. With --group it reads as a member of that consumer group, from the\n" +
-			"group's committed offsets, and commits what it has printed. Without --group it commits nothing.\n\n" + formatHelp,
+			"group's committed offsets, and commits what it has printed. Without --group it commits nothing.\n\n" +
+			"It prints only committed records, and waits for open transactions. It exits with 1 if it is interrupted before the end that\n" +
+			"--until-end, --last or --count has set, and if records were deleted before it or its group had read them.\n\n" + formatHelp,
 		Example: "  troupe consume orders --until-end\n" +
-			"  troupe consume orders --last 10 --read-committed\n" +
+			"  troupe consume orders --last 10\n" +
 			"  troupe consume orders --decode --readable --json\n" +
 			"  troupe consume orders --group billing --until-end\n" +
 			"  troupe consume orders --from 15m --format '%T %k %v\\n'\n" +
@@ -65,14 +73,14 @@ func (s shell) consume() *cobra.Command {
 	f.Int64VarP(&q.count, "count", "n", 0, "exit after `N` records")
 	f.BoolVar(&q.untilEnd, "until-end", false, "exit at the current end of the log")
 	f.BoolVar(&q.follow, "follow", true, "at the end of the log, wait for new records")
-	f.BoolVar(&q.readCommitted, "read-committed", false,
-		"skip records of aborted transactions, and stop before open ones (isolation.level=read_committed)")
+	f.BoolVar(&q.readCommitted, "read-committed", true,
+		"=false also prints the records of open and aborted transactions; =true makes --until-end and --last stop before an open "+
+			"transaction, instead of waiting for it")
 	f.StringVarP(&q.group, "group", "g", "",
 		"read as a member of this `GROUP`; --from then applies if the group has no offsets in the topic, and is start or end")
 	f.StringVar(&q.format, "format", `%v\n`, "how to print a record")
 	f.StringVar(&q.null, "null", "", "what to print for a null key or value")
 	q.schemas.addFlags(c, &q.remote)
-	c.MarkFlagsMutuallyExclusive("until-end", "follow")
 	c.MarkFlagsMutuallyExclusive("last", "from")
 	c.MarkFlagsMutuallyExclusive("last", "group")
 	c.MarkFlagsMutuallyExclusive("partition", "group")
@@ -85,15 +93,12 @@ func (q *consuming) run(ctx context.Context, c *cobra.Command, topic string) err
 	if err != nil {
 		return err
 	}
-	format, err := parseFormat(q.format, q.null)
+	format, err := q.resolveFormat(c)
 	if err != nil {
-		return misusef("--format %s: %w", q.format, err)
+		return err
 	}
-	if err := checkForeignFormat(q.format); err != nil {
-		fmt.Fprintf(c.ErrOrStderr(), "warning: --format %s: %v\n", printable(q.format, ""), err)
-	}
-	if q.asJSON {
-		format = jsonLine
+	if err := q.resolveIsolation(c); err != nil {
+		return err
 	}
 	if err := q.schemas.connect(c); err != nil {
 		return err
@@ -104,16 +109,19 @@ func (q *consuming) run(ctx context.Context, c *cobra.Command, topic string) err
 		return err
 	}
 	defer cl.Close()
-	r := reading{topic: topic, left: q.count, prepare: q.schemas.printer(ctx, c.ErrOrStderr(), format, q.asJSON),
+	r := reading{topic: topic, limit: q.count, prepare: q.schemas.printer(ctx, c.ErrOrStderr(), format, q.asJSON),
 		out: newPrompt(c.OutOrStdout())}
 	if q.group != "" {
 		// A member that is killed by a closed pipe keeps its partitions until its session times out.
 		pipe := make(chan os.Signal, 1)
 		signal.Notify(pipe, syscall.SIGPIPE)
 		defer signal.Stop(pipe)
-		err = q.runInGroup(ctx, cl, &r, from, c.ErrOrStderr())
-	} else {
-		err = q.runAlone(ctx, cl, &r, from)
+	}
+	stopWatching := q.watchTransactions(ctx, &r, c.ErrOrStderr())
+	err = q.readAvailable(ctx, cl, &r, from, c.ErrOrStderr())
+	stopWatching()
+	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
+		err = q.interruption(&r)
 	}
 	if flushed := r.out.Flush(); errors.Is(flushed, syscall.EPIPE) {
 		return &exitError{code: exitBrokenPipe}
@@ -121,6 +129,52 @@ func (q *consuming) run(ctx context.Context, c *cobra.Command, topic string) err
 		err = flushed
 	}
 	return withoutLeader(topic, err)
+}
+
+// interruption returns an error if a signal has ended a read that has an end of its own.
+func (q *consuming) interruption(r *reading) error {
+	if r.hasEnough() || !q.untilEnd && q.count == 0 {
+		return nil
+	}
+	return fmt.Errorf("interrupted after %s of %s, so the output is incomplete", counted(r.printed.Load(), "record"), r.topic)
+}
+
+// resolveFormat validates the flags that say how to print a record.
+func (q *consuming) resolveFormat(c *cobra.Command) (recordFormat, error) {
+	q.asJSON = q.asJSON || q.format == "json" // as in rpk
+	switch {
+	case q.asJSON && c.Flags().Changed("null"):
+		return nil, misusef("--null has no effect with --json, which prints null")
+	case q.asJSON:
+		return jsonLine, nil
+	case q.group != "" && !strings.Contains(strings.ReplaceAll(q.format, "%%", ""), "%"):
+		return nil, misusef("--format %s prints nothing of a record, and --group would commit it; add a verb such as %%v, or skip "+
+			"records with `troupe group reset`", q.format)
+	}
+	format, err := parseFormat(q.format, q.null)
+	if err != nil {
+		return nil, misusef("--format %s: %w", q.format, err)
+	}
+	if err := checkForeignFormat(q.format); err != nil {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: --format %s: %v\n", printable(q.format, ""), err)
+	}
+	return format, nil
+}
+
+// resolveIsolation applies the isolation.level of --client-config, unless the flag is given.
+func (q *consuming) resolveIsolation(c *cobra.Command) error {
+	if c.Flags().Changed("read-committed") {
+		q.endsAtOpen = q.readCommitted
+		return nil
+	}
+	a, err := q.access()
+	if err != nil {
+		return err
+	}
+	if q.readCommitted, err = a.records.ReadsCommitted(); err != nil {
+		return misusef("%s: %w", q.config, err)
+	}
+	return nil
 }
 
 // resolveRange validates the flags that say what to read, returns the start, and sets untilEnd if any flag implies it.
@@ -132,12 +186,30 @@ func (q *consuming) resolveRange(c *cobra.Command) (consumeStart, error) {
 	if c.Flags().Changed("last") && q.last < 1 {
 		return consumeStart{}, misusef("invalid --last: got %d, want 1 or more", q.last)
 	}
+	if c.Flags().Changed("count") && q.count < 1 {
+		return consumeStart{}, misusef("invalid --count: got %d, want 1 or more; leave it out for no limit", q.count)
+	}
+	if c.Flags().Changed("follow") && q.follow && q.untilEnd {
+		return consumeStart{}, misusef("--follow and --until-end can't be combined; give only one of them")
+	}
 	q.untilEnd = q.untilEnd || !q.follow || q.last > 0 && !c.Flags().Changed("follow")
 	from, err := parseConsumeStart(q.from, time.Now())
 	if err != nil {
 		return from, misusef("--from %s: %w", q.from, err)
 	}
+	if q.group != "" && (from.offset != nil || from.time != nil || from.beforeEnd > 0) {
+		return from, misusef("--from %s: with --group only start and end are allowed; change the group's committed offsets with `troupe "+
+			"group reset`", q.from)
+	}
 	return from, nil
+}
+
+// read prints the records of the chosen partitions.
+func (q *consuming) read(ctx context.Context, cl client.Client, r *reading, from consumeStart, notes io.Writer) error {
+	if q.group != "" {
+		return q.runInGroup(ctx, cl, r, from, notes)
+	}
+	return q.runAlone(ctx, cl, r, from)
 }
 
 // runAlone prints records without joining a group.
@@ -145,7 +217,7 @@ func (q *consuming) runAlone(ctx context.Context, cl client.Client, r *reading, 
 	if err := q.check(ctx, cl, r.topic, from.startAt); err != nil {
 		return err
 	}
-	start, err := from.resolve(ctx, cl, r.topic)
+	start, err := from.resolve(ctx, cl, r.topic, q.partitions)
 	if err != nil {
 		return err
 	}
@@ -187,7 +259,10 @@ func (q *consuming) consumerOptions(start client.Start, partitions []int32, unti
 		opts = append(opts, client.UntilEnd())
 	}
 	if q.readCommitted {
-		opts = append(opts, client.ReadCommitted(), client.EndAtOpenTransactions())
+		opts = append(opts, client.ReadCommitted())
+	}
+	if q.endsAtOpen {
+		opts = append(opts, client.EndAtOpenTransactions())
 	}
 	return opts
 }
@@ -206,11 +281,11 @@ func (q *consuming) check(ctx context.Context, cl client.Client, topic string, f
 	if from.offset == nil {
 		return nil
 	}
-	starts, err := cl.Admin().Offsets(ctx, topic, client.Earliest())
+	starts, err := clientinternal.Offsets(ctx, cl, topic, q.partitions, client.Earliest())
 	if err != nil {
 		return err
 	}
-	ends, err := cl.Admin().Offsets(ctx, topic, client.Latest())
+	ends, err := clientinternal.Offsets(ctx, cl, topic, q.partitions, client.Latest())
 	if err != nil {
 		return err
 	}
@@ -232,22 +307,32 @@ func (q *consuming) check(ctx context.Context, cl client.Client, topic string, f
 // reading prints records until --count is reached.
 type reading struct {
 	topic string
-	left  int64 // records still to print; it starts at 0 if there is no limit
+	limit int64 // 0 if there is none
 	// prepare returns what prints a record, or nil if it is skipped.
 	prepare func(*client.Message) (func(*bufio.Writer), error)
 	out     *prompt
+
+	mu      sync.Mutex // held while a record is printed
+	printed atomic.Int64
 }
 
 // print prints a record, and reports whether it was the last one.
 func (r *reading) print(m *client.Message) (enough bool, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.hasEnough() {
+		return true, nil
+	}
 	write, err := r.prepare(m)
 	if write == nil {
 		return false, err
 	}
 	err = r.out.write(write)
-	r.left--
-	return r.left == 0, err
+	r.printed.Add(1)
+	return r.hasEnough(), err
 }
+
+func (r *reading) hasEnough() bool { return r.limit > 0 && r.printed.Load() == r.limit }
 
 func (r *reading) failure(err error) error {
 	if errors.Is(err, client.ErrUnknownTopic) || errors.Is(err, kerr.UnknownTopicID) {

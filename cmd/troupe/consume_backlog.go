@@ -3,18 +3,23 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"sync"
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/clientinternal"
 )
 
 // backlog tracks the partitions in which a group has not committed the end.
 type backlog struct {
-	admin        client.Admin
+	client       client.Client
 	group, topic string
-	fromEnd      bool // a topic without committed offsets has nothing to read
+	partitions   []int32 // nil: all
+	fromEnd      bool    // a topic without committed offsets has nothing to read
+	// loss is set if records were deleted before the group had committed them. The member reports that, too, if it gets the partition.
+	loss error
 
 	mu      sync.Mutex
 	pending map[int32]logEnd
@@ -46,6 +51,10 @@ func (q *consuming) findBacklog(ctx context.Context, cl client.Client, b *backlo
 	if err != nil {
 		return err
 	}
+	for _, p := range sortedKeys(at.overtaken) {
+		b.loss = errors.Join(b.loss, fmt.Errorf("offsets %d to %d of %s:%d were deleted before group %s had read them", at.next[p],
+			at.overtaken[p]-1, b.topic, p, b.group))
+	}
 	maps.DeleteFunc(pending, func(p int32, e logEnd) bool { return at.next[p] >= e.end || b.fromEnd && !at.committed })
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -59,35 +68,40 @@ func (q *consuming) findBacklog(ctx context.Context, cl client.Client, b *backlo
 // groupPositions says where a group continues in each partition of a topic.
 type groupPositions struct {
 	next, ends map[int32]int64
+	// overtaken has the start of each log that begins after its committed offset.
+	overtaken map[int32]int64
 	// committed is set if any partition has an offset.
 	committed bool
 	members   int
 }
 
 func (b *backlog) positions(ctx context.Context) (groupPositions, error) {
-	g, err := b.admin.Group(ctx, b.group)
+	g, err := b.client.Admin().Group(ctx, b.group)
 	if err != nil && !errors.Is(err, client.ErrUnknownGroup) {
 		return groupPositions{}, err
 	}
-	at := groupPositions{members: len(g.Members)}
-	if at.next, err = b.admin.Offsets(ctx, b.topic, client.Earliest()); err != nil {
+	at := groupPositions{members: len(g.Members), overtaken: map[int32]int64{}}
+	if at.next, err = clientinternal.Offsets(ctx, b.client, b.topic, b.partitions, client.Earliest()); err != nil {
 		return at, err
 	}
-	if at.ends, err = b.admin.Offsets(ctx, b.topic, client.Latest()); err != nil {
+	if at.ends, err = clientinternal.Offsets(ctx, b.client, b.topic, b.partitions, client.Latest()); err != nil {
 		return at, err
 	}
 	for p, start := range at.next {
 		next, committed := g.Committed[client.TopicPartition{Topic: b.topic, Partition: p}]
 		at.committed = at.committed || committed
-		if next <= at.ends[p] { // otherwise the log was truncated, and members start again at its beginning
-			at.next[p] = max(next, start)
+		if !committed || next > at.ends[p] { // then the log was truncated, and members start again at its beginning
+			continue
+		}
+		at.next[p] = next
+		if next < start {
+			at.overtaken[p] = start
 		}
 	}
 	return at, nil
 }
 
-// refresh drops the partitions whose last record was committed by any member, or was deleted by retention. If they are assigned to g,
-// it first commits their end.
+// refresh drops the partitions whose last record was committed by any member. If they are assigned to g, it first commits their end.
 func (b *backlog) refresh(ctx context.Context, g client.Group) error {
 	// Ownership is read before the offsets, so that no previous owner commits after them.
 	b.mu.Lock()
@@ -99,7 +113,7 @@ func (b *backlog) refresh(ctx context.Context, g client.Group) error {
 	}
 	for p, e := range pending {
 		switch {
-		case at.next[p] <= e.last:
+		case at.next[p] <= e.last, owned[p] && at.overtaken[p] > 0: // a commit would hide the loss from the member
 			continue
 		case at.next[p] >= e.end:
 		case owned[p]:

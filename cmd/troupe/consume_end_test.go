@@ -69,11 +69,11 @@ func TestConsumeFindsTheEndAcrossMarkersAndAbortedRecords(t *testing.T) {
 			return runShell(t, nil, "", strings.Fields("consume gaps --format %v, -b "+address+" "+flags)...)
 		}
 		for _, c := range []struct{ flags, want string }{
-			{"--last 2", "x,open,"},
+			{"--last 2 --read-committed=false", "x,open,"},
 			{"--last 3 --read-committed", "c,d,e,"},
 			{"--last 99 --isolation-level read_committed -p 0,2", "a,c,"},
 			{"--from -2 --until-end -p 1", "e,"},
-			{"--group " + group + " --from end --until-end", ""},
+			{"--group " + group + " --from end --until-end --read-committed=false", ""},
 		} {
 			if got := consume(c.flags); got != c.want {
 				t.Errorf("%s over %s: got %q, want %q", c.flags, group, got, c.want)

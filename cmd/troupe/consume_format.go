@@ -62,9 +62,6 @@ var formatModifier = regexp.MustCompile(`%[a-zA-Z]\{(hex|base64|unpack|go|strfti
 
 // checkForeignFormat returns an error for a template that is valid, but means something else to rpk.
 func checkForeignFormat(template string) error {
-	if template == "json" {
-		return errors.New("this prints the word json for each record; use --json")
-	}
 	if formatModifier.MatchString(strings.ReplaceAll(template, "%%", "")) {
 		return errors.New("rpk's modifiers in braces are not supported, and would be printed as text; --json has binary data as base64")
 	}

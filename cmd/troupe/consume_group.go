@@ -21,19 +21,16 @@ const longJoin = 5 * time.Second
 // runInGroup prints records as a member of a group. Records that were printed are committed every second, and at the
 // end.
 func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading, from consumeStart, notes io.Writer) error {
-	if from.offset != nil || from.time != nil || from.beforeEnd > 0 {
-		return misusef("--from %s: with --group only start and end are allowed; change the group's committed offsets with `troupe "+
-			"group reset`", q.from)
-	}
 	if _, err := found(ctx, cl, r.topic); err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	b := &backlog{admin: cl.Admin(), group: q.group, topic: r.topic, fromEnd: from.end, owned: map[int32]bool{}}
+	b := &backlog{client: cl, group: q.group, topic: r.topic, partitions: q.partitions, fromEnd: from.end,
+		owned: map[int32]bool{}}
 	if q.untilEnd {
 		if err := q.findBacklog(ctx, cl, b); err != nil || ctx.Err() != nil || b.empty() {
-			return r.failure(err)
+			return cmp.Or(r.failure(err), b.loss)
 		}
 	}
 	assigned := make(chan struct{}, 1)
@@ -64,7 +61,7 @@ func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading
 	err := q.printAsMember(ctx, g, r, b)
 	stop()
 	watching.Wait()
-	return cmp.Or(err, awaitErr)
+	return cmp.Or(err, awaitErr, b.loss)
 }
 
 // noteWaiting says that the member has no partitions yet, unless the timer is stopped before.

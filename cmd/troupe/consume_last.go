@@ -24,18 +24,15 @@ type tails map[int32]*tail
 // records and compaction leave gaps. So it reads a growing window before the end, until that holds n records or the whole log.
 // The result is incomplete if ctx has ended.
 func (q *consuming) readTails(ctx context.Context, cl client.Client, topic string, n int64) (tails, error) {
-	starts, err := cl.Admin().Offsets(ctx, topic, client.Earliest())
+	starts, err := clientinternal.Offsets(ctx, cl, topic, q.partitions, client.Earliest())
 	if err != nil {
 		return nil, err
 	}
-	ends, err := cl.Admin().Offsets(ctx, topic, client.Latest())
+	ends, err := clientinternal.Offsets(ctx, cl, topic, q.partitions, client.Latest())
 	if err != nil {
 		return nil, err
 	}
-	pending := slices.Clone(q.partitions)
-	if len(pending) == 0 {
-		pending = sortedKeys(ends)
-	}
+	pending := sortedKeys(ends)
 	all := tails{}
 	const slack, growth = 16, 8 // a few markers should not cost another round
 	for window := min(n, 1<<56) + slack; len(pending) > 0 && ctx.Err() == nil; window *= growth {

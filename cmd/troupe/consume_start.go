@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/clientinternal"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
@@ -72,10 +73,10 @@ func parseConsumeStart(text string, now time.Time) (consumeStart, error) {
 }
 
 // resolve converts s for package client. In a partition that lacks an offset, it starts at the nearest one, where a consumer would fail.
-func (s consumeStart) resolve(ctx context.Context, cl client.Client, topic string) (client.Start, error) {
+func (s consumeStart) resolve(ctx context.Context, cl client.Client, topic string, partitions []int32) (client.Start, error) {
 	start := s.start()
 	if s.beforeEnd > 0 {
-		offsets, err := cl.Admin().Offsets(ctx, topic, client.Latest())
+		offsets, err := clientinternal.Offsets(ctx, cl, topic, partitions, client.Latest())
 		if err != nil {
 			return start, err
 		}
@@ -86,7 +87,7 @@ func (s consumeStart) resolve(ctx context.Context, cl client.Client, topic strin
 	} else if s.offset == nil {
 		return start, nil
 	}
-	nearest, err := cl.Admin().Offsets(ctx, topic, start)
+	nearest, err := clientinternal.Offsets(ctx, cl, topic, partitions, start)
 	return client.AtOffsets(nearest), err
 }
 

@@ -23,7 +23,7 @@ func TestConsumeStartsAtTheNearestOffsetWithoutAWarning(t *testing.T) {
 	}
 	for text, want := range map[string]string{"1": "cd", "3": "d", "9": "", "-1": "d", "-3": "cd", "-9": "cd"} {
 		from, invalid := parseConsumeStart(text, time.Now())
-		start, err := from.resolve(ctx, cl, "orders")
+		start, err := from.resolve(ctx, cl, "orders", nil)
 		got, failed := "", errors.Join(invalid, err)
 		for m, err := range cl.Consumer("orders", client.From(start), client.UntilEnd()).Messages(ctx) {
 			got, failed = got+string(m.Value), errors.Join(failed, err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,6 +44,7 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == "serve" || program == kafkaServerName {
 		raiseTimerSlack()
 	}
+	log.SetFlags(0) // the Go client warns through the default log, whose times have no zone
 	s := shell{in: os.Stdin, out: os.Stdout, err: os.Stderr, lookup: os.LookupEnv}
 	for _, pair := range os.Environ() {
 		name, _, _ := strings.Cut(pair, "=")

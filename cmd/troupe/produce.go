@@ -25,7 +25,8 @@ type producing struct {
 	conditions    conditionFlags
 	due           dueTime
 	json          jsonInput
-	partitions    int // of the topic, if it existed
+	partitioner   client.Partitioner // of --client-config; nil for the default
+	partitions    int                // of the topic, if it existed
 }
 
 func (s shell) produce() *cobra.Command {
@@ -42,7 +43,7 @@ func (s shell) produce() *cobra.Command {
 		Example: "  echo hello | troupe produce orders\n" +
 			"  troupe produce orders --key-separator : --header source=shell lines.txt\n" +
 			"  troupe produce orders --schema latest orders.jsonl\n" +
-			"  troupe consume failed --until-end --read-committed --json | troupe produce orders --input-format json\n" +
+			"  troupe consume failed --until-end --json | troupe produce orders --input-format json\n" +
 			"  troupe produce pictures --whole cat.png dog.png",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
@@ -191,8 +192,21 @@ func (p *producing) options() ([]client.PublisherOption, error) {
 	default:
 		return nil, misusef("--acks %s: want all, 1 or 0", p.acks)
 	}
+	if p.partition < -1 {
+		return nil, misusef("invalid --partition: got %d, want a number from 0", p.partition)
+	}
 	if p.partition >= 0 || p.json.keepPartition {
-		opts = append(opts, client.PartitionBy(client.ByPartition))
+		return append(opts, client.PartitionBy(client.ByPartition)), nil
+	}
+	a, err := p.access()
+	if err != nil {
+		return nil, err
+	}
+	if p.partitioner, err = a.records.Partitioner(); err != nil {
+		return nil, misusef("%s: %w; choose the partition with --partition, or remove the property", p.config, err)
+	}
+	if p.partitioner != nil {
+		opts = append(opts, client.PartitionBy(p.partitioner))
 	}
 	return opts, nil
 }

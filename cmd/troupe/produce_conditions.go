@@ -46,6 +46,9 @@ func (p *producing) produceIf(c *cobra.Command, cl client.Client, condition clie
 	if p.compression != "none" || p.acks != "all" && p.acks != "-1" {
 		return misusef("a conditional write is not compressed, and waits for all acknowledgements: leave out --compression and --acks")
 	}
+	if p.partitioner != nil {
+		return misusef("%s: a conditional write chooses its partition by murmur2; give --partition, or remove the partitioner", p.config)
+	}
 	var all []client.Message
 	var origins []inputLine
 	size := 0

@@ -23,7 +23,7 @@ const jsonExpansion = 64
 var (
 	recordMembers = []string{"topic", "partition", "offset", "timestamp", "headers", "bytes_with_length",
 		"key", "key_base64", "key_schema_id", "key_schema_guid", "key_message", "key_stored_base64",
-		"value", "value_base64", "value_schema_id", "value_schema_guid", "value_message"}
+		"value", "value_base64", "value_schema_id", "value_schema_guid", "value_message", "value_stored_base64"}
 	headerMembers = []string{"key", "key_base64", "value", "value_base64"}
 )
 
@@ -197,7 +197,7 @@ func readPartSchema(m *jsonMembers, name string) (s partSchema, named bool) {
 	return s, named
 }
 
-// isSame reports whether the bytes that a key was stored with mean the same as encoded. If not, the key was edited.
+// isSame reports whether the bytes that a key or value was stored with mean the same as encoded. If not, it was edited.
 func (j *jsonInput) isSame(ctx context.Context, stored schemaid.Part, framing schemajson.Framing, encoded []byte) bool {
 	if j.decoders == nil {
 		j.decoders = map[schemajson.Framing]*schemajson.Decoder{}

@@ -27,7 +27,9 @@ type schemaDecoding struct {
 	skip   bool
 
 	decoder schemajson.Decoder
-	encoder reencoder
+	// readable is decoder with the readable rendering.
+	readable schemajson.Decoder
+	encoder  reencoder
 	// reported has the losses that were warned of.
 	reported sync.Map
 }
@@ -64,6 +66,7 @@ func (d *schemaDecoding) connect(c *cobra.Command) (err error) {
 	}
 	d.decoder.Registry, err = d.access.connect(c.Context())
 	d.encoder.registry = d.decoder.Registry
+	d.readable = schemajson.Decoder{Registry: d.decoder.Registry, Framing: d.decoder.Framing, Readable: true}
 	return err
 }
 
@@ -78,8 +81,8 @@ type decodedMessage struct {
 	client.Message
 	keySchema, valueSchema *partSchema // nil if it was not
 	keyLoss, valueLoss     string
-	// storedKey has the bytes of a key that its JSON would not be encoded to.
-	storedKey []byte
+	// storedKey has the bytes of a key that its JSON would not be encoded to, and storedValue those of a value whose JSON lacks something.
+	storedKey, storedValue []byte
 }
 
 // printer returns the function with which reading prepares a record.
@@ -100,26 +103,48 @@ func (d *schemaDecoding) printer(ctx context.Context, warnings io.Writer, format
 		case err != nil:
 			return nil, err
 		}
-		d.warnOfLoss(warnings, m, "value", out.valueLoss)
 		if asJSON {
+			d.keepWholeValue(ctx, warnings, m, out)
 			out.storedKey = d.irreproducibleKey(ctx, m, out) // so the key loses nothing
 			return func(w *bufio.Writer) { decodedLine(w, out) }, nil
 		}
+		d.warnOfLoss(warnings, m, "value", out.valueLoss)
 		d.warnOfLoss(warnings, m, "key", out.keyLoss)
 		return func(w *bufio.Writer) { format(w, &out.Message) }, nil
 	}
 }
 
-// warnOfLoss names the first record with each kind of loss. The output does not get the stored bytes instead, since these would survive a
-// program that redacts the JSON.
-func (d *schemaDecoding) warnOfLoss(warnings io.Writer, m *client.Message, part, loss string) {
-	if loss == "" {
+// keepWholeValue makes up for what the JSON of a value lacks. The stored bytes are the last resort, since they survive a program that
+// redacts the JSON.
+func (d *schemaDecoding) keepWholeValue(ctx context.Context, warnings io.Writer, m *client.Message, out *decodedMessage) {
+	if out.valueLoss == "" {
 		return
 	}
-	if _, repeated := d.reported.LoadOrStore(loss, true); !repeated {
-		fmt.Fprintf(warnings, "warning: decoding loses information, first in the %s at offset %d of partition %d: %s; for an exact copy, "+
-			"leave out --decode\n", part, m.Offset, m.Partition, loss)
+	p := schemaid.Part{Data: m.Value}
+	p.Header, _ = m.Header(schemaid.ValueHeader)
+	remedy := "are printed as with --readable"
+	if text, _, loss, err := decodeToJSON(ctx, &d.readable, p); err == nil && loss == "" {
+		out.Value = text
+	} else {
+		out.storedValue, remedy = m.Value, "are also in value_stored_base64, which you must remove if you redact them"
 	}
+	if d.isFirst(out.valueLoss) {
+		fmt.Fprintf(warnings, "warning: values such as the one at offset %d of partition %d %s; otherwise %s\n", m.Offset, m.Partition,
+			remedy, out.valueLoss)
+	}
+}
+
+// warnOfLoss names the first record with each kind of loss.
+func (d *schemaDecoding) warnOfLoss(warnings io.Writer, m *client.Message, part, loss string) {
+	if loss != "" && d.isFirst(loss) {
+		fmt.Fprintf(warnings, "warning: decoding loses information, first in the %s at offset %d of partition %d: %s; to keep it, "+
+			"use --json\n", part, m.Offset, m.Partition, loss)
+	}
+}
+
+func (d *schemaDecoding) isFirst(loss string) bool {
+	_, repeated := d.reported.LoadOrStore(loss, true)
+	return !repeated
 }
 
 // irreproducibleKey returns the key of m if another serializer has encoded it differently, as with spaces in JSON. Partitioning and
@@ -187,12 +212,13 @@ type decodedRecord struct {
 	ValueSchemaID   int             `json:"value_schema_id,omitempty"`
 	ValueSchemaGUID string          `json:"value_schema_guid,omitempty"`
 	ValueMessage    string          `json:"value_message,omitempty"`
+	ValueStored     []byte          `json:"value_stored_base64,omitempty"`
 	BytesWithLength bool            `json:"bytes_with_length,omitempty"`
 }
 
 // decodedLine prints a record as one line of JSON.
 func decodedLine(w *bufio.Writer, m *decodedMessage) {
-	r := decodedRecord{shownRecord: showRecord(&m.Message), KeyStored: m.storedKey}
+	r := decodedRecord{shownRecord: showRecord(&m.Message), KeyStored: m.storedKey, ValueStored: m.storedValue}
 	r.Key, r.KeySchemaID, r.KeySchemaGUID, r.KeyMessage = showDecoded(r.shownRecord.Key, m.keySchema)
 	r.Value, r.ValueSchemaID, r.ValueSchemaGUID, r.ValueMessage = showDecoded(r.shownRecord.Value, m.valueSchema)
 	if s := cmp.Or(m.keySchema, m.valueSchema); s != nil {

@@ -75,6 +75,10 @@ func (internals) DescribeTopic(ctx context.Context, c Client, name string) (Topi
 	return d.TopicInfo, d.ID, d.Configs, err
 }
 
+func (internals) Offsets(ctx context.Context, c Client, topic string, partitions []int32, at Start) (map[int32]int64, error) {
+	return c.inner().backend.admin().offsets(ctx, topic, partitions, at)
+}
+
 func (internals) CountPartitions(ctx context.Context, c Client, topic string) (int, error) {
 	ctx, cancel := c.inner().cfg.withTimeout(ctx)
 	defer cancel()

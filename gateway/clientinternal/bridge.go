@@ -29,6 +29,7 @@ var internals = bridge.Client.(interface {
 	IsTransient(err error) bool
 	DescribeTopic(ctx context.Context, c client.Client, name string) (client.TopicInfo, TopicID, map[string]string, error)
 	CountPartitions(ctx context.Context, c client.Client, topic string) (int, error)
+	Offsets(ctx context.Context, c client.Client, topic string, partitions []int32, at client.Start) (map[int32]int64, error)
 	StableOffsets(ctx context.Context, c client.Client, group string, partitions []client.TopicPartition) (
 		map[client.TopicPartition]Offset, error)
 	SetGroupOffsets(ctx context.Context, c client.Client, group string, next map[client.TopicPartition]Offset) error

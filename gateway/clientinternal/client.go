@@ -57,5 +57,10 @@ func CountPartitions(ctx context.Context, c client.Client, topic string) (int, e
 	return internals.CountPartitions(ctx, c, topic)
 }
 
+// Offsets is Admin.Offsets for some partitions, or for all if that is nil. The others may be offline.
+func Offsets(ctx context.Context, c client.Client, topic string, partitions []int32, at client.Start) (map[int32]int64, error) {
+	return internals.Offsets(ctx, c, topic, partitions, at)
+}
+
 // ClientName returns the name of client.WithName, or the default.
 func ClientName(c client.Client) string { return internals.ClientName(c) }

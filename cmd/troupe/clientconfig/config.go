@@ -32,6 +32,7 @@ type Config struct {
 	// Authorities, Certificate and Key are the names of PEM files, or their content. PKCS #12 and JKS stores are converted to that.
 	Authorities, Certificate, Key string
 	Registry                      Registry
+	Records                       Records
 	// Warnings are about ignored properties that were probably meant to have an effect.
 	Warnings []string
 }
@@ -46,7 +47,7 @@ var (
 	// usedKeys are all properties that commands read.
 	usedKeys = slices.Concat(bootstrapKeys, mechanismKeys, authorityKeys, certificateKeys, keyKeys, []string{"security.protocol",
 		"sasl.username", "sasl.password", "sasl.jaas.config", "sasl.oauthbearer.token.endpoint.url",
-		"ssl.endpoint.identification.algorithm"}, certificates.PasswordKeys)
+		"ssl.endpoint.identification.algorithm", "isolation.level"}, certificates.PasswordKeys)
 )
 
 // Read reads a file of properties. Its errors never show a value, which may be a password.
@@ -91,7 +92,7 @@ func parseWith(text string, readLogin func(c *Config, get func(names ...string) 
 	c.Bootstrap, c.Mechanism = get(bootstrapKeys...), strings.ToUpper(get(mechanismKeys...))
 	c.User, c.Password = get("sasl.username"), get("sasl.password")
 	c.Authorities, c.Certificate, c.Key = get(authorityKeys...), get(certificateKeys...), get(keyKeys...)
-	c.Registry = readRegistry(get)
+	c.Registry, c.Records = readRegistry(get), readRecords(get)
 	const nameCheck = "ssl.endpoint.identification.algorithm"
 	if _, set := p[nameCheck]; set {
 		check := get(nameCheck)
