@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/anygroup"
 )
 
@@ -42,56 +40,11 @@ func completeGroups(r *remote) cobra.CompletionFunc {
 	}
 }
 
-func (s shell) groupDelete() *cobra.Command {
-	var r remote
-	c := &cobra.Command{
-		Use:   "delete GROUP…",
-		Short: "Delete groups without members, and their committed offsets",
-		Args:  arguments(cobra.MinimumNArgs(1)),
-	}
-	c.ValidArgsFunction = completeGroups(&r)
-	c.RunE = func(c *cobra.Command, names []string) error {
-		admin, err := r.admin(c.Context())
-		if err != nil {
-			return err
-		}
-		defer admin.Close()
-		answers, err := admin.DeleteGroups(c.Context(), names...)
-		if err != nil {
-			return fmt.Errorf("deleting groups: %w", err)
-		}
-		gone := []string{}
-		failed := map[string]error{}
-		for _, a := range answers.Sorted() {
-			switch {
-			case a.Err == nil:
-				gone = append(gone, a.Group)
-			case errors.Is(a.Err, kerr.NonEmptyGroup) && strings.HasPrefix(a.Group, msg.DelayGroupPrefix):
-				failed[a.Group] = belongsToScheduler(a.Group)
-			case errors.Is(a.Err, kerr.NonEmptyGroup):
-				failed[a.Group] = fmt.Errorf("group %s has members; stop them first: `troupe group describe %s` shows them", a.Group,
-					shellWord(a.Group))
-			case errors.Is(a.Err, kerr.GroupIDNotFound):
-				failed[a.Group] = noGroup(a.Group)
-			default:
-				failed[a.Group] = fmt.Errorf("group %s: %w", a.Group, a.Err)
-			}
-		}
-		if r.asJSON {
-			err = printJSON(c.OutOrStdout(), gone)
-		} else {
-			for _, g := range gone {
-				fmt.Fprintf(c.OutOrStdout(), "deleted %s\n", printable(g, ""))
-			}
-		}
-		return errors.Join(err, eachOf(failed))
-	}
-	s.remoteFlags(c, &r)
-	return c
-}
+// missingGroup is the error for the name of a group that does not exist.
+type missingGroup string
 
-func noGroup(name string) error {
-	return fmt.Errorf("group %s does not exist; `troupe group list` shows the existing groups", name)
+func (name missingGroup) Error() string {
+	return fmt.Sprintf("group %s does not exist; `troupe group list` shows the existing groups", string(name))
 }
 
 // groupMember is a member in the output of group describe.
@@ -109,11 +62,15 @@ type groupMember struct {
 
 // membership describes a group of any type.
 func membership(ctx context.Context, cl *kgo.Client, name string) (*groupView, error) {
-	g := anygroup.Find(ctx, cl, name)
+	return viewMembers(anygroup.Find(ctx, cl, name))
+}
+
+// viewMembers returns the view of a described group, or its error.
+func viewMembers(g *anygroup.Group) (*groupView, error) {
 	if errors.Is(g.Err, kerr.GroupIDNotFound) {
-		return nil, noGroup(name)
+		return nil, missingGroup(g.Name)
 	} else if g.Err != nil {
-		return nil, fmt.Errorf("describing group %s: %w", name, g.Err)
+		return nil, fmt.Errorf("describing group %s: %w", g.Name, g.Err)
 	}
 	return newGroupView(g), nil
 }

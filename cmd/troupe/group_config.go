@@ -1,15 +1,19 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 )
@@ -19,6 +23,8 @@ type alteredGroup struct {
 	Group string   `json:"group"`
 	Set   []string `json:"set,omitempty"`
 	Unset []string `json:"unset,omitempty"`
+	// Absent are those of Unset that were not set.
+	Absent []string `json:"absent,omitempty"`
 }
 
 func (s shell) groupAlter() *cobra.Command {
@@ -40,6 +46,9 @@ func (s shell) groupAlter() *cobra.Command {
 		if len(set) == 0 && len(unset) == 0 {
 			return misusef("nothing to change: give --set or --unset")
 		}
+		if err := checkGroupConfigNames(set, unset); err != nil {
+			return err
+		}
 		if err := prepareConfigs(c.ErrOrStderr(), msg.GroupResource, set); err != nil {
 			return err
 		}
@@ -48,14 +57,23 @@ func (s shell) groupAlter() *cobra.Command {
 			return err
 		}
 		defer cl.Close()
+		absent, err := findAbsentConfigs(c.Context(), cl, args[0], unset)
+		if err != nil {
+			return fmt.Errorf("altering group %s: %w", args[0], err)
+		}
 		if err := kafkaclient.AlterGroupConfigs(c.Context(), cl, args[0], set, unset); err != nil {
 			return fmt.Errorf("altering group %s: %w", args[0], err)
 		}
 		propagation.AwaitConfigs(c.Context(), cl, kmsg.ConfigResourceTypeGroupConfig, args[0])
 		if r.asJSON {
-			return printJSON(c.OutOrStdout(), alteredGroup{args[0], pairs(set), unset})
+			return printJSON(c.OutOrStdout(), alteredGroup{args[0], pairs(set), unset, absent})
 		}
-		_, err = fmt.Fprintln(c.OutOrStdout(), "altered", printable(args[0], ""))
+		for _, key := range absent {
+			fmt.Fprintf(c.OutOrStdout(), "%s was not set for %s\n", key, printable(args[0], ""))
+		}
+		if len(set) > 0 || len(absent) < len(unset) {
+			_, err = fmt.Fprintln(c.OutOrStdout(), "altered", printable(args[0], ""))
+		}
 		return err
 	}
 	s.remoteFlags(c, &r)
@@ -63,6 +81,39 @@ func (s shell) groupAlter() *cobra.Command {
 		"repeat for more")
 	c.Flags().StringArrayVar(&unset, "unset", nil, "reset a group config to its default, `KEY`; repeat for more")
 	return c
+}
+
+// checkGroupConfigNames rejects what --unset can't remove. A cluster accepts any name there, as Kafka does.
+func checkGroupConfigNames(set map[string]string, unset []string) error {
+	var names []string
+	for _, key := range configs.Keys(msg.GroupResource) {
+		names = append(names, key.Name)
+	}
+	for _, name := range unset {
+		if _, both := set[name]; both {
+			return misusef("--set and --unset both name %s; give only one of them", name)
+		}
+		if slices.Contains(names, name) {
+			continue
+		}
+		if near := input.Nearest(name, names, 3); near != "" {
+			return misusef("invalid --unset: there is no group config %q; did you mean %s?", name, near)
+		}
+		return misusef("invalid --unset: there is no group config %q; `troupe group configs GROUP --all` lists them", name)
+	}
+	return nil
+}
+
+// findAbsentConfigs returns the names that are not set for a group.
+func findAbsentConfigs(ctx context.Context, cl *kgo.Client, group string, names []string) ([]string, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	own, err := kafkaclient.OwnConfigsOfGroup(ctx, cl, group)
+	if lacksRight(err) { // altering does not need this permission
+		return nil, nil
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, set := own[name]; return set }), err
 }
 
 func (s shell) groupConfigs() *cobra.Command {

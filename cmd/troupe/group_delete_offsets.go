@@ -12,14 +12,17 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 func (s shell) groupDeleteOffsets() *cobra.Command {
 	var r remote
 	var topics []string
+	var yes bool
 	c := &cobra.Command{
 		Use:   "delete-offsets GROUP --topic TOPIC",
 		Short: "Delete a group's offsets in some topics",
@@ -32,23 +35,40 @@ func (s shell) groupDeleteOffsets() *cobra.Command {
 		if len(topics) == 0 {
 			return misusef("name the topics with --topic; `troupe group delete` deletes a group with all its offsets")
 		}
-		admin, err := r.admin(c.Context())
+		cl, err := r.connect(c.Context())
 		if err != nil {
 			return err
 		}
-		defer admin.Close()
-		group := args[0]
+		defer cl.Close()
+		admin, group := kadm.NewClient(cl), args[0]
 		positions, share, err := overview.Positions(c.Context(), admin, group)
 		if err != nil {
 			return fmt.Errorf("requesting the offsets of group %s: %w", group, err)
 		}
-		deleted, failed := []string{}, map[string]error{}
+		if err := confirmRedrives(c, yes, group); err != nil {
+			return err
+		}
+		deleted, failed, had := []string{}, map[string]error{}, kadm.OffsetResponses{}
+		var present []string
 		for _, topic := range slices.Compact(slices.Sorted(slices.Values(topics))) {
+			if len(positions[topic]) == 0 { // first, as a group may end with its last offset
+				failed[topic] = noteNoOffsets(c, cl, group, topic)
+			} else {
+				present = append(present, topic)
+			}
+		}
+		for _, topic := range present {
 			if err := deleteOffsets(c.Context(), admin, group, share, topic, slices.Collect(maps.Keys(positions[topic]))); err != nil {
 				failed[topic] = fmt.Errorf("deleting the offsets of group %s in %s: %w", group, topic, err)
-			} else if deleted = append(deleted, topic); !r.asJSON {
+				continue
+			}
+			deleted, had[topic] = append(deleted, topic), positions[topic]
+			if !r.asJSON {
 				fmt.Fprintf(c.OutOrStdout(), "deleted the offsets of %s in %s\n", printable(group, ""), topic)
 			}
+		}
+		if eachOf(failed) != nil {
+			noteOldOffsets(c.ErrOrStderr(), group, had)
 		}
 		if r.asJSON {
 			err = printJSON(c.OutOrStdout(), deleted)
@@ -57,13 +77,23 @@ func (s shell) groupDeleteOffsets() *cobra.Command {
 	}
 	s.remoteFlags(c, &r)
 	c.Flags().StringSliceVar(&topics, "topic", nil, "the `TOPIC` whose offsets are deleted; repeat, or separate with commas")
+	c.Flags().BoolVar(&yes, "yes", false, redriveYesHelp)
 	return c
 }
 
-func deleteOffsets(ctx context.Context, admin *kadm.Client, group string, share bool, topic string, partitions []int32) error {
-	if len(partitions) == 0 {
-		return fmt.Errorf("it has none there; `troupe group describe %s` shows its topics", shellWord(group))
+// noteNoOffsets says that a group has no offsets in a topic. It returns an error instead if a name is wrong, or the topic is hidden.
+func noteNoOffsets(c *cobra.Command, cl *kgo.Client, group, topic string) error {
+	if _, err := membership(c.Context(), cl, group); err != nil {
+		return err
 	}
+	if _, err := kafkaclient.TopicNamed(c.Context(), kadm.NewClient(cl), topic); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(c.ErrOrStderr(), "group %s had no offsets in %s\n", printable(group, ""), topic)
+	return err
+}
+
+func deleteOffsets(ctx context.Context, admin *kadm.Client, group string, share bool, topic string, partitions []int32) error {
 	if share {
 		deleted, err := admin.DeleteShareGroupOffsets(ctx, group, topic)
 		if errors.Is(err, kerr.NonEmptyGroup) {

@@ -4,19 +4,24 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/explain"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
@@ -56,19 +61,23 @@ func (s shell) groupDescribe() *cobra.Command {
 	var r operator
 	var watch time.Duration
 	c := &cobra.Command{
-		Use:   "describe GROUP…",
+		Use:   "describe [GROUP…]",
 		Short: "Show groups with their members, assigned partitions and lag",
 		Long: "Shows each partition of the topics that a group reads or has committed offsets in: the committed offset, the end of the\n" +
 			"log, the lag in records, and the member that the partition is assigned to. Without a committed offset, the lag counts\n" +
-			"from the start of the log. For a streams group it also shows the tasks of each member, and topics that are missing.\n\n" +
+			"from the start of the log. For a streams group it also shows the tasks of each member, and topics that are missing.\n" +
+			"Without names it shows all groups. If some can't be described, it shows the others, and exits with 1.\n\n" +
 			"For a share group it shows the start offset, before which all records are finished, and what the lag consists of: records\n" +
 			"that are WAITING for a worker, LOCKED by one, RETRYING after a backoff, BLOCKED by an earlier one with their key, or DYING\n" +
 			"until their dead letter is written. DEAD and DROPPED count those that were ever given up, with and without a dead letter.\n" +
 			"These counts come from the HTTP listener of any node (--operator).",
-		Args: arguments(cobra.MinimumNArgs(1)),
+		Args: arguments(cobra.ArbitraryArgs),
 	}
 	c.ValidArgsFunction = completeGroups(&r.remote)
 	c.RunE = func(c *cobra.Command, names []string) error {
+		if watch < 0 {
+			return misusef("invalid --watch: got %s, want a positive duration", watch)
+		}
 		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		cl, err := r.connect(ctx)
@@ -77,7 +86,8 @@ func (s shell) groupDescribe() *cobra.Command {
 		}
 		defer cl.Close()
 		for {
-			if err := r.describeGroups(ctx, cl, c.OutOrStdout(), c.ErrOrStderr(), names); err != nil || watch == 0 {
+			err := r.describeGroups(ctx, cl, c.OutOrStdout(), c.ErrOrStderr(), names)
+			if watch == 0 || err != nil && ctx.Err() == nil {
 				return err
 			}
 			select {
@@ -93,66 +103,69 @@ func (s shell) groupDescribe() *cobra.Command {
 	return c
 }
 
-func (r *operator) describeGroups(ctx context.Context, cl *kgo.Client, out, warnings io.Writer, names []string) error {
+// describeGroups prints the groups that can be described, and returns the errors of the others. No names mean all groups.
+func (r *operator) describeGroups(ctx context.Context, cl *kgo.Client, out, warnings io.Writer, names []string) (missing error) {
+	named := len(names) > 0
+	if !named {
+		var listed []listedGroup
+		listed, missing = r.listGroups(ctx, cl)
+		for _, g := range listed {
+			names = append(names, g.Group)
+		}
+	}
+	found, _ := retried(ctx, r.timeout, func() (groupViews, error) {
+		found := viewGroups(ctx, cl, names)
+		return found, found.failover()
+	})
 	all := []*groupView{}
 	for _, name := range names {
-		v, err := retried(ctx, r.timeout, func() (*groupView, error) { return viewGroup(ctx, cl, name) })
-		if v == nil {
-			return err
+		if v, err := found.views[name], found.failed[name]; v != nil {
+			all = append(all, v)
+		} else if _, deleted := errors.AsType[missingGroup](err); named || !deleted {
+			missing = errors.Join(missing, err)
 		}
-		if v.Type == overview.ShareType {
-			r.addQueue(ctx, v, warnings)
-		}
-		v.unseen = len(v.Partitions) == 0 && kafkaclient.HidesTopic(ctx, kadm.NewClient(cl), rand.Text())
-		all = append(all, v)
 	}
+	if len(all) == 0 && missing != nil {
+		return missing
+	}
+	r.addDetails(ctx, cl, found.views, warnings)
 	if r.asJSON {
-		return printJSON(out, all)
+		return errors.Join(printJSON(out, all), missing)
+	}
+	if len(all) == 0 {
+		fmt.Fprintln(warnings, "there are no groups, or none that you have permission to see")
 	}
 	for _, v := range all {
 		if err := v.print(out); err != nil {
 			return err
 		}
 	}
-	return nil
+	return missing
 }
 
-// viewGroup collects a group's members, its committed offsets and its lag. If only some leaders fail to respond, it returns both the
-// group and an error.
-func viewGroup(ctx context.Context, cl *kgo.Client, name string) (*groupView, error) {
-	admin := kadm.NewClient(cl)
-	v, err := membership(ctx, cl, name)
-	if err != nil {
-		return nil, err
-	}
-	if v.Type == overview.ShareType {
-		return v.addShares(ctx, admin)
-	}
-	committed, err := admin.FetchOffsets(ctx, name)
-	if err != nil {
-		return nil, fmt.Errorf("requesting the committed offsets of group %s: %w", name, err)
-	}
-	losses, err := kafkaclient.Losses(ctx, cl, name)
-	if err != nil {
-		return nil, fmt.Errorf("requesting the losses of group %s: %w", name, err)
-	}
-	v.addPartitions(committed)
-	ranges, err := listLogRanges(ctx, admin, v.topics())
-	if lacksRight(err) { // a member may read topics that the user may not describe
-		var visible kadm.TopicDetails
-		if visible, err = admin.ListTopicsWithInternal(ctx); err == nil {
-			ranges, err = listLogRanges(ctx, admin, slices.DeleteFunc(v.topics(), func(topic string) bool { return !visible.Has(topic) }))
+// addDetails adds the states of share groups' records, and notes the groups whose topics may be hidden.
+func (r *operator) addDetails(ctx context.Context, cl *kgo.Client, views map[string]*groupView, warnings io.Writer) {
+	hides := sync.OnceValue(func() bool { return kafkaclient.HidesTopic(ctx, kadm.NewClient(cl), rand.Text()) })
+	api := sync.OnceValue(func() adminapi.Client {
+		if err := r.chooseListener(ctx); err != nil { // the requests would all repeat that, at the same time
+			return func(context.Context, string, string, any, any) error { return err }
+		}
+		return r.api()
+	})
+	notes := make([]strings.Builder, len(views))
+	var requests errgroup.Group
+	requests.SetLimit(concurrentGroups)
+	for i, name := range sortedKeys(views) {
+		v := views[name]
+		v.unseen = len(v.Partitions) == 0 && hides()
+		if v.Type == overview.ShareType {
+			requests.Go(func() error { v.addQueue(ctx, api(), &notes[i]); return nil })
 		}
 	}
-	if err != nil && !ofParts(err) {
-		return nil, fmt.Errorf("requesting the start and end offsets of the logs that group %s reads: %w", v.Group, err)
+	_ = requests.Wait() // failures are in the notes
+	for i := range notes {
+		fmt.Fprint(warnings, notes[i].String())
 	}
-	v.measure(ranges)
-	for i := range v.Partitions {
-		p := &v.Partitions[i]
-		p.Lost = losses[p.Topic][p.Partition].Total(p.Committed, overview.OffsetIn(ranges.starts, p.Topic, p.Partition))
-	}
-	return v, err
 }
 
 // addPartitions adds the partitions that have a committed offset or are assigned to a member, sorted.

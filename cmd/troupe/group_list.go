@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/ops/anygroup"
-	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // listedGroup is a line of group list.
@@ -35,27 +35,20 @@ func (s shell) groupList() *cobra.Command {
 		Short: "List groups with their lag",
 		Long: "LAG is the sum over the partitions that `troupe group describe` shows. It is - if the group has none, if you lack the\n" +
 			"Describe permission on the group, or if a node does not respond within --detail-timeout. Topics on which you lack the\n" +
-			"Describe permission do not count.",
+			"Describe permission do not count. If a coordinator is down, the other groups are listed, and the command exits with 1.",
 		Args: arguments(cobra.NoArgs),
 	}
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if !c.Flags().Changed("type") { // the flag's default is that of a release without share and streams groups
-			types = append(types, overview.ShareType, anygroup.Streams)
+		if err := cmp.Or(checkChoices("state", states, groupStates), checkChoices("type", types, groupTypes)); err != nil {
+			return err
 		}
 		cl, err := r.connect(c.Context())
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		ctx, cancel := context.WithTimeout(c.Context(), r.timeout)
-		defer cancel()
-		all, missing := retried(ctx, r.timeout, func() ([]listedGroup, error) { return listGroups(ctx, kadm.NewClient(cl), types, states) })
-		if missing != nil && !ofParts(missing) {
-			return fmt.Errorf("listing groups: %w", missing)
-		}
-		if missing != nil {
-			missing = fmt.Errorf("the list is incomplete, as some nodes did not respond: %w", missing)
-		}
+		all, missing := r.listGroups(c.Context(), cl)
+		all = slices.DeleteFunc(all, func(g listedGroup) bool { return !isChosen(states, g.State) || !isChosen(types, g.Type) })
 		lags.request(c, cl, func(ctx context.Context, admin *kadm.Client) error {
 			_, err := retried(ctx, lags.timeout, func() ([]listedGroup, error) { return all, addLags(ctx, cl, admin, all) })
 			return err
@@ -73,28 +66,43 @@ func (s shell) groupList() *cobra.Command {
 	s.remoteFlags(c, &r)
 	lags.addFlag(c)
 	c.Flags().StringSliceVar(&states, "state", nil, "only groups in this `STATE`: Stable, Empty, PreparingRebalance, …")
-	c.Flags().StringSliceVar(&types, "type", []string{"classic", "consumer"},
+	c.Flags().StringSliceVar(&types, "type", nil,
 		"only groups of this `TYPE`: classic, consumer, share or streams; without this flag, all are listed")
 	return c
 }
 
-// listGroups returns groups sorted by name, without their lag. If there is an error, they are those of the nodes that responded.
-func listGroups(ctx context.Context, admin *kadm.Client, types, states []string) ([]listedGroup, error) {
-	listed, errs := make([]kadm.ListedGroups, len(types)), make([]error, len(types))
-	var requests sync.WaitGroup
-	for i := range types { // kadm does not return a group's type
-		requests.Go(func() { listed[i], errs[i] = admin.ListGroupsByType(ctx, types[i:i+1], states...) })
-	}
-	requests.Wait()
-	all := []listedGroup{}
-	for i, kind := range types {
-		ownProtocol := strings.EqualFold(kind, overview.ShareType) || strings.EqualFold(kind, anygroup.Streams)
-		for _, g := range listed[i] {
-			if !ownProtocol || strings.EqualFold(g.ProtocolType, kind) { // old brokers ignore the filter
-				all = append(all, listedGroup{g.Group, g.State, kind, g.ProtocolType, g.Coordinator, -1})
-			}
+var (
+	groupTypes  = []string{anygroup.Classic, anygroup.Consumer, anygroup.Share, anygroup.Streams}
+	groupStates = []string{"Stable", "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady", "Dead"}
+)
+
+// checkChoices returns an error for a value of a flag that is not among the valid ones.
+func checkChoices(flag string, values, valid []string) error {
+	for _, v := range values {
+		if !isChosen(valid, strings.TrimSpace(v)) {
+			return misusef("invalid --%s: got %q, want one of %s", flag, v, strings.Join(valid, ", "))
 		}
 	}
-	slices.SortFunc(all, func(a, b listedGroup) int { return strings.Compare(a.Group, b.Group) })
-	return all, cmp.Or(errs...)
+	return nil
+}
+
+// isChosen reports whether a filter is empty or has a value, in any case.
+func isChosen(filter []string, value string) bool {
+	return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(strings.TrimSpace(f), value) })
+}
+
+// listGroups returns groups sorted by name, without their lag. If there is an error, they are those of the nodes that responded.
+func (r *remote) listGroups(ctx context.Context, cl *kgo.Client) ([]listedGroup, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.timeout)
+	defer cancel()
+	listed, err := retried(ctx, r.timeout, func() (map[string]kafkaclient.ListedGroup, error) { return kafkaclient.ListGroups(ctx, cl) })
+	all := []listedGroup{}
+	for _, name := range sortedKeys(listed) {
+		g := listed[name]
+		all = append(all, listedGroup{name, g.State, cmp.Or(g.Type, anygroup.Classic), g.ProtocolType, g.Coordinator, -1})
+	}
+	if err != nil {
+		err = fmt.Errorf("the list is incomplete, as some nodes did not respond: %w", err)
+	}
+	return all, err
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/troupe/offsetsfile"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/reset"
 )
@@ -27,6 +26,7 @@ type resetting struct {
 	to      string
 	by      int64
 	file    string
+	saveTo  string
 	execute bool
 	// share is set by the flag, or when the group turns out to be a share group.
 	share bool
@@ -38,18 +38,24 @@ func (s shell) groupReset() *cobra.Command {
 		Use:   "reset GROUP",
 		Short: "Change the committed offsets of a group that has no members",
 		Long: "Changes the committed offsets of a group, in the partitions of --topic or else in all partitions of the topics in which\n" +
-			"it has committed any, also those without a committed offset. Without --execute it only shows the new offsets.\n\n" +
+			"it has committed any, also those without a committed offset. Without --execute it only shows the new offsets.\n" +
+			"It says how many records the group skips and repeats. These counts include transaction markers and compacted records,\n" +
+			"and take the start of the log for a partition without a committed offset, as --save-offsets does.\n\n" +
 			"An offset outside of a log is replaced by the nearest one in it, with a warning. But --to OFFSET fails if none of the\n" +
 			"chosen partitions of a topic has that offset.\n\n" +
 			"In a share group it changes the start offsets. The group then gets all records from there on, also finished ones.",
 		Example: "  troupe group reset billing --to start\n" +
 			"  troupe group reset billing --topic orders --to 2h --execute\n" +
 			"  troupe group reset billing --topic orders:3 --by -100 --execute\n" +
+			"  troupe group reset billing --to end --save-offsets offsets.csv --execute\n" +
 			"  troupe group reset billing --from-file offsets.csv --execute",
 		Args: arguments(cobra.ExactArgs(1)),
 	}
 	c.ValidArgsFunction = completeGroups(&q.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
+		if _, err := parseStart(q.to, time.Now()); err != nil && c.Flags().Changed("to") {
+			return misusef("--to %s: %w", q.to, err)
+		}
 		cl, err := q.connect(c.Context())
 		if err != nil {
 			return err
@@ -68,6 +74,7 @@ func (s shell) groupReset() *cobra.Command {
 	f.StringVar(&q.file, "from-file", "",
 		"a `FILE` with lines TOPIC,PARTITION,OFFSET or GROUP,TOPIC,PARTITION,OFFSET, as kafka-consumer-groups.sh --export writes them; "+
 			"with a heading, it may have other columns, too")
+	f.StringVar(&q.saveTo, "save-offsets", "", "first write the old offsets to a new `FILE`, with which --from-file undoes the reset")
 	f.BoolVar(&q.execute, "execute", false, "commit the new offsets, instead of only showing them")
 	f.BoolVar(&q.share, "share", false, "if the group does not exist, create a share group instead of a consumer group")
 	c.MarkFlagsMutuallyExclusive("to", "by", "from-file")
@@ -89,8 +96,12 @@ func (q *resetting) run(ctx context.Context, cl *kgo.Client, out, warnings io.Wr
 	var moves []reset.Move
 	switch {
 	case q.file != "":
-		moves, err = q.fromFile(ctx, admin, group, committed)
+		moves, err = q.fromFile(ctx, admin, group, committed, warnings)
 	default:
+		if len(q.topics.items) == 0 && kafkaclient.MayHideTopics(ctx, cl) {
+			fmt.Fprintf(warnings, "warning: you may not describe all topics; if group %s has offsets in hidden ones, those are not reset\n",
+				printable(group, ""))
+		}
 		moves, err = q.plan(ctx, admin, group, committed, by, warnings)
 	}
 	if err != nil {
@@ -105,27 +116,30 @@ func (q *resetting) run(ctx context.Context, cl *kgo.Client, out, warnings io.Wr
 	if len(committed) == 0 && !q.asJSON {
 		fmt.Fprintf(out, "group %s had no committed offsets\n", printable(group, ""))
 	}
+	if err := q.saveOffsets(moves); err != nil {
+		return err
+	}
+	g, undescribed := membership(ctx, cl, group) // the reset is right without it, too
 	if q.execute {
 		if err := q.commitMoves(ctx, admin, group, moves); err != nil {
-			return err
+			return q.reportFailure(ctx, admin, out, group, moves, err)
 		}
-	} else if g, err := membership(ctx, cl, group); err == nil && g.isUsed() { // the preview is right without it, too
+	} else if g != nil && g.isUsed() {
 		fmt.Fprintf(warnings, "warning: group %s has members, so --execute will be rejected; stop them first: `troupe group describe` "+
 			"shows them\n", printable(group, ""))
 	}
-	return q.print(out, moves)
+	if err := q.print(out, moves); err != nil {
+		return err
+	}
+	_, isNew := errors.AsType[missingGroup](undescribed)
+	q.summarize(warnings, group, isNew, moves)
+	return nil
 }
 
 // plan determines the new offset of each partition from --to or --by.
 func (q *resetting) plan(ctx context.Context, admin *kadm.Client, group string, committed kadm.OffsetResponses, by bool,
 	warnings io.Writer) ([]reset.Move, error) {
-	from, err := parseStart(q.to, time.Now())
-	if by {
-		from, err = startAt{}, nil
-	}
-	if err != nil {
-		return nil, misusef("--to %s: %w", q.to, err)
-	}
+	from, _ := parseStart(q.to, time.Now()) // it is valid, or empty with --by
 	chosen, err := q.chosen(ctx, admin, warnings)
 	if err != nil {
 		return nil, err
@@ -160,57 +174,17 @@ func planReset(ctx context.Context, admin *kadm.Client, committed kadm.OffsetRes
 	return moves, err
 }
 
-// fromFile reads the new offsets from a file. Offsets outside of a log are replaced by the nearest one that it has.
-func (q *resetting) fromFile(ctx context.Context, admin *kadm.Client, group string, committed kadm.OffsetResponses) ([]reset.Move, error) {
-	offsets, err := offsetsfile.Read(q.file, group)
-	if err != nil {
-		return nil, misusef("--from-file: %w", err)
-	}
-	chosen := map[string][]int32{}
-	for _, o := range offsets {
-		chosen[o.Topic] = append(chosen[o.Topic], o.Partition)
-	}
-	planned, err := planReset(ctx, admin, committed, chosen, startAt{})
-	if err != nil {
-		return nil, fmt.Errorf("--from-file %s: %w", q.file, err)
-	}
-	var moves []reset.Move
-	for _, o := range offsets {
-		m := planned[slices.IndexFunc(planned, func(m reset.Move) bool { return m.Partition == o.Partition && m.Topic == o.Topic })]
-		m.Request(o.At)
-		moves = append(moves, m)
-	}
-	return moves, nil
-}
-
 func (q *resetting) commitMoves(ctx context.Context, admin *kadm.Client, group string, moves []reset.Move) error {
 	err := reset.Commit(ctx, admin, group, q.share, moves)
 	if errors.Is(err, kerr.NonEmptyGroup) {
-		return hasWorkers(group)
+		return rejectedReset{hasWorkers(group)}
 	}
 	if errors.Is(err, kerr.PolicyViolation) && strings.HasPrefix(group, msg.DelayGroupPrefix) {
-		return belongsToScheduler(group)
+		return rejectedReset{belongsToScheduler(group)}
 	}
 	if errors.Is(err, kerr.UnknownMemberID) {
-		return fmt.Errorf("group %s has members, which would continue at their own positions; stop them first: `troupe group describe "+
-			"%s` shows them", group, group)
+		return rejectedReset{fmt.Errorf("group %s has members, which would continue at their own positions; stop them first: `troupe "+
+			"group describe %s` shows them", group, shellWord(group))}
 	}
 	return err
-}
-
-func (q *resetting) print(out io.Writer, moves []reset.Move) error {
-	if q.asJSON {
-		return printJSON(out, moves)
-	}
-	rows := [][]string{{"TOPIC", "PARTITION", "FROM", "TO"}}
-	for _, m := range moves {
-		rows = append(rows, []string{m.Topic, fmt.Sprint(m.Partition), known(m.From), fmt.Sprint(m.To)})
-	}
-	if err := table(out, rows); err != nil {
-		return err
-	}
-	if !q.execute {
-		fmt.Fprintln(out, "nothing was changed; repeat the command with --execute to commit these offsets")
-	}
-	return nil
 }

@@ -9,25 +9,16 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/explain"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
-// addShares adds the partitions that a share group has read, with their start offsets in the place of committed ones. If only some
-// leaders fail to respond, it returns both the group and an error.
-func (v *groupView) addShares(ctx context.Context, admin *kadm.Client) (*groupView, error) {
-	g := overview.ShareOffsets(ctx, admin, v.Group)[v.Group]
-	if g.Err != nil {
-		return nil, fmt.Errorf("requesting the start offsets of group %s: %w", v.Group, g.Err)
-	}
-	for _, o := range g.Offsets.Sorted() {
+// addShares adds the partitions that a share group has read, with their start offsets in the place of committed ones.
+func (v *groupView) addShares(starts kadm.ShareOffsets) {
+	for _, o := range starts.Sorted() {
 		v.Partitions = append(v.Partitions, groupPartition{Topic: o.Topic, Partition: o.Partition, Committed: o.StartOffset, Lag: o.Lag})
 	}
-	ranges, err := listLogRanges(ctx, admin, v.topics())
-	for i, p := range v.Partitions {
-		v.Partitions[i].End = overview.OffsetIn(ranges.ends, p.Topic, p.Partition)
-	}
-	return v, err
 }
 
 // addShareLags sets the lags of the share groups in a list.
@@ -54,8 +45,8 @@ func addShareLags(ctx context.Context, admin *kadm.Client, groups []listedGroup)
 }
 
 // addQueue adds what Kafka's protocol does not tell of a share group. The description is of use without it.
-func (o *operator) addQueue(ctx context.Context, v *groupView, warnings io.Writer) {
-	queue, err := o.api().Queue(ctx, v.Group)
+func (v *groupView) addQueue(ctx context.Context, api adminapi.Client, warnings io.Writer) {
+	queue, err := api.Queue(ctx, v.Group)
 	if err == nil {
 		v.Queue = &queue
 	} else if ctx.Err() == nil {

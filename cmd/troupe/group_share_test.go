@@ -145,7 +145,7 @@ func TestShareGroupIsResetConfiguredAndDeleted(t *testing.T) {
 	test.wantHTTP("POST /console/api/groups/mailer/offsets", `{"offsets":[{"topic":"jobs","partition":0,"offset":1}]}`, "204")
 	test.eventually("group describe mailer", "jobs 0 1 5 4 4")
 	test.want("", "group delete-offsets mailer --topic jobs,orders", "deleted the offsets of mailer in jobs",
-		"orders: it has none", "exit 1")
+		"! group mailer had no offsets in orders\n")
 	test.want("", "group describe mailer", "has not read any partition yet")
 	test.want("", "group delete mailer", "deleted mailer")
 	test.want("", "group describe mailer", "group mailer does not exist")

@@ -95,7 +95,7 @@ func (s shell) queueDescribe() *cobra.Command {
 				if d.Group, err = viewGroup(ctx, cl, q.Name); d.Group == nil {
 					return err
 				}
-				o.addQueue(ctx, d.Group, c.ErrOrStderr())
+				d.Group.addQueue(ctx, o.api(), c.ErrOrStderr())
 			}
 			if o.asJSON {
 				return printJSON(c.OutOrStdout(), d)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -49,9 +50,13 @@ func (s shell) queueDelete() *cobra.Command {
 					return err
 				}
 			}
+			starts, _, _ := overview.Positions(c.Context(), kadm.NewClient(cl), q.Name) // only to report a failure
 			if err := q.Delete(c.Context(), cl, topics); errors.Is(err, kerr.NonEmptyGroup) {
 				return hasWorkers(q.Name)
 			} else if err != nil {
+				if errors.Is(err, queues.ErrDeletedInPart) {
+					noteOldOffsets(c.ErrOrStderr(), q.Name, starts)
+				}
 				return err
 			}
 			if r.asJSON {
@@ -87,13 +92,16 @@ func checkOtherReaders(c *cobra.Command, cl *kgo.Client, q *queues.Queue, topics
 			}
 		}
 	}
-	for _, g := range listed.Sorted() {
-		if g.Group == q.Name || slices.Contains(q.OwnGroups(), g.Group) {
+	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return name == q.Name || slices.Contains(q.OwnGroups(), name) })
+	found := viewGroups(c.Context(), cl, names)
+	for _, name := range names {
+		if found.views[name] == nil {
+			err = cmp.Or(err, found.failed[name])
 			continue
 		}
-		used, unknown := topicsUsedBy(c.Context(), cl, g.Group)
+		used, unknown := topicsUsedBy(c.Context(), cl, found.views[name])
 		err = cmp.Or(err, unknown)
-		note(g.Group, used)
+		note(name, used)
 	}
 	all, _ := queues.List(c.Context(), cl) // it also fails for the topics of other teams
 	for _, other := range all {
@@ -112,11 +120,7 @@ func checkOtherReaders(c *cobra.Command, cl *kgo.Client, q *queues.Queue, topics
 }
 
 // topicsUsedBy returns the topics in which a group has offsets, to which it subscribes, or to which it writes dead letters.
-func topicsUsedBy(ctx context.Context, cl *kgo.Client, group string) ([]string, error) {
-	v, err := viewGroup(ctx, cl, group)
-	if v == nil {
-		return nil, err
-	}
+func topicsUsedBy(ctx context.Context, cl *kgo.Client, v *groupView) ([]string, error) {
 	all := v.topics()
 	for _, m := range v.Members {
 		all = append(all, m.Topics...)
@@ -124,6 +128,6 @@ func topicsUsedBy(ctx context.Context, cl *kgo.Client, group string) ([]string, 
 	if v.Type != overview.ShareType {
 		return all, nil
 	}
-	own, err := kafkaclient.OwnConfigsOfGroup(ctx, cl, group)
+	own, err := kafkaclient.OwnConfigsOfGroup(ctx, cl, v.Group)
 	return append(all, configs.TopicNamedBy(own[configs.DeadLetterTopic])), err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -76,7 +77,21 @@ func (o *operator) purge(ctx context.Context, admin *kadm.Client, q *queues.Queu
 	}
 	deleted, err := admin.DeleteRecords(ctx, ends.Offsets())
 	if err = cmp.Or(err, deleted.Error()); err != nil {
-		return purged, fmt.Errorf("deleting the records of queue %s, which was purged: %w", q.Name, err)
+		done := "none"
+		if partitions := emptiedPartitions(deleted); partitions != nil {
+			done = strings.Join(partitions, ", ")
+		}
+		return purged, fmt.Errorf("deleting the records of queue %s, which was purged with a lag of %d: %w; emptied partitions: %s", q.Name,
+			purged.Offsets, err, done)
 	}
 	return purged, nil
+}
+
+func emptiedPartitions(deleted kadm.DeleteRecordsResponses) (names []string) {
+	for _, p := range deleted.Sorted() {
+		if p.Err == nil {
+			names = append(names, fmt.Sprintf("%s:%d", p.Topic, p.Partition))
+		}
+	}
+	return names
 }

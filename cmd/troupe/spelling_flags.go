@@ -133,7 +133,7 @@ var commandSpellings = map[string][]spelling{
 	"group list": {sameAs("state", "-s --states")},
 	"group describe": {
 		groupArgument, implied("--offsets --members"),
-		advised("--all-groups", "`troupe group list` shows the lag of all groups"),
+		advised("--all-groups", "leave it out: without names, all groups are described"),
 		advised("-s --print-summary --state -t --print-lag-per-topic -c --print-commits -v --verbose",
 			"leave it out: the state, the members and the offsets are always shown; `troupe group list` has one line for each group"),
 	},

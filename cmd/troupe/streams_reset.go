@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/client/streams"
@@ -83,7 +84,7 @@ func (q *streamsResetting) run(c *cobra.Command, application string) error {
 	defer cl.Close()
 	group, err := cl.Admin().Group(c.Context(), application)
 	if errors.Is(err, client.ErrUnknownGroup) {
-		return noGroup(application)
+		return missingGroup(application)
 	} else if err != nil {
 		return err
 	}
@@ -100,13 +101,39 @@ func (q *streamsResetting) run(c *cobra.Command, application string) error {
 	}
 	if q.execute {
 		if err := plan.Execute(c.Context()); err != nil {
+			noteChangedOffsets(c, cl, application, group.Committed)
 			return err
 		}
 	} else if len(group.Members) > 0 {
 		fmt.Fprintf(c.ErrOrStderr(), "warning: %s has instances that run, so --execute will be rejected; stop them first\n",
 			printable(application, ""))
 	}
-	return q.print(c.OutOrStdout(), application, plan)
+	if err := q.print(c.OutOrStdout(), application, plan); err != nil {
+		return err
+	}
+	var skipped, repeated int64
+	for _, in := range plan.Inputs {
+		if in.From >= 0 {
+			skipped, repeated = skipped+max(in.To-in.From, 0), repeated+max(in.From-in.To, 0)
+		}
+	}
+	noteDistance(c.ErrOrStderr(), skipped, repeated)
+	return nil
+}
+
+// noteChangedOffsets prints the old values of the offsets that a failed reset has changed.
+func noteChangedOffsets(c *cobra.Command, cl client.Client, application string, before map[client.TopicPartition]int64) {
+	now, err := cl.Admin().Group(c.Context(), application)
+	if len(now.Members) > 0 { // the reset was rejected, and they commit
+		return
+	}
+	had := kadm.OffsetResponses{}
+	for tp, old := range before {
+		if err != nil || now.Committed[tp] != old {
+			had.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: tp.Topic, Partition: tp.Partition, At: old}})
+		}
+	}
+	noteOldOffsets(c.ErrOrStderr(), application, had)
 }
 
 func (q *streamsResetting) print(out io.Writer, application string, plan *streams.ResetPlan) error {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,27 +20,28 @@ func TestTransactionDoesNotHangWhileItsCoordinatorIsOffline(t *testing.T) {
 	t.Parallel()
 	s, nodes := startACLCluster(t)
 	s.want("admin", "topic create orders -p 1", "-exit")
+	s.want("admin", "group reset billing --topic orders --to start --execute", "-exit")
 	producer := s.beginTransaction("mover", "orders")
 	cl, err := kgo.NewClient(kgo.SeedBrokers(nodes[0].KafkaAddr()), kgo.SASL(oauth.Auth{Token: unsignedTokenOf("admin")}.AsMechanism()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	toNode3 := kadm.AlterPartitionAssignmentsReq{msg.TransactionsTopic: {0: {3}}}
+	toNode3 := kadm.AlterPartitionAssignmentsReq{msg.TransactionsTopic: {0: {3}}, msg.OffsetsTopic: {0: {3}}}
 	moved, err := kadm.NewClient(cl).AlterPartitionAssignments(t.Context(), toNode3)
 	if err != nil || moved.Error() != nil {
-		t.Fatalf("moving the coordinator to node 3: %v, %v", err, moved.Error())
+		t.Fatalf("moving the coordinators to node 3: %v, %v", err, moved.Error())
 	}
 	awaitBrokers := func(want int) {
 		t.Helper()
 		poll.NoError(t, func() error {
-			q := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(msg.TransactionsTopic)}}}
+			q := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(msg.TransactionsTopic)}, {Topic: new(msg.OffsetsTopic)}}}
 			r, err := q.RequestWith(t.Context(), cl.SeedBrokers()[0])
 			if err != nil {
 				return err
 			}
-			replicas := r.Topics[0].Partitions[0].Replicas
-			return poll.Want(len(r.Brokers) == want && len(replicas) == 1, "got %d brokers and replicas %v, want %d and [3]",
+			replicas := slices.Concat(r.Topics[0].Partitions[0].Replicas, r.Topics[1].Partitions[0].Replicas)
+			return poll.Want(len(r.Brokers) == want && len(replicas) == 2, "got %d brokers and replicas %v, want %d and [3 3]",
 				len(r.Brokers), replicas, want)
 		})
 	}
@@ -52,5 +54,8 @@ func TestTransactionDoesNotHangWhileItsCoordinatorIsOffline(t *testing.T) {
 
 	s.want("admin", "partition describe orders", "-no coordinator knows")
 	s.want("admin", "txn list --timeout 1s", "exit 1")
+	for _, command := range []string{"group list", "group describe", "queue list"} {
+		s.want("admin", command+" --timeout 1s", "-there are no", "exit 1")
+	}
 	s.want("admin", "txn abort --yes --partition orders:0 --producer-id "+producer, "nothing was changed", "exit 1")
 }

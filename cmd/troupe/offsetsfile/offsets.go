@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -28,47 +29,54 @@ type Offset struct {
 // GROUP,TOPIC,PARTITION,OFFSET, of which only those of the group count. `kafka-consumer-groups.sh --reset-offsets
 // --export` writes the first form for a single group, and the second for several. Files that a spreadsheet has saved
 // may have empty rows and columns, and semicolons or tabs instead of commas. With a heading they may also have a title, and
-// further columns in any order.
-func Read(name, group string) ([]Offset, error) {
+// further columns in any order. others counts the rows of each other group.
+func Read(name, group string) (offsets []Offset, others map[string]int, _ error) {
 	text, err := input.ReadAnyTextFile(name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	rows, err := offsetRows(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s, %w", name, err)
+		return nil, nil, fmt.Errorf("%s, %w", name, err)
 	}
-	var moves []Offset
-	var others []string // other groups in the file
+	others = map[string]int{}
 	named := map[string]bool{}
 	for _, row := range rows {
 		if !utf8.ValidString(strings.Join(row.fields, ",")) {
-			return nil, fmt.Errorf("%s, %w", name, input.CheckLines(text, row.line))
+			return nil, nil, fmt.Errorf("%s, %w", name, input.CheckLines(text, row.line))
 		}
 		m, of, err := row.offset()
 		if err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w", name, row.line, err)
+			return nil, nil, fmt.Errorf("%s, line %d: %w", name, row.line, err)
 		}
 		if of != "" && of != group {
-			others = append(others, of)
+			others[of]++
 			continue
 		}
 		partition := fmt.Sprint(m.Topic, ":", m.Partition)
 		if named[partition] {
-			return nil, fmt.Errorf("%s, line %d: %s occurs twice", name, row.line, partition)
+			return nil, nil, fmt.Errorf("%s, line %d: %s occurs twice", name, row.line, partition)
 		}
 		named[partition] = true
-		moves = append(moves, m)
+		offsets = append(offsets, m)
 	}
-	if len(moves) == 0 && len(others) > 0 {
-		slices.Sort(others)
-		return nil, fmt.Errorf("%s has no offsets of group %s, only of %s; remove the first column to use them for any group",
-			name, group, strings.Join(slices.Compact(others), ", "))
+	if len(offsets) == 0 && len(others) > 0 {
+		return nil, nil, fmt.Errorf("%s has no offsets of group %s, only of %s; remove the first column to use them for any group",
+			name, group, strings.Join(slices.Sorted(maps.Keys(others)), ", "))
 	}
-	if len(moves) == 0 {
-		return nil, fmt.Errorf("%s has no offsets; %s", name, offsetsFileWants)
+	if len(offsets) == 0 {
+		return nil, nil, fmt.Errorf("%s has no offsets; %s", name, offsetsFileWants)
 	}
-	return moves, nil
+	return offsets, others, nil
+}
+
+// Format returns lines that Read reads.
+func Format(offsets []Offset) string {
+	var text strings.Builder
+	for _, o := range offsets {
+		fmt.Fprintf(&text, "%s,%d,%d\n", o.Topic, o.Partition, o.At)
+	}
+	return text.String()
 }
 
 var (

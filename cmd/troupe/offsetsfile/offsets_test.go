@@ -17,7 +17,7 @@ func offsetsIn(t *testing.T, text string) (string, error) {
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	moves, err := Read(name, "billing")
+	moves, _, err := Read(name, "billing")
 	var all []string
 	for _, m := range moves {
 		all = append(all, fmt.Sprintf("%s:%d=%d", m.Topic, m.Partition, m.At))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -24,17 +25,33 @@ const electionWait = 15 * time.Second
 func AllGroups(ctx context.Context, client *kgo.Client) (kadm.ListedGroups, error) {
 	c := clock.System()
 	for pause, late := 20*time.Millisecond, c.Now().Add(electionWait); ; pause = min(2*pause, time.Second) {
-		l := groupList{groups: kadm.ListedGroups{}, coverage: newCoverage(msg.OffsetsTopic, "groups")}
-		err := l.request(ctx, client)
+		listed, err := ListGroups(ctx, client)
 		if !errors.Is(err, kerr.CoordinatorNotAvailable) || c.Now().After(late) || !clock.Sleep(ctx, c, pause) {
-			return l.groups, err
+			all := kadm.ListedGroups{}
+			for name, g := range listed {
+				all[name] = g.ListedGroup
+			}
+			return all, err
 		}
 	}
 }
 
+// ListedGroup is a group with its type, which brokers before Kafka 3.8 leave empty.
+type ListedGroup struct {
+	kadm.ListedGroup
+	Type string
+}
+
+// ListGroups is one attempt of AllGroups. It sends its request to all brokers at once.
+func ListGroups(ctx context.Context, client *kgo.Client) (map[string]ListedGroup, error) {
+	l := groupList{groups: map[string]ListedGroup{}, coverage: newCoverage(msg.OffsetsTopic, "groups")}
+	err := l.request(ctx, client)
+	return l.groups, err
+}
+
 // groupList joins the responses of all brokers.
 type groupList struct {
-	groups   kadm.ListedGroups
+	groups   map[string]ListedGroup
 	coverage *coverage
 }
 
@@ -56,8 +73,8 @@ func (l *groupList) add(shard kgo.ResponseShard) error {
 	}
 	r := shard.Resp.(*kmsg.ListGroupsResponse)
 	for _, g := range r.Groups {
-		l.groups[g.Group] = kadm.ListedGroup{Coordinator: shard.Meta.NodeID, Group: g.Group, ProtocolType: g.ProtocolType,
-			State: g.GroupState}
+		listed := kadm.ListedGroup{Coordinator: shard.Meta.NodeID, Group: g.Group, ProtocolType: g.ProtocolType, State: g.GroupState}
+		l.groups[g.Group] = ListedGroup{listed, strings.ToLower(g.GroupType)}
 	}
 	l.coverage.add(shard.Meta.NodeID, &r.UnknownTags)
 	return kerr.ErrorForCode(r.ErrorCode)

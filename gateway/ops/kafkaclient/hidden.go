@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,6 +22,20 @@ import (
 func HidesTopic(ctx context.Context, admin *kadm.Client, name string) bool {
 	_, err := admin.ListTopicsWithInternal(ctx, name)
 	return errors.Is(err, kerr.TopicAuthorizationFailed)
+}
+
+// MayHideTopics reports whether the user is known to lack Describe on some topics. Only a user with Describe on the cluster learns of
+// single ones.
+func MayHideTopics(ctx context.Context, client *kgo.Client) bool {
+	if limited, err := MayHideGroups(ctx, client); limited || err != nil {
+		return HidesTopic(ctx, kadm.NewClient(client), rand.Text())
+	}
+	q := kmsg.NewPtrMetadataRequest()
+	q.UnknownTags.Set(model.HiddenTag, nil)
+	r, err := q.RequestWith(ctx, client)
+	return err == nil && slices.ContainsFunc(r.Topics, func(t kmsg.MetadataResponseTopic) bool {
+		return strings.HasPrefix(orEmpty(t.Topic), model.HiddenTopicPrefix)
+	})
 }
 
 // MayHideGroups reports whether the user lacks Describe on the cluster, with which every group is listed.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
@@ -22,6 +23,9 @@ import (
 
 // ErrNotFound is the cause of the error for a name that is no queue's.
 var ErrNotFound = errors.New("it does not exist; `troupe queue list` shows the existing queues")
+
+// ErrDeletedInPart is the cause of the error of a deletion that has removed some parts of a queue.
+var ErrDeletedInPart = errors.New("the queue was deleted in part")
 
 // Queue names the parts of a queue.
 type Queue struct {
@@ -173,21 +177,32 @@ func (q *Queue) Passed(ctx context.Context, admin *kadm.Client, topic string) (n
 	return n, err
 }
 
+// concurrentLookups is how many queues List looks up at once.
+const concurrentLookups = 16
+
 // List returns the queues, sorted by name. With an error, they are those that could be looked up.
 func List(ctx context.Context, cl *kgo.Client) ([]*Queue, error) {
-	admin, all := kadm.NewClient(cl), []*Queue{}
-	groups, noGroups := admin.ListGroupsByType(ctx, []string{overview.ShareType})
-	topics, noTopics := admin.ListTopics(ctx)
-	names, failure := groups.Groups(), errors.Join(noGroups, noTopics)
+	groups, noGroups := kafkaclient.ListGroups(ctx, cl)
+	topics, noTopics := kadm.NewClient(cl).ListTopics(ctx)
+	maps.DeleteFunc(groups, func(_ string, g kafkaclient.ListedGroup) bool { return g.Type != overview.ShareType })
+	names, failure := slices.Collect(maps.Keys(groups)), errors.Join(noGroups, noTopics)
 	for name := range topics {
 		if queue, isForLetters := strings.CutPrefix(name, "dlq."); isForLetters && queue != "" {
 			names = append(names, queue)
 		}
 	}
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		if q, err := Find(ctx, cl, name); err == nil {
-			all = append(all, q)
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	found, errs := make([]*Queue, len(names)), make([]error, len(names))
+	var lookups errgroup.Group
+	lookups.SetLimit(concurrentLookups)
+	for i, name := range names {
+		lookups.Go(func() error { found[i], errs[i] = Find(ctx, cl, name); return nil })
+	}
+	_ = lookups.Wait() // each has its own error
+	all := []*Queue{}
+	for i, err := range errs {
+		if err == nil {
+			all = append(all, found[i])
 		} else if !errors.Is(err, ErrNotFound) && !errors.Is(err, kerr.GroupAuthorizationFailed) {
 			failure = errors.Join(failure, err)
 		}
@@ -225,11 +240,16 @@ func (q *Queue) Delete(ctx context.Context, cl *kgo.Client, withTopics bool) err
 	if _, err := admin.DeleteGroup(ctx, q.Name); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return fmt.Errorf("deleting group %s: %w", q.Name, err)
 	}
+	gone := []string{"group " + q.Name}
+	partly := func(err error) error {
+		return fmt.Errorf("%w\n%w: deleted %s", err, ErrDeletedInPart, strings.Join(gone, ", "))
+	}
 	if withTopics {
 		for _, topic := range q.AllTopics() {
 			if deleted, err := admin.DeleteTopic(ctx, topic); err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
-				return fmt.Errorf("deleting topic %s: %w", topic, kafkaclient.SayWhy(err, deleted.ErrMessage))
+				return partly(fmt.Errorf("deleting topic %s: %w", topic, kafkaclient.SayWhy(err, deleted.ErrMessage)))
 			}
+			gone = append(gone, "topic "+topic)
 		}
 		_, _ = admin.DeleteGroups(ctx, q.OwnGroups()...) // without their topics they expire anyway
 	}
@@ -237,7 +257,7 @@ func (q *Queue) Delete(ctx context.Context, cl *kgo.Client, withTopics bool) err
 		return nil
 	}
 	if err := kafkaclient.AlterGroupConfigs(ctx, cl, q.Name, nil, slices.Sorted(maps.Keys(q.Configs))); err != nil {
-		return fmt.Errorf("deleting the configs of group %s: %w", q.Name, err)
+		return partly(fmt.Errorf("deleting the configs of group %s: %w", q.Name, err))
 	}
 	return nil
 }

@@ -31,6 +31,9 @@ type Move struct {
 // Request sets To to the offset of the log that is nearest to the given one.
 func (m *Move) Request(offset int64) { m.Requested, m.To = offset, m.Log.Nearest(offset) }
 
+// Previous returns where the group would have continued: at From, or else at the start of the log.
+func (m *Move) Previous() int64 { return m.Log.Nearest(m.From) }
+
 // TopicError is an error of Plan that concerns one topic.
 type TopicError struct {
 	error
@@ -49,16 +52,7 @@ func Plan(ctx context.Context, admin *kadm.Client, committed kadm.OffsetResponse
 	if err != nil || len(topics) == 0 {
 		return nil, err
 	}
-	ranges, err := overview.FindRanges(ctx, admin, to, topics.Names()...)
-	if err != nil {
-		name := topics.Names()[0]
-		topics.EachPartition(func(p kadm.PartitionDetail) {
-			if p.Leader < 0 { // kadm's error does not name it
-				name = p.Topic
-			}
-		})
-		return nil, TopicError{Topic: name, error: fmt.Errorf("requesting the offsets of %s: %w", name, err)}
-	}
+	ranges, _ := overview.FindRanges(ctx, admin, to, topics.Names()...) // Of returns the error for the partitions that it concerns
 	for _, name := range topics.Names() {
 		for p := range int32(len(topics[name].Partitions)) {
 			if chosen[name] != nil && !slices.Contains(chosen[name], p) {

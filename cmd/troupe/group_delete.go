@@ -1,0 +1,136 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/offsetsfile"
+	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/redrive"
+)
+
+func (s shell) groupDelete() *cobra.Command {
+	var r remote
+	var yes bool
+	c := &cobra.Command{
+		Use:   "delete GROUP…",
+		Short: "Delete groups without members, and their committed offsets",
+		Long: "If only some of the groups can be deleted, it prints the offsets that those had.\n" +
+			"A group " + redrive.GroupPrefix + "GROUP remembers which dead letters were sent back, so deleting it needs a confirmation.",
+		Args: arguments(cobra.MinimumNArgs(1)),
+	}
+	c.ValidArgsFunction = completeGroups(&r)
+	c.RunE = func(c *cobra.Command, names []string) error {
+		names = slices.Compact(slices.Sorted(slices.Values(names)))
+		admin, err := r.admin(c.Context())
+		if err != nil {
+			return err
+		}
+		defer admin.Close()
+		if err := confirmRedrives(c, yes, names...); err != nil {
+			return err
+		}
+		var before map[string]kadm.OffsetResponses
+		if len(names) > 1 {
+			before = positionsOfGroups(c.Context(), admin, names)
+		}
+		gone, failure := deleteGroups(c.Context(), admin, names)
+		if r.asJSON {
+			err = printJSON(c.OutOrStdout(), gone)
+		}
+		for _, g := range gone {
+			if !r.asJSON {
+				fmt.Fprintf(c.OutOrStdout(), "deleted %s\n", printable(g, ""))
+			}
+			if failure != nil {
+				noteOldOffsets(c.ErrOrStderr(), g, before[g])
+			}
+		}
+		return errors.Join(err, failure)
+	}
+	s.remoteFlags(c, &r)
+	c.Flags().BoolVar(&yes, "yes", false, redriveYesHelp)
+	return c
+}
+
+const redriveYesHelp = "do not prompt for confirmation if it is the group of a redrive"
+
+// confirmRedrives prompts for each group that has the progress of a redrive, unless yes is set.
+func confirmRedrives(c *cobra.Command, yes bool, groups ...string) error {
+	for _, name := range groups {
+		of, isRedrive := strings.CutPrefix(name, redrive.GroupPrefix)
+		if !isRedrive || yes {
+			continue
+		}
+		what := fmt.Sprintf("The offsets of %s say which dead letters were sent back to %s.\nWithout them, the next redrive sends all "+
+			"letters again", printable(name, ""), printable(of, ""))
+		if err := confirmByTyping(c, what, "the group's name", name); err != nil {
+			return fmt.Errorf("%w; --yes confirms in a script", err)
+		}
+	}
+	return nil
+}
+
+// deleteGroups returns the groups that were deleted, and the errors of the others.
+func deleteGroups(ctx context.Context, admin *kadm.Client, names []string) (gone []string, failure error) {
+	gone = []string{}
+	responses, unsent := admin.DeleteGroups(ctx, names...)
+	for _, name := range names {
+		r, responded := responses[name]
+		err := r.Err
+		switch {
+		case !responded:
+			err = fmt.Errorf("group %s may still exist: %w", name, cmp.Or(unsent, errors.New("the response does not have it")))
+		case err == nil:
+			gone = append(gone, name)
+		case errors.Is(err, kerr.NonEmptyGroup) && strings.HasPrefix(name, msg.DelayGroupPrefix):
+			err = belongsToScheduler(name)
+		case errors.Is(err, kerr.NonEmptyGroup):
+			err = fmt.Errorf("group %s has members; stop them first: `troupe group describe %s` shows them", name, shellWord(name))
+		case errors.Is(err, kerr.GroupIDNotFound):
+			err = missingGroup(name)
+		default:
+			err = fmt.Errorf("group %s: %w", name, err)
+		}
+		failure = errors.Join(failure, err)
+	}
+	return gone, failure
+}
+
+// positionsOfGroups is overview.Positions for several groups. It has no offsets for those that it fails for.
+func positionsOfGroups(ctx context.Context, admin *kadm.Client, names []string) map[string]kadm.OffsetResponses {
+	all := map[string]kadm.OffsetResponses{}
+	var others []string
+	for name, g := range admin.FetchManyOffsets(ctx, names...) {
+		all[name] = g.Fetched
+		if len(g.Fetched) == 0 && (g.Err == nil || errors.Is(g.Err, kerr.GroupIDNotFound)) {
+			others = append(others, name)
+		}
+	}
+	for name, g := range overview.ShareOffsets(ctx, admin, others...) {
+		all[name] = overview.AsCommitted(g.Offsets)
+	}
+	return all
+}
+
+// noteOldOffsets prints what it takes to undo a change of offsets.
+func noteOldOffsets(w io.Writer, group string, had kadm.OffsetResponses) {
+	var offsets []offsetsfile.Offset
+	for _, o := range had.Sorted() {
+		offsets = append(offsets, offsetsfile.Offset{Topic: o.Topic, Partition: o.Partition, At: o.At})
+	}
+	if len(offsets) > 0 {
+		fmt.Fprintf(w, "group %s had these offsets, as TOPIC,PARTITION,OFFSET:\n%s", printable(group, ""),
+			offsetsfile.Format(offsets))
+	}
+}
