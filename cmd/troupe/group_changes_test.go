@@ -79,9 +79,8 @@ func TestDeletingTheProgressOfARedriveNeedsAConfirmation(t *testing.T) {
 	test.want("", create, "created")
 	for _, line := range []string{"group delete __redrive.jobs", "group delete-offsets __redrive.jobs --topic orders"} {
 		test.want("", line, "sends all letters again", "nothing was changed", "exit 1")
-		test.want("__redrive.jobs\n", line, "deleted ")
-		test.want("", create, "orders  0          -     0\n")
-		test.want("", line+" --yes", "deleted ")
+		test.want("", create, "orders  0          0     0\n")
+		test.want("", line+" --accept-loss", "deleted ")
 		test.want("", create, "orders  0          -     0\n")
 	}
 }

@@ -21,12 +21,12 @@ import (
 
 func (s shell) groupDelete() *cobra.Command {
 	var r remote
-	var yes bool
+	var acceptLoss bool
 	c := &cobra.Command{
 		Use:   "delete GROUP…",
 		Short: "Delete groups without members, and their committed offsets",
 		Long: "If only some of the groups can be deleted, it prints the offsets that those had.\n" +
-			"A group " + redrive.GroupPrefix + "GROUP remembers which dead letters were sent back, so deleting it needs a confirmation.",
+			"A group " + redrive.GroupPrefix + "GROUP remembers which dead letters were sent back, so deleting it needs --accept-loss.",
 		Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.ValidArgsFunction = completeGroups(&r)
@@ -37,7 +37,7 @@ func (s shell) groupDelete() *cobra.Command {
 			return err
 		}
 		defer admin.Close()
-		if err := confirmRedrives(c, yes, names...); err != nil {
+		if err := checkRedrives(acceptLoss, names...); err != nil {
 			return err
 		}
 		var before map[string]kadm.OffsetResponses
@@ -59,23 +59,18 @@ func (s shell) groupDelete() *cobra.Command {
 		return errors.Join(err, failure)
 	}
 	s.remoteFlags(c, &r)
-	c.Flags().BoolVar(&yes, "yes", false, redriveYesHelp)
+	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, redriveLossHelp)
 	return c
 }
 
-const redriveYesHelp = "do not prompt for confirmation if it is the group of a redrive"
+const redriveLossHelp = "also delete the offsets of a redrive, so that the next one sends all dead letters again"
 
-// confirmRedrives prompts for each group that has the progress of a redrive, unless yes is set.
-func confirmRedrives(c *cobra.Command, yes bool, groups ...string) error {
+// checkRedrives returns an error if a group has the progress of a redrive, unless its loss is accepted.
+func checkRedrives(acceptLoss bool, groups ...string) error {
 	for _, name := range groups {
-		of, isRedrive := strings.CutPrefix(name, redrive.GroupPrefix)
-		if !isRedrive || yes {
-			continue
-		}
-		what := fmt.Sprintf("The offsets of %s say which dead letters were sent back to %s.\nWithout them, the next redrive sends all "+
-			"letters again", printable(name, ""), printable(of, ""))
-		if err := confirmByTyping(c, what, "the group's name", name); err != nil {
-			return fmt.Errorf("%w; --yes confirms in a script", err)
+		if of, isRedrive := strings.CutPrefix(name, redrive.GroupPrefix); isRedrive && !acceptLoss {
+			return fmt.Errorf("the offsets of %s say which dead letters were sent back to %s, and without them the next redrive sends all "+
+				"letters again; nothing was changed: to delete them nevertheless, add --accept-loss", name, of)
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ import (
 func (s shell) groupDeleteOffsets() *cobra.Command {
 	var r remote
 	var topics []string
-	var yes bool
+	var acceptLoss bool
 	c := &cobra.Command{
 		Use:   "delete-offsets GROUP --topic TOPIC",
 		Short: "Delete a group's offsets in some topics",
@@ -45,7 +45,7 @@ func (s shell) groupDeleteOffsets() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("requesting the offsets of group %s: %w", group, err)
 		}
-		if err := confirmRedrives(c, yes, group); err != nil {
+		if err := checkRedrives(acceptLoss, group); err != nil {
 			return err
 		}
 		deleted, failed, had := []string{}, map[string]error{}, kadm.OffsetResponses{}
@@ -77,7 +77,7 @@ func (s shell) groupDeleteOffsets() *cobra.Command {
 	}
 	s.remoteFlags(c, &r)
 	c.Flags().StringSliceVar(&topics, "topic", nil, "the `TOPIC` whose offsets are deleted; repeat, or separate with commas")
-	c.Flags().BoolVar(&yes, "yes", false, redriveYesHelp)
+	c.Flags().BoolVar(&acceptLoss, "accept-loss", false, redriveLossHelp)
 	return c
 }
 

@@ -56,7 +56,9 @@ func (q *resetting) summarize(notes io.Writer, group string, isNew bool, moves [
 		shown := showMove(m)
 		skipped, repeated = skipped+shown.Skipped, repeated+shown.Repeated
 	}
-	noteDistance(notes, skipped, repeated)
+	if !q.asJSON { // which has the counts
+		noteDistance(notes, skipped, repeated)
+	}
 }
 
 func noteDistance(notes io.Writer, skipped, repeated int64) {

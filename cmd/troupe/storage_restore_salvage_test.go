@@ -131,7 +131,7 @@ func TestGapWithinATransactionKeepsItsOutcome(t *testing.T) {
 		t.Errorf("got the hidden offsets %s, want %s", got, want)
 	}
 	c.expect("consume rest --read-committed --until-end --format %o,", "^0,3,14,$")
-	c.expect("consume rest --until-end --format %o,", "^0,3,5,8,10,14,$")
+	c.expect("consume rest --read-committed=false --until-end --format %o,", "^0,3,5,8,10,14,$")
 	c.expect("log verify")
 }
 

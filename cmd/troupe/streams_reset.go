@@ -108,7 +108,7 @@ func (q *streamsResetting) run(c *cobra.Command, application string) error {
 		fmt.Fprintf(c.ErrOrStderr(), "warning: %s has instances that run, so --execute will be rejected; stop them first\n",
 			printable(application, ""))
 	}
-	if err := q.print(c.OutOrStdout(), application, plan); err != nil {
+	if err := q.print(c.OutOrStdout(), application, plan); err != nil || q.asJSON {
 		return err
 	}
 	var skipped, repeated int64
