@@ -48,8 +48,9 @@ func (s shell) consume() *cobra.Command {
 		Long: "consume prints the records of a topic, starting at --from, and then waits for new ones until it is interrupted.\n" +
 			"With --until-end, --last or --count it exits earlier. With --group it reads as a member of that consumer group, from the\n" +
 			"group's committed offsets, and commits what it has printed. Without --group it commits nothing.\n\n" +
-			"It prints only committed records, and waits for open transactions. It exits with 1 if it is interrupted before the end that\n" +
-			"--until-end, --last or --count has set, and if records were deleted before it or its group had read them.\n\n" + formatHelp,
+			"It prints only committed records, and waits for open transactions. It exits with 1 if it is interrupted before the end\n" +
+			"that --until-end, --last or --count has set, and if records were deleted before it or its group had read them.\n\n" +
+			formatHelp,
 		Example: "  troupe consume orders --until-end\n" +
 			"  troupe consume orders --last 10\n" +
 			"  troupe consume orders --decode --readable --json\n" +

@@ -75,7 +75,9 @@ func viewGroups(ctx context.Context, cl *kgo.Client, names []string) groupViews 
 // describeAllowed is anygroup.Describe in which a group that is denied does not fail the others.
 func describeAllowed(ctx context.Context, cl *kgo.Client, names []string) map[string]*anygroup.Group {
 	all := anygroup.Describe(ctx, cl, names)
-	denied := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !all[name].RequestFailed || !lacksRight(all[name].Err) })
+	denied := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return !all[name].RequestFailed || !lacksRight(all[name].Err)
+	})
 	if len(denied) > 1 {
 		for half := range slices.Chunk(denied, (len(denied)+1)/2) {
 			maps.Copy(all, describeAllowed(ctx, cl, half))

@@ -202,7 +202,7 @@ func (p *producing) options() ([]client.PublisherOption, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.partitioner, err = a.records.Partitioner(); err != nil {
+	if p.partitioner, err = partitionerOf(a.records); err != nil {
 		return nil, misusef("%s: %w; choose the partition with --partition, or remove the property", p.config, err)
 	}
 	if p.partitioner != nil {

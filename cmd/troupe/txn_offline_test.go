@@ -35,7 +35,8 @@ func TestTransactionDoesNotHangWhileItsCoordinatorIsOffline(t *testing.T) {
 	awaitBrokers := func(want int) {
 		t.Helper()
 		poll.NoError(t, func() error {
-			q := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new(msg.TransactionsTopic)}, {Topic: new(msg.OffsetsTopic)}}}
+			q := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{
+				{Topic: new(msg.TransactionsTopic)}, {Topic: new(msg.OffsetsTopic)}}}
 			r, err := q.RequestWith(t.Context(), cl.SeedBrokers()[0])
 			if err != nil {
 				return err

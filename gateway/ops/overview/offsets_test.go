@@ -18,7 +18,7 @@ func TestPositionsOutsideOfTheLogResolveToTheNearestOffset(t *testing.T) {
 		{Position{Time: new(time.UnixMilli(1))}, 12, 12}, {Position{Time: new(time.UnixMilli(1))}, -1, 20},
 		{Position{Time: new(time.UnixMilli(1))}, 21, 20},
 	} {
-		ranges := Ranges{c.at, listed(10), listed(20), listed(c.timed)}
+		ranges := Ranges{c.at, listed(10), listed(20), listed(c.timed), nil}
 		if got, exists, err := ranges.Of("t", 0); !exists || err != nil || got != (Range{10, c.want, 20}) {
 			t.Errorf("%+v with %d by time: got %+v, %v and %v, want offset %d", c.at, c.timed, got, exists, err, c.want)
 		}
