@@ -128,7 +128,7 @@ func (r *operator) describeGroups(ctx context.Context, cl *kgo.Client, out, warn
 	if len(all) == 0 && missing != nil {
 		return missing
 	}
-	r.addDetails(ctx, cl, found.views, warnings)
+	r.completeViews(ctx, cl, found.views, warnings)
 	if r.asJSON {
 		return errors.Join(printJSON(out, all), missing)
 	}
@@ -143,8 +143,8 @@ func (r *operator) describeGroups(ctx context.Context, cl *kgo.Client, out, warn
 	return missing
 }
 
-// addDetails adds the states of share groups' records, and notes the groups whose topics may be hidden.
-func (r *operator) addDetails(ctx context.Context, cl *kgo.Client, views map[string]*groupView, warnings io.Writer) {
+// completeViews adds the states of share groups' records, and notes the groups whose topics may be hidden.
+func (r *operator) completeViews(ctx context.Context, cl *kgo.Client, views map[string]*groupView, warnings io.Writer) {
 	hides := sync.OnceValue(func() bool { return kafkaclient.HidesTopic(ctx, kadm.NewClient(cl), rand.Text()) })
 	api := sync.OnceValue(func() adminapi.Client {
 		if err := r.chooseListener(ctx); err != nil { // the requests would all repeat that, at the same time
