@@ -95,7 +95,7 @@ func (o *operator) describe(ctx context.Context, client *kgo.Client, args []stri
 		}
 		all = append(all, v.describe(p, metadata))
 	}
-	o.addDetails(ctx, v, all)
+	o.addLeaderReports(ctx, v, all)
 	o.addTransactions(ctx, client, v, all)
 	return all, nil
 }
@@ -109,8 +109,8 @@ func (v *clusterView) responds(node int32) bool {
 // detailRequests is how many partitions are described at a time.
 const detailRequests = 16
 
-// addDetails adds what the leaders report within one timeout.
-func (o *operator) addDetails(ctx context.Context, v *clusterView, all []partitionView) {
+// addLeaderReports adds what the leaders report within one timeout.
+func (o *operator) addLeaderReports(ctx context.Context, v *clusterView, all []partitionView) {
 	if o.chooseListener(ctx) != nil { // the requests below share its result
 		return
 	}
