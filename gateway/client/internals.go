@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -29,6 +30,10 @@ func (internals) ExplainTLS(err error) string { return explainCertificate(err) }
 
 func (internals) WithFranzObserver(log kgo.Logger, hooks []kgo.Hook) Option {
 	return func(c *config) { c.observer = franzObserver{log, hooks} }
+}
+
+func (internals) WithSilenceLimit(d time.Duration) Option {
+	return func(c *config) { c.silenceLimit = d }
 }
 
 func (internals) WithClock(clock timeSource) Option { return func(c *config) { c.clock = clock } }

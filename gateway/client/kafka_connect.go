@@ -24,7 +24,7 @@ const metadataMinAge = 500 * time.Millisecond
 type kafkaBackend struct {
 	cfg          *config
 	seeds        seeds
-	nodes        *liveNodes // nil for ConnectKafka
+	nodes        *liveNodes // nil for ConnectKafka without a silenceLimit
 	routes       kafkaRoutes
 	fetchClients fetchClients
 	adminClient  *kafkaAdmin
@@ -33,19 +33,34 @@ type kafkaBackend struct {
 }
 
 func connectKafka(ctx context.Context, hosts []string, cfg *config) (backend, error) {
+	b := newWatchingBackend(hosts, cfg)
+	// Callers that change a topic often ask for its metadata right after.
+	cl, err := b.connectAndWatch(ctx, kgo.MetadataMinAge(adminMetadataAge))
+	if err != nil {
+		return nil, err
+	}
+	b.adminClient = &kafkaAdmin{cfg: cfg, franz: cl, cl: kadm.NewClient(cl)}
+	b.adminClient.cl.SetTimeoutMillis(int32(cfg.timeout.Milliseconds()))
+	return b, nil
+}
+
+// newWatchingBackend returns a backend whose connections pass through liveNodes.
+func newWatchingBackend(hosts []string, cfg *config) *kafkaBackend {
 	cfg.dial = renewingDeadlines(cfg.dial)
 	b := &kafkaBackend{cfg: cfg, seeds: seeds{all: hosts}, nodes: newLiveNodes(*cfg)}
 	cfg.dial = b.nodes.dial
-	// Callers that change a topic often ask for its metadata right after.
-	cl, err := b.connect(ctx, kgo.MetadataMinAge(adminMetadataAge))
+	return b
+}
+
+// connectAndWatch is connect for the client through which liveNodes knows the nodes.
+func (b *kafkaBackend) connectAndWatch(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
+	cl, err := b.connect(ctx, opts...)
 	if err != nil {
 		b.nodes.close()
 		return nil, err
 	}
 	b.nodes.start(cl)
-	b.adminClient = &kafkaAdmin{cfg: cfg, franz: cl, cl: kadm.NewClient(cl)}
-	b.adminClient.cl.SetTimeoutMillis(int32(cfg.timeout.Milliseconds()))
-	return b, nil
+	return cl, nil
 }
 
 // newKafkaClient creates a franz-go client with the options that all of them share, and opts.

@@ -73,6 +73,24 @@ func (v *liveNodes) start(admin *kgo.Client) {
 	v.admin = admin
 }
 
+// scale adapts silenceInterval or pingTimeout, so that both add up to the client's silenceLimit.
+func (v *liveNodes) scale(d time.Duration) time.Duration {
+	if v.direct.silenceLimit == 0 {
+		return d
+	}
+	return time.Duration(float64(d) * float64(v.direct.silenceLimit) / float64(silenceInterval+pingTimeout))
+}
+
+// OnClientClosed implements kgo.HookClientClosed, for ConnectKafka. Other clients may have a copy of the hooks.
+func (v *liveNodes) OnClientClosed(cl *kgo.Client) {
+	v.mu.Lock()
+	isAdmin := v.admin == cl
+	v.mu.Unlock()
+	if isAdmin {
+		v.close()
+	}
+}
+
 func (v *liveNodes) isStarted() bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -154,7 +172,7 @@ func (v *liveNodes) endWait(a *nodeAddress, heard bool) {
 
 // watch judges an address at intervals, while requests wait for it.
 func (v *liveNodes) watch(admin *kgo.Client, a *nodeAddress) {
-	for watched := true; watched && sleepRealTime(v.ctx, silenceInterval); {
+	for watched := true; watched && sleepRealTime(v.ctx, v.scale(silenceInterval)); {
 		if v.hangs(a) && v.anyResponds(admin) && v.setDownIfSilent(a) {
 			v.direct.log.Warn("a node does not respond; the client turns to the others", "address", a.name)
 			v.awaitReturn(admin, a)
@@ -179,7 +197,7 @@ func (v *liveNodes) hangs(a *nodeAddress) bool {
 	if before.heard {
 		return false
 	}
-	timeout := pingTimeout + before.pingTime
+	timeout := v.scale(pingTimeout) + before.pingTime
 	result := v.ping(a, timeout)
 	if result == pingRefused { // the node may be stopping, or its machine be gone while the old connections are still open
 		return sleepRealTime(v.ctx, timeout) && v.state(a).waiting > 0
@@ -224,7 +242,7 @@ func (v *liveNodes) anyResponds(admin *kgo.Client) bool {
 			responded <- len(requestAddresses(ctx, node)) > 0
 		})
 	}
-	late := time.After(pingTimeout / 3)
+	late := time.After(v.scale(pingTimeout) / 3)
 	for range nodes {
 		select {
 		case ok := <-responded:

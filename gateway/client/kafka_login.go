@@ -27,7 +27,11 @@ func connectFranz(ctx context.Context, url string, opts []Option, franz []kgo.Op
 		return nil, fmt.Errorf("%w: %s is no URL of Kafka's protocol, such as kafka://localhost:9092", ErrOption, redact.URLs(url))
 	}
 	franz = append([]kgo.Opt{kgo.WithHooks(&seedReplacement{})}, franz...)
-	return (&kafkaBackend{cfg: &cfg, seeds: seeds{all: hosts}}).connect(ctx, franz...)
+	if cfg.silenceLimit == 0 {
+		return (&kafkaBackend{cfg: &cfg, seeds: seeds{all: hosts}}).connect(ctx, franz...)
+	}
+	b := newWatchingBackend(hosts, &cfg)
+	return b.connectAndWatch(ctx, append(franz, kgo.WithHooks(b.nodes))...)
 }
 
 // connect returns a client that has reached a node.

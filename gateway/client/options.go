@@ -30,6 +30,7 @@ type config struct {
 	wrapJob           func(JobHandler) JobHandler     // or nil
 	wrapBatch         func(BatchHandler) BatchHandler // or nil
 	observer          franzObserver
+	silenceLimit      time.Duration // 0: the default of liveNodes, which ConnectKafka does not use then
 }
 
 func configure(opts []Option) config {

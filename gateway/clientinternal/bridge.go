@@ -3,6 +3,7 @@ package clientinternal
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -16,6 +17,7 @@ var internals = bridge.Client.(interface {
 	ConnectKafka(ctx context.Context, url string, opts []client.Option, franz []kgo.Opt) (*kgo.Client, error)
 	ExplainTLS(err error) string
 	WithFranzObserver(log kgo.Logger, hooks []kgo.Hook) client.Option
+	WithSilenceLimit(d time.Duration) client.Option
 	WithClock(clock bridge.Clock) client.Option
 	WithWrappers(job func(client.JobHandler) client.JobHandler, batch func(client.BatchHandler) client.BatchHandler) client.Option
 	ExistingTopicsOnly() client.PublisherOption

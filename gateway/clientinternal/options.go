@@ -1,6 +1,8 @@
 package clientinternal
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/client"
@@ -12,6 +14,10 @@ import (
 func WithFranzObserver(log kgo.Logger, hooks ...kgo.Hook) client.Option {
 	return internals.WithFranzObserver(log, hooks)
 }
+
+// WithSilenceLimit sets how long a node may be silent, while others respond, before the client treats it like one that was killed. That is
+// 5 seconds by default. A client of ConnectKafka does so only with this option.
+func WithSilenceLimit(d time.Duration) client.Option { return internals.WithSilenceLimit(d) }
 
 // WithClock replaces the machine's clock, for tests. Over Kafka's protocol, delivery timeouts and retries still use the machine's clock.
 func WithClock(clock bridge.Clock) client.Option { return internals.WithClock(clock) }
