@@ -20,16 +20,23 @@ type Range struct {
 	key *Key
 }
 
+// CheckBoundName returns an error if nothing with this name can be bounded.
+func CheckBoundName(name string) error {
+	if byName[msg.TopicResource][name] == nil && name != PartitionsBound && name != ShareBound && name != FactorBound {
+		return fmt.Errorf("invalid bound: got %.100q, want %s, %s, %s or a topic config", name, PartitionsBound, FactorBound, ShareBound)
+	}
+	return nil
+}
+
 // ParseRange parses MIN..MAX, MIN.., ..MAX or a single value, or choices as A|B. For PartitionsBound and ShareBound, a single
 // value is the maximum.
 func ParseRange(name, text string) (Range, error) {
+	if err := CheckBoundName(name); err != nil {
+		return Range{}, err
+	}
 	key, isConfig := byName[msg.TopicResource][name]
 	isMaximum := name == PartitionsBound || name == ShareBound
-	switch {
-	case !isConfig && !isMaximum && name != FactorBound:
-		return Range{}, fmt.Errorf("invalid bound: got %.100q, want %s, %s, %s or a topic config", name, PartitionsBound, FactorBound,
-			ShareBound)
-	case isConfig && key.Type != Int && key.Type != Long:
+	if isConfig && key.Type != Int && key.Type != Long {
 		return parseChoices(key, text)
 	}
 	low, high, isRange := strings.Cut(text, "..")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,11 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/aclcheck"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
@@ -135,10 +132,8 @@ func newACLs(args []string, about *resources, deny bool, host string) ([]msg.ACL
 	}
 	if len(all) == 0 {
 		return nil, misusef("name a resource: --topic, --group, --transactional-id or --cluster")
-	} else if about.hasEmptyFlag() {
-		return nil, misusef("a flag names no resource: name one, or omit the flag")
 	}
-	return all, nil
+	return all, about.checkPrefix()
 }
 
 func (s shell) aclList() *cobra.Command {
@@ -146,11 +141,18 @@ func (s shell) aclList() *cobra.Command {
 	var about resources
 	c := &cobra.Command{
 		Use:   "list [PRINCIPAL]",
-		Short: "List ACLs: all, those of a principal, or those of a resource",
-		Args:  arguments(cobra.MaximumNArgs(1)),
+		Short: "List ACLs: all, those of a principal, or those that apply to a resource",
+		Long: "Lists ACLs. Those of a resource include the ACLs that match it by a prefix or by *. With --prefix, only the ACLs for exactly\n" +
+			"these prefixes are listed.",
+		Args: arguments(cobra.MaximumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		cl, found, err := r.findACLs(c.Context(), args, &about)
+		selection, err := selectACLs(args, &about)
+		if err != nil {
+			return err
+		}
+		selection.covering = true
+		cl, found, err := r.findACLs(c.Context(), selection)
 		if err != nil {
 			return err
 		}
@@ -159,120 +161,6 @@ func (s shell) aclList() *cobra.Command {
 	}
 	s.remoteFlags(c, &r)
 	about.flags(c)
-	return c
-}
-
-// findACLs connects to the cluster, and returns the rules that the arguments select.
-func (r *remote) findACLs(ctx context.Context, args []string, about *resources) (*kgo.Client, []msg.ACL, error) {
-	selected, err := selectACLs(args, about)
-	if err != nil {
-		return nil, nil, err
-	}
-	cl, err := r.connect(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	all, err := fetchACLs(ctx, cl)
-	if err != nil {
-		cl.Close()
-		return nil, nil, err
-	}
-	return cl, slices.DeleteFunc(all, func(a msg.ACL) bool { return !selected(a) }), nil
-}
-
-// selectACLs returns which rules have the principal and the operations of the arguments, and one of the resources, as far
-// as these are given.
-func selectACLs(args []string, about *resources) (func(msg.ACL) bool, error) {
-	var principal string
-	var operations []msg.ACLOperation
-	var err error
-	if len(args) > 0 {
-		if principal, err = principalOf(args[0]); err != nil {
-			return nil, err
-		}
-	}
-	if len(args) > 1 {
-		if operations, err = operationsOf(args[1]); err != nil {
-			return nil, err
-		}
-	}
-	resources := about.list()
-	return func(a msg.ACL) bool {
-		return (principal == "" || a.Principal == principal) && (operations == nil || slices.Contains(operations, a.Operation)) &&
-			(resources == nil || slices.Contains(resources, resource{a.Resource, a.Name, a.Pattern}))
-	}, nil
-}
-
-// checkSelectors rejects a selector that is given but empty, as by an unset variable, since it would select everything.
-func checkSelectors(args []string, about *resources) error {
-	switch {
-	case len(args) > 1 && len(input.Split(args[1], ",")) == 0:
-		return misusef("the list of operations is empty: name one, or omit the argument to select all")
-	case about.hasEmptyFlag() || about.prefix && about.list() == nil:
-		return misusef("a flag names no resource: name one, or omit the flag to select all")
-	}
-	return nil
-}
-
-// chooseRemoved returns either the DENYs or the ALLOWs among the selected ACLs. Removing a DENY grants access, so it is never implied.
-func chooseRemoved(selected []msg.ACL, deny bool, principal string) ([]msg.ACL, error) {
-	chosen := slices.DeleteFunc(slices.Clone(selected), func(a msg.ACL) bool { return (a.Permission == msg.DenyPermission) != deny })
-	switch {
-	case len(chosen) > 0:
-		return chosen, nil
-	case len(selected) > 0 && !deny:
-		return nil, fmt.Errorf("only DENYs match, such as `%s`, and removing one can grant access: add --deny", showACL(selected[0]))
-	}
-	return nil, fmt.Errorf("there is no such ACL; `troupe acl list %s` shows those of this principal", shellWord(principal))
-}
-
-func (s shell) aclRemove() *cobra.Command {
-	var r remote
-	var about resources
-	var deny bool
-	c := &cobra.Command{
-		Use:   "remove PRINCIPAL [OPERATION,…]",
-		Short: "Remove the ALLOWs or the DENYs of a principal: all, or those for the given operations and resources",
-		Args:  arguments(cobra.RangeArgs(1, 2)),
-	}
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if err := checkSelectors(args, &about); err != nil {
-			return err
-		}
-		cl, selected, err := r.findACLs(c.Context(), args, &about)
-		if err != nil {
-			return err
-		}
-		defer cl.Close()
-		all, err := chooseRemoved(selected, deny, args[0])
-		if err != nil {
-			return err
-		}
-		warnings := aclcheck.Load(c.Context(), cl).Changing(nil, all)
-		req := kmsg.NewPtrDeleteACLsRequest()
-		for _, a := range all {
-			one := kmsg.NewDeleteACLsRequestFilter()
-			one.ResourceType, one.ResourceName = kmsg.ACLResourceType(a.Resource), &a.Name
-			one.ResourcePatternType, one.Principal, one.Host = kmsg.ACLResourcePatternType(a.Pattern), &a.Principal, &a.Host
-			one.Operation, one.PermissionType = kmsg.ACLOperation(a.Operation), kmsg.ACLPermissionType(a.Permission)
-			req.Filters = append(req.Filters, one)
-		}
-		resp, err := req.RequestWith(c.Context(), cl)
-		if err != nil {
-			return fmt.Errorf("removing ACLs: %w", err)
-		}
-		for i, result := range resp.Results {
-			if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
-				return fmt.Errorf("removing `%s`: %w", showACL(all[i]), err)
-			}
-		}
-		err = printACLs(c, r.asJSON, all)
-		printWarnings(c.ErrOrStderr(), warnings)
-		return err
-	}
-	s.remoteFlags(c, &r)
-	about.flags(c)
-	c.Flags().BoolVar(&deny, "deny", false, "remove DENYs instead of ALLOWs, which can grant access")
 	return c
 }
 
@@ -308,7 +196,7 @@ func (s shell) aclRefused() *cobra.Command {
 		}
 		for _, r := range all {
 			row := []string{r.Principal, lowerName(r.Operation), lowerName(r.Resource), r.Name, r.Host,
-				fmt.Sprint(r.Count), r.Last.Local().Format("2006-01-02 15:04:05.000")}
+				fmt.Sprint(r.Count), localTime(r.Last)}
 			if withGroups {
 				row = append(row, groupsOf(r))
 			}

@@ -43,11 +43,14 @@ func lowerName(name string) string { return strings.ReplaceAll(strings.ToLower(n
 
 // String formats the rule as a sentence.
 func (a shownACL) String() string {
-	name := a.Name
+	return fmt.Sprintf("%s %s %s on %s from host %s", a.Permission, a.Principal, a.Operation, a.target(), a.Host)
+}
+
+func (a shownACL) target() string {
 	if a.Pattern == "prefixed" {
-		name += "…"
+		return a.Resource + " " + a.Name + "…"
 	}
-	return fmt.Sprintf("%s %s %s on %s %s from host %s", a.Permission, a.Principal, a.Operation, a.Resource, name, a.Host)
+	return a.Resource + " " + a.Name
 }
 
 func printACLs(c *cobra.Command, asJSON bool, acls []msg.ACL) error {
@@ -79,10 +82,12 @@ func (r *resources) flags(c *cobra.Command) {
 	f.BoolVar(&r.prefix, "prefix", false, "the given names are prefixes (Kafka's pattern type PREFIXED)")
 }
 
-// hasEmptyFlag reports whether a flag was set without a name. That makes its list empty, but not nil.
-func (r *resources) hasEmptyFlag() bool {
-	return slices.ContainsFunc([][]string{r.topics, r.groups, r.transactions, r.tokens, r.owners},
-		func(names []string) bool { return names != nil && len(names) == 0 })
+// checkPrefix rejects --prefix without a name that could be one.
+func (r *resources) checkPrefix() error {
+	if r.prefix && !slices.ContainsFunc(r.list(), func(one resource) bool { return one.pattern == msg.PrefixedACLPattern }) {
+		return misusef("--prefix needs a resource with a name, such as --topic: name one, or omit the flag")
+	}
+	return nil
 }
 
 // resource is what a rule is about.
@@ -139,6 +144,9 @@ func operationsOf(text string) ([]msg.ACLOperation, error) {
 					"alter-configs, idempotent-write, create-tokens, describe-tokens or all", name)
 		}
 		all = append(all, msg.ACLOperation(op))
+	}
+	if all == nil {
+		return nil, misusef("the list of operations is empty: name one, or omit the argument where it is optional")
 	}
 	return all, nil
 }

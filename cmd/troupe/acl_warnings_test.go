@@ -132,3 +132,16 @@ func TestRemovalTakesEitherALLOWsOrDENYs(t *testing.T) {
 	s.want("admin", "acl remove ann", "hr.news", "shop", "-deny", "-exit")
 	s.want("admin", "acl list", "hr.pay", "-allow")
 }
+
+func TestListOfAResourceHasTheACLsThatMatchByPrefixOrWildcard(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	for _, rule := range []string{"ann read --topic hr.pay", "bob read --topic hr. --prefix", "eve read --topic *", "joe read --topic hr.news",
+		"kim read --group *"} {
+		s.want("admin", "acl add "+rule, "-exit")
+	}
+	s.want("admin", "acl list --topic hr.pay", "ann", "bob", "eve", "-joe", "-kim")
+	s.want("admin", "acl list --topic hr. --prefix", "-ann", "bob", "-eve")
+	s.want("admin", "acl remove bob read,write --topic hr.pay", "no ALLOW of User:bob for read on topic hr.pay", "for write", "-exit")
+	s.want("admin", "acl list bob", "hr.")
+}

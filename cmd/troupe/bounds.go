@@ -201,6 +201,9 @@ func (s shell) boundsRemove() *cobra.Command {
 		Use: "remove PREFIX [BOUND…]", Short: "Remove some or all bounds of a prefix", Args: arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := configs.CheckBoundedPrefix(args[0]); err != nil {
+			return misuse{err}
+		}
 		admin, err := r.admin(c.Context())
 		if err != nil {
 			return err
@@ -210,21 +213,28 @@ func (s shell) boundsRemove() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		prefix, names := args[0], args[1:]
-		if all[prefix] == nil {
-			return fmt.Errorf("prefix %q has no bounds; `troupe bounds list` shows those that there are", prefix)
+		prefix, wanted := args[0], args[1:]
+		if len(wanted) == 0 {
+			wanted = all[prefix].Names()
 		}
-		if len(names) == 0 {
-			names = all[prefix].Names()
+		if len(wanted) == 0 {
+			noteAbsent(c, fmt.Sprintf("prefix %s has no bounds", prefix))
 		}
-		for _, name := range names {
-			if _, set := all[prefix][name]; !set {
-				return fmt.Errorf("prefix %s has no bound %q; `troupe bounds list` shows those that there are", prefix, name)
+		var names []string
+		for _, name := range wanted {
+			if _, set := all[prefix][name]; set {
+				names = append(names, name)
+				delete(all[prefix], name)
+			} else if err := configs.CheckBoundName(name); err != nil {
+				return misuse{err}
+			} else {
+				noteAbsent(c, fmt.Sprintf("prefix %s has no bound %s", prefix, name))
 			}
-			delete(all[prefix], name)
 		}
-		if err := bounds.Write(c.Context(), admin, prefix, all[prefix]); err != nil {
-			return err
+		if len(names) > 0 {
+			if err := bounds.Write(c.Context(), admin, prefix, all[prefix]); err != nil {
+				return err
+			}
 		}
 		if r.asJSON {
 			return printJSON(c.OutOrStdout(), changedBounds{Prefix: prefix, Removed: names})

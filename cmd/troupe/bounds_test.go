@@ -63,7 +63,8 @@ func TestBoundsHoldInEveryProtocol(t *testing.T) {
 	}
 	expectParts(t, string(reply.Data), "POLICY_VIOLATION", cause)
 
-	run("bounds remove shop. segment.bytes", "has no bound", "exit 1")
+	run("bounds remove shop. segment.bytes", "nothing to remove: prefix shop. has no bound segment.bytes", "not exit")
+	run("bounds remove shop. partitions segment_bytes", "invalid bound", "exit 2")
 	run("bounds remove shop.", "removed 3 bounds")
 	run("produce shop.auto", "not exit")
 	run("topic create big -p 9000 --validate-only", "warning: with topic big", "can be created", "not exit")

@@ -112,9 +112,8 @@ var masks = []struct {
 	{regexp.MustCompile(`"cluster": "[A-Za-z0-9_-]{22}"`), `"cluster": "CLUSTER"`},
 	{regexp.MustCompile(`(localhost|127\.0\.0\.1):\d{5}`), "localhost:PORT"},
 	{regexp.MustCompile(`troupe-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`), "MEMBER"},
-	{regexp.MustCompile(`20\d\d-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3}`), "TIME"},
 	{regexp.MustCompile(`after [0-9.]+m?s of`), "after SOME TIME of"},
-	{regexp.MustCompile(`20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z`), "TIME"},
+	{regexp.MustCompile(`20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}(Z|[-+]\d\d:\d\d)`), "TIME"},
 }
 
 func masked(text string) string {

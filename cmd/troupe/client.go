@@ -21,6 +21,8 @@ import (
 	"github.com/troupe/troupe/gateway/ops/propagation"
 )
 
+const defaultTimeout = 15 * time.Second
+
 // remote holds the flags with which the client commands connect to a cluster.
 type remote struct {
 	credentials
@@ -42,21 +44,9 @@ func (s shell) remoteFlags(c *cobra.Command, r *remote) {
 		"Kafka listeners of one or more nodes, `HOST:PORT,…` (TROUPE_BOOTSTRAP); produce and consume also take NATS listeners, "+
 			"nats://HOST:PORT,…")
 	c.Flags().Lookup("bootstrap").DefValue = redact.URLs(bootstrap) // for the help
-	c.Flags().DurationVar(&r.timeout, "timeout", 15*time.Second, "how long to wait for a response")
+	c.Flags().DurationVar(&r.timeout, "timeout", defaultTimeout, "how long to wait for each response, including its retries")
 	jsonFlag(c, &r.asJSON)
 	s.credentialFlags(c, &r.credentials)
-}
-
-// remoteTextFlags is remoteFlags for a command that prints text, also with --json. Scripts may pass the flag and parse that text, so
-// it can neither be rejected nor change the output.
-func (s shell) remoteTextFlags(c *cobra.Command, r *remote) {
-	s.remoteFlags(c, r)
-	c.Flags().Lookup("json").Usage = "has no effect: this command prints text"
-	c.PreRun = func(c *cobra.Command, _ []string) {
-		if r.asJSON {
-			fmt.Fprintf(c.ErrOrStderr(), "warning: --json has no effect: `%s` prints text; use its exit code\n", c.CommandPath())
-		}
-	}
 }
 
 // resolve determines the login and the address of the cluster.
@@ -89,11 +79,17 @@ func (r *remote) open(ctx context.Context, more ...client.Option) (client.Client
 	if !strings.Contains(url, "://") {
 		url = "kafka://" + url
 	}
+	opts = append(opts, withSilenceLimit(min(r.timeout, defaultTimeout))) // a longer timeout must not delay a stream's failover
 	c, err := client.Connect(ctx, url, append(opts, more...)...)
 	if err != nil {
 		return nil, r.unconnected(err)
 	}
 	return c, nil
+}
+
+// withSilenceLimit gives up on a frozen node early enough that the others can respond within the timeout. Later requests to it fail at once.
+func withSilenceLimit(timeout time.Duration) client.Option {
+	return clientinternal.WithSilenceLimit(timeout / 3)
 }
 
 // unconnected returns the error of a command for one of the client, which names the address and gives advice, too.
@@ -130,8 +126,10 @@ func (r *remote) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, err
 	if strings.Contains(hosts, "://") {
 		return nil, misusef("--bootstrap %s: this command needs Kafka's protocol; give the HOST:PORT of a Kafka listener", r.bootstrap)
 	}
-	opts = append([]kgo.Opt{kgo.SoftwareNameAndVersion("troupe", softwareVersion()), kgo.DialTimeout(r.timeout)}, opts...)
-	cl, err := clientinternal.ConnectKafka(ctx, "kafka://"+hosts, common, opts...)
+	// franz-go checks its RetryTimeout only between attempts, so each of these needs a limit, too.
+	attempt := kgo.RequestTimeoutOverhead(min(max(r.timeout, time.Second), defaultTimeout))
+	opts = append([]kgo.Opt{kgo.SoftwareNameAndVersion("troupe", softwareVersion()), attempt}, opts...)
+	cl, err := clientinternal.ConnectKafka(ctx, "kafka://"+hosts, append(common, withSilenceLimit(r.timeout)), opts...)
 	if err != nil {
 		return nil, r.unconnected(err)
 	}

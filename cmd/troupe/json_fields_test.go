@@ -17,29 +17,6 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
-// withoutJSON are the commands that accept --json and print text all the same. Add no others.
-var withoutJSON = []string{
-	"troupe quota remove", "troupe quota set", "troupe token end", "troupe token renew", "troupe user add", "troupe user password",
-	"troupe user remove",
-}
-
-func TestCommandsWithoutJSONWarnOfTheFlag(t *testing.T) {
-	for _, command := range withoutJSON {
-		// The file is missing, so the command fails before it connects.
-		args := append(strings.Fields(command)[1:], "--client-config", filepath.Join(t.TempDir(), "missing"), "user:ann")
-		if strings.Contains(command, "quota") {
-			args = append(args, "request_percentage=1")
-		}
-		const want = "! warning: --json has no effect"
-		if out := runShell(t, nil, "", append(args, "--json")...); !strings.HasPrefix(out, want) {
-			t.Errorf("%s --json: got %q, want %q", command, out, want)
-		}
-		if out := runShell(t, nil, "", args...); strings.Contains(out, want) {
-			t.Errorf("%s: got %q, want no warning", command, out)
-		}
-	}
-}
-
 // TestJSONFieldsMatchGoldenFile takes the output of each command with --json from the types that its code encodes. So it covers the
 // fields that only a failure or a large cluster would show, and needs no list of commands.
 //
@@ -57,7 +34,7 @@ func TestJSONFieldsMatchGoldenFile(t *testing.T) {
 		if run := findSource(p, c.RunE); run != nil {
 			out.visit(run)
 		}
-		if len(out.facts) == 0 && !slices.Contains(withoutJSON, out.command) || slices.Contains(out.facts, out.command+" .: any") {
+		if len(out.facts) == 0 || slices.Contains(out.facts, out.command+" .: any") {
 			t.Errorf("%s --json: got %q, want the type of its output: let its RunE pass a struct, or a slice of them, to printJSON or to "+
 				"a json.Encoder", out.command, out.facts)
 		}

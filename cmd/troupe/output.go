@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 	"unicode"
 
 	"github.com/spf13/cobra"
@@ -53,6 +54,14 @@ func printable(text, keep string) string {
 		}
 	}
 	return b.String()
+}
+
+// localTime formats a time for people: in their zone, and as flags such as --from take it.
+func localTime(t time.Time) string { return t.Local().Format("2006-01-02T15:04:05.000Z07:00") }
+
+// noteAbsent says that a removal has found nothing to remove, which is no failure.
+func noteAbsent(c *cobra.Command, what string) {
+	fmt.Fprintf(c.ErrOrStderr(), "nothing to remove: %s\n", printable(what, ""))
 }
 
 // counted formats a number with a noun: "1 record", "2 records".

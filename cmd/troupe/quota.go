@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -153,19 +154,49 @@ func (s shell) quotaChange(c *cobra.Command, done string, parse func(string) (ka
 			return err
 		}
 		defer admin.Close()
-		answers, err := admin.AlterClientQuotas(c.Context(), []kadm.AlterClientQuotaEntry{entry})
-		if err == nil {
-			err = kafkaclient.SayWhy(answers[0].Err, answers[0].ErrMessage)
-		}
+		absent, err := alterQuotas(c.Context(), admin, entry)
 		if err != nil {
 			return fmt.Errorf("changing the quotas of %s: %w", entityText(entity), err)
 		}
 		propagation.AwaitQuotas(c.Context(), cl)
-		fmt.Fprintf(c.OutOrStdout(), "%s %s for %s\n", done, counted(int64(len(entry.Ops)), "limit"), printable(entityText(entity), ""))
+		changed := changedQuotas{Whom: entityText(entity)}
+		for _, op := range entry.Ops {
+			switch {
+			case slices.Contains(absent, op.Key):
+				noteAbsent(c, fmt.Sprintf("%s has no %s", changed.Whom, op.Key))
+			case op.Remove:
+				changed.Removed = append(changed.Removed, op.Key)
+			default:
+				changed.Set = append(changed.Set, op.Key)
+			}
+		}
+		if r.asJSON {
+			return printJSON(c.OutOrStdout(), changed)
+		}
+		fmt.Fprintf(c.OutOrStdout(), "%s %s for %s\n", done, counted(int64(len(entry.Ops)-len(absent)), "limit"), printable(changed.Whom, ""))
 		return nil
 	}
-	s.remoteTextFlags(c, &r)
+	s.remoteFlags(c, &r)
 	return c
+}
+
+// changedQuotas is the output of quota set and quota remove.
+type changedQuotas struct {
+	Whom    string   `json:"whom"`
+	Set     []string `json:"set,omitempty"`
+	Removed []string `json:"removed,omitempty"`
+}
+
+// alterQuotas returns the quotas that were to be removed, and were not set.
+func alterQuotas(ctx context.Context, admin *kadm.Client, change kadm.AlterClientQuotaEntry) (absent []string, err error) {
+	if absent, err = kafkaclient.AbsentQuotas(ctx, admin, change); err != nil {
+		return nil, err
+	}
+	answers, err := admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{change})
+	if err != nil {
+		return nil, err
+	}
+	return absent, kafkaclient.SayWhy(answers[0].Err, answers[0].ErrMessage)
 }
 
 // quotaValue parses a number, or a size such as 10MiB.

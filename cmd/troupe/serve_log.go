@@ -91,7 +91,7 @@ func (s *settings) formatLog(q *logqueue.Queue, w io.Writer) io.Writer {
 	terminal := isFile && isatty.IsTerminal(f.Fd())
 	format := func(w io.Writer) io.Writer {
 		if s.logFormat == "console" || s.logFormat == "auto" && terminal {
-			return zerolog.ConsoleWriter{Out: w, NoColor: !terminal, TimeFormat: "15:04:05.000"}
+			return zerolog.ConsoleWriter{Out: w, NoColor: !terminal, TimeFormat: "15:04:05.000Z07:00"}
 		}
 		return w
 	}

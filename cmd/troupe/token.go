@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -185,29 +186,21 @@ func (s shell) tokenList() *cobra.Command {
 }
 
 func (s shell) tokenRenew() *cobra.Command {
-	return s.tokenChange("renew ID", "Renew a token for another day", func(c *cobra.Command, admin *kadm.Client, hmac []byte) error {
-		until, err := admin.RenewDelegationToken(c.Context(), hmac, -time.Millisecond)
-		if err == nil {
-			fmt.Fprintf(c.OutOrStdout(), "renewed until %s\n", until.Format(time.RFC3339))
-		}
-		return err
-	})
+	return s.tokenChange("renew ID", "Renew a token for another day", (*kadm.Client).RenewDelegationToken,
+		func(expires time.Time) string { return "renewed until " + expires.Format(time.RFC3339) })
 }
 
 func (s shell) tokenEnd() *cobra.Command {
-	return s.tokenChange("end ID", "Expire a token, and close the connections that use it",
-		func(c *cobra.Command, admin *kadm.Client, hmac []byte) error {
-			_, err := admin.ExpireDelegationToken(c.Context(), hmac, -time.Millisecond)
-			if err == nil {
-				fmt.Fprintln(c.OutOrStdout(), "ended")
-			}
-			return err
-		})
+	return s.tokenChange("end ID", "Expire a token, and close the connections that use it", (*kadm.Client).ExpireDelegationToken,
+		func(time.Time) string { return "ended" })
 }
+
+// changeExpiry sends a request that changes when a token expires, and returns that time.
+type changeExpiry func(admin *kadm.Client, ctx context.Context, hmac []byte, period time.Duration) (time.Time, error)
 
 // tokenChange returns a command that changes a token. Kafka's protocol names a token by its secret, so the command looks it
 // up.
-func (s shell) tokenChange(use, short string, change func(*cobra.Command, *kadm.Client, []byte) error) *cobra.Command {
+func (s shell) tokenChange(use, short string, change changeExpiry, done func(expires time.Time) string) *cobra.Command {
 	var r remote
 	c := &cobra.Command{Use: use, Short: short, Args: arguments(cobra.ExactArgs(1))}
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -224,14 +217,18 @@ func (s shell) tokenChange(use, short string, change func(*cobra.Command, *kadm.
 			if t.TokenID != args[0] {
 				continue
 			}
-			if err := change(c, admin, t.HMAC); err != nil {
+			if t.ExpiryTimestamp, err = change(admin, c.Context(), t.HMAC, -time.Millisecond); err != nil {
 				return fmt.Errorf("changing delegation token %s: %w", args[0], err)
 			}
-			return nil
+			if r.asJSON {
+				return printJSON(c.OutOrStdout(), showToken(t))
+			}
+			_, err = fmt.Fprintln(c.OutOrStdout(), done(t.ExpiryTimestamp))
+			return err
 		}
 		return fmt.Errorf("there is no delegation token %s that you have the permission to describe; `troupe token list` shows those. "+
 			"Another user's token needs Describe on that token, even with Alter on the cluster", args[0])
 	}
-	s.remoteTextFlags(c, &r)
+	s.remoteFlags(c, &r)
 	return c
 }

@@ -108,8 +108,6 @@ func (s shell) txnList() *cobra.Command {
 	return c
 }
 
-func localTime(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05.000") }
-
 // listTransactions sends the request to all nodes. If some coordinators don't respond, it returns the list of the others and a
 // *kadm.ShardErrors.
 func listTransactions(ctx context.Context, client *kgo.Client, req *kmsg.ListTransactionsRequest) ([]listedTransaction, error) {

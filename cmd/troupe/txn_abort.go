@@ -52,7 +52,7 @@ func (s shell) txnAbort() *cobra.Command {
 
 // abort aborts the transaction of a transactional id, and waits until all its partitions know that.
 func (o *abortion) abort(c *cobra.Command, id string) error {
-	t, err := o.transaction(c.Context(), id)
+	t, err := o.api().ExplainTransaction(c.Context(), id)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (o *abortion) abort(c *cobra.Command, id string) error {
 			s := abortProgress(t)
 			if !s.finished {
 				var err error
-				if t, err = o.transaction(ctx, id); err != nil {
+				if t, err = o.api().ExplainTransaction(ctx, id); err != nil {
 					return step{}, err
 				}
 			}
@@ -97,7 +97,7 @@ func (o *abortion) confirmOpen(c *cobra.Command, shown explain.Transaction) erro
 	if err := o.confirm(c, what, "the transactional id", shown.ID); err != nil {
 		return err
 	}
-	t, err := o.transaction(c.Context(), shown.ID)
+	t, err := o.api().ExplainTransaction(c.Context(), shown.ID)
 	if err != nil {
 		return err
 	}

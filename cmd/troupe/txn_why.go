@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"time"
@@ -24,7 +23,7 @@ func (s shell) txnWhy() *cobra.Command {
 	}
 	c.ValidArgsFunction = completeTransactions(&o.remote)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		t, err := o.transaction(c.Context(), args[0])
+		t, err := o.api().ExplainTransaction(c.Context(), args[0])
 		if err != nil {
 			return err
 		}
@@ -36,14 +35,6 @@ func (s shell) txnWhy() *cobra.Command {
 	}
 	s.operatorFlags(c, &o)
 	return c
-}
-
-// transaction describes a transactional id.
-func (o *operator) transaction(ctx context.Context, id string) (t explain.Transaction, err error) {
-	if id == "" {
-		return t, misusef("the transactional id is empty")
-	}
-	return o.api().ExplainTransaction(ctx, id)
 }
 
 func explainTransaction(w io.Writer, t explain.Transaction) {

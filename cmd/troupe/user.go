@@ -126,11 +126,9 @@ func (s shell) userChange(use, short, done string, exists bool) *cobra.Command {
 			return err
 		}
 		propagation.AwaitUsers(c.Context(), cl)
-		fmt.Fprintf(c.OutOrStdout(), done, printable(name, ""))
-		printWarnings(c.ErrOrStderr(), static)
-		return nil
+		return r.printChangedUser(c, done, name, static)
 	}
-	s.remoteTextFlags(c, &r)
+	s.remoteFlags(c, &r)
 	s.newPasswordFlag(c, &p)
 	if exists {
 		c.Flags().BoolVar(&keepTokens, "keep-tokens", false, "leave the user's delegation tokens valid, as for a routine rotation")
@@ -172,13 +170,25 @@ func (s shell) userRemove() *cobra.Command {
 		if err := scram.Remove(c.Context(), admin, args[0], known); err != nil {
 			return err
 		}
-		fmt.Fprintf(c.OutOrStdout(), "removed user %s\n", printable(args[0], ""))
-		printWarnings(c.ErrOrStderr(), warnings)
-		return nil
+		return r.printChangedUser(c, "removed user %s\n", args[0], warnings)
 	}
-	s.remoteTextFlags(c, &r)
+	s.remoteFlags(c, &r)
 	c.Flags().BoolVar(&force, "force", false, "remove the stored credentials even if a node's JAAS config has a password for the user")
 	return c
+}
+
+// changedUser is the output of the commands that change a user.
+type changedUser struct {
+	User string `json:"user"`
+}
+
+func (r *remote) printChangedUser(c *cobra.Command, format, name string, warnings []string) error {
+	defer printWarnings(c.ErrOrStderr(), warnings)
+	if r.asJSON {
+		return printJSON(c.OutOrStdout(), changedUser{name})
+	}
+	_, err := fmt.Fprintf(c.OutOrStdout(), format, printable(name, ""))
+	return err
 }
 
 // findStaticUser returns a warning for each node that will accept another password for a user than the stored one.

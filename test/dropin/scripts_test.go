@@ -91,6 +91,21 @@ func TestHealthCheckPassesWhereTheAdvertisedPortIsOnlyTheHosts(t *testing.T) {
 	expect(t, "kafka-broker-api-versions --bootstrap-server "+at[0], 0, at[1]+" (id: 1 rack: null isFenced: false) -> ERROR: ")
 }
 
+func TestConfigsScriptDeletesOnlyNamesThatExist(t *testing.T) {
+	t.Parallel()
+	at := ports.Free(t, 1)[0]
+	startServer(t, "KAFKA_LISTENERS=PLAINTEXT://"+at)(started)
+	expect(t, "kafka-topics --create --topic orders --bootstrap-server "+at, 0, "Created")
+	for entity, key := range map[string]string{
+		"--topic orders": "retention.ms", "--group billing": "share.auto.offset.reset", "--broker 1": "log.retention.ms",
+		"--client loader": "producer_byte_rate",
+	} {
+		line := "kafka-configs --bootstrap-server " + at + " --alter " + entity + " --delete-config " + key
+		expect(t, line+"x", 1, key+"x")
+		expect(t, line, 0, "nothing to delete: "+key)
+	}
+}
+
 func TestScriptsRejectWhatTheyLackByName(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 )
@@ -136,7 +139,44 @@ func (c *call) alterEntity(ctx context.Context, e entity) error {
 	return nil
 }
 
+// checkDeleted rejects the deletion of a config that neither this program nor the cluster knows. The cluster would report success.
+func (c *call) checkDeleted(ctx context.Context, e entity, changes map[string]*string) error {
+	deleted := slices.DeleteFunc(slices.Sorted(maps.Keys(changes)), func(key string) bool { return changes[key] != nil })
+	if len(deleted) == 0 || e.kind == "broker-logger" {
+		return nil
+	}
+	r, err := c.fetchConfigs(ctx, e)
+	if err != nil || r.ErrorCode != 0 { // the change gets the same error
+		return err
+	}
+	var unknown, absent []string
+	for _, key := range deleted {
+		_, known := configs.Lookup(msg.ResourceType(resources[e.kind].kind), key)
+		i := slices.IndexFunc(r.Configs, func(config kmsg.DescribeConfigsResponseResourceConfig) bool { return config.Name == key })
+		switch {
+		case i < 0 && !known:
+			unknown = append(unknown, key)
+		case i < 0 || r.Configs[i].Source != resources[e.kind].own && !e.isDefault:
+			absent = append(absent, key)
+		}
+	}
+	if unknown != nil {
+		return failf("Invalid config(s): %s", strings.Join(unknown, ","))
+	}
+	c.warnOfAbsent(absent)
+	return nil
+}
+
+func (c *call) warnOfAbsent(keys []string) {
+	for _, key := range keys {
+		fmt.Fprintf(c.Err, "WARN nothing to delete: %s is not set\n", key)
+	}
+}
+
 func (c *call) alterConfigs(ctx context.Context, e entity, changes map[string]*string) error {
+	if err := c.checkDeleted(ctx, e, changes); err != nil {
+		return err
+	}
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: resources[e.kind].kind, ResourceName: e.name}
 	for key, value := range changes {
 		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: value}
@@ -159,16 +199,23 @@ func (c *call) alterConfigs(ctx context.Context, e entity, changes map[string]*s
 	return err
 }
 
-func (c *call) describeConfigs(ctx context.Context, e entity) error {
+func (c *call) fetchConfigs(ctx context.Context, e entity) (r kmsg.DescribeConfigsResponseResource, _ error) {
 	request := kmsg.DescribeConfigsRequest{
 		Resources:       []kmsg.DescribeConfigsRequestResource{{ResourceType: resources[e.kind].kind, ResourceName: e.name}},
 		IncludeSynonyms: true,
 	}
 	response, err := request.RequestWith(ctx, c.client)
 	if err != nil || len(response.Resources) == 0 {
+		return r, cmp.Or(err, errors.New("the response has no configs"))
+	}
+	return response.Resources[0], nil
+}
+
+func (c *call) describeConfigs(ctx context.Context, e entity) error {
+	r, err := c.fetchConfigs(ctx, e)
+	if err != nil {
 		return err
 	}
-	r := response.Resources[0]
 	switch err := kerr.ErrorForCode(r.ErrorCode); {
 	case errors.Is(err, kerr.UnknownTopicOrPartition) && !c.has("all"):
 		c.printf("The topic '%s' doesn't exist and doesn't have dynamic config.\n", e.name)

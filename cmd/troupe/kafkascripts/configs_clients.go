@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/gateway/ops/scram"
 )
@@ -67,6 +68,11 @@ func (c *call) alterQuotas(ctx context.Context, quotas kadm.AlterClientQuotaEntr
 	if quotas.Ops == nil {
 		return nil
 	}
+	absent, err := kafkaclient.AbsentQuotas(ctx, c.admin, quotas)
+	if err != nil {
+		return err
+	}
+	c.warnOfAbsent(absent)
 	results, err := c.admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{quotas})
 	for _, r := range results {
 		err = cmp.Or(err, brokerError(r.Err, r.ErrMessage))

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/aclcheck"
+)
+
+func (s shell) aclRemove() *cobra.Command {
+	var r remote
+	var about resources
+	var deny bool
+	c := &cobra.Command{
+		Use:   "remove PRINCIPAL [OPERATION,…]",
+		Short: "Remove the ALLOWs or the DENYs of a principal: all, or those for the given operations and resources",
+		Args:  arguments(cobra.RangeArgs(1, 2)),
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		selection, err := selectACLs(args, &about)
+		if err != nil {
+			return err
+		}
+		cl, selected, err := r.findACLs(c.Context(), selection)
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		chosen, err := chooseRemoved(selected, deny)
+		if err != nil {
+			return err
+		}
+		permission := map[bool]string{false: "ALLOW", true: "DENY"}[deny]
+		for _, one := range selection.split() {
+			if !slices.ContainsFunc(chosen, one.selects) {
+				noteAbsent(c, fmt.Sprintf("there is no %s of %s", permission, one))
+			}
+		}
+		known := aclcheck.Load(c.Context(), cl)
+		removed, err := deleteACLs(c.Context(), cl, chosen)
+		if len(removed) > 0 || err == nil && r.asJSON {
+			err = errors.Join(printACLs(c, r.asJSON, removed), err)
+			printWarnings(c.ErrOrStderr(), known.Changing(nil, removed))
+		}
+		return err
+	}
+	s.remoteFlags(c, &r)
+	about.flags(c)
+	c.Flags().BoolVar(&deny, "deny", false, "remove DENYs instead of ALLOWs, which can grant access")
+	return c
+}
+
+// chooseRemoved returns either the DENYs or the ALLOWs among the selected ACLs. Removing a DENY grants access, so it is never implied.
+func chooseRemoved(selected []msg.ACL, deny bool) ([]msg.ACL, error) {
+	chosen := slices.DeleteFunc(slices.Clone(selected), func(a msg.ACL) bool { return (a.Permission == msg.DenyPermission) != deny })
+	if len(chosen) == 0 && len(selected) > 0 && !deny {
+		return nil, fmt.Errorf("only DENYs match, such as `%s`, and removing one can grant access: add --deny", showACL(selected[0]))
+	}
+	return chosen, nil
+}
+
+// deleteACLs returns the rules that it has removed, also with an error.
+func deleteACLs(ctx context.Context, cl *kgo.Client, all []msg.ACL) (removed []msg.ACL, failed error) {
+	if len(all) == 0 {
+		return nil, nil
+	}
+	req := kmsg.NewPtrDeleteACLsRequest()
+	for _, a := range all {
+		one := kmsg.NewDeleteACLsRequestFilter()
+		one.ResourceType, one.ResourceName = kmsg.ACLResourceType(a.Resource), &a.Name
+		one.ResourcePatternType, one.Principal, one.Host = kmsg.ACLResourcePatternType(a.Pattern), &a.Principal, &a.Host
+		one.Operation, one.PermissionType = kmsg.ACLOperation(a.Operation), kmsg.ACLPermissionType(a.Permission)
+		req.Filters = append(req.Filters, one)
+	}
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return nil, fmt.Errorf("removing ACLs: %w", err)
+	}
+	for i, result := range resp.Results {
+		if err := kerr.ErrorForCode(result.ErrorCode); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("removing `%s`: %w", showACL(all[i]), err))
+		} else {
+			removed = append(removed, all[i])
+		}
+	}
+	return removed, failed
+}
