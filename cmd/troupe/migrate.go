@@ -165,14 +165,19 @@ func (s shell) migrateBack() *cobra.Command {
 	return c
 }
 
-func (m *movingBack) runCancel(ctx context.Context, c *cobra.Command, migration *waves.Migration, names []string) (err error) {
+func (m *movingBack) runCancel(ctx context.Context, c *cobra.Command, migration *waves.Migration, names []string) error {
 	var result waves.Result
-	for n := 0; n < len(names) && err == nil; n++ {
-		result, err = migration.CancelBack(ctx, names[n])
-	}
-	printWarnings(c.ErrOrStderr(), result.Warnings)
-	if err != nil {
-		return printableError(err)
+	for n, name := range names {
+		one, err := migration.CancelBack(ctx, name)
+		printWarnings(c.ErrOrStderr(), one.Warnings)
+		if err != nil && n > 0 && !m.dryRun {
+			err = fmt.Errorf("%w\nit is cancelled only for %s", err, strings.Join(names[:n], ", "))
+		}
+		if err != nil {
+			return printableError(err)
+		}
+		one.Changes, one.Warnings = append(result.Changes, one.Changes...), append(result.Warnings, one.Warnings...)
+		result = one
 	}
 	return m.print(c.OutOrStdout(), result, "start "+strings.Join(names, ", ")+" with the address of this cluster")
 }

@@ -99,16 +99,3 @@ func (v *schemaVersion) orLatest() int {
 	}
 	return int(*v)
 }
-
-// subjectArguments is arguments for a command whose arguments must not be empty. An empty subject, such as an unset variable of the
-// shell, would address the whole registry.
-func subjectArguments(check cobra.PositionalArgs) cobra.PositionalArgs {
-	return arguments(cobra.MatchAll(check, func(_ *cobra.Command, args []string) error {
-		for i, text := range args {
-			if text == "" {
-				return fmt.Errorf("argument %d is empty", i+1)
-			}
-		}
-		return nil
-	}))
-}

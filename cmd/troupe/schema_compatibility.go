@@ -21,6 +21,13 @@ type compatibilityLevel struct {
 	Inherited bool   `json:"inherited,omitempty"`
 }
 
+func (l compatibilityLevel) String() string {
+	if l.Inherited {
+		return l.Level + " (inherited)"
+	}
+	return l.Level
+}
+
 func (s shell) schemaCompatibility() *cobra.Command {
 	c := schemaGroup("compatibility", "Show and set compatibility levels", s.schemaLevelGet(), s.schemaLevelSet())
 	c.Aliases = []string{"compatibility-level"}
@@ -33,7 +40,7 @@ func (s shell) schemaLevelGet() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "get [SUBJECT…]",
 		Short: "Show the compatibility level of subjects, or the global one",
-		Args:  subjectArguments(cobra.ArbitraryArgs),
+		Args:  arguments(cobra.ArbitraryArgs),
 	}
 	c.RunE = func(c *cobra.Command, subjects []string) error {
 		if global || len(subjects) == 0 {
@@ -55,7 +62,7 @@ func (s shell) schemaLevelSet() *cobra.Command {
 		Use:     "set {SUBJECT… | --global} --level LEVEL",
 		Short:   "Set the compatibility level of subjects, or the global one",
 		Example: "  troupe schema compatibility set orders-value --level FULL",
-		Args:    subjectArguments(cobra.ArbitraryArgs),
+		Args:    arguments(cobra.ArbitraryArgs),
 	}
 	c.RunE = func(c *cobra.Command, subjects []string) error {
 		wanted := strings.ToUpper(strings.ReplaceAll(level, "-", "_"))
@@ -67,11 +74,20 @@ func (s shell) schemaLevelSet() *cobra.Command {
 		case len(subjects) == 0:
 			return misusef("name a subject, or give --global to set the level of all subjects that have none of their own")
 		}
+		var before []string // of the subjects that have changed
 		return q.eachLevel(c, subjects, func(ctx context.Context, subject string) (compatibilityLevel, error) {
+			old, errOld := q.level(ctx, subject)
+			if errOld != nil { // that needs another permission
+				old.Level = "unknown"
+			}
 			var set struct {
 				Level string `json:"compatibility"`
 			}
 			err := q.registry.Do(ctx, http.MethodPut, configPath(subject), map[string]string{"compatibility": wanted}, &set)
+			if err != nil && before != nil {
+				err = fmt.Errorf("%w\nonly these levels were changed: %s", err, strings.Join(before, ", "))
+			}
+			before = append(before, fmt.Sprintf("%s from %s", scopeOfLevel(subject), old))
 			return compatibilityLevel{Subject: subject, Level: set.Level}, err
 		})
 	}
@@ -130,10 +146,7 @@ func printLevels(w io.Writer, asJSON bool, all []compatibilityLevel) error {
 	}
 	rows := [][]string{{"SUBJECT", "LEVEL"}}
 	for _, l := range all {
-		if l.Inherited {
-			l.Level += " (inherited)"
-		}
-		rows = append(rows, []string{scopeOfLevel(l.Subject), l.Level})
+		rows = append(rows, []string{scopeOfLevel(l.Subject), l.String()})
 	}
 	return table(w, rows)
 }

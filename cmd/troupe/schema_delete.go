@@ -29,7 +29,7 @@ func (s shell) schemaDelete() *cobra.Command {
 		Long: "delete soft-deletes: the versions are no longer listed, and their records can still be decoded. With --permanent those\n" +
 			"records can't be decoded any more, unless another subject has the same schema.",
 		Example: "  troupe schema delete orders-value --version 2\n  troupe schema delete orders-value --permanent",
-		Args:    subjectArguments(cobra.MinimumNArgs(1)),
+		Args:    arguments(cobra.MinimumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, subjects []string) error {
 		if version == 0 && c.CommandPath() == "troupe registry schema delete" { // rpk deletes only versions here

@@ -36,7 +36,7 @@ func (s shell) schemaGet() *cobra.Command {
 		Long:    "get prints only the text of a schema, so that it can be saved as a file. --json adds its id, type and references.",
 		Example: "  troupe schema get orders-value\n" +
 			"  troupe schema get orders-value --version 1 > order.avsc\n  troupe schema get --id 7 --json",
-		Args: subjectArguments(cobra.MaximumNArgs(1)),
+		Args: arguments(cobra.MaximumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		byID := c.Flags().Changed("id")

@@ -30,7 +30,7 @@ func (s shell) schemaList() *cobra.Command {
 		Use:     "list [SUBJECT…]",
 		Aliases: []string{"ls"},
 		Short:   "List the subjects with their latest versions, or all versions of some subjects",
-		Args:    subjectArguments(cobra.ArbitraryArgs),
+		Args:    arguments(cobra.ArbitraryArgs),
 	}
 	c.RunE = func(c *cobra.Command, subjects []string) error {
 		return q.with(c.Context(), func() error {
@@ -121,7 +121,7 @@ func (s shell) schemaReferences() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "references SUBJECT",
 		Short: "List the schemas that refer to a version",
-		Args:  subjectArguments(cobra.ExactArgs(1)),
+		Args:  arguments(cobra.ExactArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		return q.with(c.Context(), func() error {

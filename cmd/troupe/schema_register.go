@@ -28,7 +28,7 @@ func (s shell) schemaRegister() *cobra.Command {
 		Long:    "register adds a schema if it is compatible. One that the subject already has keeps its id.\n" + schemaFileHelp,
 		Example: "  troupe schema register orders-value order.avsc\n" +
 			"  troupe schema register orders-value order.proto --reference shop/money.proto:money:1",
-		Args: subjectArguments(cobra.RangeArgs(1, 2)),
+		Args: arguments(cobra.RangeArgs(1, 2)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		given, err := file.read(c.InOrStdin(), args)
@@ -88,7 +88,7 @@ func (s shell) schemaCheck() *cobra.Command {
 		Short:   "Check whether a schema is compatible, without registering it",
 		Long:    "check applies the subject's compatibility level, and exits with 1 if the schema is incompatible.\n" + schemaFileHelp,
 		Example: "  troupe schema check orders-value order.avsc",
-		Args:    subjectArguments(cobra.RangeArgs(1, 2)),
+		Args:    arguments(cobra.RangeArgs(1, 2)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
 		given, err := file.read(c.InOrStdin(), args)

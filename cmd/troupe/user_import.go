@@ -56,9 +56,13 @@ func (u *userImport) run(c *cobra.Command, paths []string) error {
 		return err
 	}
 	done, err := u.store(c.Context(), users)
-	if err != nil {
+	if len(done) == 0 && err != nil {
 		return err
 	}
+	return errors.Join(u.print(c, done), err)
+}
+
+func (u *userImport) print(c *cobra.Command, done []importedUser) error {
 	if u.asJSON {
 		return printJSON(c.OutOrStdout(), done)
 	}
@@ -105,11 +109,15 @@ func (u *userImport) read(c *cobra.Command, paths []string) (_ map[string][]msg.
 		}
 	}
 	for _, name := range u.exclude {
+		if slices.Contains(u.replace, name) {
+			return nil, misusef("both --replace and --exclude name %q; nothing was changed", name)
+		}
 		delete(users, name)
 	}
 	return users, nil
 }
 
+// store returns the users that it has dealt with, also with an error.
 func (u *userImport) store(ctx context.Context, users map[string][]msg.ScramCredential) ([]importedUser, error) {
 	cl, err := u.connect(ctx)
 	admin, err := u.asAdmin(cl, err)
@@ -134,7 +142,7 @@ func (u *userImport) store(ctx context.Context, users map[string][]msg.ScramCred
 		}
 		if one.Action != "keep" && !u.dryRun {
 			if err := scram.SetHashes(ctx, cl, name, users[name], present); err != nil {
-				return nil, fmt.Errorf("%w\n%d of %d users are done: to continue, run the command again with --replace or --exclude "+
+				return done, fmt.Errorf("%w\n%d of %d users are done: to continue, run the command again with --replace or --exclude "+
 					"for this user", err, len(done), len(users))
 			}
 		}
