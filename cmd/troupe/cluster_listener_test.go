@@ -27,7 +27,7 @@ func runWithDefaults(t *testing.T, bootstrap, operator, line string) string {
 	}
 	for name, value := range map[string]string{"bootstrap": bootstrap, "operator": operator} {
 		f := c.Flags().Lookup(name)
-		if f.DefValue = value; f.Value.Set(value) != nil {
+		if f.DefValue = value; f.Value.(*watchedValue).Value.Set(value) != nil {
 			t.Fatalf("--%s does not take %s", name, value)
 		}
 	}

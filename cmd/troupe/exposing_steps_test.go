@@ -55,7 +55,7 @@ var rejectedSteps = []rejectedStep{
 	{"restore without the DENY", savedPayroll, "topic restore DIR --as replay", "--skip acls", lacksReplay, hasReplay},
 	{"removal of a DENY", deniedPayroll, "acl remove ann", "--deny", []string{"acl list", "payroll"}, []string{"acl list", "not payroll"}},
 	{"empty selector", []string{"acl mode record", "acl add ann read --topic shop"}, "acl remove ann --topic=",
-		"omit the flag to select all => acl remove ann", []string{"acl list", "shop"}, []string{"acl list", "not shop"}},
+		"omit the flag => acl remove ann", []string{"acl list", "shop"}, []string{"acl list", "not shop"}},
 	{"empty selector beside another", []string{"acl mode record"}, "acl add ann read --deny --topic= --group g",
 		"omit the flag => acl add ann read --deny --group g", []string{"acl list", "not ann"}, []string{"acl list", "ann"}},
 	{"password of a user of JAAS", []string{"user add bob"}, "user password bob", "--force", []string{"user list", "bob"},

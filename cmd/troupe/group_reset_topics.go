@@ -31,9 +31,6 @@ func (l *topicLists) Set(text string) error {
 
 // chosen returns the partitions of --topic by topic. No partitions for a topic mean all of them.
 func (q *resetting) chosen(ctx context.Context, admin *kadm.Client, warnings io.Writer) (map[string][]int32, error) {
-	if len(q.topics.lists) > 0 && len(q.topics.items) == 0 {
-		fmt.Fprintln(warnings, "warning: --topic is empty, which selects all topics of the group")
-	}
 	chosen := map[string][]int32{}
 	for _, list := range q.topics.lists {
 		items, err := qualifyPartitions(ctx, admin, list, warnings)

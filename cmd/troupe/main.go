@@ -173,9 +173,11 @@ func (s shell) root(args ...string) *cobra.Command {
 	}
 	decimalCommands(root)
 	strict(root)
-	guardPathArguments(root) // before the spellings, so that it gets the arguments that they add
+	guardPathArguments(root) // before the spellings, so that these two get the arguments that they add
+	guardEmptyArguments(root)
 	addSpellings(root)
 	guardPathFlags(root)
+	guardFlagValues(root)
 	return root
 }
 

@@ -41,6 +41,15 @@ func commandReference(_ *testing.T, page *markdown) {
 		{fmt.Sprint(exitUnmet), "`produce`: the [condition](../build/conditional-writes.md) does not hold; `lookup`: the key is absent"},
 		{fmt.Sprint(exitBrokenPipe), "standard output is a pipe that was closed, as by `head`"},
 	})
+	page.block("A command that exits with 0 has done or listed all that it names. One that fails in part prints what it has changed, " +
+		"and a list\nthat lacks the rows of a node prints the rest; both exit with 1. Removing an ACL, a quota, a bound or a config that " +
+		"is not set\nsucceeds, and says so.")
+	page.block("## Values")
+	page.block("An empty name or selector is an error, since it usually comes from a variable that is not set. So are two different " +
+		"values for a\nflag that takes one. The [settings of a node](configs.md#node-settings) are an exception: a later flag overrides " +
+		"an earlier one, and an\nempty flag overrides the variable and the file. An empty flag for credentials also overrides its variable.")
+	page.block("`--timeout` limits each wait for the cluster, and not the whole command. While other nodes respond, a command gives up " +
+		"on a frozen\nnode after a third of the timeout.")
 	page.block("## Common flags")
 	page.block("Each command names those that it has. An environment variable in parentheses supplies the default.")
 	slices.SortFunc(common, slices.Compare)

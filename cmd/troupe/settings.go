@@ -165,6 +165,7 @@ func (s *settings) declare(f *pflag.FlagSet) {
 	s.declareStore(f)
 	f.Var(assignments{&s.kafkaConfig}, "set", "a Kafka broker config, `KEY=VALUE`; repeat for more")
 	decimalFlags(f)
+	f.VisitAll(func(flag *pflag.Flag) { flag.Annotations = map[string][]string{layeredAnnotation: nil} })
 }
 
 // settingNames returns the names of the settings, in the order in which they are shown.

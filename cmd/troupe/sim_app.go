@@ -25,7 +25,6 @@ import (
 type appSearch struct {
 	sim.Command
 	appInput
-	output          lastString
 	seeds           string
 	strict, outages bool
 	asJSON, verbose bool
@@ -79,10 +78,6 @@ func simApp() *cobra.Command {
 		if err := a.check(first == last); err != nil {
 			return misuse{err}
 		}
-		a.Output = a.output.value
-		if a.output.replaced {
-			c.PrintErrf("warning: only the last --output counts, %q; name other topics whose records count with --dead-letters\n", a.Output)
-		}
 		if err := a.applyInput(&a.Command); err != nil {
 			return misuse{err}
 		}
@@ -111,7 +106,7 @@ func (a *appSearch) flags(c *cobra.Command) {
 	f.SetInterspersed(false)
 	a.inputFlags(f)
 	f.IntVar(&a.Partitions, "partitions", 4, "number of partitions of each topic")
-	f.Var(&a.output, "output", "the `TOPIC` to which the application writes its results, each with the ids of its records")
+	f.StringVar(&a.Output, "output", "", "the `TOPIC` to which the application writes its results, each with the ids of its records")
 	f.StringArrayVar(&a.DeadLetters, "dead-letters", nil, "a `TOPIC` for records that the application gives up on; repeat for more")
 	f.StringArrayVar(&a.Env, "env", nil, "a variable for the application, `NAME=VALUE`; here and in COMMAND, {{bootstrap}}, {{registry}} "+
 		"and {{instance}} are replaced; repeat for more")
@@ -144,8 +139,8 @@ func (a *appSearch) flags(c *cobra.Command) {
 
 func (a *appSearch) check(oneSeed bool) error {
 	err := errors.Join(checkTopicFlag("topic", a.topics), checkTopicFlag("dead-letters", a.DeadLetters))
-	if a.output.value != "" {
-		err = errors.Join(err, checkTopicFlag("output", []string{a.output.value}))
+	if a.Output != "" {
+		err = errors.Join(err, checkTopicFlag("output", []string{a.Output}))
 	}
 	switch {
 	case err != nil:

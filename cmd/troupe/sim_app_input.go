@@ -25,31 +25,16 @@ type appInput struct {
 	keySeparator                               string
 }
 
-// repeatedString is a string flag that keeps each different value. An empty one stands for none.
+// repeatedString is a string flag that keeps each different value.
 type repeatedString []string
 
-func (r *repeatedString) Type() string   { return "string" }
+func (r *repeatedString) Type() string   { return "stringArray" }
 func (r *repeatedString) String() string { return strings.Join(*r, ", ") }
 
 func (r *repeatedString) Set(value string) error {
-	if value != "" && !slices.Contains(*r, value) {
+	if !slices.Contains(*r, value) {
 		*r = append(*r, value)
 	}
-	return nil
-}
-
-// lastString is a string flag that notes whether a later value has replaced another.
-type lastString struct {
-	value    string
-	replaced bool
-}
-
-func (l *lastString) Type() string   { return "string" }
-func (l *lastString) String() string { return l.value }
-
-func (l *lastString) Set(value string) error {
-	l.replaced = l.replaced || l.value != "" && l.value != value
-	l.value = value
 	return nil
 }
 

@@ -57,10 +57,8 @@ func TestSimAppNamesWhyItCannotTest(t *testing.T) {
 func TestSimAppTakesTheLastOutputAndWarns(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
-		"--output a/ --output b":           `(?s)^warning: only the last --output counts, "b".*running --reset`,
-		"--output t --output b --output t": `(?s)^warning: .*another topic`,
-		"--output t --output=":             `(?s)^warning: .*running --reset`,
-		"--output t --output t":            `^troupe: .*another topic`,
+		"--output a --output b": `^troupe: invalid --output: got two values`,
+		"--output t --output t": `^troupe: .*another topic`,
 	} {
 		args := strings.Fields("sim app --topic t --reset false " + flags + " true")
 		out, err := exec.Command(program.Troupe(t), args...).CombinedOutput()

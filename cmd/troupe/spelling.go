@@ -64,7 +64,7 @@ func addSpellings(c *cobra.Command) {
 		addSpellings(sub)
 	}
 	c.Aliases = append(c.Aliases, strings.Fields(commandAliases[pathOf(c)])...)
-	t := &translation{flags: c.Flags(), results: map[string]translatedFlag{}}
+	t := &translation{flags: c.Flags()}
 	added := false
 	for _, s := range spellingsOf(c) {
 		for _, name := range strings.Fields(s.names) {
@@ -76,9 +76,6 @@ func addSpellings(c *cobra.Command) {
 	}
 	check, run := c.Args, c.RunE
 	c.Args = func(c *cobra.Command, args []string) error {
-		if err := t.checkOverridden(); err != nil {
-			return misuse{err}
-		}
 		all := slices.Concat(t.arguments, args)
 		// RunE is replaced only now, so that tests can find the source of a command by it.
 		c.RunE = func(c *cobra.Command, _ []string) error { return run(c, all) }
@@ -90,11 +87,7 @@ func addSpellings(c *cobra.Command) {
 type translation struct {
 	flags     *pflag.FlagSet
 	arguments []string
-	results   map[string]translatedFlag // by the name of our flag; without lists, to which each spelling adds
 }
-
-// translatedFlag is the value that a spelling gave to one of our flags.
-type translatedFlag struct{ spelling, value string }
 
 // declare adds a hidden flag, unless the name is taken.
 func (t *translation) declare(name string, s spelling) bool {
@@ -113,7 +106,7 @@ func (t *translation) declare(name string, s spelling) bool {
 }
 
 // set sets one of our flags for a spelling. It rejects a second, different value.
-func (t *translation) set(spelling, name, value string) error {
+func (t *translation) set(name, value string) error {
 	if name == "" {
 		t.arguments = append(t.arguments, value)
 		return nil
@@ -126,22 +119,8 @@ func (t *translation) set(spelling, name, value string) error {
 	if err := t.flags.Set(name, value); err != nil {
 		return wantedValue(f, errors.Unwrap(err)) // without the name of our flag
 	}
-	if kind := f.Value.Type(); strings.HasSuffix(kind, "Slice") || strings.HasSuffix(kind, "Array") || kind == (assignments{}).Type() {
-		return nil
-	}
-	if given && before != f.Value.String() {
+	if given && !isList(f.Value) && before != f.Value.String() {
 		return fmt.Errorf("it sets --%s, which is already %s; give only one of them", name, before)
-	}
-	t.results[name] = translatedFlag{spelling, f.Value.String()}
-	return nil
-}
-
-// checkOverridden returns an error if one of our flags contradicts a spelling that came before it.
-func (t *translation) checkOverridden() error {
-	for _, name := range sortedKeys(t.results) {
-		if r, now := t.results[name], t.flags.Lookup(name).Value.String(); now != r.value {
-			return fmt.Errorf("%s contradicts --%s %s; give only one of them", r.spelling, name, now)
-		}
 	}
 	return nil
 }
@@ -173,7 +152,7 @@ func (v spelledValue) Set(value string) error {
 	assignments, err := v.spelling.translate(value)
 	for _, a := range assignments {
 		name, value, _ := strings.Cut(a, "=")
-		err = errors.Join(err, v.translation.set(v.name, name, value))
+		err = errors.Join(err, v.translation.set(name, value))
 	}
 	return err
 }

@@ -21,7 +21,10 @@ func TestOperatorCommandsAnswerWithoutLeaders(t *testing.T) {
 		t.Helper()
 		said := ""
 		poll.Until(t, "troupe "+line+" says "+want, func() bool {
-			cmd := exec.Command(troupe, append([]string{"--timeout=6s"}, strings.Fields(line)...)...)
+			cmd := exec.Command(troupe, strings.Fields(line)...)
+			if !strings.Contains(line, "--timeout") {
+				cmd.Args = append(cmd.Args, "--timeout=6s")
+			}
 			cmd.Env = append(cmd.Environ(), "TROUPE_BOOTSTRAP="+c.Node(1).Kafka, "TROUPE_OPERATOR="+c.Node(1).HTTP)
 			out, _ := cmd.CombinedOutput()
 			if text := string(out); text != said {

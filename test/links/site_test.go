@@ -241,7 +241,7 @@ func (s *site) awaitFollowing(link string, topics ...string) {
 // reversing returns the arguments of a switchover or a failback from a source.
 func reversing(command, link string, source *site, more ...string) []string {
 	args := []string{command, link, "--source-operator", source.http}
-	if command == "switchover" {
+	if command == "switchover" && !slices.Contains(more, "--max-pause") {
 		args = append(args, "--max-pause", hangAfter.String())
 	}
 	return append(args, more...)
