@@ -16,6 +16,7 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/test/fuzzing"
 )
 
@@ -156,7 +157,11 @@ func TestLeaderThatIsBehindDoesNotReportADeletion(t *testing.T) {
 func TestUserWithAllItsWaitsLeavesRoomForOthers(t *testing.T) {
 	onBothNodes(t, func(t *testing.T, c *cluster, r *Reader) {
 		q := Request{Topic: "t", Start: at(0), MaxBytes: 1, Wait: time.Minute}
-		for range maxWaiting {
+		const share = 10
+		for _, node := range c.nodes[1:] {
+			node.waiting = budget.New(2 * share)
+		}
+		for range share {
 			r.Read(ann, q, func(r Result) { r.Release() })
 		}
 		synctest.Wait()
@@ -169,7 +174,28 @@ func TestUserWithAllItsWaitsLeavesRoomForOthers(t *testing.T) {
 	})
 }
 
-// A partition without traffic keeps its waiters, and a client can leave maxWaiting of them at one partition after the other.
+// Those that got their response at once would poll.
+func TestThousandsOfReadsWaitAtOnePartition(t *testing.T) {
+	onBothNodes(t, func(t *testing.T, c *cluster, r *Reader) {
+		const reads = 2000
+		var ended atomic.Int32
+		for range reads {
+			r.Read(ann, Request{Topic: "t", Start: at(0), MaxBytes: 1, Wait: time.Minute}, func(r Result) {
+				r.Release()
+				ended.Add(1)
+			})
+		}
+		synctest.Wait()
+		early := ended.Load()
+		c.append(1, 0)
+		synctest.Wait()
+		if got := ended.Load(); early != 0 || got != reads {
+			t.Errorf("got %d responses before the record and %d after it, want 0 and %d", early, got, reads)
+		}
+	})
+}
+
+// A partition without traffic keeps its waiters, and a client can leave many of them at one partition after the other.
 func TestPartitionKeepsNothingOfAWaitThatHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, client := newCluster(t), &auth.Client{Principal: ann.Principal}

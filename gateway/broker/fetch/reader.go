@@ -55,7 +55,7 @@ type Reader struct {
 	mu     sync.Mutex
 	closed bool
 	// watched has the waits, of which lastWait is the latest. checking means that the timer of checkLeaders is set.
-	watched  map[watchKey]*watched
+	watched  map[watchKey]watched
 	lastWait uint64
 	checking bool
 	// queued has an entry for each partition that is being read in the background, with what is to follow there.
@@ -66,7 +66,7 @@ type Reader struct {
 func New(o Options) *Reader {
 	r := &Reader{
 		o: o, waiting: budget.New(2 * maxWaitingOnNode), transit: budget.New(2 * maxTransitBytes), closing: make(chan struct{}),
-		watched: map[watchKey]*watched{}, queued: map[msg.TopicPartition][]func(){},
+		watched: map[watchKey]watched{}, queued: map[msg.TopicPartition][]func(){},
 	}
 	o.Authority.OnChange(r.rightsChanged)
 	if o.Calls != nil {

@@ -16,10 +16,9 @@ import (
 )
 
 const (
-	// maxWaitingOnNode limits a principal's reads that wait for records at the leaders of this node, and maxWaiting those at one
-	// partition. Another one gets its response at once.
+	// maxWaitingOnNode limits a principal's reads that wait for records at the leaders of this node. Another one gets its response
+	// at once, so that its client polls. All may wait at one partition, as the event streams of all nodes do for a popular topic.
 	maxWaitingOnNode = 100_000
-	maxWaiting       = 1000
 	// checkInterval is the interval of checkLeaders, and leaseGrace how long a lease may have lapsed there: it is often renewed late.
 	checkInterval = 250 * time.Millisecond
 	leaseGrace    = 500 * time.Millisecond
@@ -35,11 +34,8 @@ type watchKey struct {
 	follows bool
 }
 
-// watched holds the waits with one key. slots is the budget for maxWaiting.
-type watched struct {
-	waits map[*Wait]struct{}
-	slots *budget.Budget
-}
+// watched holds the waits with one key.
+type watched map[*Wait]struct{}
 
 // Wait is a read that waits for records, or for a leader on another node.
 type Wait struct {
@@ -53,9 +49,9 @@ type Wait struct {
 	waiter   *waiter
 
 	// Guarded by reader.mu.
-	number         uint64
-	timer          clock.Timer
-	slot, nodeSlot budget.Reservation
+	number uint64
+	timer  clock.Timer
+	slot   budget.Reservation
 }
 
 // waiter implements msg.Waiter. It points to nothing once its wait has ended, as a partition without traffic may keep it.
@@ -109,7 +105,7 @@ func (r *Reader) awaitLoad(c *auth.Client, q *Request, miss *msg.Miss, wake func
 	return w
 }
 
-// watch begins a wait at a leader. One at this node takes slots, and has a timer.
+// watch begins a wait at a leader. One at this node takes a slot, and has a timer.
 func (r *Reader) watch(c *auth.Client, q *Request, leader msg.NodeID, limit time.Duration, wake func(error)) *Wait {
 	w := &Wait{reader: r, key: watchKey{q.id(), leader, q.atFollower}, client: c, topic: q.Topic, rule: q.rule(),
 		admitted: q.Admitted, wake: wake, waiter: &waiter{}}
@@ -128,22 +124,20 @@ func (r *Reader) watch(c *auth.Client, q *Request, leader msg.NodeID, limit time
 	return w
 }
 
-// add registers a wait, unless it finds no slots. The caller holds mu.
+// add registers a wait, unless it finds no slot. The caller holds mu.
 func (r *Reader) add(w *Wait, limit time.Duration) bool {
-	at := r.watched[w.key]
-	if at == nil {
-		at = &watched{waits: map[*Wait]struct{}{}, slots: budget.New(2 * maxWaiting)}
-	}
 	if w.key.leader == r.o.Node {
-		w.slot, w.nodeSlot = at.slots.For(auth.PrincipalOf(w.client)), r.waiting.For(auth.PrincipalOf(w.client))
-		if !w.slot.TryGrow(1) || !w.nodeSlot.TryGrow(1) {
-			w.slot.Release()
+		w.slot = r.waiting.For(auth.PrincipalOf(w.client))
+		if !w.slot.TryGrow(1) {
 			return false
 		}
 		w.timer = r.o.Clock.AfterFunc(limit, w.waiter.Wake)
 	}
 	r.lastWait++
-	r.watched[w.key], at.waits[w], w.number = at, struct{}{}, r.lastWait
+	if r.watched[w.key] == nil {
+		r.watched[w.key] = watched{}
+	}
+	r.watched[w.key][w], w.number = struct{}{}, r.lastWait
 	if !r.checking {
 		r.checking = true
 		r.o.Clock.AfterFunc(checkInterval, r.checkLeaders)
@@ -166,9 +160,9 @@ func (w *Wait) Stop() bool {
 		w.timer.Stop()
 	}
 	w.slot.Release()
-	w.nodeSlot.Release()
 	at := r.watched[w.key]
-	if delete(at.waits, w); len(at.waits) == 0 {
+	delete(at, w)
+	if len(at) == 0 {
 		delete(r.watched, w.key)
 	}
 	return true
@@ -236,9 +230,7 @@ func (r *Reader) waits(match func(watchKey) bool) (all []*Wait) {
 	keys = slices.DeleteFunc(keys, func(key watchKey) bool { return !match(key) })
 	r.mu.Lock()
 	for _, key := range keys {
-		if at := r.watched[key]; at != nil {
-			all = slices.AppendSeq(all, maps.Keys(at.waits))
-		}
+		all = slices.AppendSeq(all, maps.Keys(r.watched[key]))
 	}
 	r.mu.Unlock()
 	slices.SortFunc(all, func(a, b *Wait) int { return cmp.Compare(a.number, b.number) })

@@ -94,7 +94,9 @@ func (r *reader) resume(now time.Time, w fetchWoken) {
 	if i < 0 {
 		return // the reader was restarted
 	}
-	if r.waiting = slices.Delete(r.waiting, i, i+1); w.err != nil {
+	copy(r.waiting[1:], r.waiting[:i]) // a record wakes them in order, so the front is the short side
+	r.waiting[0], r.waiting = nil, r.waiting[1:]
+	if w.err != nil {
 		r.fail(w.fetch, w.err)
 	} else if w.fetch.loading != nil {
 		r.fail(w.fetch, w.fetch.loading) // it comes again with its next turn

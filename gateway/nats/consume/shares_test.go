@@ -40,20 +40,19 @@ func (w *testNode) requestAs(user, verb, body string) string {
 	return w.next(sub).Header.Get(protocol.ErrorName)
 }
 
-func TestUserWithAllItsWaitingFetchesLeavesRoomForOthers(t *testing.T) {
+func TestManyFetchesWaitAtOnePartition(t *testing.T) {
 	w := newTestNode(t)
 	ann, bob := w.inbox(), w.inbox()
 	fetch := func(user string, to *nats.Subscription) {
 		w.api.ReceiveFetch(&wire.Message{Subject: []byte(protocol.FetchSubject("t", 0)), Reply: []byte(to.Subject),
 			Header: FetchHeader(callerOf(user).Client), Payload: []byte(`{"offset":0,"wait_ms":60000}`)})
 	}
-	const maxWaiting = 1000 // of gateway/broker/fetch
-	for range maxWaiting + 1 {
+	const fetches = 1100
+	for range fetches {
 		fetch("ann", ann)
 	}
-	w.next(ann)
 	fetch("bob", bob)
-	w.await("bob's fetch waits", func() bool { return w.broker.Reader().Waiting() == maxWaiting+1 })
+	w.await("all fetches wait", func() bool { return w.broker.Reader().Waiting() == fetches+1 })
 	w.partition.put("a")
 	if m := w.next(bob); string(m.Data) != "a" {
 		t.Errorf("got %s, want the record", m.Data)
