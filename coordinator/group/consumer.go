@@ -84,7 +84,8 @@ type consumerMember struct {
 	rack             *string
 	clientID         string
 	clientHost       string
-	topics           []string // sorted
+	topics           []string // sorted; see setTopics
+	topicsHash       uint64
 	pattern          *string
 	assignor         string // "" if it has no preference
 	rebalanceTimeout time.Duration
@@ -275,55 +276,18 @@ func (k *consumer) free(m *consumerMember, t msg.TopicID, p int32) bool {
 	return !taken || owner == m.id
 }
 
-// lookup finds the topics that a group reads.
-type lookup struct {
-	image  *metadata.Image
-	topics sizes
-}
-
-// all returns the existing topics with these names, sorted.
-func (r *lookup) all(names []string) []msg.TopicID {
-	var ids []msg.TopicID
-	for _, name := range names {
-		if t, exists := r.image.Topic(name); exists {
-			r.topics[t.ID] = len(t.Partitions)
-			ids = append(ids, t.ID)
-		}
-	}
-	slices.SortFunc(ids, compareTopics)
-	return ids
-}
-
-// shareTopics returns the topic list of the first member, or of the one before the newest, if it equals names. So members with
-// equal lists share memory, also while they are replaced by members with another list.
-func (k *consumer) shareTopics(names []string) []string {
-	for _, at := range []int{0, max(len(k.members.list)-2, 0)} {
-		if other := k.members.list[at].topics; slices.Equal(other, names) {
-			return other
-		}
-	}
-	return names
-}
-
-// sameBacking reports whether two lists share their memory.
-func sameBacking(a, b []string) bool { return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0] }
-
 // newAssignorInput builds the input for an assignor. The members are left out if only the topics matter.
 func (c *core) newAssignorInput(g *group, withMembers bool) assignorInput {
 	k := g.consumer()
 	k.unmatched = false
-	r := lookup{c.image, sizes{}}
+	r := lookup{c.image, sizes{}, map[[2]listID][]msg.TopicID{}}
 	var q assignorInput
 	racks := false
-	var last []string
-	var ids []msg.TopicID
 	for _, m := range k.members.list {
 		racks = racks || m.rack != nil
-		names, more := c.topicsOf(m)
+		matched, more := c.matchesOf(m)
 		k.unmatched = k.unmatched || more
-		if !sameBacking(names, last) {
-			last, ids = names, r.all(names)
-		}
+		ids := r.all(m.topics, matched)
 		if withMembers {
 			q.members = append(q.members, subscriber{id: m.id, instance: m.instance, rack: orEmpty(m.rack), before: k.target[m.id],
 				topics: ids})

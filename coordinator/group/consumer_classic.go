@@ -71,7 +71,8 @@ func (k *consumer) join(c *core, g *group, q *msg.JoinGroup) error {
 	}
 	before := *m
 	m.clientID, m.clientHost, m.rack = q.ClientID, q.ClientHost, s.rack
-	m.rebalanceTimeout, m.topics, m.pattern = q.RebalanceTimeout, k.shareTopics(sortedNames(s.topics)), nil
+	m.rebalanceTimeout, m.pattern = q.RebalanceTimeout, nil
+	k.setTopics(m, s.topics)
 	m.principal, m.principalGroups = "", ""
 	m.classic = &classicMember{q.SessionTimeout, q.Protocols}
 	c.applySubscription(g, &before, m, isNew)

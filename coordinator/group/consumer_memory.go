@@ -7,15 +7,11 @@ import (
 )
 
 func (k *consumer) measure(c *core) int {
-	n := measurePendingIDs(k.pending)
+	n := measurePendingIDs(k.pending) + k.sizeOfTopics()
 	patterns := map[*pattern]bool{}
-	var last []string
 	for _, m := range k.members.list {
 		n += len(m.id) + len(orEmpty(m.instance)) + len(m.clientID) + len(orEmpty(m.rack)) + len(orEmpty(m.pattern)) +
 			len(m.assignor) + partitionOverhead*k.target[m.id].count()
-		if !sameBacking(m.topics, last) {
-			n, last = n+sizeOfNames(m.topics), m.topics
-		}
 		if m.classic != nil {
 			n += bytesOf(m.classic.protocols)
 		}

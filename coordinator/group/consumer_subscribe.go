@@ -23,7 +23,7 @@ func (c *core) subscribe(g *group, m *consumerMember, q *msg.HeartbeatConsumer, 
 		m.rebalanceTimeout = q.RebalanceTimeout
 	}
 	if q.Topics != nil {
-		m.topics = g.consumer().shareTopics(sortedNames(q.Topics))
+		g.consumer().setTopics(m, q.Topics)
 	}
 	if q.Regex != nil {
 		m.pattern = q.Regex

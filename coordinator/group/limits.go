@@ -119,12 +119,7 @@ func (c *core) checkSubscriptions(group, id string, instance *string, topics []s
 	if own == nil && !joins || own != nil && sizeOfNames(topics) <= sizeOfNames(own.topics) {
 		return nil
 	}
-	var last []string
-	for _, m := range k.members.list {
-		if size += len(group); !sameBacking(m.topics, last) {
-			size, last = size+sizeOfNames(m.topics), m.topics
-		}
-	}
+	size += len(k.members.list)*len(group) + k.sizeOfTopics()
 	if size > maxGroupBytes {
 		return msg.Errorf(kerr.GroupMaxSizeReached, "the subscriptions of group %.255q would take %d bytes, and the limit is %d: use "+
 			"several groups", group, size, maxGroupBytes)

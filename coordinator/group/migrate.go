@@ -47,7 +47,8 @@ func (c *core) upgrade(g *group) {
 			epoch: k.generation, previous: k.generation, classic: &classicMember{old.sessionTimeout, old.protocols},
 		}
 		s := m.classic.subscription()
-		m.topics, m.rack = sortedNames(s.topics), s.rack
+		m.rack = s.rack
+		n.setTopics(m, s.topics)
 		n.members.add(m.id, m)
 		if m.instance != nil {
 			n.statics[*m.instance] = m.id

@@ -155,8 +155,8 @@ func (p *patterns) update(before, after *metadata.Image) {
 
 // match continues to match names while budget allows it. It reports whether all names are matched.
 func (p *pattern) match(budget *int) bool {
-	if len(p.unmatched) == 0 {
-		return true
+	if len(p.unmatched) == 0 || *budget <= 0 {
+		return len(p.unmatched) == 0
 	}
 	matches := slices.Clone(p.matches)
 	for len(p.unmatched) > 0 && *budget > 0 {
@@ -178,24 +178,18 @@ func (p *pattern) has(topic string) bool {
 	return matches
 }
 
-// topicsOf returns the names of the topics that a member reads, sorted. more is set if its pattern has not been matched
+// matchesOf returns the names of the topics that a member reads because of its pattern, sorted. more is set if that has not been matched
 // with all topics yet.
-func (c *core) topicsOf(m *consumerMember) (names []string, more bool) {
+func (c *core) matchesOf(m *consumerMember) (names []string, more bool) {
 	if m.pattern == nil {
-		return m.topics, false
+		return nil, false
 	}
 	p := c.findPattern(*m.pattern)
 	if p == nil {
-		return m.topics, false
+		return nil, false
 	}
 	more = !p.match(&c.patterns.budget)
-	matches := c.visibleTo(m, p)
-	if len(m.topics) == 0 {
-		return matches, more
-	}
-	names = slices.Concat(m.topics, matches)
-	slices.Sort(names)
-	return slices.Compact(names), more
+	return c.visibleTo(m, p), more
 }
 
 // visibleTo is describableBy for the matches of the member's pattern. Members with the same result share it, which keeps their

@@ -93,8 +93,8 @@ func (k *consumer) replaySubscription(id string, read *consumerMember) {
 		k.setInstance(m, *read.instance)
 	}
 	m.instance, m.rack, m.clientID, m.clientHost = read.instance, read.rack, read.clientID, read.clientHost
-	m.topics, m.rebalanceTimeout, m.assignor, m.classic = k.shareTopics(sortedNames(read.topics)), read.rebalanceTimeout, read.assignor,
-		read.classic
+	m.rebalanceTimeout, m.assignor, m.classic = read.rebalanceTimeout, read.assignor, read.classic
+	k.setTopics(m, read.topics)
 	m.pattern, m.principal, m.principalGroups, m.thread = read.pattern, read.principal, read.principalGroups, read.thread
 }
 

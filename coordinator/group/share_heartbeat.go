@@ -138,14 +138,9 @@ func (c *core) sharePartitions(k *shared, m *shareMember) assignment {
 		if !exists {
 			continue
 		}
-		each, readers, place := max(2, (sharedPairs+len(t.Partitions)-1)/max(1, len(t.Partitions))), 0, 0
-		for _, other := range k.members.list {
-			if other == m {
-				place = readers
-			}
-			if other == m || len(k.members.list) > each && other.reads(name) {
-				readers++
-			}
+		each, readers, place := max(2, (sharedPairs+len(t.Partitions)-1)/max(1, len(t.Partitions))), 1, 0
+		if len(k.members.list) > each {
+			readers, place = k.placeAmongReaders(m, name)
 		}
 		for p := range len(t.Partitions) {
 			if (place+readers-p*each%readers)%readers < each {
@@ -154,4 +149,17 @@ func (c *core) sharePartitions(k *shared, m *shareMember) assignment {
 		}
 	}
 	return all
+}
+
+// placeAmongReaders returns how many members read a topic of m, and how many of them come before m.
+func (k *shared) placeAmongReaders(m *shareMember, topic string) (readers, place int) {
+	for _, other := range k.members.list {
+		if other == m {
+			place = readers
+		}
+		if other.reads(topic) {
+			readers++
+		}
+	}
+	return readers, place
 }
