@@ -19,6 +19,9 @@ func SizeOf(r record.Record) int { return len(r.Key) + len(r.Value) + 12 }
 // appendCollected appends what was collected unless an append is in flight. Effects that follow no append are carried
 // out at once.
 func (a *actor) appendCollected(c *actors.Context) {
+	if core, merges := a.core.(Merger); merges && a.inFlight == nil {
+		core.Merge()
+	}
 	effects := a.core.TakeEffects()
 	a.logLimits(effects.Answers)
 	a.waiting.add(effects)

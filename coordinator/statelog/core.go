@@ -48,6 +48,13 @@ type Receiver interface {
 	Receive(result msg.Message, now time.Time)
 }
 
+// Merger is a Core that holds changes back while an append is in flight, in order to write them as one record. Merge writes them. It is
+// called before TakeEffects whenever the log can take the next append.
+type Merger interface {
+	Core
+	Merge()
+}
+
 // Request is a request to a coordinator.
 type Request interface {
 	msg.Request

@@ -66,14 +66,9 @@ func (t *transaction) setNumber(in msg.TopicPartition, number int64) {
 
 // register adds partitions to the open transaction, or begins one with them.
 func (c *core) register(t *transaction, q *msg.AddToTransaction) {
-	s := t.state
-	if s.status != ongoing {
-		s.partitions, s.started = nil, milliseconds(c.now)
-	}
-	before := len(s.partitions)
-	all := slices.Clone(s.partitions)
+	r := registration{request: q}
 	for _, p := range q.Partitions {
-		if s.has(p.TopicPartition) {
+		if t.status == ongoing && t.has(p.TopicPartition) {
 			continue
 		}
 		topic, known := c.image.TopicByID(p.Topic)
@@ -83,26 +78,42 @@ func (c *core) register(t *transaction, q *msg.AddToTransaction) {
 			c.waitForTopic(q, p)
 			return
 		}
-		all = append(all, partition{p.TopicPartition, topic.Name})
+		r.added = append(r.added, partition{p.TopicPartition, topic.Name})
 	}
-	if len(all) == before {
+	switch {
+	case len(r.added) == 0:
 		c.answer(q, nil)
-		return
+	case t.status == ongoing && len(t.partitions) >= wideTransaction:
+		c.holdRegistration(t, r)
+	default:
+		c.answer(q, c.storeRegistrations(t, r))
 	}
-	slices.SortFunc(all, comparePartitions)
-	s.partitions = slices.Compact(all)
-	s.status, s.version, s.metadata = ongoing, q.Version, c.image.Offset()
+}
+
+// storeRegistrations writes one record with the partitions of all registrations. It changes nothing if that would be too large.
+func (c *core) storeRegistrations(t *transaction, all ...registration) error {
+	s := t.state
+	if s.status != ongoing {
+		s.partitions, s.started = nil, milliseconds(c.now)
+	}
+	before := len(s.partitions)
+	s.partitions = slices.Clip(s.partitions) // so that appending copies them
+	for _, r := range all {
+		s.partitions, s.version = append(s.partitions, r.added...), r.request.Version
+	}
+	slices.SortFunc(s.partitions, comparePartitions)
+	s.partitions = slices.Compact(s.partitions)
+	s.status, s.metadata = ongoing, c.image.Offset()
 	if size := statelog.SizeOf(recordOf(t.id, &s)); size > c.settings.maxRecord {
-		c.answer(q, msg.Errorf(kerr.InvalidRequest, "the transaction of transactional id %q would have %d partitions, which take %d "+
-			"bytes, more than max.message.bytes of %s allows: end it sooner", t.id, len(s.partitions), size, msg.TransactionsTopic))
-		return
+		return msg.Errorf(kerr.InvalidRequest, "the transaction of transactional id %q would have %d partitions, which take %d "+
+			"bytes, more than max.message.bytes of %s allows: end it sooner", t.id, len(s.partitions), size, msg.TransactionsTopic)
 	}
 	if t.status != ongoing {
 		t.abortAt = c.now.Add(t.timeout)
 	}
 	c.store(t, s)
 	t.events.add(event{at: c.now, kind: registered, producer: s.producer, epoch: s.epoch, count: len(s.partitions) - before})
-	c.answer(q, nil)
+	return nil
 }
 
 // waitForTopic lets a request wait for an image that has a partition.

@@ -46,6 +46,9 @@ type core struct {
 	// resumed is the one that is being handled again, or nil.
 	resumed *waiter
 
+	// holding has the transactions that have held registrations since the last Merge.
+	holding []*transaction
+
 	markers markers
 	// hold is set while commits wait for a restore point.
 	hold *hold
@@ -78,12 +81,15 @@ func (c *core) Handle(q request, now time.Time) {
 func (c *core) handle(q request) {
 	switch q := q.(type) {
 	case *msg.InitTransactions:
+		c.storeHeld(c.transactions[q.Producer.TransactionalID])
 		c.initTransactions(q)
 	case *msg.AddToTransaction:
 		c.addToTransaction(q)
 	case *msg.EndTransaction:
+		c.storeHeld(c.transactions[q.Producer.TransactionalID])
 		c.endTransaction(q)
 	case *msg.AbortTransaction:
+		c.storeHeld(c.transactions[q.TransactionalID])
 		c.abortTransaction(q)
 	case *msg.HoldCommits:
 		c.holdCommits(q)
@@ -127,6 +133,7 @@ func (c *core) Stop(err error) {
 	}
 	c.markers = markers{}
 	c.answerHold(err)
+	c.refuseHeld(err)
 	for _, w := range c.waiting {
 		c.refuse(w, err)
 	}

@@ -37,6 +37,7 @@ func (c *core) FinishLoading(now time.Time) {
 // Tick implements statelog.Core.
 func (c *core) Tick(now time.Time) {
 	c.now, c.deadline = now, never
+	c.Merge() // before a transaction times out
 	c.expireHold()
 	c.refuseLate()
 	c.repeatLost()

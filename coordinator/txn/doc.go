@@ -30,7 +30,8 @@
 //
 // A short transaction of one TransactionV2 producer waits for four syncs in a row: the registration, the records, the
 // outcome and the markers. Nothing may precede the sync before it. Completing a transaction costs none of its own if the
-// next one has been requested by then, as both records are appended together. Producers share syncs.
+// next one has been requested by then, as both records are appended together. Producers share syncs. The registrations of a
+// wide transaction also share a record (add_merge.go).
 //
 // Reading order: core.go (events in, effects out), transaction.go (the state of an id), init.go, add.go, end.go (the
 // three requests of a producer), markers.go, deadlines.go, waiting.go, describe.go and events.go. record.go shows the format

@@ -222,6 +222,7 @@ func (s *coreTest) advance(d time.Duration) {
 // run carries out what the core wants, and prints it.
 func (s *coreTest) run() {
 	for {
+		s.core.Merge()
 		out := s.core.TakeEffects()
 		for _, r := range out.Records {
 			s.log = append(s.log, r)

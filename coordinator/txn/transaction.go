@@ -56,6 +56,8 @@ type transaction struct {
 	numbers map[msg.TopicPartition]int64
 	// waiting holds requests that wait until the transaction has ended.
 	waiting queue
+	// held are the registrations that wait to be merged (add_merge.go).
+	held []registration
 	// abortAt is when an open transaction has timed out. Unlike started, it doesn't change when the time of day is set.
 	abortAt time.Time
 	events  events
