@@ -108,8 +108,12 @@ func (w *work) find(versions []*catalog.Version, v *catalog.Version, normalize b
 			return nil, rejected(v, err)
 		}
 	}
+	unlike := w.registry.sieve.Unlike(versions, v, catalog.Exactly)
+	if normalize {
+		unlike = min(unlike, w.registry.sieve.Unlike(versions, v, catalog.Normalized))
+	}
 	hasContract := w.hasContract(v, true)
-	return newest(versions, func(stored *catalog.Version) (bool, error) {
+	return newest(versions[unlike:], func(stored *catalog.Version) (bool, error) {
 		if same, err := w.alike(stored, v, catalog.Exactly); same || err != nil || !normalize {
 			return same, err
 		}
@@ -132,7 +136,7 @@ func (w *work) findEquivalent(versions []*catalog.Version, v *catalog.Version) (
 	}
 	references, hasContract := sortedReferences(v), w.hasContract(v, false)
 	for _, by := range ways {
-		found, err := newest(versions, func(stored *catalog.Version) (bool, error) {
+		found, err := newest(versions[w.registry.sieve.Unlike(versions, v, by):], func(stored *catalog.Version) (bool, error) {
 			// A schema with references is a new version beside one without them, so that a subject can be split up.
 			if stored.Language() != v.Language() || len(references) > 0 && !slices.Equal(references, sortedReferences(stored)) {
 				return false, nil

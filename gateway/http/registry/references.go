@@ -32,7 +32,7 @@ type dependencies struct {
 }
 
 func resolve(c *catalog.Catalog, v *catalog.Version) (*dependencies, error) {
-	d := &dependencies{find: c.Resolver(), top: v, seen: map[string]*catalog.Version{}, equal: map[[2]*catalog.Version]bool{}}
+	d := &dependencies{find: c.Resolve, top: v, seen: map[string]*catalog.Version{}, equal: map[[2]*catalog.Version]bool{}}
 	return d, d.add(v)
 }
 
@@ -111,9 +111,8 @@ func (w *work) pinReferences(v *catalog.Version, normalize bool) (*catalog.Versi
 	pinned.References = slices.Clone(v.References)
 	return pinned, w.step(func() error {
 		_ = w.registry.store.latest(func(c *catalog.Catalog) error { // the closure returns no error
-			find := c.Resolver()
 			for i, r := range v.References {
-				if used := find(v, r); used != nil {
+				if used := c.Resolve(v, r); used != nil {
 					pinned.References[i].Version = used.Version
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/quota"
+	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
 // Options configure a Registry.
@@ -42,6 +43,7 @@ type Registry struct {
 	registered registered
 	// rulesDue is when CheckPlainText next reads what other nodes have registered.
 	rulesDue atomic.Pointer[time.Time]
+	sieve    catalog.Sieve
 }
 
 // Roots are the first parts of the paths that a Registry serves.

@@ -3,6 +3,7 @@ package catalog
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,8 +19,10 @@ type Catalog struct {
 	versions, nameBytes int
 	// memory is the sum of Version.Memory.
 	memory int
+	// highest has the highest version number of each subject.
+	highest map[string]int
 	// live has the versions of each subject that are not soft-deleted, and users those that refer to a version.
-	live   index[string]
+	live   ordered
 	users  index[versionKey]
 	byID   index[contextID]
 	byGUID index[schemaid.GUID]
@@ -58,9 +61,9 @@ type subjectID struct {
 // New returns an empty catalog.
 func New() *Catalog {
 	return &Catalog{
-		subjects: map[string]map[int]*Version{}, live: index[string]{}, users: index[versionKey]{}, byID: index[contextID]{},
-		byGUID: index[schemaid.GUID]{}, inContexts: index[subjectID]{}, byIdentity: index[identityKey]{}, unindexed: index[family]{},
-		configs: map[string]Config{}, modes: map[string]string{}, keys: map[itemKey][]string{},
+		subjects: map[string]map[int]*Version{}, highest: map[string]int{}, live: ordered{}, users: index[versionKey]{},
+		byID: index[contextID]{}, byGUID: index[schemaid.GUID]{}, inContexts: index[subjectID]{}, byIdentity: index[identityKey]{},
+		unindexed: index[family]{}, configs: map[string]Config{}, modes: map[string]string{}, keys: map[itemKey][]string{},
 	}
 }
 
@@ -152,10 +155,11 @@ func (c *Catalog) add(v *Version) {
 		c.subjects[v.Subject] = map[int]*Version{}
 	}
 	c.subjects[v.Subject][v.Version] = v
+	c.highest[v.Subject] = max(c.highest[v.Subject], v.Version)
 	c.versions, c.nameBytes = c.versions+1, c.nameBytes+len(v.Subject)
 	c.memory += v.Memory()
 	if !v.Deleted {
-		c.live.add(v.Subject, v)
+		c.live.add(v)
 	}
 	for _, r := range v.References {
 		c.users.add(usedBy(v, r), v)
@@ -177,10 +181,13 @@ func (c *Catalog) drop(subject string, version int) {
 	delete(c.subjects[subject], version)
 	if len(c.subjects[subject]) == 0 {
 		delete(c.subjects, subject)
+		delete(c.highest, subject)
+	} else if version == c.highest[subject] {
+		c.highest[subject] = slices.Max(slices.Collect(maps.Keys(c.subjects[subject])))
 	}
 	c.versions, c.nameBytes = c.versions-1, c.nameBytes-len(subject)
 	c.memory -= v.Memory()
-	c.live.remove(subject, v)
+	c.live.remove(v)
 	for _, r := range v.References {
 		c.users.remove(usedBy(v, r), v)
 	}

@@ -27,13 +27,7 @@ func (c *Catalog) count(id int) {
 }
 
 // NextVersion returns the number for a new version of a subject. Numbers of soft-deleted versions are not used again.
-func (c *Catalog) NextVersion(subject string) int {
-	next := 1
-	for n := range c.subjects[subject] {
-		next = max(next, n+1)
-	}
-	return next
-}
+func (c *Catalog) NextVersion(subject string) int { return max(c.highest[subject], 0) + 1 }
 
 // Put adds a version, or replaces it.
 func (c *Catalog) Put(v *Version) []record.Record {

@@ -20,14 +20,12 @@ func (c *Catalog) Contexts() []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// Versions returns the versions of a subject, the oldest first.
+// Versions returns the versions of a subject, the oldest first. The caller must not change the list, and the catalog never does.
 func (c *Catalog) Versions(subject string, deleted bool) []*Version {
-	all := c.live.list(subject)
-	if deleted {
-		all = slices.Collect(maps.Values(c.subjects[subject]))
+	if live := c.live[subject]; !deleted || len(live) == c.CountOf(subject) {
+		return slices.Clip(live)
 	}
-	slices.SortFunc(all, func(a, b *Version) int { return cmp.Compare(a.Version, b.Version) })
-	return all
+	return slices.SortedFunc(maps.Values(c.subjects[subject]), compareNumbers)
 }
 
 // Version returns a version of a subject, also a soft-deleted one, or nil.
@@ -37,29 +35,20 @@ func (c *Catalog) Version(subject string, version int) *Version { return c.subje
 const Latest = -1
 
 // LatestOf returns that version, or nil.
-func (c *Catalog) LatestOf(subject string) (latest *Version) {
-	for v := range c.live[subject] {
-		if latest == nil || v.Version > latest.Version {
-			latest = v
-		}
+func (c *Catalog) LatestOf(subject string) *Version {
+	if live := c.live[subject]; len(live) > 0 {
+		return live[len(live)-1]
 	}
-	return latest
+	return nil
 }
 
-// Resolver returns a function that finds the version that a reference of v names, or nil. It searches each subject for its latest
-// version only once, so it is valid until the catalog changes.
-func (c *Catalog) Resolver() func(v *Version, r schema.Reference) *Version {
-	latest := map[string]*Version{}
-	return func(v *Version, r schema.Reference) *Version {
-		k := usedBy(v, r)
-		if k.version != Latest {
-			return c.Version(k.subject, k.version)
-		}
-		if latest[k.subject] == nil {
-			latest[k.subject] = c.LatestOf(k.subject)
-		}
-		return latest[k.subject]
+// Resolve returns the version that a reference of v names, or nil.
+func (c *Catalog) Resolve(v *Version, r schema.Reference) *Version {
+	k := usedBy(v, r)
+	if k.version == Latest {
+		return c.LatestOf(k.subject)
 	}
+	return c.Version(k.subject, k.version)
 }
 
 // ByID returns the versions with an id in a context, sorted by subject and version. They all have the same schema.

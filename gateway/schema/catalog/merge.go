@@ -135,7 +135,7 @@ func (m *merge) same(ours, theirs *Version) bool {
 		m.alike[pair] = true
 		m.alike[pair] = ours.Language() == theirs.Language() && sameText(ours.Schema, theirs.Schema) &&
 			slices.EqualFunc(ours.References, theirs.References, func(a, b schema.Reference) bool {
-				return a.Name == b.Name && m.same(m.into.Resolver()(ours, a), m.from.Resolver()(theirs, b))
+				return a.Name == b.Name && m.same(m.into.Resolve(ours, a), m.from.Resolve(theirs, b))
 			})
 	}
 	return m.alike[pair]
@@ -162,7 +162,7 @@ func (m *merge) add(v *Version) *Version {
 	next := *v
 	m.added[v], next.References = &next, slices.Clone(v.References)
 	for n, r := range v.References {
-		if used := m.from.Resolver()(v, r); used != nil {
+		if used := m.from.Resolve(v, r); used != nil {
 			if ours := m.add(used); !m.isNew[used.Subject] {
 				next.References[n].Version = ours.Version
 			}

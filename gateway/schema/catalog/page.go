@@ -43,10 +43,9 @@ func (c *Catalog) PageAfter(at Cursor, sees func(subject string) bool) (page Pag
 func (c *Catalog) DropUnresolved() {
 	for dropped := true; dropped; {
 		dropped = false
-		resolve := c.Resolver()
 		for _, v := range c.All() {
 			for _, r := range v.References {
-				if resolve(v, r) == nil {
+				if c.Resolve(v, r) == nil {
 					c.drop(v.Subject, v.Version)
 					dropped = true
 				}
