@@ -21,7 +21,7 @@ func (r *round) checkSecurityLevel() error {
 	return nil
 }
 
-// alterACLs decides AlterACLs. Each filter and each new rule succeeds or fails on its own.
+// alterACLs decides AlterACLs. Each filter succeeds or fails on its own, and an invalid rule does not keep others from being created.
 func (r *round) alterACLs(q *msg.AlterACLs) {
 	if err := r.checkSecurityLevel(); err != nil {
 		r.refuse(q, err)
@@ -30,15 +30,25 @@ func (r *round) alterACLs(q *msg.AlterACLs) {
 	for _, d := range q.Delete {
 		d.Err = r.deleteACLs(d)
 	}
-	for i, c := range q.Create {
-		c.Err = tooMany(i)
-		if c.Err == nil {
-			c.Err = checkACL(c.ACL)
-		}
-		if c.Err == nil && !r.image().Security().HasACL(c.ACL) {
-			c.Err = r.write([]metadata.Record{metadata.ACLCreated{ACL: c.ACL}}, false)
+	if err := r.createACLs(q.Create); err != nil {
+		r.refuse(q, err)
+	}
+}
+
+// createACLs creates the valid rules, or none if they exceed a limit of the request: a part of them could have an ALLOW without its DENY.
+func (r *round) createACLs(all []*msg.CreatedACL) error {
+	if err := tooMany(len(all) - 1); err != nil {
+		return err
+	}
+	var changes []metadata.Record
+	added := map[msg.ACL]bool{}
+	for _, c := range all {
+		c.Err = checkACL(c.ACL)
+		if c.Err == nil && !added[c.ACL] && !r.image().Security().HasACL(c.ACL) {
+			changes, added[c.ACL] = append(changes, metadata.ACLCreated{ACL: c.ACL}), true
 		}
 	}
+	return r.write(changes, false)
 }
 
 func (r *round) deleteACLs(d *msg.DeletedACLs) error {

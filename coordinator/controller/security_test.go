@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,6 +66,19 @@ func TestRulesAreChecked(t *testing.T) {
 		}
 		if got := s.core.image.Security().HasACL(r.ACL); got != (c.code == 0) {
 			t.Errorf("%s: stored %v", name, got)
+		}
+	}
+}
+
+func TestTooLargeRequestCreatesNoACL(t *testing.T) {
+	for count, name := range map[int]string{maxRequestRecords + 1: "t", maxRequestBytes / 10_000: strings.Repeat("t", 11_000)} {
+		s, q := newLeadingCore("d"), &msg.AlterACLs{}
+		for i := range count {
+			q.Create = append(q.Create, rule(func(a *msg.ACL) { a.Name = fmt.Sprint(name, i) }))
+		}
+		err := s.decideOne(t, q)
+		if created := len(s.core.image.Security().ACLs()); msg.Code(err) != kerr.PolicyViolation.Code || created > 0 {
+			t.Errorf("%d ACLs: got %v and %d created, want POLICY_VIOLATION and none", count, err, created)
 		}
 	}
 }

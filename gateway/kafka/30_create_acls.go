@@ -7,8 +7,8 @@ import (
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
-// CreateAcls (30) creates ACLs. Each succeeds or fails on its own. In addition to an address, the host can be a range of them,
-// such as 10.1.0.0/16.
+// CreateAcls (30) creates ACLs. An invalid one fails on its own, and a request that is too large creates none. In addition to an address,
+// the host can be a range of them, such as 10.1.0.0/16.
 //
 //	v2    flexible
 //	v3    ACLs of users, for delegation tokens (KIP-373)
