@@ -69,10 +69,10 @@ func (n *Node) serveLogins(context.Context) error {
 	if n.o.NATS == "" || mode == LoginOff {
 		return nil
 	}
-	_, connections := n.connectionLimits()
 	consumers, operators := n.gateways.consumers.Load(), n.gateways.operators
 	logins, err := access.Open(access.Options{
-		Node: n.o.ID, Clients: n.o.NATS, WebSocket: n.o.NATSWebSocket, Origins: n.o.NATSOrigins, TLS: n.natsTLS(), Connections: connections,
+		Node: n.o.ID, Clients: n.o.NATS, WebSocket: n.o.NATSWebSocket, Origins: n.o.NATSOrigins, TLS: n.natsTLS(),
+		Connections: n.o.NATSConnections, Descriptors: n.descriptors.NATS,
 		Anonymous: mode == LoginOptional, Authority: n.authority, Quotas: n.quotas, Activity: n.activity, Accepts: n.acceptsNATSClients(),
 		Audit: n.audit, Certificates: n.o.TLS,
 		Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load, Memory: n.o.Memory,

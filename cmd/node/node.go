@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/loglimit"
+	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/cmd/node/certs"
 	"github.com/troupe/troupe/cmd/node/objectstore"
@@ -45,6 +46,7 @@ type Node struct {
 	quotas       *quota.Quotas
 	activity     *activity.Monitor
 	expansion    *budget.Budget // memory for what requests expand to, in all protocols
+	descriptors  *descriptors.Budget
 	schemas      *registry.Store
 	monitor      *nodehealth.Monitor
 	certificates *certs.Set
@@ -91,7 +93,7 @@ func newNode(o Options) (*Node, error) {
 	n := &Node{
 		o: o, log: o.Log.With().Int32("node", o.ID).Logger(), registry: prometheus.NewRegistry(),
 		started: newStartGauge(), startup: newStartup(), lifetime: newLifetime(), quotas: quota.New(o.Clock, o.Static),
-		expansion: budget.NewMemory(expansionFor(o.Memory)),
+		expansion: budget.NewMemory(expansionFor(o.Memory)), descriptors: descriptors.New(wal.SpareDescriptors()),
 	}
 	n.limited = loglimit.New(n.log, o.Clock)
 	n.audit = audit.New(n.log, o.Clock)

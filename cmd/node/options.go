@@ -177,8 +177,6 @@ type Listener struct {
 const (
 	defaultLedWithin = 30 * time.Second
 	defaultIdleAfter = 30 * time.Second
-
-	defaultNATSConnections = 10_000
 )
 
 // OwnConfigs maps the broker configs that are set by other options to the flags for these options.

@@ -229,7 +229,6 @@ func (n *Node) enableLinks(context.Context) error {
 // openBus starts the node's NATS server and its routes to the other nodes.
 func (n *Node) openBus(context.Context) error {
 	id := n.member.identity.Load()
-	_, connections := n.connectionLimits()
 	routesAdvertise := n.o.RoutesAdvertise
 	if routesAdvertise != "" && n.o.Routes != "" {
 		at, err := endpoint.Advertised(n.lifetime.running, routesAdvertise, n.o.Routes, n.log)
@@ -238,13 +237,13 @@ func (n *Node) openBus(context.Context) error {
 		}
 		routesAdvertise = endpoint.HostPort(at)
 	}
-	o := server.Options{Connections: connections, Memory: n.o.Memory, Activity: n.activity, Bus: bus.Options{
+	o := server.Options{Connections: n.o.NATSConnections, Memory: n.o.Memory, Activity: n.activity, Bus: bus.Options{
 		Node: n.o.ID, Cluster: id.Cluster, Secret: id.Secret, Routes: n.o.Routes, RoutesAdvertise: routesAdvertise,
 		Clock: n.o.Clock, Log: n.log,
 	}}
 	if n.o.natsLogin() == LoginOff { // otherwise serveLogins opens the listeners for clients
 		o.Clients, o.WebSocket, o.TLS, o.Admits = n.o.NATS, n.o.NATSWebSocket, n.natsTLS(), n.admitsAnonymous
-		o.Accepts, o.AwaitsGateway = n.acceptsNATSClients(), true
+		o.Accepts, o.AwaitsGateway, o.Descriptors = n.acceptsNATSClients(), true, n.descriptors.NATS
 	}
 	n.setRoutes(&o.Bus)
 	var err error

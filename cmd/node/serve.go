@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"net"
@@ -17,7 +16,6 @@ import (
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
 	"github.com/troupe/troupe/gateway/nats/previous"
 	"github.com/troupe/troupe/partitions"
-	"github.com/troupe/troupe/wal"
 )
 
 // serveHTTP serves the HTTP listener for operators. It is served first, so that /readyz can report what the node is
@@ -36,7 +34,7 @@ func (n *Node) httpOptions() http.Options {
 	return http.Options{
 		Ready: n.Ready, InSync: n.InSync, Serves: n.Serves, CaughtUp: n.CaughtUp, ClusterInSync: n.ClusterInSync, Linked: n.Linked,
 		Limitations: n.Limitations, Metrics: n.registry, NamedMetrics: n.gatherNamed, Admin: n.gateways.admin.Load,
-		StopWarnings: n.stopWarnings,
+		StopWarnings: n.stopWarnings, Descriptors: n.descriptors.HTTP,
 		ObjectStore: http.ObjectStore{Describe: n.objects.Describe, Replace: n.objects.Replace, CheckDeletion: n.objects.CheckDeletion,
 			CheckAdoption: n.objects.CheckAdoption},
 		RecoverMetadata: n.RecoverMetadata, AnonymousRecovery: n.o.AnonymousRecovery, Restorer: n.topicRestorer,
@@ -98,6 +96,7 @@ func (n *Node) newKafka(dirs kafka.LogDirs) *kafka.Server {
 		FallsBehind: n.fallsBehind, Overloaded: n.monitor.Overloaded, SetLogLevel: n.o.SetLogLevel, Report: n.doctorReport,
 		Static: n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion, Activity: n.activity,
 		Schemas: n.schemas, SchemaPage: n.schemas.ReadPage, Log: n.log, Random: n.o.Random, Registerer: n.registry, Limits: n.limits(),
+		Descriptors: n.descriptors.Kafka,
 	})
 }
 
@@ -113,32 +112,14 @@ func (n *Node) serve(l net.Listener, answer func(net.Listener) error) {
 	}()
 }
 
-// connectionLimits returns how many Kafka and NATS clients can be connected without using the file descriptors that the
-// logs need. max.connections can be lower at any time. An eighth of the descriptors that the logs leave is kept for
-// other nodes, HTTP, and short-lived files.
-func (n *Node) connectionLimits() (kafka, nats int) {
-	spare := wal.SpareDescriptors()
-	return spare * 5 / 8, limited(spare/4, cmp.Or(n.o.NATSConnections, defaultNATSConnections))
-}
-
-// limited returns asked, or bound if asked is 0 or greater than bound.
-func limited(limit, configured int) int {
-	if configured == 0 {
-		return limit
-	}
-	return min(limit, configured)
-}
-
 // limits returns the limits for Kafka clients.
 func (n *Node) limits() kafka.Limits {
-	connections, _ := n.connectionLimits()
 	budgets := budgetsFor(n.o.Memory)
 	return kafka.Limits{
 		MaxRequestBytes: int(n.intConfig("socket.request.max.bytes")),
 		BytesInFlight:   int(budgets.requests),
 		FetchBytes:      int(budgets.fetches),
 		FetchMaxBytes:   int(n.intConfig("fetch.max.bytes")),
-		Connections:     connections,
 		IdleTimeout:     n.durationConfig("connections.max.idle.ms"),
 		FetchSessions:   int(n.intConfig("max.incremental.fetch.session.cache.slots")),
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/broker/activity"
 )
@@ -33,6 +34,8 @@ type listener struct {
 	net.Listener
 	tls *tls.Config // nil: no TLS
 
+	descriptors *descriptors.Share
+	overflow    overflow
 	connections *unverified.Set
 	accepted    chan accepted
 	closed      chan struct{}
@@ -44,9 +47,11 @@ type accepted struct {
 	err  error
 }
 
-func newListener(l net.Listener, settings *tls.Config) *listener {
+func newListener(l net.Listener, settings *tls.Config, share *descriptors.Share) *listener {
+	strangers := min(maxConnections, share.Limit()/2) // they leave descriptors for clients that authenticate
 	m := &listener{
-		Listener: l, tls: settings, connections: unverified.New(maxConnections, maxConnectionsPerAddress),
+		Listener: l, tls: settings, connections: unverified.New(strangers, maxConnectionsPerAddress),
+		descriptors: share, overflow: newOverflow(share.Overflow()),
 		accepted: make(chan accepted), closed: make(chan struct{}),
 	}
 	go m.run()
@@ -63,18 +68,31 @@ func (l *listener) run() {
 			}
 			continue
 		}
-		c := &boundConn{Conn: conn, connections: l.connections}
-		c.ctx, c.cancel = context.WithCancel(context.Background())
-		c.waiting = l.connections.Add(unverified.AddressOf(conn), func() {
-			_ = conn.Close()
-			c.cancel()
-		})
+		c := l.admit(conn)
 		if l.tls == nil {
 			l.pass(accepted{conn: c})
 		} else {
 			go l.distinguish(c)
 		}
 	}
+}
+
+// admit counts a new connection. Beyond the limit, it waits for a place in the overflow.
+func (l *listener) admit(conn net.Conn) *boundConn {
+	c := &boundConn{Conn: conn}
+	for c.release == nil {
+		c.connections = l.connections
+		if c.release, c.full = l.descriptors.Take(); c.full != nil {
+			c.release, c.connections = l.overflow.enter(), l.overflow.unverified
+		}
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.waiting = c.connections.Add(unverified.AddressOf(conn), func() {
+		_ = conn.Close()
+		c.release()
+		c.cancel()
+	})
+	return c
 }
 
 // distinguish waits for the first byte of a connection, which tells whether it uses TLS.
@@ -128,6 +146,9 @@ type boundConn struct {
 	buffered    *bufio.Reader // has the bytes that were read already; nil if there are none
 	connections *unverified.Set
 	waiting     *unverified.Connection
+	// release ends its count as a descriptor. full is why it is in the overflow, or nil.
+	release func()
+	full    error
 	// ctx ends when the connection is closed for another one, which http.Server notices only once it has read the request's body.
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -156,6 +177,7 @@ func (c *boundConn) Write(b []byte) (int, error) {
 func (c *boundConn) Close() error {
 	c.usage.Close()
 	c.verified()
+	defer c.release()
 	return c.Conn.Close()
 }
 

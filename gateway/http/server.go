@@ -18,6 +18,7 @@ import (
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/gateway/audit"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
@@ -117,6 +118,8 @@ type Options struct {
 	Authority *auth.Authority
 	// Expansion is the memory for what requests expand to. Each request's context has a reservation. Nil means no limit.
 	Expansion *budget.Budget
+	// Descriptors counts the connections, and limits them. It may be nil.
+	Descriptors *descriptors.Share
 	// TLS holds the node's certificates. If it is set, the listener accepts connections with TLS, and those without, too.
 	TLS *certificates.Store
 	// RequireTLS rejects requests without TLS, except for /healthz and /readyz.
@@ -128,10 +131,11 @@ type Options struct {
 
 // Server serves HTTP on one listener.
 type Server struct {
-	http http.Server
-	rest *rest.API
-	tls  *tls.Config
-	log  zerolog.Logger
+	http        http.Server
+	rest        *rest.API
+	tls         *tls.Config
+	log         zerolog.Logger
+	descriptors *descriptors.Share
 }
 
 // Limits for requests, all of which are small, and for slow clients. Routes limit the writing of their responses, as
@@ -145,7 +149,7 @@ const (
 
 // New creates a server. It does not listen until Serve is called.
 func New(o Options) *Server {
-	s := &Server{log: o.Log}
+	s := &Server{log: o.Log, descriptors: o.Descriptors}
 	if o.TLS != nil {
 		s.tls = o.TLS.Server(tls.VerifyClientCertIfGiven) // probes have none
 	}
@@ -165,7 +169,7 @@ func New(o Options) *Server {
 
 // Serve handles requests until Shutdown is called, and then returns nil.
 func (s *Server) Serve(l net.Listener) error {
-	if err := s.http.Serve(newListener(l, s.tls)); !errors.Is(err, http.ErrServerClosed) {
+	if err := s.http.Serve(newListener(l, s.tls, s.descriptors)); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serving HTTP on %s: %w", l.Addr(), err)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/actors/network/leaders"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
@@ -73,7 +74,9 @@ type Options struct {
 	SchemaPage func(a *auth.Authority, c *auth.Client, cursor []byte) []byte
 	// Registerer registers the metrics. If nil, they are not exported.
 	Registerer prometheus.Registerer
-	Limits     Limits
+	// Descriptors counts the connections, and limits them. It may be nil.
+	Descriptors *descriptors.Share
+	Limits      Limits
 }
 
 // LogDirs are a node's data directories.

@@ -53,7 +53,7 @@ func New(o Options) *Server {
 		slots: budget.New(2 * s.configs.BrokerNumber(metadata.Empty(), "group.share.max.share.sessions"))}
 	s.connections = conn.New(conn.Options{
 		APIs: s.bindAPIs(), Requests: s.requestBudget, Expansion: s.Expansion,
-		MaxConnections: s.maxConnections, MaxRequestBytes: s.Limits.MaxRequestBytes,
+		MaxConnections: s.maxConnections, Descriptors: o.Descriptors, MaxRequestBytes: s.Limits.MaxRequestBytes,
 		IdleTimeout: s.Limits.IdleTimeout, StallTimeout: s.Limits.StallTimeout,
 		NewState: func() any { return new(connectionState) }, Closed: s.endShareSessions,
 		Admit: s.admit, Logins: s.logins(), Meter: meter{o.Quotas}, AllowConnection: o.Quotas.AllowConnection,

@@ -33,6 +33,8 @@ type Connection struct {
 	reader   *bufio.Reader
 	// sender sends sections of files; nil if the socket does not support that.
 	sender syscall.RawConn
+	// release ends its count in Options.Descriptors. It is nil for a connection inside the process.
+	release func()
 
 	// done is closed when the connection closes.
 	done chan struct{}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"net"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit"
+	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/budget"
@@ -30,6 +32,8 @@ type Options struct {
 	// MaxConnections returns how many connections may be open, and how many of them from one address. The limits may
 	// change at any time. If nil, there are none.
 	MaxConnections func() (all, perIP int)
+	// Descriptors counts the connections of listeners, and limits them, too. It may be nil.
+	Descriptors *descriptors.Share
 	// MaxRequestBytes is the maximum size of a frame.
 	MaxRequestBytes int
 	// IdleTimeout is how long a connection may be idle before it is closed.
@@ -157,26 +161,51 @@ func (s *Server) admit(socket net.Conn, listener Listener) {
 	c.requests, c.expansion = s.Requests, s.Expansion
 	maxConnections, maxPerIP := s.MaxConnections()
 	s.mu.Lock()
-	full := len(s.connections) >= maxConnections && !s.Logins.makeRoom() || s.perIP[ip] >= maxPerIP
+	full := s.makeRoomLocked(c, maxConnections, maxPerIP)
 	fast := s.AllowConnection != nil && !s.AllowConnection(ip)
-	if full || fast || s.draining {
+	if full != nil || fast || s.draining {
 		s.mu.Unlock()
 		switch {
 		case fast:
 			s.metrics.refused.Inc()
 			s.limited.Warn("rejecting a connection: its address opens more than its quota allows (connection_creation_rate)",
 				remoteIP(socket).String(), "").Stringer("client", socket.RemoteAddr()).Send()
-		case full:
+		case full != nil:
 			s.metrics.refused.Inc()
-			s.limited.Warn("rejecting a connection: too many are open (max.connections, max.connections.per.ip)",
-				remoteIP(socket).String(), "").Stringer("client", socket.RemoteAddr()).Send()
+			s.limited.Warn("rejecting a connection: too many are open", ip.String(), "").
+				Err(full).Stringer("client", socket.RemoteAddr()).Send()
 		}
 		_ = socket.Close()
+		c.releaseDescriptor()
 		return
 	}
 	c.beginLogin()
 	s.startLocked(c)
 	s.mu.Unlock()
+}
+
+// makeRoomLocked takes a descriptor for a new connection, or returns the limit that it would exceed. At a limit of the whole node, it takes
+// the place of a connection that has not authenticated.
+func (s *Server) makeRoomLocked(c *Connection, maxConnections, maxPerIP int) error {
+	if ip := remoteIP(c.socket); s.perIP[ip] >= maxPerIP {
+		return fmt.Errorf("its address has the %d connections that max.connections.per.ip allows", maxPerIP)
+	}
+	var err error
+	if len(s.connections) >= maxConnections {
+		err = fmt.Errorf("the node has the %d connections that max.connections allows", maxConnections)
+	} else {
+		c.release, err = s.Descriptors.Take()
+	}
+	if err != nil && s.Logins.makeRoom() {
+		c.release, err = s.Descriptors.Overdraw(), nil
+	}
+	return err
+}
+
+func (c *Connection) releaseDescriptor() {
+	if c.release != nil {
+		c.release()
+	}
 }
 
 // startLocked serves a connection on a goroutine of its own.
@@ -208,6 +237,7 @@ func remoteIP(socket net.Conn) netip.Addr {
 // removeConnection removes a connection. Each connection calls it once, when it closes.
 func (s *Server) removeConnection(c *Connection) {
 	s.metrics.connections.WithLabelValues(c.listener.Name).Dec()
+	c.releaseDescriptor()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	ip := s.connections[c]

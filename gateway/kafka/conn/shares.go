@@ -14,11 +14,15 @@ func (c *Connection) claimShare() error {
 	}
 	s := c.server
 	limit, _ := s.MaxConnections()
+	cause := "max.connections"
+	if allowed := s.Descriptors.Limit(); allowed < limit {
+		limit, cause = allowed, "what the node's limit of open files allows"
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held := s.perPrincipal[principal]
 	if left := limit - (len(s.principals) - held); float64(held) >= float64(left)*maxShareOfConnections/100 {
-		return frameErrorf("%s has %d connections, its share of max.connections: close some, or raise the limit", principal, held)
+		return frameErrorf("%s has %d connections, its share of %s: close some, or raise the limit", principal, held, cause)
 	}
 	if _, open := s.connections[c]; open {
 		s.principals[c] = principal

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/audit"
 	"github.com/troupe/troupe/gateway/auth"
@@ -40,6 +41,8 @@ type Options struct {
 	Certificates *certificates.Store
 	// Connections is the maximum number of clients that are logged in; 0 means 10 000.
 	Connections int
+	// Descriptors counts the connections, and limits them, too. It may be nil.
+	Descriptors *descriptors.Share
 	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
 	Memory int64
 	// Anonymous lets clients in that send no credentials, as auth.Anonymous, and by TCP also those without TLS.
@@ -149,7 +152,7 @@ func Open(o Options) (*API, error) {
 	a.server, err = server.StartLoginServer(server.LoginOptions{
 		Node: o.Node, Clients: o.Clients, WebSocket: o.WebSocket, Origins: o.Origins, TLS: o.TLS,
 		AllowPlain: o.Anonymous, Login: a.login, Principal: a.principalOf, Accepts: o.Accepts, Connections: o.Connections,
-		Memory: o.Memory, Activity: o.Activity, Clock: o.Clock, Log: o.Log,
+		Descriptors: o.Descriptors, Memory: o.Memory, Activity: o.Activity, Clock: o.Clock, Log: o.Log,
 	})
 	if err != nil {
 		a.relay.Close()

@@ -28,7 +28,7 @@ const (
 // step, so strangers could otherwise fill the node with silent connections.
 type admission struct {
 	clock clock.Clock
-	limit int // of clients that are logged in
+	limit connectionLimit // of clients that are logged in
 
 	conns      sync.Map // net.Addr, as the server gets it from a connection → *clientConn
 	unverified *unverified.Set
@@ -38,7 +38,7 @@ type admission struct {
 	byPrincipal map[string][]*clientConn // the same, oldest first
 }
 
-func newAdmission(c clock.Clock, limit int) *admission {
+func newAdmission(c clock.Clock, limit connectionLimit) *admission {
 	return &admission{clock: c, limit: limit, unverified: unverified.New(maxAnonymous, maxAnonymousPerAddress),
 		byPrincipal: map[string][]*clientConn{}}
 }
@@ -87,15 +87,31 @@ func (a *admission) admit(socket net.Conn, p *pace) net.Conn {
 	}
 	c := &clientConn{pacedConn: pacedConn{TCPConn: tcp, pace: p, hold: minHold, usage: p.usages.open(tcp)}, admission: a,
 		address: addressOf(tcp)}
+	c.release = a.takeDescriptor()
 	var cancel context.CancelFunc
 	c.ctx, cancel = context.WithCancel(context.Background())
 	a.conns.Store(tcp.RemoteAddr(), c)
 	// The server closes the connection when it notices that the socket is closed.
 	c.waiting = a.unverified.Add(c.address, func() {
 		_ = tcp.Close()
+		c.release()
 		cancel()
 	})
 	return c
+}
+
+// takeDescriptor counts a new socket. A full node lets it authenticate all the same, since its principal may be entitled to the place of
+// another one. That takes the overflow, or else the place of a socket that has not authenticated.
+func (a *admission) takeDescriptor() (release func()) {
+	share := a.limit.descriptors
+	release, err := share.Take()
+	if err == nil {
+		return release
+	}
+	if a.unverified.Len() >= share.Overflow() && share.Used()-share.Limit() >= share.Overflow() {
+		a.unverified.CloseOne()
+	}
+	return share.Overdraw()
 }
 
 // find returns the connection with an address, or nil. The address is what the connection's RemoteAddr returned: the same
@@ -107,12 +123,11 @@ func (a *admission) find(address net.Addr) *clientConn {
 	return nil
 }
 
-var errFull = errors.New("as many as this node allows: see --nats-connections")
-
 // makeRoom returns nil if another connection of a principal fits. Otherwise the principal with the most connections gives up its
 // newest, which is returned, unless that would leave it with fewer than the newcomer. The caller holds mu.
 func (a *admission) makeRoom(principal string) (evicted *clientConn, err error) {
-	if a.admitted < a.limit {
+	full := a.limit.check(a.admitted)
+	if full == nil {
 		return nil, nil
 	}
 	var most []*clientConn
@@ -122,7 +137,7 @@ func (a *admission) makeRoom(principal string) (evicted *clientConn, err error) 
 		}
 	}
 	if len(most) < len(a.byPrincipal[principal])+2 {
-		return nil, fmt.Errorf("%d NATS clients are connected, %w", a.admitted, errFull)
+		return nil, full
 	}
 	evicted = most[len(most)-1]
 	a.uncount(evicted)

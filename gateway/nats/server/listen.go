@@ -10,7 +10,7 @@ import (
 )
 
 // wrappedListener accepts NATS clients by TCP, and returns what wrap makes of their connections. It closes those from an
-// address that may not open another one.
+// address that may not open another one. If wrap returns nil, it has rejected the connection, and closes it.
 type wrappedListener struct {
 	net.Listener
 	accepts func(netip.Addr) bool // nil if every address may
@@ -24,10 +24,11 @@ func (l wrappedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if l.accepts == nil || l.accepts(addressOf(conn)) {
-			return l.wrap(conn), nil
+		if l.accepts != nil && !l.accepts(addressOf(conn)) {
+			_ = conn.Close()
+		} else if wrapped := l.wrap(conn); wrapped != nil {
+			return wrapped, nil
 		}
-		_ = conn.Close()
 	}
 }
 
@@ -37,16 +38,6 @@ func addressOf(conn net.Conn) netip.Addr {
 		return at.AddrPort().Addr().Unmap().WithZone("")
 	}
 	return netip.Addr{}
-}
-
-// paceClient returns a connection that is paced (pace.go).
-func paceClient(p *pace) func(net.Conn) net.Conn {
-	return func(conn net.Conn) net.Conn {
-		if tcp, ok := conn.(*net.TCPConn); ok {
-			return &pacedConn{TCPConn: tcp, pace: p, hold: minHold, usage: p.usages.open(tcp)}
-		}
-		return conn
-	}
 }
 
 // listen opens a wrappedListener.

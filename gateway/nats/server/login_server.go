@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -18,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/gateway/broker/activity"
 )
 
@@ -56,6 +56,8 @@ type LoginOptions struct {
 	Principal func(account string) string
 	// Connections is the maximum number of clients that are logged in; 0 means 10 000.
 	Connections int
+	// Descriptors counts the connections, and limits them, too. It may be nil.
+	Descriptors *descriptors.Share
 	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
 	Memory int64
 	// Activity counts what clients do. It may be nil.
@@ -103,7 +105,8 @@ type Admission struct {
 
 // StartLoginServer opens the listeners. The error names the one that could not be opened; then everything is closed again.
 func StartLoginServer(o LoginOptions) (*LoginServer, error) {
-	s := &LoginServer{o: o, clock: o.Clock, pace: newPace(o.Clock), admission: newAdmission(o.Clock, cmp.Or(o.Connections, maxClients))}
+	s := &LoginServer{o: o, clock: o.Clock, pace: newPace(o.Clock)}
+	s.admission = newAdmission(o.Clock, connectionLimit{clientLimit(o.Connections), o.Descriptors})
 	s.limited = loglimit.New(o.Log, o.Clock)
 	s.pace.usages.reportTo(o.Activity)
 	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: s.accepts, wrap: s.admit}
@@ -163,7 +166,7 @@ func (s *LoginServer) serverOptions() (*server.Options, error) {
 	options.TLSConfig, options.AllowNonTLS = s.o.TLS, s.o.AllowPlain
 	options.MaxControlLine, options.MaxSubs, options.CustomClientAuthentication = maxControlLine, maxSubscriptions, s
 	// Each client may have an account of its own, in which there is a connection of this node.
-	limitClients(options, 2*cmp.Or(s.o.Connections, maxClients)+maxAnonymous)
+	limitClients(options, 2*clientLimit(s.o.Connections)+maxAnonymous)
 	if s.o.WebSocket != "" {
 		// A browser adds a certificate to the connections of any page, but no password. So where clients need no login yet, and there
 		// are no certificates, pages keep the access that they have without logins.
@@ -201,14 +204,17 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 		return true
 	}
 	admitted, err := s.login(c, from)
+	if errors.Is(err, errFull) {
+		logFull(s.limited, from, err)
+		s.delayRejection()
+		c.RegisterUser(&server.User{Account: s.noRoom}) // or it hears "Authorization Violation", after which some clients never try again
+		return false
+	}
 	if err != nil {
 		name := fmt.Sprintf("%.200s", c.GetOpts().Name) // the services of one host get a line each
 		s.limited.Warn("a NATS client failed to authenticate", loglimit.Host(from.String()), name+": "+err.Error()).
 			Err(err).Stringer("address", from).Str("client", name).Send()
 		s.delayRejection()
-		if errors.Is(err, errFull) { // or the server says "Authorization Violation", after which some clients never try again
-			c.RegisterUser(&server.User{Account: s.noRoom})
-		}
 		return false
 	}
 	s.pace.usages.admit(c, admitted.User)

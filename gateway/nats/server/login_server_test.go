@@ -252,7 +252,7 @@ func TestConnectionReadsLittleBeforeAuthentication(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn := newAdmission(clock.System(), 1).admit(socket, newPace(clock.System()))
+	conn := newAdmission(clock.System(), connectionLimit{configured: 1}).admit(socket, newPace(clock.System()))
 	defer conn.Close()
 	if got, err := io.ReadAll(conn); len(got) != maxAnonymousBytes || err == nil {
 		t.Errorf("got %d bytes and error %v, want %d and an error", len(got), err, maxAnonymousBytes)

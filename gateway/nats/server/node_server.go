@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"sync"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"
 )
@@ -26,6 +28,8 @@ type Options struct {
 	Clients, WebSocket string
 	// Connections is the maximum number of connected clients; 0 means 10 000.
 	Connections int
+	// Descriptors counts the connections, and limits them, too. It may be nil.
+	Descriptors *descriptors.Share
 	// Memory is the node's memory in bytes, 0 if unknown. It determines how much is buffered for all clients.
 	Memory int64
 	// TLS is the configuration for clients, nil for none. Clients by TCP may do without TLS, those by WebSocket may not.
@@ -50,6 +54,7 @@ type NodeServer struct {
 	slow      slowReaders
 	webSocket webSocket
 	limited   *loglimit.Limiter
+	rejected  rejected
 }
 
 // Start starts the bus and opens the listeners. The error names the one that could not be opened; then everything is closed again.
@@ -57,10 +62,10 @@ func Start(o Options) (*NodeServer, error) {
 	if o.Bus.Clock == nil {
 		o.Bus.Clock = clock.System()
 	}
-	s := &NodeServer{o: o, pace: newPace(o.Bus.Clock)}
+	s := &NodeServer{o: o, pace: newPace(o.Bus.Clock), rejected: make(rejected, o.Descriptors.Overflow())}
 	s.limited = loglimit.New(o.Bus.Log, o.Bus.Clock)
 	s.pace.usages.reportTo(o.Activity)
-	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: s.accepts, wrap: paceClient(s.pace)}
+	s.webSocket = webSocket{bind: o.WebSocket, tls: o.TLS, accepts: s.accepts, wrap: s.admit("")}
 	o.Bus.Clients = nodeClients{s}
 	var err error
 	if s.Bus, err = bus.Start(o.Bus); err != nil {
@@ -98,6 +103,24 @@ func (s *NodeServer) accepts(from netip.Addr) bool {
 		<-waited
 	}
 	return ready() && !s.pace.stop.readsEnded.Load() && (s.o.Accepts == nil || s.o.Accepts(from))
+}
+
+// admit returns the wrap function of a listener. It paces connections (pace.go), and closes those beyond the limit after a last message.
+func (s *NodeServer) admit(rejection string) func(net.Conn) net.Conn {
+	limit := connectionLimit{clientLimit(s.o.Connections), s.o.Descriptors}
+	return func(conn net.Conn) net.Conn {
+		tcp, ok := conn.(*net.TCPConn)
+		if !ok {
+			return conn
+		}
+		release, err := limit.take()
+		if err != nil {
+			logFull(s.limited, tcp.RemoteAddr(), err)
+			s.rejected.close(tcp, rejection)
+			return nil
+		}
+		return &pacedConn{TCPConn: tcp, pace: s.pace, hold: minHold, usage: s.pace.usages.open(tcp), release: release}
+	}
 }
 
 func (s *NodeServer) admits() bool { return s.o.Admits == nil || s.o.Admits() }
@@ -145,7 +168,7 @@ func (c nodeClients) Limit(client server.ClientAuthentication) bool {
 
 func (c nodeClients) Configure(options *server.Options) (err error) {
 	o := c.o
-	limitClients(options, cmp.Or(o.Connections, maxClients))
+	limitClients(options, clientLimit(o.Connections))
 	if o.Clients == "" {
 		if o.WebSocket != "" {
 			return errors.New("the WebSocket listener needs the one for NATS clients by TCP: it can't be open alone")
@@ -166,7 +189,7 @@ func (c nodeClients) Listen(s *server.Server) error {
 	if c.server = s; c.o.Clients == "" {
 		return nil
 	}
-	return listenFor(s, c.o.Clients, c.accepts, paceClient(c.pace))
+	return listenFor(s, c.o.Clients, c.accepts, c.admit(rejection(c.o.TLS != nil)))
 }
 
 func (c nodeClients) IsListening() bool { return c.o.Clients == "" || c.server.Addr() != nil }

@@ -103,6 +103,8 @@ type pacedConn struct {
 	sent   int
 	paused atomic.Pointer[Paused]
 	usage  *usage
+	// release ends its count as a descriptor.
+	release func()
 }
 
 // Read implements net.Conn.
@@ -130,6 +132,7 @@ func (c *pacedConn) Read(b []byte) (int, error) {
 // Close implements net.Conn.
 func (c *pacedConn) Close() error {
 	c.usage.close()
+	defer c.release()
 	if c.pace.stop.disconnecting.Load() {
 		return c.TCPConn.CloseWrite()
 	}
