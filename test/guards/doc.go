@@ -25,5 +25,7 @@
 //
 // background_test.go stores batches that expand hugely, and then has the node decode them on its own, within the same memory.
 //
+// crowds_test.go counts the work that many streams, members, partitions or versions cause, and uses up a node's file descriptors.
+//
 // Resident memory is read from Linux's /proc. A node that reaches 1.5 GiB is killed.
 package guards

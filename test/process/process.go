@@ -29,6 +29,7 @@ type Node struct {
 	listeners []string
 	args      []string
 	env       []string
+	openFiles int
 }
 
 // Option configures a node.
@@ -54,6 +55,9 @@ func OnlyEnv(vars ...string) Option { return func(n *Node) { n.env = vars } }
 
 // Binary runs another program than ./cmd/troupe, with the same command line.
 func Binary(path string) Option { return func(n *Node) { n.binary = path } }
+
+// OpenFiles sets the limit of open files.
+func OpenFiles(limit int) Option { return func(n *Node) { n.openFiles = limit } }
 
 // Start starts a node and waits until it reports that it is ready.
 func Start(t testing.TB, options ...Option) *Node {
@@ -93,6 +97,9 @@ func (n *Node) TryRestart() error {
 		args = append(args, "--kafka", l)
 	}
 	cmd := exec.Command(n.binary, append(args, n.args...)...)
+	if n.openFiles > 0 {
+		cmd = exec.Command("sh", append([]string{"-c", fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, n.openFiles)}, cmd.Args...)...)
+	}
 	cmd.Env = append(os.Environ(), n.env...)
 	if err := n.Start(cmd); err != nil {
 		return err
