@@ -181,7 +181,7 @@ func TestRedriveReplacesNoNewerState(t *testing.T) {
 	test.publish(orderIn(1, "ann", "old"), orderIn(1, "ann", "new"))
 	test.handle("billing", "orders", func(m client.Message) bool { return string(m.Value) == "old" })
 	for _, change := range []string{"--set cleanup.policy=compact", "--set cleanup.policy=delete --set conditional.writes=partition"} {
-		test.want("", "topic alter orders "+change, "altered")
+		test.want("", "topic alter orders --accept-loss "+change, "altered")
 		test.want("", redriveBilling, "an old record would take the place of a newer one", "--retry-topic", "exit 1")
 	}
 	test.wantRecords("orders", 2)
