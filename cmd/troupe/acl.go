@@ -142,8 +142,8 @@ func (s shell) aclList() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list [PRINCIPAL]",
 		Short: "List ACLs: all, those of a principal, or those that apply to a resource",
-		Long: "Lists ACLs. Those of a resource include the ACLs that match it by a prefix or by *. With --prefix, only the ACLs for exactly\n" +
-			"these prefixes are listed.",
+		Long: "Lists ACLs. Those of a resource include the ACLs that match it by a prefix or by *. With --prefix, only the ACLs for\n" +
+			"exactly these prefixes are listed.",
 		Args: arguments(cobra.MaximumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {

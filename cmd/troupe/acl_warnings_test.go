@@ -136,8 +136,8 @@ func TestRemovalTakesEitherALLOWsOrDENYs(t *testing.T) {
 func TestListOfAResourceHasTheACLsThatMatchByPrefixOrWildcard(t *testing.T) {
 	t.Parallel()
 	s := newACLShell(t)
-	for _, rule := range []string{"ann read --topic hr.pay", "bob read --topic hr. --prefix", "eve read --topic *", "joe read --topic hr.news",
-		"kim read --group *"} {
+	for _, rule := range []string{"ann read --topic hr.pay", "bob read --topic hr. --prefix", "eve read --topic *",
+		"joe read --topic hr.news", "kim read --group *"} {
 		s.want("admin", "acl add "+rule, "-exit")
 	}
 	s.want("admin", "acl list --topic hr.pay", "ann", "bob", "eve", "-joe", "-kim")

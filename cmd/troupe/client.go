@@ -87,7 +87,7 @@ func (r *remote) open(ctx context.Context, more ...client.Option) (client.Client
 	return c, nil
 }
 
-// withSilenceLimit gives up on a frozen node early enough that the others can respond within the timeout. Later requests to it fail at once.
+// withSilenceLimit gives up on a frozen node early enough that the others can respond in time. Later requests to it fail at once.
 func withSilenceLimit(timeout time.Duration) client.Option {
 	return clientinternal.WithSilenceLimit(timeout / 3)
 }

@@ -187,6 +187,10 @@ func TestOperatorsNeedOnlyTheManualsPermissionsAndMissNothingHidden(t *testing.T
 
 // startACLCluster is newACLShell with three nodes and an object store.
 func startACLCluster(t *testing.T) (aclShell, []*node.Node) {
+	return startACLClusterWith(t, func(*node.Options) {})
+}
+
+func startACLClusterWith(t *testing.T, change func(*node.Options)) (aclShell, []*node.Node) {
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()
 	peers, store, nodes := ports.Free(t, 3), scratch.Dir(t), make([]*node.Node, 3)
@@ -196,6 +200,7 @@ func startACLCluster(t *testing.T) (aclShell, []*node.Node) {
 			Kafka: []node.Listener{{Name: "SASL_PLAINTEXT", Bind: "127.0.0.1:0"}}, ObjectStore: objects.Directory(store),
 			Static: map[string]string{"sasl.oauthbearer.unsecured.tokens": "true", "super.users": "User:admin",
 				"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}, SetLogLevel: func(zerolog.Level) {}}
+		change(&o)
 		starting.Go(func() {
 			n, err := node.Start(ctx, o)
 			if err != nil {

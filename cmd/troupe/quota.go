@@ -173,7 +173,8 @@ func (s shell) quotaChange(c *cobra.Command, done string, parse func(string) (ka
 		if r.asJSON {
 			return printJSON(c.OutOrStdout(), changed)
 		}
-		fmt.Fprintf(c.OutOrStdout(), "%s %s for %s\n", done, counted(int64(len(entry.Ops)-len(absent)), "limit"), printable(changed.Whom, ""))
+		limits := counted(int64(len(entry.Ops)-len(absent)), "limit")
+		fmt.Fprintf(c.OutOrStdout(), "%s %s for %s\n", done, limits, printable(changed.Whom, ""))
 		return nil
 	}
 	s.remoteFlags(c, &r)

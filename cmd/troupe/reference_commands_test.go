@@ -46,8 +46,9 @@ func commandReference(_ *testing.T, page *markdown) {
 		"is not set\nsucceeds, and says so.")
 	page.block("## Values")
 	page.block("An empty name or selector is an error, since it usually comes from a variable that is not set. So are two different " +
-		"values for a\nflag that takes one. The [settings of a node](configs.md#node-settings) are an exception: a later flag overrides " +
-		"an earlier one, and an\nempty flag overrides the variable and the file. An empty flag for credentials also overrides its variable.")
+		"values for a\nflag that takes one. The [settings of a node](configs.md#node-settings) are an exception: a later flag overrides\n" +
+		"an earlier one, and an empty flag overrides the variable and the file. An empty flag " +
+		"for credentials also overrides its variable.")
 	page.block("`--timeout` limits each wait for the cluster, and not the whole command. While other nodes respond, a command gives up " +
 		"on a frozen\nnode after a third of the timeout.")
 	page.block("## Common flags")
