@@ -102,7 +102,7 @@ func TestLinkedClustersKeepTheDirectionOfTheirLinkAndItsPorts(t *testing.T) {
 	}
 	second.paste("produced 1 record", "orders +following", "writes were paused")
 	second.stop()
-	moved := localTown(t, append(args, "--linked", "--port", strconv.Itoa(freePort(t, westPortShift)))...)
+	moved := localTown(t, append(args[:len(args)-2], "--linked", "--port", strconv.Itoa(freePort(t, westPortShift)))...)
 	if _, got := moved.until("troupe: "); !strings.Contains(got, "use the --port of the first run") {
 		t.Errorf("on other ports: got %q, want advice on --port", got)
 	}

@@ -54,7 +54,7 @@ func TestSimAppNamesWhyItCannotTest(t *testing.T) {
 	}
 }
 
-func TestSimAppTakesTheLastOutputAndWarns(t *testing.T) {
+func TestSimAppTakesOneOutput(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]string{
 		"--output a --output b": `^troupe: invalid --output: got two values`,

@@ -261,7 +261,8 @@ func TestErrorsOfARestoreNameTheTopicAndFlagsThatGetPast(t *testing.T) {
 		{"spoiled --as e", "e", "--allow-gaps", "--allow-gaps"},
 	} {
 		c.expect("storage restore "+one.failing, "topic "+one.topic+":", one.named, "exit 1")
-		c.expect("storage restore " + one.failing + " " + one.getsPast)
+		flag := strings.Fields(one.getsPast)[0]
+		c.expect("storage restore " + regexp.MustCompile(flag+` \S+`).ReplaceAllString(one.failing, "") + " " + one.getsPast)
 	}
 
 	restored := restoredFrom(t, c.store)
