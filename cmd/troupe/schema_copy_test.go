@@ -40,7 +40,7 @@ func TestConsumeWarnsOnceOfWhatDecodingLoses(t *testing.T) {
 			lines += fmt.Sprintf("{\"value_base64\":%q}\n", base64.StdEncoding.EncodeToString(append(schemaid.Prefix(i+1), value...)))
 		}
 		test.want(lines, "produce "+topic+" --input-format json", "produced 3 records")
-		got := runShell(t, test.env, "", "consume", topic, "--until-end", "--json", "--decode")
+		got := runShell(t, test.env, "", "consume", topic, "--until-end", "--decode")
 		if strings.Count(got, "! warning:") != 1 || !strings.Contains(got, "the value at offset 1 ") || !strings.Contains(got, c.want) ||
 			strings.Contains(got, "base64") || strings.Contains(got, "exit") {
 			t.Errorf("%s: got\n%s\nwant one warning with %q for offset 1, and no stored bytes", c.schema, got, c.want)
