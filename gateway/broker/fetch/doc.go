@@ -8,6 +8,7 @@
 //	        rack.go      lets Read try a follower in this node's rack first
 //	        failover.go  lets Read begin again at the next leader
 //	Fetch   fetched.go   waits for Read, and decodes within the memory of an HTTP request (records.go)
+//	        turn.go      lets a crowd of such requests take turns at the processors
 //
 // A wait ends within a second when its client loses access, or the partition its leader. No read waits for memory: where there is none,
 // it fails with ErrNoMemory or returns how much it needs (memory.go), and its caller decides whether to wait. So two nodes that read

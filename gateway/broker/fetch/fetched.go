@@ -51,6 +51,7 @@ func (f *Fetched) read(ctx context.Context) {
 	done := make(chan Result, 1)
 	defer context.AfterFunc(ctx, f.reader.Read(f.client, f.request, func(r Result) { done <- r }))()
 	f.Result = <-done
+	awaitFirstTurn(&f.Result)
 }
 
 // fetch calls read, and again while there is no memory for the records.

@@ -47,7 +47,7 @@ type Batches struct {
 // Visit passes on the records from an offset on, until f returns false. It reports whether f wants more. What a batch expands to, at
 // most limit bytes, is part of the reservation in ctx while it is read, and Visit waits for that.
 func (bs Batches) Visit(ctx context.Context, from int64, limit int, f func(*Record) bool) (more bool, err error) {
-	reserved, held := budget.FromContext(ctx), 0
+	reserved, held, work := budget.FromContext(ctx), 0, turn{left: firstTurnBytes}
 	defer func() { giveBack(reserved, held) }()
 	reserve := func(total int) error {
 		switch {
@@ -66,6 +66,9 @@ func (bs Batches) Visit(ctx context.Context, from int64, limit int, f func(*Reco
 		if b, rest, err = record.Next(rest); err != nil {
 			return false, fmt.Errorf("reading partition %d of %s at offset %d: %w", bs.Partition, bs.Topic, from, err)
 		}
+		if b.Compression() != record.None {
+			work.add(decoderWork)
+		}
 		for one, err := range b.RecordsWithin(reserve) {
 			select {
 			case <-ctx.Done():
@@ -75,7 +78,9 @@ func (bs Batches) Visit(ctx context.Context, from int64, limit int, f func(*Reco
 			if err != nil {
 				return false, fmt.Errorf("reading partition %d of %s at offset %d: %w", bs.Partition, bs.Topic, b.BaseOffset(), err)
 			}
-			if next.Record = one; one.Offset >= from && !f(&next) {
+			next.Record = one
+			work.add(recordWork + next.Size())
+			if one.Offset >= from && !f(&next) {
 				return false, nil
 			}
 			next.Record = record.Record{} // a large one must not outlive its reservation
