@@ -30,7 +30,7 @@ func (n *Node) serveConsumers(context.Context) error {
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, HasSubscribers: n.deps.nats.HasClientSubscribers,
 		Image: n.image.Load, Directory: n.actors.host, InUse: n.actors.host.InUse, System: n.actors.system, Clock: n.o.Clock,
 		Broker: b, Starts: &n.gateways.tailStarts, Static: n.static(), Log: n.log,
-		Authority: n.authority, Quotas: n.quotas, SyncRelay: n.syncRelay, Expansion: n.expansion,
+		Authority: n.authority, Quotas: n.quotas, SyncRelay: n.syncRelay, Expansion: n.expansion, Bus: n.deps.nats, Logins: n.tailLogins,
 	})
 	if err != nil {
 		return err
@@ -39,6 +39,17 @@ func (n *Node) serveConsumers(context.Context) error {
 	c.Lead(n.ledPartitions()...)
 	if err := n.deps.nats.Subscribe(membersSubject, func(_ string, data []byte) { b.Groups().Hear(data) }); err != nil {
 		return fmt.Errorf("subscribing to the group members of other nodes: %w", err)
+	}
+	if err := n.deps.nats.Subscribe(consume.NewsSubject, func(_ string, data []byte) { c.HearNews(data) }); err != nil {
+		return fmt.Errorf("subscribing to the tails of other nodes: %w", err)
+	}
+	return nil
+}
+
+// tailLogins implements consume.Options.Logins.
+func (n *Node) tailLogins() consume.Logins {
+	if logins := n.gateways.logins.Load(); logins != nil {
+		return logins
 	}
 	return nil
 }

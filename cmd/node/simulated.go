@@ -21,6 +21,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/gateway/kafka"
+	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/partitions"
 	"github.com/troupe/troupe/partitions/replica"
 )
@@ -68,8 +69,7 @@ func (n *Node) setDependencies(context.Context) error {
 
 // NATS is the embedded NATS server and the bus, as the gateway for NATS clients uses them. server.NodeServer implements it.
 type NATS interface {
-	// Publish sends a message to all subscribers on all nodes.
-	Publish(subject string, data []byte) error
+	consume.Bus
 	Subscribe(subject string, f func(subject string, data []byte)) error
 	// InProcessConn opens an internal connection to the server.
 	InProcessConn() (net.Conn, error)

@@ -41,7 +41,7 @@ func withNATS(run func(natsClient, context.Context) error) program {
 			nats.SetCustomDialer(natsDialer(c.Dial)), nats.ErrorHandler(ignoreNATSError),
 			nats.DisconnectErrHandler(func(*nats.Conn, error) { lostAt = time.Now() }),
 			nats.ReconnectHandler(func(*nats.Conn) { c.waited("a new connection", lostAt) }))
-		if !c.plan.isInCrowd { // the default takes half a megabyte for each inbox
+		if !c.plan.isInCrowd && c.plan.way.position != noPosition { // the default takes half a megabyte for each inbox; a tail has none
 			opts = append(opts, nats.SyncQueueLen(1024))
 		}
 		conn, err := nats.Connect(strings.Join(slices.Concat(servers[first:], servers[:first]), ","), opts...)

@@ -141,6 +141,9 @@ func (s *natsServer) publish(from *natsConn, m *message) {
 	queues := map[string][]*natsServer{} // a server occurs once for each of its members
 	var names []string
 	reached := s.reached()
+	if from.said.Token == bus.LocalToken {
+		reached = reached[:1]
+	}
 	for _, r := range reached {
 		to[r] = &directions{}
 		for _, i := range r.interests {
@@ -254,6 +257,38 @@ func (s *natsServer) HasClientSubscribers(subject string) bool {
 	return slices.ContainsFunc(s.reached(), func(r *natsServer) bool {
 		return slices.ContainsFunc(r.interests, func(i *interest) bool { return matches(i.subject, subject) && (r == s || i.isAbroad()) })
 	})
+}
+
+// HasLocalSubscribers implements inside.NATS.
+func (s *natsServer) HasLocalSubscribers(subject string) bool {
+	return s.GatherSubscribers(subject).Subscribers > 0
+}
+
+// GatherSubscribers implements inside.NATS.
+func (s *natsServer) GatherSubscribers(subject string) (a bus.Audience) {
+	for _, i := range s.interests {
+		if matches(i.subject, subject) {
+			a.Subscribers++
+		}
+	}
+	return a
+}
+
+// SplitsQueueGroup implements inside.NATS.
+func (s *natsServer) SplitsQueueGroup(subject string) bool {
+	first := map[string]*natsServer{}
+	for _, r := range s.reached() {
+		for _, i := range r.interests {
+			if i.queue == "" || !i.isAbroad() || !matches(i.subject, subject) {
+				continue
+			}
+			if first[i.queue] != nil && first[i.queue] != r {
+				return true
+			}
+			first[i.queue] = r
+		}
+	}
+	return false
 }
 
 // Publish implements inside.NATS. It sends a message to all nodes on the bus.

@@ -23,8 +23,9 @@ type natsConn struct {
 	machine *Machine
 	// said are the options in the client's CONNECT.
 	said struct {
-		Echo         bool `json:"echo"`
-		NoResponders bool `json:"no_responders"`
+		Echo         bool   `json:"echo"`
+		NoResponders bool   `json:"no_responders"`
+		Token        string `json:"auth_token"`
 	}
 	// published has the subjects to which a client has published.
 	published map[string]bool

@@ -62,6 +62,92 @@ func TestTailHasEachRecordOnceWhileLeadersMoveAndOtherNodesRestart(t *testing.T)
 	}
 }
 
+// tailOfOrders is a subscriber at a node, with the offsets that it has got.
+type tailOfOrders struct {
+	*nats.Subscription
+	offsets []int64
+}
+
+func subscribeToOrders(t *testing.T, conn *nats.Conn, queue string) *tailOfOrders {
+	s, err := conn.QueueSubscribeSync(protocol.TailSubject("orders"), queue)
+	if err != nil {
+		t.Error(err)
+	}
+	time.Sleep(time.Second)
+	return &tailOfOrders{Subscription: s}
+}
+
+// received waits for a second without a record.
+func (o *tailOfOrders) received() []int64 {
+	for m, err := o.NextMsg(time.Second); err == nil; m, err = o.NextMsg(time.Second) {
+		o.offsets = append(o.offsets, number(m, protocol.OffsetHeader))
+	}
+	return o.offsets
+}
+
+// appendOrders appends ten records to the only partition, and returns its leader.
+func appendOrders(s *sim.Scenario) (leader int) {
+	for range 10 {
+		s.Cluster(func(c *sim.Cluster) {
+			_, all := c.Probe("orders")
+			leader = all[0].Leader
+			all[0].Append(record.Record{Value: []byte("order")})
+		})
+		time.Sleep(10 * time.Millisecond)
+	}
+	return leader
+}
+
+func wantFirstOffsets(t *testing.T, who string, got []int64, count int) {
+	var want []int64
+	for offset := range int64(count) {
+		want = append(want, offset)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("%s: got the offsets %v, want the first %d", who, got, count)
+	}
+}
+
+func TestFrozenNodeDelaysNoOtherTailAndCatchesUpWithItsOwn(t *testing.T) {
+	runOnce(t, func(s *sim.Scenario) {
+		s.Cluster(func(c *sim.Cluster) { c.CreateTopic("orders", 1, 3) })
+		tails := map[int]*tailOfOrders{}
+		for node := 1; node <= 3; node++ {
+			conn := connectToNode(t, s, node)
+			defer conn.Close()
+			tails[node] = subscribeToOrders(t, conn, "")
+		}
+		frozen := appendOrders(s)%3 + 1
+		s.Cluster(func(c *sim.Cluster) { c.Pause(frozen, 10*time.Second) })
+		time.Sleep(3 * time.Second)
+		appendOrders(s)
+		wantFirstOffsets(t, "the tail of a running node", tails[frozen%3+1].received(), 20)
+		time.Sleep(time.Minute)
+		wantFirstOffsets(t, "the tail of the node that was frozen", tails[frozen].received(), 20)
+	})
+}
+
+func TestQueueGroupOnTwoNodesSharesATailWithoutRepeatsForOthers(t *testing.T) {
+	runOnce(t, func(s *sim.Scenario) {
+		s.Cluster(func(c *sim.Cluster) { c.CreateTopic("orders", 1, 3) })
+		first, second := connectToNode(t, s, 1), connectToNode(t, s, 2)
+		defer first.Close()
+		defer second.Close()
+		alone, staying := subscribeToOrders(t, first, ""), subscribeToOrders(t, first, "workers")
+		appendOrders(s)
+		leaving := subscribeToOrders(t, second, "workers")
+		appendOrders(s)
+		shared := leaving.received()
+		if err := leaving.Unsubscribe(); err != nil {
+			t.Error(err)
+		}
+		time.Sleep(time.Second)
+		appendOrders(s)
+		wantFirstOffsets(t, "the subscriber without a group", alone.received(), 30)
+		wantFirstOffsets(t, "the group", slices.Sorted(slices.Values(append(shared, staying.received()...))), 30)
+	})
+}
+
 // runOnce runs a scenario on three nodes that serve HTTP.
 func runOnce(t *testing.T, scenario func(*sim.Scenario)) {
 	for _, problem := range sim.RunOnce(t, 1, nil, scenario) {

@@ -13,6 +13,7 @@ import (
 const (
 	busAccount     = "BUS"
 	clientsAccount = "CLIENTS"
+	localAccount   = "LOCAL"
 )
 
 // GatewayToken is the login token of the gateway's connections, which answer clients. Like the bus's own connection
@@ -55,6 +56,8 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 			permissions = internalPermissions()
 		case RelayToken:
 			raiseLimits(c)
+		case LocalToken:
+			name = localAccount
 		case busToken:
 			name = busAccount
 		default:

@@ -27,9 +27,10 @@ type Bus struct {
 	limited         *loglimit.Limiter
 	presenceSubject string
 
-	server  *server.Server
-	clients *server.Account
-	conn    *nats.Conn
+	server    *server.Server
+	clients   *server.Account
+	conn      *nats.Conn
+	borrowing borrowing
 	// endLookups ends those of the routes' names.
 	endLookups context.CancelFunc
 	// subscribers counts the goroutines that run the subscriptions' callbacks.
@@ -83,6 +84,9 @@ func open(o Options) (*Bus, error) {
 		return nil, err
 	}
 	if b.clients, err = b.server.LookupAccount(clientsAccount); err == nil {
+		err = b.borrowing.open(b.server, b.clients)
+	}
+	if err == nil {
 		err = b.connect()
 	}
 	if err != nil {

@@ -16,11 +16,12 @@
 // # How it is built
 //
 // server.go configures the embedded server: no signal handlers, no JetStream, no HTTP monitor, no system account.
-// auth.go authenticates connections and puts each into one of two accounts, which share no subjects:
+// auth.go authenticates connections and puts each into one of three accounts, which share no subjects:
 //
 //   - BUS, for the node's own connection, which is made in memory and not through a socket;
 //   - CLIENTS, for NATS clients that connect by TCP or WebSocket without authentication, and for this node's internal
-//     connections that answer them or relay for the second server (gateway/nats).
+//     connections that answer them or relay for the second server (gateway/nats);
+//   - LOCAL, for the connection that sends tails to the subscribers of this node alone (local.go).
 //
 // The listeners for clients, and what limits clients, are added by gateway/nats/server through Options.Clients. bus.go holds the node's
 // own connection, subscribe.go its subscriptions.
@@ -40,7 +41,7 @@
 // All subjects of the account BUS begin with "troupe." and one of the words below. Routes forward these, and those
 // between clients and leaders (RoutedSubjects). A node id is one token of a subject:
 //
-//	troupe.news.<kind>           hints for all nodes: partition leaders, members of groups
+//	troupe.news.<kind>           hints for all nodes: partition leaders, members of groups, the ends of tails
 //	troupe.presence.<from>       every 250 ms after Announce: which nodes the sender hears (actors/network/bus/presence)
 //	troupe.actor.<to>.<from>     a request for an actor of node <to>, or the answer to one (actors/remote)
 package bus

@@ -15,6 +15,7 @@
 //	publisher.go  names the principal of published messages to their leaders, which may pause its connections
 //	quotas.go     charges what clients read outside of groups, and refuses it when their quota is used up
 //	tails.go      subscribes to the tails that clients subscribe to, and passes their records on
+//	tails_pace.go lets the node send a tail no faster than its subscribers' server copies it
 //	stop.go       has the steps of a node's stop
 //
 // Requests to groups, fetches and administration go to gateway/nats/consume and operate directly. Published messages go

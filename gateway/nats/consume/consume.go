@@ -11,6 +11,7 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker"
@@ -31,6 +32,9 @@ type Options struct {
 	Token string
 	// SyncRelay waits until the connection that serves authenticated clients has read what is queued for it. It may be nil.
 	SyncRelay func()
+	// Bus carries the announcements of tails, and knows their subscribers. Logins returns nil unless clients authenticate.
+	Bus    Bus
+	Logins func() Logins
 	// HasSubscribers reports whether any client or node in the cluster subscribes to a subject.
 	HasSubscribers func(subject string) bool
 	// Image returns the cluster metadata as this node knows it. Directory finds local partitions, and the leaders of
@@ -60,12 +64,12 @@ type Options struct {
 type Consumers struct {
 	o    Options
 	conn *wire.Conn
-	// tails is a separate connection for tails. The server slows down a connection whose messages go to subscribers
-	// that fall behind, and nothing else limits tails.
-	tails      *wire.Conn
-	led        *led.Subjects
-	dispatcher actors.Ref
-	encoding   atomic.Pointer[defaultEncoding]
+	// tails is for the tails that leaders send themselves, and local for those of feeds. They are separate connections, since the server
+	// slows down one whose messages go to subscribers that fall behind.
+	tails, local *wire.Conn
+	led          *led.Subjects
+	dispatcher   actors.Ref
+	encoding     atomic.Pointer[defaultEncoding]
 	// saving counts the requests of workers that wait for their outcomes to be saved.
 	saving atomic.Int64
 
@@ -74,6 +78,7 @@ type Consumers struct {
 	lastNumber   int64
 	readers      map[msg.TopicPartition]*reader
 	rackReaders  map[msg.TopicPartition]*reader // of partitions that are led elsewhere (rack.go, failover.go)
+	feeds        map[string]*feed               // by topic
 	checkTimer   clock.Timer                    // checks regularly for tail subscribers
 	checksToSkip int                            // how many checks to skip; only used by runChecks
 	// unusedEnds has the log ends of the open partitions that nobody writes to, from their last checks. Such a partition has no reader
@@ -88,7 +93,8 @@ type Consumers struct {
 // Open connects to the NATS server and begins to answer requests.
 func Open(o Options) (*Consumers, error) {
 	c := &Consumers{o: o, readers: map[msg.TopicPartition]*reader{}, rackReaders: map[msg.TopicPartition]*reader{},
-		unusedEnds: map[msg.TopicPartition]int64{}, lastTails: map[msg.TopicPartition]*reader{}, image: o.Image()}
+		unusedEnds: map[msg.TopicPartition]int64{}, lastTails: map[msg.TopicPartition]*reader{}, image: o.Image(),
+		feeds: map[string]*feed{}}
 	if err := c.connect(); err != nil {
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
@@ -97,6 +103,7 @@ func Open(o Options) (*Consumers, error) {
 		New: func() actors.Actor { return dispatcher{o.Broker.Groups(), c} }}); err != nil {
 		c.conn.Close()
 		c.tails.Close()
+		c.local.Close()
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
 	c.led = led.NewSubjects(led.Options{
@@ -119,6 +126,12 @@ func (c *Consumers) connect() (err error) {
 	o.Name = fmt.Sprintf("node-%d-tails", c.o.Node)
 	if c.tails, err = wire.Open(o); err != nil {
 		c.conn.Close()
+		return err
+	}
+	o.Name, o.Token = fmt.Sprintf("node-%d-feeds", c.o.Node), bus.LocalToken
+	if c.local, err = wire.Open(o); err != nil {
+		c.conn.Close()
+		c.tails.Close()
 	}
 	return err
 }

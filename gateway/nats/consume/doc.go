@@ -11,7 +11,8 @@
 //	          what comes back as messages (sender.go, message.go)
 //	workers   workers.go passes the requests to share groups to gateway/broker/share, and handover.go sends the records that they take
 //	reader    one actor per partition that this node leads, except for idle ones that nobody reads. It answers
-//	          LeaderFetchSubject, and publishes the tail (tail.go, tail_moves.go). gateway/broker/fetch reads and waits for it
+//	          LeaderFetchSubject, and announces the tail (tail.go, tail_news.go, tail_moves.go). gateway/broker/fetch reads for it
+//	feed      one actor per topic that this node's clients tail. It reads what leaders announce (feed.go), and sends it (feed_send.go)
 //	fetches   fetches.go passes requests on FetchSubject, from clients that don't know the leader, to the right reader
 //	rack      rack.go serves those from a follower in this node's rack instead, with a reader for each partition that is read so
 //	failover  failover.go passes waiting fetches to such a reader when their leader changes
@@ -24,5 +25,5 @@
 //
 // Any node can answer a group request; NATS prefers the one that the client is connected to, and the member's session lives there.
 //
-// Reading order: consume.go, requests.go, reader.go, reader_fetch.go, tail.go.
+// Reading order: consume.go, requests.go, reader.go, reader_fetch.go, tail.go, feed.go.
 package consume

@@ -12,13 +12,12 @@ import (
 // same code. Such a response has no offsets.
 const QueueFull = "the leader has more than 8 MiB of records queued for sending: try again"
 
-// sendLarge sends up to limit records of a batch from an offset on, no faster than the connection takes them. It returns their number
-// and the offset to continue at.
-func (c *Consumers) sendLarge(l *expand.Large, out *sender, from int64, limit int, o outgoing, subject string) (int, int64, error) {
+// sendLarge sends up to limit records of a batch from an offset on, at the sender's pace. It returns their number and the offset to
+// continue at.
+func sendLarge(l *expand.Large, out *sender, from int64, limit int, o outgoing, subject string) (int, int64, error) {
 	if err := l.Reserve(expand.StepBytes); err != nil {
 		return 0, from, err
 	}
-	out.pace = c.pace
 	return out.sendBatch(l.Batch, l.Reserve, func(*record.Record) error { return l.Err() }, from, limit, o, subject)
 }
 

@@ -25,6 +25,8 @@ type outgoing struct {
 	tail   bool           // several leaders publish on the subject, so the record must not be split
 	ascii  bool           // keys and header values with other characters are sent in base64
 	more   []byte         // further fields of the header
+	// end is the offset from which on no records are sent, or 0.
+	end int64
 	// asciiCopyTo is a second subject for the records of a tail, or "".
 	asciiCopyTo string
 }

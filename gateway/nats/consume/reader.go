@@ -42,8 +42,8 @@ type reader struct {
 	lastCheck tailCheck
 	tailSent  atomic.Int64 // tail.next, for other goroutines
 	step      expand.Step
-	// tailRetries means that the timer of retryTail is set.
-	tailRetries bool
+	// tailRetries means that the timer of retryTail is set, and reminds that of scheduleReminder.
+	tailRetries, reminds bool
 	// queued is the budget for maxQueuedFetchBytes.
 	queued *budget.Budget
 	// inRack marks one of Consumers.rackReaders, and used means that it has had a fetch since its last rackReaderDue.
@@ -322,7 +322,7 @@ func ReadFetch(text []byte, q *model.FetchRequest) error {
 func (r *reader) reset() actors.Actor {
 	r.out, r.tailOut = sender{conn: r.c.conn}, sender{conn: r.c.tails}
 	r.waiting, r.alarm, r.tail = nil, nil, tail{on: r.tail.on, atEnd: true}
-	r.tailRetries = false
+	r.tailRetries, r.reminds = false, false
 	return r
 }
 
@@ -361,6 +361,8 @@ func (r *reader) Receive(c *actors.Context, m msg.Message) {
 		r.tailDecoded(c, m)
 	case tailRetry:
 		r.tailRetries = false
+	case tailReminder:
+		r.remind(c)
 	case moreToRead:
 		if r.alarm == m.alarm {
 			r.alarm = nil

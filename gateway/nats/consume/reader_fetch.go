@@ -161,9 +161,9 @@ func (r *reader) sendLarge(q *fetchRequest, b record.Batch, limit int, o outgoin
 	quotas, deposit := r.c.o.Quotas, float64(len(b))
 	quotas.Charge(q.client(), quota.Consumed, deposit)
 	l := r.c.o.Broker.Decoder().Go(q.principal(), func() error { return r.check(q) }, b, func(l *expand.Large) {
-		out := sender{conn: q.conn}
+		out := sender{conn: q.conn, pace: r.c.pace}
 		var err error
-		s.Messages, s.Next, err = r.c.sendLarge(l, &out, s.Next, limit, o, q.reply)
+		s.Messages, s.Next, err = sendLarge(l, &out, s.Next, limit, o, q.reply)
 		out.charge(quotas, q.client())
 		quotas.Refund(q.client(), quota.Consumed, deposit)
 		s.Error = model.ErrorOf(err)

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -33,13 +34,17 @@ type sender struct {
 	sent int
 	// record is the one that sendBatch is sending.
 	record record.Record
-	// pace, if set, is called after each paceBytes, and waits until they have arrived. So other clients' messages pass between the
-	// parts of a large record, and the server does not close a shared connection as a slow consumer.
-	pace    func(*wire.Conn)
-	unpaced int
+	// pace, if set, is called after each portion of bytes, and waits until they have arrived. So other clients' messages pass between the
+	// parts of a large record, and the server does not close a shared connection as a slow consumer. A sender with a portion and no
+	// pace stops at the next record instead, until unpaced is reset.
+	pace             func(*wire.Conn)
+	portion, unpaced int
 }
 
+// paceBytes is the largest portion, and the default.
 const paceBytes = 1 << 20
+
+func (s *sender) isFull() bool { return s.pace == nil && s.portion > 0 && s.unpaced >= s.portion }
 
 // pace waits until the server has read what was sent on a connection, and this node's relay what the server has passed on to it.
 func (c *Consumers) pace(conn *wire.Conn) {
@@ -73,7 +78,7 @@ func (s *sender) send(subject string, o *outgoing) {
 		} else {
 			h = nil
 		}
-		if s.unpaced += len(h) + n; s.pace != nil && s.unpaced > paceBytes {
+		if s.unpaced += len(h) + n; s.pace != nil && s.unpaced > cmp.Or(s.portion, paceBytes) {
 			s.pace(s.conn)
 			s.unpaced = len(h) + n
 		}
@@ -122,7 +127,10 @@ func (s *sender) sendBatch(b record.Batch, reserve record.Reserve, decoded func(
 		if s.record.Offset < from {
 			continue
 		}
-		if n == limit {
+		if o.end > 0 && s.record.Offset >= o.end {
+			return n, s.record.Offset, nil
+		}
+		if n == limit || s.isFull() {
 			return n, from, nil
 		}
 		from = s.record.Offset + 1

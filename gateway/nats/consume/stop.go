@@ -27,7 +27,7 @@ func (c *Consumers) Flush(done func()) {
 func (c *Consumers) Busy() bool { return c.saving.Load() > 0 }
 
 // EndReads stops all actors, and waits for them until ctx ends. Fetches that wait get a retriable error, as do all later ones. Tails
-// continue until CloseTails.
+// continue for the subscribers of other nodes until CloseTails.
 func (c *Consumers) EndReads(ctx context.Context) {
 	c.mu.Lock()
 	c.closed = true
@@ -40,6 +40,9 @@ func (c *Consumers) EndReads(ctx context.Context) {
 	}
 	for _, r := range c.rackReaders {
 		all = append(all, r.ref)
+	}
+	for _, f := range c.feeds {
+		all = append(all, f.ref)
 	}
 	c.mu.Unlock()
 	stopped := make(chan struct{}, len(all))
@@ -60,10 +63,11 @@ func (c *Consumers) EndReads(ctx context.Context) {
 // Withdraw has the contract of led.Subjects.Withdraw.
 func (c *Consumers) Withdraw() { c.led.Withdraw() }
 
-// Close calls EndReads, and closes the connection for requests. Call it after Broker.CloseGroups, whose last responses need that.
+// Close calls EndReads, and closes the connections for clients. Call it after Broker.CloseGroups, whose last responses need that.
 func (c *Consumers) Close(ctx context.Context) {
 	c.EndReads(ctx)
 	closeFlushed(ctx, c.conn)
+	c.local.Close()
 }
 
 // closeFlushed closes a connection when the server has its messages, or ctx ends. Clients of other nodes stay connected, and wait for them.

@@ -12,16 +12,17 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/expand"
 	"github.com/troupe/troupe/gateway/broker/fetch"
+	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/wal/record"
 )
 
 // Tails. Subscribers to the TailSubject of a topic receive its records as they are committed. The leaders of its
-// partitions publish them, but only while the subject has subscribers anywhere in the cluster. Every tailCheckInterval,
-// each leader checks for subscribers and remembers its high watermark, so that a new tail begins with the records since
-// the previous check. Records may be missing when a leader fails or a subscriber is too slow; clients that need every
-// record should join a group. tail_moves.go covers leaders that change on purpose.
+// partitions announce them to the feeds of all nodes (feed.go), but only while the subject has subscribers anywhere in the cluster. Every
+// tailCheckInterval, each leader checks for subscribers and remembers its high watermark, so that a new tail begins with the records since
+// the previous check. Where feeds won't do (sendsItself), leaders publish the records, which are lost with a route or with the leader.
+// tail_moves.go covers leaders that change on purpose.
 
 const (
 	// tailCheckInterval is the interval at which leaders check for subscribers.
@@ -54,9 +55,21 @@ type tail struct {
 	more             bool // there may be more to send immediately
 	// large sends the batch at next in the background, or is nil.
 	large *expand.Large
+	// quiet counts the reminderIntervals since records were announced.
+	quiet int
 }
 
-// tailDecoded is the end of tail.large.
+// catchUp notes the state of the log, and reports whether that has records for the tail.
+func (t *tail) catchUp(state *msg.State) bool {
+	t.seen, t.seenStable = state.HighWatermark, state.LastStable
+	t.next = max(t.next, state.LogStart)
+	if t.atEnd {
+		t.next, t.atEnd = state.LastStable, false
+	}
+	return t.next < state.LastStable
+}
+
+// tailDecoded is the end of a large batch.
 type tailDecoded struct {
 	large *expand.Large
 	next  int64
@@ -77,7 +90,7 @@ func (switchTail) Bytes() int { return 0 }
 func (c *Consumers) runChecks() {
 	if c.checksToSkip--; c.checksToSkip < 0 { // only this function uses it, and it never runs concurrently
 		inUse := c.startReaders()
-		c.checksToSkip = (c.startTails() + c.checkTails(inUse)) / maxChecksPerInterval
+		c.checksToSkip = (c.startTails() + c.checkTails(inUse) + c.stopUnusedFeeds()) / maxChecksPerInterval
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -184,13 +197,17 @@ func (r *reader) switchTail(t switchTail) {
 	r.tail = tail{on: t.on, next: t.from, more: t.on}
 }
 
-// sendTails sends some records, and schedules itself if there are more.
+// sendTails announces the new records. Or it sends some, and schedules itself if there are more.
 func (r *reader) sendTails(c *actors.Context) {
 	if !r.tail.on || r.tail.large != nil {
 		return
 	}
 	p, view := r.c.o.Broker.Reader().Led(r.id)
 	if p == nil {
+		return
+	}
+	if !r.c.sendsItself(r.at.Topic) {
+		r.announceTail(c, view.State())
 		return
 	}
 	if r.c.tails.Pending() > maxPending {
@@ -219,13 +236,10 @@ func (r *reader) retryTail(c *actors.Context, delay time.Duration) {
 // sendTail sends some records of the tail, and reports whether there are more.
 func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	state := view.State()
-	r.tail.seen, r.tail.seenStable = state.HighWatermark, state.LastStable
-	if r.tail.next = max(r.tail.next, state.LogStart); r.tail.atEnd {
-		r.tail.next, r.tail.atEnd = state.LastStable, false
-	}
-	if r.tail.next >= state.LastStable {
+	if !r.tail.catchUp(state) {
 		return false
 	}
+	defer r.announceSent()
 	read, led := r.c.o.Broker.Reader().Here(tailsClient, &fetch.Request{Topic: r.at.Topic, TopicID: r.id.Topic, Partition: r.id.Partition,
 		Start: model.Start{Offset: &r.tail.next}, Isolation: msg.ReadCommitted, MaxBytes: tailBytes, Trails: true})
 	if !led {
@@ -243,14 +257,14 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	defer read.Release()
 	decoding := r.beginStep(tailsClient.Principal)
 	defer r.step.Release()
-	subject := protocol.TailSubject(r.at.Topic)
+	o, subject := r.c.tailMessage(r.at, r.c.o.HasSubscribers), protocol.TailSubject(r.at.Topic)
 	for run, err := range read.Runs() {
 		if err == nil && len(run.Bytes) > 0 {
-			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, r.tailMessage(), subject)
+			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, o, subject)
 		}
 		if err != nil {
 			if large := asLarge(err); large != nil {
-				return r.sendLargeTail(c, large)
+				return r.sendLargeTail(c, large, o)
 			}
 			c.Log().Warn().Err(err).Msg("a tail can't be read, and continues at its end")
 			r.tail.next = state.LastStable
@@ -261,28 +275,34 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	return r.tail.next < state.LastStable
 }
 
-func (r *reader) tailMessage() outgoing {
-	o := outgoing{place: r.at, tail: true, ascii: r.c.wantsASCII("")}
-	if subject := protocol.ASCIITailSubject(r.at.Topic); r.c.o.HasSubscribers(subject) {
+func (c *Consumers) tailMessage(at member.Place, hasSubscribers func(subject string) bool) outgoing {
+	o := outgoing{place: at, tail: true, ascii: c.wantsASCII("")}
+	if subject := protocol.ASCIITailSubject(at.Topic); hasSubscribers(subject) {
 		o.asciiCopyTo = subject
 	}
 	return o
 }
 
 // sendLargeTail sends the rest of a batch in the background. It returns false if that has to be tried again later.
-func (r *reader) sendLargeTail(c *actors.Context, b record.Batch) (started bool) {
-	from, o := r.tail.next, r.tailMessage()
+func (r *reader) sendLargeTail(c *actors.Context, b record.Batch, o outgoing) (started bool) {
+	from := r.tail.next
 	r.tail.large = r.c.o.Broker.Decoder().Go(tailsClient.Principal, nil, b, func(l *expand.Large) {
-		_, next, err := r.c.sendLarge(l, &sender{conn: r.c.tails}, from, maxTailRecords, o, protocol.TailSubject(r.at.Topic))
-		if !errors.Is(err, fetch.ErrNoMemory) {
-			next = l.Batch.LastOffset() + 1
-		}
+		next, err := sendLargeTail(l, &sender{conn: r.c.tails, pace: r.c.pace}, from, o)
 		_ = r.ref.Post(tailDecoded{l, next, err}) // an error means that the reader has stopped
 	})
 	if r.tail.large == nil {
 		r.retryTail(c, fetch.MemoryRetryDelay)
 	}
 	return r.tail.large != nil
+}
+
+// sendLargeTail sends the rest of a batch, and returns the offset to continue at.
+func sendLargeTail(l *expand.Large, out *sender, from int64, o outgoing) (next int64, err error) {
+	_, next, err = sendLarge(l, out, from, maxTailRecords, o, protocol.TailSubject(o.place.Topic))
+	if !errors.Is(err, fetch.ErrNoMemory) {
+		next = l.Batch.LastOffset() + 1
+	}
+	return next, err
 }
 
 // tailDecoded continues the tail after a large batch.
@@ -293,6 +313,7 @@ func (r *reader) tailDecoded(c *actors.Context, d tailDecoded) {
 	if r.tail.large, r.tail.next = nil, d.next; d.err != nil {
 		c.Log().Warn().Err(d.err).Int64("next", d.next).Msg("a tail could not read a large batch")
 	}
+	r.announceSent()
 }
 
 func (r *reader) endLargeTail() {

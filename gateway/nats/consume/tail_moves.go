@@ -7,7 +7,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// A tail continues without a gap or a repeat when its leader changes on purpose, although the nodes exchange no position:
+// A tail continues without a gap or a repeat when its leader changes on purpose, although leaders exchange no position. To send
+// means to announce here, unless the leader sendsItself:
 //
 //   - A leader's tail begins at the last stable offset with which its leadership began.
 //   - A leader transfers its leadership, or closes, only when its tail has sent all stable records (partitions/replica/tail.go).

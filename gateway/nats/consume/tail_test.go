@@ -6,13 +6,15 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/poll"
 )
 
-// A reader is restarted after a panic, and continues its tail.
+// A reader that sends the records itself is restarted after a panic, and continues its tail.
 func TestTailSurvivesPanic(t *testing.T) {
 	w := newTestNode(t)
+	w.image.Store(metadatatest.AtLevel(t, feedsLevel-1).Topic("t", testTopic, 1).Image())
 	tail, err := w.conn.SubscribeSync(protocol.TailSubject("t"))
 	if err != nil {
 		t.Fatal(err)
@@ -96,11 +98,7 @@ func (w *testNode) wantTailFromNextRecord() {
 	w.unused.Store(false)
 	w.clock.Advance(tailCheckInterval)
 	w.partition.put("second")
-	m, err := tail.NextMsg(patience)
-	if err != nil {
-		w.Fatal(err)
-	}
-	if got := string(m.Data); got != "first" {
+	if got := string(w.next(tail).Data); got != "first" {
 		w.Errorf("got %q, want %q", got, "first")
 	}
 }
@@ -150,11 +148,7 @@ func TestTailOfANewLeaderBeginsAtTheLastStableOffsetOfItsElection(t *testing.T) 
 			lead(w)
 			w.partition.put("later")
 			w.clock.Advance(tailCheckInterval)
-			m, err := tail.NextMsg(patience)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got, want := string(m.Data), "held back by a transaction"; got != want {
+			if got, want := string(w.next(tail).Data), "held back by a transaction"; got != want {
 				t.Errorf("got %q first, want %q", got, want)
 			}
 		})

@@ -95,7 +95,7 @@ func newTestNode(t *testing.T) *testNode {
 	}
 	w.api, err = Open(Options{
 		Node: 1, Dial: dial, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers,
-		Image:     w.image.Load,
+		Image: w.image.Load, Bus: b, Logins: func() Logins { return nil },
 		Directory: w.partition,
 		InUse:     w.inUse, System: system, Clock: w.clock,
 		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory, Quotas: w.quotas, Starts: &Starts{},

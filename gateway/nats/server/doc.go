@@ -12,6 +12,7 @@
 // pace.go slows down clients that publish faster than this node processes, by TCP (listen.go) and WebSocket (websocket.go). slow.go
 // disconnects clients that read too slowly and delay others, and buffers.go those for which a server holds too much.
 // admission.go limits the connections of the second server before and after authentication, and full.go names the limits.
+// writes.go lets the messages for a crowd of subscribers gather, so that each connection gets them in one write.
 // stop.go lets a node that stops finish what it has read before it disconnects its clients, and close.go keeps slow ones from delaying it.
 //
 // usage.go reports what each connection does to gateway/broker/activity. It reads private fields of the server's clients (internals.go),

@@ -287,6 +287,15 @@ func (s *LoginServer) HasSubscribers(account, subject string) bool {
 	return err == nil && found.SubscriptionInterest(subject)
 }
 
+// Audience returns the subscribers of a subject in an account.
+func (s *LoginServer) Audience(account, subject string) bus.Audience {
+	found, err := s.server.LookupAccount(account)
+	if err != nil {
+		return bus.Audience{}
+	}
+	return bus.AudienceOf(found, subject)
+}
+
 // SubscriptionChanges returns a number that is different after clients have subscribed or unsubscribed.
 func (s *LoginServer) SubscriptionChanges() uint64 {
 	stats, err := s.server.Subsz(nil)

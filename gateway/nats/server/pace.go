@@ -105,6 +105,9 @@ type pacedConn struct {
 	usage  *usage
 	// release ends its count as a descriptor.
 	release func()
+	// heldUntil and wasHeld belong to writes.go.
+	heldUntil atomic.Pointer[<-chan struct{}]
+	wasHeld   atomic.Bool
 }
 
 // Read implements net.Conn.

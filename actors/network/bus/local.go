@@ -1,0 +1,230 @@
+package bus
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"iter"
+	"net"
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// A server sends a client's message to all routes with a subscriber, and has no way to publish for its own subscribers alone. So the
+// account LOCAL, which routes know nothing of, borrows the subscriptions that this node's clients have in the account CLIENTS. An import
+// between the accounts would not do: its copies of the subscriptions ignore the limit of an UNSUB.
+
+// LocalToken is the login token of a connection whose messages reach only the subscribers that GatherSubscribers has found.
+const LocalToken = "local"
+
+// Audience describes the subscribers of a subject at one node.
+type Audience struct {
+	Subscribers int
+	// Queued is how many bytes wait to be written to their connections, and LeastQueued how many to the one that has the fewest.
+	Queued, LeastQueued int64
+	conns               []WriteHolder
+}
+
+// WriteHolder is a client's connection whose writes can be put off until a channel is closed.
+type WriteHolder interface{ HoldWrites(until <-chan struct{}) }
+
+// HoldWrites implements WriteHolder for all connections that do.
+func (a Audience) HoldWrites(until <-chan struct{}) {
+	for _, c := range a.conns {
+		c.HoldWrites(until)
+	}
+}
+
+// Plus returns the subscribers of both. The receiver must not be used afterwards.
+func (a Audience) Plus(b Audience) Audience {
+	if a.Subscribers == 0 {
+		return b
+	}
+	if b.Subscribers == 0 {
+		return a
+	}
+	return Audience{a.Subscribers + b.Subscribers, a.Queued + b.Queued, min(a.LeastQueued, b.LeastQueued), append(a.conns, b.conns...)}
+}
+
+// AudienceOf returns the subscribers of a subject in an account of any embedded server. It finds none if the server lacks a field.
+func AudienceOf(account *server.Account, subject string) Audience {
+	list, err := subscriptionsOf(account)
+	if err != nil {
+		return Audience{}
+	}
+	return audienceOf(localMatches(list, subject))
+}
+
+func audienceOf(all []subscription) (a Audience) {
+	for _, s := range all {
+		queued, conn := s.output()
+		a = a.Plus(Audience{Subscribers: 1, Queued: queued, LeastQueued: queued})
+		if secured, is := conn.(*tls.Conn); is {
+			conn = secured.NetConn()
+		}
+		if holder, is := conn.(WriteHolder); is {
+			a.conns = append(a.conns, holder)
+		}
+	}
+	return a
+}
+
+// HasLocalSubscribers is HasClientSubscribers without those of other nodes.
+func (b *Bus) HasLocalSubscribers(subject string) bool {
+	found := reflect.ValueOf(b.borrowing.from.Match(subject)).Elem()
+	for s := range subscriptionsIn(found) {
+		if !s.isRoute() {
+			return true
+		}
+	}
+	return false
+}
+
+// GatherSubscribers makes this node's present subscribers of a subject get what is published on it with LocalToken. Call it again after
+// the last one has left, or their memory is kept.
+func (b *Bus) GatherSubscribers(subject string) Audience {
+	l := &b.borrowing
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	wanted, left := localMatches(l.from, subject), map[subscription]bool{}
+	for _, s := range localMatches(l.to, subject) {
+		left[s] = true
+	}
+	for _, s := range wanted {
+		if !left[s] {
+			s.passTo(l.to.Insert)
+		}
+		delete(left, s)
+	}
+	for s := range left {
+		s.passTo(l.to.Remove)
+	}
+	return audienceOf(wanted)
+}
+
+// SplitsQueueGroup reports whether a queue group that subscribes to a subject of the clients' account has members on several nodes.
+func (b *Bus) SplitsQueueGroup(subject string) bool {
+	found := reflect.ValueOf(b.borrowing.from.Match(subject)).Elem()
+	for _, group := range found.FieldByIndex(private.groups).Seq2() {
+		var members []subscription
+		for _, s := range group.Seq2() {
+			members = append(members, subscriptionAt(s))
+		}
+		route := slices.IndexFunc(members, subscription.isRoute)
+		if route >= 0 && slices.ContainsFunc(members, func(s subscription) bool { return s.client() != members[route].client() }) {
+			return true
+		}
+	}
+	return false
+}
+
+// borrowing has the subscriptions of the accounts CLIENTS and LOCAL. mu is held while the second are changed.
+type borrowing struct {
+	mu       sync.Mutex
+	from, to *server.Sublist
+}
+
+func (l *borrowing) open(s *server.Server, clients *server.Account) error {
+	local, err := s.LookupAccount(localAccount)
+	if err != nil {
+		return err
+	}
+	var fromErr error
+	l.from, fromErr = subscriptionsOf(clients)
+	l.to, err = subscriptionsOf(local)
+	return cmp.Or(fromErr, err)
+}
+
+func subscriptionsOf(account *server.Account) (*server.Sublist, error) {
+	list, err := PrivateField[*server.Sublist](account, "sl")
+	if err = cmp.Or(err, private.err); err != nil {
+		return nil, err
+	}
+	return *list, nil
+}
+
+// localMatches returns the subscriptions that match a subject, without those of routes.
+func localMatches(list *server.Sublist, subject string) []subscription {
+	return slices.DeleteFunc(slices.Collect(subscriptionsIn(reflect.ValueOf(list.Match(subject)).Elem())), subscription.isRoute)
+}
+
+// subscriptionsIn lists those of a server.SublistResult, which never changes.
+func subscriptionsIn(found reflect.Value) iter.Seq[subscription] {
+	return func(yield func(subscription) bool) {
+		lists := []reflect.Value{found.FieldByIndex(private.plain)}
+		for _, group := range found.FieldByIndex(private.groups).Seq2() {
+			lists = append(lists, group)
+		}
+		for _, list := range lists {
+			for i := range list.Len() {
+				if !yield(subscriptionAt(list.Index(i))) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// subscription points to a value of the server's unexported type of that name.
+type subscription struct{ pointer any }
+
+func subscriptionAt(pointer reflect.Value) subscription { return subscription{exposed(pointer)} }
+
+// exposed returns a pointer that was read from a private field.
+func exposed(pointer reflect.Value) any {
+	return reflect.NewAt(pointer.Type().Elem(), pointer.UnsafePointer()).Interface()
+}
+
+func (s subscription) client() server.ClientAuthentication {
+	return exposed(reflect.ValueOf(s.pointer).Elem().FieldByIndex(private.client)).(server.ClientAuthentication)
+}
+
+func (s subscription) isRoute() bool { return s.client().Kind() == server.ROUTER }
+
+// output returns the client's connection, which is nil once it is closed, and how many bytes wait for it.
+func (s subscription) output() (queued int64, _ net.Conn) {
+	client := reflect.ValueOf(s.client()).Elem()
+	mu := exposed(client.FieldByIndex(private.mu).Addr()).(*sync.RWMutex)
+	mu.RLock()
+	defer mu.RUnlock()
+	return client.FieldByIndex(private.queued).Int(), *exposed(client.FieldByIndex(private.conn).Addr()).(*net.Conn)
+}
+
+// passTo calls Insert or Remove of a server.Sublist. They fail only for an invalid subject, or a subscription that is not there.
+func (s subscription) passTo(method any) {
+	reflect.ValueOf(method).Call([]reflect.Value{reflect.ValueOf(s.pointer)})
+}
+
+// private has the indexes of the server's fields, since a lookup by name would cost more than a delivery.
+var private = findFields()
+
+type fieldIndexes struct {
+	plain, groups, client, mu, conn, queued []int
+	err                                     error
+}
+
+func findFields() (f fieldIndexes) {
+	result, sub := reflect.TypeFor[server.SublistResult](), reflect.TypeOf((*server.Sublist).Insert).In(1)
+	plain, _ := result.FieldByName("psubs")
+	groups, _ := result.FieldByName("qsubs")
+	client, found := sub.Elem().FieldByName("client")
+	f.err = errors.New("this version of nats-server keeps its subscriptions in other fields: build with the version in Troupe's go.mod")
+	if !found || plain.Type != reflect.SliceOf(sub) || groups.Type != reflect.SliceOf(plain.Type) ||
+		!client.Type.Implements(reflect.TypeFor[server.ClientAuthentication]()) {
+		return f
+	}
+	mu, _ := client.Type.Elem().FieldByName("mu")
+	conn, _ := client.Type.Elem().FieldByName("nc")
+	out, found := client.Type.Elem().FieldByName("out")
+	if !found || mu.Type != reflect.TypeFor[sync.RWMutex]() || conn.Type != reflect.TypeFor[net.Conn]() {
+		return f
+	}
+	queued, _ := out.Type.FieldByName("pb")
+	if queued.Type != reflect.TypeFor[int64]() {
+		return f
+	}
+	return fieldIndexes{plain.Index, groups.Index, client.Index, mu.Index, conn.Index, slices.Concat(out.Index, queued.Index), nil}
+}
