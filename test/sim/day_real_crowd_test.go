@@ -65,8 +65,9 @@ func (r *realDay) fillArchive() {
 	r.awaitTruth(r.archive)
 }
 
-// crowdNode lets readers of another topic catch up at the same time. The oracle judges each of them, too.
-func (r *realDay) crowdNode(*realNode) error {
+// crowdNode lets readers of another topic catch up at the same time. The oracle judges each of them, too. Then an audience follows
+// that topic.
+func (r *realDay) crowdNode(n *realNode) error {
 	during := r.ways[0].currentOperation()
 	for wave := range crowdWaves {
 		r.note("%d readers catch up with %s", crowdSize, crowdPlan(r.plan, wave, 0).way.name)
@@ -86,7 +87,7 @@ func (r *realDay) crowdNode(*realNode) error {
 		readers.Wait()
 	}
 	r.note("the readers have left")
-	return nil
+	return r.entertainAudience(n, during.name != opCrowd)
 }
 
 func (d *day) currentOperation() (o *operation) {

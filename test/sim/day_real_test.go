@@ -19,6 +19,7 @@ import (
 //
 //	day_real_plan_test.go        what a seed draws
 //	day_real_operations_test.go  the table of operations; day_real_crowd_test.go has those in which other clients crowd a node
+//	day_real_audience_test.go    the tails and event streams of a crowd
 //	day_real_cluster_test.go     the secured cluster; day_login_test.go has the clients' settings for it
 //	day_real_run_test.go         the course of a day; day_real_truth_test.go writes and watches the topics
 //	day_real_table_test.go       the figures with which it ends
