@@ -53,6 +53,9 @@ func (s shell) queueList() *cobra.Command {
 		}
 		defer cl.Close()
 		all, err := retried(c.Context(), r.timeout, func() ([]*queues.Queue, error) { return queues.List(c.Context(), cl) })
+		if err != nil {
+			err = fmt.Errorf("the list of queues is incomplete: %w", err)
+		}
 		if r.asJSON {
 			return errors.Join(printJSON(c.OutOrStdout(), all), err)
 		}
