@@ -11,7 +11,7 @@
 // connections without any hold nothing of the node's budget (reservation.go) and make room for new ones (listener.go). TLS can be
 // required of all but the probes (plaintext.go). A node whose users and ACLs are stale serves only probes and metrics (stale.go).
 // One that is starting calls no credentials wrong, and denies nothing (starting.go). One without file descriptors for another
-// client serves only probes, metrics and /admin on new connections (overflow.go).
+// client closes an idle connection (idle.go), or else serves only probes, metrics and /admin on new connections (overflow.go).
 //
 // # The admin API
 //

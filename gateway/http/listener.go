@@ -2,6 +2,7 @@ package http
 
 import (
 	"bufio"
+	"container/list"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -36,6 +37,7 @@ type listener struct {
 
 	descriptors *descriptors.Share
 	overflow    overflow
+	idle        *idleConnections
 	connections *unverified.Set
 	accepted    chan accepted
 	closed      chan struct{}
@@ -47,11 +49,11 @@ type accepted struct {
 	err  error
 }
 
-func newListener(l net.Listener, settings *tls.Config, share *descriptors.Share) *listener {
+func newListener(l net.Listener, settings *tls.Config, share *descriptors.Share, idle *idleConnections) *listener {
 	strangers := min(maxConnections, share.Limit()/2) // they leave descriptors for clients that authenticate
 	m := &listener{
 		Listener: l, tls: settings, connections: unverified.New(strangers, maxConnectionsPerAddress),
-		descriptors: share, overflow: newOverflow(share.Overflow()),
+		descriptors: share, overflow: newOverflow(share.Overflow()), idle: idle,
 		accepted: make(chan accepted), closed: make(chan struct{}),
 	}
 	go m.run()
@@ -77,21 +79,18 @@ func (l *listener) run() {
 	}
 }
 
-// admit counts a new connection. Beyond the limit, it waits for a place in the overflow.
+// admit counts a new connection. Beyond the limit, it takes the place of an idle one, or waits for a place in the overflow.
 func (l *listener) admit(conn net.Conn) *boundConn {
 	c := &boundConn{Conn: conn}
 	for c.release == nil {
 		c.connections = l.connections
-		if c.release, c.full = l.descriptors.Take(); c.full != nil {
+		c.release, c.full = l.descriptors.Take()
+		if c.full != nil && !l.idle.closeOldest() {
 			c.release, c.connections = l.overflow.enter(), l.overflow.unverified
 		}
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.waiting = c.connections.Add(unverified.AddressOf(conn), func() {
-		_ = conn.Close()
-		c.release()
-		c.cancel()
-	})
+	c.waiting = c.connections.Add(unverified.AddressOf(conn), c.displace)
 	return c
 }
 
@@ -149,6 +148,8 @@ type boundConn struct {
 	// release ends its count as a descriptor. full is why it is in the overflow, or nil.
 	release func()
 	full    error
+	// idle is its element of idleConnections, whose mutex guards it, or nil.
+	idle *list.Element
 	// ctx ends when the connection is closed for another one, which http.Server notices only once it has read the request's body.
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -181,6 +182,13 @@ func (c *boundConn) Close() error {
 	return c.Conn.Close()
 }
 
+// displace closes the connection to make room for another one.
+func (c *boundConn) displace() {
+	_ = c.Conn.Close()
+	c.release()
+	c.cancel()
+}
+
 // CloseWrite closes the sending direction. http.Server uses it after an answer to a request that it has not read whole: if it
 // closed both, the client could get a connection reset, and not the answer.
 func (c *boundConn) CloseWrite() error {
@@ -195,11 +203,16 @@ func (c *boundConn) verified() { c.connections.Remove(c.waiting) }
 
 type connKey struct{}
 
+func withoutTLS(conn net.Conn) net.Conn {
+	if encrypted, ok := conn.(*tls.Conn); ok {
+		return encrypted.NetConn()
+	}
+	return conn
+}
+
 // withConn adds a connection to the context of its requests.
 func withConn(ctx context.Context, conn net.Conn) context.Context {
-	if encrypted, ok := conn.(*tls.Conn); ok {
-		conn = encrypted.NetConn()
-	}
+	conn = withoutTLS(conn)
 	if c, ok := conn.(*boundConn); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithCancel(ctx)

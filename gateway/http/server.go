@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -136,6 +137,7 @@ type Server struct {
 	tls         *tls.Config
 	log         zerolog.Logger
 	descriptors *descriptors.Share
+	idle        idleConnections
 }
 
 // Limits for requests, all of which are small, and for slow clients. Routes limit the writing of their responses, as
@@ -149,7 +151,7 @@ const (
 
 // New creates a server. It does not listen until Serve is called.
 func New(o Options) *Server {
-	s := &Server{log: o.Log, descriptors: o.Descriptors}
+	s := &Server{log: o.Log, descriptors: o.Descriptors, idle: idleConnections{clock: cmp.Or(o.Clock, clock.System())}}
 	if o.TLS != nil {
 		s.tls = o.TLS.Server(tls.VerifyClientCertIfGiven) // probes have none
 	}
@@ -162,6 +164,7 @@ func New(o Options) *Server {
 		ReadTimeout:       readTimeout,
 		IdleTimeout:       idleTimeout,
 		ConnContext:       withConn,
+		ConnState:         s.idle.track,
 		ErrorLog:          stdlog.New(complaints{o.Log}, "", 0),
 	}
 	return s
@@ -169,7 +172,7 @@ func New(o Options) *Server {
 
 // Serve handles requests until Shutdown is called, and then returns nil.
 func (s *Server) Serve(l net.Listener) error {
-	if err := s.http.Serve(newListener(l, s.tls, s.descriptors)); !errors.Is(err, http.ErrServerClosed) {
+	if err := s.http.Serve(newListener(l, s.tls, s.descriptors, &s.idle)); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serving HTTP on %s: %w", l.Addr(), err)
 	}
 	return nil
