@@ -40,7 +40,7 @@ func (n *Node) serveConsumers(context.Context) error {
 	if err := n.deps.nats.Subscribe(membersSubject, func(_ string, data []byte) { b.Groups().Hear(data) }); err != nil {
 		return fmt.Errorf("subscribing to the group members of other nodes: %w", err)
 	}
-	if err := n.deps.nats.Subscribe(consume.NewsSubject, func(_ string, data []byte) { c.HearNews(data) }); err != nil {
+	if err := n.deps.nats.Subscribe(consume.NewsSubject(n.o.ID), func(_ string, data []byte) { c.HearNews(data) }); err != nil {
 		return fmt.Errorf("subscribing to the tails of other nodes: %w", err)
 	}
 	return nil

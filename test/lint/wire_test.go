@@ -27,7 +27,7 @@ var wireNames = map[string][]string{
 	"coordinator/bootstrap":   {"RequestKind"},
 	"coordinator/controller":  {"answersHeader"},
 	"gateway/broker/queue":    {"Outcome"},
-	"gateway/nats/consume":    {"NewsSubject"},
+	"gateway/nats/consume":    {"newsPrefix"},
 	"partitions/transfer":     {"fileFrameKind"},
 	"partitions/leadership":   {"heartbeatKind"},
 	"wal":                     {"Kind"},

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	inside "github.com/troupe/troupe/cmd/node"
@@ -262,6 +263,16 @@ func (s *natsServer) HasClientSubscribers(subject string) bool {
 // HasLocalSubscribers implements inside.NATS.
 func (s *natsServer) HasLocalSubscribers(subject string) bool {
 	return s.GatherSubscribers(subject).Subscribers > 0
+}
+
+// NodesWithSubscribers implements inside.NATS.
+func (s *natsServer) NodesWithSubscribers(subject string) (nodes []msg.NodeID) {
+	for _, r := range s.reached()[1:] {
+		if slices.ContainsFunc(r.interests, func(i *interest) bool { return i.isAbroad() && matches(i.subject, subject) }) {
+			nodes = append(nodes, r.node.id)
+		}
+	}
+	return nodes
 }
 
 // GatherSubscribers implements inside.NATS.

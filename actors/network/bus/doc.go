@@ -41,7 +41,8 @@
 // All subjects of the account BUS begin with "troupe." and one of the words below. Routes forward these, and those
 // between clients and leaders (RoutedSubjects). A node id is one token of a subject:
 //
-//	troupe.news.<kind>           hints for all nodes: partition leaders, members of groups, the ends of tails
+//	troupe.news.<kind>           hints for all nodes: partition leaders, members of groups
+//	troupe.news.tails.<to>       the ends of the tails that the clients of node <to> subscribe to (gateway/nats/consume)
 //	troupe.presence.<from>       every 250 ms after Announce: which nodes the sender hears (actors/network/bus/presence)
 //	troupe.actor.<to>.<from>     a request for an actor of node <to>, or the answer to one (actors/remote)
 package bus

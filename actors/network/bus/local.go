@@ -11,6 +11,8 @@ import (
 	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe/troupe/actors/msg"
 )
 
 // A server sends a client's message to all routes with a subscriber, and has no way to publish for its own subscribers alone. So the
@@ -81,6 +83,19 @@ func (b *Bus) HasLocalSubscribers(subject string) bool {
 		}
 	}
 	return false
+}
+
+// NodesWithSubscribers returns the other nodes whose clients subscribe to a subject, in any order. A node may occur more than once.
+func (b *Bus) NodesWithSubscribers(subject string) (nodes []msg.NodeID) {
+	for s := range subscriptionsIn(reflect.ValueOf(b.borrowing.from.Match(subject)).Elem()) {
+		if !s.isRoute() {
+			continue
+		}
+		if node, ok := nodeOfServer(s.remoteServer()); ok {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // GatherSubscribers makes this node's present subscribers of a subject get what is published on it with LocalToken. Call it again after
@@ -186,11 +201,24 @@ func (s subscription) isRoute() bool { return s.client().Kind() == server.ROUTER
 
 // output returns the client's connection, which is nil once it is closed, and how many bytes wait for it.
 func (s subscription) output() (queued int64, _ net.Conn) {
+	client, mu := s.lockClient()
+	defer mu.RUnlock()
+	return client.FieldByIndex(private.queued).Int(), *exposed(client.FieldByIndex(private.conn).Addr()).(*net.Conn)
+}
+
+// remoteServer returns the name of the server at the other end of a route.
+func (s subscription) remoteServer() string {
+	client, mu := s.lockClient()
+	defer mu.RUnlock()
+	return client.FieldByIndex(private.remoteName).String()
+}
+
+// lockClient returns the client's fields, and their mutex, which it has locked for reading.
+func (s subscription) lockClient() (reflect.Value, *sync.RWMutex) {
 	client := reflect.ValueOf(s.client()).Elem()
 	mu := exposed(client.FieldByIndex(private.mu).Addr()).(*sync.RWMutex)
 	mu.RLock()
-	defer mu.RUnlock()
-	return client.FieldByIndex(private.queued).Int(), *exposed(client.FieldByIndex(private.conn).Addr()).(*net.Conn)
+	return client, mu
 }
 
 // passTo calls Insert or Remove of a server.Sublist. They fail only for an invalid subject, or a subscription that is not there.
@@ -202,8 +230,8 @@ func (s subscription) passTo(method any) {
 var private = findFields()
 
 type fieldIndexes struct {
-	plain, groups, client, mu, conn, queued []int
-	err                                     error
+	plain, groups, client, mu, conn, queued, remoteName []int
+	err                                                 error
 }
 
 func findFields() (f fieldIndexes) {
@@ -223,8 +251,14 @@ func findFields() (f fieldIndexes) {
 		return f
 	}
 	queued, _ := out.Type.FieldByName("pb")
-	if queued.Type != reflect.TypeFor[int64]() {
+	route, found := client.Type.Elem().FieldByName("route")
+	if !found || queued.Type != reflect.TypeFor[int64]() || route.Type.Kind() != reflect.Pointer {
 		return f
 	}
-	return fieldIndexes{plain.Index, groups.Index, client.Index, mu.Index, conn.Index, slices.Concat(out.Index, queued.Index), nil}
+	remoteName, _ := route.Type.Elem().FieldByName("remoteName")
+	if remoteName.Type != reflect.TypeFor[string]() {
+		return f
+	}
+	return fieldIndexes{plain.Index, groups.Index, client.Index, mu.Index, conn.Index, slices.Concat(out.Index, queued.Index),
+		slices.Concat(route.Index, remoteName.Index), nil}
 }

@@ -1,10 +1,12 @@
 package bus
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/test/poll"
 )
 
@@ -108,4 +110,17 @@ func TestOnlyAQueueGroupOnSeveralNodesIsSplit(t *testing.T) {
 	poll.Until(t, "both nodes know of the split", func() bool {
 		return buses[0].SplitsQueueGroup(tailSubject) && buses[1].SplitsQueueGroup(tailSubject)
 	})
+}
+
+func TestNodeKnowsWhichOthersHaveSubscribers(t *testing.T) {
+	buses := join(t, 3)
+	subscribeTo(t, connectWith(t, buses[0], RelayToken), tailSubject, "")
+	subscribeTo(t, connectWith(t, buses[2], RelayToken), TailSubjects, "workers")
+	first, third := buses[0].options.Node, buses[2].options.Node
+	for i, want := range [][]msg.NodeID{{third}, {first, third}, {first}} {
+		poll.NoError(t, func() error {
+			got := slices.Sorted(slices.Values(buses[i].NodesWithSubscribers(tailSubject)))
+			return poll.Want(slices.Equal(got, want), "at node %d: got the nodes %v, want %v", buses[i].options.Node, got, want)
+		})
+	}
 }

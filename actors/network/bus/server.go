@@ -3,6 +3,8 @@ package bus
 import (
 	"fmt"
 	"net/url"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -128,6 +130,12 @@ func serverOptions(o Options) (*server.Options, error) {
 }
 
 func serverName(node msg.NodeID) string { return fmt.Sprintf("node-%d", node) }
+
+// nodeOfServer is the inverse of serverName.
+func nodeOfServer(name string) (_ msg.NodeID, ok bool) {
+	node, err := strconv.ParseInt(strings.TrimPrefix(name, "node-"), 10, 32)
+	return msg.NodeID(node), err == nil
+}
 
 // noHost is the route address that a server tells the others if they can't dial it. They fail to resolve it, without a
 // request to a name server.

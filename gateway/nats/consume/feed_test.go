@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -121,4 +122,26 @@ func TestLeaderDoesNotWaitForAFeed(t *testing.T) {
 		return queued > 0
 	})
 	w.wantOffsets(tail, 0, 1)
+}
+
+func TestTailWithOnlyLocalSubscribersSendsNothingOnTheBus(t *testing.T) {
+	w := newTestNode(t)
+	const last = "troupe.news.last"
+	var first atomic.Pointer[string]
+	if err := w.server.Subscribe("troupe.news.>", func(subject string, _ []byte) { first.CompareAndSwap(nil, &subject) }); err != nil {
+		t.Fatal(err)
+	}
+	w.subscribeCrowd(1)
+	w.partition.put("a")
+	poll.Until(t, "the record is announced", func() bool {
+		next, _ := w.api.TailPosition(msg.TopicPartition{Topic: testTopic})
+		return next == 1
+	})
+	if err := w.server.Publish(last, nil); err != nil {
+		t.Fatal(err)
+	}
+	poll.Until(t, "a message arrives", func() bool { return first.Load() != nil })
+	if got := *first.Load(); got != last {
+		t.Errorf("got a message on %s, want none before the one on %s", got, last)
+	}
 }

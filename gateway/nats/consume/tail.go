@@ -19,7 +19,7 @@ import (
 )
 
 // Tails. Subscribers to the TailSubject of a topic receive its records as they are committed. The leaders of its
-// partitions announce them to the feeds of all nodes (feed.go), but only while the subject has subscribers anywhere in the cluster. Every
+// partitions announce them to the feeds of the nodes with subscribers (feed.go), and do nothing while there are none. Every
 // tailCheckInterval, each leader checks for subscribers and remembers its high watermark, so that a new tail begins with the records since
 // the previous check. Where feeds won't do (sendsItself), leaders publish the records, which are lost with a route or with the leader.
 // tail_moves.go covers leaders that change on purpose.

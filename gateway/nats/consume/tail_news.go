@@ -2,6 +2,8 @@ package consume
 
 import (
 	"encoding/binary"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/troupe/troupe/actors"
@@ -10,8 +12,11 @@ import (
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
-// NewsSubject is the subject of the bus on which leaders announce the records of tails. Its messages go to Consumers.HearNews.
-const NewsSubject = "troupe.news.tails"
+const newsPrefix = "troupe.news.tails."
+
+// NewsSubject returns the subject of the bus on which leaders announce the records of tails to a node. Its messages go to
+// Consumers.HearNews.
+func NewsSubject(node msg.NodeID) string { return newsPrefix + strconv.Itoa(int(node)) }
 
 // feedsLevel is the feature level from which on every node has feeds.
 const feedsLevel = 13
@@ -23,6 +28,7 @@ const reminderInterval, lastReminder = time.Second, 32
 type Bus interface {
 	Publish(subject string, data []byte) error
 	HasLocalSubscribers(subject string) bool
+	NodesWithSubscribers(subject string) []msg.NodeID
 	GatherSubscribers(subject string) bus.Audience
 	SplitsQueueGroup(subject string) bool
 }
@@ -61,13 +67,24 @@ func (r *reader) announceTail(c *actors.Context, state *msg.State) {
 // announceSent keeps the feeds from reading what this leader has sent.
 func (r *reader) announceSent() { r.announce(tailNews{End: r.tail.next, Sent: true}) }
 
+// announce tells only the nodes with subscribers, so that a tail costs no more in a larger cluster.
 func (r *reader) announce(news tailNews) {
 	news.Leader, news.Partition = r.c.o.Node, r.id
 	r.c.passToFeed(r.at.Topic, news)
 	data, _ := binary.Append(nil, binary.BigEndian, &news) // all fields have a fixed size
-	if err := r.c.o.Bus.Publish(NewsSubject, append(data, r.at.Topic...)); err != nil {
-		r.c.o.Log.Debug().Err(err).Msg("the records of a tail could not be announced to the other nodes")
+	data = append(data, r.at.Topic...)
+	for _, node := range r.c.otherNodesTailing(r.at.Topic) {
+		if err := r.c.o.Bus.Publish(NewsSubject(node), data); err != nil {
+			r.c.o.Log.Debug().Err(err).Msg("the records of a tail could not be announced to another node")
+		}
 	}
+}
+
+func (c *Consumers) otherNodesTailing(topic string) []msg.NodeID {
+	nodes := append(c.o.Bus.NodesWithSubscribers(protocol.TailSubject(topic)),
+		c.o.Bus.NodesWithSubscribers(protocol.ASCIITailSubject(topic))...)
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }
 
 // tailReminder is the timer of scheduleReminder.
@@ -95,10 +112,10 @@ func (r *reader) remind(c *actors.Context) {
 	r.scheduleReminder(c)
 }
 
-// HearNews takes a message on NewsSubject. It does not block.
+// HearNews takes a message on this node's NewsSubject. It does not block.
 func (c *Consumers) HearNews(data []byte) {
 	var news tailNews
-	if n, err := binary.Decode(data, binary.BigEndian, &news); err == nil && news.Leader != c.o.Node {
+	if n, err := binary.Decode(data, binary.BigEndian, &news); err == nil {
 		c.passToFeed(string(data[n:]), news)
 	}
 }

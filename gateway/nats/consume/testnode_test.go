@@ -37,6 +37,7 @@ type testNode struct {
 	api    *Consumers
 	conn   *nats.Conn
 	broker *broker.Broker
+	server *server.NodeServer
 	// elsewhere has the nodes that were asked for records of partition 0 of t.
 	elsewhere silentLeaders
 	partition *fakePartition // for reading
@@ -75,6 +76,7 @@ func newTestNode(t *testing.T) *testNode {
 		t.Fatal(err)
 	}
 	t.Cleanup(b.Close)
+	w.server = b
 	system := actors.NewSystem(actors.Options{Node: 1, Clock: w.clock, Log: zerolog.Nop()})
 	if _, err := system.Spawn(actors.Spec{Name: msg.GroupCoordinator(0), New: func() actors.Actor { return coordinator{w} }}); err != nil {
 		t.Fatal(err)
