@@ -47,12 +47,20 @@ func (l secondLook) changeConfigs(ctx context.Context, says io.Writer, cluster k
 			"respond, and whether one of them is the controller", cluster.Timeout)
 	case err != nil:
 		return loss, kafkaclient.SayWhy(err, message)
-	case unconfirmed:
-		return loss, unconfirmedLoss("the change " + loss.String())
-	case !loss.IsNone() && !l.dryRun:
-		printWarnings(says, []string{printable("the change "+loss.String(), "")})
 	}
-	return loss, nil
+	return loss, l.confirm(says, loss)
+}
+
+// confirm returns an error for a loss that is not accepted, and warns of one that is.
+func (l secondLook) confirm(says io.Writer, loss deletion.Loss) error {
+	if loss.IsNone() || l.dryRun {
+		return nil
+	}
+	if !l.acceptLoss {
+		return unconfirmedLoss("the change " + loss.String())
+	}
+	printWarnings(says, []string{printable("the change "+loss.String(), "")})
+	return nil
 }
 
 // printDryRun ends the output of a dry run of a change of configs.

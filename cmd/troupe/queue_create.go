@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"strings"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/clientinternal"
+	"github.com/troupe/troupe/gateway/ops/deletion"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/queues"
 	"github.com/troupe/troupe/gateway/ops/shellword"
@@ -27,6 +29,7 @@ import (
 func (s shell) queueCreate() *cobra.Command {
 	var r remote
 	var wanted client.QueueConfig
+	var acceptLoss bool
 	c := &cobra.Command{
 		Use:   "create QUEUE",
 		Short: "Create a queue with retries, dead letters and delays",
@@ -37,8 +40,8 @@ func (s shell) queueCreate() *cobra.Command {
 			"also deletes unfinished jobs. So does retention.bytes, which keeps an abandoned queue from filling the disk.\n\n" +
 			"The command can be repeated. Topics that exist keep their partitions and configs, and the group keeps each config that no\n" +
 			"flag sets. There are two exceptions. With --keep-unfinished, an existing topic gets retention.ms=-1, finished.retention.ms\n" +
-			"takes over its time limit, and --set-topic can change that and retention.bytes, once. And for a new ordered queue, an\n" +
-			"existing topic must have misplaced.keys, or get it from --set-topic.",
+			"takes over its time limit, and --set-topic can change that and retention.bytes, once. If that deletes records, it\n" +
+			"needs --accept-loss. And for a new ordered queue, an existing topic must have misplaced.keys, or get it from --set-topic.",
 		Example: "  troupe queue create emails\n" +
 			"  troupe queue create payments --ordered -p 6 --set share.delivery.count.limit=10 --set-topic retention.bytes=10GiB\n" +
 			"  troupe queue create invoicing --topic orders --keep-unfinished --set-topic finished.retention.ms=7d",
@@ -53,7 +56,7 @@ func (s shell) queueCreate() *cobra.Command {
 		if wanted.Topic.Partitions < 0 || wanted.Topic.Replicas < 0 {
 			return misusef("--partitions and --replication-factor: want a positive number, or 0 for the cluster's default")
 		}
-		q, err := r.createQueue(c.Context(), args[0], wanted, c.ErrOrStderr())
+		q, err := r.createQueue(c.Context(), args[0], wanted, acceptLoss, c.ErrOrStderr())
 		if err != nil {
 			return err
 		}
@@ -66,6 +69,7 @@ func (s shell) queueCreate() *cobra.Command {
 	f := c.Flags()
 	f.BoolVar(&wanted.Ordered, "ordered", false, "deliver the jobs of a key one after the other; a new topic rejects misplaced keys")
 	f.BoolVar(&wanted.KeepUnfinished, "keep-unfinished", false, "let an existing topic keep its jobs until they are finished, too")
+	f.BoolVar(&acceptLoss, "accept-loss", false, "give an existing topic the limits of --set-topic although they delete records")
 	f.StringVar(&wanted.TopicName, "topic", "", "the `TOPIC` of the jobs; QUEUE if not given")
 	f.Int32VarP(&wanted.Topic.Partitions, "partitions", "p", 0, "number of partitions; the cluster's default if not given")
 	f.Int16VarP(&wanted.Topic.Replicas, "replication-factor", "r", 0, "the replication factor; the cluster's default if not given")
@@ -74,7 +78,8 @@ func (s shell) queueCreate() *cobra.Command {
 	return c
 }
 
-func (r *remote) createQueue(ctx context.Context, name string, wanted client.QueueConfig, warnings io.Writer) (*queues.Queue, error) {
+func (r *remote) createQueue(ctx context.Context, name string, wanted client.QueueConfig, acceptLoss bool, warnings io.Writer) (
+	*queues.Queue, error) {
 	cl, err := r.connect(ctx)
 	if err != nil {
 		return nil, err
@@ -86,8 +91,14 @@ func (r *remote) createQueue(ctx context.Context, name string, wanted client.Que
 	}
 	defer sdk.Close()
 	topicName := cmp.Or(wanted.TopicName, name)
-	_, err = clientinternal.DescribeTopic(ctx, sdk, topicName)
+	existing, err := clientinternal.DescribeTopic(ctx, sdk, topicName)
 	existed := err == nil // CreateQueue reports the other errors, too
+	if existed {
+		loss := deletion.Estimate(ctx, r.asCluster(cl), newLimits(existing, wanted), time.Now())
+		if err := (secondLook{acceptLoss: acceptLoss}).confirm(warnings, loss); err != nil {
+			return nil, err
+		}
+	}
 	before, _ := kafkaclient.OwnConfigsOfGroup(ctx, cl, name)
 	if err := client.CreateQueue(ctx, sdk, name, wanted); err != nil {
 		return nil, err
@@ -109,6 +120,16 @@ func (r *remote) createQueue(ctx context.Context, name string, wanted client.Que
 			shellword.Command("troupe group reset", name, "--to start --execute"))
 	}
 	return q, err
+}
+
+// newLimits returns the limits of --set-topic that CreateQueue gives an existing topic.
+func newLimits(topic clientinternal.TopicDetails, wanted client.QueueConfig) deletion.Change {
+	change := deletion.Change{Topic: topic.Name}
+	if wanted.KeepUnfinished && topic.Configs[configs.FinishedRetention] == "" {
+		change.Set = maps.Clone(wanted.Topic.Configs)
+		maps.DeleteFunc(change.Set, func(key, _ string) bool { return key != configs.FinishedRetention && key != "retention.bytes" })
+	}
+	return change
 }
 
 // warnOfExistingTopic says what a queue's topic lacks, since it existed before.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/test/long"
 )
@@ -100,6 +101,22 @@ func TestOnlyChangesOfConfigsThatDeleteRecordsNeedAConfirmation(t *testing.T) {
 	test.wantHTTP(settings+"?accept_loss=true", `{"retention.ms":"7"}`, "204")
 }
 
+func TestQueueCreateShortensTheRetentionOfAnExistingTopicOnlyWithAConfirmation(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	test.produceAged("orders", 0, 5, 3, 0)
+	const create = "queue create mailers --topic orders --keep-unfinished --set-topic "
+	test.want("", create+"finished.retention.ms=4d", "deletes 1 record of orders by age", "add --accept-loss", "exit 1")
+	test.want("", create+"retention.bytes=1", "deletes about 3 records of orders by size", "nothing was changed", "exit 1")
+	test.want("", "topic describe dlq.mailers", "does not exist")
+	test.want("", create+"finished.retention.ms=4d --accept-loss", "warning: the change deletes 1 record", "dlq.mailers")
+	test.want("", create+"retention.bytes=1", "dlq.mailers") // a repeat leaves the limits alone
+
+	test.want("", "topic create young", "created")
+	test.produceAged("young", 0, 1)
+	test.want("", "queue create young --keep-unfinished --set-topic finished.retention.ms=4d", "dlq.young")
+}
+
 func TestTopicAlterSaysWhatItChanges(t *testing.T) {
 	t.Parallel()
 	test := newTxnTest(t)
@@ -172,6 +189,7 @@ func TestCommandsMissNoStoppedNodeOrHiddenTopic(t *testing.T) {
 		t.Fatalf("got %s, want 2 records produced", got)
 	}
 
+	s.want("admin", "group reset billing --topic pay:0 --to start --execute", "-exit") // no retention applies to its compacted offsets
 	s.want("admin", "acl add hidden all --cluster", "-exit")
 	s.await("hidden", "cluster config --set log.retention.ms=1h --dry-run", "may delete records of hidden topics")
 	s.want("hidden", "cluster config --set log.retention.ms=1h", "nothing was changed", "-pay", "exit 1")
@@ -186,8 +204,12 @@ func TestCommandsMissNoStoppedNodeOrHiddenTopic(t *testing.T) {
 	s.want("admin", "cluster config --set log.retention.ms=30d", "the nodes [3] keep their own value", "-exit")
 	s.want("admin", "cluster config --node 3 --unset log.retention.ms", "-was not set", "-exit")
 	s.await("admin", "topic describe pay --configs", "retention.ms=2592000000")
-	s.want("admin", "cluster config --unset log.retention.ms", "pay:0, which can't be counted", "may have a default of its own", "exit 1")
+	s.want("admin", "cluster config --unset log.retention.ms", "pay:0, which can't be counted", "may have a default of its own",
+		"-"+msg.OffsetsTopic, "exit 1")
 	s.want("admin", "topic alter pay --set retention.ms=1d", "may delete records of pay:1", "no leader", "exit 1")
-	s.want("admin", "topic alter pay --set retention.ms=40d", "-exit")
+	s.want("admin", "cluster config --node 3 --set log.retention.ms=-1", "-exit")
+	s.await("admin", "topic alter pay --set retention.ms=40d --dry-run", "may delete records of pay:1")
+	s.want("admin", "cluster config --node 3 --unset log.retention.ms --accept-loss", "-exit")
+	s.await("admin", "topic alter pay --set retention.ms=40d", "altered pay")
 	s.want("admin", "topic delete-records pay --before end --accept-loss", "deleted 2 records", "pay:1: it has no leader", "exit 1")
 }

@@ -24,6 +24,9 @@ type nodeLayers struct {
 
 // fallsBackToGuess reports whether a change lets a value come from a layer that is not known.
 func (n nodeLayers) fallsBackToGuess(before, after configs.Layers) bool {
+	if _, own := after.Own["cleanup.policy"]; own && !configs.Topic(after).Delete { // no retention applies
+		return false
+	}
 	return n.silence != nil && slices.ContainsFunc(inherited, func(key string) bool {
 		old, next := configs.Resolve(msg.TopicResource, key, before), configs.Resolve(msg.TopicResource, key, after)
 		return next.Source > old.Source && next.Source >= n.guessed
@@ -90,6 +93,7 @@ func (e *estimate) run(ctx context.Context, now time.Time) error {
 }
 
 // readNodes finds the layers of each node. For a topic, it reads them from the topic's configs, which needs no permission on the cluster.
+// Only the stored configs of a node that is down need one.
 func (e *estimate) readNodes(ctx context.Context, members *kafkaclient.Members) error {
 	described := e.cluster.NodeConfigs(ctx, members, members.All, e.change.Topic, e.change.keys()...)
 	model := slices.IndexFunc(members.All, func(node int32) bool { return described[node].Err == nil })
@@ -104,10 +108,8 @@ func (e *estimate) readNodes(ctx context.Context, members *kafkaclient.Members) 
 		}
 		n := nodeLayers{layersOf(described[members.All[model]]), d.Err, configs.DynamicBroker}
 		n.Node = nil
-		if e.change.Topic == "" {
-			if stored := e.cluster.StoredConfigs(ctx, members, node); stored.Err == nil {
-				n.Node, n.guessed = stored.Overrides(kmsg.ConfigSourceDynamicBrokerConfig), configs.StaticBroker
-			}
+		if stored := e.cluster.StoredConfigs(ctx, members, node); stored.Err == nil {
+			n.Node, n.guessed = stored.Overrides(kmsg.ConfigSourceDynamicBrokerConfig), configs.StaticBroker
 		}
 		e.nodes[node] = n
 	}
