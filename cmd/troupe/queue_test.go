@@ -238,3 +238,12 @@ func TestAPurgeAffectsOnlyItsGroupUnlessItIsForced(t *testing.T) {
 	}
 	test.wantHTTP("POST /admin/groups/jobs/purge", "", `"offsets":0`)
 }
+
+// After a purge, the partition's leader still holds the state that a reset then replaces.
+func TestAPurgeSucceedsRightAfterAReset(t *testing.T) {
+	test := newCreatedQueue(t, "", "a:1\na:2\n")
+	for range 3 {
+		test.want("", "queue purge jobs", "whose lag was 2")
+		test.want("", "group reset jobs --to start --execute", "repeats 2")
+	}
+}

@@ -2,6 +2,7 @@ package queues
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -45,16 +46,29 @@ func Purge(b *broker.Broker, authority *auth.Authority, c *auth.Client, group st
 		}
 	}
 	for some := range slices.Chunk(all, share.MaxRecords) {
-		done := make(chan error, 1)
-		b.Shares().Acknowledge(share.Worker{Client: c, Group: group, Name: "purge"}, some, func(outcomes []share.Acked, err error) {
-			for _, o := range outcomes {
-				purged.Offsets, err = purged.Offsets+o.Purged, cmp.Or(err, o.Err)
-			}
-			done <- err
-		})
-		if err := <-done; err != nil {
+		worker := share.Worker{Client: c, Group: group, Name: "purge"}
+		err := purged.add(b, worker, some)
+		if errors.Is(err, kerr.InvalidRecordState) { // a leader held the state from before a reset, and has now dropped it
+			err = purged.add(b, worker, some)
+		}
+		if err != nil {
 			return purged, fmt.Errorf("purging group %.255s, after %d offsets: %w", group, purged.Offsets, err)
 		}
 	}
 	return purged, nil
+}
+
+// add purges some partitions, and counts the offsets of those in which that has succeeded.
+func (p *Purged) add(b *broker.Broker, worker share.Worker, partitions []share.Settlement) error {
+	done := make(chan error, 1)
+	b.Shares().Acknowledge(worker, partitions, func(outcomes []share.Acked, err error) {
+		for _, o := range outcomes {
+			err = cmp.Or(err, o.Err)
+			if o.Err == nil {
+				p.Offsets += o.Purged
+			}
+		}
+		done <- err
+	})
+	return <-done
 }
