@@ -50,6 +50,9 @@ func (s shell) aclRemove() *cobra.Command {
 			err = errors.Join(printACLs(c, r.asJSON, removed), err)
 			printWarnings(c.ErrOrStderr(), known.Changing(nil, removed))
 		}
+		if !deny {
+			printWarnings(c.ErrOrStderr(), broaderAllows(selection, known.ACLs))
+		}
 		return err
 	}
 	s.remoteFlags(c, &r)
@@ -65,6 +68,22 @@ func chooseRemoved(selected []msg.ACL, deny bool) ([]msg.ACL, error) {
 		return nil, fmt.Errorf("only DENYs match, such as `%s`, and removing one can grant access: add --deny", showACL(selected[0]))
 	}
 	return chosen, nil
+}
+
+// broaderAllows returns a warning for each ALLOW of the principal that is not selected, but grants the same by a prefix, a wildcard or the
+// operation all.
+func broaderAllows(selection aclSelection, all []msg.ACL) (warnings []string) {
+	broader := selection
+	broader.covering = true
+	if selection.operations != nil {
+		broader.operations = append(slices.Clone(selection.operations), msg.AllOperations)
+	}
+	for _, a := range all {
+		if a.Permission != msg.DenyPermission && broader.selects(a) && !selection.selects(a) {
+			warnings = append(warnings, printable(fmt.Sprintf("`%s` still applies; remove it, too, or add a DENY", showACL(a)), ""))
+		}
+	}
+	return warnings
 }
 
 // deleteACLs returns the rules that it has removed, also with an error.

@@ -145,3 +145,18 @@ func TestListOfAResourceHasTheACLsThatMatchByPrefixOrWildcard(t *testing.T) {
 	s.want("admin", "acl remove bob read,write --topic hr.pay", "no ALLOW of User:bob for read on topic hr.pay", "for write", "-exit")
 	s.want("admin", "acl list bob", "hr.")
 }
+
+func TestRemovalNamesTheALLOWsThatStillApply(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	for _, rule := range []string{"ann read --topic hr.pay,shop", "ann all --topic hr.pay", "ann read,write --topic hr. --prefix",
+		"bob read --topic *"} {
+		s.want("admin", "acl add "+rule, "-exit")
+	}
+	s.want("admin", "acl remove ann read --topic hr.pay", "`allow User:ann all on topic hr.pay from host *` still applies",
+		"User:ann read on topic hr.… from", "-write", "-shop", "-bob", "-exit")
+	s.want("admin", "acl remove bob read --topic shop", "nothing to remove", "User:bob read on topic * from", "-exit")
+	s.want("admin", "acl remove ann read --topic hr.pay --deny", "-warning")
+	s.want("admin", "acl remove ann read --topic shop", "-warning")
+	s.want("admin", "acl remove ann", "-warning")
+}
