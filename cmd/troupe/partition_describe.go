@@ -106,6 +106,12 @@ func (v *clusterView) responds(node int32) bool {
 	return n != nil && strings.HasPrefix(n.State, overview.Alive)
 }
 
+// isSilent reports whether a node has not responded, although the cluster has not fenced it yet.
+func (v *clusterView) isSilent(node int32) bool {
+	n := v.Node(node)
+	return n != nil && strings.HasPrefix(n.State, overview.Silent)
+}
+
 // detailRequests is how many partitions are described at a time.
 const detailRequests = 16
 
@@ -188,6 +194,8 @@ func (v *clusterView) describe(p chosen, metadata kmsg.MetadataResponseTopicPart
 		switch {
 		case slices.Contains(metadata.OfflineReplicas, node):
 			r.Why = "its node is not heard"
+		case v.isSilent(node):
+			r.Why = "its node does not respond"
 		case slices.Contains(adding, node):
 			r.Why = "is being added"
 		case slices.Contains(removing, node):
