@@ -57,7 +57,8 @@ func TestChangesOfGroupsThatFailInPartSayWhatTheyHaveChanged(t *testing.T) {
 	s.want("ann", "group describe billing secret other", "billing: classic", "other: classic", "describing group secret", "exit 1")
 	s.want("ann", "group describe", "billing: classic", "other: classic", "jobs: share", "-secret", "-exit")
 	s.want("ann", "group delete-offsets billing --topic orders,refunds", "orders,0,3\n", "-refunds,0", "exit 1")
-	s.want("ann", "group delete other secret", "deleted other\n", "orders,0,1\n", "refunds,0,1\n", "exit 1")
+	s.want("ann", "group delete other secret", "deleted other\n", "orders,0,1\n", "refunds,0,1\n", "-may still exist",
+		"group secret: GROUP_AUTHORIZATION_FAILED", "exit 1")
 	s.want("ann", "queue delete jobs --delete-topics --force", "deleted group jobs, topic jobs.delayed\n", "jobs,0,0\n", "exit 1")
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/offsetsfile"
@@ -83,9 +84,12 @@ func deleteGroups(ctx context.Context, admin *kadm.Client, names []string) (gone
 	for _, name := range names {
 		r, responded := responses[name]
 		err := r.Err
+		if !responded {
+			err = whyUnsent(name, unsent)
+		}
 		switch {
-		case !responded:
-			err = fmt.Errorf("group %s may still exist: %w", name, cmp.Or(unsent, errors.New("the response does not have it")))
+		case !responded && !lacksRight(err):
+			err = fmt.Errorf("group %s may still exist: %w", name, err)
 		case err == nil:
 			gone = append(gone, name)
 		case errors.Is(err, kerr.NonEmptyGroup) && strings.HasPrefix(name, msg.DelayGroupPrefix):
@@ -100,6 +104,18 @@ func deleteGroups(ctx context.Context, admin *kadm.Client, names []string) (gone
 		failure = errors.Join(failure, err)
 	}
 	return gone, failure
+}
+
+// whyUnsent returns the part of an error of DeleteGroups that concerns one group.
+func whyUnsent(group string, err error) error {
+	if parts, ok := errors.AsType[*kadm.ShardErrors](err); ok {
+		for _, part := range parts.Errs {
+			if q, ok := part.Req.(*kmsg.DeleteGroupsRequest); ok && slices.Contains(q.Groups, group) {
+				return part.Err
+			}
+		}
+	}
+	return cmp.Or(err, errors.New("the response does not have it"))
 }
 
 // positionsOfGroups is overview.Positions for several groups. It has no offsets for those that it fails for.
