@@ -13,6 +13,8 @@
 // One that is starting calls no credentials wrong, and denies nothing (starting.go). One without file descriptors for another
 // client closes an idle connection (idle.go), or else serves only probes, metrics and /admin on new connections (overflow.go).
 //
+// No principal takes all connections (shares.go).
+//
 // # The admin API
 //
 // The commands of troupe use these routes. Those that take long are repeated, or polled, until they are done.

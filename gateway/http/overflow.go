@@ -45,7 +45,12 @@ func (o overflow) enter() (leave func()) {
 	return nil
 }
 
-// unlessFull rejects the requests of the overflow, except for those with which operators watch and repair a node.
+// isServedWhenFull reports whether a request is one with which operators watch and repair a node.
+func isServedWhenFull(q *http.Request) bool {
+	return isProbe(q) || q.URL.Path == "/metrics" || strings.HasPrefix(q.URL.Path, "/admin/")
+}
+
+// unlessFull rejects the other requests of the overflow.
 func unlessFull(log zerolog.Logger, clk clock.Clock, answer http.Handler) http.Handler {
 	limited := loglimit.New(log, clk)
 	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
@@ -55,7 +60,7 @@ func unlessFull(log zerolog.Logger, clk clock.Clock, answer http.Handler) http.H
 			return
 		}
 		w.Header().Set("Connection", "close")
-		if isProbe(q) || q.URL.Path == "/metrics" || strings.HasPrefix(q.URL.Path, "/admin/") {
+		if isServedWhenFull(q) {
 			answer.ServeHTTP(w, q)
 			return
 		}

@@ -97,7 +97,8 @@ func newHandler(o Options) http.Handler {
 		mountConsole(mux, &o, gate)
 	}
 	requests := newRequestLog(o.Log, o.Audit, gate.clock)
-	handler := gate.unlessStale(gate.login(requests.record(gate.withReservation(o.Expansion, mux))))
+	handler := withinShare(o.Descriptors, gate.withReservation(o.Expansion, mux))
+	handler = gate.unlessStale(gate.login(requests.record(handler)))
 	handler = o.ownPages(unlessStarting(o.Starting, unlessFull(o.Log, gate.clock, handler)))
 	if o.RequireTLS {
 		return requireTLS(handler)

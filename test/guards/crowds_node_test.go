@@ -117,11 +117,12 @@ func (n *openNode) web(method, path, body string) (int, string) {
 	return response.StatusCode, string(text)
 }
 
-// openStream returns the connection of a new event stream, or nil and the response that rejects it.
-func (n *openNode) openStream(topic string) (_ net.Conn, rejection string) {
+// openStream returns the connection of a new event stream, or nil and the response that rejects it. Each header ends in CRLF.
+func (n *openNode) openStream(topic string, headers ...string) (_ net.Conn, rejection string) {
 	n.t.Helper()
 	conn := n.dial(n.HTTP)
-	fmt.Fprintf(conn, "GET /events/%s HTTP/1.1\r\nHost: %s\r\nAccept: text/event-stream\r\n\r\n", topic, n.HTTP)
+	fmt.Fprintf(conn, "GET /events/%s HTTP/1.1\r\nHost: %s\r\nAccept: text/event-stream\r\n%s\r\n", topic, n.HTTP,
+		strings.Join(headers, ""))
 	_ = conn.SetReadDeadline(time.Now().Add(bystanderDeadline))
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {

@@ -3,6 +3,7 @@
 package guards
 
 import (
+	"encoding/base64"
 	"fmt"
 	"net"
 	"net/http"
@@ -165,4 +166,29 @@ func TestConnectionsLeaveFilesForLogsAndProbes(t *testing.T) {
 		conn, _ := n.openStream("news")
 		return conn != nil && n.connectsByKafka() && n.connectsByNATS()
 	})
+}
+
+func TestStreamsOfOnePrincipalKeepNoOtherOut(t *testing.T) {
+	long.Test(t)
+	n := startOpenNode(t, 512, "--set", `sasl.jaas.config=PlainLoginModule required user_ann="secret" user_bob="secret";`)
+	n.createTopics(1, "news")
+	as := func(user string) string {
+		return "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(user+":secret")) + "\r\n"
+	}
+	var last net.Conn
+	conn, rejection := n.openStream("news", as("ann"))
+	for ; conn != nil; conn, rejection = n.openStream("news", as("ann")) {
+		last = conn
+	}
+	if !strings.HasPrefix(rejection, "503") || !strings.Contains(rejection, "its share") {
+		t.Fatalf("got %q, want a 503 that names the share", rejection)
+	}
+	last.Close()
+	poll.Until(t, "a closed stream makes room", func() bool {
+		conn, _ := n.openStream("news", as("ann"))
+		return conn != nil
+	})
+	if conn, rejection := n.openStream("news", as("bob")); conn == nil {
+		t.Errorf("got %q for another principal, want a stream", rejection)
+	}
 }

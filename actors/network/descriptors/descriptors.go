@@ -104,6 +104,14 @@ func (s *Share) Used() int {
 	return s.used
 }
 
+// maxShareOfConnections is the percentage of the allowed connections that one principal may have, of those that others leave.
+const maxShareOfConnections = 90
+
+// HasItsShare reports whether a principal that holds some of all connections must leave the rest of a limit to others.
+func HasItsShare(held, all, limit int) bool {
+	return float64(held) >= float64(limit-(all-held))*maxShareOfConnections/100
+}
+
 func (s *Share) addLocked() (release func()) {
 	s.used++
 	return sync.OnceFunc(func() {

@@ -1,9 +1,9 @@
 package conn
 
-import "github.com/troupe/troupe/gateway/auth"
-
-// maxShareOfConnections is the percentage of the allowed connections that one principal may have, of those that others leave.
-const maxShareOfConnections = 90
+import (
+	"github.com/troupe/troupe/actors/network/descriptors"
+	"github.com/troupe/troupe/gateway/auth"
+)
 
 // claimShare counts a connection for its principal, with its first request after authentication. It fails if the principal has
 // its share already, so that there is always room for another one.
@@ -21,7 +21,7 @@ func (c *Connection) claimShare() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held := s.perPrincipal[principal]
-	if left := limit - (len(s.principals) - held); float64(held) >= float64(left)*maxShareOfConnections/100 {
+	if descriptors.HasItsShare(held, len(s.principals), limit) {
 		return frameErrorf("%s has %d connections, its share of %s: close some, or raise the limit", principal, held, cause)
 	}
 	if _, open := s.connections[c]; open {
