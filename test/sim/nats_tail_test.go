@@ -148,6 +148,26 @@ func TestQueueGroupOnTwoNodesSharesATailWithoutRepeatsForOthers(t *testing.T) {
 	})
 }
 
+func TestOnlyTailCatchesUpAfterAFreezeWithoutAFurtherRecord(t *testing.T) {
+	runOnce(t, func(s *sim.Scenario) {
+		var frozen int
+		s.Cluster(func(c *sim.Cluster) {
+			c.CreateTopic("orders", 1, 3)
+			_, all := c.Probe("orders")
+			frozen = all[0].Leader%3 + 1
+		})
+		conn := connectToNode(t, s, frozen)
+		defer conn.Close()
+		tail := subscribeToOrders(t, conn, "")
+		appendOrders(s)
+		s.Cluster(func(c *sim.Cluster) { c.Pause(frozen, 20*time.Second) })
+		time.Sleep(15 * time.Second)
+		appendOrders(s)
+		time.Sleep(time.Minute)
+		wantFirstOffsets(t, "the tail", tail.received(), 20)
+	})
+}
+
 // runOnce runs a scenario on three nodes that serve HTTP.
 func runOnce(t *testing.T, scenario func(*sim.Scenario)) {
 	for _, problem := range sim.RunOnce(t, 1, nil, scenario) {

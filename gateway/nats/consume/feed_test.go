@@ -145,3 +145,32 @@ func TestTailWithOnlyLocalSubscribersSendsNothingOnTheBus(t *testing.T) {
 		t.Errorf("got a message on %s, want none before the one on %s", got, last)
 	}
 }
+
+// splitBus has a queue group on several nodes while split is set.
+type splitBus struct {
+	Bus
+	split *atomic.Bool
+}
+
+func (b splitBus) SplitsQueueGroup(string) bool { return b.split.Load() }
+
+func TestRecordsThatALeaderSendsItselfLetAnnouncedOnesArriveFirst(t *testing.T) {
+	w := newTestNode(t)
+	w.subscribeCrowd(1)
+	awaitPosition := func(want int64, step time.Duration) {
+		poll.Until(t, "the leader has passed the record on", func() bool {
+			w.clock.Advance(step)
+			next, _ := w.api.TailPosition(msg.TopicPartition{Topic: testTopic})
+			return next == want
+		})
+	}
+	w.partition.put("announced")
+	awaitPosition(1, 0)
+	announced := w.clock.Now()
+	w.splitsQueueGroup.Store(true)
+	w.partition.put("sent")
+	awaitPosition(2, feedsHeadStart/25)
+	if got := w.clock.Now().Sub(announced); got < feedsHeadStart {
+		t.Errorf("got a head start of %v for the feeds, want %v", got, feedsHeadStart)
+	}
+}

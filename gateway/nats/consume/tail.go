@@ -27,6 +27,9 @@ import (
 const (
 	// tailCheckInterval is the interval at which leaders check for subscribers.
 	tailCheckInterval = 250 * time.Millisecond
+	// feedsHeadStart is how long after its last announcement a leader begins to send records itself. These would overtake the announced
+	// ones, which the feeds have yet to read.
+	feedsHeadStart = 250 * time.Millisecond
 	// tailBytes is how much is read at a time.
 	tailBytes = 256 << 10
 	// maxChecksPerInterval is the maximum number of partitions to check per tailCheckInterval, on average. Without it,
@@ -57,6 +60,9 @@ type tail struct {
 	large *expand.Large
 	// quiet counts the reminderIntervals since records were announced.
 	quiet int
+	// begun means that the feeds were told where the tail is, and announced is when they were last told of records.
+	begun     bool
+	announced time.Time
 }
 
 // catchUp notes the state of the log, and reports whether that has records for the tail.
@@ -210,9 +216,9 @@ func (r *reader) sendTails(c *actors.Context) {
 		r.announceTail(c, view.State())
 		return
 	}
-	if r.c.tails.Pending() > maxPending {
+	if wait := r.tail.announced.Add(feedsHeadStart).Sub(c.Now()); wait > 0 || r.c.tails.Pending() > maxPending {
 		r.tail.more = true
-		r.retryTail(c, time.Millisecond)
+		r.retryTail(c, max(wait, time.Millisecond))
 		return
 	}
 	if r.tail.more = r.sendTail(c, view); r.tail.more && r.tail.large == nil {

@@ -56,12 +56,16 @@ func (c *Consumers) sendsItself(topic string) bool {
 // announceTail leaves the stable records to the feeds of the nodes.
 func (r *reader) announceTail(c *actors.Context, state *msg.State) {
 	r.tail.more = false
-	if !r.tail.catchUp(state) {
-		return
+	switch {
+	case r.tail.catchUp(state):
+		r.announce(tailNews{Epoch: state.Epoch, From: r.tail.next, End: state.LastStable})
+		r.tail.next, r.tail.quiet, r.tail.announced = state.LastStable, 0, c.Now()
+		r.scheduleReminder(c)
+	case !r.tail.begun && r.tail.next == state.LastStable:
+		// A feed that was cut off, or whose leader has failed, would otherwise wait for the next record to catch up.
+		r.announce(tailNews{Epoch: state.Epoch, From: state.LastStable, End: state.LastStable})
 	}
-	r.announce(tailNews{Epoch: state.Epoch, From: r.tail.next, End: state.LastStable})
-	r.tail.next, r.tail.quiet = state.LastStable, 0
-	r.scheduleReminder(c)
+	r.tail.begun = true
 }
 
 // announceSent keeps the feeds from reading what this leader has sent.
