@@ -95,7 +95,9 @@ func (o *operator) describe(ctx context.Context, client *kgo.Client, args []stri
 		}
 		all = append(all, v.describe(p, metadata))
 	}
-	o.addLeaderReports(ctx, v, all)
+	if o.chooseListener(ctx) == nil { // the requests share its result
+		v.addLeaderReports(ctx, o.api(), o.timeout, all)
+	}
 	o.addTransactions(ctx, client, v, all)
 	return all, nil
 }
@@ -115,24 +117,24 @@ func (v *clusterView) isSilent(node int32) bool {
 // detailRequests is how many partitions are described at a time.
 const detailRequests = 16
 
-// addLeaderReports adds what the leaders report within one timeout.
-func (o *operator) addLeaderReports(ctx context.Context, v *clusterView, all []partitionView) {
-	if o.chooseListener(ctx) != nil { // the requests below share its result
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, o.timeout)
-	defer cancel()
+// addLeaderReports adds what the leaders report. A leader that lets one request time out gets no more.
+func (v *clusterView) addLeaderReports(ctx context.Context, api adminapi.Client, timeout time.Duration, all []partitionView) {
 	var requests sync.WaitGroup
+	var silent sync.Map
 	slots := make(chan struct{}, detailRequests)
 	for i, p := range all {
-		if !v.responds(p.Leader) {
-			continue
-		}
 		slots <- struct{}{}
 		requests.Go(func() {
 			defer func() { <-slots }()
-			if detail, err := o.api().Partition(ctx, p.Topic, p.Partition); err == nil {
+			if _, skip := silent.Load(p.Leader); skip || !v.responds(p.Leader) {
+				return
+			}
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			if detail, err := api.Partition(ctx, p.Topic, p.Partition); err == nil {
 				all[i].add(detail)
+			} else if ctx.Err() != nil {
+				silent.Store(p.Leader, true)
 			}
 		})
 	}

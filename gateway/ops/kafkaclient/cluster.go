@@ -17,7 +17,7 @@ import (
 )
 
 // Cluster sends requests so that a node that hangs holds up only what needs this node. franz-go and kadm pick any node for a request, and
-// wait for it. Each method takes at most Timeout.
+// wait for it. Timeout bounds the wait for each response, with its retries.
 type Cluster struct {
 	Client  *kgo.Client
 	Timeout time.Duration
@@ -26,7 +26,8 @@ type Cluster struct {
 // headStart is how long a node may take to respond before the next one gets the same request.
 const headStart = 200 * time.Millisecond
 
-// askAny returns the first response to a read that any node can serve, and the node that has sent it.
+// askAny returns the first response to a read that any node can serve, and the node that has sent it. The response must be small, since
+// on a slow link every node sends it.
 func (c Cluster) askAny(ctx context.Context, build func() kmsg.Request) (kmsg.Response, kmsg.Requestor, error) {
 	type result struct {
 		response kmsg.Response
@@ -64,6 +65,25 @@ func (c Cluster) askAny(ctx context.Context, build func() kmsg.Request) (kmsg.Re
 			}
 		}
 	}
+}
+
+// askQuickest is askAny for a response that may be large. It tries again if the node fails just after it was chosen.
+func (c Cluster) askQuickest(ctx context.Context, q kmsg.Request) (response kmsg.Response, from kmsg.Requestor, err error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	withoutTopics := func() kmsg.Request { return &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}} }
+	for range 2 {
+		if _, from, err = c.askAny(ctx, withoutTopics); err != nil {
+			return nil, nil, err
+		}
+		if response, err = from.Request(ctx, q); err == nil {
+			return response, from, nil
+		}
+		if ctx.Err() != nil {
+			return nil, nil, fmt.Errorf("got no complete response within %s: %w", c.Timeout, ctx.Err())
+		}
+	}
+	return nil, nil, err
 }
 
 // nodeError names the node whose request has failed.
@@ -120,14 +140,12 @@ type Metadata struct {
 
 // Metadata describes the named topics, or without names all topics, including the internal ones.
 func (c Cluster) Metadata(ctx context.Context, names ...string) (*Metadata, error) {
-	response, from, err := c.askAny(ctx, func() kmsg.Request {
-		q := kmsg.NewPtrMetadataRequest()
-		q.UnknownTags.Set(model.HiddenTag, nil)
-		for _, name := range names {
-			q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-		}
-		return q
-	})
+	q := kmsg.NewPtrMetadataRequest()
+	q.UnknownTags.Set(model.HiddenTag, nil)
+	for _, name := range names {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	response, from, err := c.askQuickest(ctx, q)
 	if err != nil {
 		return nil, fmt.Errorf("looking up topics: %w", err)
 	}

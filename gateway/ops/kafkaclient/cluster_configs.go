@@ -34,24 +34,28 @@ func (c Configs) Overrides(source kmsg.ConfigSource) map[string]string {
 	return values
 }
 
-// configsBatch is how many resources one request describes.
-const configsBatch = 1000
+// configsBatch is how many resources one request describes. The configs of a topic take about 3 kB.
+const configsBatch = 100
 
-// describeConfigs returns an entry for the name of each resource.
-func describeConfigs(ctx context.Context, node kmsg.Requestor, resources ...kmsg.DescribeConfigsRequestResource) map[string]Configs {
-	all := map[string]Configs{}
+// describeConfigs returns an entry for the name of each resource. It sends no further request after one has failed.
+func (c Cluster) describeConfigs(ctx context.Context, node kmsg.Requestor,
+	resources ...kmsg.DescribeConfigsRequestResource) map[string]Configs {
+	all, missing := map[string]Configs{}, errors.New("the response does not have the configs")
 	for some := range slices.Chunk(resources, configsBatch) {
-		r, err := (&kmsg.DescribeConfigsRequest{Resources: some, IncludeSynonyms: true}).RequestWith(ctx, node)
-		if err == nil {
-			err = errors.New("the response does not have the configs")
-			for _, d := range r.Resources {
-				all[d.ResourceName] = Configs{d.Configs, SayWhy(kerr.ErrorForCode(d.ErrorCode), orEmpty(d.ErrorMessage))}
-			}
+		limited, cancel := context.WithTimeout(ctx, c.Timeout)
+		r, err := (&kmsg.DescribeConfigsRequest{Resources: some, IncludeSynonyms: true}).RequestWith(limited, node)
+		cancel()
+		if err != nil {
+			missing = err
+			break
 		}
-		for _, resource := range some {
-			if _, described := all[resource.ResourceName]; !described {
-				all[resource.ResourceName] = Configs{Err: err}
-			}
+		for _, d := range r.Resources {
+			all[d.ResourceName] = Configs{d.Configs, SayWhy(kerr.ErrorForCode(d.ErrorCode), orEmpty(d.ErrorMessage))}
+		}
+	}
+	for _, resource := range resources {
+		if _, described := all[resource.ResourceName]; !described {
+			all[resource.ResourceName] = Configs{Err: missing}
 		}
 	}
 	return all
@@ -59,20 +63,16 @@ func describeConfigs(ctx context.Context, node kmsg.Requestor, resources ...kmsg
 
 // TopicConfigs returns the configs of each topic as one node has them. Without names, it returns all configs.
 func (c Cluster) TopicConfigs(ctx context.Context, node kmsg.Requestor, topics []string, names ...string) map[string]Configs {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
 	var resources []kmsg.DescribeConfigsRequestResource
 	for _, topic := range topics {
 		resources = append(resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
 			ConfigNames: names})
 	}
-	return describeConfigs(ctx, node, resources...)
+	return c.describeConfigs(ctx, node, resources...)
 }
 
 // NodeConfigs asks some members at once for their own configs, or for those of a topic unless that is "". Without names, it returns all.
 func (c Cluster) NodeConfigs(ctx context.Context, m *Members, nodes []int32, topic string, names ...string) map[int32]Configs {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
 	found := make([]Configs, len(nodes))
 	var requests sync.WaitGroup
 	for i, node := range nodes {
@@ -85,7 +85,7 @@ func (c Cluster) NodeConfigs(ctx context.Context, m *Members, nodes []int32, top
 			resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(node))
 		}
 		requests.Go(func() {
-			found[i] = describeConfigs(ctx, c.Client.Broker(int(node)), resource)[resource.ResourceName]
+			found[i] = c.describeConfigs(ctx, c.Client.Broker(int(node)), resource)[resource.ResourceName]
 			if found[i].Err != nil {
 				found[i].Err = c.nodeError(node, found[i].Err)
 			}
@@ -101,9 +101,7 @@ func (c Cluster) NodeConfigs(ctx context.Context, m *Members, nodes []int32, top
 
 // StoredConfigs returns the dynamic configs that apply to a node, also if it is down. It fails if the responder is of release 0.9.0.
 func (c Cluster) StoredConfigs(ctx context.Context, m *Members, node int32) Configs {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
 	resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(node))}
 	resource.UnknownTags.Set(model.StoredConfigsTag, nil)
-	return describeConfigs(ctx, m.Responder, resource)[resource.ResourceName]
+	return c.describeConfigs(ctx, m.Responder, resource)[resource.ResourceName]
 }
