@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -13,8 +14,12 @@ import (
 	"github.com/troupe/troupe/gateway/clientinternal"
 )
 
-// transactionCheck is how often consume looks for open transactions. It names those that it finds twice.
-const transactionCheck = 1500 * time.Millisecond
+const (
+	// transactionCheck is how often consume looks for open transactions. It names those that it finds twice.
+	transactionCheck = 1500 * time.Millisecond
+	// quietTransactionCheck takes its place after a check that has found none.
+	quietTransactionCheck = 6 * time.Second
+)
 
 // transactionWatch says which open transactions hold back the records of a topic.
 type transactionWatch struct {
@@ -24,6 +29,8 @@ type transactionWatch struct {
 	notes      io.Writer
 	// seen has the offset at which each partition was held back at the last check, and named that of its last note.
 	seen, named map[int32]int64
+	// stable has the last stable offsets that are known. A partition that ends there has no open transaction.
+	stable map[int32]int64
 }
 
 // watchTransactions names the transactions that a read waits for, until stop is called.
@@ -31,7 +38,8 @@ func (q *consuming) watchTransactions(ctx context.Context, r *reading, notes io.
 	if !q.readCommitted || q.untilEnd && q.endsAtOpen {
 		return func() {}
 	}
-	w := transactionWatch{remote: q.remote, topic: r.topic, partitions: q.partitions, notes: notes, named: map[int32]int64{}}
+	w := transactionWatch{remote: q.remote, topic: r.topic, partitions: q.partitions, notes: notes, named: map[int32]int64{},
+		stable: map[int32]int64{}}
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -44,11 +52,11 @@ func (q *consuming) watchTransactions(ctx context.Context, r *reading, notes io.
 // run ignores failures, which the read itself reports if they last.
 func (w *transactionWatch) run(ctx context.Context, mayWait func() bool) {
 	var cl client.Client
-	for {
+	for pause := transactionCheck; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(transactionCheck):
+		case <-time.After(pause):
 		}
 		if !mayWait() {
 			return
@@ -61,6 +69,10 @@ func (w *transactionWatch) run(ctx context.Context, mayWait func() bool) {
 			defer cl.Close()
 		}
 		w.check(ctx, cl)
+		pause = transactionCheck
+		if len(w.seen) == 0 {
+			pause = quietTransactionCheck
+		}
 	}
 }
 
@@ -98,10 +110,12 @@ func (w *transactionWatch) check(ctx context.Context, cl client.Client) {
 func (w *transactionWatch) findHeld(ctx context.Context, cl client.Client) map[int32]int64 {
 	held := map[int32]int64{}
 	ends, err := clientinternal.Offsets(ctx, cl, w.topic, w.partitions, client.Latest())
-	if err != nil {
+	maps.DeleteFunc(ends, func(p int32, end int64) bool { return end == w.stable[p] })
+	if err != nil || len(ends) == 0 {
 		return held
 	}
 	note := clientinternal.OnEndOffset(func(p int32, stable int64) {
+		w.stable[p] = stable
 		if stable < ends[p] {
 			held[p] = stable
 		}
