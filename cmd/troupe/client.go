@@ -51,6 +51,9 @@ func (s shell) remoteFlags(c *cobra.Command, r *remote) {
 
 // resolve determines the login and the address of the cluster.
 func (r *remote) resolve() ([]client.Option, error) {
+	if r.timeout == 0 { // as for client.WithTimeout
+		r.timeout = defaultTimeout
+	}
 	a, err := r.access()
 	if err != nil {
 		return nil, err

@@ -152,3 +152,10 @@ func TestEmptyArgumentsAreRejectedUnlessTheyHaveAMeaning(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeoutOfZeroIsTheDefault(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	test.want("", "topic list --timeout 0", "orders")
+	test.want("", "topic describe orders --timeout 0", "1 partition")
+}
