@@ -126,7 +126,8 @@ func (s *site) resetAsAdvised(output, words string) {
 	s.succeed(strings.Fields(strings.Replace(advice[0][1], "FILE", file, 1))...)
 }
 
-// The groups have read only one topic in the source. The others fail over before it and after it.
+// The groups have read only one topic in the source. The others fail over before it and after it, and so does another link of
+// that source in between.
 func testFailoverOfTopicsThatOnlyATestHasRead(t *testing.T, east, west *site) {
 	const name, early, late, queue, own = "peeked", "peeked-early", "peeked-late", "peeked-queue", "peeked-own"
 	topics := []string{early, name, late}
@@ -137,6 +138,11 @@ func testFailoverOfTopicsThatOnlyATestHasRead(t *testing.T, east, west *site) {
 	east.commit(name, name, 1)
 	poll.NoError(t, func() error { return overview.SetShareStarts(east.ctx(), east.admin, queue, offsetIn(name, 1, "")) })
 	west.link("create", name, "--from", east.kafka, "--topic", name+"*")
+	const other = "beside-peeked"
+	east.create(other, 1)
+	east.produce(other, "a")
+	west.link("create", other, "--from", east.kafka, "--topic", other)
+	west.awaitValues(other, "a")
 	hasStarts := func(want ...string) error {
 		states := kafkaclient.ReadShareStates(west.ctx(), west.client, []string{queue})[queue]
 		var got []string
@@ -158,6 +164,7 @@ func testFailoverOfTopicsThatOnlyATestHasRead(t *testing.T, east, west *site) {
 	})
 	check(t, overview.SetShareStarts(west.ctx(), west.admin, queue, offsetIn(early, 1, ""))) // the application's own progress
 	west.link("failover", name, "--topic", name, "--yes")
+	west.link("failover", other, "--yes")
 	west.link("failover", name, "--yes")
 	poll.NoError(t, func() error { return errors.Join(west.hasOffsets(name, "0:1:"), hasStarts(name+":1", early+":1")) })
 	check(t, west.hasOffsets(own, "0:2:", "0:2:"))

@@ -19,6 +19,11 @@ import (
 // notes. A group with an entry still counts as the source's when more topics fail over.
 const setBackKind = "set back"
 
+// setBackPrefix has the link's name, or another link of the same source would take these entries for those of its older failovers.
+func (s *Standby) setBackPrefix() string {
+	return rulePrefix(setBackKind, s.i.sourceCluster) + s.i.Link.Name + " "
+}
+
 // setBackPlan is what remains to be done after failovers.
 type setBackPlan struct {
 	Failover
@@ -44,7 +49,7 @@ func (s *Standby) planSetBack(ctx context.Context, f Failover) (_ *setBackPlan, 
 	if p.notes, err = s.notesOf(ctx, ids); err != nil {
 		return nil, err
 	}
-	if p.entries, err = s.i.ledger.below(ctx, rulePrefix(setBackKind, s.i.sourceCluster)); err != nil {
+	if p.entries, err = s.i.ledger.below(ctx, s.setBackPrefix()); err != nil {
 		return nil, err
 	}
 	for key, share := range p.entries {
@@ -103,7 +108,7 @@ func (s *Standby) recordSetBack(ctx context.Context, p *setBackPlan, done []stri
 	if all, err := s.i.ledger.load(ctx); len(all) == 0 { // a failover does not depend on creating the ledger
 		return err
 	}
-	prefix, entries := rulePrefix(setBackKind, s.i.sourceCluster), map[string]string{}
+	prefix, entries := s.setBackPrefix(), map[string]string{}
 	oldest := sortedKeys(p.times)[0]
 	for key := range p.entries {
 		if time, _, ofGroup := strings.Cut(key, " "); ofGroup && time < oldest && p.entries[time] != "" {
