@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/clientinternal"
 	"github.com/troupe/troupe/test/cluster"
@@ -94,6 +96,37 @@ func aFullBufferBlocksAndAnUnacknowledgedMessageExpires(t *testing.T, w *world) 
 	_, err = expiring.Publish(w.ctx(), m)
 	w.failsWith("a message without a response", err, client.ErrTimedOut)
 	_, _ = full.Close(ctx), expiring.Close(ctx) // they give their messages up
+}
+
+func theOnlyNodeIsKeptBeyondTheSilenceLimit(t *testing.T, w *world) {
+	if !w.isKafka() {
+		t.Skip("it has no connection to each node")
+	}
+	t.Parallel()
+	var wire deafDialer
+	var dials atomic.Int64
+	var log logtest.Buffer
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		dials.Add(1)
+		return wire.dial(ctx, network, address)
+	}
+	c := w.connect(clientinternal.WithSilenceLimit(time.Second), client.WithDialer(dial),
+		client.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
+	m := message(w.topic(c, 1), "a")
+	p := c.Publisher()
+	_, err := p.Publish(w.ctx(), m)
+	w.must(err)
+	wire.lost.Store(true)
+	defer wire.lost.Store(false)
+	dialed, logged := dials.Load(), len(log.String())
+	p.PublishAsync(w.ctx(), m)
+	poll.Until(w, "the node is probed several times", func() bool { return dials.Load() >= dialed+3 })
+	if got := log.String()[logged:]; strings.Contains(got, "turns to the others") {
+		t.Errorf("got the log %q, want the client to keep a node if no other responds", got)
+	}
+	ended, cancel := context.WithCancel(w.ctx())
+	cancel()
+	_ = p.Close(ended) // it gives its message up
 }
 
 type connectionCounter struct{ atomic.Int64 }

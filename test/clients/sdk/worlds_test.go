@@ -52,6 +52,7 @@ var behaviour = []struct {
 	{"an id in a header is stored with one warning", anIDInAHeaderIsStoredWithOneWarning},
 	{"a group continues at offsets that were set", aGroupContinuesAtOffsetsThatWereSet},
 	{"an observer sees the connections of franz-go", anObserverSeesTheConnectionsOfFranzGo},
+	{"the only node is kept beyond the silence limit", theOnlyNodeIsKeptBeyondTheSilenceLimit},
 	{"nothing works after close", nothingWorksAfterClose},
 	{"where reading begins", whereReadingBegins},
 	{"a reader waits for more", aReaderWaitsForMore},
