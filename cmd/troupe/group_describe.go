@@ -75,9 +75,6 @@ func (s shell) groupDescribe() *cobra.Command {
 	}
 	c.ValidArgsFunction = completeGroups(&r.remote)
 	c.RunE = func(c *cobra.Command, names []string) error {
-		if watch < 0 {
-			return misusef("invalid --watch: got %s, want a positive duration", watch)
-		}
 		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		cl, err := r.connect(ctx)
