@@ -97,8 +97,8 @@ func TestPropertiesDecideWhatIsReadAndWhereItIsStored(t *testing.T) {
 	test.want("", last+with("isolation.level=committed"), "invalid isolation.level", "exit 2")
 
 	test.want("", "topic create accounts -p 7", "created")
-	for partitioner, want := range map[string]int{"consistent_random": 5, "fnv1a": 5} {
-		test.want("x\n", "produce accounts -k ann --json"+with("partitioner="+partitioner), fmt.Sprintf(`"partition": %d`, want))
+	for partitioner, want := range map[string]int{"consistent_random": 0, "fnv1a": 3, "murmur2": 5} { // as kcat chooses them
+		test.want("x\n", "produce accounts -k k2-ü15838 --json"+with("partitioner="+partitioner), fmt.Sprintf(`"partition": %d`, want))
 	}
 	for _, line := range []string{"partitioner=crc", "partitioner.class=com.example.ByRegion"} {
 		test.want("x\n", "produce accounts"+with(line), "choose the partition with --partition", "exit 2")
