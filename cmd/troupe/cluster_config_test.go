@@ -92,3 +92,14 @@ func TestConfigThatIsReadAtTheStartAcceptsOnlyItsRunningValue(t *testing.T) {
 		t.Errorf("replacing configs: got %+v, %v, want INVALID_REQUEST only for the first resource", r, err)
 	}
 }
+
+// The command asks for a node's stored configs whenever the node itself has not described its own.
+func TestStoredConfigsOfANodeNeedThePermissionToDescribeConfigs(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	s.want("admin", "cluster config --node 1 --set log.roll.ms=7654321", "-exit")
+	s.want("admin", "acl add ann describe --cluster", "-exit")
+	s.want("ann", "cluster config --node 1", "-7654321", "exit 1")
+	s.want("admin", "acl add ann describe-configs --cluster", "-exit")
+	s.want("ann", "cluster config --node 1", "7654321", "-exit")
+}
