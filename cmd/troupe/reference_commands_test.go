@@ -43,7 +43,7 @@ func commandReference(_ *testing.T, page *markdown) {
 	})
 	page.block("A command that exits with 0 has done or listed all that it names. One that fails in part prints what it has changed, " +
 		"and a list\nthat lacks the rows of a node prints the rest; both exit with 1. Removing an ACL, a quota, a bound or a config that " +
-		"is not set\nsucceeds, and says so.")
+		"is not set\nsucceeds, and the command names it.")
 	page.block("## Values")
 	page.block("An empty name or selector is an error, since it usually comes from a variable that is not set. So are two different " +
 		"values for a\nflag that takes one. The [settings of a node](configs.md#node-settings) are an exception: a later flag overrides\n" +
