@@ -165,8 +165,6 @@ var walMetrics = metrics[wal.Stats]{
 		func(s *wal.Stats) float64 { return float64(s.SyncedLogs) }},
 	{newDesc("wal", "sync_seconds_total", "Total time of group commits."), counter,
 		func(s *wal.Stats) float64 { return s.SyncTime.Seconds() }},
-	{newDesc("wal", "sync_pauses_total", "Deprecated, and always 0: group commits don't pause for more writers."), counter,
-		func(*wal.Stats) float64 { return 0 }},
 	{newDesc("wal", "commit_log_writes_total", "Group commits that wrote the commit log instead of syncing files."), counter,
 		func(s *wal.Stats) float64 { return float64(s.CommitWrites) }},
 	{newDesc("wal", "commit_log_written_bytes_total", "Bytes that group commits wrote to the commit log."), counter,

@@ -34,7 +34,6 @@ func (s *Server) registerMetrics() {
 	s.Registerer.MustRegister(
 		inUseGauge("request_bytes_in_flight", "Bytes of requests that are read and have no response yet.", s.requestBudget),
 		inUseGauge("fetch_bytes_in_flight", "Bytes of records that are read and not yet written to a socket.", s.fetchBudget),
-		inUseGauge("answer_bytes_in_flight", "Deprecated: use troupe_requests_memory_bytes, which it equals.", s.Expansion),
 		rackCounter("false", &s.rackBytes.within), rackCounter("true", &s.rackBytes.across))
 }
 
