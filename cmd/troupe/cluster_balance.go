@@ -79,7 +79,7 @@ func (o *operator) balance(ctx context.Context, out io.Writer) error {
 	return nil
 }
 
-// balanceStatus is empty if it can't be read, as from an earlier release. Progress is then shown without reasons.
+// balanceStatus is empty if it can't be read, as without the permission. Progress is then shown without reasons.
 func (o *operator) balanceStatus(ctx context.Context) msg.Balance {
 	status, _ := o.api().BalanceStatus(ctx)
 	return status

@@ -29,7 +29,7 @@ func (s shell) clusterCheck() *cobra.Command {
 		Use:   "check HOST:PORT...",
 		Short: "Check that the cluster is ready for a rolling restart or upgrade",
 		Long: "Exits with 1 unless all nodes are up and all replicas are in the ISR. The arguments are HTTP listeners, and no\n" +
-			"credentials are needed. One listener is enough, but nodes of release 0.2.0 report only on themselves: name them all.\n" +
+			"credentials are needed. One listener is enough.\n" +
 			"It also fails for a full or slow disk, a faulty or relayed link, and certificate files that would prevent the next start,\n" +
 			"or that have lost their host name or their intermediate CA.\n" +
 			"In a rolling restart, run it with --wait at each node that you have started, before you stop the next one.\n" +

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	httpapi "github.com/troupe/troupe/gateway/http"
-	"github.com/troupe/troupe/gateway/http/console"
 )
 
 // derivedTimeout limits the wait for a listener whose address was derived from --bootstrap. A firewall may drop the request.
@@ -190,10 +189,6 @@ func (o *operator) clusterAt(ctx context.Context, address string, limit time.Dur
 		var server serverID
 		if probe.ask(ctx, http.MethodGet, serverIDPath, nil, &server) == nil {
 			return server.Scope.Clusters.Kafka, nil
-		}
-		var page struct{ Cluster string } // older nodes have the id only here
-		if probe.ask(ctx, http.MethodGet, console.Root+"api/cluster", nil, &page) == nil {
-			return page.Cluster, nil
 		}
 	}
 	return "", nil

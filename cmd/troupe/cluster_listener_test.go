@@ -47,21 +47,19 @@ func TestHTTPRequestsGoOnlyToTheClusterOfBootstrap(t *testing.T) {
 		runShell(t, nil, "", "topic", "create", "orders", "-b", bootstrap)
 		runShell(t, nil, "x\n", "produce", "orders", "-b", bootstrap) // then it has a leader
 	}
-	// An older node has neither the header nor the registry's route.
+	// A node of another machine does not send the header.
 	proxy := tcpproxy.HTTP(otherListener)
 	proxy.ModifyResponse = func(a *http.Response) error {
-		if a.Header.Del(httpapi.ClusterHeader); a.Request.URL.Path == serverIDPath {
-			a.StatusCode = http.StatusNotFound
-		}
+		a.Header.Del(httpapi.ClusterHeader)
 		return nil
 	}
-	older := httptest.NewServer(proxy)
-	defer older.Close()
+	distant := httptest.NewServer(proxy)
+	defer distant.Close()
 	dead := net.JoinHostPort("127.0.0.1", strconv.Itoa(freePort(t)))
 	for _, c := range []struct{ operator, line, want string }{
 		{otherListener, "topic fork orders derived -b " + kafka, "derived"},
-		{older.URL, "topic fork orders older -b " + kafka, "older"},
-		{older.URL, "cluster undrain 1 -b " + otherKafka, "in service"},
+		{distant.URL, "topic fork orders distant -b " + kafka, "distant"},
+		{distant.URL, "cluster undrain 1 -b " + otherKafka, "in service"},
 		{otherListener, "cluster undrain 1 -b " + otherKafka, "in service"},
 		{otherListener, "cluster recover --unsafe -b " + kafka, "belongs to another cluster"},
 		{otherListener, "cluster drain 1 -b " + dead, "give --operator"},
@@ -76,7 +74,7 @@ func TestHTTPRequestsGoOnlyToTheClusterOfBootstrap(t *testing.T) {
 	}
 	for bootstrap, want := range map[string]bool{kafka: true, otherKafka: false} {
 		got := runShell(t, nil, "", "topic", "list", "-b", bootstrap)
-		if strings.Contains(got, "\nderived ") != want || strings.Contains(got, "\nolder ") != want {
+		if strings.Contains(got, "\nderived ") != want || strings.Contains(got, "\ndistant ") != want {
 			t.Errorf("got %s at %s, want the forks there: %t", got, bootstrap, want)
 		}
 	}

@@ -72,7 +72,7 @@ func (o *operator) showStatus(ctx context.Context, client *kgo.Client, w, warnin
 	if v.HealthUnknown == "" {
 		judged, err = o.api().Faults(ctx)
 		if err != nil {
-			fmt.Fprintf(warnings, "warning: faults may be missing, as with nodes before release 0.5.0: %s\n", printable(err.Error(), ""))
+			fmt.Fprintf(warnings, "warning: faults may be missing: %s\n", printable(err.Error(), ""))
 		}
 	}
 	v.SetFaults(judged)

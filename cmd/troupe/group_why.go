@@ -63,9 +63,6 @@ func explainGroup(w io.Writer, group string, story *explain.GroupStory) {
 		}
 	}
 	v := story.Verdict
-	if v == nil { // the node runs an earlier release
-		return
-	}
 	fmt.Fprintf(w, "verdict: group %s %s\n", printable(group, ""), printable(v.Why, ""))
 	if v.Uncommitted > 0 {
 		fmt.Fprintf(w, "of its lag of %d, %d is in %s without a committed offset, where auto.offset.reset decides what is read\n", v.Lag,

@@ -32,7 +32,7 @@ func (o *recovery) plan(c *cobra.Command, args []string) (plan recoveryPlan, err
 			return plan, err
 		}
 	}
-	// Without the list, as from an earlier release, nothing counts as lost. The recovery of a partition that is lost then fails.
+	// If the list can't be read, nothing counts as lost. The recovery of a partition that is lost then fails.
 	all, err := o.api().LostPartitions(c.Context())
 	if o.lost && err != nil {
 		return plan, err

@@ -13,7 +13,7 @@ import (
 func (o *operator) adoptNewStore(c *cobra.Command, yes bool) (done bool, _ error) {
 	store, err := o.api().Store(c.Context())
 	if err != nil || !store.MarkerMissing {
-		return false, nil // earlier releases lack the route, and the command's next request shows any other error
+		return false, nil // the command's next request shows any error
 	}
 	was, err := o.api().Deletion(c.Context())
 	if err != nil {

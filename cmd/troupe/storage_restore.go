@@ -59,8 +59,9 @@ func (s shell) storageRestore() *cobra.Command {
 		}
 		name = cmp.Or(name, q.Source)
 		done, err := o.restoreTopic(c, name, q)
-		if err != nil && q.Groups {
-			return explainMissingGroups(c.Context(), err, name)
+		if err != nil && q.Groups && c.Context().Err() != nil {
+			return fmt.Errorf("interrupted: the node may still create topic %s, but without its groups; to get them, repeat this "+
+				"command, after deleting that topic if the restore has created it", name)
 		} else if err != nil {
 			return err
 		}
@@ -91,18 +92,6 @@ func (s shell) storageRestore() *cobra.Command {
 	skipACLsFlag(c, &q.SkipACLs, escapeDenialsUsage)
 	c.Flags().BoolVar(&q.Groups, "groups", false, "also set the offsets and configs that groups had; they must have no members")
 	return c
-}
-
-// explainMissingGroups replaces the errors of a restore with --groups that have no remedy.
-func explainMissingGroups(ctx context.Context, err error, topic string) error {
-	switch {
-	case ctx.Err() != nil:
-		return fmt.Errorf("interrupted: the node may still create topic %s, but without its groups; to get them, repeat this command, "+
-			"after deleting that topic if the restore has created it", topic)
-	case strings.Contains(err.Error(), "unknown member groups"):
-		return fmt.Errorf("restoring topic %s: the node's release can't restore groups: upgrade it, or leave out --groups", topic)
-	}
-	return err
 }
 
 // restoreGroups returns a line for each group that has got its offsets, and an error with the commands for the others.

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -193,21 +192,18 @@ func TestRestoreSaysWhyItLeavesOutTheGroups(t *testing.T) {
 	c := newOrders(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+	listener := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if strings.Contains(q.URL.Path, "interrupted") {
 			interrupt()
 		}
 		w.WriteHeader(http.StatusBadRequest)
-		io.WriteString(w, `{"error":"the request's body is not the expected JSON of at most 65536 bytes: unknown member groups"}`)
 	}))
-	defer old.Close()
-	for _, one := range [][2]string{{"old", "upgrade it, or leave out --groups"}, {"interrupted", "without its groups"}} {
-		var got strings.Builder
-		s := shell{out: &got, err: &got, lookup: func(string) (string, bool) { return "", false }}
-		code := s.run(ctx, []string{"storage", "restore", one[0], "--groups", "--bootstrap", c.node.KafkaAddr(), "--operator", old.URL})
-		if code != 1 || !strings.Contains(got.String(), one[1]) {
-			t.Errorf("got exit code %d and %s, want 1 and %q", code, &got, one[1])
-		}
+	defer listener.Close()
+	var got strings.Builder
+	s := shell{out: &got, err: &got, lookup: func(string) (string, bool) { return "", false }}
+	code := s.run(ctx, []string{"storage", "restore", "interrupted", "--groups", "-b", c.node.KafkaAddr(), "--operator", listener.URL})
+	if want := "without its groups"; code != 1 || !strings.Contains(got.String(), want) {
+		t.Errorf("got exit code %d and %s, want 1 and %q", code, &got, want)
 	}
 }
 

@@ -114,7 +114,7 @@ func TestScriptsRejectWhatTheyLackByName(t *testing.T) {
 		"kafka-topics --list --zookeeper z:2181":                    "does not use ZooKeeper",
 		"kafka-console-consumer --topic t --formatter Avro":         "Avro is not a recognized formatter",
 		"kafka-console-consumer --topic t --key-deserializer A":     "A is not a recognized deserializer",
-		"kafka-topics --create --top t --replica two":               "'two' of option replication-factor",
+		"kafka-topics --create --topic t --replicat two":            "'two' of option replication-factor",
 		"kafka-metadata-quorum --bootstrap-controller c":            "give --bootstrap-server",
 		"kafka-console-consumer --topic t --property print.epoch=1": "print.epoch is not a recognized",
 		"kafka-console-producer --topic t --command-property a.b=1": "a.b is not a recognized",

@@ -17,7 +17,7 @@ import (
 
 const consumerFlags = "topic= include|whitelist= from-beginning group= partition= offset= max-messages= timeout-ms= isolation-level= " +
 	"command-config|consumer.config= command-property|consumer-property= formatter-config= formatter-property|property= " +
-	"!formatter= !key-deserializer= !value-deserializer="
+	"formatter= key-deserializer= value-deserializer="
 
 // commitTimeout is how long the last commit may take.
 const commitTimeout = 10 * time.Second

@@ -69,12 +69,11 @@ func findFlag(flags, typed string) (name string, takesValue bool) {
 	begun := map[string]bool{}
 	for flag := range strings.FieldsSeq(flags + commonFlags) {
 		flag, takesValue := strings.CutSuffix(flag, "=")
-		flag, onlyInFull := strings.CutPrefix(flag, "!")
 		names := strings.Split(flag, "|")
 		if slices.Contains(names, typed) {
 			return names[0], takesValue
 		}
-		if !onlyInFull && strings.HasPrefix(names[0], typed) {
+		if strings.HasPrefix(names[0], typed) {
 			name, begun[names[0]] = names[0], takesValue
 		}
 	}
@@ -85,7 +84,7 @@ func findFlag(flags, typed string) (name string, takesValue bool) {
 }
 
 func listFlags(flags string) string {
-	return strings.NewReplacer(" ", "\n  --", "|", ", --", "=", " VALUE", "!", "").Replace(" " + strings.TrimSpace(flags+commonFlags))
+	return strings.NewReplacer(" ", "\n  --", "|", ", --", "=", " VALUE").Replace(" " + strings.TrimSpace(flags+commonFlags))
 }
 
 func (a *arguments) has(name string) bool { return a.values[name] != nil }

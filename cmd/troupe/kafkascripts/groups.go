@@ -20,7 +20,7 @@ import (
 )
 
 const groupsFlags = "list describe delete reset-offsets group= all-groups offsets members state= topic= all-topics to-earliest " +
-	"to-latest to-offset= shift-by= execute dry-run timeout= !delete-offsets !type= !verbose !to-current !to-datetime= !by-duration="
+	"to-latest to-offset= shift-by= execute dry-run timeout= delete-offsets type= verbose to-current to-datetime= by-duration="
 
 var resetTargets = []string{"to-earliest", "to-latest", "to-offset", "shift-by", "to-current", "to-datetime", "by-duration"}
 

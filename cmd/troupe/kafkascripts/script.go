@@ -30,8 +30,7 @@ type Process struct {
 var ErrUnreachable = errors.New("no broker is reachable")
 
 type script struct {
-	// flags lists its flags, apart from commonFlags. One that takes a value ends with =, and | separates other names for it. One
-	// that begins with ! can't be abbreviated, so that the abbreviations that a release has accepted stay unambiguous.
+	// flags lists its flags, apart from commonFlags. One that takes a value ends with =, and | separates other names for it.
 	flags string
 	// instead is the command that has what this script lacks.
 	instead string

@@ -23,8 +23,8 @@ import (
 )
 
 const topicsFlags = "list describe create alter delete topic= partitions= replication-factor= config= if-exists if-not-exists " +
-	"exclude-internal under-replicated-partitions unavailable-partitions !under-min-isr-partitions !at-min-isr-partitions " +
-	"!topics-with-overrides !replica-assignment="
+	"exclude-internal under-replicated-partitions unavailable-partitions under-min-isr-partitions at-min-isr-partitions " +
+	"topics-with-overrides replica-assignment="
 
 // partitionReports are the flags with which --describe prints only some partitions.
 var partitionReports = []string{
