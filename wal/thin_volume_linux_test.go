@@ -3,12 +3,12 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,21 +19,33 @@ import (
 )
 
 // thinVolume is a file system that can refuse to write blocks that were never written before, like a thin volume
-// whose pool is full. It is a sparse file on a small tmpfs, which is then filled.
+// whose pool is full. It is a sparse file in a small XFS, which is then filled.
+//
+// Its loop device uses direct I/O, where XFS fails a request as a whole. A buffered write into a full pool is short instead, which the
+// loop driver of some kernels reports as a success.
 type thinVolume struct {
-	t                 *testing.T
-	pool, image, data string
+	t                  *testing.T
+	pool, device, data string
 }
 
 func newThinVolume(t *testing.T, fs volume.FileSystem) *thinVolume {
 	t.Helper()
 	v := &thinVolume{t: t, pool: t.TempDir(), data: t.TempDir()}
-	v.image = filepath.Join(v.pool, "image")
-	v.need("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", fs.Bytes+32<<20), "none", v.pool)
+	poolImage, image := filepath.Join(t.TempDir(), "pool"), filepath.Join(v.pool, "image")
+	pool := volume.XFS
+	pool.Bytes += fs.Bytes
+	pool.Format(t, poolImage)
+	v.need("mount", "-o", "loop", poolImage, v.pool)
 	t.Cleanup(func() { v.unmount(v.pool) })
-	fs.Format(t, v.image)
-	v.provision(fs.Bytes)
-	v.need("mount", "-o", "loop", v.image, v.data)
+	fs.Format(t, image)
+	v.need("fallocate", "--length", fmt.Sprint(fs.Bytes), image) // only blocks that are trimmed later can be refused
+	out, err := exec.Command("losetup", "--find", "--show", "--direct-io=on", image).CombinedOutput()
+	if err != nil {
+		t.Fatalf("attaching %s: %v: %s", image, err, out)
+	}
+	v.device = strings.TrimSpace(string(out))
+	t.Cleanup(func() { v.need("losetup", "--detach", v.device) })
+	v.need("mount", v.device, v.data)
 	t.Cleanup(func() { v.unmount(v.data) })
 	v.need("fstrim", v.data)
 	return v
@@ -69,25 +81,26 @@ func (v *thinVolume) need(command ...string) {
 	}
 }
 
-// provision writes every block of the image, so that only blocks that are trimmed later can be refused.
-func (v *thinVolume) provision(size int64) {
+// refuse makes the volume refuse blocks that were never written, until accept is called.
+func (v *thinVolume) refuse() {
 	v.t.Helper()
-	f, err := os.OpenFile(v.image, os.O_RDWR, 0)
+	f, err := os.Create(filepath.Join(v.pool, "others"))
 	if err != nil {
 		v.t.Fatal(err)
 	}
 	defer f.Close()
-	if _, err := io.Copy(io.NewOffsetWriter(f, 0), io.NewSectionReader(f, 0, size)); err != nil {
-		v.t.Fatal(err)
+	for end, step := int64(0), int64(64<<20); step >= 4096; {
+		if unix.Fallocate(int(f.Fd()), 0, end, step) == nil {
+			end += step
+		} else {
+			step /= 2
+		}
 	}
 }
 
-// refuse makes the volume refuse blocks that were never written, until accept is called.
-func (v *thinVolume) refuse() { fillDisk(filepath.Join(v.pool, "others")) }
-
 func (v *thinVolume) accept() {
 	v.t.Helper()
-	if err := os.Remove(filepath.Join(v.pool, "others")); err != nil {
+	if err := os.Truncate(filepath.Join(v.pool, "others"), 0); err != nil { // a removed file is freed only later
 		v.t.Fatal(err)
 	}
 }
@@ -96,7 +109,7 @@ func (v *thinVolume) accept() {
 func (v *thinVolume) dropCaches() {
 	v.t.Helper()
 	v.unmount(v.data)
-	v.need("mount", "-o", "loop", v.image, v.data)
+	v.need("mount", v.device, v.data)
 }
 
 // overlay returns a directory on an overlayfs over the volume, like that of a container without a volume of its own.
@@ -122,6 +135,30 @@ func failingStore(t *testing.T, dir string) (s *Store, failed chan error) {
 		o.Reserve = 1 << 20
 		o.Fatal = func(err error) { failed <- err }
 	}), failed
+}
+
+// No log survives a device that drops a write and reports success, so the other tests rely on this.
+func TestThinVolumeReportsPartlyRefusedWrite(t *testing.T) {
+	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
+		v := newThinVolume(t, fs)
+		f, err := os.Create(filepath.Join(v.data, "file"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		data := randomBytes(rand.New(rand.NewPCG(1, 19)), 64<<10)
+		_, err = f.Write(data[:100])
+		if err := errors.Join(err, allocate(f, int64(len(data))), syncFile(f)); err != nil {
+			t.Fatal(err)
+		}
+		v.refuse()
+		if _, err := f.Write(data[100:]); err != nil {
+			t.Fatal(err)
+		}
+		if err := syncFile(f); err == nil {
+			t.Error("a sync of one stored block and many refused ones: got success, want an error")
+		}
+	})
 }
 
 func TestRecordsSyncedAfterFailedSyncSurviveCacheLoss(t *testing.T) {

@@ -26,8 +26,11 @@ type FileSystem struct {
 var supported = []FileSystem{
 	{"ext4", 64 << 20, []string{"mkfs.ext4", "-q", "-E", "lazy_itable_init=0,lazy_journal_init=0,nodiscard"},
 		[]string{"mount", "-o", "remount,abort"}},
-	{"XFS", 300 << 20, []string{"mkfs.xfs", "-q", "-K"}, []string{"xfs_io", "-x", "-c", "shutdown"}}, // it can't be smaller
+	XFS,
 }
+
+// XFS has the smallest size that it can have.
+var XFS = FileSystem{"XFS", 300 << 20, []string{"mkfs.xfs", "-q", "-K"}, []string{"xfs_io", "-x", "-c", "shutdown"}}
 
 // Each runs a long test once for each supported file system.
 func Each(t *testing.T, test func(*testing.T, FileSystem)) {
