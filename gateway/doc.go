@@ -16,7 +16,7 @@
 //	budget    each principal's share of the node's memory
 //	validate  checks records against the batch format and their topic's configs
 //	audit     the audit log: one line for each administrative change
-//	spelling  recognizes misspelled names in requests
+//	spelling  recognizes misspelled names; strictjson decodes JSON without losing a part of it
 //	due       the headers and the cursor of delayed delivery, which clients use too
 //
 // The other folders also run outside a node, in commands or in users' programs:

@@ -35,11 +35,11 @@ func TestEveryHTTPAPIReadsBodiesAlike(t *testing.T) {
 				{unicode.UTF8, "", api.read},
 				{unicode.UTF8, "; charset=ISO-8859-1", api.read},
 				{unicode.UTF8BOM, "; charset=UTF-8", api.read},
-				{charmap.Windows1252, "", "perhaps Latin-1"},
-				{charmap.ISO8859_1, "; charset=ISO-8859-1", "perhaps Latin-1"},
-				{unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), "", "it is UTF-16"},
-				{unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), "; charset=UTF-16BE", "it is UTF-16"},
-				{utf32.UTF32(utf32.BigEndian, utf32.UseBOM), "", "UTF-32"},
+				{charmap.Windows1252, "", "Latin-1"},
+				{charmap.ISO8859_1, "; charset=ISO-8859-1", "Latin-1"},
+				{unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), "", "UTF-16"},
+				{unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), "; charset=UTF-16BE", "UTF-16"},
+				{utf32.UTF32(utf32.BigEndian, utf32.UseBOM), "", "not UTF-8"},
 			} {
 				body, err := c.saved.NewEncoder().String("\r\n" + api.body + "\r\n")
 				if err != nil {
@@ -47,7 +47,7 @@ func TestEveryHTTPAPIReadsBodiesAlike(t *testing.T) {
 				}
 				n.want(n.send(api.route, "application/json"+c.charset, body), c.want)
 			}
-			n.want(n.send(api.route, "application/json", "\x1f\x8b\x08"), "compressed with gzip")
+			n.want(n.send(api.route, "application/json", "\x1f\x8b\x08"), "send it uncompressed")
 		})
 	}
 	n.want(n.send("GET /schemas/ids/1", "", ""), "Köln")

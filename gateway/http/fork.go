@@ -11,8 +11,8 @@ import (
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
+	"github.com/troupe/troupe/gateway/strictjson"
 )
 
 // maxForkBody limits the body of a request. It has room for the offsets of 10,000 partitions.
@@ -31,7 +31,7 @@ func readStrictly(w http.ResponseWriter, q *http.Request, limit int, into any) e
 	if err := guard.Reserve(q.Context(), bodyExpansion*len(body)+objectExpansion*bytes.Count(body, []byte("{"))); err != nil {
 		return err
 	}
-	return input.DecodeStrictly(body, into) // any member may have been meant to restrict the request
+	return strictjson.Decode(body, into) // any member may have been meant to restrict the request
 }
 
 func (a *administration) serveFork(w http.ResponseWriter, q *http.Request) {

@@ -73,6 +73,7 @@ var arrows = []struct {
 	{"gateway/http", append([]string{"gateway/http", "gateway/kafka/inprocess", "gateway/ops", "gateway/schema", "gateway/mirror/linkapi"},
 		belowProtocols...)},
 	{"gateway/spelling", nil},
+	{"gateway/strictjson", []string{"gateway/spelling", "gateway/schema"}},
 	{"gateway/due", []string{"actors/msg", "wal/record"}},
 	{"gateway/schema/schemaid", []string{"wal/record"}},
 	{"gateway/schema/storage", belowProtocols},
@@ -113,7 +114,7 @@ var arrows = []struct {
 
 // belowProtocols is what all protocols build on.
 var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "gateway/broker", "gateway/auth", "gateway/quota",
-	"gateway/audit", "gateway/budget", "gateway/validate", "gateway/due", "gateway/spelling"}
+	"gateway/audit", "gateway/budget", "gateway/validate", "gateway/due", "gateway/spelling", "gateway/strictjson"}
 
 // All code may import the first of these packages, and every test the others.
 const (

@@ -24,6 +24,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
+	"github.com/troupe/troupe/gateway/strictjson"
 )
 
 // maxBodyValues is the limit of the array elements and object members in a body.
@@ -172,7 +173,7 @@ func (q *request) require(r *rights.Rule, name string) error {
 func (q *request) decode(v any) error {
 	text, err := q.call.ReadJSON(bodyCost)
 	if err == nil {
-		err = input.DecodeStrictly(text, v)
+		err = strictjson.Decode(text, v)
 	}
 	switch large := new(guard.TooLarge); {
 	case err == nil || errors.Is(err, kerr.RequestTimedOut):

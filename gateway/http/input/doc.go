@@ -2,10 +2,9 @@
 // notice.
 //
 // A name that a request does not take is an error where ignoring it would give a wrong result, as for a misspelling. Otherwise the
-// response gets a Warning header, because clients of earlier releases and of other servers send such names.
+// response gets a Warning header, because clients of other servers send such names.
 //
-//	text.go    the encoding of a body
-//	decode.go  decodes a body, and checks its members
+//	decode.go  decodes a body with gateway/strictjson
 //	query.go   checks the parameters of a URL
 //	warn.go    warnings
 package input

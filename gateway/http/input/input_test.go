@@ -2,7 +2,6 @@ package input
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -41,39 +40,38 @@ func TestNoPartOfABodyIsLostWithoutNotice(t *testing.T) {
 		"\ufeff {}\r\n":                      "ok",
 		"null":                               "ok",
 		item(`"Value":{"a":1,"a":"\ud800"}`): "ok",
-		item(`"key":"\ud83d\ude00 \\ud800 \"\\"`): "ok",
-		item(`"value":1,"note":2`):                `warning: 299 - "ignored the member items[1].note,`,
-		item(`"value":1,"key":"a","keys":2`):      `warning: 299 - "ignored the member items[1].keys,`,
-		`{"\u00e5\n":1}`:                          `warning: 299 - "ignored the member ??,`,
-		item(`"data":1`):                          "error: unknown member items[1].data: did you mean value?",
-		item(`"value":1,"kye":"a"`):               "error: unknown member items[1].kye: did you mean key?",
-		item(`"value":1,"partition_id":1`):        "error: unknown member items[1].partition_id: did you mean partition?",
-		`{"autoOffsetReset":"earliest"}`:          "error: unknown member autoOffsetReset: did you mean auto.offset.reset?",
-		item(`"value":1,"VALUE":2`):               "error: member items[1].value is given twice",
-		`{"configs":{"a":"1","a":"2"}}`:           "error: member configs.a is given twice",
-		`{"configs":{"a":null}}`:                  "error: configs.a is null",
-		`{"items":[null]}`:                        "error: items[0] is null",
-		`{"items":[{}]}`:                          "error: member items[0].topic is missing",
-		`{"items":[{"topic":null}]}`:              "error: member items[0].topic is missing",
-		item(`"key":"\ud83d"`):                    "error: the string items[1].key has half of a surrogate pair",
-		item(`"key":"\ude00\ud83d\ude00"`):        "error: the string items[1].key has half of a surrogate pair",
-		item(`"partition":1.5`):                   "error: member partition: got number 1.5, want a value of type int32",
-		"[]":                                      "error: got array, want an object",
-		"{}\n{}":                                  "error: it is not JSON at byte 4",
-		" \n":                                     "error: it is empty",
-		"{\"a\":\"K\xf6ln\"}":                     "error: it is not UTF-8 at byte 8",
-		"\xff\xfe{\x00}\x00":                      "error: it is UTF-16",
-		"\x00{\x00}":                              "error: it is UTF-16",
-		"{\x00}\x00":                              "error: it is UTF-16",
-		"\x1f\x8b\x08":                            "error: it is compressed with gzip",
+		item(`"key":"\ud83d\ude00 \\ud800 \"\\"`):          "ok",
+		item(`"value":1,"note":2`):                         `warning: 299 - "ignored the member items[1].note,`,
+		item(`"value":1,"key":"a","keys":2`):               `warning: 299 - "ignored the member items[1].keys,`,
+		`{"\u00e5\n":1}`:                                   `warning: 299 - "ignored the member ??,`,
+		item(`"data":1`):                                   "error: unknown member items[1].data: did you mean value?",
+		item(`"value":1,"kye":"a"`):                        "error: unknown member items[1].kye: did you mean key?",
+		item(`"value":1,"partition_id":1`):                 "error: unknown member items[1].partition_id: did you mean partition?",
+		`{"autoOffsetReset":"earliest"}`:                   "error: unknown member autoOffsetReset: did you mean auto.offset.reset?",
+		item(`"value":1,"VALUE":2`):                        "error: member items[1].value is given twice",
+		`{"configs":{"a":"1","a":"2"}}`:                    "error: member configs.a is given twice",
+		`{"configs":{"a":null}}`:                           "error: configs.a is null",
+		`{"items":[null]}`:                                 "error: items[0] is null",
+		`{"items":[{}]}`:                                   "error: member items[0].topic is missing",
+		`{"items":[{"topic":null}]}`:                       "error: member items[0].topic is missing",
+		item(`"key":"\ud83d"`):                             "error: the string items[1].key has half of a surrogate pair",
+		item(`"key":"\ude00\ud83d\ude00"`):                 "error: the string items[1].key has half of a surrogate pair",
+		item(`"key":"\\ufffd \uD83D\u0041"`):               "error: the string items[1].key has half of a surrogate pair",
+		item(`"key":"\ufffd \uD83D\uDE00 \\ud800 \ud7ff"`): "ok",
+		item(`"partition":1.5`):                            "error: member partition: got number 1.5, want a value of type int32",
+		"[]":                                               "error: got array, want an object",
+		"{}\n{}":                                           "error: it is not JSON at byte 4",
+		" \n":                                              "error: it is empty",
+		"{\"a\":\"K\xf6ln\"}":                              "error: it is not UTF-8: send it uncompressed, and convert it",
+		"\xff\xfe{\x00}\x00":                               "error: it is not UTF-8: send it uncompressed, and convert it",
+		"\x00{\x00}":                                       "error: it is not UTF-8: send it uncompressed, and convert it",
+		"{\x00}\x00":                                       "error: it is not UTF-8: send it uncompressed, and convert it",
+		"\x1f\x8b\x08":                                     "error: it is not UTF-8: send it uncompressed, and convert it",
 	} {
 		response := http.Header{}
 		if got := outcome(response, Decode(response, []byte(text), new(body))); !strings.HasPrefix(got, want) {
 			t.Errorf("%q: got %s, want %s", text, got, want)
 		}
-	}
-	if err := DecodeStrictly([]byte(`{"note":1}`), new(body)); fmt.Sprint(err) != "unknown member note" {
-		t.Errorf("strictly: got %v, want an unknown member", err)
 	}
 }
 

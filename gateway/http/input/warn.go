@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/troupe/troupe/gateway/strictjson"
 )
 
 // listed is how many warnings a response has at most. Proxies reject responses with large headers.
-const listed = 5
+const listed = strictjson.MaxWarnings
 
 // Warn adds a warning to the headers of a response, unless that has the same one, or several, already.
 func Warn(response http.Header, format string, args ...any) {

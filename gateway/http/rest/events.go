@@ -12,8 +12,8 @@ import (
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
+	"github.com/troupe/troupe/gateway/strictjson"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -106,7 +106,7 @@ func publishEvent(q *request) (any, error) {
 
 // eventValue returns the value for the body of an event. Null is Kafka's.
 func eventValue(body []byte) ([]byte, error) {
-	text, err := input.Text(body)
+	text, err := strictjson.Text(body)
 	if err != nil || isNull(text) {
 		return nil, err
 	}

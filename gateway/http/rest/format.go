@@ -8,9 +8,9 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	kinds "github.com/troupe/troupe/gateway/schema"
+	"github.com/troupe/troupe/gateway/strictjson"
 )
 
 // The formats of keys and values in bodies with records.
@@ -81,7 +81,7 @@ func store(encoding string, given json.RawMessage) ([]byte, error) {
 		return nil, fmt.Errorf("got %.40s, want a string in %s", given, encoding)
 	}
 	var text string
-	if err := input.DecodeStrictly(given, &text); err != nil {
+	if err := strictjson.Decode(given, &text); err != nil {
 		return nil, err
 	}
 	return decodeString(text, encoding)

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
+	"github.com/troupe/troupe/gateway/strictjson"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -84,7 +85,7 @@ func (q *request) decodeHeaderObject(given headerObject) ([]record.Header, error
 		return nil, err
 	}
 	var texts map[string]string
-	if err := input.DecodeStrictly(given.RawMessage, &texts); err != nil {
+	if err := strictjson.Decode(given.RawMessage, &texts); err != nil {
 		return nil, err
 	}
 	all := make([]record.Header, 0, len(texts))

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	deliveries "github.com/troupe/troupe/gateway/broker/queue"
-	"github.com/troupe/troupe/gateway/http/input"
+	"github.com/troupe/troupe/gateway/strictjson"
 )
 
 // AckResults is the response to several acknowledgements that have all succeeded, so its list is empty. Otherwise an Error has the list.
@@ -56,7 +56,7 @@ func acknowledgeJobs(q *request) (any, error) {
 		return nil, err
 	}
 	var body model.JobAcks
-	if err := input.DecodeStrictly(text, &body); err != nil {
+	if err := strictjson.Decode(text, &body); err != nil {
 		return nil, fail(http.StatusUnprocessableEntity, "invalid body: %v", err)
 	}
 	errs, err := q.awaitAcks(body.Acks)

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/gateway/schema/schemajson"
+	"github.com/troupe/troupe/gateway/strictjson"
 )
 
 // maxBodyValues is the limit of the array elements and object members in a body without records.
@@ -83,7 +84,7 @@ func (q *request) decode(v any) error {
 }
 
 func unmarshal(response http.Header, text []byte, v any) error {
-	if err := input.Decode(response, text, v); err != nil && !errors.Is(err, input.ErrEmpty) {
+	if err := input.Decode(response, text, v); err != nil && !errors.Is(err, strictjson.ErrEmpty) {
 		return fail(http.StatusUnprocessableEntity, "invalid body: %v", err)
 	}
 	return nil

@@ -1,8 +1,6 @@
 package payload
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
@@ -11,104 +9,109 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/spelling"
+	"github.com/troupe/troupe/gateway/strictjson"
 )
 
-// Decode is json.Unmarshal for a payload that has passed Check. It also fails if the request asks for nothing because an unknown member
-// stands in place of the one that says what to do, or if a misspelled or misplaced member would give it another result. Other unknown
-// members are ignored, as clients send them.
+// Decode decodes a payload that has passed Check. Since clients send harmless unknown members, only those that rules lists are errors.
 func Decode(text []byte, request any) error {
-	if _, strict := request.(*model.AlteredGroup); strict {
-		return DecodeStrictly(text, request)
-	}
-	if err := json.Unmarshal(text, request); err != nil {
-		return err
-	}
-	if err := cmp.Or(checkDecisive(text, request), checkMisplaced(text, request)); err != nil {
-		return err
-	}
-	switch q := request.(type) {
-	case *model.Names:
-		if q.Names == nil {
-			return checkObject[model.Names](gjson.ParseBytes(text), "names")
-		}
-	case *model.DeletedRecords:
-		if q.Offsets == nil {
-			return checkObject[model.DeletedRecords](gjson.ParseBytes(text), "offsets")
-		}
-	case *model.NewTopics:
-		object := gjson.ParseBytes(text)
-		return cmp.Or(checkObject[model.NewTopics](object, "topics"), checkSpelling(object, "validate_only"))
-	case *model.AlteredTopics:
-		object := gjson.ParseBytes(text)
-		return cmp.Or(checkAlteredTopics(object), checkSpelling(object, "validate_only"))
-	case *model.EndedTransaction:
-		return checkSpelling(gjson.ParseBytes(text), "commit")
-	case *model.CommitRequest:
-		if q.Offsets == nil && q.After == nil {
-			return checkObject[model.CommitRequest](gjson.ParseBytes(text), "offsets", "after")
-		}
-	case *model.SeekRequest:
-		if q.Positions == nil {
-			return checkObject[model.SeekRequest](gjson.ParseBytes(text), "positions")
-		}
-	}
-	return nil
+	return strictjson.Unmarshal(text, request, func(u strictjson.Unknown) error { return rules[u.In].judge(u) })
 }
 
-func checkAlteredTopics(request gjson.Result) error {
-	for name, topics := range request.ForEach {
-		if !strings.EqualFold(name.Str, "topics") {
-			continue
-		}
-		for _, topic := range topics.ForEach {
-			if err := checkObject[model.AlteredTopic](topic, "set", "delete"); err != nil {
-				return err
+// DecodeStrictly is Decode for requests in which every unknown member is an error.
+func DecodeStrictly(text []byte, request any) error {
+	return strictjson.Unmarshal(text, request, rule{strict: true}.judge)
+}
+
+// rule says which unknown members of an object would give its request another result than the client means.
+type rule struct {
+	// strict means all.
+	strict bool
+	// main are the members that say what to do. Without one of them, any unknown member stands in their place.
+	main []string
+	// flag is false by default. Any member that is true and begins with the same three letters stands in its place.
+	flag      string
+	options   []option
+	misplaced []misplaced
+}
+
+// option is a member whose loss changes what is read or stored. alias is the folded name of what Kafka has in its place, or "". usual is
+// its default, whose loss changes nothing.
+type option struct{ name, alias, usual string }
+
+// misplaced are members that other requests take.
+type misplaced struct {
+	names  []string
+	remedy string
+}
+
+var (
+	isolation, encoding = option{"isolation", "isolationlevel", model.IsolationCommitted}, option{name: "header_encoding"}
+
+	keyInRead     = misplaced{[]string{"key"}, "to read the record of a key, use troupe.admin.lookup"}
+	dryRun        = misplaced{[]string{"validate_only"}, "this request has no dry run"}
+	inTransaction = misplaced{[]string{"transaction"}, "only a commit can be part of a transaction"}
+	lateOffsets   = misplaced{[]string{"offsets"}, "send a commit first"}
+
+	consumer = rule{
+		options: []option{isolation, encoding, {"reset", "autooffsetreset", model.FromEarliest},
+			{"auto_commit", "enableautocommit", "false"}, {"out_of_range", "", model.FromEarliest}},
+		misplaced: []misplaced{keyInRead, inTransaction, {[]string{"from", "offset", "time"}, "use reset, or seek"},
+			{[]string{"partition", "partitions"}, "the group assigns partitions: to choose one, use a fetch"}},
+	}
+)
+
+var rules = map[reflect.Type]rule{
+	reflect.TypeFor[model.FetchRequest](): {options: []option{isolation, encoding}, misplaced: []misplaced{keyInRead,
+		{[]string{"group", "member", "auto_commit", "out_of_range"}, "a fetch has no group: use a pull"}}},
+	reflect.TypeFor[model.PullRequest](): consumer,
+	reflect.TypeFor[model.PushRequest](): consumer,
+	reflect.TypeFor[model.CommitRequest](): {main: []string{"offsets", "after"}, misplaced: []misplaced{dryRun},
+		options: []option{{"transaction", "producerid", ""}}}, // a transactional id alone names no transaction
+	reflect.TypeFor[model.SeekRequest]():      {main: []string{"positions"}, misplaced: []misplaced{dryRun, inTransaction}},
+	reflect.TypeFor[model.LeaveRequest]():     {misplaced: []misplaced{lateOffsets}},
+	reflect.TypeFor[model.EndedTransaction](): {flag: "commit", misplaced: []misplaced{lateOffsets}},
+	reflect.TypeFor[model.Names]():            {main: []string{"names"}, misplaced: []misplaced{dryRun}},
+	reflect.TypeFor[model.DeletedRecords]():   {main: []string{"offsets"}, misplaced: []misplaced{dryRun}},
+	reflect.TypeFor[model.NewTopics]():        {main: []string{"topics"}, flag: "validate_only"},
+	reflect.TypeFor[model.AlteredTopics]():    {main: []string{"topics"}, flag: "validate_only"},
+	reflect.TypeFor[model.AlteredTopic]():     {main: []string{"set", "delete"}},
+	reflect.TypeFor[model.AlteredGroup]():     {strict: true},
+	reflect.TypeFor[model.NewTopic](): {options: []option{{"partitions", "numpartitions", "-1"}, {"replication_factor", "", "-1"},
+		{"configs", "", "{}"}}},
+}
+
+func (r rule) judge(u strictjson.Unknown) error {
+	if r.strict {
+		return fmt.Errorf("got the unknown member %.40q; nothing was done", u.Name)
+	}
+	if !slices.Contains([]string{"null", "false", `""`, "[]"}, u.Value.Raw) {
+		for _, m := range r.misplaced {
+			if slices.Contains(m.names, strings.ToLower(u.Name)) {
+				return fmt.Errorf("the member %q would have no effect: %s; nothing was done", u.Name, m.remedy)
 			}
 		}
 	}
-	return checkObject[model.AlteredTopics](request, "topics")
-}
-
-// checkObject returns an error if an object has none of the main members, and one that T does not have.
-func checkObject[T any](object gjson.Result, main ...string) error {
-	if !object.IsObject() {
-		return nil
-	}
-	unknown, found := "", false
-	for name := range object.ForEach {
-		if slices.ContainsFunc(main, func(m string) bool { return strings.EqualFold(m, name.Str) }) {
-			return nil
-		}
-		if !found && !hasMember(reflect.TypeFor[T](), name.Str) {
-			unknown, found = name.Str, true
-		}
-	}
-	if found {
-		return fmt.Errorf("got the unknown member %.40q, want %s; nothing was done", unknown, strings.Join(main, " or "))
+	if meant := r.meant(u); meant != "" {
+		return fmt.Errorf("got the unknown member %.40q, want %s; nothing was done", u.Name, meant)
 	}
 	return nil
 }
 
-// checkSpelling returns an error if an object lacks a member, and has one that is true and begins with the same three letters.
-func checkSpelling(object gjson.Result, want string) error {
-	var err error
-	for name, value := range object.ForEach {
-		if strings.EqualFold(name.Str, want) {
-			return nil
-		}
-		if value.Type == gjson.True && len(name.Str) >= 3 && strings.EqualFold(name.Str[:3], want[:3]) {
-			err = fmt.Errorf("got the unknown member %.40q, want %s; nothing was done", name.Str, want)
+// meant returns the absent member in whose place an unknown one stands, or "".
+func (r rule) meant(u strictjson.Unknown) string {
+	folded, value := spelling.Fold(u.Name), u.Value.String()
+	for _, o := range r.options {
+		named := spelling.Resembles(folded, spelling.Fold(o.name)) || folded == o.alias && o.alias != ""
+		if named && value != "" && value != o.usual && !u.Beside(o.name) {
+			return o.name
 		}
 	}
-	return err
-}
-
-// hasMember reports whether encoding/json decodes a member into a struct, all of whose fields have tags.
-func hasMember(t reflect.Type, member string) bool {
-	for i := range t.NumField() {
-		if name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ","); strings.EqualFold(name, member) {
-			return true
-		}
+	if !slices.ContainsFunc(r.main, u.Beside) && r.main != nil {
+		return strings.Join(r.main, " or ")
 	}
-	return false
+	if r.flag != "" && u.Value.Type == gjson.True && strings.HasPrefix(folded, r.flag[:3]) && !u.Beside(r.flag) {
+		return r.flag
+	}
+	return ""
 }

@@ -2,6 +2,8 @@ package payload
 
 import (
 	"fmt"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,11 +50,29 @@ func TestUnknownMemberIsAnErrorOnlyInPlaceOfTheMainOne(t *testing.T) {
 		{&model.PushRequest{}, `{"topics":["t"],"partition":0}`, `"partition" would have no effect`},
 		{&model.Names{}, `{"names":["t"],"validate_only":true}`, `"validate_only" would have no effect`},
 		{&model.DeletedRecords{}, `{"offsets":[],"validate_only":true}`, `"validate_only" would have no effect`},
+		{&model.DeletedRecords{}, `{"ofsets":[]}`, `"ofsets", want offsets`},
+		{&model.AlteredGroup{}, `{"group":"g","note":1}`, `unknown member "note"`},
+		{&model.LeaveRequest{}, `{"member":"a","member":"\ud83d","note":null}`, "<nil>"},
+		{&model.LeaveRequest{}, `{"member":"m"} {}`, "it is not JSON at byte 16"},
 		{&model.LeaveRequest{}, `{"member":"m","offsets":[{}]}`, `"offsets" would have no effect`},
 		{&model.SeekRequest{}, `{"offsets":[{"topic":"t"}]}`, `"offsets", want positions`},
 	} {
 		if got := fmt.Sprint(Decode([]byte(c.text), c.request)); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got the error %s, want %s", c.text, got, c.want)
+		}
+	}
+}
+
+func TestEachMemberThatARuleProtectsExists(t *testing.T) {
+	for request, r := range rules {
+		names := append([]string{r.flag}, r.main...)
+		for _, o := range r.options {
+			names = append(names, o.name)
+		}
+		for _, name := range slices.DeleteFunc(names, func(name string) bool { return name == "" }) {
+			if err := Decode([]byte(`{"`+name+`_":true}`), reflect.New(request).Interface()); !strings.Contains(fmt.Sprint(err), "want") {
+				t.Errorf("%v with %s_: got the error %v, want one that names %[2]s", request, name, err)
+			}
 		}
 	}
 }
