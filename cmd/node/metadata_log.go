@@ -173,6 +173,10 @@ func metadataSpec(id *bootstrap.Identity) replica.Spec {
 // Until the image has the registration of this start, it is replaying the past. What it contains may have been deleted
 // since, so nothing is started from it.
 func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
+	if i.Level() < metadata.ServingLevel {
+		n.awaitServingLevel(i)
+		return
+	}
 	n.enableFeatures(i)
 	n.monitorNodes(i)
 	n.objects.ApplyConfigs(i)

@@ -356,11 +356,11 @@ func (c *core) maintainCluster(r *round) {
 	if !c.hasRegistration() && !c.stopping {
 		r.must(metadata.NodeRegistered{Registration: c.node})
 	}
-	c.raiseLevel(r)
-	if r.image().Level() < 2 {
+	if !c.reachServingLevel(r) {
 		c.moves.checkedImage = c.image
-		return // older nodes don't know the records that the following steps write
+		return
 	}
+	c.raiseLevel(r)
 	c.fenceNodes(r)
 	c.pickVoters(r)
 	c.planMoves(r)

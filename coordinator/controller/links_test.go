@@ -9,8 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 var linkedConfigs = map[string]string{msg.StoredBatchesConfig: "true", msg.ImportSourceConfig: "east/id", msg.LinkNameConfig: "dr",
@@ -114,16 +112,6 @@ func TestNumberOfLinksIsLimited(t *testing.T) {
 	l.want("a deletion", l.alter(msg.AlterLink{Link: l.link(), Delete: true}), nil)
 	l.want("a link without a name", l.alter(msg.AlterLink{}), kerr.InvalidRequest)
 	l.want("a creation after the deletion", l.alter(another), nil)
-}
-
-func TestLinksNeedTheirLevel(t *testing.T) {
-	for level, want := range map[int]int16{metadata.LinksLevel - 1: kerr.UnsupportedVersion.Code, metadata.LinksLevel: 0} {
-		r := roundAt(metadatatest.AtLevel(t, level))
-		q := &msg.AlterLink{Link: msg.ClusterLink{Name: "dr"}}
-		if r.decide(q); msg.Code(r.refused[q]) != want || (len(r.records) > 0) != (want == 0) {
-			t.Errorf("level %d: got %v and %d records, want code %d, and records only with 0", level, r.refused[q], len(r.records), want)
-		}
-	}
 }
 
 func TestConfigsOfACopyAreFixedWhileItsLinkExists(t *testing.T) {

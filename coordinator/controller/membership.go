@@ -9,40 +9,6 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
-// raiseLevel raises the cluster to this program's feature level once every node supports it, unless an operator holds it, to be able
-// to go back to the previous release. It also holds while this node is about to be refused for lack of a mode.
-func (c *core) raiseLevel(r *round) {
-	image := r.image()
-	if image.Level() >= metadata.FeatureLevel {
-		return
-	}
-	for _, n := range image.Nodes() {
-		if n.MaxLevel < metadata.FeatureLevel {
-			return
-		}
-	}
-	if !r.brokerBool("auto.feature.upgrade.enable") || c.access.LacksMode(image) {
-		return
-	}
-	ignoredAuthorizer := image.Level() < metadata.SecurityLevel && c.static["authorizer.class.name"] != ""
-	if image.Level() < metadata.LastingKeysLevel {
-		r.keepIndexedKeys()
-	}
-	r.must(metadata.LevelRaised{Level: metadata.FeatureLevel, Secret: c.founding.Secret, Founders: c.founding.Quorum})
-	if ignoredAuthorizer {
-		c.keepOpen(r)
-	}
-}
-
-// keepOpen leaves ACLs off in a cluster whose earlier release ignored authorizer.class.name, unless an operator has decided. They
-// would refuse all clients at the end of the upgrade.
-func (c *core) keepOpen(r *round) {
-	_, started := c.static[authorizerMode]
-	if _, stored := r.image().Overrides(msg.BrokerResource, "")[authorizerMode]; !started && !stored {
-		r.must(metadata.SetConfig(msg.BrokerResource, "", authorizerMode, "off"))
-	}
-}
-
 // registerNode decides RegisterNode.
 func (r *round) registerNode(q *msg.RegisterNode) {
 	n := &q.Node

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -64,7 +65,7 @@ func (r *round) full() bool {
 
 // decide decides one request. It writes the resulting records, and sets the error of each refused item.
 func (r *round) decide(q request) {
-	if err := r.core.answers.checkWithdrawn(q.Slot().Attempt); err != nil {
+	if err := cmp.Or(r.core.answers.checkWithdrawn(q.Slot().Attempt), r.checkServingLevel(q)); err != nil {
 		r.refuse(q, err)
 		return
 	}

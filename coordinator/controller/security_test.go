@@ -11,8 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // decideOne has a request decided and committed, and returns the error of the whole request.
@@ -192,16 +190,5 @@ func TestTokensAreRenewedUpToTheirMaximumLifetime(t *testing.T) {
 	}
 	if len(s.core.image.Security().Tokens()) != 0 {
 		t.Error("an expired token is kept")
-	}
-}
-
-// A node of the previous release can't read the records.
-func TestSecurityNeedsItsLevel(t *testing.T) {
-	r := roundAt(metadatatest.AtLevel(t, metadata.SecurityLevel-1))
-	for _, q := range []request{&msg.AlterACLs{Create: []*msg.CreatedACL{rule(func(*msg.ACL) {})}}, &msg.AlterUsers{}, &msg.AlterQuotas{},
-		&msg.AlterTokens{Issue: &msg.IssuedToken{}}} {
-		if r.decide(q); msg.Code(r.refused[q]) != kerr.UnsupportedVersion.Code || len(r.records) != 0 {
-			t.Errorf("%T: %v, %d records, want UNSUPPORTED_VERSION and none", q, r.refused[q], len(r.records))
-		}
 	}
 }

@@ -20,7 +20,7 @@ func (c *core) isStopping(node msg.NodeID) bool { return c.health != nil && c.he
 
 // recordSickness writes what a node reports of its health, if that is news. A silent node keeps its last report.
 func (c *core) recordSickness(r *round, n *metadata.Node) {
-	if c.health == nil || r.image().Level() < metadata.HealthLevel {
+	if c.health == nil || r.image().Level() < metadata.ServingLevel {
 		return
 	}
 	if sick, known := c.health.Sickness(n.ID); known && sick != n.Sick {

@@ -29,7 +29,8 @@ const recordBytes = 200
 func (c *core) snapshotDue() bool {
 	begin, end := c.image.LastSnapshot()
 	written := c.image.Offset() - max(end, c.start-1) + c.answers.logged/recordBytes
-	return written >= c.settings.SnapshotRecords && written >= 4*c.image.Live() && c.image.Level() >= 2 && begin <= c.start
+	return written >= c.settings.SnapshotRecords && written >= 4*c.image.Live() && begin <= c.start &&
+		c.image.Level() >= metadata.ServingLevel
 }
 
 // continueSnapshot proposes the next batch of a snapshot. The snapshot's first record is the first of its batch, so

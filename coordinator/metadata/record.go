@@ -6,6 +6,10 @@ import "github.com/troupe/troupe/actors/msg"
 // a record, since older programs can't read it.
 const FeatureLevel = 13
 
+// ServingLevel is the lowest feature level at which this program serves. A cluster below it only waits for all its running nodes to
+// support it, and is then raised. So only what is newer than this level has to check the level.
+const ServingLevel = 12
+
 // TransactionsLevel is the feature level from which on a cluster has transactions. Earlier releases have no state for
 // them, so until then nothing transactional is stored, sent or advertised.
 const TransactionsLevel = 3
@@ -94,7 +98,7 @@ const PositionsLevel = 13
 // ImportEndsLevel is the feature level from which on every node knows msg.ImportEndsConfig.
 const ImportEndsLevel = 13
 
-// LowestLevel is the lowest feature level that this program supports.
+// LowestLevel is the lowest feature level of a cluster in which this program registers, to have it raised to ServingLevel.
 const LowestLevel = 1
 
 // Record is one change of the cluster. Only the controller that leads the metadata log writes records.

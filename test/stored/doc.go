@@ -8,6 +8,7 @@
 //	backups/      what `troupe topic backup` made of some of its topics
 //	stores/       the object store of each of the two data directories
 //	link/source/  the data directory of the cluster that its link copies from
+//	cluster/      the data directories of three nodes after SIGKILL, for 5b429363 only
 //
 // 8522001 has log format 1 and no backups. It holds records of every codec, deleted ones, topic configs and committed offsets.
 // 28375a93 has log format 2, and adds a committed, an aborted and an open transaction with offsets of groups, a fork, a topic that was
@@ -26,6 +27,8 @@
 // The release's own binary writes them, driven by the function write:
 //
 //	go test -tags e2e ./test/stored -run TestDirectories -stored.writer /path/to/troupe -stored.dir testdata/COMMIT
+//
+// With -run TestClusterOf, it writes the cluster.
 //
 // The files are kept as they are, with four exceptions: the ballast is left out, preallocated zeros at the end of a segment are cut to
 // 256 bytes, the id of the kernel's boot is replaced with zeros, and one record that the commit log has is cut from its segment.

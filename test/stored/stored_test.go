@@ -92,7 +92,7 @@ func write(t *testing.T) {
 	store := t.TempDir()
 	n, _ := start(t, process.Binary(*writer), process.Args("--set", "log.cleaner.enable=true", "--set", "log.cleaner.backoff.ms=10",
 		"--commit-log-size", "128KiB", "--object-store", store, "--set", "log.retention.check.interval.ms=100"))
-	prepare(t, n)
+	prepare(t, n, 1)
 	produce(t, n, 1)
 	trim(t, n)
 	check(t, n, 1)
@@ -175,7 +175,7 @@ func patience(t *testing.T) context.Context {
 	return ctx
 }
 
-func prepare(t *testing.T, n *process.Node) {
+func prepare(t *testing.T, n *process.Node, replicas int16) {
 	t.Helper()
 	adm, ctx := kadm.NewClient(client(t, n)), patience(t)
 	for topic, config := range map[string]map[string]*string{
@@ -183,7 +183,7 @@ func prepare(t *testing.T, n *process.Node) {
 		trimmed:   {"retention.ms": kadm.StringPtr("-1"), "segment.bytes": kadm.StringPtr("1048576")},
 		compacted: {"cleanup.policy": kadm.StringPtr("compact")},
 	} {
-		if _, err := adm.CreateTopic(ctx, 2, 1, config, topic); err != nil {
+		if _, err := adm.CreateTopic(ctx, 2, replicas, config, topic); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,6 +5,5 @@
 //	make upgrade
 //	make upgrade FROM=/path/to/troupe
 //
-// They hold whether or not the feature level rises with the upgrade. TestClientsWorkWhileTheFeatureLevelRises begins with stored data of
-// a lower level, so that it rises there with every release.
+// They hold whether or not the feature level rises with the upgrade.
 package upgrade

@@ -23,13 +23,10 @@ const (
 	queue     = "queue"     // a share group on orders
 )
 
-// startFeatures starts new producers all the time and, if the earlier release has them, queues, delays and conditional writes.
-func (w *workload) startFeatures(earlier string) {
+// startFeatures starts new producers all the time, queues, delays and conditional writes.
+func (w *workload) startFeatures() {
 	createTopic(w.T, w.bootstrap, payments, 3, nil)
 	w.startWriters(map[string]worker{"new idempotent producer": w.produceOnce(false), "new transactional producer": w.produceOnce(true)})
-	if !hasQueues(w.T, earlier) {
-		return
-	}
 	const staging = reminders + ".delayed"
 	createTopic(w.T, w.bootstrap, reminders, 2, map[string]*string{"troupe.delay.source": new(staging)})
 	createTopic(w.T, w.bootstrap, staging, 3, map[string]*string{"troupe.delay.target": new(reminders)})

@@ -20,9 +20,6 @@ import (
 // restored from each one has all records that were acknowledged before it.
 func TestRestorePointsAreTakenWhileNodesAreUpgraded(t *testing.T) {
 	earlier := earlierRelease(t)
-	if !hasFlag(t, earlier, "serve", "--restore-from") {
-		t.Skip("needs a release with restore points")
-	}
 	current, store := program.Troupe(t), scratch.Dir(t)
 	w, nodes := startWorkloadWith(t, earlier, func(_ int, n *process.Node) { process.Args("--object-store", store)(n) })
 	w.startWriters(map[string]worker{"Kafka publisher": w.publishKafka})

@@ -18,9 +18,6 @@ import (
 // Both releases load and save each other's states, also after a node is rolled back. The last round saves changes to them.
 func TestQueueKeepsItsStateThroughARollingUpgrade(t *testing.T) {
 	earlier, current := earlierRelease(t), program.Troupe(t)
-	if !hasQueues(t, earlier) {
-		t.Skip("needs a release with queues")
-	}
 	t.Parallel()
 	nodes := startCluster(t, earlier)
 	bootstrap := []string{nodes[0].Bootstrap, nodes[1].Bootstrap, nodes[2].Bootstrap}

@@ -60,11 +60,8 @@ type session struct {
 // worker works until ctx ends or a request fails. Then it is called again.
 type worker func(ctx context.Context, s *session) error
 
-// startWorkload starts three nodes of the earlier release, with the clients of startFeatures and, if it can, a tiered topic.
+// startWorkload starts three nodes of the earlier release, with the clients of startFeatures and a tiered topic.
 func startWorkload(t *testing.T, earlier string) (*workload, []*process.Node) {
-	if !hasFlag(t, earlier, "serve", "--object-store") {
-		return startWorkloadWith(t, earlier, func(int, *process.Node) {})
-	}
 	store := objectStore(t)
 	w, nodes := startWorkloadWith(t, earlier, func(_ int, n *process.Node) { store(n) })
 	w.startTiering()
@@ -88,7 +85,7 @@ func startWorkloadWith(t *testing.T, binary string, configure func(index int, n 
 		w.bootstrap = append(w.bootstrap, n.Bootstrap)
 	}
 	createTopic(t, w.bootstrap, orders, 6, nil)
-	w.startFeatures(binary)
+	w.startFeatures()
 	return w, nodes
 }
 
