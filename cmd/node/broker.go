@@ -34,6 +34,9 @@ func (n *Node) openBroker() error {
 	}
 	b := broker.New(o)
 	n.gateways.broker.Store(b)
+	n.meter.Members.Set(b.Groups().Stats)
+	n.meter.Shares.Set(b.Shares().Stats)
+	n.meter.Misplaced.Set(b.Queues().Misplaced)
 	b.WatchCutOff(n.closeStrandedClients)
 	n.gateways.admin.Store(controller) // last: it opens /admin, whose forks use the broker
 	return nil

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/troupe/troupe/gateway/broker/expand"
-	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/wal"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -58,11 +57,4 @@ func (n *Node) partitionMemory() record.Memory {
 		return nil
 	}
 	return n.backgroundMemory(n.lifetime.running)
-}
-
-var expansionMetrics = metrics[*budget.Budget]{
-	{newDesc("requests", "memory_bytes", "Memory reserved for what requests expand to, in all protocols."), gauge,
-		func(b **budget.Budget) float64 { return float64((*b).InUse()) }},
-	{newDesc("requests", "waiting_for_memory", "Requests that wait until the budget for what requests expand to has room."), gauge,
-		func(b **budget.Budget) float64 { return float64((*b).Waiting()) }},
 }

@@ -43,7 +43,7 @@ func TestCertificatesThatWouldBreakTheNextStartAreReported(t *testing.T) {
 		t.Cleanup(o.TLS.Close)
 	})[0]
 	faults := func() error {
-		if all, _ := first.watchers.trust.Faults(first.certificates); all != nil {
+		if all, _ := first.watchers.Trust.Faults(first.certificates); all != nil {
 			return errors.New(strings.Join(all, "; "))
 		}
 		return nil

@@ -54,7 +54,7 @@ func TestCertificateWithoutTheAdvertisedHostFailsTheCheckIfAnEarlierOneHadIt(t *
 		t.Helper()
 		awaitReason(t, what, func() (err error) {
 			for _, f := range n.faults(all) {
-				err = errors.Join(err, fmt.Errorf("%s %s: %s", f.Severity, f.Cause, n.faultDetails(all)[f.Cause]))
+				err = errors.Join(err, fmt.Errorf("%s %s: %s", f.Severity, f.Cause, n.health.Details(all)[f.Cause]))
 			}
 			return err
 		}, cause)

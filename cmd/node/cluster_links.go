@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/auth"
@@ -30,6 +29,7 @@ func (n *Node) runClusterLinks(o link.Options) error {
 	o.Node, o.Log = n.o.ID, n.log
 	links := link.Start(o)
 	n.gateways.clusterLinks.Store(links)
+	n.meter.ClusterLinks.Set(links.Stats)
 	links.Changed() // an image may have come in between
 	_, err := n.actors.system.Spawn(links.Actor())
 	return err
@@ -41,53 +41,4 @@ func (n *Node) linkManager() linkapi.Manager {
 		return links
 	}
 	return nil
-}
-
-var clusterLinkMetrics = metrics[link.Stats]{
-	{newDesc("cluster_link", "paused", "1 while the link from another cluster is paused.", "link"), gauge,
-		func(s *link.Stats) float64 { return boolValue(s.Paused) }},
-	{newDesc("cluster_link", "problems", "Problems that keep this node's part of the link from advancing. `troupe link status` names them.",
-		"link"), gauge, func(s *link.Stats) float64 { return float64(s.Problems) }},
-}
-
-var linkedLagMetrics = metrics[link.TopicStats]{
-	{newDesc("cluster_link", "lag_records", "Offsets of the source that the partitions led here lack. It is absent while that is unknown, "+
-		"as when the link is paused or can't reach the source.", "link", "topic"), gauge,
-		func(s *link.TopicStats) float64 { return float64(s.LagRecords) }},
-}
-
-var linkedTopicMetrics = metrics[link.TopicStats]{
-	{newDesc("cluster_link", "lag_seconds", "Age of the last moment of which the partitions led here have all records of the source.",
-		"link", "topic"), gauge, func(s *link.TopicStats) float64 { return s.LagSeconds }},
-	{newDesc("cluster_link", "failed", "1 if the link can't copy the topic until an operator acts.", "link", "topic"), gauge,
-		func(s *link.TopicStats) float64 { return boolValue(s.Failed) }},
-	{newDesc("cluster_link", "source_written", "1 if the topic has failed over, and its original has grown since the source returned.",
-		"link", "topic"), gauge, func(s *link.TopicStats) float64 { return boolValue(s.SourceWritten) }},
-}
-
-// clusterLinkCollector collects the metrics of each link and of its topics.
-type clusterLinkCollector struct{ n *Node }
-
-// Describe implements prometheus.Collector.
-func (clusterLinkCollector) Describe(to chan<- *prometheus.Desc) {
-	clusterLinkMetrics.describe(to)
-	linkedLagMetrics.describe(to)
-	linkedTopicMetrics.describe(to)
-}
-
-// Collect implements prometheus.Collector.
-func (c clusterLinkCollector) Collect(to chan<- prometheus.Metric) {
-	links := c.n.gateways.clusterLinks.Load()
-	if links == nil {
-		return
-	}
-	for _, s := range links.Stats() {
-		clusterLinkMetrics.collect(to, &s, s.Name)
-		for name, topic := range s.Topics {
-			linkedTopicMetrics.collect(to, topic, s.Name, name)
-			if !topic.LagUnknown {
-				linkedLagMetrics.collect(to, topic, s.Name, name)
-			}
-		}
-	}
 }

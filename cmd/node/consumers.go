@@ -11,7 +11,6 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
-	"github.com/troupe/troupe/gateway/broker/groups"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/consume"
 )
@@ -127,19 +126,4 @@ func (n *Node) tailPosition(id msg.TopicPartition) (next int64, tailed bool) {
 		return c.TailPosition(id)
 	}
 	return 0, false
-}
-
-// consumerStats returns the metrics of group members, zero while the node is starting.
-func (n *Node) consumerStats() groups.Stats {
-	if b := n.gateways.broker.Load(); b != nil {
-		return b.Groups().Stats()
-	}
-	return groups.Stats{}
-}
-
-var consumerMetrics = metrics[groups.Stats]{
-	{newDesc("native", "members", "Group members that read over NATS or HTTP through this node."), gauge,
-		func(s *groups.Stats) float64 { return float64(s.Members) }},
-	{newDesc("native", "delivered_total", "Messages delivered to group members over NATS or HTTP."), counter,
-		func(s *groups.Stats) float64 { return float64(s.Delivered) }},
 }

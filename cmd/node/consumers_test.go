@@ -25,7 +25,7 @@ func TestMemberIsTakenOverWithoutRoutes(t *testing.T) {
 	awaitMembers := func(n *Node, want int) {
 		t.Helper()
 		awaitReason(t, fmt.Sprintf("node %d with %d members", n.o.ID, want), func() error {
-			if got, level := n.consumerStats().Members, n.Image().Level(); got != want || level < metadata.RecoveryLevel {
+			if got, level := n.meter.Members.Read().Members, n.Image().Level(); got != want || level < metadata.RecoveryLevel {
 				return fmt.Errorf("%d members at feature level %d", got, level)
 			}
 			return nil

@@ -32,7 +32,10 @@ func TestDirectoriesOnOneFileSystemCountItsSpaceOnce(t *testing.T) {
 	}
 	want := []msg.Metric{{Name: "troupe_directory_free_bytes", Value: 108 << 20}, {Name: "troupe_directory_total_bytes", Value: 1 << 30}}
 	q := &msg.ReadMetrics{Names: []string{want[0].Name, want[1].Name}}
-	err := meter{n: n, last: &measurement{}}.read(q)
+	answered := make(chan error, 1)
+	q.Done = func(err error) { answered <- err }
+	n.meter.Reporter().New().Receive(nil, q)
+	err := <-answered
 	if err != nil || !slices.Equal(q.Metrics, want) {
 		t.Errorf("the console got %v and the error %v, want %v", q.Metrics, err, want)
 	}

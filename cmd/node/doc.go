@@ -11,13 +11,15 @@
 //   - its options and their checks, with those of security (refusals.go), its listeners, and the addresses that the bus dials (routes.go);
 //   - the steps of the start and the stop, with the wait for a cluster (joining.go), the first users (users.go), and the exit of a
 //     node whose replica of the metadata log was replaced (stale_replica.go);
-//   - readiness (ready.go, ready_replicas.go, health.go), metrics, and the reports of partitions to the controller (reports.go).
+//   - readiness (ready.go), and the reports of partitions to the controller (reports.go).
 //
 // The packages below this one don't know the Node:
 //
 //	datadir       the files of a data directory
 //	joining       the requests between nodes without a link
 //	declared      compares configured users with stored ones
+//	health        collects the faults of the node and its cluster
+//	metrics       the Prometheus metrics, and the console's throughput
 //	replicas      makes the partitions follow the metadata
 //	restore       brings topics back from restore points
 //	certs         the certificates of all listeners, and whether they will still work

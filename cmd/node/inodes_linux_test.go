@@ -24,7 +24,7 @@ func TestDiskWithoutInodesIsFull(t *testing.T) {
 		}
 		awaitFull := func(want bool) {
 			poll.NoError(t, func() error {
-				sick := n.ownStatus().Sick
+				sick := n.health.Status().Sick
 				return poll.Want(sick&msg.FullDisk != 0 == want, "got the sickness %q, want a full disk: %t", sick, want)
 			})
 		}

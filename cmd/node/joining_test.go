@@ -103,14 +103,14 @@ func TestSeedWithAClusterOfItsOwnIsAWarningWhileItRuns(t *testing.T) {
 		})
 	}
 	awaitWarning(true)
-	if got := ours.faultDetails(func(string) bool { return true })["foreign_seed"]; !strings.Contains(got, theirs.ClusterID()) {
+	if got := ours.health.Details(func(string) bool { return true })["foreign_seed"]; !strings.Contains(got, theirs.ClusterID()) {
 		t.Errorf("got the detail %q, want the other cluster's id", got)
 	}
-	if fault := ours.blockingFault(); fault != nil {
+	if fault := ours.health.BlockingFault(); fault != nil {
 		t.Errorf("got %v, want no fault that fails the check", fault)
 	}
 	stop(t, theirs)
-	ours.watchers.seeds.Check(t.Context())
+	ours.watchers.Seeds.Check(t.Context())
 	awaitWarning(false)
 }
 

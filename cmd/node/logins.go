@@ -87,6 +87,7 @@ func (n *Node) serveLogins(context.Context) error {
 		return fmt.Errorf("%w; if another process has a port, choose others with --nats and --nats-websocket", err)
 	}
 	n.gateways.logins.Store(logins)
+	n.meter.Logins.Set(logins.Stats)
 	return nil
 }
 
@@ -114,24 +115,4 @@ func (n *Node) acceptsNATSClients() func(netip.Addr) bool {
 func (n *Node) pacePublishers(flush func(done func())) {
 	n.deps.nats.Pace(flush)
 	n.gateways.published.Store(&flush)
-}
-
-// loginStats returns the metrics of NATS clients that log in, zero if none have to.
-func (n *Node) loginStats() access.Stats {
-	if logins := n.gateways.logins.Load(); logins != nil {
-		return logins.Stats()
-	}
-	return access.Stats{}
-}
-
-var loginMetrics = metrics[access.Stats]{
-	{newDesc("native", "logged_in", "NATS clients that are authenticated."), gauge,
-		func(s *access.Stats) float64 { return float64(s.Clients) }},
-	{newDesc("native", "accounts", "Accounts of NATS clients that are authenticated: one for each principal and address."), gauge,
-		func(s *access.Stats) float64 { return float64(s.Accounts) }},
-	{newDesc("native", "unauthorized_total", "Messages from NATS clients that had no permission to send them."), counter,
-		func(s *access.Stats) float64 { return float64(s.Refused) }},
-	{newDesc("native", "dropped_total",
-		"Messages to NATS clients that were dropped because the client read too slowly, or had used up its quota."), counter,
-		func(s *access.Stats) float64 { return float64(s.Dropped) }},
 }

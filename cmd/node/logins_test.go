@@ -371,7 +371,7 @@ func TestChangedPasswordDisconnectsNATSClients(t *testing.T) {
 	if !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("the old password: %v, want a refusal", err)
 	}
-	if n := s.node.loginStats(); n.Clients != 1 {
+	if n := s.node.meter.Logins.Read(); n.Clients != 1 {
 		t.Errorf("%d clients are logged in, want 1", n.Clients)
 	}
 }

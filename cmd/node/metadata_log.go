@@ -58,6 +58,7 @@ func (n *Node) startActors(context.Context) error {
 	}, n.actors.system, n.log)
 	n.authority.OnChange(n.actors.coordinators.AccessChanged)
 	n.actors.transactions = n.newTransactionCoordinators()
+	n.observeParts()
 	n.startup.reachedStage.Store(int32(actorsStarted))
 	n.startMonitor()
 	if err := n.actors.host.Start(metadataSpec(id)); err != nil {

@@ -28,7 +28,7 @@ func TestMinISRAboveTheReplicationFactorBlocksNothing(t *testing.T) {
 	consumer := client(t, n, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	check("consuming", consumer.PollFetches(ctx).Err())
 	check("committing offsets", consumer.CommitUncommittedOffsets(ctx))
-	if got := n.sumPartitions().underMinISR; got != 0 {
+	if got := n.health.Observe().Compare().LedUnderMinISR; got != 0 {
 		t.Errorf("got %d partitions under their minimum ISR, want 0", got)
 	}
 }

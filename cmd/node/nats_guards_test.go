@@ -85,13 +85,13 @@ func TestMembersEndWithTheirCredentials(t *testing.T) {
 		s.request(ann, "troupe.group.g.pull", `{"member":"m","topics":["orders"],"session_ms":3600000}`)
 		if !connected {
 			ann.Close()
-			poll.Within(s, patience, func() error { return poll.Want(s.node.loginStats().Clients == 0, "the client is still there") })
+			poll.Within(s, patience, func() error { return poll.Want(s.node.meter.Logins.Read().Clients == 0, "the client is still there") })
 		}
-		if got := s.node.consumerStats().Members; got != 1 {
+		if got := s.node.meter.Members.Read().Members; got != 1 {
 			t.Fatalf("got %d members, want 1", got)
 		}
 		s.setPassword("ann", "another")
-		poll.Within(s, patience, func() error { return poll.Want(s.node.consumerStats().Members == 0, "the member is still there") })
+		poll.Within(s, patience, func() error { return poll.Want(s.node.meter.Members.Read().Members == 0, "the member is still there") })
 	}
 }
 

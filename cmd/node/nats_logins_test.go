@@ -223,7 +223,7 @@ func TestPlainPublishOfAUserIsCountedIfNoNodeSubscribes(t *testing.T) {
 		}
 	}
 	_, ack := s.request(ann, "troupe.orders.p0", "behind them")
-	if lost := s.node.publisherStats().Lost; lost != 2 || !bytes.Contains(ack.Data, []byte(`"offset":1,`)) {
+	if lost := s.node.meter.Publishers.Read().Lost; lost != 2 || !bytes.Contains(ack.Data, []byte(`"offset":1,`)) {
 		t.Errorf("got %d lost messages and then %s, want 2 and offset 1", lost, ack.Data)
 	}
 }

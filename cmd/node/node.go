@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/configs"
@@ -14,6 +13,8 @@ import (
 	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/actors/nodehealth"
 	"github.com/troupe/troupe/cmd/node/certs"
+	"github.com/troupe/troupe/cmd/node/health"
+	"github.com/troupe/troupe/cmd/node/metrics"
 	"github.com/troupe/troupe/cmd/node/objectstore"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/audit"
@@ -29,12 +30,11 @@ import (
 
 // Node is a running node. It is safe for concurrent use.
 type Node struct {
-	o        Options
-	log      zerolog.Logger
-	limited  *loglimit.Limiter
-	registry *prometheus.Registry
-	started  prometheus.Gauge
-	traffic  topicTraffic
+	o       Options
+	log     zerolog.Logger
+	limited *loglimit.Limiter
+	meter   *metrics.Meter
+	health  *health.Checker // from the stage actorsStarted
 	// image is the current metadata image, never nil.
 	image atomic.Pointer[metadata.Image]
 	store *wal.Store // of the first data directory
@@ -56,7 +56,7 @@ type Node struct {
 	member    membership
 	network   network
 	actors    localActors
-	watchers  watchers
+	watchers  health.Watchers
 	gateways  gateways
 	startup   startup
 	lifetime  lifetime
@@ -80,7 +80,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, errors.Join(err, n.Stop(stop))
 	}
 	took := o.Clock.Now().Sub(begun)
-	n.measureStart(took)
+	n.meter.Started(took)
 	n.log.Info().Str("cluster", n.member.identity.Load().Cluster).Dur("took_ms", took).
 		Int("partitions", len(n.actors.host.All())).Msg("serving")
 	n.warnOfOpenListeners()
@@ -91,8 +91,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 // newNode returns a node that is not started.
 func newNode(o Options) (*Node, error) {
 	n := &Node{
-		o: o, log: o.Log.With().Int32("node", o.ID).Logger(), registry: prometheus.NewRegistry(),
-		started: newStartGauge(), startup: newStartup(), lifetime: newLifetime(), quotas: quota.New(o.Clock, o.Static),
+		o: o, log: o.Log.With().Int32("node", o.ID).Logger(),
+		startup: newStartup(), lifetime: newLifetime(), quotas: quota.New(o.Clock, o.Static),
 		expansion: budget.NewMemory(expansionFor(o.Memory)), descriptors: descriptors.New(wal.SpareDescriptors()),
 	}
 	n.limited = loglimit.New(n.log, o.Clock)
@@ -112,6 +112,7 @@ func newNode(o Options) (*Node, error) {
 	n.certificates = certs.NewSet(certs.Options{
 		Shared: o.TLS, Static: o.Static, Opened: n.authority.WatchCAs, Clock: n.o.Clock, Log: n.log,
 	})
+	n.meter = n.newMeter()
 	return n, err
 }
 

@@ -97,7 +97,7 @@ func TestCheckOfTheStoreFailsWhileWritesAreDenied(t *testing.T) {
 	for _, denies := range []bool{true, false} {
 		store.denies.Store(denies)
 		poll.NoError(t, func() error {
-			return poll.Want(n.tieredStats().failing == denies, "the store is failing: got %t, want %t", !denies, denies)
+			return poll.Want(n.health.StoreFails() == denies, "the store is failing: got %t, want %t", !denies, denies)
 		})
 	}
 }

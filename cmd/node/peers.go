@@ -69,7 +69,7 @@ func (n *Node) openLinks(context.Context) error {
 	}
 	if store := n.peerSecurity().Certificates; store != nil {
 		o := certs.TrustOptions{Store: store, Peers: n.network.links.Peers, Handshake: n.tryHandshake, Sleep: n.sleep, Log: n.log}
-		n.lifetime.served.Go(func() { n.watchers.trust.Watch(n.lifetime.running, o) })
+		n.lifetime.served.Go(func() { n.watchers.Trust.Watch(n.lifetime.running, o) })
 	}
 	n.serve(n.listeners.peer, n.network.links.Serve)
 	return nil

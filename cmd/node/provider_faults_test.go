@@ -41,11 +41,11 @@ func TestUnusableProviderIsAWarningBeforeAnybodyAuthenticates(t *testing.T) {
 	awaitReason(t, "the faults", faults, "warning unusable_provider")
 	awaitReason(t, "the readiness probe", n.Ready, "")
 	awaitReason(t, "the cluster's check", func() error { return n.ClusterInSync(0) }, "")
-	got := n.faultDetails(all)["unusable_provider"]
+	got := n.health.Details(all)["unusable_provider"]
 	if strings.Count(got, "404 Not Found") != 2 || strings.Contains(got, "secret") {
 		t.Errorf("got the details %q, want the errors of both URLs, without the query", got)
 	}
 	works.Store(true)
-	n.watchers.providers.Check(t.Context())
+	n.watchers.Providers.Check(t.Context())
 	awaitReason(t, "the faults", faults, "")
 }

@@ -26,6 +26,7 @@ func (n *Node) servePublishers(context.Context) error {
 		return err
 	}
 	n.gateways.publishers.Store(d)
+	n.meter.Publishers.Set(d.Stats)
 	if n.gateways.operators, err = operate.Open(operate.Options{
 		Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.GatewayToken, Broker: n.gateways.broker.Load(), WhenOpen: d.WhenOpen,
 		HasSubscribers: n.deps.nats.HasClientSubscribers, Listeners: n.knownListeners, Expansion: n.expansion, Clock: n.o.Clock, Log: n.log,
@@ -59,40 +60,4 @@ func (n *Node) closePublishers(ctx context.Context) error {
 		return d.Close(ctx)
 	}
 	return nil
-}
-
-// publisherStats returns the publishers' metrics, zero if they are not served.
-func (n *Node) publisherStats() publish.Stats {
-	if d := n.gateways.publishers.Load(); d != nil {
-		return d.Stats()
-	}
-	return publish.Stats{}
-}
-
-var publisherMetrics = metrics[publish.Stats]{
-	{newDesc("native", "messages_total", "Messages from NATS clients received by this node."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Messages) }},
-	{newDesc("native", "bytes_total", "Bytes of messages from NATS clients, headers and payloads."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Bytes) }},
-	{newDesc("native", "appends_total", "Appends to partitions with messages from NATS clients."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Appends) }},
-	{newDesc("native", "forwarded_total", "Messages forwarded to the leaders of their partitions on other nodes."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Forwarded) }},
-	{newDesc("native", "acknowledged_total", "Messages acknowledged with their offsets."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Acknowledged) }},
-	{newDesc("native", "refused_total", "Messages rejected with an error."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Refused) }},
-	{newDesc("native", "duplicates_total", "Messages recognised as duplicates and not appended again."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Duplicates) }},
-	{newDesc("native", "lost_total", "Messages that were not appended, and whose publishers did not request an acknowledgement."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Lost) }},
-	{newDesc("native", "warned_total", "Messages without a reply subject that were accepted with a header that has no effect."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Warned) }},
-	{newDesc("native", "stalls_total", "Number of times that the NATS gateway paused reading to slow publishers down."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Stalls) }},
-	{newDesc("native", "connections_broken_total",
-		"Number of times that the NATS gateway lost its internal connection, with the messages in flight on it."), counter,
-		func(s *publish.Stats) float64 { return float64(s.Broken) }},
-	{newDesc("native", "held_bytes", "Bytes of messages that have not yet been appended or forwarded."), gauge,
-		func(s *publish.Stats) float64 { return float64(s.Held) }},
 }

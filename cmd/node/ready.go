@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node/health"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
@@ -51,7 +52,7 @@ func (n *Node) Ready() error {
 	if err := n.Serves(); err != nil {
 		return err
 	}
-	return n.healthAfterElections().err()
+	return n.healthAfterElections().Err()
 }
 
 // InSync returns the reason if the node is not ready, or if one of its replicas is not in sync, as far as it has heard from their
@@ -61,9 +62,9 @@ func (n *Node) InSync() error {
 		return err
 	}
 	if n.fallsBehind(n.o.ID) && len(n.image.Load().Nodes()) > 1 { // its idle replicas remain in the ISR
-		return fmt.Errorf("node %d is sick (%s), so its replicas can't stand in for others", n.o.ID, n.ownStatus().Sick)
+		return fmt.Errorf("node %d is sick (%s), so its replicas can't stand in for others", n.o.ID, n.health.Status().Sick)
 	}
-	return n.checkReplicas(nil)
+	return n.health.CheckReplicas(nil)
 }
 
 // CaughtUp is InSync without the partitions that have found no leader since the start. These are unavailable whichever node is
@@ -77,8 +78,8 @@ func (n *Node) CaughtUp() error {
 	}
 	// The start does not wait for the leaders of replicas that are missing here, whose announcements may still be on their way.
 	overdue := !n.o.Clock.Now().Before(n.startup.leadersDue)
-	return n.checkReplicas(func(id msg.TopicPartition, p *metadata.Partition) bool {
-		return (overdue || len(p.Members()) == 1) && n.isLeaderless(id)
+	return n.health.CheckReplicas(func(id msg.TopicPartition, p *metadata.Partition) bool {
+		return (overdue || len(p.Members()) == 1) && n.health.IsLeaderless(id)
 	})
 }
 
@@ -94,7 +95,7 @@ func (n *Node) Linked(maxWait time.Duration) error {
 	if left <= 0 || n.network.relay == nil {
 		return nil
 	}
-	if err := n.checkLinksReported(); err != nil {
+	if err := n.health.CheckLinksReported(); err != nil {
 		return err
 	}
 	for _, peer := range n.network.relay.Indirect() {
@@ -106,25 +107,6 @@ func (n *Node) Linked(maxWait time.Duration) error {
 	return nil
 }
 
-// checkLinksReported returns an error while a relayed link could go unnoticed, as right after a start. Call it before judging the links.
-func (n *Node) checkLinksReported() error {
-	for _, other := range n.image.Load().Nodes() {
-		if n.network.relay != nil && n.network.relay.Unreported(other.ID) { // a simulation has no relay of its own
-			return fmt.Errorf("node %d has not reported its links yet", other.ID)
-		}
-	}
-	return nil
-}
-
-// isLeaderless reports whether neither this node's replica of a partition nor the announcements name a leader that is alive.
-func (n *Node) isLeaderless(id msg.TopicPartition) bool {
-	if p, here := n.actors.host.Partition(id); here && p.View().State().Leader != msg.NoNode {
-		return false
-	}
-	l, _ := n.network.announcer.Table.Get(id)
-	return !n.image.Load().Alive(l.Leader)
-}
-
 // ClusterInSync returns the reason if restarting a node could make a partition wait for another one: the first of the
 // cluster's faults that blocks a restart. Unless nodeLimit is 0, more nodes than that are a reason, too.
 func (n *Node) ClusterInSync(nodeLimit int) error {
@@ -134,10 +116,10 @@ func (n *Node) ClusterInSync(nodeLimit int) error {
 	if nodes := len(n.image.Load().Nodes()); nodeLimit > 0 && nodes > nodeLimit {
 		return fmt.Errorf("the cluster has %d nodes, want at most %d: decommission the others first", nodes, nodeLimit)
 	}
-	unreported, fault := n.checkLinksReported(), n.blockingFault()
+	unreported, fault := n.health.CheckLinksReported(), n.health.BlockingFault()
 	electing := fault != nil && (fault.Cause == clusterhealth.NoLeader || fault.Cause == clusterhealth.NoController)
 	if electing && n.sleep(n.lifetime.running, readyGracePeriod) == nil {
-		unreported, fault = n.checkLinksReported(), n.blockingFault()
+		unreported, fault = n.health.CheckLinksReported(), n.health.BlockingFault()
 	}
 	if fault != nil {
 		return errors.New(fault.Text)
@@ -145,22 +127,12 @@ func (n *Node) ClusterInSync(nodeLimit int) error {
 	return unreported
 }
 
-// blockingFault returns nil if there is none. It names no topic, since it does not know who asks.
-func (n *Node) blockingFault() *clusterhealth.Fault {
-	for _, f := range n.observe().Compare().Faults(func(string) bool { return false }) {
-		if f.BlocksRestart {
-			return &f
-		}
-	}
-	return nil
-}
-
 // stopWarnings returns nil while the node does not know what should exist.
 func (n *Node) stopWarnings(node msg.NodeID, sees func(topic string) bool) []string {
 	if n.stage() < actorsStarted || !n.startup.isUpToDate() {
 		return nil
 	}
-	o := n.observe()
+	o := n.health.Observe()
 	if node == msg.NoNode { // the check of the whole cluster
 		return append(o.StopWarnings(node, sees), o.AddressWarnings()...)
 	}
@@ -175,10 +147,10 @@ const (
 )
 
 // healthAfterElections returns the node's health after current elections have ended, if they end soon.
-func (n *Node) healthAfterElections() health {
+func (n *Node) healthAfterElections() health.Summary {
 	for until := n.o.Clock.Now().Add(readyGracePeriod); ; {
-		h := n.health()
-		if h.leaderless == 0 || n.o.Clock.Now().After(until) || n.sleep(n.lifetime.running, readyPollInterval) != nil {
+		h := n.health.Partitions()
+		if h.Leaderless == 0 || n.o.Clock.Now().After(until) || n.sleep(n.lifetime.running, readyPollInterval) != nil {
 			return h
 		}
 	}
@@ -202,4 +174,37 @@ func (n *Node) metadataWaitReason() error {
 	}
 	return fmt.Errorf("the cluster's metadata log has no leader yet, as that needs a majority of its voters; %d of %d other nodes "+
 		"are linked", up, len(peers))
+}
+
+// faults returns those of the whole cluster, or nil while the node does not know what should exist.
+func (n *Node) faults(sees func(topic string) bool) []clusterhealth.Fault {
+	if n.stage() < actorsStarted || !n.startup.isUpToDate() {
+		return nil
+	}
+	return n.health.Observe().Compare().Faults(sees)
+}
+
+// Limitations lists what operators should know of a node that is ready: data directories that have failed, the partitions
+// that were there, and listeners that are open to everyone.
+func (n *Node) Limitations() []string {
+	if n.stage() < actorsStarted {
+		return nil
+	}
+	var all []string
+	for _, d := range n.directories.Status() {
+		if d.Err != nil {
+			all = append(all, fmt.Sprintf("data directory %s is offline: %v", d.Path, d.Err))
+		}
+	}
+	if h := n.health.Partitions(); h.Offline > 0 {
+		all = append(all, fmt.Sprintf("%d of %d partitions are offline on this node, as their data directory has failed or is missing",
+			h.Offline, h.Hosted))
+	}
+	if sick := n.health.Status().Sick; sick != 0 {
+		all = append(all, "the node is sick: "+sick.String())
+	}
+	if n.authority.UnsecuredTokens() {
+		all = append(all, "anybody can authenticate as any user: unsigned tokens are accepted (sasl.oauthbearer.unsecured.tokens)")
+	}
+	return append(all, n.openListeners()...)
 }

@@ -21,7 +21,8 @@ import (
 // serveHTTP serves the HTTP listener for operators. It is served first, so that /readyz can report what the node is
 // waiting for.
 func (n *Node) serveHTTP(context.Context) error {
-	n.registerMetrics()
+	n.meter.Register()
+	n.meter.Registry.MustRegister(n.o.Collectors...)
 	if n.listeners.http == nil {
 		return nil
 	}
@@ -33,7 +34,7 @@ func (n *Node) serveHTTP(context.Context) error {
 func (n *Node) httpOptions() http.Options {
 	return http.Options{
 		Ready: n.Ready, InSync: n.InSync, Serves: n.Serves, CaughtUp: n.CaughtUp, ClusterInSync: n.ClusterInSync, Linked: n.Linked,
-		Limitations: n.Limitations, Metrics: n.registry, NamedMetrics: n.gatherNamed, Admin: n.gateways.admin.Load,
+		Limitations: n.Limitations, Metrics: n.meter.Registry, NamedMetrics: n.meter.GatherNamed, Admin: n.gateways.admin.Load,
 		StopWarnings: n.stopWarnings, Descriptors: n.descriptors.HTTP,
 		ObjectStore: http.ObjectStore{Describe: n.objects.Describe, Replace: n.objects.Replace, CheckDeletion: n.objects.CheckDeletion,
 			CheckAdoption: n.objects.CheckAdoption},
@@ -67,7 +68,7 @@ func (n *Node) serveKafka(context.Context) error {
 	server := n.newKafka(logDirs{n.directories})
 	n.gateways.kafka.Store(server)
 	inside := []actors.Spec{
-		server.Readers(), server.Relay(), n.meter(), partitions.LogReporter(n.o.ID, n.actors.host),
+		server.Readers(), server.Relay(), n.meter.Reporter(), partitions.LogReporter(n.o.ID, n.actors.host),
 		previous.Keeper(n.gateways.broker.Load()), n.activityReporter(),
 		partitions.TimestampReader(n.o.ID, n.actors.host), n.gateways.broker.Load().DeletionReporter(),
 	}
@@ -95,7 +96,7 @@ func (n *Node) newKafka(dirs kafka.LogDirs) *kafka.Server {
 		Broker: n.gateways.broker.Load(), Leaders: n.network.announcer.Watch, Quiet: n.actors.host.Quiet,
 		FallsBehind: n.fallsBehind, Overloaded: n.monitor.Overloaded, SetLogLevel: n.o.SetLogLevel, Report: n.doctorReport,
 		Static: n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion, Activity: n.activity,
-		Schemas: n.schemas, SchemaPage: n.schemas.ReadPage, Log: n.log, Random: n.o.Random, Registerer: n.registry, Limits: n.limits(),
+		Schemas: n.schemas, SchemaPage: n.schemas.ReadPage, Log: n.log, Random: n.o.Random, Registerer: n.meter.Registry, Limits: n.limits(),
 		Descriptors: n.descriptors.Kafka,
 	})
 }

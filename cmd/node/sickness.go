@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/nodehealth"
@@ -33,7 +31,7 @@ func (n *Node) startMonitor() {
 		Echo:     n.deps.transport.Echo,
 		DiskFull: n.diskFull, Act: n.leaveSickNodes,
 		Corrupt: func() bool { return len(n.actors.host.Corrupt()) > 0 },
-		Defects: n.defects, Overloaded: n.overloaded,
+		Defects: n.health.Defects, Overloaded: n.overloaded,
 	})
 	if n.directories != nil { // a simulation has no directories
 		n.disks().WatchSpace(n.lifetime.running)
@@ -101,11 +99,6 @@ func (n *Node) awaitClock(ctx context.Context) (err error) {
 	return err
 }
 
-func (n *Node) ownStatus() nodehealth.Status {
-	s, _ := n.monitor.Status(n.o.ID)
-	return s
-}
-
 // watchedDisk counts the syncs in progress. Partitions count their own writes.
 type watchedDisk struct {
 	wal.Disk
@@ -135,39 +128,4 @@ func (d watchedDisk) WriteAt(f *os.File, p []byte, off int64) (int, error) {
 func (d watchedDisk) WriteDirect(f *os.File, p []byte, off int64) error {
 	defer d.End(d.Begin())
 	return d.Disk.WriteDirect(f, p, off)
-}
-
-var (
-	sickDesc = newDesc("node", "sick", "1 while the node is sick, and leaves leadership to others. cause is wrong_clock, full_disk, "+
-		"slow_disk, broken_network, or no_object_store, which concerns only tiered partitions.", "cause")
-	clockUnconfirmedDesc = newDesc("node", "clock_unconfirmed",
-		"1 while no majority of the nodes agrees on the time. The node then deletes nothing by age and delivers no delayed records.")
-	overloadedDesc = newDesc("node", "overloaded",
-		"1 while work for clients or other nodes has queued for the processors in the last 8 s. If it stays, add processors or nodes.")
-	clockOffsetDesc = newDesc("node", "clock_offset_seconds", "How far the machine's clock is ahead of the median of the nodes.")
-)
-
-// sicknessCollector collects the metrics of the node's health.
-type sicknessCollector struct{ n *Node }
-
-// Describe implements prometheus.Collector.
-func (sicknessCollector) Describe(to chan<- *prometheus.Desc) {
-	to <- sickDesc
-	to <- clockUnconfirmedDesc
-	to <- clockOffsetDesc
-	to <- overloadedDesc
-}
-
-// Collect implements prometheus.Collector.
-func (c sicknessCollector) Collect(to chan<- prometheus.Metric) {
-	if c.n.stage() < actorsStarted {
-		return
-	}
-	s := c.n.ownStatus()
-	for _, cause := range (^msg.Sickness(0)).Causes() {
-		to <- prometheus.MustNewConstMetric(sickDesc, gauge, boolValue(slices.Contains(s.Sick.Causes(), cause)), cause)
-	}
-	to <- prometheus.MustNewConstMetric(clockUnconfirmedDesc, gauge, boolValue(!c.n.monitor.KnowsTime()))
-	to <- prometheus.MustNewConstMetric(overloadedDesc, gauge, boolValue(s.Overloaded))
-	to <- prometheus.MustNewConstMetric(clockOffsetDesc, gauge, c.n.monitor.ClockAhead().Seconds())
 }

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/troupe/troupe/actors/msg"
 )
 
 // startup is the progress of a node's start.
@@ -100,34 +98,16 @@ func (n *Node) awaitImage(ctx context.Context) error {
 func (n *Node) awaitLeaders(ctx context.Context) error {
 	settled := make(chan struct{})
 	deadline := n.o.Clock.Now().Add(n.o.LeaderTimeout)
-	n.network.announcer.Watch.Await(n.establishedPartitions(), deadline, n.isSettled, func() { close(settled) })
+	n.network.announcer.Watch.Await(n.health.Established(), deadline, n.health.IsSettled, func() { close(settled) })
 	select {
 	case <-settled:
 	case <-ctx.Done():
 		return fmt.Errorf("waiting for partitions to have leaders: %w", context.Cause(ctx))
 	}
-	if err := n.health().startError(!n.o.Clock.Now().Before(deadline)); err != nil {
+	if err := n.health.Partitions().StartError(!n.o.Clock.Now().Before(deadline)); err != nil {
 		n.log.Error().Err(err).Msg("serving without some partitions")
 	}
 	n.startup.leadersDue, n.startup.ended = deadline, n.o.Clock.Now()
 	n.startup.reachedStage.Store(int32(leadersAwaited))
 	return nil
-}
-
-// startError is err at the end of a start. Unless the wait has timed out, each partition has had a leader. One that has none now is only
-// changing it, as they do when their preferred leader returns.
-func (h health) startError(timedOut bool) error {
-	if !timedOut {
-		h.leaderless = 0
-	}
-	return h.err()
-}
-
-// isSettled reports whether a partition has a leader, has failed, or has left this node.
-func (n *Node) isSettled(id msg.TopicPartition) bool {
-	var h health
-	if p, here := n.actors.host.Partition(id); here {
-		h.add(id, p.View().State())
-	}
-	return h.leaderless == 0
 }

@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
@@ -91,22 +88,5 @@ func (n *Node) peerSecurity() peerlink.Security {
 func (n *Node) RereadCertificates() {
 	for _, store := range n.certificates.All() {
 		store.Reread()
-	}
-}
-
-var expiryDesc = newDesc("tls", "certificate_expiry_timestamp_seconds",
-	"When the first of the certificates of the node, its listeners and their CAs expires, in seconds since 1970.")
-
-// expiryCollector collects nothing from a node without certificates.
-type expiryCollector struct{ n *Node }
-
-// Describe implements prometheus.Collector.
-func (expiryCollector) Describe(to chan<- *prometheus.Desc) { to <- expiryDesc }
-
-// Collect implements prometheus.Collector.
-func (c expiryCollector) Collect(to chan<- prometheus.Metric) {
-	if all := c.n.certificates.All(); len(all) > 0 {
-		first := slices.MinFunc(all, func(a, b *certificates.Store) int { return a.Expires().Compare(b.Expires()) })
-		to <- prometheus.MustNewConstMetric(expiryDesc, gauge, float64(first.Expires().Unix()))
 	}
 }

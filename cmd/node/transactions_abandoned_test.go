@@ -24,7 +24,7 @@ func awaitMetric(t *testing.T, n *Node, name string, want float64) {
 	t.Helper()
 	got := -1.0
 	poll.NoError(t, func() error {
-		families, err := n.registry.Gather()
+		families, err := n.meter.Registry.Gather()
 		if err != nil {
 			t.Fatal(err)
 		}

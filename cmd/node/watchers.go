@@ -8,24 +8,15 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/endpoint"
 	"github.com/troupe/troupe/cmd/node/certs"
-	"github.com/troupe/troupe/cmd/node/probes"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 )
-
-// watchers look for faults in the background, each from its step of the start on. faultProbes reads their results.
-type watchers struct {
-	trust     certs.Trust
-	hosts     certs.Hosts // set before the actors start
-	providers probes.Providers
-	seeds     probes.Seeds
-}
 
 // watchProviders never waits for the providers, since clients with other credentials need none.
 func (n *Node) watchProviders(context.Context) error {
 	if !n.authority.FetchesKeys() && n.o.OpenID == nil {
 		return nil
 	}
-	p := &n.watchers.providers
+	p := &n.watchers.Providers
 	p.Sleep, p.Log = n.sleep, n.log
 	p.Probe = func(ctx context.Context) []error {
 		results := n.authority.RefreshKeys(ctx)
@@ -42,7 +33,7 @@ func (n *Node) watchSeeds(context.Context) error {
 	if len(n.o.Seeds) == 0 {
 		return nil
 	}
-	s := &n.watchers.seeds
+	s := &n.watchers.Seeds
 	s.Addresses, s.Cluster, s.Image, s.Ask = n.seeds(), n.ClusterID(), n.image.Load, n.network.joining.ForeignSeeds
 	s.Sleep, s.Log = n.sleep, n.log
 	n.lifetime.served.Go(func() { s.Watch(n.lifetime.running) })
@@ -50,8 +41,8 @@ func (n *Node) watchSeeds(context.Context) error {
 }
 
 func (n *Node) watchTLSHosts(context.Context) error {
-	n.watchers.hosts = n.tlsHosts()
-	n.watchers.hosts.Watch(n.lifetime.running, certs.HostOptions{Dir: n.o.Dir, Go: n.lifetime.served.Go, Sleep: n.sleep, Log: n.log})
+	n.watchers.Hosts = n.tlsHosts()
+	n.watchers.Hosts.Watch(n.lifetime.running, certs.HostOptions{Dir: n.o.Dir, Go: n.lifetime.served.Go, Sleep: n.sleep, Log: n.log})
 	return nil
 }
 

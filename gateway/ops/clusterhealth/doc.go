@@ -18,7 +18,7 @@
 //
 // # A new fault
 //
-// A fault that only its node can see needs a row with a probe, that method in Node and in cmd/node/fault_probes.go, and a row in
+// A fault that only its node can see needs a row with a probe, that method in Node and in cmd/node/health/probes.go, and a row in
 // docs/reference/diagnostics.md. Nodes report it by its name. Status, check, doctor, console, metrics, TroupeClusterFault and the dashboard
 // then show it, which test/cluster/screen_faults_test.go checks once it lists the cause.
 //

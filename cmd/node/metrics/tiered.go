@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,7 +15,7 @@ type tieredStats struct {
 	failing bool
 }
 
-var tieredMetrics = metrics[tieredStats]{
+var tieredMetrics = table[tieredStats]{
 	{newDesc("tiered", "store_failing", "1 while the node can't read the cluster's marker from its object store, is denied "+
 		"writes, or has tiered partitions and no store."), gauge, func(s *tieredStats) float64 { return boolValue(s.failing) }},
 	{newDesc("tiered", "local_bytes", "Size on disk of this node's replicas of tiered partitions."), gauge,
@@ -46,16 +46,15 @@ var tieredMetrics = metrics[tieredStats]{
 		func(s *tieredStats) float64 { return float64(s.Restored) }},
 }
 
-func (n *Node) tieredStats() tieredStats {
-	s := tieredStats{failing: n.objects.Fails()}
-	if n.image.Load().StorageID() != "" {
-		s.TierStats, s.cache = n.actors.host.TierStats(), n.actors.host.CacheStats()
-		s.failing = s.failing || n.objects.IsMissing() && s.LocalBytes+s.RemoteBytes > 0
+func (m *Meter) tieredStats() tieredStats {
+	s := tieredStats{failing: m.parts.Health.StoreFails()}
+	if m.o.Image().StorageID() != "" {
+		s.TierStats, s.cache = m.parts.Host.TierStats(), m.parts.Host.CacheStats()
 	}
 	return s
 }
 
-var storeMetrics = metrics[objects.Counters]{
+var storeMetrics = table[objects.Counters]{
 	{newDesc("tiered", "requests_total", "Requests to the object store. A listing or a retried read counts once.", "operation"), counter,
 		func(c *objects.Counters) float64 { return float64(c.Requests.Load()) }},
 	{newDesc("tiered", "request_errors_total", "Requests to the object store that failed.", "operation"), counter,
@@ -65,7 +64,7 @@ var storeMetrics = metrics[objects.Counters]{
 }
 
 // storeCollector collects storeMetrics.
-type storeCollector struct{ n *Node }
+type storeCollector struct{ m *Meter }
 
 // Describe implements prometheus.Collector.
 func (storeCollector) Describe(to chan<- *prometheus.Desc) { storeMetrics.describe(to) }
@@ -73,6 +72,6 @@ func (storeCollector) Describe(to chan<- *prometheus.Desc) { storeMetrics.descri
 // Collect implements prometheus.Collector.
 func (c storeCollector) Collect(to chan<- prometheus.Metric) {
 	for op := range objects.Operations {
-		storeMetrics.collect(to, &c.n.objects.Bound.Counters[op], op.String())
+		storeMetrics.collect(to, &c.m.o.Objects.Bound.Counters[op], op.String())
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"cmp"
@@ -37,10 +37,10 @@ func sumTraffic(a, b partitions.Traffic) partitions.Traffic {
 		RecordsOut: a.RecordsOut + b.RecordsOut, Rejected: a.Rejected + b.Rejected}
 }
 
-// countTraffic brings n.traffic up to date.
-func (n *Node) countTraffic() {
-	n.traffic.add(n.actors.host.TakeTraffic(), n.o.Clock.Now(), n.configs().SeriesLimit(n.image.Load()), func(id msg.TopicID) bool {
-		_, exists := n.image.Load().TopicByID(id)
+// countTraffic brings m.traffic up to date.
+func (m *Meter) countTraffic() {
+	m.traffic.add(m.parts.Host.TakeTraffic(), m.o.Clock.Now(), m.o.Node.SeriesLimit(m.o.Image()), func(id msg.TopicID) bool {
+		_, exists := m.o.Image().TopicByID(id)
 		return exists
 	})
 }

@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"time"
@@ -12,7 +12,7 @@ type transactionStats struct {
 	oldest time.Duration
 }
 
-var transactionMetrics = metrics[transactionStats]{
+var transactionMetrics = table[transactionStats]{
 	{newDesc("transactions", "open", "Open transactions that this node coordinates."), gauge,
 		func(s *transactionStats) float64 { return float64(s.Open) }},
 	{newDesc("transactions", "oldest_seconds", "Age of the oldest open transaction that this node coordinates, 0 if there is none."), gauge,
@@ -29,10 +29,10 @@ var transactionMetrics = metrics[transactionStats]{
 		func(s *transactionStats) float64 { return float64(s.TimedOut) }},
 }
 
-func (n *Node) transactionStats() transactionStats {
-	s := transactionStats{Stats: n.actors.transactionMeter.Stats()}
+func (m *Meter) transactionStats() transactionStats {
+	s := transactionStats{Stats: m.parts.Transactions.Stats()}
 	if !s.Oldest.IsZero() {
-		s.oldest = max(0, n.o.Clock.Now().Sub(s.Oldest))
+		s.oldest = max(0, m.o.Clock.Now().Sub(s.Oldest))
 	}
 	return s
 }

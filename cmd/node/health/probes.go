@@ -1,4 +1,4 @@
-package node
+package health
 
 import (
 	"fmt"
@@ -18,20 +18,20 @@ const (
 	describedLosses = 5
 )
 
-// faultProbes implements clusterhealth.Node. The actors must have started. Details name only the topics that their reader sees.
+// faultProbes implements clusterhealth.Node. Details name only the topics that their reader sees.
 type faultProbes struct {
-	n    *Node
+	c    *Checker
 	sees func(topic string) bool
 }
 
-// defects returns what the node tells the others about its faults.
-func (n *Node) defects() (nodehealth.Defects, nodehealth.DefectPeers, nodehealth.NamedDefects) {
-	return clusterhealth.Probe(faultProbes{n, func(string) bool { return false }})
+// Defects returns what the node tells the others about its faults.
+func (c *Checker) Defects() (nodehealth.Defects, nodehealth.DefectPeers, nodehealth.NamedDefects) {
+	return clusterhealth.Probe(faultProbes{c, func(string) bool { return false }})
 }
 
-// faultDetails returns what the other nodes don't know about the faults of this one.
-func (n *Node) faultDetails(sees func(topic string) bool) map[clusterhealth.Cause]string {
-	return clusterhealth.Details(faultProbes{n, sees})
+// Details returns what the other nodes don't know about the faults of this one.
+func (c *Checker) Details(sees func(topic string) bool) map[clusterhealth.Cause]string {
+	return clusterhealth.Details(faultProbes{c, sees})
 }
 
 // foundIf returns a finding whose detail has these parts, or nil unless the node has the fault.
@@ -43,15 +43,15 @@ func foundIf(has bool, detail ...string) *clusterhealth.Finding {
 }
 
 func (p faultProbes) OfflineDisk() *clusterhealth.Finding {
-	return foundIf(p.n.directories != nil && p.n.directories.HasFailed())
+	return foundIf(p.c.Directories != nil && p.c.Directories.HasFailed())
 }
 
-func (p faultProbes) FailingStore() *clusterhealth.Finding { return foundIf(p.n.objects.Fails()) }
-func (p faultProbes) MissingStore() *clusterhealth.Finding { return foundIf(p.n.objects.IsMissing()) }
+func (p faultProbes) FailingStore() *clusterhealth.Finding { return foundIf(p.c.Objects.Fails()) }
+func (p faultProbes) MissingStore() *clusterhealth.Finding { return foundIf(p.c.Objects.IsMissing()) }
 
 func (p faultProbes) LostObject() *clusterhealth.Finding {
 	var lines []string
-	losses := p.n.actors.host.Losses()
+	losses := p.c.Host.Losses()
 	for _, l := range losses {
 		if p.sees(l.Topic) {
 			lines = append(lines, fmt.Sprintf("partition %d of %s: %s", l.ID.Partition, l.Topic, l.First))
@@ -64,17 +64,17 @@ func (p faultProbes) LostObject() *clusterhealth.Finding {
 }
 
 func (p faultProbes) ForeignSeed() *clusterhealth.Finding {
-	seeds := p.n.watchers.seeds.Foreign()
+	seeds := p.c.Watchers.Seeds.Foreign()
 	return foundIf(len(seeds) > 0, seeds...)
 }
 
 func (p faultProbes) MissingRoute() *clusterhealth.Finding {
-	_, missing := p.n.routeFaults()
-	return foundRoutes(slices.Concat(missing, p.n.routelessPeers()))
+	_, missing := p.c.RouteFaults()
+	return foundRoutes(slices.Concat(missing, p.c.RoutelessPeers()))
 }
 
 func (p faultProbes) BlockedRoute() *clusterhealth.Finding {
-	bypassed, _ := p.n.routeFaults()
+	bypassed, _ := p.c.RouteFaults()
 	return foundRoutes(bypassed)
 }
 
@@ -86,7 +86,7 @@ func foundRoutes(to []msg.NodeID) *clusterhealth.Finding {
 }
 
 func (p faultProbes) UnusableCertificate() *clusterhealth.Finding {
-	reasons, peers := p.n.watchers.trust.Faults(p.n.certificates)
+	reasons, peers := p.c.Watchers.Trust.Faults(p.c.Certificates)
 	if len(reasons) == 0 {
 		return nil
 	}
@@ -94,54 +94,54 @@ func (p faultProbes) UnusableCertificate() *clusterhealth.Finding {
 }
 
 func (p faultProbes) LostHostName() *clusterhealth.Finding {
-	reasons := p.n.watchers.hosts.Mismatches(true)
+	reasons := p.c.Watchers.Hosts.Mismatches(true)
 	return foundIf(len(reasons) > 0, reasons...)
 }
 
 func (p faultProbes) MissingHostName() *clusterhealth.Finding {
-	reasons := p.n.watchers.hosts.Mismatches(false)
+	reasons := p.c.Watchers.Hosts.Mismatches(false)
 	return foundIf(len(reasons) > 0, reasons...)
 }
 
 func (p faultProbes) LostIntermediateCA() *clusterhealth.Finding {
-	reasons := p.n.watchers.hosts.LostIntermediates()
+	reasons := p.c.Watchers.Hosts.LostIntermediates()
 	return foundIf(len(reasons) > 0, reasons...)
 }
 
 func (p faultProbes) FailingLogOutput() *clusterhealth.Finding {
-	err := p.n.o.LogQueue.Err()
+	err := p.c.LogQueue.Err()
 	if err == nil {
 		return nil
 	}
-	lost := p.n.o.LogQueue.Lost()
+	lost := p.c.LogQueue.Lost()
 	return &clusterhealth.Finding{Detail: fmt.Sprintf("%v; lines lost so far: %d audit, %d other", err, lost.Audit, lost.Other)}
 }
 
 func (p faultProbes) UnusableProvider() *clusterhealth.Finding {
-	fault := p.n.watchers.providers.Fault()
+	fault := p.c.Watchers.Providers.Fault()
 	return foundIf(fault != "", fault)
 }
 
 func (p faultProbes) Overloaded() *clusterhealth.Finding {
-	return foundIf(p.n.monitor.OverloadedFor() >= longestBurst)
+	return foundIf(p.c.Monitor.OverloadedFor() >= longestBurst)
 }
 
 func (p faultProbes) RepeatedPauses() *clusterhealth.Finding {
-	return foundIf(p.n.monitor.KeepsPausing())
+	return foundIf(p.c.Monitor.KeepsPausing())
 }
 
 func (p faultProbes) StalledLeaders() *clusterhealth.Finding {
-	return foundIf(p.n.monitor.LeadersStall())
+	return foundIf(p.c.Monitor.LeadersStall())
 }
 
-// HangingTransaction has no detail: the doctor takes the partitions from Report.LateTransactions, which release 0.7.0 has too.
+// HangingTransaction has no detail: the doctor takes the partitions from Report.LateTransactions.
 func (p faultProbes) HangingTransaction() *clusterhealth.Finding {
-	return foundIf(len(p.n.lateTransactions()) > 0)
+	return foundIf(len(p.c.LateTransactions()) > 0)
 }
 
 func (p faultProbes) WrongClock() *clusterhealth.Finding {
-	if p.n.ownStatus().Sick&msg.WrongClock == 0 {
+	if p.c.Status().Sick&msg.WrongClock == 0 {
 		return nil
 	}
-	return &clusterhealth.Finding{Detail: fmt.Sprintf("the clock is %s off the others", p.n.monitor.ClockAhead().Abs().Round(time.Second))}
+	return &clusterhealth.Finding{Detail: fmt.Sprintf("the clock is %s off the others", p.c.Monitor.ClockAhead().Abs().Round(time.Second))}
 }

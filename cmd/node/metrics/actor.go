@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"sync"
@@ -9,70 +9,65 @@ import (
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
-// meter is the actor that reports this node's metrics, throughput and refusals to the others, for the console.
-type meter struct {
-	n       *Node
+// reporter is the actor that reports this node's metrics, throughput and refusals to the others, for the console.
+type reporter struct {
+	m       *Meter
 	last    *measurement
 	history *throughputHistory
 }
 
-// intervalEnded tells the meter to measure the throughput.
+// intervalEnded tells the reporter to measure the throughput.
 type intervalEnded struct{}
 
 func (intervalEnded) Bytes() int { return 0 }
 
-func (n *Node) meter() actors.Spec {
-	return actors.Spec{Name: msg.MetricsName, New: func() actors.Actor { return meter{n, &measurement{}, &throughputHistory{}} }}
+// Reporter returns the actor that answers msg.ReadMetrics, msg.ReadThroughput and msg.ReadRefusals.
+func (m *Meter) Reporter() actors.Spec {
+	return actors.Spec{Name: msg.MetricsName, New: func() actors.Actor { return reporter{m, &measurement{}, &throughputHistory{}} }}
 }
 
-func (m meter) Started(c *actors.Context) error {
-	m.n.countTraffic()
-	m.n.traffic.takeInterval() // what came before belongs to no interval
-	m.history.measured = c.Now()
+func (r reporter) Started(c *actors.Context) error {
+	r.m.countTraffic()
+	r.m.traffic.takeInterval() // what came before belongs to no interval
+	r.history.measured = c.Now()
 	c.After(untilNextInterval(c.Now()), intervalEnded{})
 	return nil
 }
 
 // Receive implements actors.Actor.
-func (m meter) Receive(c *actors.Context, q msg.Message) {
+func (r reporter) Receive(c *actors.Context, q msg.Message) {
 	switch q := q.(type) {
 	case *msg.ReadMetrics:
-		go func() { q.Answer(m.read(q)) }() // collecting them visits every partition
+		go func() { q.Answer(r.read(q)) }() // collecting them visits every partition
 	case intervalEnded:
-		image := m.n.image.Load()
-		m.n.countTraffic()
-		m.history.add(c.Now(), m.n.traffic.takeInterval(), func(id msg.TopicID) bool {
+		image := r.m.o.Image()
+		r.m.countTraffic()
+		r.history.add(c.Now(), r.m.traffic.takeInterval(), func(id msg.TopicID) bool {
 			t, exists := image.TopicByID(id)
 			return exists && !t.Internal
 		})
 		c.After(untilNextInterval(c.Now()), intervalEnded{})
 	case *msg.ReadThroughput:
-		q.Intervals = m.history.of(q.Topic)
+		q.Intervals = r.history.of(q.Topic)
 		q.Answer(nil)
 	case *msg.ReadRefusals:
-		q.Refusals = m.n.authority.Refusals()
-		if m.n.image.Load().Level() < metadata.RestoreLevel { // earlier releases don't know the field
-			for i := range q.Refusals {
-				q.Refusals[i].Dropped = 0
-			}
-		}
+		q.Refusals = r.m.o.Authority.Refusals()
 		q.Answer(nil)
 	default:
 		c.Log().Error().Type("message", q).Msg("unexpected message to the metrics actor")
 	}
 }
 
-func (meter) Idle(*actors.Context)    {}
-func (meter) Stopped(*actors.Context) {}
+func (reporter) Idle(*actors.Context)    {}
+func (reporter) Stopped(*actors.Context) {}
 
-func (m meter) read(q *msg.ReadMetrics) error {
-	values, err := m.last.renew(m.n.registry, m.n.o.Clock)
+func (r reporter) read(q *msg.ReadMetrics) error {
+	values, err := r.last.renew(r.m.Registry, r.m.o.Clock)
 	for _, name := range q.Names {
 		if value, known := values[name]; known { // with an error, there are the others
-			q.Metrics = append(q.Metrics, msg.Metric{Name: name, Value: m.n.countDisksOnce(name, value)})
+			q.Metrics = append(q.Metrics, msg.Metric{Name: name, Value: r.m.countDisksOnce(name, value)})
 		}
 	}
 	if len(q.Metrics) > 0 {

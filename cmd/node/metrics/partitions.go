@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"time"
@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node/health"
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/partitions"
 )
@@ -17,7 +18,7 @@ const lagThreshold = 5 * time.Second
 // partitionSums holds the totals of all partitions. There are no metrics per partition, as a node may have ten
 // thousand; `troupe partition describe` shows a single one.
 type partitionSums struct {
-	health
+	health.Summary
 	partitions.Stats
 	judged *clusterhealth.Judgement
 	// underReplicated, underMinISR, lagging, lag and lagRecords cover the partitions led by this node, as only a leader
@@ -34,25 +35,25 @@ type partitionSums struct {
 	heldBackRecords int64
 	// lateTransactions is the number of partitions led by this node whose oldest open transaction is late.
 	lateTransactions int
-	// offline is the number of partitions in the cluster without a leader that this node knows of, moving the number of
+	// noLeader is the number of partitions in the cluster without a leader that this node knows of, moving the number of
 	// those that are being reassigned.
-	offline, moving int
+	noLeader, moving int
 	// fetching is the number of file transfers to this node.
 	fetching int
 	// corrupt is the number of logs with known corruption.
 	corrupt int
 }
 
-var partitionMetrics = metrics[partitionSums]{
+var partitionMetrics = table[partitionSums]{
 	{newDesc("partitions", "hosted", "Partitions with a replica on this node."), gauge,
-		func(s *partitionSums) float64 { return float64(s.hosted) }},
-	{newDesc("partitions", "led", "Partitions that this node leads."), gauge, func(s *partitionSums) float64 { return float64(s.led) }},
+		func(s *partitionSums) float64 { return float64(s.Hosted) }},
+	{newDesc("partitions", "led", "Partitions that this node leads."), gauge, func(s *partitionSums) float64 { return float64(s.Led) }},
 	{newDesc("partitions", "failed", "Partitions on this node that can't be served."), gauge,
-		func(s *partitionSums) float64 { return float64(s.failed) }},
+		func(s *partitionSums) float64 { return float64(s.Failed) }},
 	{newDesc("partitions", "offline_replicas", "Partitions on this node whose data directory has failed or is missing."), gauge,
-		func(s *partitionSums) float64 { return float64(s.health.offline) }},
+		func(s *partitionSums) float64 { return float64(s.Offline) }},
 	{newDesc("partitions", "log_bytes", "Total size of the log files of all partitions."), gauge,
-		func(s *partitionSums) float64 { return float64(s.size) }},
+		func(s *partitionSums) float64 { return float64(s.Size) }},
 	{newDesc("partitions", "elections_total", "Leader epochs that began in the partitions of this node."), counter,
 		func(s *partitionSums) float64 { return float64(s.Elections) }},
 	{newDesc("partitions", "leaderships_taken_total", "Number of times that this node became the leader of a partition."), counter,
@@ -112,14 +113,14 @@ var partitionMetrics = metrics[partitionSums]{
 }
 
 // judgedMetrics compare partitions with what the metadata says should exist.
-var judgedMetrics = metrics[partitionSums]{
+var judgedMetrics = table[partitionSums]{
 	{newDesc("partitions", "under_replicated", "Partitions led by this node with replicas that are not in sync."), gauge,
 		func(s *partitionSums) float64 { return float64(s.underReplicated) }},
 	{newDesc("partitions", "under_min_isr",
 		"Partitions led by this node with fewer in-sync replicas than min.insync.replicas: acks=all fails."), gauge,
 		func(s *partitionSums) float64 { return float64(s.underMinISR) }},
 	{newDesc("partitions", "offline", "Partitions of the cluster without a leader, as far as this node knows."), gauge,
-		func(s *partitionSums) float64 { return float64(s.offline) }},
+		func(s *partitionSums) float64 { return float64(s.noLeader) }},
 	{newDesc("partitions", "moving", "Partitions of the cluster that are being moved to other nodes."), gauge,
 		func(s *partitionSums) float64 { return float64(s.moving) }},
 }
@@ -129,7 +130,7 @@ var faultsDesc = newDesc("cluster", "faults",
 	"cause")
 
 // partitionCollector collects partitionMetrics and the cluster's faults, which share one walk over all partitions.
-type partitionCollector struct{ n *Node }
+type partitionCollector struct{ m *Meter }
 
 // Describe implements prometheus.Collector.
 func (partitionCollector) Describe(to chan<- *prometheus.Desc) {
@@ -140,10 +141,10 @@ func (partitionCollector) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c partitionCollector) Collect(to chan<- prometheus.Metric) {
-	if c.n.stage() < actorsStarted {
+	if !c.m.attached.Load() {
 		return
 	}
-	informed, s := c.n.startup.isUpToDate(), c.n.sumPartitions()
+	informed, s := c.m.o.UpToDate(), c.m.sumPartitions()
 	partitionMetrics.collect(to, &s)
 	if !informed { // an empty image has no faults, which must not look like health
 		return
@@ -155,25 +156,25 @@ func (c partitionCollector) Collect(to chan<- prometheus.Metric) {
 }
 
 // sumPartitions computes the totals from the views of this node's partitions and from its judgement of the cluster.
-func (n *Node) sumPartitions() partitionSums {
-	now, image := n.o.Clock.Now(), n.image.Load()
-	s := partitionSums{Stats: n.actors.host.Stats(), fetching: len(n.actors.host.FileTransfers()), corrupt: len(n.actors.host.Corrupt())}
-	s.judged = n.observe().Compare()
+func (m *Meter) sumPartitions() partitionSums {
+	now, image := m.o.Clock.Now(), m.o.Image()
+	s := partitionSums{Stats: m.parts.Host.Stats(), fetching: len(m.parts.Host.FileTransfers()), corrupt: len(m.parts.Host.Corrupt())}
+	s.judged = m.parts.Health.Observe().Compare()
 	s.underReplicated, s.underMinISR = s.judged.LedUnderReplicated, s.judged.LedUnderMinISR
-	s.offline = s.judged.Count(clusterhealth.NoLeader) + s.judged.Count(clusterhealth.LostPartitions)
-	s.addIdle(n.actors.host)
-	s.lateTransactions = len(n.lateTransactions())
-	for _, id := range n.actors.host.Open() {
-		p, ok := n.actors.host.Partition(id)
+	s.noLeader = s.judged.Count(clusterhealth.NoLeader) + s.judged.Count(clusterhealth.LostPartitions)
+	s.AddIdle(m.parts.Host)
+	s.lateTransactions = len(m.parts.Health.LateTransactions())
+	for _, id := range m.parts.Host.Open() {
+		p, ok := m.parts.Host.Partition(id)
 		if !ok {
 			continue
 		}
 		view := p.View()
 		state := view.State()
-		if s.add(id, state); n.isOffline(id) {
-			s.health.offline++
+		if s.Add(id, state); m.parts.Health.IsOffline(id) {
+			s.Offline++
 		}
-		if state.ServesAsLeader(n.o.ID, now) {
+		if state.ServesAsLeader(m.o.Node.ID, now) {
 			s.addFollowers(view.Members(), state.LogEnd, now)
 			s.addHeldBack(state)
 		}

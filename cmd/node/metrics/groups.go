@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 
 // backlogMetrics are the metrics of consumer groups, or of share groups. An age that is not known has no series.
 type backlogMetrics struct {
-	counts metrics[group.Backlog]
+	counts table[group.Backlog]
 	age    *prometheus.Desc
 }
 
@@ -29,7 +29,7 @@ func (m *backlogMetrics) collect(to chan<- prometheus.Metric, b *group.Backlog, 
 }
 
 var groupMetrics = &backlogMetrics{
-	counts: metrics[group.Backlog]{
+	counts: table[group.Backlog]{
 		{newDesc("group", "lag_records", "Offsets of a topic that a group coordinated here has not committed yet.", "group", "topic"),
 			gauge, func(b *group.Backlog) float64 { return float64(b.Records) }},
 	},
@@ -37,7 +37,7 @@ var groupMetrics = &backlogMetrics{
 }
 
 var queueMetrics = &backlogMetrics{
-	counts: metrics[group.Backlog]{
+	counts: table[group.Backlog]{
 		{newDesc("queue", "unfinished_jobs", "Lag of a share group coordinated here: waiting, locked, retrying, blocked and dying jobs.",
 			"group", "topic"), gauge, func(b *group.Backlog) float64 { return float64(b.Records) }},
 		{newDesc("queue", "waiting_jobs", "Jobs that wait for a worker.", "group", "topic"),
@@ -50,7 +50,7 @@ var queueMetrics = &backlogMetrics{
 	age: newDesc("queue", "oldest_job_age_seconds", "Age of the oldest unfinished job.", "group", "topic"),
 }
 
-var membershipMetrics = metrics[group.Backlog]{
+var membershipMetrics = table[group.Backlog]{
 	{newDesc("group", "members", "Members of a consumer, streams or share group that is coordinated here.", "group"), gauge,
 		func(b *group.Backlog) float64 { return float64(b.Members) }},
 	{newDesc("group", "rebalances_total", "Rebalances of a group: its generation or epoch, which survives a failover.", "group"), counter,

@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"strconv"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/remote"
@@ -30,12 +31,12 @@ type clusterStatus struct {
 }
 
 // controllerMetrics need no metadata. An alert tells from them that a cluster whose nodes all wait for it has no controller.
-var controllerMetrics = metrics[clusterStatus]{
+var controllerMetrics = table[clusterStatus]{
 	{newDesc("controller", "leads", "1 on the node with the active controller, 0 on the others."), gauge,
 		func(s *clusterStatus) float64 { return boolValue(s.isController) }},
 }
 
-var clusterMetrics = metrics[clusterStatus]{
+var clusterMetrics = table[clusterStatus]{
 	{newDesc("controller", "image_offset", "Offset of the last metadata record that this node has applied."), gauge,
 		func(s *clusterStatus) float64 { return float64(s.offset) }},
 	{newDesc("controller", "image_lag_records", "Committed metadata records that this node has not applied yet."), gauge,
@@ -52,8 +53,8 @@ var clusterMetrics = metrics[clusterStatus]{
 		func(s *clusterStatus) float64 { return float64(s.draining) }},
 }
 
-func (n *Node) clusterStatus() clusterStatus {
-	image := n.image.Load()
+func (m *Meter) clusterStatus() clusterStatus {
+	image := m.o.Image()
 	s := clusterStatus{nodes: len(image.Nodes()), level: image.Level(), offset: image.Offset()}
 	for _, other := range image.Nodes() {
 		if other.Fenced {
@@ -63,18 +64,18 @@ func (n *Node) clusterStatus() clusterStatus {
 			s.draining++
 		}
 	}
-	if log, ok := n.actors.host.Partition(metadataPartition); ok {
+	if log, ok := m.parts.Host.Partition(msg.TopicPartition{Topic: msg.MetadataTopicID}); ok {
 		state := log.View().State()
-		s.isController = state.ServesAsLeader(n.o.ID, n.o.Clock.Now())
+		s.isController = state.ServesAsLeader(m.o.Node.ID, m.o.Clock.Now())
 		s.lag = max(0, state.HighWatermark-1-s.offset)
 	}
-	if at := n.member.leaseRenewed.Load(); at != nil && !s.isController {
-		s.leaseAge = n.o.Clock.Now().Sub(*at)
+	if at := m.o.LeaseRenewed(); at != nil && !s.isController {
+		s.leaseAge = m.o.Clock.Now().Sub(*at)
 	}
 	return s
 }
 
-var busMetrics = metrics[bus.Stats]{
+var busMetrics = table[bus.Stats]{
 	{newDesc("bus", "routes", "Established routes to the NATS servers of other nodes."), gauge,
 		func(s *bus.Stats) float64 { return float64(s.Routes) }},
 	{newDesc("bus", "nodes_heard", "Nodes that can be reached over the bus. Requests to other nodes use the links."), gauge,
@@ -83,7 +84,7 @@ var busMetrics = metrics[bus.Stats]{
 		func(s *bus.Stats) float64 { return float64(s.Dropped) }},
 }
 
-var messengerMetrics = metrics[remote.Stats]{
+var messengerMetrics = table[remote.Stats]{
 	{newDesc("fabric", "pending", "Requests to actors on other nodes that have no response yet."), gauge,
 		func(s *remote.Stats) float64 { return float64(s.Pending) }},
 	{newDesc("fabric", "pending_bytes", "Bytes of requests to other nodes that have no response yet."), gauge,
@@ -93,7 +94,7 @@ var messengerMetrics = metrics[remote.Stats]{
 }
 
 // linkMetrics are reported for each other node, as there are only few.
-var linkMetrics = metrics[peerlink.PeerStatus]{
+var linkMetrics = table[peerlink.PeerStatus]{
 	{newDesc("link", "up", "1 while the link to a node is up, else 0.", "peer"), gauge,
 		func(s *peerlink.PeerStatus) float64 { return boolValue(s.Up) }},
 	{newDesc("link", "watched",
@@ -118,7 +119,7 @@ var linkSentDesc = newDesc("link", "sent_bytes_total",
 		"these differ.", "peer", "peer_rack", "cross_rack")
 
 // linkCollector collects the metrics of the links to other nodes.
-type linkCollector struct{ n *Node }
+type linkCollector struct{ m *Meter }
 
 // Describe implements prometheus.Collector.
 func (linkCollector) Describe(to chan<- *prometheus.Desc) {
@@ -130,21 +131,21 @@ func (linkCollector) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c linkCollector) Collect(to chan<- prometheus.Metric) {
-	if c.n.stage() < actorsStarted {
+	if !c.m.attached.Load() {
 		return
 	}
-	image := c.n.image.Load()
-	for _, p := range c.n.network.links.Peers() {
+	image := c.m.o.Image()
+	for _, p := range c.m.parts.Links.Peers() {
 		other, registered := image.Node(p.Node)
-		if !registered && !p.Up && c.n.startup.isUpToDate() {
+		if !registered && !p.Up && c.m.o.UpToDate() {
 			continue // it was decommissioned, and has connected once more to learn that
 		}
 		peer := strconv.Itoa(int(p.Node))
 		linkMetrics.collect(to, &p, peer)
-		_, relayed := c.n.network.relay.Via(p.Node)
+		_, relayed := c.m.parts.Relay.Via(p.Node)
 		to <- prometheus.MustNewConstMetric(linkRelayedDesc, gauge, boolValue(relayed), peer)
 		if registered { // before that its rack is not known
-			crosses := c.n.o.Rack != "" && other.Rack != "" && other.Rack != c.n.o.Rack
+			crosses := c.m.o.Rack != "" && other.Rack != "" && other.Rack != c.m.o.Rack
 			rack := strings.ToValidUTF8(other.Rack, "?")
 			to <- prometheus.MustNewConstMetric(linkSentDesc, counter, float64(p.Sent), peer, rack, strconv.FormatBool(crosses))
 		}

@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"crypto/sha256"
@@ -28,18 +28,19 @@ var (
 // depend on who asks. It reads only memory.
 type namedScrape struct {
 	http.Scraper
-	node             *Node
+	m                *Meter
 	image            *metadata.Image
 	limit            int
 	hidden, overflow int
 }
 
-func (n *Node) gatherNamed(scraper http.Scraper) ([]*dto.MetricFamily, error) {
-	if n.stage() < actorsStarted || !n.startup.isUpToDate() { // the metadata has the topics
+// GatherNamed returns the metrics with names of topics and groups that a scraper may see.
+func (m *Meter) GatherNamed(scraper http.Scraper) ([]*dto.MetricFamily, error) {
+	if !m.o.UpToDate() { // the metadata has the topics
 		return nil, nil
 	}
-	image, registry := n.image.Load(), prometheus.NewRegistry()
-	registry.MustRegister(&namedScrape{Scraper: scraper, node: n, image: image, limit: n.configs().SeriesLimit(image)})
+	image, registry := m.o.Image(), prometheus.NewRegistry()
+	registry.MustRegister(&namedScrape{Scraper: scraper, m: m, image: image, limit: m.o.Node.SeriesLimit(image)})
 	return registry.Gather()
 }
 
@@ -49,7 +50,7 @@ func (*namedScrape) Describe(chan<- *prometheus.Desc) {}
 // Collect implements prometheus.Collector.
 func (s *namedScrape) Collect(to chan<- prometheus.Metric) {
 	s.collectTopics(to)
-	s.collectBacklogs(to, s.node.actors.coordinators.Backlogs(s.node.o.Clock.Now()))
+	s.collectBacklogs(to, s.m.parts.Coordinators.Backlogs(s.m.o.Clock.Now()))
 	to <- prometheus.MustNewConstMetric(hiddenDesc, gauge, float64(s.hidden))
 	to <- prometheus.MustNewConstMetric(overflowDesc, gauge, float64(s.overflow))
 }

@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"github.com/troupe/troupe/coordinator/group"
@@ -6,7 +6,7 @@ import (
 )
 
 // shareMetrics are about the partitions that this node leads.
-var shareMetrics = metrics[share.Stats]{
+var shareMetrics = table[share.Stats]{
 	{newDesc("share", "groups", "Share groups that are in use in partitions led here."), gauge,
 		func(s *share.Stats) float64 { return float64(s.Groups) }},
 	{newDesc("share", "partitions", "Partitions led here that share groups use, once for each group."), gauge,
@@ -30,17 +30,9 @@ var shareMetrics = metrics[share.Stats]{
 }
 
 // shareLossMetrics are about the groups that this node coordinates.
-var shareLossMetrics = metrics[*group.Losses]{
+var shareLossMetrics = table[*group.Losses]{
 	{newDesc("share", "lost_total", "Offsets that retention or DeleteRecords removed before a share group coordinated here finished them."),
 		counter, func(l **group.Losses) float64 { return float64((*l).Lost.Load()) }},
 	{newDesc("share", "expiring_records", "Unfinished records of share groups coordinated here that have used 75 % of their retention."),
 		gauge, func(l **group.Losses) float64 { return float64((*l).Expiring.Load()) }},
-}
-
-// shareStats returns the metrics of share groups, zero while the node is starting.
-func (n *Node) shareStats() share.Stats {
-	if b := n.gateways.broker.Load(); b != nil {
-		return b.Shares().Stats()
-	}
-	return share.Stats{}
 }

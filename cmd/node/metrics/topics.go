@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"cmp"
@@ -13,7 +13,7 @@ import (
 	"github.com/troupe/troupe/partitions"
 )
 
-var trafficMetrics = metrics[partitions.Traffic]{
+var trafficMetrics = table[partitions.Traffic]{
 	{newDesc("topic", "in_bytes_total", "Bytes of record batches appended to the partitions of a topic that are led here.", "topic"),
 		counter, func(t *partitions.Traffic) float64 { return float64(t.BytesIn) }},
 	{newDesc("topic", "in_records_total", "Records appended to the partitions of a topic that are led here.", "topic"),
@@ -38,10 +38,10 @@ type hostedTopic struct {
 
 func (s *namedScrape) collectTopics(to chan<- prometheus.Metric) {
 	hosted := s.hostedTopics()
-	s.node.countTraffic()
-	all := s.node.traffic.lifetimes()
+	s.m.countTraffic()
+	all := s.m.traffic.lifetimes()
 	s.collectTraffic(to, hosted, all)
-	now := s.node.o.Clock.Now()
+	now := s.m.o.Clock.Now()
 	s.collectSizes(to, hosted, func(t hostedTopic) bool { return now.Sub(all[t.ID].active) < quietAfter })
 }
 
@@ -64,7 +64,7 @@ func (s *namedScrape) collectTraffic(to chan<- prometheus.Metric, hosted []hoste
 			look(t.ID)
 		}
 	}
-	named, rest := s.node.traffic.totals()
+	named, rest := s.m.traffic.totals()
 	if hides && len(seen) <= s.limit {
 		rest = partitions.Traffic{}
 		for id := range seen {
@@ -86,16 +86,16 @@ func (s *namedScrape) collectTraffic(to chan<- prometheus.Metric, hosted []hoste
 }
 
 func (s *namedScrape) hostedTopics() (all []hostedTopic) {
-	now := s.node.o.Clock.Now()
+	now := s.m.o.Clock.Now()
 	for _, topic := range s.image.Topics() {
 		t, hosted := hostedTopic{Topic: topic}, false
 		for n := range int32(len(t.Partitions)) {
-			p, here := s.node.actors.host.Partition(msg.TopicPartition{Topic: t.ID, Partition: n})
+			p, here := s.m.parts.Host.Partition(msg.TopicPartition{Topic: t.ID, Partition: n})
 			if !here {
 				continue
 			}
 			hosted = true
-			if state := p.View().State(); state.ServesAsLeader(s.node.o.ID, now) {
+			if state := p.View().State(); state.ServesAsLeader(s.m.o.Node.ID, now) {
 				t.leads, t.size = true, t.size+state.Size
 			}
 		}

@@ -1,4 +1,4 @@
-package node
+package health
 
 import (
 	"strings"
@@ -19,20 +19,20 @@ func TestHealthCountsPartitions(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		states []*msg.State
-		want   health
+		want   Summary
 		says   string
 	}{
-		{"all is well", []*msg.State{leader, follower}, health{hosted: 2, led: 1, size: 15}, ""},
-		{"some are coming", []*msg.State{leader, leaderless, opening}, health{hosted: 3, led: 1, leaderless: 2, size: 10},
+		{"all is well", []*msg.State{leader, follower}, Summary{Hosted: 2, Led: 1, Size: 15}, ""},
+		{"some are coming", []*msg.State{leader, leaderless, opening}, Summary{Hosted: 3, Led: 1, Leaderless: 2, Size: 10},
 			"2 of 3 partitions have no leader yet"},
-		{"one has failed", []*msg.State{leader, rotten, opening}, health{hosted: 3, led: 1, leaderless: 1, failed: 1, size: 10},
+		{"one has failed", []*msg.State{leader, rotten, opening}, Summary{Hosted: 3, Led: 1, Leaderless: 1, Failed: 1, Size: 10},
 			"1 of 3 partitions can't be served, such as"},
 	} {
-		var h health
+		var h Summary
 		for _, s := range c.states {
-			h.add(msg.TopicPartition{Topic: ordersID}, s)
+			h.Add(msg.TopicPartition{Topic: msg.TopicID{1}}, s)
 		}
-		err := h.err()
+		err := h.Err()
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: says %v, want %q", c.name, err, c.says)
 		}
