@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -31,21 +32,25 @@ const (
 // With summary=true it is also the last line, as browsers can't read trailers. Without that line, an answer that can't be completed
 // ends as a broken one, so that nobody takes the file for complete.
 func download(q *request) (any, error) {
-	o, err := q.newSearch(defaultDownload, maxDownload, q.URL.Query().Get("readable") != "true")
+	given := q.URL.Query()
+	withMessages, err := flag(given, "readable")
 	if err != nil {
 		return nil, err
 	}
-	f := &file{q: q, w: jsonstream.New(q.call)}
-	defer f.w.Release()
-	if f.readable, err = flag(q.URL.Query(), "readable"); err != nil {
+	// Files for Excel are read by people, who can't decode the bytes of a decimal.
+	readable := withMessages || !given.Has("readable") && strings.HasPrefix(given.Get("format"), "excel")
+	o, err := q.newSearch(defaultDownload, maxDownload, !readable)
+	if err != nil {
 		return nil, err
 	}
-	withSummary, err := flag(q.URL.Query(), "summary")
+	f := &file{q: q, w: jsonstream.New(q.call), readable: readable}
+	defer f.w.Release()
+	withSummary, err := flag(given, "summary")
 	if err != nil {
 		return nil, err
 	}
 	q.call.Stream(writeTimeout)
-	if err := f.begin(q.URL.Query().Get("format")); err != nil {
+	if err := f.begin(given.Get("format"), withMessages); err != nil {
 		return nil, err
 	}
 	o.Time, o.Sized = downloadTime, func(total int64) { warnOfLimit(q.call.Header(), total, o.Limit) }
@@ -92,7 +97,7 @@ type file struct {
 }
 
 // begin chooses the format, and writes the names of its columns.
-func (f *file) begin(format string) error {
+func (f *file) begin(format string, withMessages bool) error {
 	topic := f.q.PathValue("topic")
 	switch format {
 	case "", "json":
@@ -100,15 +105,15 @@ func (f *file) begin(format string) error {
 		f.write = writeLine
 	case "csv":
 		f.q.attach(topic+".csv", "text/csv; charset=utf-8")
-		f.w.Raw(columnNames(f.readable) + "\n")
-		f.write = csvTable{f.readable}.writeRow
+		f.w.Raw(columnNames(withMessages) + "\n")
+		f.write = csvTable{withMessages}.writeRow
 	case "excel", "excel-semicolon":
 		f.q.attach(topic+".csv", "text/csv; charset=utf-8")
 		separator := excel(",")
 		if format == "excel-semicolon" {
 			separator = ";"
 		}
-		table := excelTable{separator, f.readable}
+		table := excelTable{separator, withMessages}
 		f.w.Raw(table.header())
 		f.write, f.forExcel = table.writeRow, true
 	default:

@@ -80,13 +80,13 @@ func TestDataWithoutTextIsShownAsBytes(t *testing.T) {
 	}
 }
 
-func TestKeySelectsThePartitionOfTheJavaProducer(t *testing.T) {
-	all, err := partitionsFor(url.Values{"find": {"text:x"}}, 3)
+func TestKeySelectsAPartitionOnlyAmongTooMany(t *testing.T) {
+	all, err := partitionsFor(url.Values{"find": {"key:k"}}, 3)
 	if err != nil || !slices.Equal(all, []int32{0, 1, 2}) {
-		t.Errorf("without a key: got partitions %v and error %v, want all", all, err)
+		t.Errorf("with few partitions: got partitions %v and error %v, want all", all, err)
 	}
-	one, err := partitionsFor(url.Values{"find": {"text:x", "key:k:1"}}, 30)
-	if want := model.PartitionOf([]byte("k:1"), 30); err != nil || !slices.Equal(one, []int32{want}) {
+	one, err := partitionsFor(url.Values{"find": {"text:x", "key:k:1"}}, maxPartitions+1)
+	if want := model.PartitionOf([]byte("k:1"), maxPartitions+1); err != nil || !slices.Equal(one, []int32{want}) {
 		t.Errorf("with a key: got partitions %v and error %v, want %d", one, err, want)
 	}
 	chosen, err := partitionsFor(url.Values{"find": {"key:k"}, "partition": {"7"}}, 30)

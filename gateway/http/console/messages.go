@@ -46,9 +46,12 @@ const (
 // newSearch returns the search that the URL's parameters describe:
 //
 //	from        newest, which is the default, oldest, offset:N, or time:T in milliseconds since 1970
+//	until       only records before this time, in milliseconds since 1970
 //	partition   only this one, or all
-//	find        a condition of search.Parse, any number of times. By default, a key without a schema is searched in its partition
+//	find        a condition of search.Parse, any number of times
+//	zone        the time zone of the conditions
 //	at, since   positions from an earlier answer: where to go on, and what is older than wanted
+//	topic_id    the topic that these positions belong to
 //	limit       how many messages to find, otherwise as many as given here
 //
 // key_format and value_format are names of search.ParseFormat. alsoStored is that of search.Reader.
@@ -57,8 +60,8 @@ func (q *request) newSearch(otherwise, most int, alsoStored bool) (*search.Optio
 	if err := q.call.RequireRead(name); err != nil {
 		return nil, err
 	}
-	given, err := q.query("from", "partition", "find...", "at", "since", "limit", "key_format", "value_format", "format", "readable",
-		"summary")
+	given, err := q.query("from", "until", "partition", "find...", "zone", "at", "since", "topic_id", "limit", "key_format",
+		"value_format", "format", "readable", "summary")
 	if err != nil {
 		return nil, err
 	}
@@ -68,24 +71,23 @@ func (q *request) newSearch(otherwise, most int, alsoStored bool) (*search.Optio
 		return nil, fail(http.StatusNotFound, "There is no topic %s.", name)
 	case t.Internal:
 		return nil, fail(http.StatusUnprocessableEntity, "%s is an internal topic. The console does not show its records.", name)
+	case given.Has("topic_id") && given.Get("topic_id") != t.ID.String():
+		return nil, fail(http.StatusConflict, "The topic %s was deleted and created again. Begin a new search.", name)
 	}
-	o := &search.Options{Clock: q.console.o.Clock, Time: searchTime, Client: *q.client}
+	o := &search.Options{TopicID: t.ID, Clock: q.console.o.Clock, Time: searchTime, Client: *q.client}
 	if err := q.chooseFormats(given); err != nil {
 		return nil, err
 	}
-	if o.Filter, err = search.Parse(given["find"], q.decoding.keys.reader(alsoStored), q.decoding.values.reader(alsoStored)); err != nil {
-		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
-	}
-	if _, byKey := keyOf(given); byKey && !given.Has("partition") && q.hasEncodedKeys() {
-		given.Set("partition", "all")
-	}
-	if o.Partitions, err = partitionsFor(given, len(t.Partitions)); err != nil {
+	zone, err := parseZone(given.Get("zone"))
+	if err != nil {
 		return nil, err
 	}
-	if !given.Has("partition") && len(o.Partitions) < len(t.Partitions) {
-		q.skippedPartitions = len(t.Partitions) - len(o.Partitions)
-		input.Warn(q.call.Header(), "searched only partition %d, which Kafka's Java producer chooses for the key: add partition=all for "+
-			"other producers", o.Partitions[0])
+	o.Filter, err = search.Parse(given["find"], zone, q.decoding.keys.reader(alsoStored), q.decoding.values.reader(alsoStored))
+	if err != nil {
+		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
+	}
+	if o.Partitions, err = q.choosePartitions(given, len(t.Partitions)); err != nil {
+		return nil, err
 	}
 	if o.Positions, err = positions(given.Get("at")); err == nil {
 		o.Since, err = positions(given.Get("since"))
@@ -97,7 +99,23 @@ func (q *request) newSearch(otherwise, most int, alsoStored bool) (*search.Optio
 		return nil, err
 	}
 	o.Fetch = q.fetcher(name)
-	return o, startFrom(o, cmp.Or(given.Get("from"), "newest"))
+	return o, cmp.Or(startFrom(o, cmp.Or(given.Get("from"), "newest")), endAt(o, given))
+}
+
+// endAt sets the time before which the records of a search are.
+func endAt(o *search.Options, given url.Values) error {
+	if !given.Has("until") {
+		return nil
+	}
+	until, err := strconv.ParseInt(given.Get("until"), 10, 64)
+	switch {
+	case err != nil || until < 0:
+		return fail(http.StatusUnprocessableEntity, "invalid until: got %.40q, want milliseconds since 1970", given.Get("until"))
+	case o.Start.Time != nil && until <= *o.Start.Time:
+		return fail(http.StatusUnprocessableEntity, "invalid until: it is not after the time from which the search begins")
+	}
+	o.Until = &until
+	return nil
 }
 
 // startFrom sets where a search begins.
@@ -129,7 +147,22 @@ func keyOf(given url.Values) (key string, found bool) {
 	return "", false
 }
 
-// partitionsFor returns the partitions to search: the chosen one, that of a key, or all.
+// choosePartitions returns the partitions to search, and warns if it leaves some out that the request has not.
+func (q *request) choosePartitions(given url.Values, count int) ([]int32, error) {
+	if _, byKey := keyOf(given); byKey && count > maxPartitions && !given.Has("partition") && q.hasEncodedKeys() {
+		given.Set("partition", "all")
+	}
+	chosen, err := partitionsFor(given, count)
+	if err == nil && !given.Has("partition") && len(chosen) < count {
+		q.skippedPartitions = count - len(chosen)
+		input.Warn(q.call.Header(), "searched only partition %d, which Kafka's Java producer chooses for the key: the topic has more than "+
+			"%d partitions", chosen[0], maxPartitions)
+	}
+	return chosen, err
+}
+
+// partitionsFor returns the chosen partition, or all: a key can be in any, after partitions were added or with another partitioner.
+// Only if they are too many, it returns the one that is most likely for a key.
 func partitionsFor(given url.Values, count int) ([]int32, error) {
 	if given.Has("partition") && given.Get("partition") != "all" {
 		n, err := strconv.ParseInt(given.Get("partition"), 10, 32)
@@ -138,7 +171,7 @@ func partitionsFor(given url.Values, count int) ([]int32, error) {
 		}
 		return []int32{int32(n)}, nil
 	}
-	if key, found := keyOf(given); found && !given.Has("partition") {
+	if key, found := keyOf(given); found && !given.Has("partition") && count > maxPartitions {
 		return []int32{model.PartitionOf([]byte(key), count)}, nil
 	}
 	if count > maxPartitions {

@@ -42,8 +42,12 @@ func finding(condition string) string { return "&find=" + url.QueryEscape(condit
 func checkDownloadSummary(h caller, k client.Client) {
 	create(h.T, k, "keyed", 3)
 	byKey := "/console/api/topics/keyed/download?summary=true" + finding("key:ann")
-	h.want(http.StatusOK, `{"complete":false,"records":0,"unsearched_partitions":2}`, "GET", byKey, "")
+	h.want(http.StatusOK, `{"complete":true,"records":0}`, "GET", byKey, "")
 	h.want(http.StatusOK, `{"complete":true,"records":0}`, "GET", byKey+"&partition=all", "")
+	for query, want := range map[string]string{"until=noon": "invalid until", "from=time:5&until=5": "invalid until",
+		"zone=Mars/Olympus": "invalid zone", "zone=Local": "invalid zone", "zone=+01:00": "%2B"} {
+		h.want(http.StatusUnprocessableEntity, want, "GET", byKey+"&"+query, "")
+	}
 
 	path := produceInConsole(h, k, "summed", `{"value":{"text":"{\"n\":1}"}}`, `{"value":{"text":"{\"n\":\"x\"}"}}`,
 		`{"value":{"text":"`+strings.Repeat("x", 40_000)+`"}}`)
@@ -124,6 +128,10 @@ func checkDownloadSchemas(h caller, k client.Client) {
 	h.want(http.StatusOK, `"day":20454}}`, "GET", path+finding(`text:"day":20454`)[1:], "")
 	h.want(http.StatusOK, `"value":{"amount":138.78,"day":"2026-01-01"}}`, "GET",
 		path+"readable=true"+finding("field:amount > 100")+finding("field:day = 20454"), "")
+	for _, format := range []string{"excel", "excel-semicolon"} {
+		h.want(http.StatusOK, `"{""amount"":138.78,""day"":""2026-01-01""}"`, "GET", path+"format="+format, "")
+		h.want(http.StatusOK, `""day"":20454}"`, "GET", path+"readable=false&format="+format, "")
+	}
 
 	id = registerSchema(h, "fees-value", "AVRO",
 		`{"type":"bytes","connect.name":"org.apache.kafka.connect.data.Decimal","connect.parameters":{"scale":"2"}}`)

@@ -14,6 +14,28 @@ export function isJSON(text) {
   }
 }
 
+/** Returns what an escape stands for. One for an invisible character stays. */
+function characterOf(escape) {
+  const character = JSON.parse(`"${escape}"`);
+  return /[\p{C}\p{Zl}\p{Zp}]/u.test(character) ? escape : character;
+}
+
+const escapes = /\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|\\u[\da-fA-F]{4}|\\["\\/]/g;
+
+/**
+ * Returns a key or value as the search reads it: JSON has characters in the place of its escapes.
+ * @param {{text: string, cut?: boolean}} data as the API sends it
+ */
+export function unescaped({ text, cut }) {
+  const decodes = text.includes('\\') && (cut ? /^\s*[[{"]/.test(text) : isJSON(`[${text}]`));
+  return decodes ? text.replace(escapes, characterOf) : text;
+}
+
+/** Returns a string of JSON with only the escapes that it needs. */
+function readable(token) {
+  return token.replace(escapes, (escape) => (/^["\\]$/.test(characterOf(escape)) ? escape : characterOf(escape)));
+}
+
 /** Returns a pre element with valid JSON, indented. */
 export function drawJSON(text) {
   const pre = document.createElement('pre');
@@ -96,7 +118,7 @@ function* tokens(text) {
       yield [undefined, line() + token];
     } else if (token === ',') yield [undefined, ',' + line()];
     else if (token === ':') yield [undefined, ': '];
-    else if (token[0] === '"') yield [next === ':' ? 'name' : 'string', token];
+    else if (token[0] === '"') yield [next === ':' ? 'name' : 'string', readable(token)];
     else yield ['value', token];
   }
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 )
 
 // comparison is a condition on something with a name.
@@ -18,6 +19,8 @@ type comparison struct {
 	moment   moment
 	isUUID   bool
 	contains *text
+	// inZone is the instant that moment stands for in the zone of the search.
+	inZone time.Time
 }
 
 type operator string
@@ -46,12 +49,14 @@ var (
 	// quoted is a value that is in quotes as a whole.
 	quoted = regexp.MustCompile(`^(?:"[^"]*"|'[^']*')$`)
 	uuid   = regexp.MustCompile(`^(?i)[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	// padded is digits with a leading zero, such as a postal code.
+	padded = regexp.MustCompile(`^0\d`)
 	// lostPlus is a timestamp whose + a URL has turned into a space.
 	lostPlus = regexp.MustCompile(`^\d{4}-\d\d-\d\dT[\d:.]+ \d\d(:?\d\d)?$`)
 )
 
 // parseComparison parses "NAME", or "NAME OPERATOR VALUE". A value in quotes is text, never a number.
-func parseComparison(text string) (*comparison, error) {
+func parseComparison(text string, zone *time.Location) (*comparison, error) {
 	c := &comparison{name: strings.TrimSpace(text)}
 	at := len(namePart.FindString(text))
 	if foreignOperator.MatchString(text[at:]) || at == len(text) && foreignName.MatchString(c.name) {
@@ -78,7 +83,7 @@ func parseComparison(text string) (*comparison, error) {
 		return nil, fmt.Errorf("invalid condition %.80q: it has one comparison. Add a condition for each further one, or put a text in "+
 			"quotes", text)
 	}
-	inQuotes := c.parseValue()
+	inQuotes := c.parseValue(zone)
 	if c.op.orders() && !inQuotes && lostPlus.MatchString(c.with) {
 		return nil, fmt.Errorf("invalid time: got %.80q, want an offset like +01:00. In a URL, write + as %%2B. "+
 			"Put a text in quotes", c.with)
@@ -90,16 +95,17 @@ func parseComparison(text string) (*comparison, error) {
 }
 
 // parseValue removes the quotes of with, and determines what else it is than a text.
-func (c *comparison) parseValue() (inQuotes bool) {
+func (c *comparison) parseValue(zone *time.Location) (inQuotes bool) {
 	n := len(c.with)
 	inQuotes = n >= 2 && (c.with[0] == '"' || c.with[0] == '\'') && c.with[n-1] == c.with[0]
 	if inQuotes {
 		c.with = c.with[1 : n-1]
-	} else {
+	} else if c.op.orders() || !padded.MatchString(c.with) {
 		c.number, c.numeric = parseDecimal(c.with)
 	}
 	if !inQuotes || c.op.orders() {
 		c.moment, c.isUUID = parseMoment(c.with), uuid.MatchString(c.with)
+		c.inZone = c.moment.in(zone)
 	}
 	return inQuotes
 }
@@ -131,6 +137,9 @@ func (c *comparison) judge(value string, k kind) verdict {
 	case exists:
 		return selected
 	case containing:
+		if k == isOther {
+			return verdictOf(c.contains.inUnescaped([]byte(value)))
+		}
 		return verdictOf(c.contains.in([]byte(value)))
 	}
 	order, ordered := c.order(value, k)
@@ -146,17 +155,21 @@ func (c *comparison) judge(value string, k kind) verdict {
 }
 
 // order compares a value with that of the condition. Only two numbers, two moments of a unit, or two texts have an order.
+// A text with digits is greater or less as a number, but equal only to the same text: 1e2 and 100 are different ids.
 func (c *comparison) order(value string, k kind) (order int, ordered bool) {
 	switch {
 	case k == isOther:
 		return 0, false
-	case c.numeric:
+	case c.numeric && (k == isNumber || c.op.orders()):
 		number, ok := parseDecimal(value)
 		return number.compare(c.number), ok
 	case c.moment.unit != noTime:
 		m := parseMoment(value)
 		if m.unit == noTime && beginsAsDate(value) && beginsAsDate(c.with) { // such as one with the name of its zone
 			break
+		}
+		if m.hasOffset {
+			return m.Compare(c.inZone), m.unit == c.moment.unit
 		}
 		return m.Compare(c.moment.Time), m.unit == c.moment.unit
 	case c.isUUID && strings.EqualFold(value, c.with):

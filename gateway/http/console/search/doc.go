@@ -11,7 +11,7 @@
 //	filter.go   conditions, and how people write them
 //	reader.go   applies them to what a schema, or a format (format.go), makes of keys and values
 //	leftout.go  counts the records to which they can't be applied
-//	text.go     searches text in any case
+//	text.go     searches text in any case, also behind JSON's escapes (escape.go)
 //	field.go    looks at fields of JSON, by their paths (path.go); compare.go, number.go and moment.go compare them
 //	window.go   reads a part of a partition, and keeps what the filter selects
 //	lane.go     searches one partition

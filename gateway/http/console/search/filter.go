@@ -6,10 +6,8 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+	"time"
 
 	"github.com/tidwall/gjson"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -48,7 +46,9 @@ type condition interface {
 //	key:4711                      the key is exactly this, or what its schema or format makes of it
 //	field:customer.city = Oslo    a field of the value, which is JSON; or != < <= > >=, or ~ for contains, or only the name
 //	header:trace-id = 1f          the same for a header
-func Parse(conditions []string, keys, values Reader) (*Filter, error) {
+//
+// zone is that of a condition's time without an offset, if it is compared with a time that has one.
+func Parse(conditions []string, zone *time.Location, keys, values Reader) (*Filter, error) {
 	f := &Filter{keys: keys, values: values}
 	if len(conditions) > maxConditions {
 		return nil, fmt.Errorf("there are %d conditions, and %d are the limit", len(conditions), maxConditions)
@@ -58,7 +58,7 @@ func Parse(conditions []string, keys, values Reader) (*Filter, error) {
 		if len(text) > maxCondition {
 			return nil, fmt.Errorf("the condition %.40q… has more than %d bytes", text, maxCondition)
 		}
-		one, err := parseCondition(kind, text)
+		one, err := parseCondition(kind, text, zone)
 		if err != nil {
 			return nil, err
 		}
@@ -67,14 +67,14 @@ func Parse(conditions []string, keys, values Reader) (*Filter, error) {
 	return f, nil
 }
 
-func parseCondition(kind, text string) (condition, error) {
+func parseCondition(kind, text string, zone *time.Location) (condition, error) {
 	switch kind {
 	case "text":
 		return newContains(text), nil
 	case "key":
-		return newKey(text), nil
+		return newKey(text, zone), nil
 	case "field", "header":
-		c, err := parseComparison(text)
+		c, err := parseComparison(text, zone)
 		if err != nil {
 			return nil, err
 		}
@@ -133,9 +133,9 @@ type key struct {
 	value comparison
 }
 
-func newKey(text string) *key {
+func newKey(text string, zone *time.Location) *key {
 	k := &key{text: text, compact: compact([]byte(text)), hex: parseHex(text), value: comparison{op: equal, with: text}}
-	k.value.parseValue()
+	k.value.parseValue(zone)
 	return k
 }
 
@@ -158,10 +158,16 @@ func compact(text []byte) []byte {
 
 func (k *key) judge(ctx context.Context, f *Filter, r *record.Record) (verdict, error) {
 	format := f.keys.Format
-	if r.Key != nil && (!format.IsBinary() && string(r.Key) == k.text || format == Hex && k.hex != nil && bytes.Equal(r.Key, k.hex)) {
+	if r.Key != nil && (!format.IsBinary() && k.isWritten(r.Key) || format == Hex && k.hex != nil && bytes.Equal(r.Key, k.hex)) {
 		return selected, nil
 	}
 	return f.keys.match(ctx, schemaid.Key(r), k), nil
+}
+
+// isWritten reports whether bytes are the text, or JSON that the list shows as the text, which is without its escapes.
+func (k *key) isWritten(b []byte) bool {
+	return string(b) == k.text ||
+		len(b) <= keyExpansion*maxCondition && bytes.IndexByte(b, '\\') >= 0 && unescape(b) == k.text && json.Valid(b)
 }
 
 func (k *key) matches(d Decoded, stored bool) bool {
@@ -169,7 +175,7 @@ func (k *key) matches(d Decoded, stored bool) bool {
 		return false
 	}
 	v := gjson.ParseBytes(d.JSON)
-	if k.is(v, stored) {
+	if k.is(v, stored) || !stored && k.isWritten(d.JSON) {
 		return true
 	}
 	only, ok := onlyMember(v)
@@ -195,36 +201,15 @@ func (k *key) is(v gjson.Result, stored bool) bool {
 
 // contains holds for records with a text in their key or value, or in what their schemas or formats make of these.
 type contains struct {
-	// forms are the ways to write the text, and hex the bytes that it stands for if it is hex.
-	forms []*text
-	hex   []byte
+	text *text
+	// hex has the bytes that the text stands for if it is hex.
+	hex []byte
 	// longNumber is set for an integer of at least storedDigits.
 	longNumber bool
 }
 
 func newContains(s string) *contains {
-	forms := []string{s}
-	if escapeJSON(s) != s {
-		forms = append(forms, slices.Compact([]string{escapeJSON(strings.ToLower(s)), escapeJSON(s), escapeJSON(strings.ToUpper(s))})...)
-	}
-	c := &contains{hex: parseHex(s), longNumber: len(s) >= storedDigits && strings.Trim(s, "-0123456789") == ""}
-	for _, form := range forms {
-		c.forms = append(c.forms, newText(form))
-	}
-	return c
-}
-
-// escapeJSON returns a text as the JSON encoders write it that keep to ASCII, such as Python's.
-func escapeJSON(s string) string {
-	var b strings.Builder
-	for _, unit := range utf16.Encode([]rune(s)) {
-		if unit < utf8.RuneSelf {
-			b.WriteByte(byte(unit))
-		} else {
-			fmt.Fprintf(&b, `\u%04x`, unit)
-		}
-	}
-	return b.String()
+	return &contains{text: newText(s), hex: parseHex(s), longNumber: len(s) >= storedDigits && strings.Trim(s, "-0123456789") == ""}
 }
 
 func (c *contains) judge(ctx context.Context, f *Filter, r *record.Record) (verdict, error) {
@@ -245,14 +230,10 @@ func (c *contains) inBytes(b []byte, format Format) bool {
 	if format == Hex {
 		return c.hex != nil && bytes.Contains(b, c.hex)
 	}
-	return !format.IsBinary() && c.in(b)
+	return !format.IsBinary() && c.text.inUnescaped(b) || format == Text && c.text.in(b)
 }
 
-func (c *contains) in(b []byte) bool {
-	return slices.ContainsFunc(c.forms, func(t *text) bool { return t.in(b) })
-}
-
-func (c *contains) matches(d Decoded, _ bool) bool { return c.in(d.JSON) }
+func (c *contains) matches(d Decoded, _ bool) bool { return c.text.inUnescaped(d.JSON) }
 
 func (c *contains) mayBeStoredTime() bool { return c.longNumber }
 

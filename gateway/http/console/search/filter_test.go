@@ -3,11 +3,15 @@ package search
 import (
 	"context"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
+	"time"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/text/cases"
 
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/test/fuzzing"
@@ -31,12 +35,14 @@ func TestConditions(t *testing.T) {
 		"field:price < 100":        true,
 		"field:customer.city > 10": false, "field:id = 9007199254740993": true, "field:id = 9007199254740992": false,
 		"field:a.b = 1": true, "field:paid = true": true, "field:paid == true": true, "field:gone = null": true,
-		"field:code = 42": true, `field:code = "42"`: false, `field:code = "0042"`: true, "field:escaped = å": true,
+		"field:code = 42": false, "field:code = 0042": true, "field:code >= 42": true,
+		"field:customer.age = 030": false, "field:customer.age <= 030": true, "header:try = 3.0": false,
+		`field:code = "42"`: false, `field:code = "0042"`: true, "field:escaped = å": true,
 		"field:customer.tags = Vip": true, "field:customer.tags = old": false, "field:customer.tags != new": false,
 		"field:items.sku = x2": true, "field:items.1.sku = x2": true, "field:items.0.sku = x2": false,
 		"header:trace-id = 1f": true, "header:trace-id": true, "header:try > 2": true, "header:other": false, "header:other != 1": false,
 	} {
-		f, err := Parse([]string{condition}, Reader{}, Reader{})
+		f, err := Parse([]string{condition}, time.UTC, Reader{}, Reader{})
 		if err != nil {
 			t.Errorf("%s: %v", condition, err)
 			continue
@@ -52,11 +58,11 @@ func TestConditionsThatCannotBeReadAreRefused(t *testing.T) {
 		"field:$..id = 1", "field:items[?(@.n > 1)]", "field:items[-1] = 1", "field:items[0:2].sku", "field:items[0", "field:a. = 1",
 		"field:a <> 1", "field:a => 1", "field:a === 1", `field:"a": 1`, "header:trace-id: 1f", "field:a contains b",
 		"field:a = 1 AND b = 2", `field:a = "x" || b = "y"`, "field:a > 2026-01-01T00:00:00 01:00"} {
-		if _, err := Parse([]string{c}, Reader{}, Reader{}); err == nil {
+		if _, err := Parse([]string{c}, time.UTC, Reader{}, Reader{}); err == nil {
 			t.Errorf("%.40q: got no error", c)
 		}
 	}
-	if _, err := Parse(make([]string, 100), Reader{}, Reader{}); err == nil {
+	if _, err := Parse(make([]string, 100), time.UTC, Reader{}, Reader{}); err == nil {
 		t.Error("100 conditions: got no error")
 	}
 }
@@ -69,7 +75,7 @@ func checkConditions(t *testing.T, r record.Record, conditions map[string]bool) 
 		return Decoded{text, true}, err
 	}
 	for condition, want := range conditions {
-		if f, err := Parse([]string{condition}, Reader{Decode: decode}, Reader{Decode: decode}); err != nil {
+		if f, err := Parse([]string{condition}, time.UTC, Reader{Decode: decode}, Reader{Decode: decode}); err != nil {
 			t.Errorf("%s: %v", condition, err)
 		} else if got := selects(t, f, &r); got != want {
 			t.Errorf("%s: got %v, want %v", condition, got, want)
@@ -130,7 +136,7 @@ func TestUnionsOfAvroStandForTheirValue(t *testing.T) {
 	decode := func(context.Context, schemaid.Part, bool) (Decoded, error) {
 		return Decoded{[]byte(`{"customer": {"com.x.Customer": {"city": {"string": "Oslo"}}}}`), true}, nil
 	}
-	f, err := Parse([]string{"field:customer.city = Oslo"}, Reader{Decode: decode}, Reader{Decode: decode})
+	f, err := Parse([]string{"field:customer.city = Oslo"}, time.UTC, Reader{Decode: decode}, Reader{Decode: decode})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +147,7 @@ func TestUnionsOfAvroStandForTheirValue(t *testing.T) {
 
 // Values are written by strangers.
 func TestDeepValuesAreSearchedQuickly(t *testing.T) {
-	f, err := Parse([]string{"field:a = 1"}, Reader{}, Reader{})
+	f, err := Parse([]string{"field:a = 1"}, time.UTC, Reader{}, Reader{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,19 +162,39 @@ func FuzzTextInAnyCase(f *testing.F) {
 	f.Add("Der Zug nach Ålesund", "ÅLES")
 	f.Add("aaaaaaab", "AAB")
 	f.Add("привет МИР", "мир")
+	f.Add("@AZ[`az{ Straße", "@az[`AZ{ STRASSE")
+	f.Add("@@@@@@@@[[[[[[[[", "`{")
+	f.Add("YILMAZ \"İpek\" <😀>\n\\u0041", "yılmaz \"ipek\" <😀>\n\\U0041")
+	for before := foldedPiece - 20; before < foldedPiece; before++ {
+		f.Add(strings.Repeat("x", before)+"<Иван>", "X<иВАН>")
+	}
+	foldings()
+	fold := func(s string) string {
+		return cases.Fold().String(strings.NewReplacer("ı", "i", "İ", "i").Replace(s))
+	}
 	f.Fuzz(func(t *testing.T, in, text string) {
-		for _, r := range in + "\n" + text { // some letters have more than two forms, or forms of different lengths
-			if r > 'ÿ' && (r < 'А' || r > 'я') || r == 'ß' || r == 'ÿ' || r == 'µ' {
-				t.Skip()
-			}
+		if !utf8.ValidString(in) || !utf8.ValidString(text) {
+			t.Skip()
 		}
-		// The text is copied in each case, and the record not at all.
-		fuzzing.CheckMemory(t, 8*len(text)+len(in)*2+1<<10, func() { newText(text).in([]byte(in)) })
-		want := strings.Contains(strings.ToLower(in), strings.ToLower(text))
+		escaped, _ := json.Marshal(in) // strings have no errors
+		// Of the record, only a piece is copied at a time. Folding can triple it, and slices grow in steps.
+		fuzzing.CheckMemory(t, 40*(len(text)+foldedPiece), func() { newText(text).inUnescaped(escaped) })
+		want := strings.Contains(fold(in), fold(text))
 		if got := newText(text).in([]byte(in)); got != want {
 			t.Errorf("%q in %q: got %v, want %v", text, in, got, want)
 		}
+		if got := newText(text).search(escaped[1:len(escaped)-1], true); got != want {
+			t.Errorf("%q in %s: got %v, want %v", text, escaped, got, want)
+		}
 	})
+}
+
+func TestEscapesAreSearchedAsWhatTheyStandFor(t *testing.T) {
+	checkConditions(t, record.Record{Value: []byte(`{"o":{"a":"\u0418\ud83d\ude00\ud83d.\nick"}}`)}, map[string]bool{
+		"text:и😀\ufffd.": true, "text:0418": false, `text:\u0418`: true, "text:nick": false, "field:o ~ и😀": true, "field:o ~ 0418": false})
+	checkConditions(t, record.Record{Value: []byte(`C:\new {"a":"\u0418"} \u04 ` + "\xff\\")}, map[string]bool{
+		"text:new": true, `text:c:\new`: true, `text:"и"`: true, `text:\u04 `: true, "text:\xff\\": true, "text:\xfe": false})
+	checkConditions(t, record.Record{Key: withSchema(`{"a":"\u0418"}`)}, map[string]bool{`key:{"a":"И"}`: true, `key:{"a":"и"}`: false})
 }
 
 func BenchmarkText(b *testing.B) {
@@ -190,7 +216,7 @@ func selects(t *testing.T, f *Filter, r *record.Record) bool {
 }
 
 func TestHugeHeaderIsAnErrorAndNotACopy(t *testing.T) {
-	f, err := Parse([]string{"header:h = 1"}, Reader{}, Reader{})
+	f, err := Parse([]string{"header:h = 1"}, time.UTC, Reader{}, Reader{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,8 +34,9 @@ type chunk struct {
 	deleted int64
 	// next is where to go on: behind a record or, with the newest first, before it.
 	next int64
-	// at is the time that the search has reached.
-	at int64
+	// at is the time that the search has reached at next. shuffled is set if the records were not in the order of time.
+	at       int64
+	shuffled bool
 	// total is how many offsets there are to search in all. Only the first chunk has it, and end, the next offset of the partition.
 	total, end int64
 	// uncommitted is how many offsets follow end, from the start of an open transaction on.
@@ -134,12 +135,12 @@ func (l *lane) backwards(ctx context.Context) error {
 			}
 			at, from = next, max(from, logStart)
 		}
-		c := &chunk{next: start, at: w.at, deleted: w.deleted}
+		c := &chunk{next: start, at: w.at, shuffled: w.shuffled, deleted: w.deleted}
 		if w.seen > 0 {
 			c.next = min(start, w.first)
 		}
 		if w.full {
-			c.next = w.kept[0].Offset
+			c.next, c.at = w.kept[0].Offset, w.kept[0].Timestamp
 		}
 		c.hits, c.leftOut = w.hits()
 		to, c.done = c.next, c.next <= from
@@ -153,7 +154,7 @@ func (l *lane) backwards(ctx context.Context) error {
 
 func (l *lane) newWindow(from, to int64) *window {
 	return &window{filter: l.Filter, partition: l.partition, from: from, to: to, limit: l.Limit, newest: l.Newest,
-		keep: l.Keep, room: l.room}
+		keep: l.Keep, room: l.room, notBefore: l.Start.Time, until: l.Until}
 }
 
 // fill adds the records of one fetch to a window, and returns the offset after them, which is after at. logStart is set if the records
@@ -223,7 +224,7 @@ func (l *lane) forwards(ctx context.Context) error {
 		if w.full {
 			next = w.last + 1
 		}
-		c := &chunk{next: next, at: w.at, done: next >= end, deleted: w.deleted}
+		c := &chunk{next: next, at: w.at, shuffled: w.shuffled, done: next >= end, deleted: w.deleted}
 		c.hits, c.leftOut = w.hits()
 		if at = next; !l.send(ctx, c) {
 			return nil
@@ -234,7 +235,7 @@ func (l *lane) forwards(ctx context.Context) error {
 
 // fetch reads from the partition when it is the lane's turn.
 func (l *lane) fetch(ctx context.Context, q *model.FetchRequest, visit func(*record.Record) bool) (model.FetchStatus, error) {
-	q.Isolation = model.IsolationCommitted
+	q.Isolation, q.TopicID = model.IsolationCommitted, l.TopicID
 	if q.MaxRecords == 0 {
 		q.MaxBytes, q.MaxRecords = l.fetchSize(), math.MaxInt32 // only the size counts
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/wal/record"
@@ -27,7 +28,7 @@ func TestEachRecordThatIsLeftOutIsCountedOnce(t *testing.T) {
 		o := logs.options()
 		o.Newest, o.Start.From = seed%2 == 0, model.FromEarliest
 		var err error
-		if o.Filter, err = Parse([]string{"field:n > 0"}, Reader{}, Reader{}); err != nil {
+		if o.Filter, err = Parse([]string{"field:n > 0"}, time.UTC, Reader{}, Reader{}); err != nil {
 			t.Fatal(err)
 		}
 		var got LeftOut

@@ -10,6 +10,15 @@ import (
 type moment struct {
 	unit timeUnit
 	time.Time
+	hasOffset bool
+}
+
+// in returns the instant that the moment stands for if it was written in a zone.
+func (m moment) in(zone *time.Location) time.Time {
+	if m.hasOffset {
+		return m.Time
+	}
+	return time.Date(m.Year(), m.Month(), m.Day(), m.Hour(), m.Minute(), m.Second(), m.Nanosecond(), zone)
 }
 
 type timeUnit int
@@ -45,7 +54,7 @@ func parseMoment(s string) moment {
 		return parseLayouts(timeOfDay, timeLayouts, s)
 	case strings.TrimLeft(s, "-0123456789.") == "s":
 		if d, err := time.ParseDuration(s); err == nil {
-			return moment{duration, time.Time{}.Add(d)}
+			return moment{unit: duration, Time: time.Time{}.Add(d)}
 		}
 	}
 	return moment{}
@@ -54,7 +63,7 @@ func parseMoment(s string) moment {
 func parseLayouts(unit timeUnit, layouts []string, s string) moment {
 	for _, layout := range layouts {
 		if t, err := time.ParseInLocation(layout, s, time.UTC); err == nil {
-			return moment{unit, t}
+			return moment{unit, t, strings.Contains(layout, "Z")}
 		}
 	}
 	return moment{}

@@ -20,10 +20,15 @@ import (
 
 // Options say what to search.
 type Options struct {
+	// TopicID keeps the search from continuing in a new topic with the same name.
+	TopicID    msg.TopicID
 	Partitions []int32
-	// Newest begins at the end, and finds the newest records first. Otherwise Start says where to begin.
+	// Newest begins at the end, and finds the newest records first. Otherwise Start says where to begin. Its time also leaves
+	// out the earlier records behind that place, as event times can be in any order.
 	Newest bool
 	Start  model.Start
+	// Until leaves out the records from this time on, in milliseconds since 1970, if it is set.
+	Until *int64
 	// Positions are those that an earlier search has returned for the same partitions, or nil. One of -1 is not known.
 	Positions []int64
 	// Since are offsets before which Newest does not search, or nil.
@@ -73,8 +78,11 @@ type Progress struct {
 	// Searched is the number of offsets between the first positions and Next, and Total of those that there are to search.
 	Searched int64 `json:"searched"`
 	Total    int64 `json:"total"`
-	// At is the time, in milliseconds since 1970, that the search has reached in all partitions, or 0.
+	// At is the time, in milliseconds since 1970, that the search has reached in all partitions. It is 0 if that is not known, or
+	// if records were not in the order of time, so that it would say nothing about those that remain.
 	At int64 `json:"at"`
+	// TopicID is the topic that Ends and Next belong to.
+	TopicID msg.TopicID `json:"topic_id"`
 	// Ends are the next offsets of the partitions when the search began, -1 for those that are not known yet.
 	Ends []int64 `json:"ends"`
 	// Next has the positions from which another search goes on.
@@ -131,7 +139,9 @@ type search struct {
 	waited int
 	// deleted counts the offsets that were gone when the search reached them.
 	deleted int64
-	done    Progress
+	// shuffled is set once a lane has seen records that are not in the order of time.
+	shuffled bool
+	done     Progress
 }
 
 // progress is what is known of a lane.
@@ -141,9 +151,9 @@ type progress struct {
 	// first is where the lane began, and next where it goes on behind its hits.
 	first, next int64
 	// total is how many offsets there are to search.
-	total int64
-	at    int64
-	done  bool
+	total        int64
+	at           int64
+	done, failed bool
 	// earlier is what the lane's earlier chunks have left out, and latest what the one with the hits has.
 	earlier, latest LeftOut
 }
@@ -161,6 +171,7 @@ func (l *Limits) Run(ctx context.Context, o *Options, to Sink) (*Result, error) 
 	defer cancel()
 	s := &search{Options: o, limits: l, reading: semaphore.NewWeighted(maxLanes), chunks: make(chan *chunk),
 		lanes: make([]progress, len(o.Partitions)), room: reserveRoom(&kept, len(o.Partitions))}
+	s.done.TopicID = o.TopicID
 	result := &Result{Failed: map[int32]error{}}
 	for i, p := range o.Partitions {
 		s.done.Ends = append(s.done.Ends, -1)
@@ -176,7 +187,7 @@ func (l *Limits) Run(ctx context.Context, o *Options, to Sink) (*Result, error) 
 	result.Progress = s.done
 	result.Complete = !slices.ContainsFunc(s.lanes, func(p progress) bool { return !p.done || len(p.hits) > 0 })
 	for _, p := range s.lanes {
-		if !p.done || len(p.hits) > 0 || result.Failed[p.lane.partition] != nil {
+		if !p.done || len(p.hits) > 0 || p.failed {
 			result.Unsearched += max(0, p.total-p.searched(o.Newest))
 		}
 	}
@@ -330,7 +341,7 @@ func (s *search) receive(c *chunk, r *Result) {
 		s.done.Ends[c.lane], p.first, p.next, p.total = c.end, c.next, c.next, c.total
 	}
 	if c.err != nil {
-		r.Failed[p.lane.partition] = c.err
+		r.Failed[p.lane.partition], p.failed = c.err, true
 	} else {
 		p.next = c.next
 	}
@@ -340,6 +351,7 @@ func (s *search) receive(c *chunk, r *Result) {
 	p.hits, p.done = c.hits, c.done
 	p.earlier, p.latest = p.earlier.plus(p.latest), c.leftOut
 	s.deleted += c.deleted
+	s.shuffled = s.shuffled || c.shuffled
 }
 
 // measure determines where to go on, and the time that all lanes have reached.
@@ -351,18 +363,25 @@ func (s *search) measure() {
 		s.done.LeftOut = s.done.LeftOut.plus(p.leftOut())
 		s.done.Searched += p.searched(s.Newest)
 	}
-	s.done.At = 0
+	s.done.At = s.reached()
+}
+
+// reached returns Progress.At. A lane has read beyond its position while it has hits that were not passed on.
+func (s *search) reached() (all int64) {
 	for i := range s.lanes {
 		p := &s.lanes[i]
-		if p.done {
+		at := p.at
+		if len(p.hits) > 0 {
+			at = p.hits[0].Timestamp
+		} else if p.done && !p.failed {
 			continue
 		}
-		if p.at == 0 {
-			s.done.At = 0
-			return
+		if at <= 0 || s.shuffled {
+			return 0
 		}
-		if s.done.At == 0 || s.before(p.at, s.done.At) {
-			s.done.At = p.at
+		if all == 0 || s.before(at, all) {
+			all = at
 		}
 	}
+	return all
 }

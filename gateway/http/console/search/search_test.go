@@ -171,7 +171,7 @@ func TestPagesHaveEachRecordOnceInTheOrderOfTime(t *testing.T) {
 
 func TestFilterFindsAllThatFit(t *testing.T) {
 	logs := newTopic(7, 4, 20_000)
-	filter, err := Parse([]string{"field:n > 19000", "text:7"}, Reader{}, Reader{})
+	filter, err := Parse([]string{"field:n > 19000", "text:7"}, time.UTC, Reader{}, Reader{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,13 +210,31 @@ func TestNewestFirstStopsAtTheGivenOffset(t *testing.T) {
 	}
 }
 
+func TestTimeThatWasReachedIsNeverBeyondARecordThatRemains(t *testing.T) {
+	for _, newest := range []bool{true, false} {
+		logs := newTopic(3, 2, 1000)
+		o, f := logs.options(), &found{}
+		o.Newest, o.Start.From, o.Limit = newest, model.FromEarliest, 10
+		r, err := NewLimits(nil).Run(t.Context(), o, f)
+		if want := map[bool]int64{true: f.times[9] - 1, false: f.times[9] + 1}[newest]; err != nil || r.At != want && r.At != f.times[9] {
+			t.Errorf("newest first %v: got the time %d and %v, want %d or that of the last record", newest, r.At, err, want)
+		}
+		for _, batch := range logs[0].batches {
+			batch[0].Timestamp += 2 * clockSkew
+		}
+		if r, err := NewLimits(nil).Run(t.Context(), o, f); err != nil || r.At != 0 {
+			t.Errorf("newest first %v, out of order: got the time %d and %v, want none", newest, r.At, err)
+		}
+	}
+}
+
 func TestSlowPartitionDoesNotHoldBackWhatWasFound(t *testing.T) {
 	logs := newTopic(5, 2, 1000)
 	logs[0].blocked = make(chan struct{})
 	o := logs.options()
 	o.Newest, o.Limit = true, 1
 	var err error
-	if o.Filter, err = Parse([]string{"text:n"}, Reader{}, Reader{}); err != nil {
+	if o.Filter, err = Parse([]string{"text:n"}, time.UTC, Reader{}, Reader{}); err != nil {
 		t.Fatal(err)
 	}
 	f := &found{}

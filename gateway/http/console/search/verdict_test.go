@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
@@ -14,7 +15,7 @@ import (
 func checkVerdicts(t *testing.T, reader Reader, r record.Record, all map[string]verdict) {
 	t.Helper()
 	for conditions, want := range all {
-		f, err := Parse(strings.Split(conditions, " & "), reader, reader)
+		f, err := Parse(strings.Split(conditions, " & "), time.UTC, reader, reader)
 		if err != nil {
 			t.Fatalf("%s: %v", conditions, err)
 		}

@@ -41,6 +41,8 @@ const (
 	maxShownHeaders = 1000
 	// maxShownHeaderBytes is the size of such headers after which no further one is kept.
 	maxShownHeaderBytes = 1 << 20
+	// clockSkew is how many milliseconds the clocks of producers may differ while their records count as in the order of time.
+	clockSkew = 60_000
 )
 
 // window keeps the records in a range of offsets that a filter selects.
@@ -49,6 +51,8 @@ type window struct {
 	partition int32
 	// from and to are the range. Records before and after it are ignored.
 	from, to int64
+	// notBefore and until limit the times of the records, if they are set.
+	notBefore, until *int64
 	// limit is how many records are kept: the last ones with newest, else the first ones.
 	limit  int
 	newest bool
@@ -63,6 +67,9 @@ type window struct {
 	first, last int64
 	at          int64
 	seen, bytes int
+	// latest is the highest time that was seen. shuffled is set if a record that followed was more than clockSkew earlier.
+	latest   int64
+	shuffled bool
 	// full is set if the search has to go on at the last record that was kept, as there was no room for others.
 	full bool
 	// leftOut has the records that the filter could not judge, and deleted the offsets that were gone.
@@ -88,6 +95,11 @@ func (w *window) add(ctx context.Context, r *record.Record) bool {
 		w.at = r.Timestamp
 	}
 	w.bytes += len(r.Key) + len(r.Value) + 8
+	w.latest = max(w.latest, r.Timestamp)
+	w.shuffled = w.shuffled || r.Timestamp < w.latest-clockSkew
+	if w.notBefore != nil && r.Timestamp < *w.notBefore || w.until != nil && r.Timestamp >= *w.until {
+		return true
+	}
 	var v verdict
 	if v, w.err = w.filter.judge(ctx, r); v != selected || w.err != nil {
 		w.leftOut.count(v)

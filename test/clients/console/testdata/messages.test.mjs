@@ -107,11 +107,10 @@ test('text, fields and headers are searched, and the URL shows the same to other
   await page.getByRole('alert').getByText('a condition needs a name').waitFor();
 });
 
-test('a key is searched in its partition only', async (t) => {
+test('a key is searched in all partitions', async (t) => {
   await fill('keyed', 8, [['a', 'one'], ['a', 'two'], ['b', 'other']].map(([key, text]) => ({ key: { text: key }, value: { text } })));
   const page = await open(t, '/topics/keyed?find=key%3Aa');
   assert.deepEqual(await shown(page, 2), ['two', 'one']);
-  await page.getByRole('button', { name: 'Search all partitions' }).click();
   await page.getByText('2 records found among 3').waitFor();
 });
 

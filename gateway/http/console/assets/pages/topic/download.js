@@ -37,13 +37,13 @@ export function download(page, done) {
           </select></label>
         <label class="field"><span>At most</span><input name="limit" type="number" min="1" max="1000000" value="10000" required></label>
         <label class="check wide"><input type="checkbox" name="readable">
-          Decimals, dates and times as the list shows them. CSV also gets the names of Protobuf messages.</label>
+          Decimals, dates and times as the list shows them, which files for Excel always have. CSV also gets the names of Protobuf messages.</label>
       </div>`,
     act: async (given) => {
-      const all = page.parameters();
+      const all = new URLSearchParams(page.asked);
       all.set('format', given.get('format'));
       all.set('limit', given.get('limit'));
-      all.set('readable', given.has('readable'));
+      if (given.has('readable')) all.set('readable', true);
       all.set('summary', true);
       const { file, summary } = await separate(await blob(`${page.at}/download?${all}`));
       const name = `${page.name}${summary.complete ? '' : '-incomplete'}.${given.get('format') === 'json' ? 'jsonl' : 'csv'}`;
@@ -73,7 +73,7 @@ function report(name, s) {
     s.error && `The download has ended early: ${s.error}`,
     s.unsearched && `It has not reached ${plural(s.unsearched, 'offset')}${s.error ? '' : `, as it ends after ${count(s.records)}. Raise “At most”`}.`,
     s.unsearched_partitions && `It has skipped ${plural(s.unsearched_partitions, 'partition')} that Kafka's Java producer does not choose for this key. `
-      + 'Other producers may: choose “Search all partitions”, and download again.',
+      + 'Other producers may: choose each of their partitions, and download again.',
     ...reasons(s),
     s.as_stored && `The file has the stored bytes of ${plural(s.as_stored, 'record')} that could not be decoded (${s.undecoded}).`,
     s.shortened && `Cells that are too long for Excel are cut in ${plural(s.shortened, 'record')}.`,

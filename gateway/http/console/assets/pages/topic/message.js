@@ -1,6 +1,6 @@
 import { html, nothing, render } from '../../vendor/lit-html.js';
 import { api, part } from '../../api.js';
-import { drawJSON, fields, isJSON } from '../../json.js';
+import { drawJSON, fields, isJSON, unescaped } from '../../json.js';
 import { badge, bytes, copy, time, toast } from '../../ui.js';
 import { canCopy } from './publish.js';
 
@@ -156,7 +156,7 @@ const names = { json: 'JSON', text: 'Text', hex: 'Hex' };
 /** The beginning of a key or value on one line. Undefined is null. */
 function line(p) {
   if (!p) return undefined;
-  if (p.text) return p.text.slice(0, 300);
+  if (p.text) return unescaped(p).slice(0, 300);
   return p.bytes ? hex(decode(p.bytes).subarray(0, 40)) : html`<i class="quiet">empty</i>`;
 }
 

@@ -13,6 +13,9 @@ const step = 50;
 const kept = 1000;
 const pollInterval = 1000;
 
+/** The browser's time zone. Where it knows none, it shows times in UTC. */
+const zone = Intl.DateTimeFormat().resolvedOptions().timeZone?.replace('Etc/Unknown', 'UTC') ?? 'UTC';
+
 /** The kinds of conditions, with examples. */
 const kinds = {
   text: ['Text', 'in the key or the value'],
@@ -27,7 +30,10 @@ const formats = {
   short: 'Short', integer: 'Integer', long: 'Long', float: 'Float', double: 'Double', uuid: 'UUID',
 };
 
-/** Messages of a topic: found, followed, published and saved. What is searched is in the URL. */
+/**
+ * Messages of a topic: found, followed, published and saved. What is searched is in the URL, and in asked. The form has its own fields,
+ * so that typing changes no search before it is submitted.
+ */
 export default class Messages extends TopicPage {
   progress = { searched: 0, total: 0, at: 0 };
   /** What the search before this one has searched. */
@@ -53,6 +59,10 @@ export default class Messages extends TopicPage {
     const [from, start] = split(given.get('from') ?? 'newest');
     this.from = from;
     this.start = start;
+    this.until = given.get('until') ?? '';
+    /** What was typed into the fields for times since the last search. Drawing it would erase a time that is not complete yet. */
+    this.typedTimes = {};
+    this.zone = given.get('zone') ?? zone;
     this.partition = given.get('partition') ?? '';
     const ofReading = ['key_format', 'value_format', 'context', 'bytes_with_length'];
     this.formats = Object.fromEntries([...given].filter(([name, format]) => ofReading.includes(name) && format));
@@ -60,35 +70,49 @@ export default class Messages extends TopicPage {
     this.columns = given.getAll('column').slice(0, maxColumns);
     this.conditions = given.getAll('find').map(split);
     if (!this.conditions.length) this.conditions = [['text', '']];
+    this.asked = this.parameters();
   }
 
-  /** The parameters for what is chosen, for the API and for the URL of the page. */
+  /** The parameters for what the form says, for the API and for the URL of the page. */
   parameters() {
     const all = new URLSearchParams(this.formats);
     if (this.from !== 'newest') all.set('from', this.from + (this.start && ':' + this.start));
+    if (this.until) all.set('until', this.until);
     if (this.partition !== '') all.set('partition', this.partition);
     for (const [kind, text] of this.conditions) if (text.trim()) all.append('find', `${kind}:${text}`);
+    if (this.conditions.some(([, text]) => /\d{4}-\d\d-\d\d/.test(text))) all.set('zone', this.zone);
     return all;
   }
 
   get filtered() {
-    return this.conditions.some(([, text]) => text.trim());
+    return this.asked.has('find') || this.asked.has('until');
+  }
+
+  /** The parameters of a request that continues the list. */
+  request(limit) {
+    const all = new URLSearchParams(this.asked);
+    all.set('limit', limit);
+    if (this.topicID) all.set('topic_id', this.topicID);
+    return all;
   }
 
   /** Searches what the form says, and puts it into the URL. */
   async submit() {
+    for (const [name, text] of Object.entries(this.typedTimes)) this[name] = text && String(new Date(text).getTime());
+    this.typedTimes = {};
     if (this.from === 'time' && !this.start) this.start = String(Date.now() - 3600_000);
     if (this.from === 'offset' && !this.start) this.start = '0';
     if (this.from !== 'newest') this.live = false;
+    this.asked = this.parameters();
     const text = this.address();
     if (text !== location.pathname + location.search) history.pushState(null, '', text);
-    this.pinned = this.missing = this.downloaded = undefined;
+    this.pinned = this.missing = this.downloaded = this.replaced = undefined;
     await this.restart();
     if (this.failure?.status === 401) this.reload(); // which leads to the login
   }
 
   address() {
-    const all = this.parameters();
+    const all = new URLSearchParams(this.asked);
     if (this.live) all.set('live', 'yes');
     for (const path of this.columns) all.append('column', path);
     return location.pathname + (all.size ? '?' + all : '');
@@ -96,14 +120,20 @@ export default class Messages extends TopicPage {
 
   /** Begins a new list. It returns once the node has begun to answer. */
   restart() {
+    this.clear();
+    this.ends = this.topicID = undefined;
+    return this.search();
+  }
+
+  /** Forgets what was found. */
+  clear() {
     this.list = new MessageList(this.from === 'newest');
-    this.next = this.ends = undefined;
+    this.next = this.result = undefined;
     this.searched = 0;
     this.shortened = this.interrupted = false;
     this.skipped = 0;
     this.progress = { searched: 0, total: 0, at: 0 };
     this.leftOut = this.undecoded = undefined;
-    return this.search();
   }
 
   /** Adds the next messages to the list. */
@@ -111,8 +141,7 @@ export default class Messages extends TopicPage {
     this.stop();
     const mine = (this.running = new AbortController());
     this.failure = this.result = undefined;
-    const all = this.parameters();
-    all.set('limit', step);
+    const all = this.request(step);
     if (this.next) all.set('at', this.next.join());
     this.searched += this.progress.searched;
     if (!this.next) this.searched = 0;
@@ -146,6 +175,7 @@ export default class Messages extends TopicPage {
   reach(progress) {
     this.progress = progress;
     this.next = progress.next;
+    this.topicID = progress.topic_id;
     if (!this.ends && !progress.ends.includes(-1)) this.ends = progress.ends;
   }
 
@@ -174,9 +204,8 @@ export default class Messages extends TopicPage {
 
   /** Adds the messages that are newer than the last ones. */
   async poll() {
-    const all = this.parameters();
+    const all = this.request(4 * step);
     all.set('since', this.ends.join());
-    all.set('limit', 4 * step);
     const { list } = this;
     try {
       for await (const line of lines(`${this.at}/messages?${all}`, { signal: this.signal })) {
@@ -196,10 +225,24 @@ export default class Messages extends TopicPage {
       this.shortened = list.shorten(kept) || this.shortened;
       this.later();
     } catch (e) {
-      if (e.status === 401) this.reload(); // which leads to the login
+      if (list !== this.list) return;
+      if (e.status === 404 || e.status === 409) this.lose(e);
+      else if (e.status === 401) this.reload(); // which leads to the login
       else if (e.name !== 'AbortError' && e.status) this.failure = e;
       else this.interrupted = e.message; // a node that restarts is asked again
       this.later();
+    }
+  }
+
+  /** Drops the records of a topic that was deleted. Once the node says that another one has its name, the list begins with that. */
+  lose(failure) {
+    this.pinned = undefined;
+    if (failure.status === 409) {
+      this.replaced = true;
+      this.restart();
+    } else {
+      this.clear();
+      this.interrupted = failure.message;
     }
   }
 
@@ -289,6 +332,7 @@ export default class Messages extends TopicPage {
       ${this.failure ? html`<div class="notice bad" role="alert">
         ${this.failure.message} <button @click=${() => this.restart()}>Try again</button></div>` : nothing}
       ${this.missing ? html`<div class="notice warn">${this.missing}</div>` : nothing}
+      ${this.replaced ? html`<div class="notice" role="status">The topic was deleted and created again. The list shows the new one.</div>` : nothing}
       ${this.downloaded ?? nothing}
       ${this.pinned ? html`<div class="messages panel">${this.pinned.node}</div>` : nothing}
       ${this.state()}
@@ -308,13 +352,15 @@ export default class Messages extends TopicPage {
   form() {
     const choose = (e) => {
       this[e.target.name] = e.target.value;
-      if (e.target.name === 'from') this.start = ''; // submit chooses one
+      if (e.target.name === 'from') this.typedTimes.start = ''; // submit chooses one
       this.submit();
     };
     const option = (value, text, current) => html`<option value=${value} .selected=${value === current}>${text}</option>`;
     const format = (name, title) => html`<select aria-label="${title} without a schema" title="How ${title.toLowerCase()} without a schema are read"
       @change=${(e) => this.setFormat(name, e.target.value)}>
       ${Object.entries(formats).map(([value, text]) => option(value, `${title}: ${text}`, this.formats[name] ?? ''))}</select>`;
+    const timeField = (name, label) => html`<input type="datetime-local" step="1" aria-label=${label} .value=${localTime(this[name])}
+      @input=${(e) => { this.typedTimes[name] = e.target.value; }}>`;
     const count = this.topic?.partitions ?? 0;
     return html`<form class="query" @submit=${(e) => { e.preventDefault(); this.submit(); }}>
       <div class="bar">
@@ -322,10 +368,10 @@ export default class Messages extends TopicPage {
           ${option('newest', 'Newest first', this.from)}${option('oldest', 'Oldest first', this.from)}
           ${option('time', 'From a time', this.from)}${option('offset', 'From an offset', this.from)}
         </select>
-        ${this.from === 'time' ? html`<input type="datetime-local" step="1" aria-label="Time" .value=${localTime(Number(this.start))}
-          @change=${(e) => { this.start = String(new Date(e.target.value).getTime() || 0); }}>` : nothing}
+        ${this.from === 'time' ? timeField('start', 'Time') : nothing}
         ${this.from === 'offset' ? html`<input type="number" min="0" aria-label="Offset" .value=${this.start}
           @input=${(e) => { this.start = e.target.value; }}>` : nothing}
+        <label title="Only records before this time">until ${timeField('until', 'Until')}</label>
         <select name="partition" aria-label="Partition" @change=${choose}>
           ${option(this.partition === 'all' ? 'all' : '', 'All partitions', this.partition)}
           ${count ? Array.from({ length: count }, (_, i) => option(String(i), `Partition ${i}`, this.partition))
@@ -338,6 +384,7 @@ export default class Messages extends TopicPage {
         <button type="button" @click=${() => this.save()}>Download…</button>
       </div>
       ${this.conditions.map((c, i) => this.condition(c, i))}
+      <div class="quiet">Times are in ${zone}${this.zone === zone ? ', also in conditions' : `, and those in conditions in ${this.zone}`}.</div>
     </form>`;
   }
 
@@ -365,7 +412,7 @@ export default class Messages extends TopicPage {
   /** What the search does, or has done. */
   state() {
     const { searched, total, at } = this.progress;
-    const where = at ? `, ${this.from === 'newest' ? 'back' : 'up'} to ${time(at).slice(0, 19)}` : '';
+    const where = at ? `, now at records of ${time(at).slice(0, 19)}` : '';
     if (this.running) {
       return html`<div class="bar" role="status">
         <progress max=${total || 1} value=${searched}></progress>
@@ -385,7 +432,7 @@ export default class Messages extends TopicPage {
       ${leftOut.length ? notice('warn', 'Records may be missing.', leftOut) : nothing}
       ${this.partition === '' && this.result?.partitions.length === 1 && this.topic?.partitions > 1 ? html`<div class="notice">
         Only partition ${this.result.partitions[0]} was searched, which Kafka's Java producer chooses for this key. Other producers may choose another.
-        <button @click=${() => { this.partition = 'all'; this.submit(); }}>Search all partitions</button></div>` : nothing}
+        The topic has too many partitions to search all at once.</div>` : nothing}
       ${this.live && this.interrupted ? html`<div class="notice warn">New records can't be read at the moment: ${this.interrupted}</div>` : nothing}
       ${this.skipped ? html`<div class="notice">
         New records come faster than they can be shown: the list has skipped ${plural(this.skipped, 'offset')}.</div>` : nothing}
@@ -407,7 +454,7 @@ export default class Messages extends TopicPage {
 
 /** A time in the form that its field has. */
 function localTime(ms) {
-  return time(ms).slice(0, 19).replace(' ', 'T');
+  return ms && time(Number(ms)).slice(0, 19).replace(' ', 'T');
 }
 
 const split = (text) => {
