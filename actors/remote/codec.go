@@ -89,7 +89,7 @@ func toPartition(actor string) bool  { return msg.NamesPartition(actor) }
 
 // codecs lists all requests that can be sent to another node.
 func codecs() []codec {
-	return slices.Concat(topicRequests(), clusterRequests(), groupRequests(), transactionRequests(), securityRequests(), schemaRequests(),
+	return slices.Concat(topicRequests(), clusterRequests(), groupRequests(), transactionRequests(), securityRequests(),
 		insideRequests(), shareRequests(), placementRequests(), pointRequests(), restoreRequests())
 }
 

@@ -24,7 +24,7 @@ var unreleased []string
 var actorNames = []string{
 	msg.ActivityName, msg.FounderName,
 	msg.ControllerName, msg.PartitionName(msg.TopicPartition{Topic: msg.TopicID{1}, Partition: 7}), msg.GroupCoordinator(7),
-	msg.TransactionCoordinator(7), msg.ReadersName, msg.SchemasName, msg.KafkaName, msg.MetricsName, msg.LogsName, msg.LinksName,
+	msg.TransactionCoordinator(7), msg.ReadersName, msg.KafkaName, msg.MetricsName, msg.LogsName, msg.LinksName,
 	msg.TimestampsName, msg.LoadName, msg.CollectorName, msg.DeletionsName,
 }
 

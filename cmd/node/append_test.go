@@ -85,16 +85,12 @@ func TestAppendsAreRecognizedOnEveryWayToTheLeader(t *testing.T) {
 		return msg.AppendRecords{Partition: msg.TopicPartition{Topic: id}, Batches: record.Build([]record.Record{{}}, time.Now()),
 			Expected: &offset, LeaderEpoch: epoch}
 	}
-	previous := func(q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) {
-		full.gateways.previous.Append(2, "t", q, timeout, done)
-	}
 	got := []string{
 		appendWith(t, appendThrough(full), request(0, "a")), appendWith(t, appendThrough(bare), request(0, "a")),
 		appendWith(t, appendThrough(full), conditional(0, -1)), appendWith(t, appendThrough(full), conditional(1, 1000)),
 		appendWith(t, appendThrough(full), conditional(1, -1)),
-		// The feature level rises between an attempt and its retry.
-		appendWith(t, previous, request(1, "a")), appendWith(t, appendThrough(bare), request(1, "a")),
-		appendWith(t, previous, request(1, "")), appendWith(t, appendThrough(bare), request(1, "")),
+		appendWith(t, appendThrough(full), request(1, "a")), appendWith(t, appendThrough(bare), request(1, "a")),
+		appendWith(t, appendThrough(full), request(1, "")), appendWith(t, appendThrough(bare), request(1, "")),
 		appendWith(t, appendThrough(bare), request(1, "b")), appendWith(t, appendThrough(full), request(1, "b")),
 	}
 	want := []string{"0", "=0", "OFFSET_OUT_OF_RANGE", "UNKNOWN_LEADER_EPOCH", "1", "0", "=0", "1", "=1", "2", "=2"}

@@ -3,43 +3,29 @@ package node
 import (
 	"fmt"
 
-	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/share"
-	"github.com/troupe/troupe/gateway/nats/previous"
 	"github.com/troupe/troupe/gateway/validate"
 )
 
 // openBroker creates the API on which all protocols build. The node's image must be up to date.
-func (n *Node) openBroker() error {
+func (n *Node) openBroker() {
 	controller := n.adminClient()
-	o := broker.Options{
+	b := broker.New(broker.Options{
 		Node: n.o.ID, Image: n.image.Load, Directory: n.actors.host, Leaders: n.network.announcer.Watch, At: n.actors.system.At,
 		Calls: n.network.calls, System: n.actors.system, TellMembers: n.publishMembers, Activity: n.activity,
 		FallsBehind: n.fallsBehind, Reaches: n.network.announcer.Reaches, Silent: n.network.announcer.Silent,
 		Admin: controller, Authority: n.authority, Quotas: n.quotas, Memory: n.expansion, Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
 		Configs: validate.NewConfigs(n.o.ID, n.static()), Schemas: n.schemas, AppendBytes: int(budgetsFor(n.o.Memory).publishers),
 		Audit: n.audit, Incarnation: n.member.incarnation,
-	}
-	if n.deps.nats != nil { // a simulation has no older nodes
-		var err error
-		if n.gateways.previous, err = previous.Open(previous.Options{
-			Node: n.o.ID, Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, At: n.actors.system.At,
-			Clock: n.o.Clock, Log: n.log, Random: n.o.Random,
-		}); err != nil {
-			return err
-		}
-		o.PreviousAppender, o.PreviousReader = n.gateways.previous, n.gateways.previous
-	}
-	b := broker.New(o)
+	})
 	n.gateways.broker.Store(b)
 	n.meter.Members.Set(b.Groups().Stats)
 	n.meter.Shares.Set(b.Shares().Stats)
 	n.meter.Misplaced.Set(b.Queues().Misplaced)
 	b.WatchCutOff(n.closeStrandedClients)
 	n.gateways.admin.Store(controller) // last: it opens /admin, whose forks use the broker
-	return nil
 }
 
 // newJobRetention returns what deletes finished jobs. Like other retention, it waits for a restored cluster to adopt its store.

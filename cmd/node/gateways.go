@@ -12,7 +12,6 @@ import (
 	"github.com/troupe/troupe/gateway/nats/access"
 	"github.com/troupe/troupe/gateway/nats/consume"
 	"github.com/troupe/troupe/gateway/nats/operate"
-	"github.com/troupe/troupe/gateway/nats/previous"
 	"github.com/troupe/troupe/gateway/nats/publish"
 )
 
@@ -30,8 +29,6 @@ type gateways struct {
 	// logins serves NATS clients that log in. published waits until what it has passed on to publishers is processed.
 	logins    atomic.Pointer[access.API]
 	published atomic.Pointer[func(done func())]
-	// previous reaches nodes of the previous release for the broker. It may be nil.
-	previous *previous.Client
 	// inside connects parts of this node to Kafka's protocol, in the name of HTTP clients. It is set with kafka.
 	inside atomic.Pointer[inprocess.Dialer]
 	// clusterLinks copies topics from other clusters.

@@ -14,7 +14,6 @@ import (
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/kafka"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
-	"github.com/troupe/troupe/gateway/nats/previous"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -62,14 +61,11 @@ func (n *Node) schemaServer() registry.Server {
 
 // serveKafka serves the listeners for Kafka clients.
 func (n *Node) serveKafka(context.Context) error {
-	if err := n.openBroker(); err != nil {
-		return err
-	}
+	n.openBroker()
 	server := n.newKafka(logDirs{n.directories})
 	n.gateways.kafka.Store(server)
 	inside := []actors.Spec{
-		server.Readers(), server.Relay(), n.meter.Reporter(), partitions.LogReporter(n.o.ID, n.actors.host),
-		previous.Keeper(n.gateways.broker.Load()), n.activityReporter(),
+		server.Readers(), server.Relay(), n.meter.Reporter(), partitions.LogReporter(n.o.ID, n.actors.host), n.activityReporter(),
 		partitions.TimestampReader(n.o.ID, n.actors.host), n.gateways.broker.Load().DeletionReporter(),
 	}
 	for _, actor := range inside {

@@ -188,10 +188,7 @@ func (i *Simulated) Kafka() (*kafka.Server, bool) {
 		if i.n.lifetime.stopping.Load() {
 			return nil, false
 		}
-		if err := i.n.openBroker(); err != nil {
-			i.n.endProcess(err)
-			return nil, false
-		}
+		i.n.openBroker()
 		i.n.gateways.kafka.Store(i.n.newKafka(simulatedDir{absolute(i.n.o.Dir)}))
 	}
 	server := i.n.gateways.kafka.Load()

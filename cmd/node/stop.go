@@ -127,9 +127,6 @@ func (s *shutdown) closeBroker(context.Context) {
 		b.CloseAppends()
 		b.Reader().Close()
 	}
-	if n.gateways.previous != nil {
-		n.gateways.previous.Close()
-	}
 }
 
 // closeListeners ends the logins of NATS clients, the sockets for Kafka clients, and the reloading of their certificates.

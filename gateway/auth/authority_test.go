@@ -77,20 +77,6 @@ func TestAuthorizerClassTurnsRulesOn(t *testing.T) {
 	}
 }
 
-// Earlier releases accepted the config and ignored it, so their clusters would refuse all clients during the upgrade.
-func TestAuthorizerClassCountsOnceAllNodesKnowRules(t *testing.T) {
-	test := newPolicyTest(t, map[string]string{"authorizer.class.name": "StandardAuthorizer"})
-	test.image = metadatatest.AtLevel(t, metadata.SecurityLevel-1).Image()
-	test.Apply(test.image)
-	if !test.reads("orders") {
-		t.Error("rights are enforced before all nodes know them")
-	}
-	test.apply(metadata.LevelRaised{Level: metadata.SecurityLevel})
-	if test.reads("orders") {
-		t.Error("rights are not enforced")
-	}
-}
-
 func TestSuperUsersMayDoEverything(t *testing.T) {
 	test := newPolicyTest(t, map[string]string{"super.users": "User:bob; User:ann"})
 	test.setMode(On)

@@ -103,15 +103,6 @@ func TestTokensHaveAllTheirGroupsOrAreRejected(t *testing.T) {
 	}
 }
 
-func TestGroupsNeedTheirFeatureLevel(t *testing.T) {
-	test := newGroupsTest(t, "groups")
-	test.image = metadatatest.AtLevel(t, metadata.ProviderGroupsLevel-1).Image()
-	test.Apply(test.image)
-	if _, err := test.LoginWithToken(t.Context(), test.token(`"groups":["a"]`)); err == nil || !strings.Contains(err.Error(), "upgrade") {
-		t.Errorf("got %v, want a rejection that asks for the upgrade", err)
-	}
-}
-
 func TestTokenWithoutTheClaimGetsEveryGroupsDenyAndNoGroupsAllow(t *testing.T) {
 	read := func(principal, topic string) msg.ACL {
 		return allow(principal, msg.ReadOperation, msg.LiteralACLPattern, topic)

@@ -26,14 +26,7 @@ func (a *Authority) modeOf(image *metadata.Image) Mode {
 	if v := configs.Resolve(msg.BrokerResource, "authorizer.mode", layers).Value; v != nil {
 		return Mode(*v)
 	}
-	enforced := static["authorizer.class.name"] != ""
-	if isKnown(image) {
-		// Earlier releases ignored the class. The upgrade decides whether it counts.
-		enforced = enforced && image.Level() >= metadata.SecurityLevel
-	} else {
-		enforced = enforced || a.o.Guarded
-	}
-	if enforced {
+	if static["authorizer.class.name"] != "" || !isKnown(image) && a.o.Guarded {
 		return On
 	}
 	return Off

@@ -121,11 +121,6 @@ func (t *tokens) groups(expires time.Time, sets ...map[string]any) (Groups, erro
 	if len(g.list) > maxGroupBytes {
 		return Groups{}, t.tooManyGroups(len(g.list), maxGroupBytes, "bytes")
 	}
-	// Nodes of earlier releases would drop the groups of the requests that they get, and can't read stored ones.
-	if g.list != "" && !t.hasLevel(metadata.ProviderGroupsLevel) {
-		return Groups{}, &LoginError{fmt.Sprintf("groups need feature level %d, and the cluster has %d: upgrade all nodes, or remove %s",
-			metadata.ProviderGroupsLevel, t.image().Level(), GroupsClaimConfig)}
-	}
 	return g.endingAt(max(expires.UnixMilli(), 1)), nil
 }
 

@@ -9,15 +9,8 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/remote"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/produce"
 )
-
-// PreviousAppender appends on another node while the cluster's feature level is below metadata.BrokerLevel.
-type PreviousAppender interface {
-	// Append is Broker.Append for a partition of topic, whose leader is the node to.
-	Append(to msg.NodeID, topic string, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error))
-}
 
 // Queues returns the queues of this node's partitions, for a protocol that gathers records itself. They authorize nothing.
 func (b *Broker) Queues() *produce.Queues { return b.queues }
@@ -44,18 +37,14 @@ func (b *Broker) Append(topic string, q msg.AppendRecords, timeout time.Duration
 
 // beginAppend returns an error if it has sent nothing.
 func (b *Broker) beginAppend(topic string, q msg.AppendRecords, timeout time.Duration, done func(msg.AppendedRecords, error)) error {
-	image := b.o.Image()
-	if t, exists := image.TopicByID(q.Partition.Topic); !exists || !t.Has(q.Partition.Partition) {
+	if t, exists := b.o.Image().TopicByID(q.Partition.Topic); !exists || !t.Has(q.Partition.Partition) {
 		return msg.Errorf(kerr.UnknownTopicOrPartition, "there is no such partition, or its topic was deleted")
 	}
 	switch leader := b.Leadership(q.Partition).Leader; {
 	case leader == b.o.Node:
 		return b.appendHere(q, timeout, done)
-	case leader != msg.NoNode && image.Level() >= metadata.BrokerLevel:
+	case leader != msg.NoNode:
 		return b.appendThere(leader, q, timeout, done)
-	case leader != msg.NoNode && b.o.PreviousAppender != nil:
-		b.o.PreviousAppender.Append(leader, topic, q, timeout, done)
-		return nil
 	}
 	return produce.ErrNoLeader(topic, q.Partition.Partition)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/peerlink"
 	"github.com/troupe/troupe/actors/remote"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/broker/model"
 )
@@ -21,29 +20,16 @@ func (deadLinks) Handle(peerlink.Kind, func(msg.NodeID, []byte)) {}
 
 func (deadLinks) Send(msg.NodeID, peerlink.Lane, peerlink.Kind, ...[]byte) bool { return false }
 
-// failingAppender fails the only record of each append.
-type failingAppender struct{}
-
-func (failingAppender) Append(_ msg.NodeID, _ string, _ msg.AppendRecords, _ time.Duration, done func(msg.AppendedRecords, error)) {
-	done(msg.AppendedRecords{Records: []msg.AppendedRecord{{Err: msg.NotAnsweredf("there was no response")}}}, nil)
-}
-
 func TestErrorsOfAppendNameTheirPartition(t *testing.T) {
 	for _, c := range []struct {
-		previous bool
-		topic    msg.TopicID
-		want     string
+		topic msg.TopicID
+		want  string
 	}{
-		{false, msg.TopicID{2}, "node 2, which leads the partition, can't be reached"},
-		{false, msg.TopicID{9}, "there is no such partition"},
-		{true, msg.TopicID{2}, "there was no response"},
+		{msg.TopicID{2}, "node 2, which leads the partition, can't be reached"},
+		{msg.TopicID{9}, "there is no such partition"},
 	} {
-		cluster := metadatatest.New(t)
-		if c.previous {
-			cluster = metadatatest.AtLevel(t, metadata.BrokerLevel-1)
-		}
-		b, _ := newAdministeredBroker(cluster.Nodes(2).Topic("t", msg.TopicID{2}, 1, 2))
-		b.o.Calls, b.o.PreviousAppender = remote.NewCalls(deadLinks{}, b.o.Clock), failingAppender{}
+		b, _ := newAdministeredBroker(metadatatest.New(t).Nodes(2).Topic("t", msg.TopicID{2}, 1, 2))
+		b.o.Calls = remote.NewCalls(deadLinks{}, b.o.Clock)
 		got, q := &model.Error{}, msg.AppendRecords{Partition: msg.TopicPartition{Topic: c.topic}}
 		b.Append("t", q, time.Second, func(a msg.AppendedRecords, err error) {
 			got = model.ErrorOf(append(a.Records, msg.AppendedRecord{Err: err})[0].Err)

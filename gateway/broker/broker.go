@@ -46,12 +46,8 @@ type Options struct {
 	Silent func(msg.NodeID) bool
 	// At finds an actor on any node.
 	At msg.Locate
-	// Calls carry records to and from the brokers of other nodes, from metadata.BrokerLevel on.
+	// Calls carry records to and from the brokers of other nodes.
 	Calls *remote.Calls
-	// PreviousAppender takes the place of Calls for appends below that level. If nil, only this node's partitions can be reached then.
-	PreviousAppender PreviousAppender
-	// PreviousReader does the same for reads.
-	PreviousReader fetch.Transport
 	// System runs the sessions of group members. TellMembers sends a hint to the other nodes, which pass it to Groups().Hear.
 	System      *actors.System
 	TellMembers func([]byte)

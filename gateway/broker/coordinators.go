@@ -57,13 +57,8 @@ func (b *Broker) EnsureOffsetsTopic(f func(*metadata.Topic, error)) {
 	b.ensureCoordinators(msg.OffsetsTopic, f)
 }
 
-// EnsureTransactionsTopic creates the transactions topic if it does not exist, like ensureCoordinators. It fails with
-// COORDINATOR_NOT_AVAILABLE while the cluster has no transactions, because some node runs an earlier release.
+// EnsureTransactionsTopic creates the transactions topic if it does not exist, like ensureCoordinators.
 func (b *Broker) EnsureTransactionsTopic(f func(*metadata.Topic, error)) {
-	if b.o.Image().Level() < metadata.TransactionsLevel {
-		f(nil, msg.Errorf(kerr.CoordinatorNotAvailable, "transactions are available when all nodes of the cluster are upgraded"))
-		return
-	}
 	b.ensureCoordinators(msg.TransactionsTopic, f)
 }
 

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/audit"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -116,15 +115,11 @@ func (b *Broker) deleteHere(id msg.TopicPartition, offset int64, done func(int64
 }
 
 func (b *Broker) deleteAtLeader(id msg.TopicPartition, offset int64, done func(int64, error)) {
-	switch leader, level := b.Leadership(id).Leader, b.o.Image().Level(); {
-	case leader == msg.NoNode:
+	switch leader := b.Leadership(id).Leader; leader {
+	case msg.NoNode:
 		done(-1, errLeaderMoves)
-	case leader == b.o.Node:
+	case b.o.Node:
 		b.deleteHere(id, offset, done)
-	case level < metadata.LogStartLevel:
-		done(-1, msg.Errorf(kerr.UnsupportedVersion,
-			"node %d leads it, and forwarding needs feature level %d, but the cluster has %d: upgrade all nodes", leader,
-			metadata.LogStartLevel, level))
 	default:
 		q := &msg.AdvanceLogStart{Offset: offset}
 		q.Done = func(err error) {

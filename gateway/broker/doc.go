@@ -19,7 +19,4 @@
 // append.go and gateway/broker/fetch/read.go reach a partition's leader on this node, or by a call over the bulk link
 // (actors/remote/calls.go). A batch has sequence numbers or message ids, so an append whose outcome is unknown can be repeated. If so
 // configured, a read first tries a follower in the node's rack (gateway/broker/fetch/rack.go).
-//
-// While a node of release 0.2.0 may be in the cluster, gateway/nats/previous takes the place of the calls. The records of HTTP clients then
-// travel on NATS' routes, too.
 package broker

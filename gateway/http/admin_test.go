@@ -1,7 +1,6 @@
 package http
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -32,10 +31,8 @@ type controller struct {
 	asked []string // who was
 }
 
-func newController(t *testing.T) *controller { return newControllerAt(t, metadata.FeatureLevel) }
-
-func newControllerAt(t *testing.T, level int) *controller {
-	cluster := metadatatest.AtLevel(t, level).
+func newController(t *testing.T) *controller {
+	cluster := metadatatest.New(t).
 		Apply(metadatatest.Node(1, "a"), metadatatest.Node(2, "b"), metadatatest.Node(3, ""), metadata.NodeFenced{Node: 3}).
 		Apply(metadata.RaftIDsIssued{Next: 11})
 	for i, name := range []string{"orders", "lost", msg.TransactionsTopic} {
@@ -125,7 +122,7 @@ func TestAdministration(t *testing.T) {
 		from, origin       string
 		anywhere, starting bool
 		proxy              string // the header that it adds
-		status, level      int
+		status             int
 		body               string
 		asks               []string
 	}{
@@ -149,8 +146,6 @@ func TestAdministration(t *testing.T) {
 		{name: "a partition without a leader", method: "GET", path: "/admin/partitions/lost/0", status: 503, body: "no leader"},
 		{name: "the last resort", method: "POST", path: "/admin/partitions/lost/0/recover-unsafe?node=2", status: 200,
 			body: `{"topic":"lost","partition":0,"node":2,"left":[]}`, asks: []string{replica, replica}}, // it is inspected first
-		{name: "the last resort, before nodes know inspections", level: metadata.RecoveryLevel - 1, method: "POST",
-			path: "/admin/partitions/lost/0/recover-unsafe?node=2", status: 200, body: `"node":2,"left":[]}`, asks: []string{replica}},
 		{name: "recovery on a node without a replica", method: "POST", path: "/admin/partitions/lost/0/recover-unsafe?node=1", status: 409,
 			body: "node 1 has no replica of it; nodes [2] have one"},
 		{name: "recovery of nothing", method: "POST", path: "/admin/partitions/lost/1/recover-unsafe?node=2", status: 404,
@@ -183,7 +178,7 @@ func TestAdministration(t *testing.T) {
 		{name: "a node that starts", method: "GET", path: "/admin/nodes", starting: true, status: 503, body: "starting"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := newControllerAt(t, cmp.Or(tt.level, metadata.FeatureLevel))
+			c := newController(t)
 			client := c.client()
 			if tt.starting {
 				client = nil

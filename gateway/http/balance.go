@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
@@ -54,9 +53,6 @@ func setReplicationFactor(c *admin.Client, q *http.Request) (any, error) {
 	factor, err := strconv.ParseInt(text, 10, 16)
 	if err != nil {
 		return nil, msg.Errorf(kerr.InvalidReplicationFactor, "invalid parameter to: got %.40q, want a replication factor", text)
-	}
-	if err := c.Image().CheckLevel(metadata.RecoveryLevel, "changing a replication factor"); err != nil {
-		return nil, err
 	}
 	topic := q.PathValue("topic")
 	build := func() *msg.SetReplicationFactor {

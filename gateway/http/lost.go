@@ -1,7 +1,6 @@
 package http
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +28,7 @@ func newInspection(c *admin.Client) inspection {
 }
 
 func (i inspection) remains(node msg.NodeID, id msg.TopicPartition) (msg.Remains, error) {
-	if err := cmp.Or(i.image.CheckLevel(metadata.RecoveryLevel, "inspecting a replica"), i.silent[node]); err != nil {
+	if err := i.silent[node]; err != nil {
 		return msg.Remains{}, err
 	}
 	if n, known := i.image.Node(node); !known || n.Fenced {
@@ -90,10 +89,6 @@ func recoverLost(c *admin.Client, q *http.Request) (any, error) {
 		return nil, err
 	}
 	i := newInspection(c)
-	operation := fmt.Sprintf("starting partition %d of %s empty", id.Partition, topic.Name)
-	if err := i.image.CheckLevel(metadata.RecoveryLevel, operation); err != nil {
-		return nil, err
-	}
 	if _, lost := i.lost(topic, id.Partition); !lost {
 		return nil, msg.Errorf(kerr.ElectionNotNeeded, "starting partition %d of %s empty: it is not lost, as the nodes %v have replicas; "+
 			"nothing was changed", id.Partition, topic.Name, i.image.Survivors(&topic.Partitions[id.Partition]))

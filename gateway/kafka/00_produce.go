@@ -227,7 +227,7 @@ func (p *produceRequest) validatePartition(image *metadata.Image, topic *metadat
 		return
 	}
 	at, records := validate.RegistryPosition(topic.Name, requested.Records)
-	batch, refusal := p.validateBatch(records, image, config, now)
+	batch, refusal := p.validateBatch(records, config, now)
 	if refusal == nil && config.Placement.Partitions > 0 {
 		refusal = p.server.Broker.Queues().Of(topic, requested.Partition).CheckPlacement(&p.checks, batch, config)
 	}
@@ -280,8 +280,7 @@ func (p *produceRequest) validateStored(partition msg.TopicPartition, target msg
 
 // validateBatch does the checks of a partition's records that don't depend on the partition's state, and returns the
 // batch as it is to be stored.
-func (p *produceRequest) validateBatch(records []byte, image *metadata.Image, config *msg.TopicConfig, now time.Time) (record.Batch,
-	*validate.Refusal) {
+func (p *produceRequest) validateBatch(records []byte, config *msg.TopicConfig, now time.Time) (record.Batch, *validate.Refusal) {
 	b, refusal := validate.Read(records)
 	if refusal != nil {
 		return nil, refusal
@@ -289,7 +288,7 @@ func (p *produceRequest) validateBatch(records []byte, image *metadata.Image, co
 	if b.Compression() == record.Zstd && p.call.Version < 7 {
 		return nil, validate.Refuse(kerr.UnsupportedCompressionType, "zstd needs Produce version 7")
 	}
-	return produce.Admit(&p.checks, b, image, config, now)
+	return p.checks.Admit(b, config, now)
 }
 
 // Appended records a partition's answer.

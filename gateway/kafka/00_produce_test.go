@@ -9,8 +9,6 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -249,15 +247,13 @@ func TestTransactionalBatchCarriesItsTransaction(t *testing.T) {
 func TestTransactionalRecordsRequireTransactionalID(t *testing.T) {
 	id := "transfers"
 	for _, tt := range []struct {
-		level       int
 		id          *string
 		plain, txnl *kerr.Error
 	}{
-		{metadata.FeatureLevel, nil, kerr.TransactionalIDAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed},
-		{metadata.FeatureLevel, &id, nil, nil},
-		{metadata.TransactionsLevel - 1, &id, nil, kerr.InvalidTxnState},
+		{nil, kerr.TransactionalIDAuthorizationFailed, kerr.TransactionalIDAuthorizationFailed},
+		{&id, nil, nil},
 	} {
-		env := newTestEnvOf(t, metadatatest.AtLevel(t, tt.level))
+		env := newTestEnv(t)
 		partitions := env.createTopic("topic", 2)
 		_, addr := env.startServer()
 		c := dial(t, addr)
@@ -270,10 +266,10 @@ func TestTransactionalRecordsRequireTransactionalID(t *testing.T) {
 		got := roundTrip[*kmsg.ProduceResponse](c, req).Topics[0].Partitions
 		for i, want := range []*kerr.Error{tt.plain, tt.txnl} {
 			if err := kerr.ErrorForCode(got[i].ErrorCode); want == nil && err != nil || want != nil && err != want {
-				t.Errorf("level %d, transactional id %s, partition %d: got %v, want %v", tt.level, messageText(tt.id), i, err, want)
+				t.Errorf("transactional id %s, partition %d: got %v, want %v", messageText(tt.id), i, err, want)
 			}
 			if n := len(partitions[i].storedBatches()); n > 1 || (n == 1) != (want == nil) {
-				t.Errorf("level %d, partition %d: got %d stored batches after %v, want one, or none after an error", tt.level, i, n, want)
+				t.Errorf("partition %d: got %d stored batches after %v, want one, or none after an error", i, n, want)
 			}
 		}
 	}

@@ -135,7 +135,7 @@ func (s *Server) describeMetadata(c *conn.Call, req *kmsg.MetadataRequest, refus
 	cluster := image.ClusterID()
 	resp.ClusterID = &cluster
 	if resp.ControllerID = s.controllerID(image, c.Listener); c.Listener == attachedListener {
-		resp.ControllerID = s.Node // any node accepts admin requests, and one of an older release none that are passed on
+		resp.ControllerID = s.Node // any node accepts admin requests, so none has to be passed on
 	}
 	for _, n := range image.Nodes() {
 		if _, at, ok := s.aliveNodeEndpoint(image, n.ID, c.Listener); ok {

@@ -38,7 +38,7 @@ func (s *Server) apiVersions(c *conn.Call, req *kmsg.ApiVersionsRequest) {
 	}
 	c.Connection().SetLibrary(req.ClientSoftwareName, req.ClientSoftwareVersion)
 	observeClient(c)
-	resp.ApiKeys = advertisedAPIs(image.Level())
+	resp.ApiKeys = advertisedAPIs()
 	resp.FinalizedFeaturesEpoch = featuresEpoch(image)
 	for _, f := range s.features(image) {
 		lowest := f.lowest
@@ -55,11 +55,11 @@ func (s *Server) apiVersions(c *conn.Call, req *kmsg.ApiVersionsRequest) {
 	c.Reply(resp)
 }
 
-// advertisedAPIs returns the APIs that a cluster of a feature level serves, with their versions.
-func advertisedAPIs(level int) []kmsg.ApiVersionsResponseApiKey {
+// advertisedAPIs returns the APIs that are served, with their versions.
+func advertisedAPIs() []kmsg.ApiVersionsResponseApiKey {
 	keys := make([]kmsg.ApiVersionsResponseApiKey, 0, len(apis))
 	for _, a := range apis {
-		if a != nil && a.level <= level {
+		if a != nil {
 			keys = append(keys, kmsg.ApiVersionsResponseApiKey{ApiKey: a.key, MinVersion: a.advertisedMin, MaxVersion: a.max})
 		}
 	}

@@ -36,8 +36,6 @@ func (s *Server) initProducerID(c *conn.Call, req *kmsg.InitProducerIDRequest) {
 	switch {
 	case req.TransactionalID != nil && *req.TransactionalID == "", (req.ProducerID == -1) != (req.ProducerEpoch == -1):
 		answer(kerr.InvalidRequest)
-	case req.TransactionalID != nil && !hasTransactions(s.Image()):
-		answer(kerr.CoordinatorNotAvailable)
 	case req.TransactionalID != nil:
 		s.initTransactions(c, req, resp)
 	default:

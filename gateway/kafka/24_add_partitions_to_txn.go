@@ -18,9 +18,7 @@ import (
 // OPERATION_NOT_ATTEMPTED. Any other error is the same for all partitions of a transaction. From v4 on only other brokers
 // send it to Kafka, for producers that don't register partitions themselves, so these transactions use the second version
 // of the protocol.
-func init() {
-	register(0, 5, (*Server).addPartitionsToTxn).level = metadata.TransactionsLevel
-}
+func init() { register(0, 5, (*Server).addPartitionsToTxn) }
 
 var addPartitionsErrors = transactionErrors{fenced: 2, abortable: 4}
 

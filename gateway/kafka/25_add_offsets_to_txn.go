@@ -12,9 +12,7 @@ import (
 // partition of the offsets topic with the transaction (KIP-98).
 //
 // v2: PRODUCER_FENCED; v3: flexible; v4: TRANSACTION_ABORTABLE.
-func init() {
-	register(0, 4, (*Server).addOffsetsToTxn).level = metadata.TransactionsLevel
-}
+func init() { register(0, 4, (*Server).addOffsetsToTxn) }
 
 var addOffsetsErrors = transactionErrors{fenced: 2, abortable: 4}
 

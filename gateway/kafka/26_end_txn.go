@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -17,9 +16,7 @@ import (
 // has the producer id and the epoch of the producer's next transaction (KIP-890).
 //
 // The response comes as soon as the outcome is certain. Consumers see it when the markers are written, shortly after.
-func init() {
-	register(0, 5, (*Server).endTxn).level = metadata.TransactionsLevel
-}
+func init() { register(0, 5, (*Server).endTxn) }
 
 var endErrors = transactionErrors{fenced: 2, abortable: 4}
 

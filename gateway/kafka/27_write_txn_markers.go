@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/audit"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -15,9 +14,7 @@ import (
 // no coordinator knows any more (KIP-664). This cluster's own coordinators write markers without it.
 //
 // v1: flexible; v2: the version of the transaction protocol (KIP-1228).
-func init() {
-	register(1, 2, (*Server).writeTxnMarkers).level = metadata.TransactionsLevel
-}
+func init() { register(1, 2, (*Server).writeTxnMarkers) }
 
 // partitionMarkers are the markers of a request for one partition, and where their error codes belong.
 type partitionMarkers struct {

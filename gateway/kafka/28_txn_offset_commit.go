@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -17,9 +16,7 @@ import (
 //
 // Offsets of missing topics and partitions fail as in OffsetCommit. Clients that use the first version of the protocol get
 // COORDINATOR_LOAD_IN_PROGRESS where later ones get CONCURRENT_TRANSACTIONS, because they would give up on that.
-func init() {
-	register(0, 5, (*Server).txnOffsetCommit).level = metadata.TransactionsLevel
-}
+func init() { register(0, 5, (*Server).txnOffsetCommit) }
 
 var offsetCommitErrors = transactionErrors{fenced: never, abortable: 4}
 

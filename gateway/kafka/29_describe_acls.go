@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -30,19 +29,6 @@ func (s *Server) checkACLsUsed() error {
 	}
 	return msg.Errorf(kerr.SecurityDisabled,
 		"No Authorizer is configured. Set the broker config authorizer.mode to record or on to use ACLs.")
-}
-
-// checkACLsAlterable returns an error if ACLs can't be changed. While nodes of earlier releases belong to the cluster, one of them
-// may be the controller, which does not know the request.
-func (s *Server) checkACLsAlterable() error {
-	if err := s.checkACLsUsed(); err != nil {
-		return err
-	}
-	if level := s.Image().Level(); level < metadata.SecurityLevel {
-		return msg.Errorf(kerr.UnsupportedVersion, "ACLs need feature level %d, and the cluster has %d: upgrade all nodes",
-			metadata.SecurityLevel, level)
-	}
-	return nil
 }
 
 func (s *Server) describeACLs(c *conn.Call, req *kmsg.DescribeACLsRequest) {

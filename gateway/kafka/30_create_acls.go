@@ -24,7 +24,7 @@ func (s *Server) createACLs(c *conn.Call, req *kmsg.CreateACLsRequest) {
 		}
 		c.Reply(resp)
 	}
-	if err := s.checkACLsAlterable(); err != nil {
+	if err := s.checkACLsUsed(); err != nil {
 		answer(nil, err)
 		return
 	}

@@ -31,7 +31,7 @@ func (s *Server) deleteACLs(c *conn.Call, req *kmsg.DeleteACLsRequest) {
 		}
 		c.Reply(resp)
 	}
-	if err := s.checkACLsAlterable(); err != nil {
+	if err := s.checkACLsUsed(); err != nil {
 		answer(nil, err)
 		return
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -18,7 +17,7 @@ import (
 //
 //	v2    flexible
 //	v3    tokens for other users (KIP-373)
-func init() { register(1, 3, (*Server).createToken).level = metadata.SecurityLevel }
+func init() { register(1, 3, (*Server).createToken) }
 
 // checkTokenRequest checks that a client may have to do with delegation tokens at all.
 func (s *Server) checkTokenRequest(client *auth.Client) error {

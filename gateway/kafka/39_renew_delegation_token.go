@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -13,7 +12,7 @@ import (
 // RenewDelegationToken (39) postpones the end of a delegation token, up to its maximum lifetime (KIP-48).
 //
 //	v2    flexible
-func init() { register(1, 2, (*Server).renewToken).level = metadata.SecurityLevel }
+func init() { register(1, 2, (*Server).renewToken) }
 
 func (s *Server) renewToken(c *conn.Call, req *kmsg.RenewDelegationTokenRequest) {
 	s.changeToken(c, req.HMAC, msg.ChangedToken{PeriodMillis: req.RenewTimeMillis}, func(expires int64, code int16) {

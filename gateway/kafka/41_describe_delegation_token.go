@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -19,7 +18,6 @@ import (
 //	v3    adds who requested a token (KIP-373)
 func init() {
 	a := register(1, 3, (*Server).describeTokens)
-	a.level = metadata.SecurityLevel
 	setAnswerSize(a, func(s *Server, _ *kmsg.DescribeDelegationTokenRequest) int {
 		return s.Image().Security().Size() * securityAnswerSize
 	})

@@ -14,7 +14,6 @@ import (
 //	v1    flexible
 func init() {
 	a := register(0, 1, (*Server).describeQuotas)
-	a.level = metadata.SecurityLevel
 	setAnswerSize(a, func(s *Server, _ *kmsg.DescribeClientQuotasRequest) int {
 		return s.Image().Security().Size() * securityAnswerSize
 	})

@@ -7,14 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 // AlterClientQuotas (49) sets and removes client quotas (KIP-546). Each entity succeeds or fails on its own.
 //
 //	v1    flexible
-func init() { register(0, 1, (*Server).alterQuotas).level = metadata.SecurityLevel }
+func init() { register(0, 1, (*Server).alterQuotas) }
 
 func (s *Server) alterQuotas(c *conn.Call, req *kmsg.AlterClientQuotasRequest) {
 	entries := make([]quotaEntry, len(req.Entries))

@@ -17,7 +17,6 @@ import (
 // names it lists all. It shows nothing from which a password could be guessed, except for msg.StoredCredentialsTag.
 func init() {
 	a := register(0, 0, (*Server).describeCredentials)
-	a.level = metadata.SecurityLevel
 	setAnswerSize(a, func(s *Server, req *kmsg.DescribeUserSCRAMCredentialsRequest) int {
 		if wantsStoredCredentials(req) {
 			return s.Image().Security().Size() * storedCredentialAnswerSize

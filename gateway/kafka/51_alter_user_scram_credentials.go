@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -19,7 +18,7 @@ import (
 // user. Each user succeeds or fails on its own, and has one entry in the response. Delegation tokens end with the last credential
 // of their user, or with a new one and msg.EndTokensTag.
 // With msg.StoredKeysTag, a user gets the hash that another cluster has stored.
-func init() { register(0, 0, (*Server).alterCredentials).level = metadata.SecurityLevel }
+func init() { register(0, 0, (*Server).alterCredentials) }
 
 func (s *Server) alterCredentials(c *conn.Call, req *kmsg.AlterUserSCRAMCredentialsRequest) {
 	empty := usersWithEmptyPassword(req)
@@ -73,13 +72,12 @@ func usersWithEmptyPassword(req *kmsg.AlterUserSCRAMCredentialsRequest) map[stri
 }
 
 // removeTokensLeftBehind removes the delegation tokens that were to end with a change. There are any only in a rolling upgrade, while a
-// node of an earlier release is the controller.
+// node of release 0.9.0, which ignores EndTokens, is the controller.
 func (s *Server) removeTokensLeftBehind(changes []*msg.AlteredCredential) {
-	security := s.Image().Security()
-	tokens := security.TokensByUser()
+	tokens := s.Image().Security().TokensByUser()
 	for _, c := range changes {
-		if user := c.Credential.User; c.Err == nil && (c.EndTokens || c.Delete && !security.HasPassword(user)) {
-			for _, t := range tokens[user] {
+		if c.Err == nil && c.EndTokens {
+			for _, t := range tokens[c.Credential.User] {
 				s.removeToken(t)
 			}
 		}

@@ -23,18 +23,13 @@ func TestChangedCredentialsOutliveTheirRequest(t *testing.T) {
 	}
 }
 
-// withEarlierController returns a connection of a user to a cluster whose controller deletes users without their tokens, and the ids of
+// withEarlierController returns a connection of a user to a cluster whose controller ignores EndTokens, and the ids of
 // the tokens that it is told to remove. It deletes ann just before it issues a token.
 func withEarlierController(t *testing.T, user string) (*testEnv, *client, <-chan string) {
 	env, removed := newTestEnv(t), make(chan string, 10)
 	env.decide = func(request msg.Request) {
 		switch q := request.(type) {
 		case *msg.AlterUsers:
-			for _, c := range q.Credentials {
-				if c.Delete {
-					env.apply(metadata.UserCredentialRemoved{User: c.Credential.User, Mechanism: c.Credential.Mechanism})
-				}
-			}
 			q.Answer(nil)
 		case *msg.AlterTokens:
 			if q.Issue != nil {
@@ -63,16 +58,6 @@ func expectRemoved(t *testing.T, removed <-chan string, want string) {
 	case <-time.After(testTimeout):
 		t.Errorf("got no token removed, want %s", want)
 	}
-}
-
-func TestTokensEndWithTheirOwnerUnderAnEarlierController(t *testing.T) {
-	env, c, removed := withEarlierController(t, "admin")
-	for _, user := range []string{"bob", "ann"} {
-		env.apply(metadata.TokenIssued{DelegationToken: msg.DelegationToken{ID: user, Owner: "User:" + user, Requester: "User:" + user}})
-	}
-	roundTrip[*kmsg.AlterUserSCRAMCredentialsResponse](c, &kmsg.AlterUserSCRAMCredentialsRequest{
-		Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "bob", Mechanism: int8(msg.ScramSHA512)}}})
-	expectRemoved(t, removed, "bob")
 }
 
 func TestTokenThatIsIssuedAfterItsUserWasDeletedIsRemoved(t *testing.T) {

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,8 +21,8 @@ import (
 //
 // share.version can be 1 or 2, and dead letters work at both.
 // transaction.version tells clients which protocol to use; as in Kafka, nodes serve both at any level,
-// by the version of each request. The level is stored as the broker config of that name, which nodes of earlier releases
-// ignore: they keep advertising 2, with a lower epoch. An invalid update fails the whole request with INVALID_UPDATE_VERSION.
+// by the version of each request. The level is stored as the broker config of that name. An invalid update fails the whole request with
+// INVALID_UPDATE_VERSION.
 func init() { register(0, 2, (*Server).updateFeatures) }
 
 // feature is a feature of the cluster, as ApiVersions lists it.
@@ -35,31 +34,19 @@ type feature struct {
 
 // features returns the features of the cluster.
 func (s *Server) features(image *metadata.Image) []feature {
-	all := []feature{{name: "group.version", lowest: 1, level: 1, highest: 1}} // consumer groups (KIP-848)
-	if hasTransactions(image) {
-		all = append(all, feature{name: configs.TransactionVersion, lowest: 0, highest: int16(msg.TransactionV2),
-			level: s.configs.Node().FeatureVersion(image, configs.TransactionVersion)}) // KIP-890
+	node := s.configs.Node()
+	return []feature{
+		{name: "group.version", lowest: 1, level: 1, highest: 1}, // consumer groups (KIP-848)
+		{name: configs.TransactionVersion, lowest: 0, level: node.FeatureVersion(image, configs.TransactionVersion),
+			highest: int16(msg.TransactionV2)}, // KIP-890
+		{name: configs.ShareVersion, lowest: 1, level: node.FeatureVersion(image, configs.ShareVersion), highest: 2}, // KIP-932, KIP-1191
+		{name: "streams.version", lowest: 1, level: 1, highest: 1},                                                   // streams groups (KIP-1071)
 	}
-	if image.Level() >= metadata.JobsLevel {
-		all = append(all, feature{name: configs.ShareVersion, lowest: 1, highest: 2,
-			level: s.configs.Node().FeatureVersion(image, configs.ShareVersion)}) // dead letters (KIP-1191)
-	} else if image.Level() >= metadata.QueuesLevel {
-		all = append(all, feature{name: configs.ShareVersion, lowest: 1, level: 1, highest: 1}) // share groups (KIP-932)
-	}
-	if image.Level() >= metadata.StreamsGroupsLevel {
-		all = append(all, feature{name: "streams.version", lowest: 1, level: 1, highest: 1}) // streams groups (KIP-1071)
-	}
-	return all
 }
 
 // featuresEpoch returns the epoch of the finalized features. Clients use the features with the highest epoch that they have
-// seen, so it follows the metadata log, as in Kafka. Earlier releases respond with TransactionsLevel, or 0 without transactions.
-func featuresEpoch(image *metadata.Image) int64 {
-	if !hasTransactions(image) {
-		return 0
-	}
-	return metadata.TransactionsLevel + 1 + image.Offset()
-}
+// seen, so it follows the metadata log, as in Kafka. It begins at 4, as in release 0.9.0, and must never fall.
+func featuresEpoch(image *metadata.Image) int64 { return 4 + image.Offset() }
 
 // The upgrade types.
 const (
@@ -78,8 +65,7 @@ func (s *Server) updateFeatures(c *conn.Call, req *kmsg.UpdateFeaturesRequest) {
 		c.Failed(resp.ErrorCode)
 		c.Reply(resp)
 	}
-	image := s.Image()
-	features := s.features(image)
+	features := s.features(s.Image())
 	levels := map[string]int16{}
 	for i := range req.FeatureUpdates {
 		u := &req.FeatureUpdates[i]
@@ -87,7 +73,7 @@ func (s *Server) updateFeatures(c *conn.Call, req *kmsg.UpdateFeaturesRequest) {
 			reply(err)
 			return
 		}
-		if u.Feature == configs.TransactionVersion || u.Feature == configs.ShareVersion && image.Level() >= metadata.JobsLevel {
+		if u.Feature == configs.TransactionVersion || u.Feature == configs.ShareVersion {
 			levels[u.Feature] = u.MaxVersionLevel
 		}
 	}
@@ -107,16 +93,8 @@ func (s *Server) storeFeatures(c *conn.Call, req *kmsg.UpdateFeaturesRequest, le
 		}
 		return &msg.AlterConfigs{ValidateOnly: req.ValidateOnly, Resources: []*msg.AlteredResource{defaults}}
 	}
-	level := levels[configs.TransactionVersion] // the only one that is sent to a controller of an earlier release
 	askController(s, c.Client(), requestTimeout(req.TimeoutMillis), build, func(q *msg.AlterConfigs, requestErr error) {
-		switch err := itemError(requestErr, func() error { return q.Resources[0].Err }); {
-		case !errors.Is(err, kerr.InvalidConfig): // which means that the controller does not know the config
-			done(err)
-		case level == s.configs.Node().FeatureVersion(s.Image(), configs.TransactionVersion):
-			done(nil)
-		default:
-			done(invalidUpdate(configs.TransactionVersion, level, "the controller runs an earlier release: upgrade all nodes first"))
-		}
+		done(itemError(requestErr, func() error { return q.Resources[0].Err }))
 	})
 }
 

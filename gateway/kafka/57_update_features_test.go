@@ -5,8 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 func TestUpdateFeaturesRejectsUnsupportedLevels(t *testing.T) {
@@ -51,7 +49,7 @@ func TestTransactionVersionCanBeLoweredAndRaised(t *testing.T) {
 	c := dial(t, addr)
 	invalid := kerr.InvalidUpdateVersion.Code
 	// Clients ignore features whose epoch is not higher than one they have seen, also from a node of an earlier release.
-	seenLevel, seenEpoch := int16(2), int64(metadata.TransactionsLevel)
+	seenLevel, seenEpoch := int16(2), int64(3)
 	for _, step := range []struct {
 		name                string
 		level               int16
@@ -60,8 +58,7 @@ func TestTransactionVersionCanBeLoweredAndRaised(t *testing.T) {
 		controller          error
 		wantCode, wantLevel int16
 	}{
-		{"an old controller", 1, safeDowngrade, false, kerr.InvalidConfig, invalid, 2},
-		{"an old controller and no change", 2, upgrade, false, kerr.InvalidConfig, 0, 2},
+		{"a controller that rejects it", 1, safeDowngrade, false, kerr.PolicyViolation, kerr.PolicyViolation.Code, 2},
 		{"an upgrade to a lower level", 1, upgrade, false, nil, invalid, 2},
 		{"a dry run", 1, safeDowngrade, true, nil, 0, 2},
 		{"a downgrade", 1, safeDowngrade, false, nil, 0, 1},

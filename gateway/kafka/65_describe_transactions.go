@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -19,7 +18,6 @@ import (
 // An id that is named several times is described as often, unless a request repeats more than 100 ids.
 func init() {
 	a := register(0, 0, (*Server).describeTransactions)
-	a.level = metadata.TransactionsLevel
 	setAnswerSize(a, func(_ *Server, req *kmsg.DescribeTransactionsRequest) int {
 		return len(req.TransactionalIDs) * transactionAnswerSize
 	})

@@ -10,7 +10,6 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/pattern"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -25,7 +24,6 @@ import (
 // no leader. A client can find that out with model.CoverageTag.
 func init() {
 	a := register(0, 2, (*Server).listTransactions)
-	a.level = metadata.TransactionsLevel
 	setAnswerSize(a, func(_ *Server, req *kmsg.ListTransactionsRequest) int {
 		if orEmpty(req.TransactionalIDPattern) != "" {
 			return groupListAnswerSize + maxPatternMemory

@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -12,7 +11,7 @@ import (
 //
 // A member is assigned all partitions of its topics. Only if members times partitions exceed 4,096 are they dealt out, each to at least
 // two members.
-func init() { register(1, 1, (*Server).shareGroupHeartbeat).level = metadata.QueuesLevel }
+func init() { register(1, 1, (*Server).shareGroupHeartbeat) }
 
 func (s *Server) shareGroupHeartbeat(c *conn.Call, req *kmsg.ShareGroupHeartbeatRequest) {
 	q := &msg.HeartbeatShare{Group: req.GroupID, MemberID: req.MemberID, Epoch: req.MemberEpoch, Rack: req.RackID, ClientID: c.ClientID,

@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -16,7 +15,6 @@ import (
 // A group that is named twice is described once. Workers of NATS and HTTP are not listed, but a group that has some is Stable.
 func init() {
 	a := register(1, 1, (*Server).shareGroupDescribe)
-	a.level = metadata.QueuesLevel
 	setAnswerSize(a, func(_ *Server, req *kmsg.ShareGroupDescribeRequest) int { return len(req.GroupIDs) * groupAnswerSize })
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -23,7 +22,7 @@ import (
 // A member gets no more than its part of the partition's locks, so a response may have a part of a batch in either acquire mode. It is
 // sent as soon as there are records, whatever the min bytes. Acknowledgements are applied on arrival, and are durable when the response
 // is sent.
-func init() { register(1, 2, (*Server).shareFetch).level = metadata.QueuesLevel }
+func init() { register(1, 2, (*Server).shareFetch) }
 
 // The acquire modes.
 const (

@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -16,7 +15,7 @@ import (
 //
 // The acknowledgements for a partition are applied together or not at all, and are durable when the response is sent. A session that is
 // closed, or whose connection is, releases its member's records.
-func init() { register(1, 2, (*Server).shareAcknowledge).level = metadata.QueuesLevel }
+func init() { register(1, 2, (*Server).shareAcknowledge) }
 
 func (s *Server) shareAcknowledge(c *conn.Call, req *kmsg.ShareAcknowledgeRequest) {
 	x := s.newShareExchange(c, req.GroupID, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)

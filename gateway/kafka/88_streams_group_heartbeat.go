@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -19,7 +18,7 @@ import (
 // and leave (KIP-1071). Missing internal topics are created with the client's permissions and quota.
 //
 // v1: the acceptable recovery lag has 64 bits, and a status names missing client tags.
-func init() { register(0, 1, (*Server).streamsGroupHeartbeat).level = metadata.StreamsGroupsLevel }
+func init() { register(0, 1, (*Server).streamsGroupHeartbeat) }
 
 // Kafka 4.4 has no public configs for these, and like Troupe assigns no warm-up tasks.
 const (

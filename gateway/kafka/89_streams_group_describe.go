@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -21,7 +20,6 @@ import (
 // A group that is named twice is described once.
 func init() {
 	a := register(0, 1, (*Server).streamsGroupDescribe)
-	a.level = metadata.StreamsGroupsLevel
 	setAnswerSize(a, func(_ *Server, req *kmsg.StreamsGroupDescribeRequest) int { return len(req.Groups) * groupAnswerSize })
 }
 

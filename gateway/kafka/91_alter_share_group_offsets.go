@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -14,7 +13,7 @@ import (
 // AlterShareGroupOffsets (91) sets the start offsets of a share group without members, and forgets all deliveries there (KIP-932).
 //
 // A missing group is created. An offset beyond the end of its log counts as the end, as it is when the group next reads there.
-func init() { register(0, 0, (*Server).alterShareGroupOffsets).level = metadata.QueuesLevel }
+func init() { register(0, 0, (*Server).alterShareGroupOffsets) }
 
 func (s *Server) alterShareGroupOffsets(c *conn.Call, req *kmsg.AlterShareGroupOffsetsRequest) {
 	q := &msg.ResetShares{Group: req.GroupID, States: map[int]*msg.ShareState{}}

@@ -4,13 +4,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
 // DeleteShareGroupOffsets (92) deletes what a share group without members has stored about topics (KIP-932).
-func init() { register(0, 0, (*Server).deleteShareGroupOffsets).level = metadata.QueuesLevel }
+func init() { register(0, 0, (*Server).deleteShareGroupOffsets) }
 
 func (s *Server) deleteShareGroupOffsets(c *conn.Call, req *kmsg.DeleteShareGroupOffsetsRequest) {
 	q := &msg.DeleteShares{Group: req.GroupID}

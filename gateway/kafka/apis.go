@@ -18,8 +18,6 @@ type api struct {
 	min, max int16
 	// advertisedMin is the lowest version that ApiVersions lists. It differs from min only for Produce.
 	advertisedMin int16
-	// level is the cluster's feature level from which on the API is served and listed. It is 0 for most.
-	level int
 	// pipelined allows a request to begin while earlier ones of its connection are in flight.
 	pipelined bool
 	// inPlace decodes strings without copying them: they are valid only until the call is answered.
@@ -83,15 +81,8 @@ func (s *Server) bindAPIs() *conn.Table {
 	return table
 }
 
-// serveChecked serves a call if the client has the rights that it needs. An API that needs a higher feature level than the
-// cluster has closes the connection, like one that does not exist.
+// serveChecked serves a call if the client has the rights that it needs.
 func (s *Server) serveChecked(c *conn.Call, a *api) {
-	if a.level > 0 {
-		if level := s.Image().Level(); level < a.level {
-			c.Hangup(fmt.Sprintf("%s needs feature level %d, and the cluster has %d: upgrade all nodes", a.name, a.level, level))
-			return
-		}
-	}
 	if s.checkRights(c, a.need.check) {
 		a.serve(s, c)
 	}

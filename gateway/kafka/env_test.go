@@ -36,9 +36,8 @@ type testEnv struct {
 	decide           func(msg.Request) // carries out the requests that Post does not know; nil rejects them
 }
 
-func newTestEnv(t testing.TB) *testEnv { return newTestEnvOf(t, metadatatest.New(t)) }
-
-func newTestEnvOf(t testing.TB, cluster metadatatest.Builder) *testEnv {
+func newTestEnv(t testing.TB) *testEnv {
+	cluster := metadatatest.New(t)
 	env := &testEnv{TB: t, image: cluster.Image(), partitions: map[msg.TopicPartition]*fakePartition{},
 		remoteLeaders: map[msg.TopicPartition]msg.Leadership{}}
 	env.registerNode(1, "", 9092)

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -25,10 +24,10 @@ func findTag(tags *kmsg.Tags, key uint32) (value []byte, found bool) {
 }
 
 // lookUpKey serves a ListOffsets request that carries a lookup by key (model.LookupTag), and reports whether it is one. The broker
-// authorizes it. Until all nodes know conditions, the tag is ignored, as by any other broker.
+// authorizes it.
 func (s *Server) lookUpKey(c *conn.Call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) bool {
 	text, tagged := findTag(&req.UnknownTags, model.LookupTag)
-	if !tagged || len(req.Topics) > 0 || s.Image().Level() < metadata.QueuesLevel {
+	if !tagged || len(req.Topics) > 0 {
 		return false
 	}
 	reply := func(result model.KeyResult, err error) {

@@ -6,13 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
-
-// hasTransactions reports whether the cluster has transactions: no node runs a release without them.
-func hasTransactions(image *metadata.Image) bool { return image.Level() >= metadata.TransactionsLevel }
 
 // askTransactions sends a request to the coordinator of a transactional id on this node, like askCoordinator.
 func (s *Server) askTransactions(c *conn.Call, id string, q route.Request, answer func(error)) {

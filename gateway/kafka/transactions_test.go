@@ -9,8 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // startWithTransactions starts a server with a topic t of two partitions, and with a fake that replaces the transaction
@@ -32,53 +30,15 @@ func startWithTransactions(t *testing.T, fake fakeCoordinator) (*testEnv, *clien
 	return env, dial(t, addr)
 }
 
-// transactionAPIs are the APIs that a cluster has only with transactions.
-var transactionAPIs = []kmsg.Request{
-	&kmsg.AddPartitionsToTxnRequest{Version: 3}, &kmsg.AddOffsetsToTxnRequest{}, &kmsg.EndTxnRequest{},
-	&kmsg.WriteTxnMarkersRequest{Version: 1}, &kmsg.TxnOffsetCommitRequest{}, &kmsg.DescribeTransactionsRequest{},
-	&kmsg.ListTransactionsRequest{},
-}
-
-// A client that heard of transactions from one node could not continue on one of the previous release.
-func TestTransactionsBeginWithTheirFeatureLevel(t *testing.T) {
-	env := newTestEnvOf(t, metadatatest.AtLevel(t, metadata.TransactionsLevel-1))
-	_, addr := env.startServer()
-	lists := func(r *kmsg.ApiVersionsResponse, key int16) bool {
-		return slices.ContainsFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key })
-	}
-	before := roundTrip[*kmsg.ApiVersionsResponse](dial(t, addr), newAPIVersionsRequest(4))
-	for _, req := range transactionAPIs {
-		if lists(before, req.Key()) {
-			t.Errorf("API %d is listed before the cluster has transactions", req.Key())
-		}
-		c := dial(t, addr)
-		c.send(req)
-		c.expectClosed()
-	}
-	if got := sendFindCoordinator(dial(t, addr), 3, transactionKey, "x").ErrorCode; got != kerr.CoordinatorNotAvailable.Code {
-		t.Errorf("FindCoordinator: got error %d, want %v", got, kerr.CoordinatorNotAvailable)
-	}
-	initialized := roundTrip[*kmsg.InitProducerIDResponse](dial(t, addr), &kmsg.InitProducerIDRequest{TransactionalID: new("x")})
-	if initialized.ErrorCode != kerr.CoordinatorNotAvailable.Code {
-		t.Errorf("InitProducerId: got error %d, want %v", initialized.ErrorCode, kerr.CoordinatorNotAvailable)
-	}
-	env.apply(metadata.LevelRaised{Level: metadata.FeatureLevel})
+func TestTransactionVersionIsAdvertised(t *testing.T) {
+	_, addr := newTestEnv(t).startServer()
 	for version, lowest := range map[int16]int16{3: 1, 4: 0} { // older clients can't read a lowest level of 0 (KAFKA-17011)
-		after := roundTrip[*kmsg.ApiVersionsResponse](dial(t, addr), newAPIVersionsRequest(version))
-		for _, req := range transactionAPIs {
-			if !lists(after, req.Key()) {
-				t.Errorf("v%d: API %d is not listed", version, req.Key())
-			}
-		}
-		supported, finalized := after.SupportedFeatures[1], after.FinalizedFeatures[1]
+		got := roundTrip[*kmsg.ApiVersionsResponse](dial(t, addr), newAPIVersionsRequest(version))
+		supported, finalized := got.SupportedFeatures[1], got.FinalizedFeatures[1]
 		if supported.Name != "transaction.version" || supported.MinVersion != lowest || supported.MaxVersion != 2 ||
 			finalized.Name != "transaction.version" || finalized.MaxVersionLevel != 2 {
 			t.Errorf("v%d: got %+v, finalized %+v; want transaction.version from %d to 2, finalized at 2", version, supported, finalized,
 				lowest)
-		}
-		if after.FinalizedFeaturesEpoch <= before.FinalizedFeaturesEpoch {
-			t.Errorf("v%d: the epoch of the features is %d, and was %d before they changed", version, after.FinalizedFeaturesEpoch,
-				before.FinalizedFeaturesEpoch)
 		}
 	}
 }

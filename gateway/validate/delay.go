@@ -40,10 +40,6 @@ func DelayTarget(image *metadata.Image, staging string) (*metadata.Topic, error)
 // StagingTopic returns the topic that stages the delayed records of a topic, which may name either of the two. The result has a target,
 // whose consent DelayTarget checks.
 func StagingTopic(image *metadata.Image, topic string) (*metadata.Topic, error) {
-	if level := image.Level(); level < metadata.QueuesLevel {
-		return nil, msg.Errorf(kerr.PolicyViolation, "delayed delivery needs feature level %d, and the cluster has %d: upgrade all nodes",
-			metadata.QueuesLevel, level)
-	}
 	named, exists := image.Topic(topic)
 	overrides := image.Overrides(msg.TopicResource, topic)
 	source := configs.DelaySource(overrides)

@@ -7,8 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -36,14 +34,6 @@ func TestAStagingTopicRejectsWhatItCouldNotDeliver(t *testing.T) {
 	valid.Value = make([]byte, maxStagedBytes)
 	_, bad := new(Request).Admit(gzipped(t, valid), config, requestTime)
 	wantRefusal(t, bad, kerr.MessageTooLarge, "may expand to 24 MiB")
-}
-
-func TestDelaysNeedAllNodesUpgraded(t *testing.T) {
-	_, err := StagingTopic(metadatatest.AtLevel(t, metadata.QueuesLevel-1).Image(), "orders")
-	if err == nil {
-		t.Fatal("got no error, want one that names the feature level")
-	}
-	wantRefusal(t, RefuseError(err), kerr.PolicyViolation, "upgrade all nodes")
 }
 
 func TestATargetRejectsRecordsThatAreDueLater(t *testing.T) {

@@ -348,10 +348,10 @@ func (p *petition[Q]) answered(q Q, a *sentRequest, err error) {
 
 // found handles what a controller says about the last attempt.
 func (p *petition[Q]) found(find *msg.FindAnswer, turn int, err error) {
-	unknown := errors.Is(err, kerr.UnsupportedVersion) || err == nil && find.Outcome == msg.OutcomeUnknown
+	unknown := err == nil && find.Outcome == msg.OutcomeUnknown
 	p.mu.Lock()
 	current, lost := !p.over && p.turn == turn && p.missing, p.lost
-	if current && (unknown || err == nil) {
+	if current && err == nil {
 		p.missing = false
 	} else if current { // a repeated search must not end the search before again goes on with it
 		p.turn++

@@ -148,7 +148,6 @@ func TestLostAnswerIsFound(t *testing.T) {
 		{"the controller has moved", []attempt{lost, {answer: kerr.NotController}, {taken: msg.ErrStopped}, created}, "cfff", 0},
 		{"the answer about it is lost, too", []attempt{lost, lost, created}, "cff", 0},
 		{"nobody knows", []attempt{lost, {}}, "cf", kerr.RequestTimedOut.Code},
-		{"the controller has an earlier release", []attempt{lost, {answer: kerr.UnsupportedVersion}}, "cf", kerr.RequestTimedOut.Code},
 		{"no controller is there", []attempt{lost, {none: true}}, "cf", kerr.RequestTimedOut.Code},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -189,7 +188,7 @@ func TestLateAnswerIsLookedFor(t *testing.T) {
 		{"the answer was lost", attempt{found: msg.FindAnswer{Outcome: msg.CarriedOut, Answer: []byte(`[{}]`)}}, "cf", false},
 		{"the request was lost", attempt{found: msg.FindAnswer{Outcome: msg.NothingChanged}}, "cfc", false},
 		{"the controller is slow", silent, "cf", true},
-		{"the controller is slow and has an earlier release", attempt{answer: kerr.UnsupportedVersion}, "cf", true},
+		{"the controller is slow and does not know the outcome", attempt{found: msg.FindAnswer{Outcome: msg.OutcomeUnknown}}, "cf", true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			script := &scriptedController{attempts: []attempt{silent, tt.second, {}}}
@@ -252,7 +251,7 @@ func TestLateSearchIsRepeated(t *testing.T) {
 // While the first attempt may still be carried out, a search that fails must not cause a second one.
 func TestFailedSearchDoesNotRepeatTheRequest(t *testing.T) {
 	silent := attempt{none: true}
-	script := &scriptedController{attempts: []attempt{silent, silent, {answer: kerr.UnsupportedVersion}, silent}}
+	script := &scriptedController{attempts: []attempt{silent, silent, {found: msg.FindAnswer{Outcome: msg.OutcomeUnknown}}, silent}}
 	s := newStage(t, script)
 	Decide(s.Client, time.Minute, func() *msg.CreateTopics { return &msg.CreateTopics{} }, func(*msg.CreateTopics, error) {})
 	s.clock.Advance(answerPatience)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -189,10 +188,6 @@ func checkFork(image *metadata.Image, q *ForkTopic) (*metadata.Topic, error) {
 		return nil, msg.Errorf(kerr.UnknownTopicOrPartition, "forking topic %q: it does not exist", q.Source)
 	case source.Internal:
 		return nil, msg.Errorf(kerr.InvalidTopicException, "forking topic %s: internal topics can't be forked", q.Source)
-	case image.Level() < metadata.StorageLevel:
-		return nil, msg.Errorf(kerr.UnsupportedVersion,
-			"forking topic %s: the cluster has feature level %d, and this needs %d: upgrade all nodes",
-			q.Source, image.Level(), metadata.StorageLevel)
 	case q.Ends == nil:
 		q.Ends = slices.Repeat([]int64{-1}, len(source.Partitions))
 	case len(q.Ends) != len(source.Partitions):
@@ -276,10 +271,6 @@ func (f *partitionFork) prepare() (p msg.PreparedPartition, err error) {
 	first := <-answers
 	if first.err != nil {
 		return p, first.err
-	}
-	if chosen := f.request.Chosen; chosen != nil && !reflect.DeepEqual(first.Point.Open, chosen.Open) {
-		return p, msg.Errorf(kerr.NotLeaderForPartition, "a node of an earlier release has taken over partition %d; try again",
-			f.of.Partition)
 	}
 	f.request.Point = first.Point
 	p.Beginning = msg.Beginning{Last: first.Last, End: first.Point.End}

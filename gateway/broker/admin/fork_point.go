@@ -33,16 +33,10 @@ func (c *Client) choosePoint(ctx context.Context, q *ForkTopic, source *metadata
 	} else {
 		at, err = point.At(topic, q.Ends)
 	}
-	switch {
-	case errors.Is(err, point.ErrInvalidEnd):
+	if errors.Is(err, point.ErrInvalidEnd) {
 		return at, msg.Errorf(kerr.OffsetOutOfRange, "%v", err)
-	case !errors.Is(err, kerr.UnsupportedVersion):
-		return at, err
-	case len(source.Partitions) == 1:
-		return point.Point{}, nil
 	}
-	return at, msg.Errorf(kerr.UnsupportedVersion,
-		"a node of an earlier release leads one of its partitions, and the fork could get part of a transaction: upgrade all nodes")
+	return at, err
 }
 
 // forkSource is a topic as its leaders and the transaction coordinators describe it.

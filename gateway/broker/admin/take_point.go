@@ -6,14 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // TakePoint requests a restore point, or asks for its progress: see msg.TakePoint.
 func (c *Client) TakePoint(since int64) (msg.PointProgress, error) {
-	if err := c.Image().CheckLevel(metadata.RestoreLevel, "taking a restore point"); err != nil {
-		return msg.PointProgress{}, err
-	}
 	if c.Image().StorageID() == "" {
 		return msg.PointProgress{}, msg.Errorf(kerr.InvalidRequest,
 			"a restore point needs an object store, and no node has reached one: start all nodes with --object-store")

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/delay/schedule"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/validate"
@@ -28,14 +27,10 @@ func (s *scheduler) holdBack(one record.Record, e schedule.Entry, check func(rec
 	if rejection == nil {
 		return false, nil
 	}
-	limit, remedy := 0, "upgrade all nodes"
-	if image := s.all.o.Image(); image.Level() >= metadata.JobsLevel {
-		limit = min(maxHolds, due.HoldsWithin(s.all.o.Configs.BrokerNumber(image, "offset.metadata.max.bytes")))
-		remedy = "raise offset.metadata.max.bytes"
-	}
+	limit := min(maxHolds, due.HoldsWithin(s.all.o.Configs.BrokerNumber(s.all.o.Image(), "offset.metadata.max.bytes")))
 	if !s.schedule.Hold(one.Key, e, limit) {
-		return false, fmt.Errorf("the target rejects offset %d, and only %d keys can be held back: %w; correct that, or %s", e.Offset,
-			limit, rejection, remedy)
+		return false, fmt.Errorf("the target rejects offset %d, and only %d keys can be held back: %w; correct that, or raise "+
+			"offset.metadata.max.bytes", e.Offset, limit, rejection)
 	}
 	s.log.Warn().Err(rejection).Int64("offset", e.Offset).
 		Msg("the target rejects a delayed record; it waits with the later ones of its key until the target accepts it, or it is deleted")

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // Reading from a follower. The records for a NATS or HTTP client pass through the node that it is connected to, so that node's rack is the
@@ -24,7 +23,7 @@ func (r *Reader) Follower(id msg.TopicPartition) (node msg.NodeID, found bool) {
 		return known && n.Rack == here.Rack && !n.Fenced
 	}
 	led, known := r.o.Directory.Leadership(id)
-	if !known || led.Leader == msg.NoNode || isNear(led.Leader) || image.Level() < metadata.BrokerLevel || !r.o.ReadsInRack() {
+	if !known || led.Leader == msg.NoNode || isNear(led.Leader) || !r.o.ReadsInRack() {
 		return msg.NoNode, false
 	}
 	if slices.Contains(led.InSync, r.o.Node) {
@@ -90,6 +89,6 @@ func (o *operation) beginAtFollower(node msg.NodeID) {
 	if node == r.o.Node {
 		first.beginHere()
 	} else {
-		first.call(overCalls{r.o.Calls}, node)
+		first.call(node)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/reading"
@@ -223,46 +222,32 @@ func (o *operation) await(seen *Result) bool {
 
 // beginElsewhere passes the read to the leader.
 func (o *operation) beginElsewhere() {
-	transport, leader, err := o.reader.route(&o.q)
-	if err != nil {
-		o.finish(o.reader.memoryFor(o.client, &o.q), Result{Err: err})
-		return
+	r := o.reader
+	switch led, known := r.o.Directory.Leadership(o.q.id()); {
+	case known && led.Leader == r.o.Node:
+		o.finish(r.memoryFor(o.client, &o.q), Result{Err: ErrLeaderMoves})
+	case !known || led.Leader == msg.NoNode || r.o.Transport == nil:
+		o.finish(r.memoryFor(o.client, &o.q), Result{Err: NoLeader(o.q.Topic, o.q.Partition)})
+	default:
+		o.call(led.Leader)
 	}
-	o.call(transport, leader)
 }
 
 // call passes the read to another node.
-func (o *operation) call(transport Transport, node msg.NodeID) {
+func (o *operation) call(node msg.NodeID) {
 	r, m := o.reader, o.reader.memoryFor(o.client, &o.q)
 	timeout := o.q.Wait + responseTimeout
 	if o.q.isLookup() {
 		timeout = lookupTimeout
 	}
 	w := r.watch(o.client, &o.q, node, o.q.Wait, o.cancel)
-	o.onCancel(transport.Read(o.client, &o.q, node, timeout, m.keep, func(result Result) {
+	o.onCancel(r.o.Transport.Read(o.client, &o.q, node, timeout, m.keep, func(result Result) {
 		w.Stop()
 		if err := cmp.Or(o.cancelled(), w.denial()); err != nil {
 			result.fail(err)
 		}
 		o.finish(m, result)
 	}))
-}
-
-// route returns how to reach the leader of a partition on another node.
-func (r *Reader) route(q *Request) (_ Transport, leader msg.NodeID, _ error) {
-	led, known := r.o.Directory.Leadership(q.id())
-	if !known {
-		led.Leader = msg.NoNode
-	}
-	switch current := r.o.Image().Level() >= metadata.BrokerLevel; {
-	case led.Leader == r.o.Node:
-		return nil, led.Leader, ErrLeaderMoves
-	case !current && r.o.Previous != nil:
-		return r.o.Previous, led.Leader, nil
-	case current && r.o.Calls != nil && led.Leader != msg.NoNode:
-		return overCalls{r.o.Calls}, led.Leader, nil
-	}
-	return nil, led.Leader, NoLeader(q.Topic, q.Partition)
 }
 
 // finish responds.

@@ -22,9 +22,9 @@ type Options struct {
 	Node      msg.NodeID
 	Image     func() *metadata.Image
 	Directory msg.Directory
-	// Calls reach the leaders on other nodes, and Previous does below metadata.BrokerLevel. Without them those can't be read.
-	Calls    *remote.Calls
-	Previous Transport
+	// Calls carry reads to and from other nodes. Without them, Transport reads at those, unless it is nil too.
+	Calls     *remote.Calls
+	Transport Transport
 	// FallsBehind reports whether a node's disk or network is sick, so that its followers may stand still. It may be nil.
 	FallsBehind func(msg.NodeID) bool
 	// ReadsInRack reports whether Request.InRack has an effect. If it is nil, it has none.
@@ -70,6 +70,7 @@ func New(o Options) *Reader {
 	}
 	o.Authority.OnChange(r.rightsChanged)
 	if o.Calls != nil {
+		r.o.Transport = overCalls{o.Calls}
 		o.Calls.Serve(remote.Read, func(in *remote.Incoming) { r.serve(in, false) })
 		o.Calls.Serve(remote.ReadFollower, func(in *remote.Incoming) { r.serve(in, true) })
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
-// overCalls implements Transport from metadata.BrokerLevel on.
+// overCalls implements Transport.
 type overCalls struct{ calls *remote.Calls }
 
 func (t overCalls) Read(c *auth.Client, q *Request, leader msg.NodeID, timeout time.Duration, keep func(int) bool, done func(Result),

@@ -56,7 +56,8 @@ func (g *Groups) serve(q *Request) (passedOn bool, err error) {
 			return false, g.commitFor(body, q)
 		}
 	case *model.DescribeRequest:
-		return false, g.describe(body.Stable, q)
+		g.describe(body.Stable, q)
+		return false, nil
 	}
 	if s := g.find(key); s != nil && s.serves(q.From) {
 		return true, s.post(q)

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/member"
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -173,13 +172,8 @@ func (g *Groups) commitFound(found []model.Position, r *Request) {
 }
 
 // describe answers with a group's members and committed offsets. stable is model.DescribeRequest.Stable.
-func (g *Groups) describe(stable bool, r *Request) error {
+func (g *Groups) describe(stable bool, r *Request) {
 	group := r.Group
-	if level := g.o.Image().Level(); stable && level < metadata.PendingOffsetsLevel {
-		return msg.Errorf(kerr.UnsupportedVersion,
-			"describing group %s: the cluster has feature level %d, and stable needs %d: upgrade all nodes", group, level,
-			metadata.PendingOffsetsLevel)
-	}
 	g.describeAs(r.From, consumerType, group, func(q *msg.DescribeGroup, err error) {
 		d := model.Description{Group: group, Members: []model.DescribedMember{}, Offsets: []model.Position{}, Stable: stable,
 			Error: model.ErrorOf(err)}
@@ -218,7 +212,6 @@ func (g *Groups) describe(stable bool, r *Request) error {
 			r.respond(&d, d.Error)
 		})
 	})
-	return nil
 }
 
 // groupType is a type of group, in the order in which describeAs tries them.
@@ -238,10 +231,7 @@ func (g *Groups) describeAs(from *Caller, wanted groupType, group string, done f
 			Streams: wanted == streamsType}
 	}
 	coordinateWithRetry(g, from, group, 0, build, func(q *msg.DescribeGroup, err error) {
-		level := g.o.Image().Level()
-		hasNext := wanted == consumerType || wanted == classicType && level >= metadata.QueuesLevel ||
-			wanted == shareType && level >= metadata.StreamsGroupsLevel
-		if hasNext && errors.Is(err, kerr.GroupIDNotFound) {
+		if wanted < streamsType && errors.Is(err, kerr.GroupIDNotFound) {
 			g.describeAs(from, wanted+1, group, done)
 			return
 		}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/fetch"
@@ -54,10 +53,8 @@ func newIdleRemoteNode(t *testing.T) *remoteNode {
 	w.inbox = &w.testNode.inbox
 	o := &w.groups.o
 	o.Coordinate = w.assign
-	// Only the transport of earlier levels can be replaced. Sessions are the same with both, and have the shipped level.
-	earlier := metadatatest.AtLevel(t, metadata.BrokerLevel-1).Topic("t", msg.TopicID{2}, 3).Image()
-	o.Reader = fetch.New(fetch.Options{Node: 1, Image: func() *metadata.Image { return earlier }, Directory: w, Previous: w,
-		Memory: w.memory, Clock: w.clock})
+	cluster := metadatatest.New(t).Topic("t", msg.TopicID{2}, 3)
+	o.Reader = fetch.New(fetch.Options{Node: 1, Image: cluster.Image, Directory: w, Transport: w, Memory: w.memory, Clock: w.clock})
 	return w
 }
 

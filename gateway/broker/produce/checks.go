@@ -10,7 +10,6 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/validate"
-	"github.com/troupe/troupe/wal/record"
 )
 
 // CheckTopic rejects a topic that clients can't append to. topic is nil if there is none.
@@ -49,17 +48,6 @@ func Target(d msg.Directory, node msg.NodeID, topic *metadata.Topic, partition i
 		}
 	}
 	return nil, &validate.Refusal{Code: kerr.NotLeaderForPartition}
-}
-
-// Admit checks a valid batch against the cluster's feature level and the topic's configs, and returns it as it is to be stored. The
-// check of its schemas follows, for which a caller may have to wait (validate.CheckSchemas).
-func Admit(checks *validate.Request, b record.Batch, image *metadata.Image, config *msg.TopicConfig, now time.Time) (record.Batch,
-	*validate.Refusal) {
-	b, bad := checks.Admit(b, config, now)
-	if bad == nil && image.Level() < metadata.TransactionsLevel {
-		bad = validate.RefuseTransaction(b)
-	}
-	return b, bad
 }
 
 var errLeft = msg.NotTakenf("the partition has left this node; nothing was appended, try again")

@@ -47,9 +47,9 @@ func (e *Entry) begin(q *Queue, config *msg.TopicConfig, now time.Time) {
 	e.queue, e.config, e.now, e.Sink = q, config, now, e
 }
 
-// admit is Admit for one of the entry's batches. It also reads the batch's conditions and keys.
+// admit is validate.Request.Admit for one of the entry's batches. It also reads the batch's conditions and keys.
 func (e *Entry) admit(checks *validate.Request, b record.Batch) (record.Batch, *validate.Refusal) {
-	b, bad := Admit(checks, b, e.queue.all.o.Image(), e.config, e.now)
+	b, bad := checks.Admit(b, e.config, e.now)
 	if bad == nil {
 		bad = e.queue.CheckPlacement(checks, b, e.config)
 	}

@@ -302,16 +302,3 @@ func TestOnlyTheLeaderRespondsWithTheErrorOfItsLog(t *testing.T) {
 		want(t, fmt.Sprint("error code as ", role), msg.Code(err), code.Code)
 	}
 }
-
-func TestTransactionalBatchNeedsItsFeatureLevel(t *testing.T) {
-	l := newLeader(t)
-	image := metadatatest.AtLevel(t, metadata.TransactionsLevel-1).Topic("t", msg.TopicID{1}, 1).Image()
-	topic, _ := image.Topic("t")
-	b := record.Build([]record.Record{{}}, time.Now())
-	b.StampProducer(1, 0, 0)
-	b.StampTransaction()
-	if _, bad := Admit(new(validate.Request), b, image, l.all.o.Configs.Topic(image, topic), time.Now()); bad == nil ||
-		bad.Code != kerr.InvalidTxnState {
-		t.Errorf("got %v, want %v", bad, kerr.InvalidTxnState)
-	}
-}

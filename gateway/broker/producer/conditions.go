@@ -11,7 +11,7 @@ import (
 
 // checkConditional returns why a request with conditions can't be sent as one batch. Otherwise records that depend on the condition of
 // another one might be appended without it. groups has the records by partition. The caller holds mu.
-func (r *Publication) checkConditional(image *metadata.Image, topic *metadata.Topic, groups map[int32][]int) error {
+func (r *Publication) checkConditional(topic *metadata.Topic, groups map[int32][]int) error {
 	if !r.conditional {
 		return nil
 	}
@@ -20,7 +20,7 @@ func (r *Publication) checkConditional(image *metadata.Image, topic *metadata.To
 		if err := r.outcomes[i].Err; err != nil {
 			return err
 		}
-		if err := produce.CheckConditional(image, topic, one.Key != nil || one.Partition != model.AnyPartition); err != nil {
+		if err := produce.CheckConditional(topic, one.Key != nil || one.Partition != model.AnyPartition); err != nil {
 			return err
 		}
 	}

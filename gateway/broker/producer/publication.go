@@ -207,7 +207,7 @@ func (r *Publication) distribute() {
 		r.failure, r.outcomes = nil, make([]model.Published, len(r.records))
 		r.identified = len(r.records) > 0 && r.records[0].ID != "" && r.o.Configs.Topic(image, topic).MessageIDCount > 0
 		groups := r.partition(topic)
-		if r.failure = r.checkConditional(image, topic, groups); r.failure != nil {
+		if r.failure = r.checkConditional(topic, groups); r.failure != nil {
 			r.outcomes = nil
 			return
 		}

@@ -51,7 +51,7 @@ func (q *Queue) hasEnoughBlocked() bool {
 
 // addToBacklog reports whether a new record has become part of a backlog.
 func (q *Queue) addToBacklog(offset int64, key Key) bool {
-	if key == 0 || q.settings.Legacy {
+	if key == 0 {
 		return false
 	}
 	all := &q.backlogs

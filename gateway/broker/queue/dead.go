@@ -108,7 +108,7 @@ func (q *Queue) CanReopen(offsets []int64) bool {
 			more++
 		}
 	}
-	return more == 0 || q.unfinished+more <= q.capacity()+leastRoom && (!q.settings.Legacy || q.journal.ranges < 2*legacyRanges)
+	return more == 0 || q.unfinished+more <= maxUnfinished+leastRoom
 }
 
 // Reopen has a finished record delivered again, with all its attempts, after CanReopen. It does nothing for one that is still to be

@@ -1,11 +1,8 @@
 package queue
 
-import (
-	"encoding/binary"
-	"math"
-)
+import "math"
 
-// The format of State.Ranges in release 0.3.0 consists of unsigned varints:
+// Release 0.3.0 has stored State.Ranges in this format, which is only read. It consists of unsigned varints:
 //
 //	1, the version
 //	end - Start; nothing has happened from end on
@@ -15,8 +12,8 @@ import (
 
 const (
 	legacyVersion = 1
-	// No further records are added to a queue with that many unfinished ones, or ranges.
-	legacyUnfinished, legacyRanges = 65_536, 4096
+	// legacyUnfinished is the number of unfinished records at which that release added no more to a queue.
+	legacyUnfinished = 65_536
 )
 
 // span is a range of unfinished records in the same state, from first to before end.
@@ -27,29 +24,6 @@ type span struct {
 	until      int64
 }
 
-func (q *Queue) saveLegacy(end int64) State {
-	var spans []span
-	for e := range q.between(0, end, unfinishedPhases) {
-		saved := e.unlocked().saved()
-		s := span{e.offset, e.offset + 1, saved.deliveries, saved.phase, saved.until}
-		if last := len(spans) - 1; last >= 0 && s.continues(&spans[last]) {
-			spans[last].end++
-		} else {
-			spans = append(spans, s)
-		}
-	}
-	if last := len(spans) - 1; last >= 0 && (span{first: end, phase: ready}).continues(&spans[last]) {
-		end, spans = spans[last].first, spans[:last]
-	}
-	q.journal.ranges = len(spans)
-	state := State{Start: end, Totals: Totals{DeadLettered: q.totals.DeadLettered, Dropped: q.totals.Dropped}}
-	if len(spans) > 0 {
-		state.Start = spans[0].first
-		state.Ranges, state.Finished = encode(spans, end)
-	}
-	return state
-}
-
 func (q *Queue) loadLegacy(state State, logEnd int64) error {
 	spans, end, err := decode(state.Start, state.Ranges)
 	for _, s := range spans {
@@ -57,33 +31,11 @@ func (q *Queue) loadLegacy(state State, logEnd int64) error {
 			q.restoring = append(q.restoring, entry{offset: offset, deliveries: s.deliveries, phase: s.phase, until: s.until})
 		}
 	}
-	q.touched, q.journal.ranges = end, len(spans)
+	q.touched = end
 	return err
 }
 
-func (s span) continues(before *span) bool {
-	return s.first == before.end && s.deliveries == before.deliveries && s.phase == before.phase && s.until == before.until
-}
-
 var phaseCodes = [...]phase{ready, rejected, exhausted}
-
-func encode(spans []span, end int64) (data []byte, finished int64) {
-	at := spans[0].first
-	data = binary.AppendUvarint(append(make([]byte, 0, 8+4*len(spans)), legacyVersion), uint64(end-at))
-	for _, s := range spans {
-		code := max(s.until, int64(len(phaseCodes)))
-		for n, p := range phaseCodes {
-			if p == s.phase {
-				code = int64(n)
-			}
-		}
-		for _, n := range [...]int64{s.first - at, s.end - s.first, int64(s.deliveries), code} {
-			data = binary.AppendUvarint(data, uint64(n))
-		}
-		finished, at = finished+s.first-at, s.end
-	}
-	return data, finished + end - at
-}
 
 func decode(start int64, data []byte) (spans []span, end int64, _ error) {
 	if len(data) == 0 {

@@ -20,8 +20,6 @@ type Settings struct {
 	DeadLetters bool
 	// Renews allows members to renew their locks.
 	Renews bool
-	// Legacy keeps the state readable for release 0.3.0: it is saved whole, without backlogs, locks and losses. It can only be turned off.
-	Legacy bool
 }
 
 const (
@@ -124,7 +122,7 @@ func (q *Queue) Counts() Counts {
 
 // Configure changes the settings, except for Ordered. Locks and delays keep their ends.
 func (q *Queue) Configure(s Settings) {
-	s.Ordered, s.Legacy = q.settings.Ordered, s.Legacy && q.settings.Legacy
+	s.Ordered = q.settings.Ordered
 	q.settings = s
 	q.dropDying()
 }
@@ -137,17 +135,7 @@ func (q *Queue) Size() int { return q.unfinished + 2*len(q.backlogs.byKey) }
 
 // Full reports whether no more of the log should be read.
 func (q *Queue) Full() bool {
-	if q.settings.Legacy {
-		return q.unfinished > q.capacity()-leastRoom || q.journal.ranges >= legacyRanges
-	}
-	return q.unfinished > q.capacity()-leastRoom || q.hasEnoughBlocked()
-}
-
-func (q *Queue) capacity() int {
-	if q.settings.Legacy {
-		return legacyUnfinished
-	}
-	return maxUnfinished
+	return q.unfinished > maxUnfinished-leastRoom || q.hasEnoughBlocked()
 }
 
 // NeedsKeys reports whether Add has to be told the keys. Backlogs outlast the key order that they were made for.
@@ -161,7 +149,7 @@ func (q *Queue) Add(offset int64, key Key, endsBatch bool) bool {
 	case offset != q.next:
 	case q.Restoring():
 		q.restoreFirst(key)
-	case q.unfinished >= q.capacity():
+	case q.unfinished >= maxUnfinished:
 		return false
 	case !q.addToBacklog(offset, key):
 		q.admit(entry{offset: offset, key: key, phase: ready})

@@ -278,23 +278,17 @@ func TestNextRecordOfAKeyWaitsUntilThePreviousOneIsSaved(t *testing.T) {
 	b.wantTaken("b", 10, "[{1 1 1}]")
 }
 
-func TestLegacyQueueSavesOnlyWhatTheLastReleaseReads(t *testing.T) {
+func TestStateInTheOldFormatContinuesInTheNewOne(t *testing.T) {
 	s := defaults
-	s.Ordered, s.Legacy = true, true
-	b := newBench(t, s, append(slices.Repeat([]Key{1}, 2*legacyUnfinished), 2))
+	s.Ordered = true
+	b := newBench(t, s, []Key{1, 1, 1, 2})
 	b.first = 1
-	b.wantTaken("a", 10, "[{1 1 1}]")
-	b.ack("a", 1, 1, Release)
-	b.wantTaken("a", 10, "[{1 1 2}]")
-	got, want := fmt.Sprint(b.HandOver(everybody, b.now)), "{1 0 [1 1 0 1 1 0] false {0 0 0}}"
-	if got != want || b.Size() > legacyUnfinished {
-		t.Errorf("got %s with %d records, want %s with at most %d", got, b.Size(), want, legacyUnfinished)
-	}
-	b.Configure(defaults)
+	b.restore(s, State{Start: 1, Ranges: []byte{1, 1, 0, 1, 1, 0}}) // offset 1 has failed once
+	b.wantTaken("a", 10, "[{1 1 2} {3 3 1}]")
 	b.ack("a", 1, 1, Accept)
 	b.commit()
-	b.restore(Settings{Ordered: true, MaxLocks: 10, DeliveryLimit: 5}, b.stored)
-	b.wantTaken("a", 10, "[{2 2 1} {131072 131072 1}]")
+	b.restore(s, b.stored)
+	b.wantTaken("a", 10, "[{2 3 1}]")
 }
 
 func everybody(string) bool { return true }

@@ -18,7 +18,6 @@ func New(settings Settings, state State, logEnd int64) (_ *Queue, err error) {
 	}
 	state.Start = max(state.Start, 0)
 	if len(state.Ranges) > 0 && state.Ranges[0] == stateVersion {
-		q.settings.Legacy = false // its author has seen the feature level before this node
 		err = q.load(state.Ranges[1:], logEnd)
 	} else {
 		err = q.loadLegacy(state, logEnd)

@@ -38,8 +38,6 @@ type journal struct {
 	backlogs []*backlog
 	// weight is that of the updates since the state was saved whole.
 	weight int
-	// ranges is the size of the last legacy state.
-	ranges int
 }
 
 // Changed reports whether the state differs from the one that was last taken.
@@ -99,9 +97,6 @@ func (q *Queue) SaveChanges() State {
 func (q *Queue) saveWhole(keptHolders map[uint32]bool) State {
 	end := q.end()
 	q.noteSave(end)
-	if q.settings.Legacy {
-		return q.saveLegacy(end)
-	}
 	state := q.summary(end)
 	q.journal.appendable, q.journal.weight = state.Start < end, 0
 	if state.Start == end {

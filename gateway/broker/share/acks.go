@@ -28,7 +28,7 @@ func (a *actor) acknowledge(c *call, index int) {
 	case err != nil:
 	case ordinary && p != nil && p.serves() && a.viewOf(p) != nil:
 		a.apply(p, pending)
-	case ordinary && (!c.Worker || a.isLegacy()):
+	case ordinary && !c.Worker:
 		err = errLockEnded
 	default: // the state may have the locks of workers
 		if p, err = a.openPartition(c, acks.Partition, ordinary); err == nil {
@@ -90,7 +90,7 @@ func (a *actor) confirmWithNextSave(p *partition, pending pendingAcks) {
 func (a *actor) refuse(all []pendingAcks, err error) {
 	for _, p := range all {
 		if p.call.unsaved[p.index] {
-			p.call.response.Acked[p.index].misdirected = !a.isLegacy() && msg.Code(err) == kerr.NotLeaderForPartition.Code
+			p.call.response.Acked[p.index].misdirected = msg.Code(err) == kerr.NotLeaderForPartition.Code
 		}
 	}
 	a.settle(all, err)

@@ -146,9 +146,9 @@ func (a *actor) enter(c *actors.Context) {
 	if image == a.image {
 		return
 	}
-	before, wasLegacy := a.config, a.image != nil && a.isLegacy()
+	before := a.config
 	a.image, a.config = image, a.o.Configs.Node().ShareGroup(image, a.group)
-	if a.config == before && a.isLegacy() == wasLegacy {
+	if a.config == before {
 		return
 	}
 	for _, p := range a.list {
@@ -165,11 +165,8 @@ func (a *actor) enter(c *actors.Context) {
 func (a *actor) settings() queue.Settings {
 	c := &a.config
 	return queue.Settings{Lock: c.Lock, MaxLocks: c.MaxLocks, DeliveryLimit: c.DeliveryLimit, Backoff: c.Backoff, MaxBackoff: c.MaxBackoff,
-		Ordered: c.Ordered, DeadLetters: c.DeadLetters != "", Renews: c.Renews, Legacy: a.isLegacy()}
+		Ordered: c.Ordered, DeadLetters: c.DeadLetters != "", Renews: c.Renews}
 }
-
-// isLegacy reports whether the cluster may have nodes of release 0.3.0.
-func (a *actor) isLegacy() bool { return a.image.Level() < metadata.ShareChangesLevel }
 
 // poster returns a function that runs f on this incarnation of the actor, and that any goroutine may call.
 func (a *actor) poster() func(f task) {

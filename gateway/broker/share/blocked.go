@@ -82,9 +82,6 @@ func (a *actor) checkBlockers(p *partition, view msg.View) {
 			return queue.Fits
 		})
 	}
-	if a.isLegacy() {
-		return
-	}
 	worst, key := p.queue.WorstBlocker(), p.blocker.Key
 	if worst.Behind == 0 {
 		key = ""

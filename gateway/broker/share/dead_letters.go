@@ -119,7 +119,7 @@ func (l *letters) narrow(rejected []queue.Dying) bool {
 func (a *actor) deadLetterTopic(p *partition) (*metadata.Topic, error) {
 	name := a.config.DeadLetters
 	t, exists := a.image.Topic(name)
-	if err := a.o.Configs.Node().CheckDeadLetterTopic(a.image, name, !exists && a.image.Level() >= metadata.JobsLevel); err != nil {
+	if err := a.o.Configs.Node().CheckDeadLetterTopic(a.image, name, !exists); err != nil {
 		return nil, err
 	}
 	if err := rights.CheckDeadLetters(a.o.Authority, &a.config, p.topic); err != nil {

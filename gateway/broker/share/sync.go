@@ -18,8 +18,6 @@ const (
 	// A request to the coordinator has at most syncPartitions, and not much more than syncBytes. A response to a load has a state for each.
 	syncPartitions, loadPartitions = 1000, 64
 	syncBytes                      = 256 << 10
-	// saveRate limits the bytes per second of large legacy states, which are written whole for each acknowledgement.
-	saveRate = 4 << 20
 	// firstRetry and lastRetry bound the pause after a failure.
 	firstRetry, lastRetry = 20 * time.Millisecond, 500 * time.Millisecond
 )
@@ -116,9 +114,7 @@ func (a *actor) sendLoads() {
 		}
 		if err == nil || searching || unconfirmed { // a group that has a state waits neither for object storage nor for the controller
 			one := msg.LoadedShare{ID: p.id, Start: start, LogStart: view.State().LogStart, Existing: p.acksOnly || err != nil}
-			if !a.isLegacy() {
-				one.Yielded = new(p.handover.yielded)
-			}
+			one.Yielded = new(p.handover.yielded)
 			q.Partitions, sent = append(q.Partitions, one), append(sent, p)
 		} else if !errors.Is(err, errLater) {
 			a.close(p, err)
@@ -216,9 +212,7 @@ func (a *actor) sendSaves() {
 	if len(sent) == 0 && !s.reports {
 		return
 	}
-	if s.saving, s.reports = true, false; size > saveRate/200 && a.isLegacy() {
-		s.resume = a.now.Add(time.Duration(size) * time.Second / saveRate)
-	}
+	s.saving, s.reports = true, false
 	post, arrivals := a.poster(), a.arrivals
 	a.o.Coordinate(a.group, q, func(err error) { post(func(a *actor) { a.saved(q, sent, arrivals, err) }) })
 }

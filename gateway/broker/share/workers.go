@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/broker/rights"
@@ -60,15 +59,6 @@ func (s *Shares) check(w Worker, topics ...string) error {
 		return msg.Errorf(kerr.InvalidGroupID, "invalid group: got %.300q, want text of 1 to %d bytes", w.Group, MaxNameBytes)
 	case !isValid(w.Name):
 		return msg.Errorf(kerr.InvalidRequest, "invalid worker: got %.300q, want text of 1 to %d bytes", w.Name, MaxNameBytes)
-	}
-	return CheckLevel(s.o.Image())
-}
-
-// CheckLevel returns an error unless all nodes know share groups.
-func CheckLevel(image *metadata.Image) error {
-	if level := image.Level(); level < metadata.QueuesLevel {
-		return msg.Errorf(kerr.UnsupportedVersion, "the cluster has feature level %d, and share groups need %d: upgrade all nodes", level,
-			metadata.QueuesLevel)
 	}
 	return nil
 }
@@ -160,10 +150,6 @@ func (s *Shares) resolve(one Settlement) (Acks, error) {
 		return Acks{}, msg.Errorf(kerr.UnknownTopicOrPartition, "there is no partition %d of %.255s", one.Partition, one.Topic)
 	}
 	acks := Acks{Partition: msg.TopicPartition{Topic: t.ID, Partition: one.Partition}, Purge: one.Purge}
-	if level := s.o.Image().Level(); one.Purge && level < metadata.ShareChangesLevel {
-		return Acks{}, msg.Errorf(kerr.UnsupportedVersion, "the cluster has feature level %d, and a purge needs %d: upgrade all nodes",
-			level, metadata.ShareChangesLevel)
-	}
 	if len(one.Reopen) > 0 {
 		acks.Reopen = slices.Compact(slices.Sorted(slices.Values(one.Reopen)))
 		return acks, nil
@@ -224,7 +210,7 @@ func (s *Shares) Leave(w Worker, done func(error)) {
 
 // Describe returns how far a group has come in the topics that a client may see.
 func (s *Shares) Describe(c *auth.Client, group string, done func(*msg.DescribeShares, error)) {
-	if err := cmp.Or(rights.DescribeGroup.Check(s.o.Authority, c, group), CheckLevel(s.o.Image())); err != nil {
+	if err := rights.DescribeGroup.Check(s.o.Authority, c, group); err != nil {
 		done(nil, err)
 		return
 	}

@@ -35,8 +35,6 @@ type Link struct {
 	Users     UserStore
 	// Filter is what the link selects, whatever the state of its topics.
 	Filter Filter
-	// Level returns the feature level of this cluster.
-	Level func() int
 	// OffsetsRetention returns this cluster's offsets.retention.minutes.
 	OffsetsRetention func() time.Duration
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
@@ -117,9 +116,8 @@ func (i *Importer) planAll(ctx context.Context) ([]plan, error) {
 		}
 		p.policy = policyOf(from.configs[name], to.configs[here])
 		p.compareConfigs(topicConfigs{from: from.configs[name], to: to.configs[here], defaults: defaults, replicas: own,
-			noFinishedRetention: i.Link != nil && i.Link.Level() < metadata.FinishedRetentionLevel,
-			upgraded:            i.Link == nil || i.Link.Level() >= metadata.CopiesLevel, noTiering: noTiering,
-			noDelays: i.whyNoDelays(name, from), reversed: strings.HasPrefix(from.own(name, sourceConfig), i.targetCluster+"/")})
+			noTiering: noTiering, noDelays: i.whyNoDelays(name, from),
+			reversed: strings.HasPrefix(from.own(name, sourceConfig), i.targetCluster+"/")})
 		i.planOwner(&p, from, to)
 		all = append(all, p)
 	}

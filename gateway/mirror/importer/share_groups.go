@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
@@ -44,9 +43,7 @@ func (s *shareStarts) usedHere(c *Committed, topic string) bool {
 	return !known || last != c.Here || c.Here == c.Source && c.metadata != c.metadataHere
 }
 
-func (i *Importer) copiesJobs() bool {
-	return kinds.Jobs.CarriedBy(i.operation()) && i.Link.Level() >= metadata.CopiesLevel
-}
+func (i *Importer) copiesJobs() bool { return kinds.Jobs.CarriedBy(i.operation()) }
 
 // fetchStarts is fetchOffsets for share groups. In the topics for which unfetched is true, it adds where they will begin. lacking has the
 // groups for which the cluster has no API, and bare those of which a state is missing.

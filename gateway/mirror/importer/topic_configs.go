@@ -14,7 +14,6 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
@@ -36,10 +35,6 @@ type topicConfigs struct {
 	noTiering string
 	// reversed is set if the source's topic has been a copy of this one.
 	reversed bool
-	// upgraded is false while a node here may not know all configs.
-	upgraded bool
-	// noFinishedRetention is set while this cluster rejects that config.
-	noFinishedRetention bool
 }
 
 const minInsync, cleanupPolicy = "min.insync.replicas", "cleanup.policy"
@@ -58,8 +53,6 @@ func (i *Importer) whyNoDelays(topic string, from *clusterView) string {
 		return kinds.Delays.In(i.operation()).Note
 	case i.Link.Prefix != "":
 		return "the topics have other names here" + remedy
-	case i.Link.Level() < metadata.CopiesLevel:
-		return "not all nodes here are upgraded" + remedy
 	case !i.Link.Filter.Selects(staging) || !i.Link.Filter.Selects(target):
 		return "the link does not select both topics" + remedy
 	case !i.copiesGroup(group):
@@ -79,8 +72,7 @@ func (p *plan) compareConfigs(t topicConfigs) {
 	for _, key := range sortedKeys(wanted) {
 		c, have := wanted[key], t.to[key]
 		def, known := t.defaults[key]
-		known = known || configs.HiddenUnlessSet(key) && (t.upgraded || key == configs.AcceptsDeadLetters)
-		known = known && (key != configs.FinishedRetention || !t.noFinishedRetention)
+		known = known || configs.HiddenUnlessSet(key)
 		if c.Sensitive || c.Value == nil || !known && !isOwn(c) {
 			continue
 		}

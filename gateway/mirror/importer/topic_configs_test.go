@@ -7,8 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/troupe/troupe/actors/configs"
 )
 
 // describedConfigs returns the configs of a topic in Troupe. KEY=VALUE is its own, and KEY~VALUE a default of its cluster.
@@ -56,7 +54,7 @@ func TestConfigsOfACopy(t *testing.T) {
 		p := plan{policy: policyOf(from, to)}
 		p.from.Partitions = kadm.PartitionDetails{0: {Replicas: make([]int32, c.sourceReplicas)}}
 		p.compareConfigs(topicConfigs{from: from, to: to, defaults: describedConfigs(""), replicas: 3, noDelays: c.noDelays,
-			reversed: c.reversed, upgraded: true})
+			reversed: c.reversed})
 		var got []string
 		for _, change := range p.changes {
 			if change.Op == kadm.DeleteConfig {
@@ -67,17 +65,6 @@ func TestConfigsOfACopy(t *testing.T) {
 		}
 		if !slices.Equal(got, strings.Fields(c.want)) || len(p.lost) != c.lost {
 			t.Errorf("%s: got the changes %v and lost %q, want [%s] and %d lost", name, got, p.lost, c.want, c.lost)
-		}
-	}
-}
-
-func TestFinishedRetentionIsLeftOutWhileThisClusterRejectsIt(t *testing.T) {
-	from := map[string]kadm.Config{configs.FinishedRetention: {Value: new("1000"), Source: kmsg.ConfigSourceDynamicTopicConfig}}
-	for _, rejects := range []bool{false, true} {
-		p := &plan{}
-		p.compareConfigs(topicConfigs{from: from, upgraded: true, noFinishedRetention: rejects})
-		if copied := p.configs[configs.FinishedRetention] != nil; copied == rejects || (len(p.lost) > 0) != rejects {
-			t.Errorf("got the configs %v and the losses %q, want the config to be lost: %t", p.configs, p.lost, rejects)
 		}
 	}
 }

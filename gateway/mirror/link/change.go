@@ -75,9 +75,6 @@ func (m *Manager) Change(ctx context.Context, name string, what linkapi.Action, 
 		what != linkapi.Delete {
 		return nil, rejected("link %q only holds the topics of application %q: run `troupe migrate back` again", name, application)
 	}
-	if err := m.image().CheckLinksLevel(); err != nil {
-		return nil, msg.Errorf(kerr.UnsupportedVersion, "%v", err)
-	}
 	c := &change{Change: q, m: m, link: msg.ClusterLink{Name: name}, out: linkapi.Outcome{Changes: []string{}}}
 	for attempt := 1; ; attempt++ {
 		if err := c.load(); err != nil && a.exists {

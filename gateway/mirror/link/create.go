@@ -13,7 +13,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/mirror/cloudauth"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
@@ -41,10 +40,6 @@ func (c *change) configure() error {
 		return invalid("invalid prefix: got %q, want %s", s.Prefix, form)
 	case s.ReplicationFactor < 0 || s.BytesPerSecond < 0:
 		return invalid("the replication factor and the rate of a link can't be negative")
-	}
-	if cloudauth.Handles(c.Credentials.Mechanism) && c.image.Level() < metadata.CloudLinksLevel {
-		return rejected("the cluster has feature level %d, and links with %s need %d: upgrade all nodes", c.image.Level(),
-			c.Credentials.Mechanism, metadata.CloudLinksLevel)
 	}
 	_, _, err := c.m.login(&c.Credentials)
 	if err = errors.Join(err, cloudauth.CheckSupported(c.Credentials.Mechanism), filterOf(s).Check()); err != nil {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
@@ -65,10 +64,10 @@ func (c *change) demote(ctx context.Context) error {
 			c.say("leave open to producers in the source, as the other cluster has no copy: %s", someOf(left))
 		}
 	}
-	if c.Handover.Planned {
-		c.out.Staging = c.stagingTopics()
-	} else if err := c.prepareFailback(ctx); err != nil {
-		return err
+	if !c.Handover.Planned {
+		if err := c.prepareFailback(ctx); err != nil {
+			return err
+		}
 	}
 	if created || len(open) > 0 || c.Handover.Planned { // a new version keeps an earlier switchover from reopening the topics
 		if err := c.store(ctx, configs); err != nil || c.DryRun || c.out.Pending != "" {
@@ -79,15 +78,6 @@ func (c *change) demote(ctx context.Context) error {
 		c.out.Pending, err = c.await(ctx, c.drain)
 	}
 	return cmp.Or(err, c.checkSelection())
-}
-
-func (c *change) stagingTopics() (staging []string) {
-	for _, p := range c.Handover.Topics {
-		if configs.TopicNamedBy(c.image.Overrides(msg.TopicResource, p.Topic)[msg.DelayTargetConfig]) != "" {
-			staging = append(staging, p.Topic)
-		}
-	}
-	return staging
 }
 
 // prepareFailback keeps the reverse link from restoring what was revoked here, and names what differs between the clusters.

@@ -145,7 +145,7 @@ func (m *Manager) importerOptions(link *msg.ClusterLink, log zerolog.Logger) (_ 
 	o.Say = func(text string) { log.Info().Msg(text) }
 	o.Link = &importer.Link{Name: link.Name, Prefix: s.Prefix, SourceCluster: link.SourceCluster, Node: int32(m.o.Node),
 		Coordinates: m.coordinates, Encrypted: link.Credentials.TLS, Users: userStore{m},
-		Filter: filterOf(&s), Level: func() int { return m.image().Level() }, Rewound: map[string][]int64{},
+		Filter: filterOf(&s), Rewound: map[string][]int64{},
 		OffsetsRetention: func() time.Duration { return m.o.Admin.Configs.OffsetsRetention(m.image()) },
 		Progress: func() []msg.CopyProgress {
 			return slices.Collect(maps.Values(m.gather(msg.AskLink{Name: link.Name}).progress()))

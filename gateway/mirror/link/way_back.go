@@ -30,9 +30,6 @@ func (c *change) checkWayBack() error {
 	if c.image.ClusterID() != c.Handover.Source {
 		return rejected("this is cluster %s, and the application is in %s: check --operator", c.image.ClusterID(), c.Handover.Source)
 	}
-	if err := c.image.CheckLevel(metadata.RestoreLevel, "moving an application back"); err != nil {
-		return err
-	}
 	return c.checkSource()
 }
 

@@ -127,8 +127,6 @@ type Outcome struct {
 	Checked bool `json:"checked,omitempty"`
 	// Points is the result of Demote.
 	Points []Point `json:"points,omitempty"`
-	// Staging is a result of Demote in a switchover: the topics that deliver delayed records.
-	Staging []string `json:"staging,omitempty"`
 	// LeftBehind is the result of Follow: topics that were created in the source too late to be copied.
 	LeftBehind []string `json:"left_behind,omitempty"`
 	// Forks is the result of Resume. They exist once no topic is Rewinding.

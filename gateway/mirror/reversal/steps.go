@@ -10,7 +10,6 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
@@ -59,18 +58,8 @@ func (r *run) send(ctx context.Context, to *adminapi.Client, action linkapi.Acti
 	if err == nil {
 		r.result.Changes = append(r.result.Changes, outcome.Changes...)
 		r.result.Warnings = append(r.result.Warnings, outcome.Warnings...)
-		r.warnOfDelays(outcome.Staging)
 	}
 	return outcome, err
-}
-
-// warnOfDelays names the staging topics that move to a cluster which may run release 0.3.0, as that does not warn itself.
-func (r *run) warnOfDelays(staging []string) {
-	if len(staging) > 0 && r.here.Level < metadata.CopiesLevel {
-		r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("this cluster is not upgraded: it delivers from %s only if %s and %s "+
-			"are set here, and MAY REPEAT DELAYED RECORDS; upgrade all its nodes before a switchover",
-			strings.Join(staging, ", "), msg.DelayTargetConfig, msg.DelaySourceConfig))
-	}
 }
 
 func (r *run) step(ctx context.Context, to *adminapi.Client, action linkapi.Action, h *linkapi.Handover) error {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
@@ -217,9 +216,8 @@ func (a *arrival) checkLink(ctx context.Context) error {
 		return err
 	case !runs(l):
 		return fmt.Errorf("link %s does not follow the source: resume it, or create it again", a.move.Link)
-	case l.Level < metadata.RestoreLevel:
-		return fmt.Errorf("the cluster has feature level %d, and moving an application needs %d: upgrade all nodes", l.Level,
-			metadata.RestoreLevel)
+	case l.Level < 12:
+		return fmt.Errorf("the cluster has feature level %d, and moving an application needs %d: upgrade all nodes", l.Level, 12)
 	}
 	for _, problem := range l.Problems {
 		a.warn("link %s has a problem: %s", l.Name, problem)

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
@@ -20,10 +19,9 @@ func publisherToken(p auth.Principal) string {
 }
 
 // namesPublisher reports whether a published message is to name its principal. Only record batches can be slow to validate, so that
-// begins with the account's first one. It never ends, since later messages must not pass a batch. Nodes from before
-// metadata.BrokerLevel would take the publisher's inbox for a request for acks=all.
+// begins with the account's first one. It never ends, since later messages must not pass a batch.
 func (acc *account) namesPublisher(header []byte) bool {
-	acc.named = acc.named || bytes.Contains(header, []byte(protocol.Batch)) && acc.image.Level() >= metadata.BrokerLevel
+	acc.named = acc.named || bytes.Contains(header, []byte(protocol.Batch))
 	return acc.named
 }
 

@@ -8,10 +8,6 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
-// QueueFull is the message of the error with which a leader rejects a fetch while maxPending is exceeded. Exceeded quotas have the
-// same code. Such a response has no offsets.
-const QueueFull = "the leader has more than 8 MiB of records queued for sending: try again"
-
 // sendLarge sends up to limit records of a batch from an offset on, at the sender's pace. It returns their number and the offset to
 // continue at.
 func sendLarge(l *expand.Large, out *sender, from int64, limit int, o outgoing, subject string) (int, int64, error) {

@@ -68,7 +68,7 @@ func (r *reader) admit(q *fetchRequest) error {
 		return fetch.ErrLeaderMoves
 	}
 	if r.c.conn.Pending() > maxPending {
-		return msg.Errorf(kerr.ThrottlingQuotaExceeded, QueueFull)
+		return msg.Errorf(kerr.ThrottlingQuotaExceeded, "the leader has more than 8 MiB of records queued for sending: try again")
 	}
 	if pause := r.c.o.Quotas.Pause(q.client(), quota.Consumed); pause > 0 {
 		r.c.o.Broker.Activity().Sender([]byte(q.reply)).Throttled(r.c.o.Clock.Now(), pause)

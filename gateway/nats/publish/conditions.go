@@ -26,5 +26,5 @@ func (r *route) checkConditions(api *API, p *parsedMessage) error {
 	if !p.conditional {
 		return nil
 	}
-	return produce.CheckConditional(api.image, r.topic, r.named >= 0 || !p.batch && p.record.Key != nil)
+	return produce.CheckConditional(r.topic, r.named >= 0 || !p.batch && p.record.Key != nil)
 }

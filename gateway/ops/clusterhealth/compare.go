@@ -45,7 +45,7 @@ func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 		j.AddNode(NodeDown, n.ID)
 	case status.Stopping: // it may serve clients for seconds more, but can't stand in for another node
 		j.entry(NodeDown, n.ID).stopping = true
-	case !heard && o.Image.Level() >= metadata.HealthLevel:
+	case !heard:
 		j.AddNode(NodeUnheard, n.ID)
 	}
 	j.AddHealth(n.ID, status.Sick.Causes(), status.ClockUnconfirmed, status.Corrupt)

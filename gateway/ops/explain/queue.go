@@ -9,7 +9,6 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/broker/rights"
@@ -128,9 +127,6 @@ func (in inquiry) verdict(g *msg.ExplainGroup) *Verdict {
 
 // queueStory explains a share group, as far as the client may see it. It returns nil for a group of another type.
 func (in inquiry) queueStory(g *msg.ExplainGroup) (*GroupStory, error) {
-	if in.Image().Level() < metadata.QueuesLevel {
-		return nil, nil
-	}
 	shares := &msg.DescribeShares{Group: g.Group}
 	if err := askCoordinator(in.Client, route.Groups, g.Group, shares); errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil

@@ -19,7 +19,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/broker/route"
-	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/budget"
 )
 
@@ -132,7 +131,7 @@ type step struct {
 func (s *Sender) Send(ctx context.Context, client *auth.Client, group string, plan Plan) (*Progress, error) {
 	t := &step{broker: s.Broker(), authority: s.Authority, client: client, group: group, read: map[Origin]bool{},
 		bookmarks: map[int32]bookmark{}}
-	if err := cmp.Or(rights.JoinGroup.Check(s.Authority, client, group), share.CheckLevel(t.broker.Admin().Image())); err != nil {
+	if err := rights.JoinGroup.Check(s.Authority, client, group); err != nil {
 		return nil, err
 	}
 	if err := plan.checkOptions(); err != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/fetch"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/queue"
@@ -98,9 +97,7 @@ func (t *step) round(ctx context.Context, r *Range) error {
 	if t.Next.publishes() { // also letters that have been deleted
 		mark.left = mark.left.without(r.From, b.next)
 	}
-	if t.broker.Admin().Image().Level() >= metadata.JobsLevel {
-		mark.left = mark.left.with(left)
-	}
+	mark.left = mark.left.with(left)
 	t.pass(r, b)
 	mark.advance(b.next)
 	t.bookmarks[r.Partition] = mark

@@ -74,10 +74,6 @@ func Gather(ctx context.Context, c *admin.Client, parameters url.Values) (*Snaps
 		return nil, msg.Errorf(kerr.InvalidRequest, "%v", err)
 	}
 	image := c.Image()
-	if image.Level() < metadata.ActivityLevel {
-		return nil, msg.Errorf(kerr.UnsupportedVersion,
-			"measuring clients needs feature level %d, and the cluster has %d: finish its upgrade", metadata.ActivityLevel, image.Level())
-	}
 	encoded, size := requestReports(c, image)
 	if !budget.FromContext(ctx).Grow(ctx.Done(), expansion*size) {
 		return nil, msg.Errorf(kerr.RequestTimedOut, "the request ended while it waited for memory: try again")
