@@ -223,6 +223,5 @@ func mayHaveAppended(err error) bool {
 
 // errNoConditions returns the error for a cluster that does not know conditional writes and lookups.
 func errNoConditions(operation string) error {
-	return errorf(kerr.UnsupportedVersion, "%s: the cluster has no conditional writes and no lookups by key; all its nodes must run a "+
-		"release of Troupe that has them", operation)
+	return errorf(kerr.UnsupportedVersion, "%s: the cluster has no conditional writes and no lookups by key; they need Troupe", operation)
 }

@@ -162,8 +162,7 @@ func (c *client) findStaging(ctx context.Context, topic string) (staging, error)
 	return found, err
 }
 
-// lookUpStaging finds a staging topic and its target from the name of either. Only a cluster in which all nodes deliver delayed
-// messages accepts their configs, so Apache Kafka and earlier releases fail here.
+// lookUpStaging finds a staging topic and its target from the name of either. Apache Kafka lacks their configs, so it fails here.
 func lookUpStaging(topic string, describe func(name string) (topicDetails, error)) (staging, error) {
 	named, err := describe(topic)
 	if err != nil {

@@ -114,8 +114,8 @@ func (b *kafkaBackend) sendIdentified(ctx context.Context, t *topicDetails, m *M
 		return model.Ack{}, err
 	}
 	var result model.IdentifiedResult
-	err = errorf(kerr.UnsupportedVersion, "publishing to %s: the broker takes no message ids over Kafka's protocol; that needs Troupe "+
-		"0.5 or later, and earlier releases take them over nats://", t.Name)
+	err = errorf(kerr.UnsupportedVersion, "publishing to %s: the broker takes no message ids over Kafka's protocol; that needs Troupe",
+		t.Name)
 	r.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == model.IdentifiedTag {
 			err = json.Unmarshal(value, &result)
@@ -128,7 +128,7 @@ func (b *kafkaBackend) sendIdentified(ctx context.Context, t *topicDetails, m *M
 }
 
 // checkKnowsConditions makes sure that the cluster would not append a conditional record like any other. It asks until it has seen that
-// once, as a cluster's feature level never falls.
+// once.
 func (b *kafkaBackend) checkKnowsConditions(ctx context.Context, node *kgo.Broker, operation string) error {
 	if b.knowsConditions.Load() {
 		return nil

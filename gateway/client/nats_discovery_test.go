@@ -80,7 +80,7 @@ func TestFailoverNeedsTheSameClusterAndNoLessTLS(t *testing.T) {
 		d := c.d
 		d.backend, d.scheme, d.urls = &natsBackend{cfg: new(configure(nil))}, "nats", []string{"nats://ann:secret@balancer:4222"}
 		d.learn(model.Cluster{ID: "ours", Nodes: []model.Node{{ID: 2, Listeners: &model.Listeners{NATS: c.address}}}})
-		d.learn(model.Cluster{ID: "ours", Nodes: []model.Node{{ID: 2}}}) // from a node of an earlier release
+		d.learn(model.Cluster{ID: "ours", Nodes: []model.Node{{ID: 2}}}) // from a node that has not heard of the listeners
 		var want []string
 		if c.want {
 			want = []string{"nats://ann:secret@" + c.address}

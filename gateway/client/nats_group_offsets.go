@@ -192,8 +192,6 @@ func (s *natsGroupSession) stableOffsets(ctx context.Context, partitions []Topic
 		return nil, nil
 	case err != nil:
 		return nil, err
-	case !d.Stable:
-		return nil, errorf(kerr.UnsupportedVersion, "%s: the node can't wait for transactions: upgrade it, or use kafka://", operation)
 	}
 	offsets := map[TopicPartition]committedOffset{}
 	for _, tp := range partitions {

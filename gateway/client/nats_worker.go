@@ -7,11 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/queue"
@@ -35,23 +33,12 @@ func (b *natsBackend) joinQueue(_ context.Context, c *workerConfig) (workerSessi
 func (b *natsBackend) groupConfigs(ctx context.Context, operation, group string) (map[string]string, error) {
 	var response model.GroupConfigs
 	err := b.request(ctx, operation, protocol.AdminSubject(protocol.DescribeGroupConfigs), model.NamedGroup{Group: group}, &response)
-	return response.Configs, explainOldCluster(operation, err)
+	return response.Configs, err
 }
 
 func (b *natsBackend) setGroupConfigs(ctx context.Context, operation, group string, configs map[string]string) error {
-	err := b.request(ctx, operation, protocol.AdminSubject(protocol.AlterGroupConfigs), model.AlteredGroup{Group: group, Set: configs},
+	return b.request(ctx, operation, protocol.AdminSubject(protocol.AlterGroupConfigs), model.AlteredGroup{Group: group, Set: configs},
 		&struct{}{})
-	return explainOldCluster(operation, err)
-}
-
-// explainOldCluster replaces the errors with which a node says that it, or another one, has no share groups.
-func explainOldCluster(operation string, err error) error {
-	e, ok := errors.AsType[*Error](err)
-	if ok && (e.Code == kerr.UnsupportedVersion.Code || e.Code == kerr.InvalidRequest.Code &&
-		(strings.Contains(e.Message, "a group has no request") || strings.Contains(e.Message, "there is no such verb"))) {
-		return errNoQueues(operation)
-	}
-	return err
 }
 
 func (s *natsWorker) isKafka() bool { return false }
@@ -62,7 +49,7 @@ func (s *natsWorker) take(ctx context.Context, n int) ([]*heldJob, error) {
 	if refused := s.backend.refusal(); err != nil && refused != nil {
 		return jobs, refused
 	}
-	return jobs, explainOldCluster(s.operation(), wrapNATSError(s.operation(), errors.Join(err, errDecoding)))
+	return jobs, wrapNATSError(s.operation(), errors.Join(err, errDecoding))
 }
 
 // requestJobs returns the messages with records, also if the response is incomplete. Each request has a subscription of its own: once

@@ -193,15 +193,11 @@ func (s queueSetup) withdrawConsent(ctx context.Context, staging string) {
 	}
 }
 
-// groupConfigs returns the configs that were set for the group, or nil if a node of release 0.6.0 can't tell them over NATS.
+// groupConfigs returns the configs that were set for the group.
 func (s queueSetup) groupConfigs(ctx context.Context) (map[string]string, error) {
 	ctx, cancel := s.cfg.withTimeout(ctx)
 	defer cancel()
-	own, err := s.backend.groupConfigs(ctx, "describing the configs of group "+s.name, s.name)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return nil, nil
-	}
-	return own, err
+	return s.backend.groupConfigs(ctx, "describing the configs of group "+s.name, s.name)
 }
 
 // planGroup returns the configs that the group is to have. A default applies only where it has no value.

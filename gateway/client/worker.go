@@ -180,5 +180,5 @@ func RetryAfter(delay time.Duration, cause error) error {
 
 // errNoQueues is the error from a cluster that has no share groups.
 func errNoQueues(operation string) error {
-	return fmt.Errorf("%s: %w: the cluster has no share groups yet: upgrade all its nodes", operation, errors.ErrUnsupported)
+	return fmt.Errorf("%s: %w: the cluster has no share groups: they need Troupe, or Kafka 4.1", operation, errors.ErrUnsupported)
 }

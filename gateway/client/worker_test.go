@@ -10,10 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nats-io/nats.go"
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -153,22 +149,4 @@ func TestCloseStopsAWorkerAfterItsHandler(t *testing.T) {
 		}
 		w.want(nil, "0#1 at 0s")
 	})
-}
-
-func TestWorkerExplainsAClusterWithoutShareGroups(t *testing.T) {
-	for name, failure := range map[string]*model.Error{
-		"an old node":         {Code: kerr.InvalidRequest.Code, Name: "INVALID_REQUEST", Message: `a group has no request "take"`},
-		"a low feature level": model.ErrorOf(kerr.UnsupportedVersion),
-	} {
-		n := newFakeNode(t, 1)
-		n.subscribe(t, protocol.GroupAny, func(m *nats.Msg) { respond(m, protocol.Failure{Error: failure}) })
-		c, err := Connect(t.Context(), n.url, WithTimeout(time.Minute))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := RunWorker(t.Context(), c, "g", []string{"orders"}, taking(0)); !errors.Is(err, errors.ErrUnsupported) {
-			t.Errorf("%s: got %v, want errors.ErrUnsupported", name, err)
-		}
-		c.Close()
-	}
 }

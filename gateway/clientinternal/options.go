@@ -43,5 +43,5 @@ func MemberName(name string) client.GroupOption { return internals.MemberName(na
 
 // CopartitionedSets is Copartitioned for each of these sets of topics, and not between them. Any other topic is a set of its own. So
 // members get equal shares also if each set has fewer partitions than there are members. All members must name the same sets, or use
-// Copartitioned, which the group may then fall back to. Over NATS, so it does with a cluster below feature level 9.
+// Copartitioned, which the group may then fall back to.
 func CopartitionedSets(sets ...[]string) client.GroupOption { return internals.CopartitionedSets(sets) }

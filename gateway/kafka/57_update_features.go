@@ -36,11 +36,11 @@ type feature struct {
 func (s *Server) features(image *metadata.Image) []feature {
 	node := s.configs.Node()
 	return []feature{
-		{name: "group.version", lowest: 1, level: 1, highest: 1}, // consumer groups (KIP-848)
+		{name: "group.version", lowest: 1, level: 1, highest: 1}, // KIP-848
 		{name: configs.TransactionVersion, lowest: 0, level: node.FeatureVersion(image, configs.TransactionVersion),
 			highest: int16(msg.TransactionV2)}, // KIP-890
 		{name: configs.ShareVersion, lowest: 1, level: node.FeatureVersion(image, configs.ShareVersion), highest: 2}, // KIP-932, KIP-1191
-		{name: "streams.version", lowest: 1, level: 1, highest: 1},                                                   // streams groups (KIP-1071)
+		{name: "streams.version", lowest: 1, level: 1, highest: 1},                                                   // KIP-1071
 	}
 }
 

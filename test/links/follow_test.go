@@ -26,7 +26,7 @@ func TestLink(t *testing.T) {
 		"works beside a slow address":                testSlowAddressIsNoObstacle,
 		"names consumers that were not moved":        testConsumersThatWereNotMovedAreNamed,
 		"names workers that were not moved":          testWorkersThatWereNotMovedAreNamed,
-		"warns of delays in an older target":         testDelaysNeedAnUpgradedTarget,
+		"refuses to switch over to an old cluster":   testSwitchoverNeedsAnUpgradedTarget,
 		"keeps copies read-only":                     testReadOnly,
 		"takes no marker into a copy":                testMarkersStayOut,
 		"holds offsets back at an open transaction":  testOffsetsWaitForOutput,

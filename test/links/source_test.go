@@ -123,13 +123,8 @@ func testRecreatedOriginalIsAllAhead(t *testing.T, east, west *site) {
 	})
 }
 
-func testDelaysNeedAnUpgradedTarget(t *testing.T, east, west *site) {
-	const name, staging, warning = "alarms", "alarms.delayed", "MAY REPEAT DELAYED RECORDS"
-	east.create(name, 1, "troupe.delay.source="+staging)
-	east.create(staging, 1, "troupe.delay.target="+name)
-	west.link("create", name, "--from", east.kafka, "--topic", name+"*")
-	west.awaitFollowing(name, name, staging)
-
+func testSwitchoverNeedsAnUpgradedTarget(t *testing.T, east, west *site) {
+	name := linkTopic("outdated", east, west)
 	proxy := tcpproxy.HTTP(west.http)
 	proxy.ModifyResponse = func(r *http.Response) error { // release 0.3.0 reports no level
 		body, err := io.ReadAll(r.Body)
@@ -141,8 +136,6 @@ func testDelaysNeedAnUpgradedTarget(t *testing.T, east, west *site) {
 	defer server.Close()
 	older := *west
 	older.http = server.Listener.Addr().String()
-	contains(t, older.link(reversing("switchover", name, east, "--dry-run")...), "delivers from "+staging, warning)
-	if out := west.link(reversing("switchover", name, east, "--dry-run")...); strings.Contains(out, warning) {
-		t.Errorf("between upgraded clusters: got %q, want no warning of delayed records", out)
-	}
+	contains(t, older.linkFails(reversing("switchover", name, east)...), "below feature level 12", "nothing was changed")
+	east.produce(name, "still open")
 }

@@ -160,7 +160,9 @@ func TestUnwantedRecordsOfAnotherNodeAreReleased(t *testing.T) {
 		"superseded": func(w *remoteNode) {
 			w.send(model.VerbSeek, `{"member":"a","positions":[{"topic":"t","partition":0,"offset":7}]}`)
 		},
-		"stopped": func(w *remoteNode) { w.groups.Hear([]byte(`{"group":"g","member":"a","node":2}`)) },
+		"stopped": func(w *remoteNode) {
+			w.groups.Hear([]byte(`{"group":"g","member":"a","node":2,"version":9000000000000000}`))
+		},
 	} {
 		t.Run(name+", queued", func(t *testing.T) {
 			w := newRemoteNode(t)

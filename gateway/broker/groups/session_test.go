@@ -72,7 +72,7 @@ func TestTakenOverSessionEndsWithoutLeaving(t *testing.T) {
 	w.groups.Hear([]byte("no JSON"))
 	w.groups.Hear([]byte(`{"group":"g","member":"b","node":2}`))
 	w.expect("ann", model.VerbCredit, `{"member":"a"}`, "")
-	w.groups.Hear([]byte(`{"group":"g","member":"a","node":2}`))
+	w.groups.Hear([]byte(`{"group":"g","member":"a","node":2,"version":9000000000000000}`))
 	w.next(pull)
 	w.awaitMembers(0)
 	w.mu.Lock()
@@ -182,7 +182,7 @@ func TestCommitIsNotRetriedAfterTakeover(t *testing.T) {
 	w.request(model.VerbPull, `{"member":"a","topics":["t"]}`)
 	commit := w.send(model.VerbCommit, `{"member":"a","offsets":[{"topic":"t","partition":0,"offset":100}]}`)
 	w.request(model.VerbCredit, `{"member":"a"}`) // ensures that the session has handled the commit
-	w.groups.Hear([]byte(`{"group":"g","member":"a","node":2}`))
+	w.groups.Hear([]byte(`{"group":"g","member":"a","node":2,"version":9000000000000000}`))
 	w.awaitMembers(0)
 	w.clock.Advance(coordinatorRetryDelay)
 	if got := w.next(commit).offsets; len(got) != 1 || got[0].Error == nil || !got[0].Error.Retriable {

@@ -14,7 +14,7 @@ type takeover struct {
 	Group  string     `json:"group"`
 	Member string     `json:"member"`
 	Node   msg.NodeID `json:"node"`
-	// Version orders the sessions of a member. Releases up to 0.4.0 send none, and ignore it.
+	// Version orders the sessions of a member.
 	Version int64 `json:"version,omitempty"`
 }
 
@@ -40,7 +40,7 @@ func (g *Groups) Hear(data []byte) {
 	g.lastVersion = max(g.lastVersion, t.Version)
 	s := g.sessions[memberKey{t.Group, t.Member}]
 	g.mu.Unlock()
-	if s != nil && (t.Version == 0 || t.Version >= s.version) {
+	if s != nil && t.Version >= s.version {
 		_ = s.ref.Post(takenOver{}) // an error means that the session has ended anyway
 	}
 }

@@ -123,7 +123,7 @@ type Membership struct {
 	// partition is delivered before a status has named the partition, and partitions are given up only when Revoked
 	// names them.
 	Managed bool `json:"managed,omitempty"`
-	// ReportGaps makes statuses have Gaps. OutOfRange then has no effect. Releases up to 0.3.0 ignore it.
+	// ReportGaps makes statuses have Gaps. OutOfRange then has no effect.
 	ReportGaps bool `json:"report_gaps,omitempty"`
 	// Proxied is set by a caller inside the node that sends the requests for its client. It misses no response, and decides by itself
 	// how long the client may keep a revoked partition: that is given up at the next request of any kind.
@@ -298,7 +298,7 @@ type Description struct {
 	// Members are sorted by id, Offsets by topic and partition.
 	Members []DescribedMember `json:"members"`
 	Offsets []Position        `json:"offsets"`
-	// Stable confirms DescribeRequest.Stable, which earlier releases ignore. With an Error, Offsets say nothing.
+	// Stable confirms DescribeRequest.Stable. With an Error, Offsets say nothing.
 	Stable bool   `json:"stable,omitempty"`
 	Error  *Error `json:"error,omitempty"`
 }

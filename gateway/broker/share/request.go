@@ -36,7 +36,7 @@ type Request struct {
 	// MaxBytes may be exceeded by the first batch.
 	MaxBytes int           `json:"maxBytes,omitempty"`
 	Wait     time.Duration `json:"wait,omitempty"`
-	// Began is when the Take began that a request is part of, in nanoseconds since 1970. Kafka's members and release 0.6.0 leave it 0.
+	// Began is when the Take began that a request is part of, in nanoseconds since 1970. Kafka's members leave it 0.
 	Began int64 `json:"began,omitempty"`
 	// Payer, unless it is nil, is charged for the batches, and acquires nothing while its quota is overdrawn.
 	Payer *auth.Client `json:"-"`

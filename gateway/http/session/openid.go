@@ -37,8 +37,7 @@ type attempt struct {
 	// Random makes it unique. Origin is the node as the browser knows it, and To the page to return to.
 	Random, Origin, To string
 	Began              int64
-	// Without is the scope that a second attempt leaves out. A node of release 0.5.0 derives another state from such an attempt, and
-	// rejects it.
+	// Without is the scope that a second attempt leaves out.
 	Without string `json:",omitempty"`
 }
 

@@ -92,7 +92,7 @@ func (s *Sessions) start(w http.ResponseWriter, secure bool, verified auth.Sessi
 	}
 	ticket := s.o.Authority.Ticket(issued.ID, verified)
 	if ticket == nil {
-		return verified, errors.New("the cluster has no secret to derive a session from: upgrade all nodes")
+		return verified, errors.New("the cluster has no secret to derive a session from yet: try again")
 	}
 	s.setCookie(w, secure, issued.ID, ticket)
 	return verified, nil

@@ -99,7 +99,7 @@ var (
 		Link: with("also in added partitions that no worker has fetched"), Switchover: yes, Failover: lags, Failback: yes,
 		Import: yes, Backup: withGroups, Fork: noGroups, Restore: yes, WayBack: yes}}
 	Jobs = &Kind{"finished jobs and delivery counts", row{
-		Link: with("if both clusters run Troupe 0.4 or later"), Switchover: yes, Failover: lags, Failback: yes,
+		Link: with("if both clusters run Troupe"), Switchover: yes, Failover: lags, Failback: yes,
 		Import: onlyStarts, Backup: onlyStarts, Fork: noGroups, Restore: yes, WayBack: onlyStarts}}
 	Members = &Kind{"group members", local("clients join again", no("they must have stopped"), shared, no("clients join again"))}
 )

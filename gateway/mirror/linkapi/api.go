@@ -155,7 +155,7 @@ type Status struct {
 	Cluster       string           `json:"cluster"`
 	SourceCluster string           `json:"source_cluster"`
 	Settings      msg.LinkSettings `json:"settings"`
-	// Level is the feature level of this cluster. Release 0.3.0 does not report it.
+	// Level is the feature level of this cluster.
 	Level int `json:"feature_level,omitempty"`
 	// Topics are sorted by name.
 	Topics []TopicStatus `json:"topics"`

@@ -76,6 +76,9 @@ func (r *run) hasBegun(h *linkapi.Handover) bool {
 }
 
 func (r *run) failBack(ctx context.Context) error {
+	if err := r.checkLevels(); err != nil {
+		return err
+	}
 	h := r.handover(linkapi.FailedOver)
 	h.Whole = r.here.State == linkapi.FailedOver
 	none := len(h.Topics) == 0 && (!r.AllowEmpty || !h.Whole)

@@ -107,6 +107,14 @@ func (r *run) look(ctx context.Context) (err error) {
 	return inSource(err)
 }
 
+// checkLevels rejects clusters that are too old. The source tells its level only once it has the reverse link.
+func (r *run) checkLevels() error {
+	if err := r.here.CheckLevel(); err != nil || r.there == nil {
+		return err
+	}
+	return inSource(r.there.CheckLevel())
+}
+
 // inSource makes an error name the flags for the source, instead of those for this cluster.
 func inSource(err error) error {
 	if err == nil {

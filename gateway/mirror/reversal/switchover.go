@@ -3,20 +3,18 @@ package reversal
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
-// uncopiedFork matches the error of a source with release 0.3.0, which expects a copy of each fork that the settings don't exclude.
-var uncopiedFork = regexp.MustCompile(`has not copied topic \S+` + msg.ForkInfix)
-
 func (r *run) switchOver(ctx context.Context) error {
+	if err := r.checkLevels(); err != nil {
+		return err
+	}
 	if err := r.awaitLag(ctx); err != nil {
 		return err
 	}
@@ -34,12 +32,7 @@ func (r *run) switchOver(ctx context.Context) error {
 	}
 	trial := demotion
 	trial.DryRun = true
-	_, err = r.send(ctx, &r.Source, linkapi.Demote, trial)
-	if err != nil && uncopiedFork.MatchString(err.Error()) {
-		trial.Settings.Excluded = append(slices.Clone(trial.Settings.Excluded), "*"+msg.ForkInfix+"*")
-		_, err = r.send(ctx, &r.Source, linkapi.Demote, trial)
-	}
-	if err != nil {
+	if _, err := r.send(ctx, &r.Source, linkapi.Demote, trial); err != nil {
 		return err
 	}
 	checked, err := r.send(ctx, &r.Target, linkapi.Promote, linkapi.Change{DryRun: true, AcceptLoss: r.AcceptLoss, Handover: h})

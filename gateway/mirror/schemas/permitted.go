@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
-var errNoPages = msg.Errorf(kerr.UnsupportedVersion, "the node lists no subjects, as releases before 0.5.0 don't")
+var errNoPages = msg.Errorf(kerr.UnsupportedVersion, "the broker lists no subjects: only Troupe does")
 
 // ReadPermitted returns the whole registry. If its topic is denied or too large, it returns the subjects that the client may read, without
 // the versions that refer to others.

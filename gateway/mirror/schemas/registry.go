@@ -199,9 +199,8 @@ func (r *Registry) IsCopy(ctx context.Context) (bool, error) {
 	return stored.MaybeValue() == "true", err
 }
 
-// isEarlierRelease reports whether a node is known to reject positions, which came with configs.MinSchemaID. Trying would leave an empty
-// topic behind, in the way of a link or of the topic's own backup.
-func (r *Registry) isEarlierRelease(ctx context.Context) bool {
+// isKafka reports whether the broker is known not to be Troupe. It would ignore the position of an append.
+func (r *Registry) isKafka(ctx context.Context) bool {
 	described, err := kadm.NewClient(r.Client).DescribeBrokerConfigs(ctx, int32(r.leader))
 	return err == nil && len(described) == 1 && described[0].Err == nil &&
 		!slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == configs.MinSchemaID })
@@ -209,8 +208,8 @@ func (r *Registry) isEarlierRelease(ctx context.Context) bool {
 
 // append writes records at the offset that was read up to.
 func (r *Registry) append(ctx context.Context, records []record.Record) error {
-	if r.isEarlierRelease(ctx) {
-		return msg.Errorf(kerr.UnsupportedVersion, "adding schemas needs release 0.4.0 on the nodes")
+	if r.isKafka(ctx) {
+		return msg.Errorf(kerr.UnsupportedVersion, "adding schemas needs a cluster of Troupe: check --bootstrap")
 	}
 	if !r.Exists() {
 		created, err := kadm.NewClient(r.Client).CreateTopic(ctx, 1, -1, storage.TopicConfigs(), msg.SchemasTopic)

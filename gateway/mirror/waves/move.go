@@ -216,8 +216,9 @@ func (a *arrival) checkLink(ctx context.Context) error {
 		return err
 	case !runs(l):
 		return fmt.Errorf("link %s does not follow the source: resume it, or create it again", a.move.Link)
-	case l.Level < 12:
-		return fmt.Errorf("the cluster has feature level %d, and moving an application needs %d: upgrade all nodes", l.Level, 12)
+	}
+	if err := l.CheckLevel(); err != nil {
+		return err
 	}
 	for _, problem := range l.Problems {
 		a.warn("link %s has a problem: %s", l.Name, problem)

@@ -30,7 +30,7 @@ const (
 	Batch      = "Troupe-Batch"
 	BatchMagic = "2"
 	// ConditionalBatch takes the place of BatchMagic if records have conditions. They are then rejected wherever these would not be
-	// evaluated, also by nodes of earlier releases.
+	// evaluated.
 	ConditionalBatch = BatchMagic + ";conditional"
 	// TimeoutMillis limits how long the node waits for the acks; the default is 30 s.
 	TimeoutMillis = "Troupe-Timeout-Ms"

@@ -90,7 +90,7 @@ func (api *API) awaitLeaders(ctx context.Context, silent []msg.NodeID) {
 	defer api.conn.Subscribe(inbox, "", func(m *wire.Message) {
 		if string(m.Payload) == protocol.MarkAnswered {
 			count()
-		} else { // releases up to 0.7.0 respond to every mark at once
+		} else { // a node with too many waiting marks responds at once
 			api.o.Clock.AfterFunc(assumedCommitTime, func() { api.onReader(count) })
 		}
 	}).Close()

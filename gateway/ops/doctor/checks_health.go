@@ -50,8 +50,7 @@ func (all *findings) checkFaults(e *Examination) {
 	}
 }
 
-// nameHangingTransactions replaces a node's fault with a finding that names the partitions. The fault is missing if that node, or the one
-// that judges, runs release 0.7.0.
+// nameHangingTransactions replaces a node's fault with a finding that names the partitions.
 func (all *findings) nameHangingTransactions(node int32, partitions []string) {
 	const cause = clusterhealth.HangingTransaction
 	*all = slices.DeleteFunc(*all, func(f Finding) bool { return f.Cause == cause && slices.Contains(f.Nodes, node) })

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
 
-func TestHangingTransactionIsOneFindingWithAnyRelease(t *testing.T) {
+func TestHangingTransactionIsOneFinding(t *testing.T) {
 	var judged clusterhealth.Judgement
 	judged.AddNode(clusterhealth.HangingTransaction, 2)
 	faults := judged.Faults(nil)
@@ -16,9 +16,8 @@ func TestHangingTransactionIsOneFindingWithAnyRelease(t *testing.T) {
 		late   []string
 		want   string
 	}{
-		"this release":        {faults, []string{"orders:3"}, "consumers in orders:3"},
-		"release 0.7.0":       {[]clusterhealth.Fault{}, []string{"orders:3"}, "consumers in orders:3"},
-		"the topic is hidden": {faults, nil, "node 2 leads partitions with a hanging transaction"},
+		"the topic is visible": {faults, []string{"orders:3"}, "consumers in orders:3"},
+		"the topic is hidden":  {faults, nil, "node 2 leads partitions with a hanging transaction"},
 	} {
 		e := soundCluster()
 		e.nodes[0].report.Faults, e.nodes[2].report.LateTransactions = c.faults, c.late

@@ -82,7 +82,7 @@ func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 		"problem nodes [] no leader":              func() { e.cluster.Unled = true },
 		"problem nodes [1] node 1 is down":        func() { e.cluster.Nodes[1].State = overview.Fenced },
 		"warning nodes [0 1] these share":         func() { r.Host = "n0" },
-		"problem incomplete []":                   func() { e.nodes[1].report, e.gaps = nil, []error{errors.New("an old release")} },
+		"problem incomplete []":                   func() { e.nodes[1].report, e.gaps = nil, []error{errors.New("no response")} },
 		"warning incomplete [] only 1 of 2":       func() { r.Topics = 2 },
 		"problem disks [1] node 1 can't use":      func() { r.ObjectStoreFailing = true },
 		"warning disks [] the deletion":           func() { r.DeletionSuspended = true },

@@ -28,14 +28,13 @@ type Report struct {
 	Topics             int  `json:"topics"`
 	ObjectStoreFailing bool `json:"object_store_failing"`
 	// ObjectStoreMissing means that the cluster has an object store, and the node was started without one.
-	ObjectStoreMissing bool `json:"object_store_missing,omitempty"`
-	// RestorePoints is zero in the reports of earlier releases.
-	RestorePoints RestorePoints `json:"restore_points,omitzero"`
+	ObjectStoreMissing bool          `json:"object_store_missing,omitempty"`
+	RestorePoints      RestorePoints `json:"restore_points,omitzero"`
 	// AwaitsAdoption means that the cluster was restored, and has not adopted its store.
 	AwaitsAdoption bool `json:"awaits_adoption,omitempty"`
 	// DeletionSuspended means that the cluster deletes no objects until an operator allows it.
 	DeletionSuspended bool `json:"object_deletion_suspended,omitempty"`
-	// Faults are those of the whole cluster, and nil from a release before 0.5.0. Details complete those of this node.
+	// Faults are those of the whole cluster. Details complete those of this node.
 	Faults  []clusterhealth.Fault          `json:"faults"`
 	Details map[clusterhealth.Cause]string `json:"fault_details,omitempty"`
 	// Drained are the nodes of the cluster that are drained, and not being decommissioned.
@@ -46,9 +45,8 @@ type Report struct {
 	ExpiringJobs int64   `json:"expiring_jobs,omitempty"`
 	Holdups      Holdups `json:"holdups,omitzero"`
 	// LateTransactions names the partitions led by the node, as TOPIC:PARTITION, in which a transaction has outlasted every timeout.
-	LateTransactions []string `json:"late_transactions,omitempty"`
-	// ReceiveBuffers is zero in the reports of earlier releases.
-	ReceiveBuffers ReceiveBuffers `json:"receive_buffers,omitzero"`
+	LateTransactions []string       `json:"late_transactions,omitempty"`
+	ReceiveBuffers   ReceiveBuffers `json:"receive_buffers,omitzero"`
 	// Files are for a bundle, by name. They are sent only on request.
 	Files map[string]string `json:"files,omitempty"`
 }

@@ -19,8 +19,7 @@ import (
 
 // GroupStory is the response to GET /admin/groups/{group}/why.
 type GroupStory struct {
-	State string `json:"state"`
-	// Verdict is nil in the response of an earlier release.
+	State   string   `json:"state"`
 	Verdict *Verdict `json:"verdict,omitempty"`
 	// Events are the events that the coordinator remembers, the oldest first.
 	Events []msg.GroupEvent `json:"events"`

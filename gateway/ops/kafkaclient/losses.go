@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 )
 
-// Losses returns what the coordinator of a group has counted as lost, by topic and partition. Kafka and release 0.7.0 report nothing.
+// Losses returns what the coordinator of a group has counted as lost, by topic and partition. Kafka reports nothing.
 func Losses(ctx context.Context, cl *kgo.Client, group string) (map[string]map[int32]msg.Loss, error) {
 	all, failed := LossesOfGroups(ctx, cl, group)
 	return all[group], failed[group]

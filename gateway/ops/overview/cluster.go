@@ -37,7 +37,7 @@ type Cluster struct {
 	Faults []clusterhealth.Fault `json:"faults,omitempty"`
 	// HealthUnknown is why the health of the nodes could not be read. Collect does not set it.
 	HealthUnknown string `json:"health_unknown,omitempty"`
-	// Uncounted means that the numbers lack hidden topics, which a node of release 0.5.0 does not report.
+	// Uncounted means that the numbers lack hidden topics, which Apache Kafka does not report.
 	Uncounted bool `json:"uncounted_topics,omitempty"`
 
 	// Refused is the error if the client may not describe the cluster. Then Voters, Moves and sizes are not known.
@@ -47,7 +47,7 @@ type Cluster struct {
 	// Topics are sorted by name, and their partitions by number.
 	Topics []kmsg.MetadataResponseTopic `json:"-"`
 	// Hidden are the topics that the client may not describe, under placeholders for their names. The numbers above include them. They are
-	// missing with Refused, and from a node of release 0.5.0.
+	// missing with Refused, and from Apache Kafka.
 	Hidden []kmsg.MetadataResponseTopic `json:"-"`
 	// Sizes holds the bytes of each replica whose node reports them.
 	Sizes map[Replica]int64 `json:"-"`
@@ -151,7 +151,7 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 			v.Nodes[i].Bytes = -1
 		}
 	}
-	v.Uncounted = known.Topics == nil && len(v.Hidden) == 0 && v.hasDeniedReplica(ctx, source) && !v.countHiddenElsewhere(ctx, client)
+	v.Uncounted = known.Topics == nil && len(v.Hidden) == 0 && v.hasDeniedReplica(ctx, source)
 	v.addMoves(moves)
 	v.addRackRisks()
 	return v, nil

@@ -8,7 +8,7 @@ import (
 )
 
 // SetFaults sets Faults to those that a node has found, and adds what only this client has seen. judged is nil if no node could be asked,
-// as with an earlier release or without the permission. Then the responses of Kafka's protocol are all there is to go by.
+// as with Apache Kafka or without the permission. Then the responses of Kafka's protocol are all there is to go by.
 func (v *Cluster) SetFaults(judged []clusterhealth.Fault) {
 	has := func(cause clusterhealth.Cause, node int32) bool {
 		return slices.ContainsFunc(judged, func(f clusterhealth.Fault) bool { return f.Cause == cause && f.Node == node })

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/broker/model"
@@ -59,24 +58,6 @@ func (v *Cluster) count(p kmsg.MetadataResponseTopicPartition) {
 	if n := v.Node(p.Leader); n != nil {
 		n.Leads++
 	}
-}
-
-// countHiddenElsewhere adds the hidden topics if any node reports them, as the upgraded nodes do during a rolling upgrade.
-func (v *Cluster) countHiddenElsewhere(ctx context.Context, client *kgo.Client) bool {
-	for _, n := range v.Nodes {
-		var other Cluster
-		if n.State != Alive || other.lookAtPartitions(ctx, nodeRequestor{client.Broker(int(n.ID))}) != nil || len(other.Hidden) == 0 {
-			continue
-		}
-		v.Hidden = other.Hidden
-		for _, t := range v.Hidden {
-			for _, p := range t.Partitions {
-				v.count(p)
-			}
-		}
-		return true
-	}
-	return false
 }
 
 // hasDeniedReplica looks for a hidden topic among the replicas that the nodes have reported, which ACLs on topics don't filter.

@@ -18,7 +18,7 @@ import (
 const ShareType = anygroup.Share
 
 // ErrNoShareAPI is the cause of errors for requests about share groups that a cluster does not have.
-var ErrNoShareAPI = errors.New("share groups need Kafka 4.1, or Troupe with all nodes upgraded")
+var ErrNoShareAPI = errors.New("share groups need Troupe, or Kafka 4.1")
 
 // ExplainAge replaces the error of a request if a node does not have its API.
 func ExplainAge(ctx context.Context, admin *kadm.Client, key kmsg.Key, err error) error {

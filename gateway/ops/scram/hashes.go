@@ -36,7 +36,7 @@ func setHash(ctx context.Context, cl *kgo.Client, c msg.ScramCredential) error {
 	q.Upsertions = append(q.Upsertions, u)
 	_, err := alterOne(ctx, cl, q)
 	if errors.Is(err, kerr.UnacceptableCredential) {
-		return fmt.Errorf("%w; only Troupe 0.5 and later accept the hashes of passwords: check --bootstrap, and upgrade all nodes", err)
+		return fmt.Errorf("%w; only Troupe accepts the hashes of passwords: check --bootstrap", err)
 	}
 	return err
 }
