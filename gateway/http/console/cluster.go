@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -88,6 +89,7 @@ func showCluster(q *request) (any, error) {
 		return nil, err
 	}
 	seen.SetFaults(q.faults())
+	rewordSilence(seen.Faults, q.console.o.Kafka().Node)
 	answer := &Cluster{Cluster: seen, Unled: seen.Unled, Partial: seen.Refused != nil, Topics: len(seen.AllTopics()),
 		HiddenTopics: len(seen.Hidden)}
 	answer.Troubled, answer.MoreTroubled = troubled(seen)
@@ -117,6 +119,17 @@ func (q *request) faults() []clusterhealth.Fault {
 		return nil
 	}
 	return q.console.o.Faults(func(topic string) bool { return q.call.Shows(rights.ListedTopic, topic) })
+}
+
+// rewordSilence corrects the faults that are worded for a client. The console reaches nodes over their peer links, so their advertised
+// addresses are not to blame.
+func rewordSilence(faults []clusterhealth.Fault, here msg.NodeID) {
+	for i, f := range faults {
+		if f.Cause == clusterhealth.NoResponse {
+			faults[i].Text = fmt.Sprintf("node %d does not respond to the console on node %d", f.Node, here)
+			faults[i].Remedy = "check whether its process hangs or is overloaded, and the network between the nodes"
+		}
+	}
 }
 
 func movingTopics(image *metadata.Image) (moving []kmsg.DescribeLogDirsRequestTopic) {

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/explain"
+	"github.com/troupe/troupe/gateway/ops/redrive"
 )
 
 var groupRoutes = []route{
@@ -59,17 +60,32 @@ func listGroups(q *request) (any, error) {
 	return answer, nil
 }
 
+// Attention is the response to GET attention.
+type Attention struct {
+	*explain.Attention
+	// DeadLetters has the queues whose dead letters were counted. UncountedQueues is the number of those for which that has failed, or
+	// that are beyond the limit.
+	DeadLetters     []*redrive.Backlog `json:"dead_letters,omitempty"`
+	UncountedQueues int                `json:"uncounted_queues,omitempty"`
+}
+
 // showAttention responds with the groups and transactions that the landing page warns of.
 func showAttention(q *request) (any, error) {
 	if err := q.reserveForGroups(0); err != nil {
 		return nil, err
 	}
-	return explain.FindAttention(q.console.o.Admin(), q.console.o.Authority, q.client, func(groups, bytes int) error {
+	found, err := explain.FindAttention(q.console.o.Admin(), q.console.o.Authority, q.client, func(groups, bytes int) error {
 		if err := q.reserveForGroups(groups); err != nil {
 			return err
 		}
 		return guard.Reserve(q.Context(), bytes)
 	})
+	if err != nil {
+		return nil, err
+	}
+	answer := Attention{Attention: found}
+	answer.DeadLetters, answer.UncountedQueues = q.countDeadLetters(found.Queues...)
+	return answer, nil
 }
 
 // Group is the response to GET groups/{group}.
@@ -149,6 +165,8 @@ func describeGroup(q *request, name string) (*Group, error) {
 type GroupStory struct {
 	*explain.GroupStory
 	Events []GroupEvent `json:"events"`
+	// DeadLetters is set for a queue whose dead letters could be counted.
+	DeadLetters *redrive.Backlog `json:"dead_letters,omitempty"`
 }
 
 // GroupEvent is an event with the sentence that describes it.
@@ -169,6 +187,11 @@ func explainGroup(q *request) (any, error) {
 	answer := GroupStory{GroupStory: story, Events: []GroupEvent{}}
 	for _, e := range story.Events {
 		answer.Events = append(answer.Events, GroupEvent{e, explain.Event(e)})
+	}
+	if story.Queue != nil {
+		if counted, _ := q.countDeadLetters(name); len(counted) > 0 {
+			answer.DeadLetters = counted[0]
+		}
 	}
 	return answer, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
@@ -32,6 +33,29 @@ func (g *TopicGroup) measureShares(logs overview.TopicLogs, starts map[int32]kad
 		}
 	}
 	g.Lag, g.Uncommitted = overview.ShareLag(starts), len(logs.Ends)-len(g.Partitions)
+}
+
+// maxCountedQueues limits the queues whose dead letters are counted for one response.
+const maxCountedQueues = 100
+
+// countDeadLetters returns the backlogs of share groups that the client may describe, and for how many it has none although it should.
+func (q *request) countDeadLetters(groups ...string) (counted []*redrive.Backlog, uncounted int) {
+	ctx, cancel := context.WithTimeout(q.Context(), collectTimeout)
+	defer cancel()
+	for i, group := range groups {
+		if len(counted) == maxCountedQueues || ctx.Err() != nil {
+			return counted, uncounted + len(groups) - i
+		}
+		release := guard.Mark(ctx)
+		backlog, err := q.console.o.Redrive.Backlog(ctx, q.client, group)
+		release()
+		if err != nil {
+			uncounted++
+		} else if backlog != nil {
+			counted = append(counted, backlog)
+		}
+	}
+	return counted, uncounted
 }
 
 // sendDeadLettersBack takes one step of a run, as POST /admin/groups/{group}/redrive does.

@@ -86,7 +86,7 @@ func (c *Console) handle(r route) http.HandlerFunc {
 		v, err := r.answer(q)
 		switch {
 		case err != nil:
-			replyError(w, errorOf(w.Cause(err), q.client))
+			replyError(w, requestError(w.Cause(err), q.client))
 		case v == streamed{}:
 		case v == nil:
 			w.WriteHeader(http.StatusNoContent)
@@ -214,11 +214,9 @@ func errorOf(err error, from *auth.Client) *Error {
 	if e := new(Error); errors.As(err, &e) {
 		return e
 	}
+	err = inOurWords(err)
 	if down, ok := errors.AsType[inprocess.UnreachableError](err); ok {
 		return fail(http.StatusServiceUnavailable, "This request needs node %d, which does not respond. Try again in a moment.", down.Node)
-	}
-	if silent := new(kgo.ErrFirstReadEOF); errors.As(err, &silent) {
-		return fail(http.StatusServiceUnavailable, "Another node stopped responding during this request. Try again in a moment.")
 	}
 	e := model.ErrorOf(err)
 	answer := &Error{Message: e.Message, Code: e.Name, status: http.StatusInternalServerError}

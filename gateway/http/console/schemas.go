@@ -26,7 +26,7 @@ func ofRegistry(q *request, ask func(*registry.Registry) (any, error)) (any, err
 	}
 	v, err := ask(r)
 	if e := new(registry.Error); errors.As(err, &e) {
-		return nil, fail(e.Status(), "%s", e.Message)
+		return nil, fail(e.Status(), "%s", trailingCode.ReplaceAllString(e.Message, ""))
 	}
 	return v, err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 const (
@@ -44,6 +45,8 @@ type Attention struct {
 	// GroupsIncomplete and TransactionsIncomplete are set if some could not be checked.
 	GroupsIncomplete       bool `json:"groups_incomplete"`
 	TransactionsIncomplete bool `json:"transactions_incomplete"`
+	// Queues are the share groups. Their dead letters are not checked.
+	Queues []string `json:"-"`
 }
 
 // TroubledGroup is a group whose verdict is a problem.
@@ -77,6 +80,11 @@ func FindAttention(c *admin.Client, authority *auth.Authority, client *auth.Clie
 	listed, silent := in.listGroups()
 	wg.Wait()
 	a.GroupsIncomplete, a.TransactionsIncomplete = silent > 0, !complete
+	for _, g := range listed {
+		if g.Type == overview.ShareType && rights.GroupDetails.Shows(authority, client, g.ID) {
+			a.Queues = append(a.Queues, g.ID)
+		}
+	}
 	names, partitions := a.choose(a.candidates(in, listed), in.width)
 	for _, t := range open {
 		partitions += len(t.Partitions)

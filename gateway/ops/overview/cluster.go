@@ -118,6 +118,9 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 	var sized []kmsg.DescribeLogDirsRequestTopic // nil means all
 	if known.Topics != nil {
 		v.Topics, v.Hidden, sized = known.Topics, known.Hidden, append([]kmsg.DescribeLogDirsRequestTopic{}, known.Moving...)
+		if err := learnNodes(ctx, client); err != nil {
+			return nil, err
+		}
 	} else if err := v.lookAtPartitions(ctx, source); err != nil {
 		return nil, err
 	}
@@ -155,6 +158,17 @@ func CollectWith(ctx context.Context, client *kgo.Client, timeout time.Duration,
 	v.addMoves(moves)
 	v.addRackRisks()
 	return v, nil
+}
+
+// learnNodes has a new client look up the nodes. It would otherwise do so for their reports, over the connection on which the request for
+// the leader of the metadata log waits. Without such a leader, every node would then seem silent.
+func learnNodes(ctx context.Context, client *kgo.Client) error {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // nil means all
+	if _, err := req.RequestWith(ctx, client); err != nil {
+		return fmt.Errorf("requesting the nodes: %w", err)
+	}
+	return nil
 }
 
 // nodeRequestor sends requests to one node. It repeats each once, as a connection may be older than the node's process.

@@ -53,13 +53,19 @@ type batch struct {
 	copyBytes int
 }
 
-// round sends back the first letters of a range, and saves that.
-func (t *step) round(ctx context.Context, r *Range) error {
+// bookmarkAt returns the bookmark of a range's partition, advanced to its start, and whether there was one.
+func (t *step) bookmarkAt(r *Range) (bookmark, bool) {
 	mark, known := t.bookmarks[r.Partition]
 	if !known {
 		mark = parseBookmark(r.From, "")
 	}
 	mark.advance(r.From)
+	return mark, known
+}
+
+// round sends back the first letters of a range, and saves that.
+func (t *step) round(ctx context.Context, r *Range) error {
+	mark, known := t.bookmarkAt(r)
 	b, err := t.readLetters(ctx, r, &mark)
 	if err == nil {
 		err = t.reserveCopies(ctx, b.copyBytes)
