@@ -6,7 +6,7 @@ const assets = 'gateway/http/console/assets';
 
 // Take a file off this list when you rewrite it. Never add one.
 const older = [
-  `${assets}/{access-view,api,chart,json,keys,login,main,page,schema-text,schema-view,sentences,ui}.js`,
+  `${assets}/{access-view,chart,json,keys,login,page,schema-text,schema-view,sentences,ui}.js`,
   `${assets}/pages/{access,cluster-changes,cluster,missing,quotas,register,rule,rules}.js`,
   `${assets}/pages/{schemas,subject,tokens,topics}.js`,
   `${assets}/pages/topic/{message,messages,partitions,publish,settings,topic}.js`,

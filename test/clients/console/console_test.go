@@ -15,7 +15,7 @@ import (
 
 // prepared has what the tests of a page need of the cluster, and can't do themselves.
 var prepared = map[string]func(*testing.T, *cluster.Cluster){"transactions": openTransaction, "links": startSource,
-	"queues": rejectJobs}
+	"queues": rejectJobs, "health": rejectJobs}
 
 // startCluster starts one with small internal topics, whose 150 replicas each would cost more than most tests.
 func startCluster(t *testing.T, opts ...cluster.Option) *cluster.Cluster {

@@ -1,16 +1,15 @@
-// What the landing page says of consumers: groups that fall behind, and transactions that hold back records.
+// What the landing page says of consumers: groups that fall behind, dead letters that wait, and transactions that hold back records.
 //
-//   consumers = attention(this);                  // a field of the Page
-//   this.consumers.refresh(signal);               // in load(), without await: it never fails, and draws the page again when it is done
+//   consumers = attention(this);                  // a field of the Page, which is drawn again after each check
 //   notes.push(...this.consumers.notes());        // in view(): [kind, content] each, to be shown among the page's own
 //
 // kind is 'warn' for a problem, and for a check that failed. It is 'quiet' for a remark that is no problem: that the first check is still
 // running, or that it left out some groups. Without notes, all groups and transactions that the user may describe are in order; a page
-// must not say so while there are any. refresh may be called as often as the page loads: it sends a request every 10 s at most,
-// unless the last one got no response.
+// must not say so while there are any. A check that is slow or fails makes only these notes stale, and not the page.
 import { html } from './vendor/lit-html.js';
 import { api, part } from './api.js';
 import { count, duration, plural } from './ui.js';
+import { waitingLetters } from './pages/queue.js';
 import { withTransaction } from './pages/transactions.js';
 
 /** The coordinators measure the lags no more often than this. */
@@ -19,39 +18,41 @@ const shownTransactions = 5;
 
 /**
  * @param {import('./page.js').Page} page
- * @returns {{refresh: (signal: AbortSignal) => Promise<void>, notes: () => [string, any][], kind: (group: any) => string}}
+ * @returns {{notes: () => [string, any][], kind: (group: any) => string}}
  */
 export function attention(page) {
-  let notes = [['quiet', 'Checking consumer groups and transactions…']];
-  let due = 0;
   let found;
+  const check = page.refresher(async (signal) => (found = await api('attention', { signal })), interval);
+  check.now();
   return {
-    notes: () => notes,
-    /** The colour of a listed group: 'warn' with a problem, 'quiet' while its lag may be one, else 'good'. */
-    kind({ name, lag }) {
-      if (found?.groups.some((g) => g.name === name)) return 'warn';
-      const checked = found && !(found.more_groups || found.groups_incomplete || found.unknown_groups || found.unexamined_groups
-        || found.unsettled_groups);
+    notes() {
+      if (check.stale) return [['warn', `Consumer groups and transactions could not be checked: ${cause(check.failure)}`]];
+      return found ? [...problems(found), ...deadLetters(found), ...rest(found)] : [['quiet', 'Checking consumer groups and transactions…']];
+    },
+    /** The colour of a listed group: 'warn' with a problem, 'quiet' while it may have one, else 'good'. */
+    kind({ name, lag, type }) {
+      const known = check.stale ? undefined : found;
+      const letters = known?.dead_letters?.find((l) => l.group === name);
+      if (letters?.waiting || known?.groups.some((g) => g.name === name)) return 'warn';
+      if (type === 'share' && !letters) return 'quiet'; // it has no lag either if all its jobs have failed
+      const checked = known && !(known.more_groups || known.groups_incomplete || known.unknown_groups || known.unexamined_groups
+        || known.unsettled_groups);
       return lag === 0 || (lag > 0 && checked) ? 'good' : 'quiet';
     },
-    async refresh(signal) {
-      const begun = Date.now();
-      if (begun < due) return;
-      due = Infinity;
-      let reached = true;
-      try {
-        found = await api('attention', { signal });
-        notes = [...problems(found), ...rest(found)];
-      } catch (failure) {
-        found = undefined;
-        // The note is only shown once the node responds again, so it must not say that it doesn't.
-        reached = failure.status !== 0;
-        notes = [['warn', `Consumer groups and transactions could not be checked: ${reached ? failure.message : 'the last request got no response. Trying again…'}`]];
-      }
-      due = reached ? Date.now() + Math.min(Math.max(interval, 5 * (Date.now() - begun)), 60_000) : 0;
-      if (!signal?.aborted) page.update();
-    },
   };
+}
+
+// The note may be read when the node responds again, so it must not say that it doesn't.
+function cause(failure) {
+  if (!failure) return 'the response is overdue.';
+  return failure.status === 0 ? 'the last request got no response. Trying again…' : failure.message;
+}
+
+function deadLetters({ dead_letters: all = [], uncounted_queues: uncounted }) {
+  return [
+    ...all.filter((l) => l.waiting).map((l) => ['warn', html`The queue ${groupLink({ name: l.group })} has ${waitingLetters(l)}.`]),
+    uncounted && ['quiet', html`The dead letters of <a href="/console/groups">${plural(uncounted, 'queue')}</a> were not counted.`],
+  ].filter(Boolean);
 }
 
 /** One note for each cause: a group that waits for a listed transaction is named in the note of that. */

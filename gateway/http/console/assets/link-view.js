@@ -6,31 +6,39 @@ import { badge, count, duration, plural } from './ui.js';
 /** The lag in seconds from which a copy is shown as behind. The alert TroupeClusterLinkBehind has the same limit. */
 const behind = 60;
 
-const kinds = { following: 'good', failed: 'bad' };
 const words = (state) => state.replace('-', ' ');
 const seconds = (s) => (s === null ? '–' : duration(s * 1000));
 const topicLink = (name) => html`<a href="/console/topics/${part(name)}">${name}</a>`;
 
+/** Whether a link or one of its topics is known to do so. Without the source, the lag in records is unknown, and that in seconds grows. */
+const keepsUp = ({ lag_records: records, lag_seconds: lag }) => records !== null && lag !== null && lag < behind;
+
+/** The state of a link, or of one of its topics. The node's "following" only says what the link is meant to do. */
+function stateOf(link, of = link) {
+  if (of.state !== 'following') return of.state;
+  if (link.state === 'paused') return 'paused';
+  return link.problem_count && of.lag_records === null ? 'not-following' : of.state;
+}
+
 /** The colour of a link. It is green only if the link is known to keep up. */
-function kind(link, stale) {
-  if (stale) return 'quiet';
+function kind(link) {
   if (link.written || link.failed) return 'bad';
-  const lags = link.topic_count > 0 && (link.lag_seconds === null || link.lag_seconds >= behind);
+  const lags = link.topic_count > 0 && !keepsUp(link);
   return link.state !== 'following' || link.problem_count || lags ? 'warn' : 'good';
 }
 
 /** The picture of a link: its source, an arrow with its state and lag, and this cluster. */
-export function flow(link, stale) {
+export function flow(link) {
   const addresses = link.source.split(',');
-  const copies = link.state === 'following' || link.state === 'failed';
+  const copies = ['following', 'failed'].includes(stateOf(link));
   const records = link.lag_records === null ? 'an unknown number of records' : plural(link.lag_records, 'record');
   const lag = link.lag_seconds === null ? nothing : html`${seconds(link.lag_seconds)} and ${records} behind`;
   return html`<div class="flow" role="group" aria-label="From the source to this cluster">
     <div class="end"><span class="quiet">Source</span>
       <b title=${link.source}>${addresses[0]}${addresses.length > 1 ? html` <span class="quiet">+${addresses.length - 1}</span>` : nothing}</b>
       <code class="quiet">${link.source_cluster}</code></div>
-    <div class="way ${kind(link, stale)}">
-      <div>${badge(words(link.state), kind(link, stale))}</div>
+    <div class="way ${kind(link)}">
+      <div>${badge(words(stateOf(link)), kind(link))}</div>
       <div class="arrow ${copies ? '' : 'stopped'}"></div>
       <span class="quiet">${lag}</span>
     </div>
@@ -82,11 +90,12 @@ function lagBar(t, scale) {
 /** The columns of a link's topics. A full bar is the largest lag, or the limit for being behind if that is larger. */
 export function topicColumns(link) {
   const scale = link.topics.reduce((longest, t) => Math.max(longest, t.lag_seconds ?? 0), behind);
-  const state = (t) => (t.state === 'following' && link.state === 'paused' ? 'paused' : t.state);
+  const state = (t) => stateOf(link, t);
+  const colour = (t) => (t.state === 'failed' ? 'bad' : state(t) === 'following' && keepsUp(t) ? 'good' : 'warn');
   return [
     // A topic without partitions has failed before its copy was created.
     { title: 'Topic', value: (t) => t.topic, cell: (t) => html`<span class="first">${t.partitions ? topicLink(t.topic) : t.topic}</span>` },
-    { title: 'State', value: (t) => words(state(t)), cell: (t) => badge(words(state(t)), kinds[state(t)] ?? 'warn') },
+    { title: 'State', value: (t) => words(state(t)), cell: (t) => badge(words(state(t)), colour(t)) },
     { title: 'Partitions', value: (t) => t.partitions, cell: (t) => t.partitions || '–', number: true },
     { title: 'Lag in records', value: (t) => t.lag_records ?? -1, cell: (t) => count(t.lag_records), number: true },
     { title: 'Behind', value: (t) => t.lag_seconds ?? -1, cell: (t) => lagBar(t, scale), number: true },

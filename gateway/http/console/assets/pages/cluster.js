@@ -2,6 +2,7 @@ import { html, nothing } from '../vendor/lit-html.js';
 import { api } from '../api.js';
 import { attention } from '../attention.js';
 import { connect } from '../connect.js';
+import { withManual } from '../manual.js';
 import { Page } from '../page.js';
 import { Throughput } from '../throughput.js';
 import { badge, bytes, count, duration, figure, plural, table } from '../ui.js';
@@ -18,7 +19,6 @@ export default class Cluster extends Page {
   leaving = new Map();
 
   async load(signal) {
-    this.consumers.refresh(signal);
     const cluster = await api('cluster', { signal });
     const empty = cluster.topics === cluster.internal_topics;
     if (!cluster.partial) await this.throughput.load(signal);
@@ -47,7 +47,7 @@ export default class Cluster extends Page {
       ${this.figures()}
       ${this.listeners ? connect(this, this.listeners, c.partial ? 'Connect a client' : 'No topics yet: connect a client') : c.partial ? nothing : this.throughput.view()}
       <h2>Nodes</h2>
-      ${table(this, c.nodes, this.columns())}
+      ${table(this, c.nodes, this.columns(stale))}
       ${c.moves.length ? html`<h2>Reassignments in progress</h2>${moves(this, c.moves)}` : nothing}
       <p class="quiet">Cluster <code>${c.cluster}</code>.
         ${c.hidden_topics ? `The figures include ${plural(c.hidden_topics, 'topic')} that you may not describe.` : ''}
@@ -126,19 +126,21 @@ export default class Cluster extends Page {
     return html`Node ${n.id} is being drained: it still leads ${plural(n.leads, 'partition')}. ${bar(before.leads - n.leads, before.leads)}`;
   }
 
-  /** A node that is alive is green only without a fault. */
+  /** The state in the words of `troupe cluster status`. It is green only for a node without a fault that is in full use. */
   state(n) {
-    if (n.state !== 'alive') return badge(n.state === 'no answer' ? 'no response' : n.state, 'bad');
+    const change = n.leaving ? ', leaving' : n.draining ? ', draining' : '';
+    if (n.state !== 'alive') return badge(n.state + change, 'bad');
     const fault = this.cluster.faults?.find((f) => f.node === n.id);
-    return fault ? badge(fault.cause.replaceAll('_', ' '), kindOf(fault)) : badge(n.state, 'good');
+    return html`${badge(n.state + change, fault || change ? 'warn' : 'good')}
+      ${fault ? badge(fault.cause.replaceAll('_', ' '), kindOf(fault)) : nothing}`;
   }
 
-  columns() {
-    const now = Date.now() / 1000;
+  columns(stale) {
+    const now = this.since / 1000;
     const metric = (n, name) => n.metrics?.[name];
     return [
       { title: 'Node', value: (n) => n.id, cell: (n) => html`${n.id} ${n.id === this.cluster.controller ? badge('controller') : nothing}` },
-      { title: 'State', value: (n) => n.state, cell: (n) => this.state(n) },
+      { title: 'State', value: (n) => n.state, cell: (n) => (stale ? badge('unknown') : this.state(n)) },
       { title: 'Address', value: (n) => addresses(n).join(' '), cell: (n) => addresses(n).map((a) => html`<div class="mono line">${a}</div>`) },
       { title: 'Rack', value: (n) => n.rack ?? '', rare: true },
       { title: 'Leaders', value: (n) => n.leads, cell: (n) => count(n.leads), number: true },
@@ -147,7 +149,7 @@ export default class Cluster extends Page {
       { title: 'Disk free', value: (n) => metric(n, 'troupe_directory_free_bytes') ?? -1, cell: (n) => bytes(metric(n, 'troupe_directory_free_bytes')), number: true },
       { title: 'Memory', value: (n) => metric(n, 'process_resident_memory_bytes') ?? -1, cell: (n) => bytes(metric(n, 'process_resident_memory_bytes')), number: true },
       { title: 'Uptime', value: (n) => -(metric(n, 'process_start_time_seconds') ?? 0),
-        cell: (n) => (n.metrics ? duration((now - metric(n, 'process_start_time_seconds')) * 1000) : '–'), number: true },
+        cell: (n) => (n.metrics ? duration(Math.max(now - metric(n, 'process_start_time_seconds'), 0) * 1000) : '–'), number: true },
       ...(this.cluster.partial || this.cluster.nodes.length < 2 ? []
         : [{ title: '', cell: (n) => html`<button @click=${() => changeNode(this, n)} aria-label="Change node ${n.id}">Change…</button>` }]),
     ];
@@ -158,4 +160,4 @@ const addresses = (n) => Object.values(n.listeners ?? {}).map((a) => `${a.host}:
 const kindOf = (fault) => (fault.severity === 'problem' ? 'bad' : 'warn');
 
 /** Makes a sentence of a fault's text or remedy, in which commands are between backticks. */
-const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`.split('`').map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
+const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`.split('`').map((part, i) => (i % 2 ? html`<code>${part}</code>` : withManual(part)));

@@ -4,7 +4,7 @@ import { chart } from '../chart.js';
 import { Page } from '../page.js';
 import { count, events, figure, numbers, panel, plural, table } from '../ui.js';
 import { remove, uncommittedNote, words } from './groups.js';
-import { queueFigures, queuePartitions, redriveButton } from './queue.js';
+import { givenUp, queueFigures, queuePartitions, redriveButton } from './queue.js';
 import { withTransaction } from './transactions.js';
 
 /** A group of any type: its lag and the reasons, its members, and what happened to it. */
@@ -67,7 +67,7 @@ export default class Group extends Page {
 
   progress(story, lag) {
     const points = (story.lags ?? []).flatMap((l) => [[l.from, l.lag], [l.to, l.lag]]);
-    if (lag !== undefined && !story.verdict.unknown_partitions) points.push([Date.now(), lag]);
+    if (lag !== undefined && !story.verdict.unknown_partitions) points.push([this.since, lag]);
     return html`
       ${story.partial ? nothing : panel('Lag in the last hour', html`<div class="body">${chart([{ name: 'records behind', points }], (n) => count(Math.round(n)), 10)}</div>`)}
       <h2>Partitions</h2>
@@ -76,8 +76,9 @@ export default class Group extends Page {
   }
 
   verdict(v) {
-    const kind = v.problem || v.lost ? 'warn' : ['no lag', 'keeping up', 'catching up'].includes(v.reason) && !v.unknown_partitions ? 'good' : '';
-    return html`<div class="notice ${kind}" role="status">The group ${withTransaction(v.why, v.transaction)}.
+    const failed = givenUp(this.story);
+    const kind = v.problem || v.lost || failed ? 'warn' : ['no lag', 'keeping up', 'catching up'].includes(v.reason) && !v.unknown_partitions ? 'good' : '';
+    return html`<div class="notice ${kind}" role="status">The group ${withTransaction(v.why, v.transaction)}. ${failed}
       ${v.uncommitted_partitions
         ? html`<div class="quiet">The lag includes ${plural(v.uncommitted_lag, 'record')} in ${plural(v.uncommitted_partitions, 'partition')}
             without a committed offset. ${uncommittedNote}</div>`

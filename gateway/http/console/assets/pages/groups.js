@@ -11,7 +11,6 @@ export default class Groups extends Page {
   consumers = attention(this);
 
   async load(signal) {
-    this.consumers.refresh(signal);
     const { groups, silent } = await api('groups', { signal });
     this.silent = silent;
     this.groups = groups.toSorted((a, b) => urgency(b) - urgency(a) || b.lag - a.lag || a.name.localeCompare(b.name, 'en', { numeric: true }));

@@ -17,10 +17,10 @@ export default class Link extends Page {
     return [['Cluster links', '/links']];
   }
 
-  view(stale) {
+  view() {
     const { link } = this;
     return html`
-      ${flow(link, stale)}
+      ${flow(link)}
       ${notices(link)}
       ${table(this, link.topics, topicColumns(link), { search: 'Search topics', empty: 'The source has no topic for this link yet.' })}
       ${link.forks.length ? table(this, link.forks, forkColumns) : nothing}`;

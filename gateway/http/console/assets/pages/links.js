@@ -13,16 +13,16 @@ export default class Links extends Page {
     this.links = await api('links', { signal });
   }
 
-  view(stale) {
-    return this.links.length ? this.links.map((link) => this.one(link, stale)) : none();
+  view() {
+    return this.links.length ? this.links.map((link) => this.one(link)) : none();
   }
 
-  one(link, stale) {
+  one(link) {
     const path = `/console/links/${part(link.name)}`;
     const all = (shown, total, what) =>
       total > shown.length ? html`<div>${count(shown.length)} of <a href=${path}>${count(total)} ${what}</a></div>` : nothing;
     return panel(html`<a href=${path}>${link.name}</a>`, html`<div class="body stack link">
-      ${flow(link, stale)}
+      ${flow(link)}
       ${notices(link)}
       ${table(this, link.topics, topicColumns(link), { empty: 'The source has no topic for this link yet.' })}
       ${all(link.topics, link.topic_count, 'topics')}

@@ -4,9 +4,20 @@ import { api, part } from '../api.js';
 import { confirm, count, figure, plural, table } from '../ui.js';
 import { withTransaction } from './transactions.js';
 
+/** How many dead letters have not been sent back, in words. */
+export const waitingLetters = ({ waiting, exact }) => `${exact ? '' : 'up to '}${plural(waiting, 'dead letter')} to send back`;
+
+/** What to add to the verdict on a queue, which is about its lag. A queue has none if all its jobs have failed. */
+export function givenUp({ queue: q, dead_letters: letters }) {
+  if (letters?.waiting) return `It has ${waitingLetters(letters)}.`;
+  if (q?.total.dead_lettered && !letters) return `It has written ${plural(q.total.dead_lettered, 'dead letter')}. How many of them wait is not known.`;
+  return q?.drops && q.total.dropped ? `It has dropped ${plural(q.total.dropped, 'record')}.` : '';
+}
+
 /** The figures, with what has become of the records that were given up. */
 export function queueFigures(page, q) {
   const t = q.total;
+  const letters = page.story.dead_letters;
   const workers = q.members + q.workers;
   const unknown = q.partial || q.verdict.unknown_partitions ? '≥ ' : '';
   return html`
@@ -16,6 +27,8 @@ export function queueFigures(page, q) {
       ${figure(count(t.retrying), 'retrying')}
       ${t.blocked ? figure(count(t.blocked), 'behind their key') : nothing}
       ${t.dying ? figure(count(t.dying), 'waiting for their dead letter', { kind: 'warn' }) : nothing}
+      ${q.drops ? nothing : figure(`${letters?.exact === false ? '≤ ' : ''}${count(letters?.waiting)}`,
+        letters?.waiting === 1 ? 'dead letter waits' : 'dead letters wait', { kind: letters?.waiting ? 'warn' : '' })}
       ${figure(count(t.dead_lettered), 'dead-lettered in all', { path: q.dead_letter_topic && `/topics/${part(q.dead_letter_topic)}` })}
       ${t.dropped ? figure(count(t.dropped), 'dropped in all', { kind: 'warn' }) : nothing}
       ${t.expiring ? figure(count(t.expiring), 'close to their retention', { kind: 'warn' }) : nothing}
@@ -61,10 +74,12 @@ export const redriveButton = (page, q) => (q?.dead_letter_topic
 
 /** Sends the dead letters back after a question. Each response has the plan for the next request. Leaving the page stops that. */
 async function redrive(page, q) {
+  const letters = page.story.dead_letters;
   const agreed = await confirm({
     title: `Send the dead letters of ${q.group} back?`,
     text: html`<p>The records that its letters in ${q.dead_letter_topic} point to are delivered again, only to this group, with all their attempts.
-      Letters that were sent back before are left out.</p>`,
+      Letters that were sent back before are left out.</p>
+      <p>${letters ? `The group has ${waitingLetters(letters)}.` : 'How many letters wait is not known.'}</p>`,
     button: 'Send back',
     act: async () => {},
   });

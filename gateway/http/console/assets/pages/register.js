@@ -11,6 +11,7 @@ const pause = 400;
 /** A new version of a subject, which is checked while it is written. */
 export default class Register extends Page {
   title = 'Register a schema';
+  every = 0;
   type = 'AVRO';
   text = '';
   references = [];

@@ -14,6 +14,7 @@ const read = 3;
 /** A new rule, which is said as a sentence while it is filled in. */
 export default class Rule extends Page {
   title = 'New ACL';
+  every = 0;
   who = shortName(this.query('who'));
   permission = allow;
   kind = Number(this.query('kind', topicKind));

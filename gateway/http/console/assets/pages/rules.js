@@ -1,5 +1,6 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api } from '../api.js';
+import { withManual } from '../manual.js';
 import { AccessPage, mode, shortName } from '../access-view.js';
 import { about, clusterKind, deny, grouped, literal, operations, resources, sentence, verbs } from '../sentences.js';
 import { badge, confirm, count, plural, time, toast } from '../ui.js';
@@ -91,7 +92,7 @@ export const lockedOut = html`<div class="notice bad"><b>This locks you out:</b>
   <label class="check"><input type="checkbox" required> Do it nevertheless</label></div>`;
 
 /** What the node warns of: ACLs that can never match, and queues and delays that depend on a change. */
-export const warned = (warnings = []) => warnings.map((text) => html`<div class="notice bad">Warning: ${text}.</div>`);
+export const warned = (warnings = []) => warnings.map((text) => html`<div class="notice bad">Warning: ${withManual(text)}.</div>`);
 
 const isAll = (e, some) => some.length === resources[e.resource][2].length;
 

@@ -28,7 +28,7 @@ export default class Transaction extends Page {
       ${this.situation(t)}
       <div class="figures">
         ${figure(words[t.state] ?? t.state, 'state')}
-        ${t.state === 'Ongoing' ? figure(duration(Math.max(Date.now() - started, 0)), 'since it began') : nothing}
+        ${t.state === 'Ongoing' ? figure(duration(Math.max(this.since - started, 0)), 'since it began') : nothing}
         ${figure(duration(t.timeout_ms), 'timeout')}
         ${figure(t.producer_id, `producer id, epoch ${t.producer_epoch}`)}
       </div>

@@ -10,6 +10,7 @@ export default class Transactions extends Page {
 
   async load(signal) {
     this.list = await api('transactions', { signal });
+    for (const t of this.list.open) t.age = Date.now() - t.started; // it stands still with the rest
     this.list.open.sort((a, b) => held(b) - held(a) || a.started - b.started);
   }
 
@@ -20,7 +21,7 @@ export default class Transactions extends Page {
     return html`
       ${incomplete ? html`<div class="notice warn" role="status">Some coordinators did not respond, so transactions may be missing.</div>` : nothing}
       ${waiting
-        ? html`<div class="notice ${open.some((t) => held(t) && age(t) >= longOpen) ? 'warn' : ''}" role="status">
+        ? html`<div class="notice ${open.some((t) => held(t) && t.age >= longOpen) ? 'warn' : ''}" role="status">
             Consumers with <code>isolation.level=read_committed</code> can't read ${open.some(unknown) ? 'at least ' : ''}${plural(waiting, 'record')} until the transactions before them end.</div>`
         : nothing}
       ${more ? html`<div class="notice">Not shown: ${plural(more, 'more open transaction')}.</div>` : nothing}
@@ -43,7 +44,6 @@ function holdsBack(t) {
   return held(t) ? `at least ${plural(held(t), 'record')}` : html`<span class="quiet" title="This needs READ on the topic, and a leader">unknown</span>`;
 }
 
-const age = (t) => Date.now() - t.started;
 const link = (t) => html`<a href="/console/transactions/${part(t.id)}">${t.id}</a>`;
 
 /** The state of a transaction in words. */
@@ -52,7 +52,7 @@ export const words = { Ongoing: 'open', PrepareCommit: 'committing', PrepareAbor
 const openColumns = [
   { title: 'Transactional id', value: (t) => t.id, cell: link },
   { title: 'State', value: (t) => words[t.state] ?? t.state, cell: (t) => badge(words[t.state] ?? t.state, t.state === 'Ongoing' ? 'quiet' : 'warn') },
-  { title: 'Open for', value: age, cell: (t) => duration(Math.max(age(t), 0)), number: true },
+  { title: 'Open for', value: (t) => t.age, cell: (t) => duration(Math.max(t.age, 0)), number: true },
   { title: 'Holds back', value: held, cell: holdsBack, number: true },
   { title: 'Partitions', value: (t) => t.partitions.map((p) => `${p.topic} ${p.partition}`).join(', '),
     cell: (t) => html`${t.partitions.slice(0, 3).map((p) => html`<div>${p.topic}, partition ${p.partition}</div>`)}

@@ -21,7 +21,8 @@ export default class Groups extends TopicPage {
   }
 }
 
-const isCaughtUp = (g) => g.state === 'Stable' && g.lag === 0;
+// A share group has no lag either if all its jobs have failed.
+const isCaughtUp = (g) => g.state === 'Stable' && g.lag === 0 && !g.share;
 
 const columns = [
   { title: 'Group', value: (g) => g.group, cell: (g) => html`<a href="/console/groups/${part(g.group)}">${g.group}</a>${g.share ? html` ${badge('share group')}` : nothing}` },

@@ -35,6 +35,7 @@ const formats = {
  * so that typing changes no search before it is submitted.
  */
 export default class Messages extends TopicPage {
+  every = 0;
   progress = { searched: 0, total: 0, at: 0 };
   /** What the search before this one has searched. */
   searched = 0;
@@ -43,7 +44,7 @@ export default class Messages extends TopicPage {
     this.signal = signal;
     this.read();
     await this.restart();
-    if (this.failure?.status === 401) throw this.failure;
+    if ([0, 401].includes(this.failure?.status)) throw this.failure; // to try again, or to log in
     const open = this.query('open');
     if (open) this.pin(open);
   }

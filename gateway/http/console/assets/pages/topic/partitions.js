@@ -5,11 +5,6 @@ import { reassign } from '../reassignments.js';
 import { TopicPage } from './topic.js';
 
 export default class Partitions extends TopicPage {
-  async load() {
-    await this.summarized;
-    if (this.summaryFailure?.status === 401) throw this.summaryFailure; // which leads to the login
-  }
-
   body() {
     const t = this.topic;
     if (!t) return nothing;

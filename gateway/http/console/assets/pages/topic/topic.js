@@ -14,8 +14,6 @@ const remoteBytes = (t) => (t.parts.every((p) => p.tier) ? t.parts.reduce((sum, 
 
 /** What the views of one topic have in common: the summary and the buttons. Their content is in body. */
 export class TopicPage extends Page {
-  closed = new AbortController();
-
   constructor(app, params) {
     super(app, params);
     this.name = this.title = params.topic;
@@ -23,30 +21,23 @@ export class TopicPage extends Page {
     /** The path of its requests. */
     this.at = 'topics/' + part(this.name);
     this.throughput = new Throughput(this.at + '/throughput');
-    /** Settles when the summary has been loaded for the first time. */
-    this.summarized = this.summarize();
+    this.summaries = this.keepFresh((signal) => this.loadSummary(signal), summaryInterval);
   }
 
-  /** Loads the summary now and from time to time. It does so beside load, so that neither waits for the other. */
-  async summarize() {
-    const { signal } = this.closed;
-    const begun = Date.now();
-    if (!document.hidden || !(this.topic || this.summaryFailure)) {
-      const topic = api(this.at, { signal }).then(
-        (topic) => Object.assign(this, { topic, summaryFailure: undefined }),
-        (summaryFailure) => Object.assign(this, { topic: undefined, summaryFailure }),
-      );
-      await Promise.all([topic, this.throughput.load(signal)]);
-      if (signal.aborted) return;
-      this.update();
-    }
-    clearTimeout(this.summaryTimer);
-    this.summaryTimer = setTimeout(() => this.summarize(), Math.max(summaryInterval, 10 * (Date.now() - begun)));
+  async loadSummary(signal) {
+    const topic = api(this.at, { signal }).then(
+      (topic) => Object.assign(this, { topic, summaryFailure: undefined }),
+      (summaryFailure) => {
+        if (!summaryFailure.status || summaryFailure.status === 401) throw summaryFailure; // these concern the whole page
+        Object.assign(this, { topic: undefined, summaryFailure });
+      },
+    );
+    await Promise.all([topic, this.throughput.load(signal)]);
   }
 
-  close() {
-    this.closed.abort();
-    clearTimeout(this.summaryTimer);
+  /** Loads the summary now. */
+  summarize() {
+    return this.summaries.now();
   }
 
   crumbs() {
