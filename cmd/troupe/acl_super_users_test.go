@@ -6,19 +6,20 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/poll"
 )
 
 func TestACLTestFindsTheSuperUsersOfEachNode(t *testing.T) {
 	t.Parallel()
 	seed := fmt.Sprint("127.0.0.1:", freePort(t))
-	kafka, _, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, _, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Peer = seed
-		o.Static[modeConfig], o.Static["super.users"] = "record", "User:admin;User:ann"
+		o.Static["authorizer.mode"], o.Static["super.users"] = "record", "User:admin;User:ann"
 	})
-	serveNodeWith(t, func(o *node.Options) {
+	nodetest.Serve(t, func(o *node.Options) {
 		o.ID, o.Peer, o.Seeds = 2, "127.0.0.1:0", []string{seed}
-		o.Static[modeConfig], o.Static["super.users"] = "record", "User:admin;User:bob"
+		o.Static["authorizer.mode"], o.Static["super.users"] = "record", "User:admin;User:bob"
 	})
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka}
 	poll.Until(t, "node 2 is listed", func() bool { return strings.Contains(runShell(t, env, "", "cluster", "config"), "User:bob") })

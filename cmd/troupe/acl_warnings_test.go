@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -21,7 +22,7 @@ type aclShell struct {
 }
 
 func newACLShell(t *testing.T) aclShell {
-	kafka, http, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, http, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Kafka[0].Name = "SASL_PLAINTEXT"
 		o.Static["sasl.oauthbearer.unsecured.tokens"], o.Static["super.users"] = "true", "User:admin"
 		o.Static[auth.GroupsClaimConfig] = "groups"

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -94,8 +95,8 @@ func writeHistory(t *testing.T, kafka, topic string) {
 }
 
 func TestRestoredTopicIsLikeTheOneThatWasBackedUp(t *testing.T) {
-	kafka, http, _ := serveNode(t)
-	otherKafka, otherHTTP, _ := serveNode(t)
+	kafka, http, _ := nodetest.Serve(t)
+	otherKafka, otherHTTP, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
 	other := map[string]string{"TROUPE_BOOTSTRAP": otherKafka, "TROUPE_OPERATOR": otherHTTP}
 	dir := filepath.Join(t.TempDir(), "backup")
@@ -132,8 +133,8 @@ func TestRestoredTopicIsLikeTheOneThatWasBackedUp(t *testing.T) {
 }
 
 func TestGroupsGoOnWithRestoredTopicWhereTheyWere(t *testing.T) {
-	kafka, _, _ := serveNode(t)
-	otherKafka, otherHTTP, _ := serveNode(t)
+	kafka, _, _ := nodetest.Serve(t)
+	otherKafka, otherHTTP, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka}
 	other := map[string]string{"TROUPE_BOOTSTRAP": otherKafka, "TROUPE_OPERATOR": otherHTTP}
 	dir := filepath.Join(t.TempDir(), "backup")
@@ -152,7 +153,7 @@ func TestGroupsGoOnWithRestoredTopicWhereTheyWere(t *testing.T) {
 }
 
 func TestRestoreKeepsTimestampsWhereTheClusterReplacesThem(t *testing.T) {
-	kafka, http, _ := serveNode(t)
+	kafka, http, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(kafka))
 	if err != nil {
@@ -182,7 +183,7 @@ func TestPinnedTopicIsRestoredInAClusterWithoutItsRack(t *testing.T) {
 		{"topic create orders --set leader.racks=0", "topic backup orders --to " + dir},
 		{"topic restore " + dir},
 	} {
-		kafka, http, _ := serveNodeWith(t, func(o *node.Options) { o.Rack = strconv.Itoa(rack) })
+		kafka, http, _ := nodetest.Serve(t, func(o *node.Options) { o.Rack = strconv.Itoa(rack) })
 		env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
 		for _, line := range lines {
 			if got := runShell(t, env, "", strings.Fields(line)...); strings.Contains(got, "exit ") {
@@ -193,7 +194,7 @@ func TestPinnedTopicIsRestoredInAClusterWithoutItsRack(t *testing.T) {
 }
 
 func TestDamagedBackupIsRefusedBeforeAnythingIsCreated(t *testing.T) {
-	kafka, http, _ := serveNode(t)
+	kafka, http, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
 	runShell(t, env, "", "topic", "create", "orders", "--partitions", "1")
 	runShell(t, env, "one\ntwo\n", "produce", "orders")
@@ -238,7 +239,7 @@ func flipByte(path string) error {
 
 // A backup and a fork need Read on the source, a fork and a restore Create on the target. No other rights are necessary.
 func TestBackupForkAndRestoreNeedFewRights(t *testing.T) {
-	kafka, http, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, http, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Kafka = []node.Listener{{Name: "SASL_PLAINTEXT", Bind: "127.0.0.1:0"}}
 		o.Static["sasl.jaas.config"] = `PlainLoginModule required user_admin="pw" user_reader="pw" user_creator="pw";`
 		o.Static["super.users"] = "User:admin"

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -247,4 +248,18 @@ func isHostName(text string) bool {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 	text = strings.TrimPrefix(text, "*.")
 	return text != "" && len(text) <= 253 && strings.Trim(text, letters) == "" && !strings.Contains(text, "..")
+}
+
+// makeForNodes creates a CA in dir, and a certificate for the nodes of this machine. It replaces what is there, and prints nothing.
+func makeForNodes(dir string) error {
+	quiet := shell{out: io.Discard}
+	authority := certificate{shell: quiet, dir: dir, days: authorityDays, overwrite: true}
+	if err := authority.makeAuthority(); err != nil {
+		return fmt.Errorf("creating a CA: %w", err)
+	}
+	nodes := certificate{shell: quiet, dir: dir, uri: certificates.NodeRole, days: authorityDays, overwrite: true}
+	if err := nodes.makeNode(); err != nil {
+		return fmt.Errorf("creating the certificate of the nodes: %w", err)
+	}
+	return nil
 }

@@ -98,7 +98,7 @@ func writeConstrainedCA(t *testing.T, dir string) {
 	t.Helper()
 	private := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "company"}, NotAfter: time.Now().Add(day), KeyUsage: x509.KeyUsageCertSign,
+		Subject: pkix.Name{CommonName: "company"}, NotAfter: time.Now().Add(24 * time.Hour), KeyUsage: x509.KeyUsageCertSign,
 		IsCA: true, BasicConstraintsValid: true, PermittedDNSDomains: []string{"svc"}, PermittedDNSDomainsCritical: true,
 	}
 	signed, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)

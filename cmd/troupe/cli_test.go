@@ -12,10 +12,9 @@ import (
 	"time"
 
 	"github.com/cockroachdb/datadriven"
-	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 // hangAfter is a time that only a hang reaches.
@@ -27,7 +26,7 @@ const hangAfter = 2 * time.Minute
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	datadriven.Walk(t, "testdata/cli", func(t *testing.T, path string) {
-		kafka, http, nats := serveNode(t)
+		kafka, http, nats := nodetest.Serve(t)
 		env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			if d.Cmd != "troupe" {
@@ -40,42 +39,10 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// serveNode starts a node in this process and returns its addresses.
-func serveNode(t *testing.T) (kafka, http, nats string) {
-	t.Helper()
-	return serveNodeWith(t, func(*node.Options) {})
-}
-
-// serveNodeIn is serveNode with a given data directory.
+// serveNodeIn starts a node with a given data directory.
 func serveNodeIn(t *testing.T, dir string) (kafka, http, nats string) {
 	t.Helper()
-	return serveNodeWith(t, func(o *node.Options) { o.Dir = dir })
-}
-
-// serveNodeWith is serveNode with other options.
-func serveNodeWith(t *testing.T, change func(*node.Options)) (kafka, http, nats string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
-	defer cancel()
-	o := node.Options{
-		ID: 1, Dir: t.TempDir(), Kafka: []node.Listener{{Name: "PLAINTEXT", Bind: "127.0.0.1:0"}}, HTTP: "127.0.0.1:0", NATS: "127.0.0.1:0",
-		Static: map[string]string{"group.initial.rebalance.delay.ms": "0", "offsets.topic.num.partitions": "2",
-			"transaction.state.log.num.partitions": "2"},
-		Log: zerolog.New(logtest.Writer(t)).Level(zerolog.WarnLevel), Fatal: func(err error) { t.Errorf("fatal: %v", err) },
-	}
-	change(&o)
-	n, err := node.Start(ctx, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
-		defer cancel()
-		if err := n.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	return n.KafkaAddr(), n.HTTPAddr(), n.NATSAddr()
+	return nodetest.Serve(t, func(o *node.Options) { o.Dir = dir })
 }
 
 func runShell(t *testing.T, env map[string]string, in string, args ...string) string {

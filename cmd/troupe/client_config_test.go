@@ -65,8 +65,8 @@ func TestTLSVariablesKeepTheRestOfTheClientConfig(t *testing.T) {
 	}
 	for name, value := range map[string]string{"TROUPE_TLS_CA": ca, "TROUPE_TLS_CERT": ann} {
 		env := map[string]string{name: value, "TROUPE_CLIENT_CONFIG": file}
-		var given credentials
-		shell{lookup: func(name string) (string, bool) { return env[name], true }}.credentialFlags(&cobra.Command{}, &given)
+		var given remote
+		shell{lookup: func(name string) (string, bool) { return env[name], true }}.remoteFlags(&cobra.Command{}, &given)
 		a, err := given.access()
 		if err != nil {
 			t.Fatal(err)

@@ -9,11 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 func TestBrokerConfigsAreSetShownAndUnset(t *testing.T) {
 	t.Parallel()
-	kafka, http, _ := serveNode(t)
+	kafka, http, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
 	for _, step := range [][2]string{
 		{"--set log.retention.ms=1h", "altered log.retention.ms"},
@@ -67,7 +68,7 @@ func TestSettingAConfigWithoutEffectWarns(t *testing.T) {
 
 func TestConfigThatIsReadAtTheStartAcceptsOnlyItsRunningValue(t *testing.T) {
 	t.Parallel()
-	kafka, http, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, http, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Static["ssl.client.auth"], o.Static["ssl.key.password"] = "required", "hush"
 		o.Static["listener.name.other.ssl.client.auth"] = "requested"
 	})

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -138,7 +138,7 @@ func TestLogLevelChangesWhileTheNodeRuns(t *testing.T) {
 }
 
 func TestBundleIsAloneOnStandardOutput(t *testing.T) {
-	kafka, _, _ := serveNodeWith(t, func(*node.Options) {})
+	kafka, _, _ := nodetest.Serve(t)
 	for _, format := range []string{"--json=false", "--json"} {
 		var out, notes bytes.Buffer
 		s := shell{out: &out, err: &notes, lookup: func(string) (string, bool) { return "", false }}

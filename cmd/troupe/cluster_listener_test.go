@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/test/tcpproxy"
 )
@@ -40,9 +41,9 @@ func runWithDefaults(t *testing.T, bootstrap, operator, line string) string {
 
 func TestHTTPRequestsGoOnlyToTheClusterOfBootstrap(t *testing.T) {
 	t.Parallel()
-	l := local{port: freePort(t)}
-	kafka, listener, _ := serveNodeWith(t, func(o *node.Options) { o.Kafka[0].Bind, o.HTTP = l.address(1, 0), l.address(1, httpPort) })
-	otherKafka, otherListener, _ := serveNode(t)
+	l := localPorts{freePort(t)}
+	kafka, listener, _ := nodetest.Serve(t, func(o *node.Options) { o.Kafka[0].Bind, o.HTTP = l.address(1, 0), l.address(1, httpPort) })
+	otherKafka, otherListener, _ := nodetest.Serve(t)
 	for _, bootstrap := range []string{kafka, otherKafka} {
 		runShell(t, nil, "", "topic", "create", "orders", "-b", bootstrap)
 		runShell(t, nil, "x\n", "produce", "orders", "-b", bootstrap) // then it has a leader

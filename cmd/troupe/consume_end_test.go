@@ -17,7 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
 )
@@ -60,7 +62,7 @@ func writeGaps(test *txnTest) {
 
 func TestConsumeFindsTheEndAcrossMarkersAndAbortedRecords(t *testing.T) {
 	t.Parallel()
-	kafka, _, nats := serveNode(t)
+	kafka, _, nats := nodetest.Serve(t)
 	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka}}
 	test.admin = kadm.NewClient(test.connect())
 	writeGaps(test)
@@ -108,8 +110,8 @@ func TestConsumeFindsTheEndAcrossMarkersAndAbortedRecords(t *testing.T) {
 func awaitNoMembers(test *txnTest, group string) {
 	test.Helper()
 	poll.NoError(test, func() error {
-		g, err := membership(test.ctx, test.connect(), group)
-		return poll.Want(err == nil && len(g.Members) == 0, "got group %+v and error %v, want no members", g, err)
+		g := anygroup.Find(test.ctx, test.connect(), group)
+		return poll.Want(g.Err == nil && len(g.Members) == 0, "got group %+v, want no members", g)
 	})
 }
 
@@ -163,7 +165,7 @@ func TestConsumeLeavesItsGroupOnABrokenPipe(t *testing.T) {
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != exitBrokenPipe || said.Len() > 0 {
 		t.Fatalf("got %v and %q, want exit code %d and silence", err, said.String(), exitBrokenPipe)
 	}
-	if g, err := membership(test.ctx, test.connect(), "head"); err == nil && len(g.Members) > 0 {
+	if g := anygroup.Find(test.ctx, test.connect(), "head"); len(g.Members) > 0 {
 		t.Errorf("got the members %v, want none", g.Members)
 	}
 	test.want("", "consume orders -g head -e", "a\nb\n")
@@ -177,32 +179,6 @@ func (p *headPipe) Write(b []byte) (int, error) {
 		return 0, syscall.EPIPE
 	}
 	return len(b), nil
-}
-
-func TestRecordsInABrokenPipeAreNotCommitted(t *testing.T) {
-	t.Parallel()
-	kafka, _, nats := serveNode(t)
-	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka}}
-	test.admin = kadm.NewClient(test.connect())
-	test.fill("orders", 3)
-	for group, address := range map[string]string{"kafka": "kafka://" + kafka, "nats": "nats://" + nats} {
-		cl, err := client.Connect(t.Context(), address)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer cl.Close()
-		var q consuming
-		q.timeout = hangAfter
-		r := &reading{topic: "orders", out: newPrompt(&headPipe{2}), prepare: func(*client.Message) (func(*bufio.Writer), error) {
-			return func(w *bufio.Writer) { w.WriteString("x") }, nil
-		}}
-		g := cl.Group(group, []string{"orders"}, client.CommitEvery(time.Hour))
-		err = q.printAsMember(t.Context(), g, r, &backlog{topic: "orders", owned: map[int32]bool{0: true}})
-		offsets, fetchErr := test.admin.FetchOffsets(t.Context(), group)
-		if !errors.Is(err, syscall.EPIPE) || fetchErr != nil || offsets["orders"][0].At > 0 {
-			t.Errorf("%s: got %v, and the offsets %v, %v; want a broken pipe and no offset", group, err, offsets, fetchErr)
-		}
-	}
 }
 
 func TestWaitingMemberNamesItsGroup(t *testing.T) {
@@ -265,7 +241,7 @@ func TestGroupCommitsOnlyWhatWasPrinted(t *testing.T) {
 
 func TestProduceCreatesNoTopicIfTheClusterForbidsIt(t *testing.T) {
 	t.Parallel()
-	kafka, _, nats := serveNodeWith(t, func(o *node.Options) { o.Static["auto.create.topics.enable"] = "false" })
+	kafka, _, nats := nodetest.Serve(t, func(o *node.Options) { o.Static["auto.create.topics.enable"] = "false" })
 	for _, address := range []string{kafka, "nats://" + nats} {
 		got := runShell(t, nil, "x\n", "produce", "orders", "-b", address)
 		if want := "(see auto.create.topics.enable); create it with `troupe topic create orders`\nexit 1\n"; !strings.HasSuffix(got, want) {
@@ -286,6 +262,31 @@ func TestOffsetsOfOtherToolsAreTranslated(t *testing.T) {
 		flags, err := translateOffset(text)
 		if got := strings.Join(flags, " "); got != want || (err == nil) != (want != "") {
 			t.Errorf("-o %s: got %q, %v, want %q", text, got, err, want)
+		}
+	}
+}
+
+func TestRecordsInABrokenPipeAreNotCommitted(t *testing.T) {
+	t.Parallel()
+	kafka, _, nats := nodetest.Serve(t)
+	admin := kadm.NewClient(nodetest.Connect(t, kafka))
+	nodetest.Fill(t, kafka, "orders", 3)
+	for group, address := range map[string]string{"kafka": "kafka://" + kafka, "nats": "nats://" + nats} {
+		cl, err := client.Connect(t.Context(), address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer cl.Close()
+		var q consuming
+		q.timeout = hangAfter
+		r := &reading{topic: "orders", out: newPrompt(&headPipe{2}), prepare: func(*client.Message) (func(*bufio.Writer), error) {
+			return func(w *bufio.Writer) { w.WriteString("x") }, nil
+		}}
+		g := cl.Group(group, []string{"orders"}, client.CommitEvery(time.Hour))
+		err = q.printAsMember(t.Context(), g, r, &backlog{topic: "orders", owned: map[int32]bool{0: true}})
+		offsets, fetchErr := admin.FetchOffsets(t.Context(), group)
+		if !errors.Is(err, syscall.EPIPE) || fetchErr != nil || offsets["orders"][0].At > 0 {
+			t.Errorf("%s: got %v, and the offsets %v, %v; want a broken pipe and no offset", group, err, offsets, fetchErr)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/loglimit/logtest"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
@@ -56,7 +57,7 @@ func awaitText(t *testing.T, in *logtest.Buffer, want string) {
 func TestConsumeWaitsForAnOpenTransactionAndNamesIt(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	kafka, operator, nats := serveNode(t)
+	kafka, operator, nats := nodetest.Serve(t)
 	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
 	test.want("a\n", "produce orders", "produced")
 	open := test.connect(kgo.TransactionalID("mover"), kgo.DefaultProduceTopic("orders"), kgo.TransactionTimeout(5*hangAfter))

@@ -15,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -39,7 +39,7 @@ type copyTest struct {
 const eagerCompaction = "--set cleanup.policy=compact --set segment.ms=1 --set min.cleanable.dirty.ratio=0.001"
 
 func TestCopies(t *testing.T) {
-	kafka, http, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, http, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Static["log.cleaner.backoff.ms"], o.Static["transaction.state.log.num.partitions"] = "10", "1"
 	})
 	for i, c := range []struct {
@@ -92,10 +92,11 @@ func (p eachLine) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (c *copyTest) remote() remote {
-	unset := func(string) (string, bool) { return "", false }
-	return remote{bootstrap: c.kafka, timeout: time.Minute, credentials: credentials{shell: shell{lookup: unset, err: os.Stderr},
-		flags: new(pflag.FlagSet)}}
+// command runs a command line, and calls said with what it prints on standard error.
+func (c *copyTest) command(said func(line string), args ...string) error {
+	root := shell{out: io.Discard, err: eachLine(said), lookup: func(string) (string, bool) { return "", false }}.root(args...)
+	root.SetArgs(append(args, "--bootstrap", c.kafka, "--timeout", "1m"))
+	return root.ExecuteContext(c.Context())
 }
 
 func (c *copyTest) client(opts ...kgo.Opt) *kgo.Client {
@@ -181,13 +182,12 @@ func (c *copyTest) awaitRemoval(partition int32, pair string, fill bool) {
 // backUp makes a backup, and calls meanwhile when partition 0 is copied for the first time.
 func (c *copyTest) backUp(meanwhile func()) (dir string, err error) {
 	meanwhile = sync.OnceFunc(meanwhile)
-	r, dir := c.remote(), filepath.Join(c.TempDir(), "backup")
-	_, err = r.backUp(c.Context(), c.topic, dir, eachLine(func(line string) {
+	dir = filepath.Join(c.TempDir(), "backup")
+	return dir, c.command(func(line string) {
 		if strings.HasPrefix(line, "partition 0") {
 			meanwhile()
 		}
-	}))
-	return dir, err
+	}, "topic", "backup", c.topic, "--to", dir)
 }
 
 func backUpOverwrittenKey(c *copyTest) {
@@ -313,14 +313,14 @@ func restoreWithLateWrite(c *copyTest) {
 	c.put(c.plain, 0, "ann=1")
 	dir, err := c.backUp(func() {})
 	c.must(err)
-	r := &restoring{operator: operator{remote: c.remote(), http: c.http}, name: c.topic + "-copy", replicas: -1, dir: dir}
-	r.says = eachLine(func(line string) {
+	name := c.topic + "-copy"
+	writeLate := func(line string) {
 		if !strings.HasPrefix(line, "partition 0") {
 			return
 		}
 		batches, err := os.ReadFile(filepath.Join(dir, "0-00000.batches"))
 		c.must(err)
-		staging, err := kafkaclient.TopicNamed(c.Context(), kadm.NewClient(c.plain), r.name+auth.RestoringSuffix)
+		staging, err := kafkaclient.TopicNamed(c.Context(), kadm.NewClient(c.plain), name+auth.RestoringSuffix)
 		c.must(err)
 		late := kmsg.NewPtrProduceRequest()
 		late.Acks, late.TimeoutMillis = -1, 60_000
@@ -331,7 +331,7 @@ func restoreWithLateWrite(c *copyTest) {
 		if err := kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode); !errors.Is(err, kerr.OffsetOutOfRange) {
 			c.Errorf("an attempt that arrives after its retry: got %v, want OFFSET_OUT_OF_RANGE", err)
 		}
-	})
-	c.must(r.run(c.Context(), io.Discard))
-	c.expect(r.name, []string{"ann=1"})
+	}
+	c.must(c.command(writeLate, "topic", "restore", dir, "--as", name, "--operator", c.http))
+	c.expect(name, []string{"ann=1"})
 }

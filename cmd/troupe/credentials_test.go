@@ -102,7 +102,7 @@ func expectRejectedPasswords(t *testing.T, names []string) {
 	if err := os.WriteFile(filepath.Join(dir, "order.avsc"), []byte(`"string"`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	l := local{port: port}
+	l := localPorts{port}
 	env := map[string]string{
 		"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_OPERATOR": l.address(1, httpPort), "TROUPE_USER": "ann", "TROUPE_PASSWORD": "wrong",
 		"TROUPE_NEW_PASSWORD": "new", "TROUPE_TLS_CA": filepath.Join(dir, "tls", "ca.pem"),

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -105,7 +106,7 @@ type stepCluster struct {
 }
 
 func newStepCluster(t *testing.T, withSource bool) stepCluster {
-	kafka, http, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, http, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Static["sasl.jaas.config"] = `org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="old";`
 	})
 	var source map[string]string

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"regexp"
 	"slices"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 const signedURL = "gs://bucket/x?signature=hidden"
@@ -32,7 +35,7 @@ func rootWith(env map[string]string) *cobra.Command {
 
 func eachLikelyPathFlag(flags *pflag.FlagSet, visit func(*pflag.Flag)) {
 	flags.VisitAll(func(f *pflag.Flag) {
-		_, isSpelling := f.Value.(spelledValue) // it sets another flag
+		_, isSpelling := f.Value.(forwarder) // it sets another flag
 		isText := strings.HasPrefix(f.Value.Type(), "string") && !isSpelling && !strings.Contains(f.Usage, "`TOPIC`")
 		if isText && (f.Usage == "" || suggestsPath.MatchString(f.Name+" "+f.Usage)) && !slices.Contains(notPaths, f.Name) {
 			visit(f)
@@ -60,26 +63,26 @@ func TestEveryPathFlagAndArgumentRejectsURLs(t *testing.T) {
 }
 
 func TestEveryPathSettingRejectsURLsFromEverySource(t *testing.T) {
-	var flags pflag.FlagSet
-	new(settings).declare(&flags)
-	eachLikelyPathFlag(&flags, func(f *pflag.Flag) {
-		_, err := resolved(t, nil, map[string]string{variable(f.Name): signedURL}, "")
-		expectRejectedURL(t, variable(f.Name), err)
+	failure := func(env map[string]string, args ...string) error {
+		root := rootWith(env)
+		root.SetOut(io.Discard)
+		root.SetArgs(args)
+		return root.Execute()
+	}
+	eachLikelyPathFlag(shell{}.serve().Flags(), func(f *pflag.Flag) {
+		expectRejectedURL(t, variable(f.Name), failure(map[string]string{variable(f.Name): signedURL}, "config"))
 		if f.Name != "config" {
-			_, err = resolved(t, nil, nil, f.Name+": "+signedURL)
-			expectRejectedURL(t, f.Name+" in a file", err)
+			expectRejectedURL(t, f.Name+" in a file", failure(nil, "config", "--config", savedAs(t, "troupe.yaml", f.Name+": "+signedURL)))
 		}
 	})
-	_, err := resolved(t, nil, nil, "log.dirs=/first, "+signedURL)
-	expectRejectedURL(t, "log.dirs", err)
-	_, err = openObjectStore("file:/objects", nil)
-	expectRejectedURL(t, "object-store", err)
+	expectRejectedURL(t, "log.dirs", failure(nil, "config", "--config", savedAs(t, "troupe.yaml", "log.dirs=/first, "+signedURL)))
+	expectRejectedURL(t, "object-store", failure(nil, "storage", "check", "--object-store", "file:/objects"))
 	c, _, _ := rootWith(map[string]string{"TROUPE_TLS_CA": signedURL}).Find([]string{"topic", "list"})
 	expectRejectedURL(t, "TROUPE_TLS_CA", c.ValidateArgs(nil))
 }
 
 func TestDirectoryNamedLikeAURLIsReachedAsTheErrorSays(t *testing.T) {
-	kafka, http, _ := serveNode(t)
+	kafka, http, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http}
 	t.Chdir(t.TempDir())
 	for _, step := range [][2]string{

@@ -23,6 +23,9 @@ var meaningfulIfEmpty = []string{
 	"create --prefix", "perf --topic-prefix", "local --object-store", "app --faults", "app --allow-exits",
 }
 
+// forwarder is the value of a flag that only sets other flags, which are checked in its place.
+type forwarder interface{ Forwards() }
+
 // watchedValue keeps what was typed for a flag. It is judged after parsing, since settings also set values from variables and files.
 type watchedValue struct {
 	pflag.Value
@@ -66,7 +69,7 @@ func guardFlagValues(c *cobra.Command) {
 	}
 	watched := map[string]*watchedValue{}
 	c.Flags().VisitAll(func(f *pflag.Flag) {
-		if _, isSpelling := f.Value.(spelledValue); isSpelling { // it sets one of the others
+		if _, forwards := f.Value.(forwarder); forwards {
 			return
 		}
 		list, isSlice := f.Value.(pflag.SliceValue)

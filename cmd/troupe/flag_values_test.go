@@ -28,7 +28,7 @@ func lookUpFlag(table map[string]string, c *cobra.Command, f *pflag.Flag) bool {
 func eachFlag(visit func(*cobra.Command, *pflag.Flag)) {
 	for _, c := range commandTree(manualRoot()) {
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if _, isSpelling := f.Value.(spelledValue); !isSpelling {
+			if _, isSpelling := f.Value.(forwarder); !isSpelling {
 				visit(c, f)
 			}
 		})

@@ -9,12 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/ops/explain"
 )
 
 // Records that retention has removed can't be read any more: they are no lag, whichever command tells it.
 func TestGroupLagLeavesOutRemovedRecords(t *testing.T) {
-	addr, operator, _ := serveNode(t)
+	addr, operator, _ := nodetest.Serve(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic("orders"))
@@ -38,7 +39,7 @@ func TestGroupLagLeavesOutRemovedRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	var story explain.GroupStory
-	var views []groupView
+	var views []struct{ Partitions []struct{ Lag int64 } }
 	for command, into := range map[string]any{"why": &story, "describe": &views} {
 		out := runShell(t, map[string]string{"TROUPE_OPERATOR": operator, "TROUPE_BOOTSTRAP": addr}, "", "group", command, "billing",
 			"--json")

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
@@ -19,7 +20,7 @@ import (
 func TestRecordsThatAGroupHasLostAreShown(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	kafka, operator, _ := serveNodeWith(t, func(o *node.Options) { o.Static["log.retention.check.interval.ms"] = "200" })
+	kafka, operator, _ := nodetest.Serve(t, func(o *node.Options) { o.Static["log.retention.check.interval.ms"] = "200" })
 	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
 	test.admin = kadm.NewClient(test.connect())
 	for _, topic := range []string{"logs", "purged"} {
@@ -59,7 +60,7 @@ func TestRecordsThatAGroupHasLostAreShown(t *testing.T) {
 func TestDeletedJobsOfAQueueFromCreateQueueAreCounted(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	kafka, operator, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, operator, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Static["log.retention.check.interval.ms"], o.Static["offsets.topic.num.partitions"] = "200", "50"
 	})
 	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}

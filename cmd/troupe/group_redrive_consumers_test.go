@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/client/serde"
@@ -32,7 +33,7 @@ type letterTest struct {
 
 func newLetterTest(t *testing.T) *letterTest {
 	t.Parallel()
-	kafka, operator, nats := serveNode(t)
+	kafka, operator, nats := nodetest.Serve(t)
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	t.Cleanup(cancel)
 	connect := func(url string) client.Client {
@@ -223,7 +224,8 @@ func TestRedriveSaysWhyStreamsGetNone(t *testing.T) {
 		ForEach(func(context.Context, streams.Record[string, int]) error { return nil })
 	test.runUntilCommitted("billing", []string{"orders"}, streams.New(test.kafka, topology, streams.DeadLetters("orders.dlq")).Run)
 	for range 2 {
-		test.want("", redriveBilling, "skipped 1 letter: "+streamsGetNoRedrive, "nothing was sent back", "exit 1")
+		test.want("", redriveBilling, "skipped 1 letter: a stream application gets no redrive, since its other steps have already counted "+
+			"the record, and would count it twice", "nothing was sent back", "exit 1")
 	}
 	test.wantRecords("orders", 1)
 }

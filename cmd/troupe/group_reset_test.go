@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -8,10 +9,12 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 func TestResetFromAFileStaysWithinTheLogsAndNamesUnknownTopics(t *testing.T) {
-	kafka, _, _ := serveNode(t)
+	kafka, _, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka}
 	runShell(t, env, "", "topic", "create", "orders")
 	runShell(t, env, "one\ntwo\n", "produce", "orders")
@@ -64,15 +67,21 @@ func TestResetTakesListsOfPartitionsAndReportsReplacedOffsets(t *testing.T) {
 
 func TestResetLeavesOutADeletedTopicUnlessItIsNamed(t *testing.T) {
 	t.Parallel()
-	test := newTxnTest(t)
+	kafka, _, _ := nodetest.Serve(t)
+	nodetest.Fill(t, kafka, "orders", 0)
 	committed := kadm.OffsetResponses{} // as read before the deletion
 	for _, topic := range []string{"deleted", "orders"} {
 		committed.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic}})
 	}
 	q := resetting{to: "end"}
-	moves, err := q.plan(test.ctx, test.admin, "billing", committed, false, io.Discard)
+	moves, err := q.plan(t.Context(), kadm.NewClient(nodetest.Connect(t, kafka)), "billing", committed, false, io.Discard)
 	if err != nil || len(moves) != 1 || moves[0].Topic != "orders" {
 		t.Errorf("got %+v, %v, want only a move in orders", moves, err)
 	}
-	test.want("", "group reset billing --to end --topic deleted,orders", "topic deleted does not exist", "exit 1")
+	c := shell{err: io.Discard, lookup: func(string) (string, bool) { return "", false }}.groupReset()
+	c.SetArgs(strings.Fields("billing --to end --topic deleted,orders --bootstrap " + kafka))
+	c.SilenceErrors, c.SilenceUsage = true, true
+	if err, want := c.ExecuteContext(t.Context()), "topic deleted does not exist"; !strings.Contains(fmt.Sprint(err), want) || isMisuse(err) {
+		t.Errorf("got %v, want a failure with %q", err, want)
+	}
 }

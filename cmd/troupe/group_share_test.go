@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -159,7 +160,7 @@ func TestShareGroupIsResetConfiguredAndDeleted(t *testing.T) {
 
 func TestGoClientDescribesShareGroupsOverBothProtocols(t *testing.T) {
 	t.Parallel()
-	kafka, _, nats := serveNode(t)
+	kafka, _, nats := nodetest.Serve(t)
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka}

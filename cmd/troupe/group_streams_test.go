@@ -7,11 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/client"
 )
 
 func TestCommandsConsoleAndMetricsShowAStreamsGroup(t *testing.T) {
-	kafka, operator, nats := serveNode(t)
+	kafka, operator, nats := nodetest.Serve(t)
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()
 	test := &txnTest{T: t, ctx: ctx, env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}

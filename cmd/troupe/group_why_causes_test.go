@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/ops/explain"
 	"github.com/troupe/troupe/test/long"
 )
@@ -19,15 +20,7 @@ import (
 // fill creates a topic with these numbers of records in its partitions.
 func (test *txnTest) fill(topic string, counts ...int) {
 	test.Helper()
-	if _, err := test.admin.CreateTopic(test.ctx, int32(len(counts)), -1, nil, topic); err != nil {
-		test.Fatal(err)
-	}
-	cl := test.connect(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	for p, n := range counts {
-		if err := cl.ProduceSync(test.ctx, emptyRecords(topic, p, n)...).FirstErr(); err != nil {
-			test.Fatal(err)
-		}
-	}
+	nodetest.Fill(test.T, test.env["TROUPE_BOOTSTRAP"], topic, counts...)
 }
 
 func emptyRecords(topic string, partition, n int) (records []*kgo.Record) {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/ops/explain"
 )
 
@@ -19,7 +20,7 @@ import (
 // gone.
 func TestWhyGroupsLag(t *testing.T) {
 	t.Parallel()
-	addr, operator, _ := serveNode(t)
+	addr, operator, _ := nodetest.Serve(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	connect := func(opts ...kgo.Opt) *kgo.Client {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -94,4 +95,11 @@ func (m *importing) schemaWarnings(ctx context.Context, o importer.Options) (war
 		return []string{schemas.Unchecked(err)}
 	}
 	return warnings
+}
+
+// connectorOfSource connects to the source that --from and --from-config name, with the timeout of the target.
+func connectorOfSource(target *remote, from, fromConfig string, warnings io.Writer) (_ func(context.Context, ...kgo.Opt) (*kgo.Client, error), err error) {
+	source := importing{from: from, fromConfig: fromConfig, says: warnings}
+	source.shell, source.timeout = target.shell, target.timeout
+	return source.sourceConnector()
 }

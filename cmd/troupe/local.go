@@ -88,7 +88,7 @@ func (s shell) local() *cobra.Command {
 		if dir, err := filepath.Abs(l.data); err == nil && input.CheckPath(filepath.Join(l.data, "node")) != nil {
 			l.data = dir // the nodes would get it without the ./ that tells it from a URL
 		}
-		if err := l.checkConfigs(s.lookup); err != nil {
+		if err := checkConfigs(l.set, s.lookup, l.err); err != nil {
 			return err
 		}
 		ctx, end := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
@@ -121,21 +121,6 @@ func (l *local) check() error {
 	if most := 65535 - maxLocal*portStep; l.port < lowestPort || l.port > most {
 		return fmt.Errorf("port %d: want %d to %d", l.port, lowestPort, most)
 	}
-	return nil
-}
-
-// checkConfigs shows what the nodes would write only to their logs.
-func (l *local) checkConfigs(lookup func(string) (string, bool)) error {
-	s := settings{kafkaConfig: map[string]string{}, origins: map[string]origin{}}
-	if err := s.takeKafkaConfig(l.set, nil, lookup); err != nil {
-		return err
-	}
-	if file, _ := lookup(variable("config")); file == "" { // otherwise only the nodes know the providers
-		if err := s.resolvePlaceholders(lookup); err != nil {
-			return err
-		}
-	}
-	printWarnings(l.err, s.warnings())
 	return nil
 }
 

@@ -21,6 +21,9 @@ import (
 	"github.com/troupe/troupe/test/long"
 )
 
+// portsOfWest is how far the ports of west are above those of east.
+const portsOfWest = 10
+
 // rehearsal is `troupe local --linked`, and what it has printed.
 type rehearsal struct {
 	*town
@@ -77,7 +80,7 @@ var rehearsed = []string{"writes were paused", "^$", "open to producers: .*order
 func TestLinkedClustersRehearseWithThePrintedCommands(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	r := startRehearsal(t, "--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, westPortShift)))
+	r := startRehearsal(t, "--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, portsOfWest)))
 	if got := runShell(t, nil, "x\n", "produce", "orders", "-b", r.target); !strings.Contains(got, msg.ReadOnlyLink) {
 		t.Errorf("producing to the copy: got %q, want %q", got, msg.ReadOnlyLink)
 	}
@@ -92,7 +95,7 @@ func TestLinkedClustersRehearseWithThePrintedCommands(t *testing.T) {
 func TestLinkedClustersKeepTheDirectionOfTheirLinkAndItsPorts(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	args := []string{"--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, westPortShift))}
+	args := []string{"--nodes", "1", "--data", t.TempDir(), "--port", strconv.Itoa(freePort(t, portsOfWest))}
 	first := startRehearsal(t, args...)
 	first.paste("produced 1 record", "orders +following", "writes were paused", "^$")
 	first.stop() // west is frozen
@@ -102,7 +105,7 @@ func TestLinkedClustersKeepTheDirectionOfTheirLinkAndItsPorts(t *testing.T) {
 	}
 	second.paste("produced 1 record", "orders +following", "writes were paused")
 	second.stop()
-	moved := localTown(t, append(args[:len(args)-2], "--linked", "--port", strconv.Itoa(freePort(t, westPortShift)))...)
+	moved := localTown(t, append(args[:len(args)-2], "--linked", "--port", strconv.Itoa(freePort(t, portsOfWest)))...)
 	if _, got := moved.until("troupe: "); !strings.Contains(got, "use the --port of the first run") {
 		t.Errorf("on other ports: got %q, want advice on --port", got)
 	}
@@ -111,7 +114,7 @@ func TestLinkedClustersKeepTheDirectionOfTheirLinkAndItsPorts(t *testing.T) {
 func TestTheLinkedDemoContinuesAfterARehearsal(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	r := startRehearsal(t, "--demo", "--nodes", "1", "--port", strconv.Itoa(freePort(t, westPortShift)))
+	r := startRehearsal(t, "--demo", "--nodes", "1", "--port", strconv.Itoa(freePort(t, portsOfWest)))
 	r.paste("payments +following")
 	r.paste(rehearsed...)
 	west := &runningDemo{town: r.town, bootstrap: r.target, dir: r.dir}
@@ -132,8 +135,8 @@ func TestLinkedClustersRejectSecure(t *testing.T) {
 }
 
 func TestLinkedClustersDoNotStartIfAPortOfWestIsTaken(t *testing.T) {
-	port, dir := freePort(t, westPortShift), filepath.Join(t.TempDir(), "data")
-	taken, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port+westPortShift)))
+	port, dir := freePort(t, portsOfWest), filepath.Join(t.TempDir(), "data")
+	taken, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port+portsOfWest)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,13 +4,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
@@ -42,14 +40,8 @@ func (l *local) makeIdentities() error {
 	if _, err := os.Stat(filepath.Join(l.tlsDir(), "ca.key")); err == nil {
 		return fmt.Errorf("%s has a CA, which --secure would replace: remove it, or choose another directory with --data", l.tlsDir())
 	}
-	quiet := shell{out: io.Discard}
-	authority := certificate{shell: quiet, dir: l.tlsDir(), days: authorityDays, overwrite: true}
-	if err := authority.makeAuthority(); err != nil {
-		return fmt.Errorf("creating a CA: %w", err)
-	}
-	nodes := certificate{shell: quiet, dir: l.tlsDir(), uri: certificates.NodeRole, days: authorityDays, overwrite: true}
-	if err := nodes.makeNode(); err != nil {
-		return fmt.Errorf("creating the certificate of the nodes: %w", err)
+	if err := makeForNodes(l.tlsDir()); err != nil {
+		return err
 	}
 	return os.WriteFile(l.usersFile(), fmt.Appendf(nil, "%s:%s\n", localAdmin, rand.Text()), 0o600)
 }

@@ -22,7 +22,7 @@ func TestASecureLocalClusterShowsHowToConnect(t *testing.T) {
 	if shown := strings.Join(lines, "\n"); !strings.Contains(shown, "troupe topic list --client-config "+login) {
 		t.Errorf("got %s, want the command that connects", shown)
 	}
-	undrain := "cluster undrain 1 --operator " + (&local{port: port}).address(1, httpPort)
+	undrain := "cluster undrain 1 --operator " + localPorts{port}.address(1, httpPort)
 	for _, c := range []struct {
 		env  map[string]string
 		line string
@@ -56,16 +56,6 @@ func TestASecureLocalClusterShowsHowToConnect(t *testing.T) {
 	}
 }
 
-func TestASecureLocalClusterReplacesNoCA(t *testing.T) {
-	l := local{data: t.TempDir()}
-	if out := runShell(t, nil, "", "cert", "ca", "--dir", l.tlsDir()); strings.Contains(out, "exit") {
-		t.Fatal(out)
-	}
-	if err := l.secureNodes(); err == nil || !strings.Contains(err.Error(), "has a CA") {
-		t.Errorf("got %v, want an error that names the CA", err)
-	}
-}
-
 func TestASecureLocalClusterStaysSecure(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "users"), []byte("admin:hunter2\n"), 0o600); err != nil {
@@ -74,5 +64,15 @@ func TestASecureLocalClusterStaysSecure(t *testing.T) {
 	out := runShell(t, nil, "", "local", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(freePort(t)))
 	if !strings.Contains(out, "add --secure") {
 		t.Errorf("got %s, want a refusal: without a login, nobody has any rights in this cluster", out)
+	}
+}
+
+func TestASecureLocalClusterReplacesNoCA(t *testing.T) {
+	l := local{data: t.TempDir()}
+	if err := makeForNodes(l.tlsDir()); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.secureNodes(); err == nil || !strings.Contains(err.Error(), "has a CA") {
+		t.Errorf("got %v, want an error that names the CA", err)
 	}
 }

@@ -94,7 +94,7 @@ func (w *town) until(start string) (before []string, line string) {
 // freePort is a first port for `troupe local`, all of whose ports are reserved, and so are those that lie higher by the shifts.
 func freePort(t testing.TB, shifts ...int) int {
 	t.Helper()
-	l, offsets := local{nodes: 3}, slices.Clone(portOffsets)
+	l, offsets := localPorts{}, slices.Clone(portOffsets)
 	for _, shift := range shifts {
 		for _, offset := range portOffsets {
 			offsets = append(offsets, offset+shift)
@@ -185,7 +185,7 @@ func TestALocalClusterOnAnotherPortKeepsDeletingObjects(t *testing.T) {
 	for _, step := range [][2]string{
 		{"topic create events --set remote.storage.enable=true", "created"}, {"storage adopt", "deletion is not suspended"},
 	} {
-		l := local{port: freePort(t)}
+		l := localPorts{freePort(t)}
 		w := localTown(t, "--nodes", "1", "--data", data, "--port", strconv.Itoa(l.port))
 		w.until("ready bootstrap=")
 		env := map[string]string{"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_OPERATOR": l.address(1, httpPort)}
@@ -242,4 +242,11 @@ func TestAPortThatIsTakenAfterTheCheckGetsAdviceForLocal(t *testing.T) {
 	if !strings.Contains(got, "127.0.0.1:9092: bind: address already in use") || !advisesLocalFlags(got) {
 		t.Errorf("got %q, want the cause, and no flags but --port and --data", got)
 	}
+}
+
+// localPorts has the addresses that `troupe local --port` gives its nodes.
+type localPorts struct{ port int }
+
+func (l localPorts) address(node, offset int) string {
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(l.port+(node-1)*portStep+offset))
 }

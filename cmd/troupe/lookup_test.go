@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 func TestConditionalProduceAndLookup(t *testing.T) {
 	t.Parallel()
-	kafka, _, nats := serveNodeWith(t, func(*node.Options) {})
+	kafka, _, nats := nodetest.Serve(t)
 	for topic, address := range map[string]string{"kafka": kafka, "nats": "nats://" + nats} {
 		runShell(t, nil, "", "topic", "create", topic, "--set", "conditional.writes=key", "-b", kafka)
 		for _, step := range []struct{ in, command, want string }{

@@ -149,9 +149,9 @@ func (s shell) root(args ...string) *cobra.Command {
 		SilenceUsage:  true,
 		Args:          holdsCommands,
 	}
-	version := root.Flags().Bool("version", false, "show the version")
+	showVersion := root.Flags().Bool("version", false, "show the version")
 	root.RunE = func(c *cobra.Command, _ []string) error {
-		if !*version {
+		if !*showVersion {
 			return c.Help()
 		}
 		_, err := fmt.Fprintln(c.OutOrStdout(), thisBuild())

@@ -56,9 +56,7 @@ func (m *migrating) with(c *cobra.Command, use func(context.Context, *waves.Migr
 	if m.watch < time.Second {
 		return misusef("--watch %s: want at least 1s", m.watch)
 	}
-	source := importing{from: m.from, fromConfig: m.fromConfig, says: c.ErrOrStderr()}
-	source.shell, source.timeout = m.shell, m.timeout
-	connect, err := source.sourceConnector()
+	connect, err := connectorOfSource(&m.remote, m.from, m.fromConfig, c.ErrOrStderr())
 	if err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/ops/perf"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/program"
@@ -49,7 +50,15 @@ func (p perfTest) want(line string, texts ...string) string {
 	return out
 }
 
-func (p perfTest) report(line string, texts ...string) (r perfReport) {
+// perfResult has the fields of --json that the tests read.
+type perfResult struct {
+	Topic, Error string
+	Configs      map[string]string
+	Latency      *perf.LatencyResult
+	Throughput   *perf.ThroughputResult
+}
+
+func (p perfTest) report(line string, texts ...string) (r perfResult) {
 	p.t.Helper()
 	out := p.want(line+" --json", texts...)
 	if err := json.NewDecoder(strings.NewReader(out)).Decode(&r); err != nil {
@@ -67,7 +76,7 @@ func (p perfTest) wantNoTopicLeft() {
 
 func TestPerf(t *testing.T) {
 	t.Parallel()
-	kafka, _, _ := serveNode(t)
+	kafka, _, _ := nodetest.Serve(t)
 	for _, c := range []struct {
 		name string
 		run  func(perfTest)
@@ -250,7 +259,7 @@ func TestPerfAuthenticatesAndNamesDeniedOperations(t *testing.T) {
 	localTown(t, "--secure", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(port)).until("ready bootstrap=")
 	admin := perfTest{t, map[string]string{"TROUPE_CLIENT_CONFIG": filepath.Join(dir, "client.properties"),
 		"TROUPE_NEW_PASSWORD": "secret-1"}}
-	l := local{port: port}
+	l := localPorts{port}
 	ann := perfTest{t, map[string]string{"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_USER": "ann", "TROUPE_PASSWORD": "secret-1",
 		"TROUPE_TLS_CA": filepath.Join(dir, "tls", "ca.pem")}}
 	admin.want("user add ann")

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 func TestARejectedRecordIsReportedWithItsLineAndReason(t *testing.T) {
 	t.Parallel()
-	kafka, operator, nats := serveNode(t)
+	kafka, operator, nats := nodetest.Serve(t)
 	for protocol, bootstrap := range map[string]string{"kafka": kafka, "nats": "nats://" + nats} {
 		t.Run(protocol, func(t *testing.T) {
 			test := &txnTest{T: t, env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}

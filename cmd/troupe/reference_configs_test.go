@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/troupe/troupe/actors/configs"
@@ -14,9 +13,7 @@ import (
 )
 
 func nodeSettings() []*pflag.Flag {
-	var c cobra.Command
-	new(settings).declare(c.Flags())
-	return listedFlags(&c)
+	return listedFlags(shell{}.serve())
 }
 
 func configReference(t *testing.T, page *markdown) {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/scratch"
 )
@@ -213,7 +214,7 @@ func TestRestoreWithoutPermissionsOnTheRegistryNeedsAConfirmation(t *testing.T) 
 	shop.expect(registerCommand(t, "orders", "price"))
 	shop.expect(`produce orders --schema latest < {"price":7}`)
 	orders, registry := shop.backUpTopic("orders"), shop.backUpTopic("_schemas")
-	kafka, http, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, http, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Kafka = []node.Listener{{Name: "SASL_PLAINTEXT", Bind: "127.0.0.1:0"}}
 		o.Static["sasl.jaas.config"] = `PlainLoginModule required user_admin="pw" user_creator="pw";`
 		o.Static["super.users"] = "User:admin"

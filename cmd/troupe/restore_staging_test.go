@@ -10,12 +10,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/mirror/backup"
 )
 
 func TestRestoreLeavesTheStagingTopicOfAnotherRestoreAlone(t *testing.T) {
-	kafka, _, _ := serveNode(t)
+	kafka, _, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(kafka), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {

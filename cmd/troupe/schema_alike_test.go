@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
@@ -18,7 +19,7 @@ type converting struct {
 
 func startConverting(t *testing.T) converting {
 	t.Parallel()
-	kafka, address, _ := serveNode(t)
+	kafka, address, _ := nodetest.Serve(t)
 	n := converting{t, map[string]string{"TROUPE_BOOTSTRAP": kafka, registryVariable: address}}
 	runShell(t, n.env, "", "topic", "create", "t", "--partitions", "1")
 	n.want(n.send("PUT /mode", "application/json", `{"mode":"IMPORT"}`), "200 ")

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/schemaclient"
 )
@@ -29,12 +30,14 @@ func savedAs(t *testing.T, name, text string) string {
 func registryAccessOf(t *testing.T, env map[string]string, args ...string) *registryAccess {
 	t.Helper()
 	s := shell{err: io.Discard, lookup: func(name string) (string, bool) { return env[name], env[name] != "" }}
-	c, q := &cobra.Command{}, &schemaCommand{}
-	s.schemaFlags(c, q)
+	c, access := &cobra.Command{}, &registryAccess{}
+	var r remote
+	s.remoteFlags(c, &r)
+	registryFlag(c, &r, access)
 	if err := c.ParseFlags(args); err != nil {
 		t.Fatal(err)
 	}
-	return &q.access
+	return access
 }
 
 // No request is sent here.
@@ -109,7 +112,7 @@ func TestReferencesMayContainColons(t *testing.T) {
 
 func TestSchemasOnANode(t *testing.T) {
 	t.Parallel()
-	kafka, address, _ := serveNode(t)
+	kafka, address, _ := nodetest.Serve(t)
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, registryVariable: address}
 	payment := savedAs(t, "payment.avsc", `{"type": "record", "name": "Payment", "fields": [{"name": "id", "type": "long"},
 		{"name": "note", "type": ["null", "string"], "default": null}]}`)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/poll"
 )
 
@@ -53,7 +54,7 @@ func scrapeAllMetrics(t *testing.T) string {
 // addDelaysAndLink makes a single node use the features whose metrics have no series otherwise.
 func addDelaysAndLink(t *testing.T, n *child, ca string) {
 	t.Helper()
-	source, _, _ := serveNode(t)
+	source, _, _ := nodetest.Serve(t)
 	there := " -b " + n.addr() + " --tls-ca " + ca
 	for _, line := range []string{
 		"topic create linked -b " + source,

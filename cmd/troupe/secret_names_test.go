@@ -8,12 +8,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 func TestErrorsDoNotRepeatASecretThatWasGivenAsItsFile(t *testing.T) {
 	t.Parallel()
-	kafka, _, _ := serveNodeWith(t, func(*node.Options) {})
+	kafka, _, _ := nodetest.Serve(t)
 	certificate := savedAs(t, "ann.pem", "-----BEGIN CERTIFICATE-----\n")
 	for _, flags := range []string{
 		"--user ann --password-file " + mark,
@@ -26,7 +26,9 @@ func TestErrorsDoNotRepeatASecretThatWasGivenAsItsFile(t *testing.T) {
 			t.Errorf("%s: got %s, want an error without the secret", flags, got)
 		}
 	}
+}
 
+func TestErrorsOfANodeDoNotRepeatASecretThatWasGivenAsItsFile(t *testing.T) {
 	s := settings{users: "admin:" + mark, openIDSecret: mark}
 	_, ofUsers := s.firstUsers()()
 	_, ofOpenID := s.openID().Secret()

@@ -84,7 +84,7 @@ func TestNodeStopsCleanlyWhenItsTerminalCloses(t *testing.T) {
 			n.AwaitLog("got SIGHUP")
 		}
 		master.Close()
-		n.AwaitLog(errTerminalGone.Error())
+		n.AwaitLog("the terminal was closed")
 		n.Signal(syscall.SIGHUP)
 		n.wantExit(exitDone)
 		n.AwaitLog(`"message":"stopped"`)

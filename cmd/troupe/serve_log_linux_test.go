@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe/troupe/actors/logqueue"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/process"
@@ -136,7 +137,7 @@ func TestStalledLogBlocksNoExit(t *testing.T) {
 			startPiped(t, w, "", "", "serve", "--no-such-flag").wantExit(exitMisused)
 		},
 		"local": func(t *testing.T, w *os.File) {
-			l := local{port: freePort(t)}
+			l := localPorts{freePort(t)}
 			n := startPiped(t, w, l.address(1, 0), l.address(1, httpPort), "local", "--nodes", "1", "--port", fmt.Sprint(l.port))
 			n.awaitBody("/readyz", "ready")
 			n.succeed("topic create orders")
@@ -198,7 +199,7 @@ func TestResponsesFollowTheirAuditLines(t *testing.T) {
 	t.Parallel()
 	log, n := &lateLog{}, &pipedNode{t: t}
 	queue := logqueue.New(log)
-	n.kafka, n.http, _ = serveNodeWith(t, func(o *node.Options) {
+	n.kafka, n.http, _ = nodetest.Serve(t, func(o *node.Options) {
 		o.LogQueue, o.AuditOutput, o.SetLogLevel = queue, queue.Audit(), func(zerolog.Level) {}
 	})
 	schema := filepath.Join(t.TempDir(), "order.avsc")

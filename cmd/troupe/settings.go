@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"sort"
 	"strings"
 
@@ -364,4 +365,19 @@ func (s *settings) declareStore(f *pflag.FlagSet) {
 		"if objects are missing, or those of untiered topics are corrupt, restore the other records, and log the gaps")
 	f.BoolVar(&s.restoreReadOnly, "restore-read-only", false,
 		"change nothing in the object store, as for a rehearsal; a running original may then delete objects that the cluster needs")
+}
+
+// checkConfigs checks the values of --set before any node starts, and shows what the nodes would write only to their logs.
+func checkConfigs(set map[string]string, lookup func(string) (string, bool), warnings io.Writer) error {
+	s := settings{kafkaConfig: map[string]string{}, origins: map[string]origin{}}
+	if err := s.takeKafkaConfig(set, nil, lookup); err != nil {
+		return err
+	}
+	if file, _ := lookup(variable("config")); file == "" { // otherwise only the nodes know the providers
+		if err := s.resolvePlaceholders(lookup); err != nil {
+			return err
+		}
+	}
+	printWarnings(warnings, s.warnings())
+	return nil
 }

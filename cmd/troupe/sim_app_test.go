@@ -86,7 +86,7 @@ func TestInterruptedSimAppLeavesNothingBehind(t *testing.T) {
 			_ = cmd.Process.Signal(os.Interrupt) // the exit code shows whether it has arrived
 		}
 	}
-	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != exitSearchInterrupted {
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 130 {
 		t.Errorf("got %v, want exit code 130", err)
 	}
 	if running, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); len(running) > 0 {

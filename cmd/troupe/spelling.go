@@ -132,6 +132,9 @@ type spelledValue struct {
 	spelling    spelling
 }
 
+// Forwards implements flagcheck.Forwarder.
+func (spelledValue) Forwards() {}
+
 func (spelledValue) String() string { return "" }
 
 func (v spelledValue) Type() string {

@@ -121,7 +121,7 @@ func TestEverySpellingIsAcceptedOrRejectedByEveryCommand(t *testing.T) {
 		key.separator=: brokers=a admin.hosts=a registry.hosts=a user=a tls.ca=a tls.cert=a tls.key=a true`)
 	for _, c := range commandTree(manualRoot()) {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			if _, spelled := f.Value.(spelledValue); !spelled {
+			if _, spelled := f.Value.(forwarder); !spelled {
 				return
 			}
 			for _, value := range values {

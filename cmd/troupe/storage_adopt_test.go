@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/tcpproxy"
 	"github.com/troupe/troupe/wal/objects"
@@ -26,7 +27,7 @@ type claimedStore struct {
 func newClaimedStore(t *testing.T) *claimedStore {
 	dir := t.TempDir()
 	s := &claimedStore{t: t}
-	s.kafka, s.http, _ = serveNodeWith(t, func(o *node.Options) {
+	s.kafka, s.http, _ = nodetest.Serve(t, func(o *node.Options) {
 		o.ObjectStore, o.Static["remote.log.gc.grace.ms"] = objects.Directory(dir), "1000"
 	})
 	poll.Until(s.t, "a claim", func() bool {

@@ -82,7 +82,7 @@ func (q *streamsResetting) run(c *cobra.Command, application string) error {
 		return err
 	}
 	defer cl.Close()
-	group, err := cl.Admin().Group(c.Context(), application)
+	before, err := cl.Admin().Group(c.Context(), application)
 	if errors.Is(err, client.ErrUnknownGroup) {
 		return missingGroup(application)
 	} else if err != nil {
@@ -101,10 +101,10 @@ func (q *streamsResetting) run(c *cobra.Command, application string) error {
 	}
 	if q.execute {
 		if err := plan.Execute(c.Context()); err != nil {
-			noteChangedOffsets(c, cl, application, group.Committed)
+			noteChangedOffsets(c, cl, application, before.Committed)
 			return err
 		}
-	} else if len(group.Members) > 0 {
+	} else if len(before.Members) > 0 {
 		fmt.Fprintf(c.ErrOrStderr(), "warning: %s has instances that run, so --execute will be rejected; stop them first\n",
 			printable(application, ""))
 	}

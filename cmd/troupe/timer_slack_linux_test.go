@@ -9,18 +9,21 @@ import (
 	"testing"
 )
 
+// The timer slack of Linux, and that of a node, in nanoseconds.
+const usualSlack, raisedSlack = 50_000, 400_000
+
 func TestNodeRunsWithRaisedTimerSlack(t *testing.T) {
-	checkTimerSlack(t, spawn(t, t.TempDir()), timerSlack)
+	checkTimerSlack(t, spawn(t, t.TempDir()), raisedSlack)
 }
 
 func TestNodeStartsAgainOnlyOnce(t *testing.T) {
-	t.Setenv(startedAgain, "1")
-	checkTimerSlack(t, spawn(t, t.TempDir()), defaultTimerSlack)
+	t.Setenv("_TROUPE_STARTED_AGAIN", "1")
+	checkTimerSlack(t, spawn(t, t.TempDir()), usualSlack)
 }
 
 func checkTimerSlack(t *testing.T, node *child, want int) {
 	t.Helper()
-	if own, err := os.ReadFile("/proc/self/timerslack_ns"); err != nil || strings.TrimSpace(string(own)) != fmt.Sprint(defaultTimerSlack) {
+	if own, err := os.ReadFile("/proc/self/timerslack_ns"); err != nil || strings.TrimSpace(string(own)) != fmt.Sprint(usualSlack) {
 		t.Skipf("this test needs Linux's default timer slack, and has %q: %v", own, err)
 	}
 	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", node.Pid()))

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 func TestKeyIndexForATopicWithRecordsWarns(t *testing.T) {
 	t.Parallel()
-	kafka, _, _ := serveNodeWith(t, func(*node.Options) {})
+	kafka, _, _ := nodetest.Serve(t)
 	run := func(in, line string) string {
 		return runShell(t, nil, in, append(strings.Fields(line), "-b", kafka)...)
 	}

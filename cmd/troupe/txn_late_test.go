@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -17,7 +18,7 @@ func TestHangingTransactionIsAFaultUntilItIsAborted(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	start := func(t *testing.T, maxTimeout string) *txnTest {
-		kafka, operator, _ := serveNodeWith(t, func(o *node.Options) { o.Dir, o.Static["transaction.max.timeout.ms"] = dir, maxTimeout })
+		kafka, operator, _ := nodetest.Serve(t, func(o *node.Options) { o.Dir, o.Static["transaction.max.timeout.ms"] = dir, maxTimeout })
 		test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
 		test.admin = kadm.NewClient(test.connect())
 		return test

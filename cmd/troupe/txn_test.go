@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 // txnTest is a node with a topic, for commands about transactions.
@@ -24,7 +25,7 @@ type txnTest struct {
 }
 
 func newTxnTest(t *testing.T) *txnTest {
-	kafka, operator, _ := serveNode(t)
+	kafka, operator, _ := nodetest.Serve(t)
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	t.Cleanup(cancel)
 	test := &txnTest{T: t, ctx: ctx, env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
@@ -37,12 +38,7 @@ func newTxnTest(t *testing.T) *txnTest {
 
 func (test *txnTest) connect(opts ...kgo.Opt) *kgo.Client {
 	test.Helper()
-	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(test.env["TROUPE_BOOTSTRAP"]))...)
-	if err != nil {
-		test.Fatal(err)
-	}
-	test.Cleanup(cl.Close)
-	return cl
+	return nodetest.Connect(test.T, test.env["TROUPE_BOOTSTRAP"], opts...)
 }
 
 // begin writes a record in a transaction and leaves that open. It returns the producer id.

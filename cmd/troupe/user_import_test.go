@@ -19,7 +19,7 @@ func TestImportedUsersAuthenticateWithTheirPasswordsFromKafka(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, l := filepath.Join(t.TempDir(), "data"), local{port: freePort(t)}
+	dir, l := filepath.Join(t.TempDir(), "data"), localPorts{freePort(t)}
 	localTown(t, "--secure", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(l.port)).until("ready bootstrap=")
 	administer := func(line, input, want string) {
 		t.Helper()

@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
 func TestUserCommandsWarnOfAPasswordThatANodeStillAccepts(t *testing.T) {
 	t.Parallel()
-	kafka, _, _ := serveNodeWith(t, func(o *node.Options) {
+	kafka, _, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Static["sasl.jaas.config"] = `org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="old";`
 	})
 	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, newPasswordVariable: "a new password"}
