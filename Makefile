@@ -39,7 +39,7 @@ test-long: ## what `make test` leaves out, and `make race`; tests that lack Java
 simulated:
 	TROUPE_LONG=1 $(GO_TEST) $(SIM_TAGS) -p 1 $$($(SET) simulated)
 
-# The tests get the timer slack of `troupe serve`, for the reason in cmd/troupe/timer_slack_linux.go. Without the threshold, the detector
+# The tests get the timer slack of `troupe serve`, for the reason in cmd/troupe/serve/timer_slack_linux.go. Without the threshold, the detector
 # maps new shadow memory for each allocation above 64 KiB, and pays a page fault for each page of it.
 race: ## the race detector, on all code that has goroutines; needs a C compiler
 	@{ echo 400000 >/proc/self/timerslack_ns; } 2>/dev/null; GORACE="clear_shadow_mmap_threshold=16777216 atexit_sleep_ms=0 $(GORACE)" \

@@ -114,7 +114,7 @@ func parse(t testing.TB, fset *token.FileSet, name string, source any) *ast.File
 func typeCheck(t testing.TB, config types.Config, fset *token.FileSet, path string, files []*ast.File) *Package {
 	t.Helper()
 	info := &types.Info{
-		Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{},
+		Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}, Defs: map[*ast.Ident]types.Object{},
 	}
 	checked, err := config.Check(path, fset, files, info)
 	if err != nil {

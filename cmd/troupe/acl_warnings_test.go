@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/auth"
 )
@@ -27,7 +28,7 @@ func newACLShell(t *testing.T) aclShell {
 		o.Static["sasl.oauthbearer.unsecured.tokens"], o.Static["super.users"] = "true", "User:admin"
 		o.Static[auth.GroupsClaimConfig] = "groups"
 	})
-	return aclShell{t, map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http, newPasswordVariable: "a new password"}}
+	return aclShell{t, map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http, cli.NewPasswordVariable: "a new password"}}
 }
 
 // unsignedTokenOf returns the token of a user, whose groups follow its name.

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
@@ -50,12 +51,12 @@ func runShell(t *testing.T, env map[string]string, in string, args ...string) st
 	ctx, cancel := context.WithTimeout(context.Background(), hangAfter)
 	defer cancel()
 	var out, err bytes.Buffer
-	s := shell{in: strings.NewReader(in), out: &out, err: &err, lookup: func(name string) (string, bool) {
+	s := cli.Shell{In: strings.NewReader(in), Out: &out, Err: &err, Lookup: func(name string) (string, bool) {
 		v, ok := env[name]
 		// Without these two, `serve` would leave the test's process with an idle node's memory limit, and collecting garbage all the time.
 		return v, ok || name == "GOGC" || name == "GOMEMLIMIT"
-	}, variables: slices.Collect(maps.Keys(env))}
-	code := s.run(ctx, args)
+	}, Variables: slices.Collect(maps.Keys(env))}
+	code := run(ctx, s, args)
 	for line := range strings.Lines(err.String()) {
 		if !strings.Contains(line, "still trying: no response for") { // that depends on the machine's load
 			out.WriteString("! " + line)

@@ -1,38 +1,11 @@
 package main
 
 import (
-	"context"
-	"net"
 	"strings"
-	"sync/atomic"
-	"syscall"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
-
-func TestDescribeOutlastsRefusedConnections(t *testing.T) {
-	t.Parallel()
-	kafka, _, _ := nodetest.Serve(t)
-	nodetest.Fill(t, kafka, "orders", 2)
-	commitFor(t, t.Context(), kadm.NewClient(nodetest.Connect(t, kafka)), "billing")
-	var dials atomic.Int32
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-		if dials.Add(1) <= 3 {
-			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
-		}
-		return new(net.Dialer).DialContext(ctx, network, address)
-	}
-	cl := nodetest.Connect(t, kafka, kgo.RequestRetries(0), kgo.Dialer(dial))
-	var out strings.Builder
-	r := operator{remote: remote{timeout: hangAfter}}
-	if err := r.describeGroups(t.Context(), cl, &out, &out, []string{"billing"}); !strings.Contains(out.String(), "lag 2,") {
-		t.Errorf("got %q and %v, want a lag of 2", &out, err)
-	}
-}
 
 func TestDescribeShowsWhatAUserWithFewPermissionsMaySee(t *testing.T) {
 	t.Parallel()

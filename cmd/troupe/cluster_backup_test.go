@@ -1,12 +1,8 @@
 package main
 
 import (
-	"context"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
 
 func TestClusterBackupLeavesOutExcludedTopics(t *testing.T) {
@@ -21,22 +17,5 @@ func TestClusterBackupLeavesOutExcludedTopics(t *testing.T) {
 		if got := runShell(t, nil, "x\n", strings.Fields(c.command+" --bootstrap "+s.kafka)...); !strings.Contains(got, c.want) {
 			t.Fatalf("%s: got %q, want %q", c.command, got, c.want)
 		}
-	}
-}
-
-func TestClusterBackupCountsOnlyItsOwnFailedAttempts(t *testing.T) {
-	next := adminapi.BackupProgress{Since: 1, Failures: 100, Failure: "it has no leader"}
-	b := &awaitedPoint{timeout: time.Hour, api: func(_ context.Context, _, _ string, _, response any) error {
-		next.Failures++
-		*response.(*adminapi.BackupProgress) = next
-		return nil
-	}}
-	for range backupAttempts {
-		if _, err := b.look(t.Context()); err != nil {
-			t.Fatalf("got %v, want another attempt", err)
-		}
-	}
-	if _, err := b.look(t.Context()); err == nil || !strings.Contains(err.Error(), next.Failure) {
-		t.Errorf("got %v, want %q", err, next.Failure)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/long"
 )
@@ -141,8 +142,8 @@ func TestBundleIsAloneOnStandardOutput(t *testing.T) {
 	kafka, _, _ := nodetest.Serve(t)
 	for _, format := range []string{"--json=false", "--json"} {
 		var out, notes bytes.Buffer
-		s := shell{out: &out, err: &notes, lookup: func(string) (string, bool) { return "", false }}
-		code := s.run(t.Context(), []string{"cluster", "doctor", "--bundle", "-", "--bootstrap", kafka, format})
+		s := cli.Shell{Out: &out, Err: &notes, Lookup: func(string) (string, bool) { return "", false }}
+		code := run(t.Context(), s, []string{"cluster", "doctor", "--bundle", "-", "--bootstrap", kafka, format})
 		path := filepath.Join(t.TempDir(), "bundle")
 		if err := os.WriteFile(path, out.Bytes(), 0o600); err != nil || code != 0 {
 			t.Fatalf("got exit code %d, %v and %s, want a bundle", code, err, &notes)

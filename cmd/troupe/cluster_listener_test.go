@@ -8,10 +8,11 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/flagcheck"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	httpapi "github.com/troupe/troupe/gateway/http"
 	"github.com/troupe/troupe/test/tcpproxy"
@@ -21,14 +22,15 @@ import (
 func runWithDefaults(t *testing.T, bootstrap, operator, line string) string {
 	t.Helper()
 	var out bytes.Buffer
-	root := shell{in: strings.NewReader(""), out: &out, err: &out, lookup: func(string) (string, bool) { return "", false }}.root()
+	root := rootCommand(cli.Shell{In: strings.NewReader(""), Out: &out, Err: &out,
+		Lookup: func(string) (string, bool) { return "", false }})
 	c, _, err := root.Find(strings.Fields(line))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, value := range map[string]string{"bootstrap": bootstrap, "operator": operator} {
 		f := c.Flags().Lookup(name)
-		if f.DefValue = value; f.Value.(*watchedValue).Value.Set(value) != nil {
+		if f.DefValue = value; f.Value.(*flagcheck.WatchedValue).Value.Set(value) != nil {
 			t.Fatalf("--%s does not take %s", name, value)
 		}
 	}
@@ -42,7 +44,7 @@ func runWithDefaults(t *testing.T, bootstrap, operator, line string) string {
 func TestHTTPRequestsGoOnlyToTheClusterOfBootstrap(t *testing.T) {
 	t.Parallel()
 	l := localPorts{freePort(t)}
-	kafka, listener, _ := nodetest.Serve(t, func(o *node.Options) { o.Kafka[0].Bind, o.HTTP = l.address(1, 0), l.address(1, httpPort) })
+	kafka, listener, _ := nodetest.Serve(t, func(o *node.Options) { o.Kafka[0].Bind, o.HTTP = l.address(1, 0), l.address(1, cli.HTTPPort) })
 	otherKafka, otherListener, _ := nodetest.Serve(t)
 	for _, bootstrap := range []string{kafka, otherKafka} {
 		runShell(t, nil, "", "topic", "create", "orders", "-b", bootstrap)
@@ -77,24 +79,6 @@ func TestHTTPRequestsGoOnlyToTheClusterOfBootstrap(t *testing.T) {
 		got := runShell(t, nil, "", "topic", "list", "-b", bootstrap)
 		if strings.Contains(got, "\nderived ") != want || strings.Contains(got, "\ndistant ") != want {
 			t.Errorf("got %s at %s, want the forks there: %t", got, bootstrap, want)
-		}
-	}
-}
-
-func TestListenerOfAnotherClusterGetsNoCredentials(t *testing.T) {
-	t.Parallel()
-	var sent atomic.Bool
-	for _, id := range []string{"other", ""} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-			sent.CompareAndSwap(false, q.Header.Get("Authorization") != "")
-			w.Header().Set(httpapi.ClusterHeader, id)
-			w.WriteHeader(http.StatusUnauthorized)
-		}))
-		var o operator
-		o.resolved, o.timeout = &access{user: "ann", password: "secret"}, hangAfter
-		got, err := o.clusterAt(t.Context(), server.URL, hangAfter, id != "")
-		if server.Close(); got != id || err != nil || sent.Load() {
-			t.Errorf("got cluster %q, %v and credentials sent: %t, want %q and none", got, err, sent.Load(), id)
 		}
 	}
 }

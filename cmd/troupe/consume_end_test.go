@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -17,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
-	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/program"
@@ -138,10 +135,10 @@ func TestFollowingGroupCommitsPastTrailingMarkers(t *testing.T) {
 	writeGaps(test)
 	test.want("", "group reset idle --topic gaps:0,1 --to start --execute", "gaps   1")
 	ctx, cancel := context.WithCancel(test.ctx)
-	s := shell{out: io.Discard, err: io.Discard, lookup: func(string) (string, bool) { return "", false }}
+	s := cli.Shell{Out: io.Discard, Err: io.Discard, Lookup: func(string) (string, bool) { return "", false }}
 	done := make(chan int)
 	go func() {
-		done <- s.run(ctx, strings.Fields("consume gaps -g idle --read-committed -b "+test.env["TROUPE_BOOTSTRAP"]))
+		done <- run(ctx, s, strings.Fields("consume gaps -g idle --read-committed -b "+test.env["TROUPE_BOOTSTRAP"]))
 	}()
 	defer func() { cancel(); <-done }()
 	poll.Until(t, "the commit past the markers", func() bool { return committedGaps(test, "idle") == [2]int64{34, 5} })
@@ -162,32 +159,13 @@ func TestConsumeLeavesItsGroupOnABrokenPipe(t *testing.T) {
 	var said strings.Builder
 	cmd := exec.CommandContext(test.ctx, binary, "consume", "orders", "-g", "head", "-e", "-b", test.env["TROUPE_BOOTSTRAP"])
 	cmd.Stdout, cmd.Stderr = out, &said
-	if err := cmd.Run(); cmd.ProcessState.ExitCode() != exitBrokenPipe || said.Len() > 0 {
-		t.Fatalf("got %v and %q, want exit code %d and silence", err, said.String(), exitBrokenPipe)
+	if err := cmd.Run(); cmd.ProcessState.ExitCode() != cli.ExitBrokenPipe || said.Len() > 0 {
+		t.Fatalf("got %v and %q, want exit code %d and silence", err, said.String(), cli.ExitBrokenPipe)
 	}
 	if g := anygroup.Find(test.ctx, test.connect(), "head"); len(g.Members) > 0 {
 		t.Errorf("got the members %v, want none", g.Members)
 	}
 	test.want("", "consume orders -g head -e", "a\nb\n")
-}
-
-// headPipe takes some writes, as a pipe whose reader then exits.
-type headPipe struct{ writes int }
-
-func (p *headPipe) Write(b []byte) (int, error) {
-	if p.writes--; p.writes < 0 {
-		return 0, syscall.EPIPE
-	}
-	return len(b), nil
-}
-
-func TestWaitingMemberNamesItsGroup(t *testing.T) {
-	said, notes := io.Pipe()
-	noteWaiting(notes, "billing", 0)
-	got, err := bufio.NewReader(said).ReadString('\n')
-	if want := "waiting for group billing to assign partitions"; !strings.HasPrefix(got, want) {
-		t.Errorf("got %q, %v, want it to begin with %q", got, err, want)
-	}
 }
 
 func sameItems(a, b string) bool {
@@ -201,10 +179,10 @@ func TestConsumeFollowsAfterTheLastRecords(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()
 	printed, out := io.Pipe()
-	s := shell{out: out, err: out, lookup: func(string) (string, bool) { return "", false }}
+	s := cli.Shell{Out: out, Err: out, Lookup: func(string) (string, bool) { return "", false }}
 	go func() {
 		defer out.Close()
-		s.run(ctx, strings.Fields("consume orders --last 1 --follow --count 2 -b "+test.env["TROUPE_BOOTSTRAP"]))
+		run(ctx, s, strings.Fields("consume orders --last 1 --follow --count 2 -b "+test.env["TROUPE_BOOTSTRAP"]))
 	}()
 	first := make([]byte, 2)
 	if _, err := io.ReadFull(printed, first); err != nil {
@@ -222,19 +200,19 @@ func TestGroupCommitsOnlyWhatWasPrinted(t *testing.T) {
 	test.want("a\nb\nc\n", "produce orders", "produced 3 records")
 	gone, out := io.Pipe()
 	gone.Close()
-	s := shell{out: out, err: io.Discard, lookup: func(string) (string, bool) { return "", false }}
+	s := cli.Shell{Out: out, Err: io.Discard, Lookup: func(string) (string, bool) { return "", false }}
 	for _, end := range []string{"--count 1", "--count 3", "--until-end"} {
 		line := "consume orders --group billing " + end + " -b " + test.env["TROUPE_BOOTSTRAP"]
-		if got := s.run(test.ctx, strings.Fields(line)); got != exitFailed {
-			t.Errorf("%s into a closed pipe: got exit code %d, want %d", end, got, exitFailed)
+		if got := run(test.ctx, s, strings.Fields(line)); got != cli.ExitFailed {
+			t.Errorf("%s into a closed pipe: got exit code %d, want %d", end, got, cli.ExitFailed)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	defer cancel()
 	var printed strings.Builder
-	s.out = &printed
-	code := s.run(ctx, strings.Fields("consume orders --group billing --follow=false -b "+test.env["TROUPE_BOOTSTRAP"]))
-	if got, want := printed.String(), "a\nb\nc\n"; got != want || code != exitDone || ctx.Err() != nil {
+	s.Out = &printed
+	code := run(ctx, s, strings.Fields("consume orders --group billing --follow=false -b "+test.env["TROUPE_BOOTSTRAP"]))
+	if got, want := printed.String(), "a\nb\nc\n"; got != want || code != cli.ExitDone || ctx.Err() != nil {
 		t.Errorf("got %q, exit code %d and %v, want %q and success before the timeout", got, code, ctx.Err(), want)
 	}
 }
@@ -246,47 +224,6 @@ func TestProduceCreatesNoTopicIfTheClusterForbidsIt(t *testing.T) {
 		got := runShell(t, nil, "x\n", "produce", "orders", "-b", address)
 		if want := "(see auto.create.topics.enable); create it with `troupe topic create orders`\nexit 1\n"; !strings.HasSuffix(got, want) {
 			t.Errorf("over %s: got %q, want it to end with %q", address, got, want)
-		}
-	}
-}
-
-func TestOffsetsOfOtherToolsAreTranslated(t *testing.T) {
-	for text, want := range map[string]string{
-		"beginning": "from=start", "newest": "from=end", "47": "from=47", "47:": "from=47", "-3": "from=-3", "-0": "from=end",
-		":end": "from=start until-end=true", "5:end": "from=5 until-end=true", "@-1h:end": "from=-1h until-end=true",
-		"s@1700000000123": "from=2023-11-14T22:13:20.123Z", "@1700000000123": "from=2023-11-14T22:13:20.123Z",
-		"@1700000000": "from=2023-11-14T22:13:20.000Z", "@2026-01-02": "from=2026-01-02T00:00:00.000Z",
-		"@2026-01-02T03:04:05Z": "from=2026-01-02T03:04:05Z",
-		"":                      "", "+2": "", "1:5": "", "1-5": "", ":5": "", "e@1700000000123": "", "@1h": "", "@12": "", "@-2h:-1h": "",
-	} {
-		flags, err := translateOffset(text)
-		if got := strings.Join(flags, " "); got != want || (err == nil) != (want != "") {
-			t.Errorf("-o %s: got %q, %v, want %q", text, got, err, want)
-		}
-	}
-}
-
-func TestRecordsInABrokenPipeAreNotCommitted(t *testing.T) {
-	t.Parallel()
-	kafka, _, nats := nodetest.Serve(t)
-	admin := kadm.NewClient(nodetest.Connect(t, kafka))
-	nodetest.Fill(t, kafka, "orders", 3)
-	for group, address := range map[string]string{"kafka": "kafka://" + kafka, "nats": "nats://" + nats} {
-		cl, err := client.Connect(t.Context(), address)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer cl.Close()
-		var q consuming
-		q.timeout = hangAfter
-		r := &reading{topic: "orders", out: newPrompt(&headPipe{2}), prepare: func(*client.Message) (func(*bufio.Writer), error) {
-			return func(w *bufio.Writer) { w.WriteString("x") }, nil
-		}}
-		g := cl.Group(group, []string{"orders"}, client.CommitEvery(time.Hour))
-		err = q.printAsMember(t.Context(), g, r, &backlog{topic: "orders", owned: map[int32]bool{0: true}})
-		offsets, fetchErr := admin.FetchOffsets(t.Context(), group)
-		if !errors.Is(err, syscall.EPIPE) || fetchErr != nil || offsets["orders"][0].At > 0 {
-			t.Errorf("%s: got %v, and the offsets %v, %v; want a broken pipe and no offset", group, err, offsets, fetchErr)
 		}
 	}
 }

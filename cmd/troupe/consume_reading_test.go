@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/loglimit/logtest"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/test/long"
@@ -38,10 +39,10 @@ type background struct {
 func runInBackground(t *testing.T, env map[string]string, line string) *background {
 	ctx, cancel := context.WithTimeout(t.Context(), hangAfter)
 	b := &background{interrupt: cancel, code: make(chan int, 1)}
-	s := shell{out: &b.out, err: &b.err, lookup: func(name string) (string, bool) { v, ok := env[name]; return v, ok }}
+	s := cli.Shell{Out: &b.out, Err: &b.err, Lookup: func(name string) (string, bool) { v, ok := env[name]; return v, ok }}
 	go func() {
 		defer close(b.code)
-		b.code <- s.run(ctx, strings.Fields(line))
+		b.code <- run(ctx, s, strings.Fields(line))
 	}()
 	t.Cleanup(func() { cancel(); <-b.code })
 	return b
@@ -81,7 +82,7 @@ func TestConsumeWaitsForAnOpenTransactionAndNamesIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	for flags, b := range waiting {
-		if code, got := <-b.code, b.out.String(); code != exitDone || got != "a\nb\n" {
+		if code, got := <-b.code, b.out.String(); code != cli.ExitDone || got != "a\nb\n" {
 			t.Errorf("%s: got %q and exit code %d, want a, b and success", flags, got, code)
 		}
 	}
@@ -120,11 +121,12 @@ func TestInterruptedConsumeFailsOnlyIfItHasAnEnd(t *testing.T) {
 	t.Parallel()
 	test := newTxnTest(t)
 	test.want(strings.Repeat(strings.Repeat("x", 9999)+"\n", 20), "produce orders", "produced")
-	for flags, want := range map[string]int{"": exitDone, "--group a": exitDone, "--count 21": exitFailed, "--until-end": exitFailed,
-		"--group b --until-end": exitFailed} {
+	for flags, want := range map[string]int{"": cli.ExitDone, "--group a": cli.ExitDone, "--count 21": cli.ExitFailed,
+		"--until-end":           cli.ExitFailed,
+		"--group b --until-end": cli.ExitFailed} {
 		ctx, cancel := context.WithCancel(test.ctx)
-		s := shell{out: interruptingWriter{cancel}, err: io.Discard, lookup: func(string) (string, bool) { return "", false }}
-		if got := s.run(ctx, strings.Fields("consume orders -b "+test.env["TROUPE_BOOTSTRAP"]+" "+flags)); got != want {
+		s := cli.Shell{Out: interruptingWriter{cancel}, Err: io.Discard, Lookup: func(string) (string, bool) { return "", false }}
+		if got := run(ctx, s, strings.Fields("consume orders -b "+test.env["TROUPE_BOOTSTRAP"]+" "+flags)); got != want {
 			t.Errorf("%q: got exit code %d, want %d", flags, got, want)
 		}
 		cancel()

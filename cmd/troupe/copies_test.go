@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
@@ -94,7 +95,7 @@ func (p eachLine) Write(line []byte) (int, error) {
 
 // command runs a command line, and calls said with what it prints on standard error.
 func (c *copyTest) command(said func(line string), args ...string) error {
-	root := shell{out: io.Discard, err: eachLine(said), lookup: func(string) (string, bool) { return "", false }}.root(args...)
+	root := rootCommand(cli.Shell{Out: io.Discard, Err: eachLine(said), Lookup: func(string) (string, bool) { return "", false }}, args...)
 	root.SetArgs(append(args, "--bootstrap", c.kafka, "--timeout", "1m"))
 	return root.ExecuteContext(c.Context())
 }

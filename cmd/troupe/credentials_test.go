@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -69,13 +70,13 @@ func connects(name string) bool {
 func TestEveryCommandThatConnectsLogsIn(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	all := commands(shell{lookup: func(string) (string, bool) { return "", false }}.root(), "", map[string]*cobra.Command{})
+	all := commands(rootCommand(cli.Shell{Lookup: func(string) (string, bool) { return "", false }}), "", map[string]*cobra.Command{})
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !connects(name) })
 	if len(names) < 50 {
 		t.Fatalf("got %d commands that connect, want at least 50", len(names))
 	}
 	for _, name := range names {
-		for _, flag := range credentialFlags {
+		for _, flag := range cli.CredentialFlags {
 			if all[name].Flags().Lookup(flag) == nil {
 				t.Errorf("troupe %s has no --%s: add remoteFlags or operatorFlags, or name it in unconnected", name, flag)
 			}
@@ -104,7 +105,8 @@ func expectRejectedPasswords(t *testing.T, names []string) {
 	}
 	l := localPorts{port}
 	env := map[string]string{
-		"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_OPERATOR": l.address(1, httpPort), "TROUPE_USER": "ann", "TROUPE_PASSWORD": "wrong",
+		"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_OPERATOR": l.address(1, cli.HTTPPort), "TROUPE_USER": "ann",
+		"TROUPE_PASSWORD":     "wrong",
 		"TROUPE_NEW_PASSWORD": "new", "TROUPE_TLS_CA": filepath.Join(dir, "tls", "ca.pem"),
 	}
 	for _, name := range names {
@@ -117,7 +119,8 @@ func expectRejectedPasswords(t *testing.T, names []string) {
 
 // Other users of a machine see the arguments of its processes.
 func TestNoFlagTakesASecret(t *testing.T) {
-	for name, c := range commands(shell{lookup: func(string) (string, bool) { return "", false }}.root(), "", map[string]*cobra.Command{}) {
+	for name, c := range commands(rootCommand(cli.Shell{Lookup: func(string) (string, bool) { return "", false }}), "",
+		map[string]*cobra.Command{}) {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			secret := slices.ContainsFunc([]string{"password", "secret", "token", "key"}, func(word string) bool {
 				return strings.Contains(f.Name, word)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
@@ -115,7 +116,7 @@ func newStepCluster(t *testing.T, withSource bool) stepCluster {
 		c.prepare(deniedPayroll...)
 		source = c.env
 	}
-	return stepCluster{t, map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http, newPasswordVariable: "a new password"},
+	return stepCluster{t, map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": http, cli.NewPasswordVariable: "a new password"},
 		strings.NewReplacer("SOURCE", source["TROUPE_BOOTSTRAP"], "OPERATOR", source["TROUPE_OPERATOR"],
 			"DIR", filepath.Join(t.TempDir(), "backup"))}
 }
@@ -142,8 +143,8 @@ func (c stepCluster) prepare(lines ...string) {
 func (c stepCluster) beginImport(line string) {
 	ctx, cancel := context.WithCancel(c.Context())
 	ended := make(chan int)
-	s := shell{out: io.Discard, err: io.Discard, lookup: func(name string) (string, bool) { v, ok := c.env[name]; return v, ok }}
-	go func() { ended <- s.run(ctx, strings.Fields(c.words.Replace(line))) }()
+	s := cli.Shell{Out: io.Discard, Err: io.Discard, Lookup: func(name string) (string, bool) { v, ok := c.env[name]; return v, ok }}
+	go func() { ended <- run(ctx, s, strings.Fields(c.words.Replace(line))) }()
 	defer func() { cancel(); <-ended }()
 	poll.Until(c.T, "the import has created its topic", func() bool { return strings.Contains(c.run("topic list"), "payroll") })
 }

@@ -11,7 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/flagcheck"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
+	"github.com/troupe/troupe/cmd/troupe/serve"
 )
 
 const signedURL = "gs://bucket/x?signature=hidden"
@@ -30,12 +33,12 @@ func expectRejectedURL(t *testing.T, what string, err error) {
 }
 
 func rootWith(env map[string]string) *cobra.Command {
-	return shell{lookup: func(name string) (string, bool) { value, ok := env[name]; return value, ok }}.root()
+	return rootCommand(cli.Shell{Lookup: func(name string) (string, bool) { value, ok := env[name]; return value, ok }})
 }
 
 func eachLikelyPathFlag(flags *pflag.FlagSet, visit func(*pflag.Flag)) {
 	flags.VisitAll(func(f *pflag.Flag) {
-		_, isSpelling := f.Value.(forwarder) // it sets another flag
+		_, isSpelling := f.Value.(flagcheck.Forwarder) // it sets another flag
 		isText := strings.HasPrefix(f.Value.Type(), "string") && !isSpelling && !strings.Contains(f.Usage, "`TOPIC`")
 		if isText && (f.Usage == "" || suggestsPath.MatchString(f.Name+" "+f.Usage)) && !slices.Contains(notPaths, f.Name) {
 			visit(f)
@@ -69,8 +72,8 @@ func TestEveryPathSettingRejectsURLsFromEverySource(t *testing.T) {
 		root.SetArgs(args)
 		return root.Execute()
 	}
-	eachLikelyPathFlag(shell{}.serve().Flags(), func(f *pflag.Flag) {
-		expectRejectedURL(t, variable(f.Name), failure(map[string]string{variable(f.Name): signedURL}, "config"))
+	eachLikelyPathFlag(serve.Command(cli.Shell{}).Flags(), func(f *pflag.Flag) {
+		expectRejectedURL(t, cli.Variable(f.Name), failure(map[string]string{cli.Variable(f.Name): signedURL}, "config"))
 		if f.Name != "config" {
 			expectRejectedURL(t, f.Name+" in a file", failure(nil, "config", "--config", savedAs(t, "troupe.yaml", f.Name+": "+signedURL)))
 		}

@@ -7,6 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/flagcheck"
 )
 
 // takesEmpty has the flags that accept an empty value, as "--NAME" for all commands or "COMMAND --NAME", with the value's meaning.
@@ -28,7 +31,7 @@ func lookUpFlag(table map[string]string, c *cobra.Command, f *pflag.Flag) bool {
 func eachFlag(visit func(*cobra.Command, *pflag.Flag)) {
 	for _, c := range commandTree(manualRoot()) {
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if _, isSpelling := f.Value.(forwarder); !isSpelling {
+			if _, isSpelling := f.Value.(flagcheck.Forwarder); !isSpelling {
 				visit(c, f)
 			}
 		})
@@ -55,7 +58,7 @@ func twoValues(f *pflag.Flag) (string, string) {
 
 // objectionTo returns the error that names a flag with these values, or "".
 func objectionTo(c *cobra.Command, f *pflag.Flag, values ...string) string {
-	args := strings.Fields(pathOf(c))
+	args := strings.Fields(cli.PathOf(c))
 	for _, value := range values {
 		args = append(args, "--"+f.Name+"="+value)
 	}
@@ -68,7 +71,7 @@ func objectionTo(c *cobra.Command, f *pflag.Flag, values ...string) string {
 
 // keepsBoth reports whether a flag is a list.
 func keepsBoth(c *cobra.Command, f *pflag.Flag, first, second string) bool {
-	path := strings.Fields(pathOf(c))
+	path := strings.Fields(cli.PathOf(c))
 	fresh, _, _ := manualRoot(path...).Find(path)
 	err := fresh.ParseFlags([]string{"--" + f.Name + "=" + first, "--" + f.Name + "=" + second})
 	got := fresh.Flag(f.Name).Value.String()

@@ -1,14 +1,10 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
@@ -63,25 +59,4 @@ func TestResetTakesListsOfPartitionsAndReportsReplacedOffsets(t *testing.T) {
 	test.want("", "group reset g --to 5 --topic letters --execute",
 		"! warning: partition 0 of letters has no offset 5; the nearest one is 2\n")
 	test.want("", "group reset g --by -3", "! warning: partition 0 of letters has no offset -1; the nearest one is 0\n")
-}
-
-func TestResetLeavesOutADeletedTopicUnlessItIsNamed(t *testing.T) {
-	t.Parallel()
-	kafka, _, _ := nodetest.Serve(t)
-	nodetest.Fill(t, kafka, "orders", 0)
-	committed := kadm.OffsetResponses{} // as read before the deletion
-	for _, topic := range []string{"deleted", "orders"} {
-		committed.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic}})
-	}
-	q := resetting{to: "end"}
-	moves, err := q.plan(t.Context(), kadm.NewClient(nodetest.Connect(t, kafka)), "billing", committed, false, io.Discard)
-	if err != nil || len(moves) != 1 || moves[0].Topic != "orders" {
-		t.Errorf("got %+v, %v, want only a move in orders", moves, err)
-	}
-	c := shell{err: io.Discard, lookup: func(string) (string, bool) { return "", false }}.groupReset()
-	c.SetArgs(strings.Fields("billing --to end --topic deleted,orders --bootstrap " + kafka))
-	c.SilenceErrors, c.SilenceUsage = true, true
-	if err, want := c.ExecuteContext(t.Context()), "topic deleted does not exist"; !strings.Contains(fmt.Sprint(err), want) || isMisuse(err) {
-		t.Errorf("got %v, want a failure with %q", err, want)
-	}
 }

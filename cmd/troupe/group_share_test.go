@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/test/poll"
@@ -119,7 +120,8 @@ func TestShareGroupIsListedDescribedAndExplained(t *testing.T) {
 	test.wantHTTP("GET /console/api/groups/mailer", "", `"type":"share"`, `"assigned":[{"topic":"jobs","partitions":[0]}]`)
 	test.wantHTTP("GET /console/api/groups/mailer/why", "", `"queue":{"group":"mailer"`)
 	test.wantHTTP("GET /console/api/topics/jobs/groups", "", `"share":true,"members":1,"lag":2`)
-	test.wantHTTP("POST /console/api/groups/mailer/offsets", `{"offsets":[{"topic":"jobs","partition":0,"offset":3}]}`, "409", "has workers")
+	test.wantHTTP("POST /console/api/groups/mailer/offsets", `{"offsets":[{"topic":"jobs","partition":0,"offset":3}]}`, "409",
+		"has workers")
 	for _, want := range []string{"\ntroupe_share_dead_lettered_total 1\n", "\ntroupe_share_released_total 2\n"} {
 		for !strings.Contains(test.wantHTTP("GET /metrics", ""), want) { // counters are collected from time to time
 			if time.Sleep(50 * time.Millisecond); test.ctx.Err() != nil {
@@ -206,7 +208,7 @@ func TestShareGroupIsCarriedByBackupAndImport(t *testing.T) {
 		t.Errorf("got the report %s, want the start offset 2, which is missing here", out)
 	}
 	go func() {
-		ended <- shell{out: io.Discard, err: io.Discard, lookup: func(string) (string, bool) { return "", false }}.run(ctx, args)
+		ended <- run(ctx, cli.Shell{Out: io.Discard, Err: io.Discard, Lookup: func(string) (string, bool) { return "", false }}, args)
 	}()
 	defer func() { stop(); <-ended }()
 	target.eventually("group describe mailer", "DROPPED jobs 0 2 5 3")

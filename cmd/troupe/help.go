@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe/troupe/cmd/troupe/cli"
 )
 
 // helpWidth is the column at which the descriptions of flags are wrapped.
@@ -23,7 +25,7 @@ var commandSections = []struct{ title, names string }{
 }
 
 // connectionFlags say where a cluster is and how to authenticate there.
-var connectionFlags = append([]string{"bootstrap", "operator", "registry", "timeout"}, credentialFlags...)
+var connectionFlags = append([]string{"bootstrap", "operator", "registry", "timeout"}, cli.CredentialFlags...)
 
 // printHelp begins with the summary of a command. Cobra prints that only if there is no longer description.
 func printHelp(c *cobra.Command, _ []string) {

@@ -2,9 +2,9 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"go/ast"
 	"go/constant"
-	"go/token"
 	"go/types"
 	"path/filepath"
 	"reflect"
@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/releasetest"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -24,121 +25,132 @@ import (
 func TestJSONFieldsMatchGoldenFile(t *testing.T) {
 	long.Test(t)
 	t.Parallel()
-	p := releasetest.Load(t, "github.com/troupe/troupe/cmd/troupe")[0]
+	sources := loadCommands(t)
 	var now []string
-	for _, c := range commandTree(shell{lookup: func(string) (string, bool) { return "", false }}.root()) {
+	for _, c := range commandTree(rootCommand(cli.Shell{Lookup: func(string) (string, bool) { return "", false }})) {
 		if c.Flag("json") == nil {
 			continue
 		}
-		out := jsonOutput{Package: p, command: c.CommandPath(), visited: map[ast.Node]bool{}}
-		if run := findSource(p, c.RunE); run != nil {
+		out := jsonOutput{sources: sources, command: c.CommandPath(), visited: map[ast.Node]bool{}}
+		if run, ok := sources.find(c.RunE); ok {
 			out.visit(run)
 		}
 		if len(out.facts) == 0 || slices.Contains(out.facts, out.command+" .: any") {
-			t.Errorf("%s --json: got %q, want the type of its output: let its RunE pass a struct, or a slice of them, to printJSON or to "+
-				"a json.Encoder", out.command, out.facts)
+			t.Errorf("%s --json: got %q, want the type of its output: let its RunE pass a struct, or a slice of them, to cli.PrintJSON or "+
+				"to a json.Encoder", out.command, out.facts)
 		}
 		now = append(now, out.facts...)
 	}
 	releasetest.Golden(t, "testdata/json-fields.txt", "TROUPE_LONG=1 go test ./cmd/troupe -run GoldenFile -rewrite", now)
 }
 
-// findSource returns the literal or the declaration of a function of this package, or nil.
-func findSource(p *releasetest.Package, f any) ast.Node {
-	compiled := runtime.FuncForPC(reflect.ValueOf(f).Pointer())
-	if compiled == nil {
-		return nil
+// function is the literal or the declaration of a function.
+type function struct {
+	ast.Node
+	info *types.Info
+}
+
+// commandSources has the functions of the command's packages, by where they begin and by their full names.
+type commandSources struct{ byPlace, byName map[string]function }
+
+func loadCommands(t *testing.T) commandSources {
+	const root = "github.com/troupe/troupe/cmd/troupe"
+	paths := []string{root}
+	docs, _ := filepath.Glob("*/doc.go")
+	for _, doc := range docs {
+		paths = append(paths, root+"/"+filepath.Dir(doc))
 	}
-	name, line := compiled.FileLine(compiled.Entry())
-	for _, file := range p.Files {
-		if filepath.Base(p.Fset.Position(file.Pos()).Filename) != filepath.Base(name) {
-			continue
-		}
-		for n := range ast.Preorder(file) {
-			switch n.(type) {
-			case *ast.FuncLit, *ast.FuncDecl:
-				if p.Fset.Position(n.Pos()).Line == line {
-					return n
+	s := commandSources{map[string]function{}, map[string]function{}}
+	for _, p := range releasetest.Load(t, paths...) {
+		for _, file := range p.Files {
+			for n := range ast.Preorder(file) {
+				switch n.(type) {
+				case *ast.FuncLit, *ast.FuncDecl:
+					at := p.Fset.Position(n.Pos())
+					if place := placeOf(at.Filename, at.Line); s.byPlace[place].Node == nil {
+						s.byPlace[place] = function{n, p.Info}
+					}
+				}
+				if d, ok := n.(*ast.FuncDecl); ok {
+					s.byName[p.Info.Defs[d.Name].(*types.Func).FullName()] = function{d, p.Info}
 				}
 			}
 		}
 	}
-	return nil
+	return s
+}
+
+// placeOf names a line in the same way with and without -trimpath.
+func placeOf(file string, line int) string {
+	return fmt.Sprintf("%s/%s:%d", filepath.Base(filepath.Dir(file)), filepath.Base(file), line)
+}
+
+func (s commandSources) find(f any) (found function, ok bool) {
+	if compiled := runtime.FuncForPC(reflect.ValueOf(f).Pointer()); compiled != nil {
+		found, ok = s.byPlace[placeOf(compiled.FileLine(compiled.Entry()))]
+	}
+	return found, ok
 }
 
 // jsonOutput collects the JSON fields of one command. Their paths are written as for jq.
 type jsonOutput struct {
-	*releasetest.Package
+	sources commandSources
 	command string
 	visited map[ast.Node]bool
 	facts   []string
 }
 
-// visit adds what a function encodes, and what the package's functions that it refers to encode.
-func (o *jsonOutput) visit(function ast.Node) {
-	if o.visited[function] {
+// visit adds what a function encodes, and what the commands' functions that it refers to encode.
+func (o *jsonOutput) visit(f function) {
+	if f.Node == nil || o.visited[f.Node] {
 		return
 	}
-	o.visited[function] = true
-	for n := range ast.Preorder(function) {
+	o.visited[f.Node] = true
+	for n := range ast.Preorder(f.Node) {
 		switch n := n.(type) {
 		case *ast.CallExpr:
-			if o.encodes(n) {
-				o.addValue(function, n.Args[len(n.Args)-1])
+			if f.encodes(n) {
+				o.addValue(f, n.Args[len(n.Args)-1])
 			}
 		case *ast.Ident:
-			if f, ok := o.Info.Uses[n].(*types.Func); ok && f.Pkg() == o.Types && f.Name() != "printJSON" {
-				o.visitDeclaration(f.Pos())
+			if used, ok := f.info.Uses[n].(*types.Func); ok && used.Name() != "PrintJSON" {
+				o.visit(o.sources.byName[used.Origin().FullName()])
 			}
 		}
 	}
 }
 
-func (o *jsonOutput) visitDeclaration(name token.Pos) {
-	for _, file := range o.Files {
-		for _, d := range file.Decls {
-			if f, ok := d.(*ast.FuncDecl); ok && f.Name.Pos() == name {
-				o.visit(f)
-			}
-		}
-	}
-}
-
-func (o *jsonOutput) encodes(call *ast.CallExpr) bool {
-	switch f := call.Fun.(type) {
-	case *ast.Ident:
-		return f.Name == "printJSON"
-	case *ast.SelectorExpr:
-		return f.Sel.Name == "Encode" && o.Info.TypeOf(f.X).String() == "*encoding/json.Encoder"
-	}
-	return false
+func (f function) encodes(call *ast.CallExpr) bool {
+	called, ok := call.Fun.(*ast.SelectorExpr)
+	return ok && (called.Sel.Name == "PrintJSON" ||
+		called.Sel.Name == "Encode" && f.info.TypeOf(called.X).String() == "*encoding/json.Encoder")
 }
 
 // addValue adds an encoded value. The keys of a map literal count as fields.
-func (o *jsonOutput) addValue(function ast.Node, value ast.Expr) {
+func (o *jsonOutput) addValue(f function, value ast.Expr) {
 	literal, isLiteral := value.(*ast.CompositeLit)
-	if _, isMap := o.Info.TypeOf(value).Underlying().(*types.Map); !isLiteral || !isMap {
-		o.addType("", o.Info.TypeOf(value), "", nil)
+	if _, isMap := f.info.TypeOf(value).Underlying().(*types.Map); !isLiteral || !isMap {
+		o.addType("", f.info.TypeOf(value), "", nil)
 		return
 	}
 	o.add("", "object", "")
 	for _, e := range literal.Elts {
 		pair := e.(*ast.KeyValueExpr)
-		keys := o.constantsOf(function, pair.Key)
+		keys := f.constantsOf(pair.Key)
 		for _, key := range keys {
-			o.addType("."+key, o.Info.TypeOf(pair.Value), map[bool]string{true: mayBeAbsent}[len(keys) > 1], nil)
+			o.addType("."+key, f.info.TypeOf(pair.Value), map[bool]string{true: mayBeAbsent}[len(keys) > 1], nil)
 		}
 	}
 }
 
 // constantsOf returns the value of a constant string, or the constants that a function assigns to a variable.
-func (o *jsonOutput) constantsOf(function ast.Node, e ast.Expr) (all []string) {
-	if value := o.Info.Types[e].Value; value != nil {
+func (f function) constantsOf(e ast.Expr) (all []string) {
+	if value := f.info.Types[e].Value; value != nil {
 		return []string{constant.StringVal(value)}
 	}
-	for n := range ast.Preorder(function) {
+	for n := range ast.Preorder(f.Node) {
 		if set, ok := n.(*ast.AssignStmt); ok && types.ExprString(set.Lhs[0]) == types.ExprString(e) {
-			if value := o.Info.Types[set.Rhs[0]].Value; value != nil {
+			if value := f.info.Types[set.Rhs[0]].Value; value != nil {
 				all = append(all, constant.StringVal(value))
 			}
 		}

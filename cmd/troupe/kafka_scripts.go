@@ -11,15 +11,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clientconfig"
 	"github.com/troupe/troupe/cmd/troupe/dropin"
 	"github.com/troupe/troupe/cmd/troupe/kafkascripts"
+	"github.com/troupe/troupe/cmd/troupe/version"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/clientinternal"
 )
 
 // runKafkaScript runs the program under the name of one of Kafka's client scripts, and returns its exit code.
-func (s shell) runKafkaScript(ctx context.Context, name string, args []string) int {
+func runKafkaScript(ctx context.Context, s cli.Shell, name string, args []string) int {
 	// Like a JVM, a script finishes its work when its output or its terminal is closed: it commits, leaves its group or flushes.
 	signal.Ignore(syscall.SIGPIPE)
 	signals, hangup := []os.Signal{os.Interrupt, syscall.SIGTERM}, make(chan os.Signal, 1)
@@ -30,20 +32,20 @@ func (s shell) runKafkaScript(ctx context.Context, name string, args []string) i
 	ctx, restoreSignals := signal.NotifyContext(ctx, signals...)
 	defer restoreSignals()
 	context.AfterFunc(ctx, restoreSignals) // a second signal kills the process
-	stalls := s.reportStalls("WARN")
+	stalls := s.ReportStalls("WARN")
 	connect := func(ctx context.Context, properties map[string]string, opts ...kgo.Opt) (*kgo.Client, error) {
-		cl, err := s.connectWithProperties(ctx, properties, stalls, opts)
+		cl, err := connectWithProperties(ctx, s, properties, stalls, opts)
 		if err != nil {
 			return nil, scriptError{err}
 		}
 		return cl, nil
 	}
 	code := kafkascripts.Run(ctx, name, args, kafkascripts.Process{
-		In: s.in, Out: s.out, Err: s.err, Connect: connect, Version: "Troupe " + thisBuild().Version,
+		In: s.In, Out: s.Out, Err: s.Err, Connect: connect, Version: "Troupe " + version.ThisBuild().Version,
 	})
 	signal.Stop(hangup)
 	if len(hangup) > 0 {
-		return exitHangup
+		return cli.ExitHangup
 	}
 	return code
 }
@@ -66,19 +68,20 @@ type scriptError struct{ error }
 func (e scriptError) Error() string { return scriptAdvice.Replace(e.error.Error()) }
 func (e scriptError) Unwrap() error { return e.error }
 
-func (s shell) connectWithProperties(ctx context.Context, p map[string]string, stalls client.Option, opts []kgo.Opt) (*kgo.Client, error) {
-	config, err := clientconfig.FromProperties(p, dropin.Container{Env: s.environment(), Root: "/"}.ClientJAAS)
+func connectWithProperties(ctx context.Context, s cli.Shell, p map[string]string, stalls client.Option,
+	opts []kgo.Opt) (*kgo.Client, error) {
+	config, err := clientconfig.FromProperties(p, dropin.Container{Env: s.Environment(), Root: "/"}.ClientJAAS)
 	if err != nil {
 		return nil, err
 	}
-	var a access
-	if err := a.apply(config, s.warn); err != nil {
+	var a cli.Access
+	if err := a.Apply(config, s.Warn); err != nil {
 		return nil, err
 	}
 	if err := kgo.ValidateOpts(opts...); err != nil {
 		return nil, err
 	}
-	cl, err := clientinternal.ConnectKafka(ctx, "kafka://"+a.bootstrap, append(a.options(), stalls), opts...)
+	cl, err := clientinternal.ConnectKafka(ctx, "kafka://"+a.Bootstrap, append(a.Options(), stalls), opts...)
 	if err != nil && !errors.Is(err, client.ErrOption) && !errors.Is(err, client.ErrLogin) && !errors.Is(err, client.ErrTLS) {
 		err = fmt.Errorf("%w: %w", kafkascripts.ErrUnreachable, err)
 	}

@@ -13,6 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/topic"
 )
 
 // listed returns a number of each line of `troupe KIND list`, by name.
@@ -63,7 +66,7 @@ func TestListsShowSizesAndLagsOnlyIfTheyAreKnown(t *testing.T) {
 		t.Fatal(err)
 	}
 	topics["orders"].Partitions[1] = kadm.PartitionDetail{Topic: "orders", Partition: 1, Leader: -1}
-	if got, _ := topicSizes(test.ctx, test.admin, topics); got["orders"] != -1 {
+	if got, _ := topic.Sizes(test.ctx, test.admin, topics); got["orders"] != -1 {
 		t.Errorf("size with a partition that has no leader: got %d, want -1", got["orders"])
 	}
 
@@ -80,22 +83,6 @@ func TestListsShowSizesAndLagsOnlyIfTheyAreKnown(t *testing.T) {
 	}
 	test.want("", "acl add * all --deny --topic orders", "PERMISSION")
 	wantLags(map[string]int64{"billing": -1, "uncommitted": -1})
-}
-
-func TestLagIsUnknownIfALeaderHasNotResponded(t *testing.T) {
-	onlyFirst := func(offset int64) kadm.ListedOffsets { return kadm.ListedOffsets{"orders": {0: {Offset: offset}}} }
-	for name, committed := range map[string]map[int32]kadm.OffsetResponse{
-		"with a commit":    {0: {Offset: kadm.Offset{Topic: "orders", At: 2}}, 1: {Offset: kadm.Offset{Topic: "orders", Partition: 1}}},
-		"without a commit": {0: {Offset: kadm.Offset{Topic: "orders", At: 2}}},
-	} {
-		var v groupView
-		v.addPartitions(kadm.OffsetResponses{"orders": committed})
-		v.measure(logRanges{kadm.TopicDetails{"orders": {Partitions: kadm.PartitionDetails{0: {}, 1: {}}}}, onlyFirst(0), onlyFirst(5)})
-		var out strings.Builder
-		if err := v.print(&out); err != nil || !strings.Contains(out.String(), "lag -,") || v.Partitions[0].Lag != 3 {
-			t.Errorf("%s there: got %s and %v, want an unknown sum, and a lag of 3 in partition 0", name, &out, err)
-		}
-	}
 }
 
 func TestDetailsDoNotWaitForAFrozenNode(t *testing.T) {
@@ -116,8 +103,8 @@ func TestDetailsDoNotWaitForAFrozenNode(t *testing.T) {
 	var c cobra.Command
 	c.SetContext(t.Context())
 	c.SetErr(&warning)
-	lags := details{"lags", 10 * time.Millisecond}
-	lags.request(&c, cl, func(_ context.Context, admin *kadm.Client) error {
+	lags := cli.Details{Name: "lags", Timeout: 10 * time.Millisecond}
+	lags.Request(&c, cl, func(_ context.Context, admin *kadm.Client) error {
 		_, err := admin.ListTopics(ctx) // as franz-go's own lookups, it lacks the context of the request
 		return err
 	})

@@ -146,18 +146,3 @@ func TestLinkedClustersDoNotStartIfAPortOfWestIsTaken(t *testing.T) {
 		t.Errorf("got the directory %s, want none", dir)
 	}
 }
-
-func TestLinkedClustersShareNoPort(t *testing.T) {
-	p, seen := (&local{nodes: maxLocal, port: 9092}).pair(), map[string]bool{}
-	for _, c := range []*local{p.source, p.target} {
-		for i := range maxLocal {
-			for _, offset := range portOffsets {
-				address := c.address(i+1, offset)
-				if seen[address] {
-					t.Errorf("got %s twice, want each address once", address)
-				}
-				seen[address] = true
-			}
-		}
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -22,7 +23,7 @@ func TestASecureLocalClusterShowsHowToConnect(t *testing.T) {
 	if shown := strings.Join(lines, "\n"); !strings.Contains(shown, "troupe topic list --client-config "+login) {
 		t.Errorf("got %s, want the command that connects", shown)
 	}
-	undrain := "cluster undrain 1 --operator " + localPorts{port}.address(1, httpPort)
+	undrain := "cluster undrain 1 --operator " + localPorts{port}.address(1, cli.HTTPPort)
 	for _, c := range []struct {
 		env  map[string]string
 		line string
@@ -64,15 +65,5 @@ func TestASecureLocalClusterStaysSecure(t *testing.T) {
 	out := runShell(t, nil, "", "local", "--nodes", "1", "--data", dir, "--port", strconv.Itoa(freePort(t)))
 	if !strings.Contains(out, "add --secure") {
 		t.Errorf("got %s, want a refusal: without a login, nobody has any rights in this cluster", out)
-	}
-}
-
-func TestASecureLocalClusterReplacesNoCA(t *testing.T) {
-	l := local{data: t.TempDir()}
-	if err := makeForNodes(l.tlsDir()); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.secureNodes(); err == nil || !strings.Contains(err.Error(), "has a CA") {
-		t.Errorf("got %v, want an error that names the CA", err)
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/program"
@@ -94,9 +95,9 @@ func (w *town) until(start string) (before []string, line string) {
 // freePort is a first port for `troupe local`, all of whose ports are reserved, and so are those that lie higher by the shifts.
 func freePort(t testing.TB, shifts ...int) int {
 	t.Helper()
-	l, offsets := localPorts{}, slices.Clone(portOffsets)
+	l, offsets := localPorts{}, slices.Clone(cli.PortOffsets)
 	for _, shift := range shifts {
-		for _, offset := range portOffsets {
+		for _, offset := range cli.PortOffsets {
 			offsets = append(offsets, offset+shift)
 		}
 	}
@@ -188,7 +189,7 @@ func TestALocalClusterOnAnotherPortKeepsDeletingObjects(t *testing.T) {
 		l := localPorts{freePort(t)}
 		w := localTown(t, "--nodes", "1", "--data", data, "--port", strconv.Itoa(l.port))
 		w.until("ready bootstrap=")
-		env := map[string]string{"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_OPERATOR": l.address(1, httpPort)}
+		env := map[string]string{"TROUPE_BOOTSTRAP": l.address(1, 0), "TROUPE_OPERATOR": l.address(1, cli.HTTPPort)}
 		if got := runShell(t, env, "", strings.Fields(step[0])...); !strings.Contains(got, step[1]) {
 			t.Fatalf("%s: got %q, want %q", step[0], got, step[1])
 		}
@@ -211,7 +212,7 @@ func TestALocalClusterThatCanNotStart(t *testing.T) {
 	}
 	for range w.lines {
 	}
-	if w.cmd.Wait(); w.cmd.ProcessState.ExitCode() != exitFailed {
+	if w.cmd.Wait(); w.cmd.ProcessState.ExitCode() != cli.ExitFailed {
 		t.Errorf("exit code %d", w.cmd.ProcessState.ExitCode())
 	}
 }
@@ -236,17 +237,9 @@ func TestALocalClusterInAUsedDirectoryNamesItsFlagsAndIsNotReady(t *testing.T) {
 	}
 }
 
-func TestAPortThatIsTakenAfterTheCheckGetsAdviceForLocal(t *testing.T) {
-	got := withLocalAdvice("troupe: listening for Kafka clients (PLAINTEXT): listen tcp 127.0.0.1:9092: bind: address already in use; " +
-		"if another process has the port, choose another with --kafka")
-	if !strings.Contains(got, "127.0.0.1:9092: bind: address already in use") || !advisesLocalFlags(got) {
-		t.Errorf("got %q, want the cause, and no flags but --port and --data", got)
-	}
-}
-
 // localPorts has the addresses that `troupe local --port` gives its nodes.
 type localPorts struct{ port int }
 
 func (l localPorts) address(node, offset int) string {
-	return net.JoinHostPort("127.0.0.1", strconv.Itoa(l.port+(node-1)*portStep+offset))
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(l.port+(node-1)*cli.PortStep+offset))
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -74,21 +73,4 @@ func TestLogCommandsReportAndRepairACorruptCommitLog(t *testing.T) {
 	}
 	checkLogCommand(t, "repair --apply", data, false, "may be missing from 1 log", "the commit log is discarded")
 	checkLogCommand(t, "verify", data, false, ", whole\n")
-}
-
-func TestCommitLogSizeReachesTheNode(t *testing.T) {
-	const invalid = 1
-	for text, want := range map[string]int64{
-		"auto": 0, "off": -1, "64KiB": 64 << 10, "1e+06": 1e6, "64GiB": 64 << 30,
-		"65535": invalid, "65GiB": invalid, "0": invalid, "1GB": invalid,
-	} {
-		s, err := resolved(t, nil, nil, "commit-log-size: "+text+"\n")
-		if err != nil {
-			t.Fatal(err)
-		}
-		o, err := s.node(io.Discard)
-		if (err != nil) != (want == invalid) || err == nil && o.CommitLogBytes != want {
-			t.Errorf("%s: got %d, %v; want %d, where %d is an error", text, o.CommitLogBytes, err, want, invalid)
-		}
-	}
 }

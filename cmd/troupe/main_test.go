@@ -10,7 +10,7 @@ import (
 func TestMain(m *testing.M) { parallel.Main(m, 6) }
 
 func TestOnlyTheNamedCommandIsBuilt(t *testing.T) {
-	for name := range (shell{}).commandBuilders() {
+	for name := range commandBuilders {
 		var got []string
 		for _, c := range manualRoot(name).Commands() {
 			got = append(got, c.Name())

@@ -11,12 +11,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/manual"
 )
 
 // manualRoot returns the commands, as they are without environment variables.
 func manualRoot(args ...string) *cobra.Command {
-	root := shell{lookup: func(string) (string, bool) { return "", false }}.root(args...)
+	root := rootCommand(cli.Shell{Lookup: func(string) (string, bool) { return "", false }}, args...)
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	return root
@@ -140,7 +141,8 @@ func TestManualStatesTheDefaultsOfListeners(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, listener := range []string{"kafka", "peer", "nats-routes", "nats", "nats-websocket", "http"} {
-		if row := "| `--" + listener + "` | " + strings.Trim(serve.Flag(listener).DefValue, "[]") + " |"; !strings.Contains(page.Text, row) {
+		row := "| `--" + listener + "` | " + strings.Trim(serve.Flag(listener).DefValue, "[]") + " |"
+		if !strings.Contains(page.Text, row) {
 			t.Errorf("%s lacks %q", page.Path, row)
 		}
 	}

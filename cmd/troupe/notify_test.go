@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/troupe/troupe/cmd/troupe/cli"
 )
 
 func TestServiceManagerIsNotifiedWhenTheNodeServesAndStops(t *testing.T) {
@@ -28,8 +30,8 @@ func TestServiceManagerIsNotifiedWhenTheNodeServesAndStops(t *testing.T) {
 	}
 	expectState(t, manager, "STOPPING=1")
 	expectState(t, manager, "EXTEND_TIMEOUT_USEC=40001000") // with the one replica of the metadata log
-	if code := c.ExitCode(); code != exitDone {
-		t.Errorf("got exit code %d, want %d", code, exitDone)
+	if code := c.ExitCode(); code != cli.ExitDone {
+		t.Errorf("got exit code %d, want %d", code, cli.ExitDone)
 	}
 }
 

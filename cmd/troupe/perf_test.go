@@ -299,11 +299,3 @@ func TestPerfRejectsInvalidFlagsBeforeItConnects(t *testing.T) {
 		p.want("perf "+line, want, "exit 2")
 	}
 }
-
-func TestPerfProgressShowsTheLastSecond(t *testing.T) {
-	now := perf.Progress{Elapsed: 3 * time.Second, RecordsPerSecond: 1234567.4, Latency: perf.Summary{Count: 1, P99: 12.34}}
-	want := step{done: 3000, all: 10_000, says: "3 s: 1,234,567 records/s, ack p99 12.3 ms"}
-	if got := perfStep(now, 10*time.Second); got != want {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
@@ -223,7 +224,7 @@ func startACLClusterWith(t *testing.T, change func(*node.Options)) (aclShell, []
 		t.FailNow()
 	}
 	s := aclShell{t, map[string]string{"TROUPE_BOOTSTRAP": nodes[0].KafkaAddr(), "TROUPE_OPERATOR": nodes[0].HTTPAddr(),
-		newPasswordVariable: "a new password"}}
+		cli.NewPasswordVariable: "a new password"}}
 	s.want("admin", "cluster check --wait 1m "+nodes[0].HTTPAddr(), "-exit", "faults are hidden", "-not healthy", "-stopping")
 	return s, nodes
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
@@ -117,15 +118,15 @@ func TestOneProcessPerDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	first := spawn(t, dir)
 	second := launch(t, dir)
-	if code := second.ExitCode(); code != exitFailed || !strings.Contains(second.Log(), "in use by another process") {
+	if code := second.ExitCode(); code != cli.ExitFailed || !strings.Contains(second.Log(), "in use by another process") {
 		t.Errorf("the second process: exit code %d, %s", code, second.Log())
 	}
 	first.Signal(syscall.SIGTERM)
-	if code := first.ExitCode(); code != exitDone {
+	if code := first.ExitCode(); code != cli.ExitDone {
 		t.Errorf("the first process, stopped: exit code %d", code)
 	}
 	other := launch(t, dir, "--node-id", "2")
-	if code := other.ExitCode(); code != exitFailed || !strings.Contains(other.Log(), "--node-id 1") {
+	if code := other.ExitCode(); code != cli.ExitFailed || !strings.Contains(other.Log(), "--node-id 1") {
 		t.Errorf("another node: exit code %d, %s", code, other.Log())
 	}
 }
@@ -138,7 +139,7 @@ func TestSignalsStopCleanly(t *testing.T) {
 		}
 		c.Signal(sig)
 		code, rest := c.ExitCode(), strings.TrimPrefix(c.Output(), c.ready+"\n")
-		if code != exitDone || len(rest) > 0 {
+		if code != cli.ExitDone || len(rest) > 0 {
 			t.Errorf("%v: exit code %d, and on standard output %q", sig, code, rest)
 		}
 		if !strings.Contains(c.Log(), `"message":"stopped"`) {

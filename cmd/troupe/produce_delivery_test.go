@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
@@ -27,7 +28,7 @@ func TestARejectedRecordIsReportedWithItsLineAndReason(t *testing.T) {
 				line := fmt.Sprintf("produce %s %s --key-separator : --null NULL --bootstrap %s %s", topic, file, bootstrap, c.flags)
 				got := runShell(t, test.env, "", strings.Fields(line)...)
 				stored := int64(strings.Count(runShell(t, test.env, "", "consume", topic, "--until-end"), "\n"))
-				wanted := []string{", " + counted(stored, "record") + " acknowledged: " + file + ", line 37: ", c.reason, "exit 1"}
+				wanted := []string{", " + cli.Counted(stored, "record") + " acknowledged: " + file + ", line 37: ", c.reason, "exit 1"}
 				if stored > 0 {
 					wanted = append(wanted, fmt.Sprintf("sent was %s, line %d; not stored: %[1]s, line 37\n", file, stored+1))
 				}
@@ -38,22 +39,5 @@ func TestARejectedRecordIsReportedWithItsLineAndReason(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestFailedLinesAreListedAsRanges(t *testing.T) {
-	var scattered []inputLine
-	for i := range listedRanges + 2 {
-		scattered = append(scattered, inputLine{"a", 2*i + 1})
-	}
-	for want, all := range map[string][]inputLine{
-		"a, line 3":                  {{"a", 3}},
-		"a, lines 3-5, 9; b, line 1": {{"b", 1}, {"a", 9}, {"a", 4}, {"a", 3}, {"a", 5}},
-		"cat.png; dog.png":           {{"cat.png", 0}, {"dog.png", 0}},
-		"37, 39 and 2 more":          scattered,
-	} {
-		if got := listLines(all); !strings.HasSuffix(got, want) || strings.HasPrefix(got, ";") {
-			t.Errorf("got %q, want %q", got, want)
-		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
@@ -109,7 +108,8 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 	test.want("", "consume edited --until-end --decode --format %k", `{"id":2}`)
 	withGUID := regexp.MustCompile(`.*"value_schema_guid".*`).FindString(text)
 	test.want(strings.Replace(withGUID, "Cancelled", "Placed", 1), "produce edited --input-format json", "another Protobuf message")
-	test.want(`{"partition":1,"value":""}`, "produce edited --input-format json --keep-partition", "line 1: topic edited has no partition 1")
+	test.want(`{"partition":1,"value":""}`, "produce edited --input-format json --keep-partition",
+		"line 1: topic edited has no partition 1")
 	test.want(`{"amount":138.78,"day":"1970-01-02"}`, "produce readable --schema 1", "produced 1 record")
 	test.want("", "consume readable --until-end", payment)
 	test.want("\n"+text, "produce envelopes --json", "line 2 looks like the output of `troupe consume --json`")
@@ -129,37 +129,4 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 	text = runShell(t, test.env, "", "consume", "framed", "--until-end", "--json", "--decode", "--bytes-with-length")
 	test.want(text, "produce framed --input-format json", "produced 1 record")
 	test.want("", "consume framed --until-end --from 1", "\x06\x04ab\n")
-}
-
-func TestInvalidJSONRecordsAreRejected(t *testing.T) {
-	for line, want := range map[string]string{
-		`{`:                                               "each record must be on one line",
-		`[{"value":"a"}]`:                                 "want a JSON object",
-		"{\"value\":\"\xfc\"}":                            "not valid UTF-8",
-		`{"Value":"a"}`:                                   `unknown member "Value"`,
-		`{"value":"a","value":"b"}`:                       `"value" occurs twice`,
-		`{"key":"a"}`:                                     "the member value is missing",
-		`{"value":{"a":1}}`:                               "other JSON needs value_schema_id",
-		`{"value":"\ud83d"}`:                              "unpaired surrogates",
-		`{"value":"a","value_base64":"YQ=="}`:             "both value and value_base64",
-		`{"value_base64":"?"}`:                            "invalid value_base64",
-		`{"value_base64":[1]}`:                            "invalid value_base64",
-		`{"value":"","partition":"1"}`:                    "invalid partition",
-		`{"value":"","timestamp":17}`:                     "invalid timestamp",
-		`{"value":"","headers":{"a":"1"}}`:                "invalid headers",
-		`{"value":"","headers":[{"a":"1"}]}`:              `header 1: unknown member "a"`,
-		`{"value":"","headers":[{"key":"a"}]}`:            "header 1: want the members key and value",
-		`{"value":"","value_schema_id":0}`:                "invalid value_schema_id",
-		`{"value":"","value_schema_guid":"1"}`:            "invalid value_schema_guid",
-		`{"value":"","value_message":"Placed"}`:           "value_message needs value_schema_id",
-		`{"value":"","key_schema_id":1}`:                  "a key with a schema must be JSON",
-		`{"value":"","timestamp":"9999-01-01T00:00:00Z"}`: "invalid timestamp",
-	} {
-		j := &jsonInput{}
-		l := lines{parseJSON: func(line []byte) (*client.Message, error) { return j.record(t.Context(), line) }}
-		_, err := sent(t, l, "\n"+line, nil, false, 100)
-		if got := fmt.Sprint(err); !strings.HasPrefix(got, "standard input, line 2: ") || !strings.Contains(got, want) {
-			t.Errorf("%s: got %v, want line 2 and %q", line, err, want)
-		}
-	}
 }

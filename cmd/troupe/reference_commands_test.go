@@ -9,13 +9,15 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe/troupe/cmd/troupe/cli"
 )
 
 // A flag is described once for all commands if this many have it with the same meaning.
 const commonFrom = 15
 
 func commandReference(_ *testing.T, page *markdown) {
-	commands := listedCommands(shell{lookup: func(string) (string, bool) { return "", false }}.root())
+	commands := listedCommands(rootCommand(cli.Shell{Lookup: func(string) (string, bool) { return "", false }}))
 	page.block("# Commands")
 	page.block("Every command of `troupe`, as `--help` describes it.")
 	var index, common [][]string
@@ -34,12 +36,13 @@ func commandReference(_ *testing.T, page *markdown) {
 	page.table("command | purpose", index)
 	page.block("## Exit codes")
 	page.table("code | meaning", [][]string{
-		{fmt.Sprint(exitDone), "success"},
-		{fmt.Sprint(exitFailed), "the command was valid, and has failed"},
-		{fmt.Sprint(exitMisused), "an invalid command, flag, argument or setting"},
-		{fmt.Sprint(exitStorage), "`serve`: a sync has failed, so the data on the disk can't be trusted"},
-		{fmt.Sprint(exitUnmet), "`produce`: the [condition](../build/conditional-writes.md) does not hold; `lookup`: the key is absent"},
-		{fmt.Sprint(exitBrokenPipe), "standard output is a pipe that was closed, as by `head`"},
+		{fmt.Sprint(cli.ExitDone), "success"},
+		{fmt.Sprint(cli.ExitFailed), "the command was valid, and has failed"},
+		{fmt.Sprint(cli.ExitMisused), "an invalid command, flag, argument or setting"},
+		{fmt.Sprint(cli.ExitStorage), "`serve`: a sync has failed, so the data on the disk can't be trusted"},
+		{fmt.Sprint(cli.ExitUnmet),
+			"`produce`: the [condition](../build/conditional-writes.md) does not hold; `lookup`: the key is absent"},
+		{fmt.Sprint(cli.ExitBrokenPipe), "standard output is a pipe that was closed, as by `head`"},
 	})
 	page.block("A command that exits with 0 has done or listed all that it names. One that fails in part prints what it has changed, " +
 		"and a list\nthat lacks the rows of a node prints the rest; both exit with 1. Removing an ACL, a quota, a bound or a config that " +

@@ -9,11 +9,13 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/serve"
 	"github.com/troupe/troupe/gateway/ops/configcheck"
 )
 
 func nodeSettings() []*pflag.Flag {
-	return listedFlags(shell{}.serve())
+	return listedFlags(serve.Command(cli.Shell{}))
 }
 
 func configReference(t *testing.T, page *markdown) {
@@ -26,7 +28,7 @@ func configReference(t *testing.T, page *markdown) {
 		"The key is the flag's name.")
 	var rows [][]string
 	for _, f := range nodeSettings() {
-		rows = append(rows, slices.Insert(flagRow(f), 1, asCode(variable(f.Name))))
+		rows = append(rows, slices.Insert(flagRow(f), 1, asCode(cli.Variable(f.Name))))
 	}
 	page.table("flag | variable | default | meaning", rows)
 	describeConfigs(t, page, msg.TopicResource, "Topic", "Set them with `troupe topic create` or `troupe topic alter`, and `--set`. "+

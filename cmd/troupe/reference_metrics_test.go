@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/cmd/troupe/cli"
 )
 
 var (
@@ -34,7 +36,7 @@ func metricReference(t *testing.T, page *markdown) {
 		slices.Sort(labels)
 		rows[m[2]] = append(rows[m[2]], []string{asCode(m[1]), m[4], strings.Join(labels, ", "), asProse(m[3])})
 	}
-	for _, subsystem := range sortedKeys(rows) {
+	for _, subsystem := range cli.SortedKeys(rows) {
 		page.block("## `troupe_%s_`", subsystem)
 		page.table("metric | type | labels | meaning", rows[subsystem])
 	}

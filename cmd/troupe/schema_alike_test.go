@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
@@ -20,7 +21,7 @@ type converting struct {
 func startConverting(t *testing.T) converting {
 	t.Parallel()
 	kafka, address, _ := nodetest.Serve(t)
-	n := converting{t, map[string]string{"TROUPE_BOOTSTRAP": kafka, registryVariable: address}}
+	n := converting{t, map[string]string{"TROUPE_BOOTSTRAP": kafka, cli.RegistryVariable: address}}
 	runShell(t, n.env, "", "topic", "create", "t", "--partitions", "1")
 	n.want(n.send("PUT /mode", "application/json", `{"mode":"IMPORT"}`), "200 ")
 	return n
@@ -30,7 +31,7 @@ func startConverting(t *testing.T) converting {
 func (n converting) send(route, contentType, body string) string {
 	n.Helper()
 	method, path, _ := strings.Cut(route, " ")
-	q, err := http.NewRequestWithContext(n.Context(), method, "http://"+n.env[registryVariable]+path, strings.NewReader(body))
+	q, err := http.NewRequestWithContext(n.Context(), method, "http://"+n.env[cli.RegistryVariable]+path, strings.NewReader(body))
 	if err != nil {
 		n.Fatal(err)
 	}

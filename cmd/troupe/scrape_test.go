@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/poll"
 )
@@ -23,9 +24,9 @@ func scrapeAllMetrics(t *testing.T) string {
 	certs := t.TempDir()
 	for _, args := range [][]string{{"cert", "ca", "--dir", certs}, {"cert", "node", "--dir", certs, "--host", "127.0.0.1"}} {
 		var out strings.Builder
-		s := shell{out: &out, err: &out, lookup: func(string) (string, bool) { return "", false }}
-		if code := s.run(t.Context(), args); code != exitDone {
-			t.Fatalf("troupe %v: got exit code %d, want %d: %s", args, code, exitDone, &out)
+		s := cli.Shell{Out: &out, Err: &out, Lookup: func(string) (string, bool) { return "", false }}
+		if code := run(t.Context(), s, args); code != cli.ExitDone {
+			t.Fatalf("troupe %v: got exit code %d, want %d: %s", args, code, cli.ExitDone, &out)
 		}
 	}
 	listeners := []string{"--tls", certs, "--peer", "127.0.0.1:0", "--http", "127.0.0.1:0", "--set", "balancer.enable=false"}

@@ -1,10 +1,6 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -25,21 +21,5 @@ func TestErrorsDoNotRepeatASecretThatWasGivenAsItsFile(t *testing.T) {
 		if strings.Contains(got, mark) || !strings.Contains(got, "not its contents") {
 			t.Errorf("%s: got %s, want an error without the secret", flags, got)
 		}
-	}
-}
-
-func TestErrorsOfANodeDoNotRepeatASecretThatWasGivenAsItsFile(t *testing.T) {
-	s := settings{users: "admin:" + mark, openIDSecret: mark}
-	_, ofUsers := s.firstUsers()()
-	_, ofOpenID := s.openID().Secret()
-	for _, err := range []error{ofUsers, ofOpenID} {
-		if !errors.Is(err, fs.ErrNotExist) || strings.Contains(err.Error(), mark) {
-			t.Errorf("got %v, want a missing file, without the secret", err)
-		}
-	}
-
-	path := filepath.Join(t.TempDir(), "misspelt")
-	if _, err := readSecret(path); !strings.Contains(fmt.Sprint(err), path) {
-		t.Errorf("got %v, want the path %s named", err, path)
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/troupe/troupe/actors/network/certificates"
+	"github.com/troupe/troupe/cmd/troupe/configflag"
 	"github.com/troupe/troupe/test/program"
 )
 
@@ -209,7 +210,7 @@ func TestSecretsAppearNowhere(t *testing.T) {
 
 func TestErrorsHidePasswordsInURLs(t *testing.T) {
 	out := runShell(t, map[string]string{"TROUPE_BOOTSTRAP": "nats://ann:" + mark + "@127.0.0.1:1"}, "", "user", "list")
-	if strings.Contains(out, mark) || !strings.Contains(out, hidden) {
+	if strings.Contains(out, mark) || !strings.Contains(out, configflag.Hidden) {
 		t.Errorf("got %s, want an error with the password hidden", out)
 	}
 }

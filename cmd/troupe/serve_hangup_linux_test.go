@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 )
@@ -86,7 +87,7 @@ func TestNodeStopsCleanlyWhenItsTerminalCloses(t *testing.T) {
 		master.Close()
 		n.AwaitLog("the terminal was closed")
 		n.Signal(syscall.SIGHUP)
-		n.wantExit(exitDone)
+		n.wantExit(cli.ExitDone)
 		n.AwaitLog(`"message":"stopped"`)
 	}
 }

@@ -4,15 +4,23 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
-	"github.com/rs/zerolog"
-
-	"github.com/troupe/troupe/actors/logqueue"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 )
+
+func TestErrorThatEndsANodeHasItsPriorityInTheJournal(t *testing.T) {
+	for inodeError, want := range []string{"<3>troupe: ", "troupe: "} {
+		got := journalOutput(t, 0, uint64(inodeError), func(w *os.File, lookup func(string) (string, bool)) {
+			run(t.Context(), cli.Shell{Out: io.Discard, Err: w, Lookup: lookup}, []string{"serve", "--no-such-flag"})
+		})
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want it to begin with %q", got, want)
+		}
+	}
+}
 
 // journalOutput returns what write sends to a pipe, while JOURNAL_STREAM names that pipe with these errors in its device and inode.
 func journalOutput(t *testing.T, deviceError, inodeError uint64, write func(*os.File, func(string) (string, bool))) string {
@@ -38,52 +46,6 @@ func journalOutput(t *testing.T, deviceError, inodeError uint64, write func(*os.
 	for b := make([]byte, 1); ; got = append(got, b[0]) {
 		if _, err := io.ReadFull(r, b); err != nil || b[0] == 0 {
 			return string(got)
-		}
-	}
-}
-
-func prioritiesIn(text string) string {
-	return strings.Join(regexp.MustCompile(`(?m)^<\d>`).FindAllString(text, -1), "")
-}
-
-func TestLogLinesHavePrioritiesOnlyInTheJournal(t *testing.T) {
-	for _, c := range []struct {
-		format                  string
-		deviceError, inodeError uint64
-		want                    string
-	}{
-		{"json", 0, 0, "<4><3><2><6>"}, {"console", 0, 0, "<4><3><3><2><6>"}, {"json", 1, 0, ""}, {"json", 0, 1, ""},
-	} {
-		got := journalOutput(t, c.deviceError, c.inodeError, func(w *os.File, lookup func(string) (string, bool)) {
-			q, s := logqueue.New(w), settings{logLevel: "info", logFormat: c.format, lookup: lookup}
-			var copied strings.Builder
-			log, err := s.newLog(q, &copied)
-			if err != nil {
-				t.Fatal(err)
-			}
-			// These events have no level that the level of the process, which other tests change, could hide.
-			log.Log().Stringer("level", zerolog.WarnLevel).Msg("one line")
-			log.Log().Stringer("level", zerolog.ErrorLevel).Msg("two\nlines")
-			log.WithLevel(zerolog.FatalLevel).Msg("one line")
-			log.Log().Int("node", 1).Str("level", "info").Msg(`{"level":"error"}`)
-			q.Flush(hangAfter)
-			if got := prioritiesIn(copied.String()); got != "" {
-				t.Errorf("%+v: got the priorities %s in the copy of the log, want none", c, got)
-			}
-		})
-		if prioritiesIn(got) != c.want || got == "" {
-			t.Errorf("%+v: got %q, want the priorities %q", c, got, c.want)
-		}
-	}
-}
-
-func TestErrorThatEndsANodeHasItsPriorityInTheJournal(t *testing.T) {
-	for inodeError, want := range []string{"<3>troupe: ", "troupe: "} {
-		got := journalOutput(t, 0, uint64(inodeError), func(w *os.File, lookup func(string) (string, bool)) {
-			shell{out: io.Discard, err: w, lookup: lookup}.run(t.Context(), []string{"serve", "--no-such-flag"})
-		})
-		if !strings.HasPrefix(got, want) {
-			t.Errorf("got %q, want it to begin with %q", got, want)
 		}
 	}
 }

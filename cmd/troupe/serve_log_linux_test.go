@@ -19,6 +19,7 @@ import (
 
 	"github.com/troupe/troupe/actors/logqueue"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
@@ -85,7 +86,7 @@ func (n *pipedNode) wantExit(want int) {
 func (n *pipedNode) stop() {
 	n.t.Helper()
 	n.Signal(syscall.SIGTERM)
-	n.wantExit(exitDone)
+	n.wantExit(cli.ExitDone)
 }
 
 func fullPipe(t *testing.T) (r, w *os.File) {
@@ -134,11 +135,11 @@ func TestStalledLogBlocksNoExit(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *os.File){
 		"signal": func(t *testing.T, w *os.File) { servePiped(t, w).stop() },
 		"error": func(t *testing.T, w *os.File) {
-			startPiped(t, w, "", "", "serve", "--no-such-flag").wantExit(exitMisused)
+			startPiped(t, w, "", "", "serve", "--no-such-flag").wantExit(cli.ExitMisused)
 		},
 		"local": func(t *testing.T, w *os.File) {
 			l := localPorts{freePort(t)}
-			n := startPiped(t, w, l.address(1, 0), l.address(1, httpPort), "local", "--nodes", "1", "--port", fmt.Sprint(l.port))
+			n := startPiped(t, w, l.address(1, 0), l.address(1, cli.HTTPPort), "local", "--nodes", "1", "--port", fmt.Sprint(l.port))
 			n.awaitBody("/readyz", "ready")
 			n.succeed("topic create orders")
 			n.stop()

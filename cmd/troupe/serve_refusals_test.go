@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/process"
 	"github.com/troupe/troupe/test/program"
 	"github.com/troupe/troupe/test/scratch"
@@ -137,7 +138,7 @@ func (s site) refuses(name, args string, ways ...wayOut) {
 	out, err := cmd.CombinedOutput()
 	_, message, _ := strings.Cut(string(out), "troupe: ")
 	for _, way := range ways {
-		if cmd.ProcessState.ExitCode() != exitMisused || !strings.Contains(message, way.printed) {
+		if cmd.ProcessState.ExitCode() != cli.ExitMisused || !strings.Contains(message, way.printed) {
 			s.Fatalf("%s %s: got %v and %s, want exit code 2 and %q", name, args, err, out, way.printed)
 		}
 	}

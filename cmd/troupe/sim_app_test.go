@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/program"
-	"github.com/troupe/troupe/test/sim"
 )
 
 func TestSimAppNamesWhyItCannotTest(t *testing.T) {
@@ -48,7 +48,7 @@ func TestSimAppNamesWhyItCannotTest(t *testing.T) {
 	} {
 		cmd := exec.Command(program.Troupe(t), strings.Fields("sim app "+args)...)
 		out, err := cmd.CombinedOutput()
-		if cmd.ProcessState.ExitCode() != exitMisused || !regexp.MustCompile(want).Match(out) {
+		if cmd.ProcessState.ExitCode() != cli.ExitMisused || !regexp.MustCompile(want).Match(out) {
 			t.Errorf("%s: got %v, want exit code 2 and %q in:\n%s", args, err, want, out)
 		}
 	}
@@ -94,24 +94,5 @@ func TestInterruptedSimAppLeavesNothingBehind(t *testing.T) {
 	}
 	if left, err := os.ReadDir(dir); len(left) > 0 || err != nil {
 		t.Errorf("got the files %v, %v, want none", left, err)
-	}
-}
-
-func TestSamplesMustNotBeIndentedJSON(t *testing.T) {
-	for text, want := range map[string]string{
-		"[\n {\"n\": {{n}}}\n]\n": "one JSON array", "{\n \"id\": \"{{id}}\"\n}\n{}": "a JSON object",
-		"\n[1]\n[2]\n": "<nil>", "[info] {{id}}\n": "<nil>",
-	} {
-		if got := fmt.Sprint(checkSampleLines(text)); !strings.Contains(got, want) {
-			t.Errorf("%q: got %s, want %s", text, got, want)
-		}
-	}
-}
-
-func TestVerdictOfSimAppEndsWithItsWarnings(t *testing.T) {
-	seeds := []sim.CommandResult{{Warnings: []string{"a", "b"}, Violated: []string{"no rewind"}}, {}}
-	got := new(appSearch).describe(appSearchReport{Result: "passed", Seeds: seeds})
-	if want := `2 warnings.*--strict=false.*no rewind\n$`; !regexp.MustCompile(want).MatchString(got) {
-		t.Errorf("got %q, want %s", got, want)
 	}
 }

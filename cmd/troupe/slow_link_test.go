@@ -6,15 +6,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
-	"github.com/troupe/troupe/gateway/ops/overview"
 )
 
 // sentRequests counts the requests of one kind that have at least a size.
@@ -68,36 +65,4 @@ func TestOnlyOneNodeSendsTheMetadataOverASlowLink(t *testing.T) {
 	if got := sent.count.Load(); got != 1 {
 		t.Errorf("got %d requests for the topic, want 1", got)
 	}
-}
-
-func TestPartitionDescribeWaitsForEachReportAndOnceForAFrozenLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var v clusterView
-		v.Nodes = []overview.Node{{ID: 1, State: overview.Alive}, {ID: 2, State: overview.Alive}}
-		var all []partitionView
-		for i := range int32(1000) {
-			all = append(all, partitionView{Topic: "slow", Partition: i, Leader: 1})
-			all = append(all, partitionView{Topic: "frozen", Partition: i, Leader: 2})
-		}
-		var unanswered atomic.Int32
-		api := func(ctx context.Context, _, path string, _, response any) error {
-			if strings.Contains(path, "frozen") {
-				unanswered.Add(1)
-				<-ctx.Done()
-			} else {
-				time.Sleep(time.Second)
-			}
-			response.(*adminapi.Partition).HighWatermark = 7
-			return ctx.Err()
-		}
-		v.addLeaderReports(t.Context(), api, defaultTimeout, all)
-		for _, p := range all {
-			if reported := p.End == 7; reported != (p.Leader == 1) {
-				t.Fatalf("got %+v, want a report from node 1 only", p)
-			}
-		}
-		if got := unanswered.Load(); got > detailRequests {
-			t.Errorf("got %d requests for the frozen leader, want at most %d", got, detailRequests)
-		}
-	})
 }

@@ -9,6 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/flagcheck"
+	"github.com/troupe/troupe/cmd/troupe/spellings"
 	"github.com/troupe/troupe/test/manual"
 )
 
@@ -26,7 +29,7 @@ func meaningOf(t *testing.T, line string) string {
 	if err != nil {
 		t.Errorf("troupe %s: %v", line, err)
 	}
-	meaning := pathOf(c)
+	meaning := cli.PathOf(c)
 	if c.Hidden {
 		meaning = c.Name()
 	}
@@ -63,18 +66,18 @@ func TestSpellingsInTheManualWorkOrNameOurs(t *testing.T) {
 // A renamed command or flag must not turn a spelling off silently.
 func TestSpellingsReferToCommandsAndFlagsThatExist(t *testing.T) {
 	root := manualRoot()
-	for _, path := range slices.Concat(sortedKeys(commandSpellings), sortedKeys(commandAliases)) {
+	for _, path := range slices.Concat(cli.SortedKeys(spellings.CommandSpellings), cli.SortedKeys(spellings.CommandAliases)) {
 		c, _, _ := root.Find(strings.Fields(path))
-		if pathOf(c) != path {
-			t.Errorf("spellings of %q: got the command %q, want that one", path, pathOf(c))
+		if cli.PathOf(c) != path {
+			t.Errorf("spellings of %q: got the command %q, want that one", path, cli.PathOf(c))
 		}
-		for _, s := range commandSpellings[path] {
-			if f := c.Flags().Lookup(s.needs); s.needs != "" && (f == nil || f.Hidden) {
-				t.Errorf("troupe %s %s: got no flag --%s, want one", path, s.names, s.needs)
+		for _, s := range spellings.CommandSpellings[path] {
+			if f := c.Flags().Lookup(s.Needs); s.Needs != "" && (f == nil || f.Hidden) {
+				t.Errorf("troupe %s %s: got no flag --%s, want one", path, s.Names, s.Needs)
 			}
 		}
 	}
-	for path, advice := range commandAdvice {
+	for path, advice := range cli.CommandAdvice {
 		if _, rest, _ := root.Find(strings.Fields(path)); len(rest) != 1 {
 			t.Errorf("advice for %q: got the unknown words %q, want the last one", path, rest)
 		}
@@ -121,7 +124,7 @@ func TestEverySpellingIsAcceptedOrRejectedByEveryCommand(t *testing.T) {
 		key.separator=: brokers=a admin.hosts=a registry.hosts=a user=a tls.ca=a tls.cert=a tls.key=a true`)
 	for _, c := range commandTree(manualRoot()) {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			if _, spelled := f.Value.(forwarder); !spelled {
+			if _, spelled := f.Value.(flagcheck.Forwarder); !spelled {
 				return
 			}
 			for _, value := range values {

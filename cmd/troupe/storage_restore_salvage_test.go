@@ -15,6 +15,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/scratch"
 )
@@ -200,8 +201,8 @@ func TestRestoreSaysWhyItLeavesOutTheGroups(t *testing.T) {
 	}))
 	defer listener.Close()
 	var got strings.Builder
-	s := shell{out: &got, err: &got, lookup: func(string) (string, bool) { return "", false }}
-	code := s.run(ctx, []string{"storage", "restore", "interrupted", "--groups", "-b", c.node.KafkaAddr(), "--operator", listener.URL})
+	s := cli.Shell{Out: &got, Err: &got, Lookup: func(string) (string, bool) { return "", false }}
+	code := run(ctx, s, []string{"storage", "restore", "interrupted", "--groups", "-b", c.node.KafkaAddr(), "--operator", listener.URL})
 	if want := "without its groups"; code != 1 || !strings.Contains(got.String(), want) {
 		t.Errorf("got exit code %d and %s, want 1 and %q", code, &got, want)
 	}

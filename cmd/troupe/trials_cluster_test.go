@@ -21,6 +21,8 @@ import (
 
 	"github.com/troupe/troupe/actors/loglimit/logtest"
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/configflag"
 	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/tcpproxy"
@@ -238,7 +240,7 @@ func (c *trialCluster) furnish(w *world) {
 	for _, line := range w.trial.before {
 		for _, name := range w.existing() {
 			code, out, err := c.execute("admin", w.fill(strings.ReplaceAll(line, "EACH", name))+" --timeout 1m", name)
-			if code != exitDone {
+			if code != cli.ExitDone {
 				c.Errorf("%s for %s: got %s, want success", line, name, err)
 			}
 			if match := createdToken.FindStringSubmatch(out); match != nil {
@@ -252,12 +254,12 @@ func (c *trialCluster) execute(user, line, in string) (code int, out, err string
 	ctx, cancel := context.WithTimeout(c.Context(), hangAfter)
 	defer cancel()
 	env := maps.Clone(c.env)
-	env["TROUPE_TOKEN_FILE"], env[registryVariable] = filepath.Join(c.tokens, user), "http://"+c.nodes[0].HTTPAddr()
+	env["TROUPE_TOKEN_FILE"], env[cli.RegistryVariable] = filepath.Join(c.tokens, user), "http://"+c.nodes[0].HTTPAddr()
 	var stdout, stderr logtest.Buffer
-	s := shell{in: strings.NewReader(in + "\n"), out: &stdout, err: &stderr, lookup: func(name string) (string, bool) {
+	s := cli.Shell{In: strings.NewReader(in + "\n"), Out: &stdout, Err: &stderr, Lookup: func(name string) (string, bool) {
 		return env[name], env[name] != ""
 	}}
-	code = s.run(ctx, strings.Fields(line))
+	code = run(ctx, s, strings.Fields(line))
 	return code, stdout.String(), stderr.String()
 }
 
@@ -359,7 +361,7 @@ func (c *trialCluster) readState(worlds map[*world]bool) map[string]string {
 	}
 	for _, list := range []string{"acl list", "quota list", "user list", "bounds list", "schema list", "txn list"} {
 		code, out, err := c.execute("admin", list+" --timeout 1m", "")
-		if code != exitDone {
+		if code != cli.ExitDone {
 			c.Fatalf("%s: got %s, want success", list, err)
 		}
 		for line := range strings.Lines(out) {
@@ -377,7 +379,7 @@ func (c *trialCluster) readTopics(admin *kadm.Client, names map[string]bool, fac
 	maps.DeleteFunc(topics, func(name string, _ kadm.TopicDetail) bool { return !names[targetOf(name)] })
 	configs, err := admin.DescribeTopicConfigs(c.Context(), topics.Names()...)
 	for _, r := range configs {
-		facts["topic "+r.Name] = fmt.Sprint(len(topics[r.Name].Partitions), topics[r.Name].Partitions[0].Replicas, configValues(r))
+		facts["topic "+r.Name] = fmt.Sprint(len(topics[r.Name].Partitions), topics[r.Name].Partitions[0].Replicas, configflag.Values(r))
 	}
 	online := slices.DeleteFunc(topics.Names(), c.isOffline)
 	starts, errStarts := admin.ListStartOffsets(c.Context(), online...)
@@ -397,7 +399,7 @@ func (a *attempt) named() []string {
 }
 
 func (a *attempt) hasChanged(target string) bool {
-	return slices.ContainsFunc(sortedKeys(a.changes), func(key string) bool { return targetOf(key) == target })
+	return slices.ContainsFunc(cli.SortedKeys(a.changes), func(key string) bool { return targetOf(key) == target })
 }
 
 // outcome is equal for attempts that have done the same in different worlds.
@@ -408,5 +410,5 @@ func (a *attempt) outcome() string {
 func (a *attempt) fail(t *testing.T, want string) {
 	t.Helper()
 	t.Errorf("troupe %s %s, with B %s: want %s; got exit code %d, changes of %q, and\n%.600s%.600s", a.command, a.line, a.world.fault, want,
-		a.code, sortedKeys(a.changes), a.out, a.err)
+		a.code, cli.SortedKeys(a.changes), a.out, a.err)
 }

@@ -8,7 +8,7 @@ type trial struct {
 	changes bool
 	// writes means that it can't be repeated, although the state does not show its effect.
 	writes bool
-	// asAdmin means that it needs permissions that the usual user lacks.
+	// AsAdmin means that it needs permissions that the usual user lacks.
 	asAdmin bool
 	// allOrNothing means that it checks all its targets before it changes one.
 	allOrNothing bool

@@ -12,12 +12,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 )
 
 func isConnectionFlag(name string) bool {
-	return slices.Contains(credentialFlags, name) || name == "bootstrap" || name == "operator" || name == "registry"
+	return slices.Contains(cli.CredentialFlags, name) || name == "bootstrap" || name == "operator" || name == "registry"
 }
 
 func TestEveryCommandAndFlagHasATrialOrAReason(t *testing.T) {
@@ -30,7 +31,7 @@ func TestEveryCommandAndFlagHasATrialOrAReason(t *testing.T) {
 		}
 	}
 	eachFlag(func(c *cobra.Command, f *pflag.Flag) {
-		trial, tried := trials[pathOf(c)]
+		trial, tried := trials[cli.PathOf(c)]
 		combined := slices.Contains(strings.Fields(strings.ReplaceAll(strings.Join(trial.selectors, " "), "|", " ")), "--"+f.Name)
 		if tried && !combined && !isConnectionFlag(f.Name) && !slices.Contains(strings.Fields(notCombined), f.Name) {
 			t.Errorf("%s --%s: got it in no combination, want it among the trial's selectors, or in notCombined", c.CommandPath(), f.Name)
@@ -46,7 +47,7 @@ func TestCommandsDoWhatWasTypedOrSayWhatTheyDid(t *testing.T) {
 	c := startTrialCluster(t)
 	var healthy, faulty, misspelt, frozen, stopped []*attempt
 	var pairs [][2]*attempt
-	for _, name := range sortedKeys(trials) {
+	for _, name := range cli.SortedKeys(trials) {
 		trial := trials[name]
 		shared := c.newWorld(trial, secondRole)
 		try := func(line string) *attempt {
@@ -81,7 +82,7 @@ func TestCommandsDoWhatWasTypedOrSayWhatTheyDid(t *testing.T) {
 
 	c.runAll(misspelt, "1m")
 	for _, a := range misspelt {
-		if a.code == exitDone {
+		if a.code == cli.ExitDone {
 			a.fail(t, "an error for the misspelt value, or the flag in freeText")
 		}
 	}
@@ -95,7 +96,7 @@ func TestCommandsDoWhatWasTypedOrSayWhatTheyDid(t *testing.T) {
 	}
 	c.runAll(combined, "1m")
 	for _, pair := range pairs {
-		if pair[0].code == exitDone && pair[0].outcome() == pair[1].outcome() {
+		if pair[0].code == cli.ExitDone && pair[0].outcome() == pair[1].outcome() {
 			pair[0].fail(t, "an error, or another result than that of "+pair[1].line)
 		}
 	}
@@ -153,7 +154,7 @@ func combinedLines(trial trial) (pairs [][2]string) {
 var timeWithoutZone = regexp.MustCompile(`\d[ T]\d\d:\d\d:\d\d(\.\d+)?($|[^-+Z.\d ]| $| [^-+U])`)
 
 func (a *attempt) checkHealthy(t *testing.T) {
-	if a.code != exitDone {
+	if a.code != cli.ExitDone {
 		a.fail(t, "success")
 	}
 	if timeWithoutZone.MatchString(a.out + a.err) {
@@ -184,7 +185,7 @@ func (a *attempt) checkRule(t *testing.T) {
 			}
 		case changed && !a.world.trial.changes:
 			a.fail(t, "no change of "+target)
-		case a.code != exitDone:
+		case a.code != cli.ExitDone:
 			if changed && !mentioned {
 				a.fail(t, "the failure to name "+target+", which has changed")
 			}

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
@@ -118,8 +118,8 @@ func TestAbortSparesATransactionThatBeganDuringThePrompt(t *testing.T) {
 	test.begin("mover")
 	var out strings.Builder
 	in := slowAnswer{strings.NewReader("mover\n"), sync.OnceFunc(func() { test.begin("mover") })}
-	s := shell{in: in, out: &out, err: &out, lookup: func(name string) (string, bool) { return test.env[name], test.env[name] != "" }}
-	code := s.run(test.ctx, []string{"txn", "abort", "mover"})
+	s := cli.Shell{In: in, Out: &out, Err: &out, Lookup: func(name string) (string, bool) { return test.env[name], test.env[name] != "" }}
+	code := run(test.ctx, s, []string{"txn", "abort", "mover"})
 	if want := "nothing was changed"; code != 1 || !strings.Contains(out.String(), want) {
 		t.Errorf("got exit code %d and %q, want 1 and %q", code, &out, want)
 	}
@@ -160,23 +160,4 @@ func TestTransactionsEndAfterMarkerWithInventedCoordinatorEpoch(t *testing.T) {
 	test.wantReadable(3)
 	test.want("", "txn abort --yes mover", "all partitions know that the transaction was aborted")
 	test.wantReadable(5)
-}
-
-// halfDown is a cluster in which one of two coordinators does not respond.
-type halfDown struct{}
-
-func (halfDown) ListTransactions(context.Context, []int64, []string) (kadm.ListedTransactions, error) {
-	return kadm.ListedTransactions{"mover": {TxnID: "mover"}}, &kadm.ShardErrors{Errs: []kadm.ShardError{{Err: kerr.BrokerNotAvailable}}}
-}
-
-func (halfDown) DescribeTransactions(_ context.Context, ids ...string) (kadm.DescribedTransactions, error) {
-	return kadm.DescribedTransactions{ids[0]: {TxnID: ids[0], ProducerID: 7}}, nil
-}
-
-// While a node is down, the transactions that the others coordinate are still named.
-func TestTransactionsAreNamedWhileANodeIsDown(t *testing.T) {
-	got, err := coordinated(t.Context(), halfDown{}, []int64{7})
-	if len(got) != 1 || got[0].TxnID != "mover" || err == nil {
-		t.Errorf("got %+v, %v, want the transaction of mover and an error", got, err)
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/long"
 )
 
@@ -24,7 +25,8 @@ func TestImportedUsersAuthenticateWithTheirPasswordsFromKafka(t *testing.T) {
 	administer := func(line, input, want string) {
 		t.Helper()
 		args := append(strings.Fields(line), "--client-config", filepath.Join(dir, "client.properties"))
-		if got := runShell(t, map[string]string{newPasswordVariable: "own"}, input, args...); !regexp.MustCompile(want).MatchString(got) {
+		got := runShell(t, map[string]string{cli.NewPasswordVariable: "own"}, input, args...)
+		if !regexp.MustCompile(want).MatchString(got) {
 			t.Fatalf("troupe %s: got %q, want %q", line, got, want)
 		}
 	}

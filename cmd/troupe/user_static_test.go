@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/cmd/node"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
@@ -14,7 +15,7 @@ func TestUserCommandsWarnOfAPasswordThatANodeStillAccepts(t *testing.T) {
 	kafka, _, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Static["sasl.jaas.config"] = `org.apache.kafka.common.security.plain.PlainLoginModule required user_bob="old";`
 	})
-	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, newPasswordVariable: "a new password"}
+	env := map[string]string{"TROUPE_BOOTSTRAP": kafka, cli.NewPasswordVariable: "a new password"}
 	for user, want := range map[string]bool{"ann": false, "bob": true} {
 		for _, verb := range []string{"add", "password --force"} {
 			got := runShell(t, env, "", strings.Fields("user "+verb+" "+user)...)

@@ -1,17 +1,10 @@
 package main
 
 import (
-	"errors"
-	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
-	"github.com/spf13/pflag"
-
-	"github.com/troupe/troupe/actors/configs"
-	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/cmd/troupe/configflag"
 )
 
 var (
@@ -30,7 +23,7 @@ func inOurWords(text string) string {
 	}
 	return unknownConfig.ReplaceAllStringFunc(text, func(found string) string {
 		m := unknownConfig.FindStringSubmatch(found)
-		if near := similarTopicConfigs(m[2]); len(near) > 0 {
+		if near := configflag.SimilarTopicConfigs(m[2]); len(near) > 0 {
 			return m[1] + " Did you mean " + strings.Join(near, " or ") + "?"
 		}
 		return m[1] + " See docs/reference/configs.md, or `troupe topic describe TOPIC --configs`."
@@ -44,45 +37,4 @@ func flagList(names, conjunction string) string {
 		return list[:i] + " " + conjunction + list[i+1:]
 	}
 	return list
-}
-
-// similarTopicConfigs returns the topic configs that begin with a name, or else the one that it misspells.
-func similarTopicConfigs(name string) (similar []string) {
-	var names []string
-	for _, key := range configs.Keys(msg.TopicResource) {
-		names = append(names, key.Name)
-		if strings.HasPrefix(key.Name, name+".") {
-			similar = append(similar, key.Name)
-		}
-	}
-	if near := input.Nearest(name, names, 2); len(similar) == 0 && near != "" && near != name {
-		return []string{near}
-	}
-	return similar
-}
-
-// wantedValue replaces an error of Go's parsers by what the flag takes. It returns other errors unchanged.
-func wantedValue(f *pflag.Flag, err error) error {
-	kind := f.Value.Type()
-	var number *strconv.NumError
-	switch {
-	case kind == "duration" && strings.HasPrefix(err.Error(), "time: "):
-		return errors.New("want a duration with ms, s, m or h, such as 30s")
-	case !errors.As(err, &number):
-		return err
-	case errors.Is(err, strconv.ErrRange):
-		return fmt.Errorf("%s is out of range", number.Num)
-	case kind == "bool":
-		return errors.New("want true or false")
-	case strings.HasPrefix(kind, "float"):
-		return errors.New("want a number, such as 0.5")
-	case strings.HasSuffix(kind, "Slice"):
-		return errors.New("want whole numbers, separated by commas")
-	case strings.HasPrefix(kind, "uint"):
-		return errors.New("want a whole number, 0 or more, without a unit")
-	}
-	if n, err := input.ParseBytes(number.Num); err == nil && strings.HasSuffix(number.Num, "B") {
-		return fmt.Errorf("want a whole number without a unit; %s is %d bytes", number.Num, n)
-	}
-	return errors.New("want a whole number without a unit")
 }

@@ -111,6 +111,8 @@ var arrows = []struct {
 	{"cmd/troupe/offsetsfile", []string{"cmd/troupe/input"}},
 	{"cmd/troupe/providers", []string{"actors/msg", "actors/configs", "cmd/troupe/input"}},
 	{"cmd/troupe/settingsfile", []string{"actors/msg", "actors/configs", "cmd/troupe/input", "cmd/troupe/providers"}},
+	{"cmd/troupe/cli", []string{"actors", "gateway", "cmd/troupe/clientconfig", "cmd/troupe/input", "cmd/troupe/stall",
+		"cmd/troupe/version"}},
 	{"cmd/troupe", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd", "test/sim"}},
 	{"cmd", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd"}},
 	{"test", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd", "test"}},

@@ -80,9 +80,8 @@ func TestEveryInputOfAPublishIsTestedInPairs(t *testing.T) {
 		{recordInputs, "gateway/http/rest/*.go", `(?s)type (produceRequest|newRecord|newEvent) struct.*?\n}`, `json:"(\w+)`},
 		{sdkInputs, "gateway/client/message.go", `(?s)type Message struct.*?\n}`, `\n\t([A-Z]\w*)`},
 		{sdkInputs, "gateway/client/*.go", `\nfunc .*`, ` ([A-Z]\w*)\(.*\) (?:PublisherOption|Condition) {`},
-		{commandInputs, "cmd/troupe/produce.go", all, flag},
-		{commandInputs, "cmd/troupe/produce_[^j]*.go", all, flag},
-		{commandJSONInputs, "cmd/troupe/produce_j*.go", all, flag},
+		{commandInputs, "cmd/troupe/produce/[^j]*.go", all, flag},
+		{commandJSONInputs, "cmd/troupe/produce/j*.go", all, flag},
 	} {
 		known := strings.Fields(strings.Join(slices.Collect(maps.Values(c.known)), " "))
 		parts := regexp.MustCompile(c.part).FindAllString(readSources(t, c.files), -1)

@@ -1,0 +1,120 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/gateway/client"
+)
+
+// longJoin is how long a member waits for partitions before it says so. It exceeds the default delay of a first rebalance.
+const longJoin = 5 * time.Second
+
+// runInGroup prints records as a member of a group. Records that were printed are committed every second, and at the
+// end.
+func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading, from consumeStart, notes io.Writer) error {
+	if _, err := cli.FindTopic(ctx, cl, r.topic); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	b := &backlog{client: cl, group: q.group, topic: r.topic, partitions: q.partitions, fromEnd: from.End,
+		owned: map[int32]bool{}}
+	if q.untilEnd {
+		if err := q.findBacklog(ctx, cl, b); err != nil || ctx.Err() != nil || b.empty() {
+			return cmp.Or(r.failure(err), b.loss)
+		}
+	}
+	assigned := make(chan struct{}, 1)
+	if !cli.IsTerminal(notes) {
+		notes = io.Discard
+	}
+	waiting := noteWaiting(notes, q.group, longJoin)
+	defer waiting.Stop()
+	disown := func(_ context.Context, partitions []client.TopicPartition) { b.setOwned(partitions, false) }
+	opts := []client.GroupOption{client.StartAt(from.Start()), client.OnRevoked(disown), client.OnLost(disown),
+		client.OnAssigned(func(_ context.Context, partitions []client.TopicPartition) {
+			waiting.Stop()
+			b.setOwned(partitions, true)
+			select {
+			case assigned <- struct{}{}:
+			default:
+			}
+		})}
+	if q.readCommitted {
+		opts = append(opts, client.GroupReadCommitted())
+	}
+	g := cl.Group(q.group, []string{r.topic}, opts...)
+	var watching sync.WaitGroup
+	var awaitErr error
+	if q.untilEnd {
+		watching.Go(func() { awaitErr = b.await(ctx, g, assigned, q.Timeout); stop() })
+	}
+	err := q.printAsMember(ctx, g, r, b)
+	stop()
+	watching.Wait()
+	return cmp.Or(err, awaitErr, b.loss)
+}
+
+// noteWaiting says that the member has no partitions yet, unless the timer is stopped before.
+func noteWaiting(notes io.Writer, group string, after time.Duration) *time.Timer {
+	return time.AfterFunc(after, func() {
+		fmt.Fprintf(notes, "waiting for group %s to assign partitions: other members may hold them all, and one that was killed keeps "+
+			"them until its session times out; `troupe group describe` shows the members\n", cli.Printable(group, ""))
+	})
+}
+
+func (q *consuming) printAsMember(ctx context.Context, g client.Group, r *reading, b *backlog) error {
+	for m, err := range g.Messages(ctx) {
+		if err != nil {
+			return r.failure(err)
+		}
+		enough, err := r.print(&m)
+		if err == nil { // the member may commit a record as soon as the loop continues
+			err = r.out.Flush()
+		}
+		if errors.Is(err, syscall.EPIPE) {
+			q.dropUncommitted(ctx, g, b)
+		}
+		if err != nil {
+			return err
+		}
+		handled := []client.Message{m}
+		end, complete := b.endsWith(&m)
+		if complete = complete && q.untilEnd; complete {
+			handled = append(handled, b.before(m.Partition, end))
+		} else if !enough {
+			continue
+		}
+		// The message at which a loop is left is committed only by Commit, and only Commit reports a failure.
+		commitCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.Timeout)
+		err = g.Commit(commitCtx, handled...)
+		cancel()
+		if err != nil || enough || b.finish(m.Partition) {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropUncommitted keeps the member from committing when it leaves, as a closed pipe may have swallowed what was written last. A seek
+// forgets what was handled, and commits nothing. If it fails, the written records count as read.
+func (q *consuming) dropUncommitted(ctx context.Context, g client.Group, b *backlog) {
+	ctx, cancel := context.WithTimeout(ctx, q.Timeout)
+	defer cancel()
+	b.mu.Lock()
+	owned := slices.Collect(maps.Keys(b.owned))
+	b.mu.Unlock()
+	for _, p := range owned {
+		_ = g.Seek(ctx, client.TopicPartition{Topic: b.topic, Partition: p}, client.Latest())
+	}
+}

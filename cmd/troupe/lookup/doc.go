@@ -1,0 +1,2 @@
+// Package lookup is `troupe lookup`: it prints the latest record of a key.
+package lookup

@@ -1,0 +1,2 @@
+// Package quota is `troupe quota`: it lists, sets and removes the quotas of users, clients and addresses.
+package quota

@@ -1,0 +1,60 @@
+package topic
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/gateway/mirror/backup"
+)
+
+func backupCommand(s cli.Shell) *cobra.Command {
+	var r cli.Remote
+	var dir string
+	c := &cobra.Command{
+		Use:   "backup TOPIC --to DIR",
+		Short: "Copy the records and configs of a topic into a directory",
+		Long: "The backup has all records that are committed when it begins, with their offsets and timestamps, and the offsets\n" +
+			"that groups have committed. `troupe topic restore` makes a topic of it, in any cluster. Records of aborted\n" +
+			"transactions are left out, and no transaction is split. If compaction runs meanwhile, the backup has the newer\n" +
+			"records, too. If retention may delete records meanwhile, fork the topic first, and back up the fork.",
+		Example: "  troupe topic backup orders --to /backup/orders",
+		Args:    cli.Arguments(cobra.ExactArgs(1)),
+	}
+	c.ValidArgsFunction = cli.CompleteTopics(&r)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if dir == "" {
+			return cli.Misusef("--to DIR is required: the directory for the backup")
+		}
+		b, err := backUp(c.Context(), &r, args[0], dir, c.ErrOrStderr())
+		if err != nil {
+			return fmt.Errorf("backing up %s: %w", args[0], err)
+		}
+		if r.AsJSON {
+			return cli.PrintJSON(c.OutOrStdout(), b)
+		}
+		records := int64(0)
+		for _, p := range b.Partitions {
+			records += p.Records
+		}
+		_, err = fmt.Fprintf(c.OutOrStdout(), "backed up %s: %s in %s, %d bytes in %s\n", args[0], cli.Counted(records, "record"),
+			cli.Counted(int64(len(b.Partitions)), "partition"), b.Bytes(), dir)
+		return err
+	}
+	s.RemoteFlags(c, &r)
+	c.Flags().StringVar(&dir, "to", "", "the `DIR` for the backup; it must be empty, or not exist")
+	return c
+}
+
+// backUp connects, and makes a backup.
+func backUp(ctx context.Context, r *cli.Remote, topic, dir string, says io.Writer) (backup.Backup, error) {
+	cl, err := r.Connect(ctx, cli.FindsLeadersSoon)
+	if err != nil {
+		return backup.Backup{}, err
+	}
+	defer cl.Close()
+	return backup.Create(ctx, topic, backup.Options{Client: cl, Dir: dir, Says: says, Quiet: r.AsJSON})
+}
