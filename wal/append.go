@@ -158,7 +158,7 @@ func (l *Log) undoWrite(cause error) error {
 	}
 	l.dropCopy()
 	l.needsFileSync = true // or what is cut off could be back after a power failure, behind the next entries
-	l.store.closeTail(l.writer.detach())
+	l.writer.close()
 	err := cutFile(l.store.disk, l.tail.seg.path(), l.tail.end)
 	cause = fmt.Errorf("appending to %s: %w", l.name, cause)
 	if err != nil {

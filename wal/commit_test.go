@@ -381,7 +381,7 @@ func TestDirtyFileKeepsItsFirstDescriptor(t *testing.T) {
 	l := r.logs[0]
 	r.commit(l, 100)
 	first := l.writer.file
-	r.store.closeTail(l.writer.detach()) // as when another tail needs the room
+	l.writer.close() // as when another tail needs the room
 	r.commit(l, 100)
 	if _, err := first.Stat(); err != nil {
 		t.Errorf("before the file's sync: got %v, want an open descriptor", err)

@@ -55,12 +55,7 @@ func SpareDescriptors() int {
 func tailDescriptors() int { return max(32, min(32<<10, descriptorLimit()/4)) }
 
 // tailLimit is the maximum number of tails that are open for writing.
-func tailLimit() int {
-	if !fileKnown { // each takes two descriptors
-		return tailDescriptors() * 3 / 7
-	}
-	return tailDescriptors() * 3 / 4
-}
+func tailLimit() int { return tailDescriptors() * 3 / 4 }
 
 // acquire returns a handle of a segment, opening the file if necessary. The caller must release it.
 func (d *descriptors) acquire(seg *segment) (*handle, error) {

@@ -28,9 +28,7 @@ func (s *Store) Abandon() {
 	s.tails.mu.Unlock()
 	for _, t := range open {
 		t.flushErr = ErrClosed // its buffer is lost
-		if closing := t.detachLocked(); closing != nil {
-			_ = closing()
-		}
+		t.detachLocked()()
 	}
 	s.journal.close()
 	s.files.closeAll()

@@ -50,8 +50,7 @@ func (l *Log) CloseIdle(c *ClosedLog) error {
 			l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not write the index of the tail; the next opening scans more")
 		}
 	}
-	closing := l.writer.detach()
-	l.store.runInBackground(func() { l.store.closeTail(closing) })
+	l.store.runInBackground(l.writer.detach())
 	l.forgetFiles()
 	l.store.syncer.syncDirty(l.syncs, true)
 	l.closedLog = c
@@ -70,8 +69,7 @@ func (l *Log) CloseFiles() {
 		return
 	}
 	l.store.syncer.syncDirty(l.syncs, false)
-	closing := l.writer.detach()
-	l.store.runInBackground(func() { l.store.closeTail(closing) })
+	l.store.runInBackground(l.writer.detach())
 	l.forgetFiles()
 }
 

@@ -3,6 +3,7 @@
 package wal
 
 import (
+	"errors"
 	"os"
 	"reflect"
 	"unsafe"
@@ -15,9 +16,8 @@ import (
 // prepared. So tidwall/wal is lent a buffer for the duration of each write, and has none in between. The heap then
 // holds only the data that is being written, and not the tails.
 //
-// The fields are private, so they are accessed by their offsets. When the program starts, and in a test, the mirror
-// types below are compared field by field with the pinned version. If they differ, lending is turned off. Everything
-// still works, but each open tail is held in memory, and tails are closed to stay within Options.TailMemory.
+// The fields are private, so they are accessed by their offsets. When the program starts, the mirror
+// types below are compared field by field with the library's. If they differ, no store opens.
 
 // tidwallSegment mirrors tidwall/wal's segment.
 type tidwallSegment struct {
@@ -40,38 +40,39 @@ type tidwallEntry struct {
 	size  int
 }
 
-var segmentsOffset, lending = findSegments(reflect.TypeFor[twal.Log](), reflect.TypeFor[twal.Batch]())
+// tidwallOffsets are those of a log's fields.
+type tidwallOffsets struct{ segments, file, options, lastIndex uintptr }
 
-// fileOffset is the offset of the tail's descriptor in a log. fileKnown is false if it wasn't found.
-var fileOffset, fileKnown = findField[*os.File](reflect.TypeFor[twal.Log](), "sfile")
+var fieldOffsets, errTidwallLayout = findFields(reflect.TypeFor[twal.Log](), reflect.TypeFor[twal.Batch]())
 
-// fileOf returns the descriptor of a log's tail. It needs fileKnown. The tail's handle shares it, and closes it after the last sync.
-func fileOf(l *twal.Log) *os.File { return *fieldAt[*os.File](l, fileOffset) }
-
-// closeLog closes a log unless its handle does. tidwall/wal's own Close syncs the file first, so a starting node would have to wait for
-// a sync of each partition.
-func closeLog(l *twal.Log) error {
-	if fileKnown {
-		return nil
+func findFields(log, batch reflect.Type) (tidwallOffsets, error) {
+	same := sameLayout(batch, reflect.TypeFor[tidwallBatch]())
+	find := func(name string, mirror any) uintptr {
+		f, found := log.FieldByName(name)
+		same = same && found && sameLayout(f.Type, reflect.TypeOf(mirror))
+		return f.Offset
 	}
-	return l.Close()
+	all := tidwallOffsets{find("segments", []*tidwallSegment{}), find("sfile", new(os.File)), find("opts", twal.Options{}),
+		find("lastIndex", uint64(0))}
+	if !same {
+		return all, errors.New("this version of tidwall/wal has other private fields than Troupe needs: build with the version in " +
+			"Troupe's go.mod")
+	}
+	return all, nil
 }
 
-// findSegments returns the offset of a log's list of segments. It returns false if the layout differs from the mirror
-// types.
-func findSegments(log, batch reflect.Type) (uintptr, bool) {
-	list, ok := log.FieldByName("segments")
-	if !ok || list.Type.Kind() != reflect.Slice || list.Type.Elem().Kind() != reflect.Pointer {
-		return 0, false
-	}
-	return list.Offset, sameLayout(list.Type.Elem().Elem(), reflect.TypeFor[tidwallSegment]()) &&
-		sameLayout(batch, reflect.TypeFor[tidwallBatch]())
+func fieldAt[T any](l *twal.Log, offset uintptr) *T {
+	return (*T)(unsafe.Add(unsafe.Pointer(l), offset))
 }
+
+// fileOf returns the descriptor of a log's tail. The tail's handle shares it, and closes it after the last sync. The log's own Close is
+// never called: it syncs the file first, so a starting node would have to wait for a sync of each partition.
+func fileOf(l *twal.Log) *os.File { return *fieldAt[*os.File](l, fieldOffsets.file) }
 
 // sameLayout reports whether two types have the same fields at the same offsets.
 func sameLayout(a, b reflect.Type) bool {
-	if a.Kind() != b.Kind() || a.Size() != b.Size() {
-		return false
+	if a == b || a.Kind() != b.Kind() || a.Size() != b.Size() {
+		return a == b
 	}
 	switch a.Kind() {
 	case reflect.Struct:
@@ -88,13 +89,13 @@ func sameLayout(a, b reflect.Type) bool {
 	case reflect.Slice, reflect.Pointer:
 		return sameLayout(a.Elem(), b.Elem())
 	default:
-		return a == b
+		return false
 	}
 }
 
 // lastSegment returns tidwall/wal's tail segment.
 func lastSegment(l *twal.Log) *tidwallSegment {
-	list := *fieldAt[[]*tidwallSegment](l, segmentsOffset)
+	list := *fieldAt[[]*tidwallSegment](l, fieldOffsets.segments)
 	return list[len(list)-1]
 }
 
@@ -109,7 +110,7 @@ type loan struct {
 
 // fill puts frames into the batch. A single frame is used directly, without a copy.
 func (b *loan) fill(first uint64, frames []Frame) {
-	if !lending || len(frames) != 1 {
+	if len(frames) != 1 {
 		for i, f := range frames {
 			b.batch.Write(first+uint64(i), f)
 		}
@@ -123,18 +124,12 @@ func (b *loan) fill(first uint64, frames []Frame) {
 
 // lend gives the log's tail segment an empty buffer.
 func (b *loan) lend(l *twal.Log) {
-	if lending {
-		s := lastSegment(l)
-		s.ebuf, s.epos = b.ebuf[:0], b.epos[:0]
-	}
+	s := lastSegment(l)
+	s.ebuf, s.epos = b.ebuf[:0], b.epos[:0]
 }
 
 // reclaim removes the buffer from the log's tail segment, and the caller's frame from the batch.
 func (b *loan) reclaim(l *twal.Log) {
-	if !lending {
-		b.batch.Clear()
-		return
-	}
 	s := lastSegment(l)
 	b.ebuf, b.epos = s.ebuf[:0], s.epos[:0]
 	s.ebuf, s.epos = nil, nil

@@ -4,52 +4,51 @@ package wal
 
 import (
 	"bytes"
-	"math/rand/v2"
+	"os"
 	"reflect"
+	"strings"
 	"testing"
 
 	twal "github.com/tidwall/wal"
 )
 
-// The pinned version of tidwall/wal must have the layout that lending relies on. A new version requires a check of
-// lend.go.
-func TestLendingSupportsPinnedVersion(t *testing.T) {
-	if !lending {
-		t.Fatal("tidwall/wal is not laid out as lend.go says: tails are held in memory")
-	}
-	if !fileKnown {
-		t.Fatal("tidwall/wal is not laid out as lend.go says: each tail is synced when it is closed")
-	}
-}
-
-func TestLendingIsOffForUnknownLayout(t *testing.T) {
+func TestNoStoreOpensWithAnotherLayoutOfTheLibrary(t *testing.T) {
 	type segment struct {
 		path  string
 		index uint64
 		epos  []tidwallPosition
 		ebuf  []byte
 	}
-	type other struct{ segments []*segment }
-	type without struct{ segs []*tidwallSegment }
 	type batch struct {
 		entries []tidwallEntry
 		data    []byte
 	}
-	type same struct{ segments []*tidwallSegment }
+	defer func(pinned error) { errTidwallLayout = pinned }(errTidwallLayout)
 	for _, c := range []struct {
-		log, batch reflect.Type
-		want       bool
+		log, batch any
+		opens      bool
 	}{
-		{reflect.TypeFor[same](), reflect.TypeFor[tidwallBatch](), true},
-		{reflect.TypeFor[other](), reflect.TypeFor[tidwallBatch](), false},
-		{reflect.TypeFor[without](), reflect.TypeFor[tidwallBatch](), false},
-		{reflect.TypeFor[same](), reflect.TypeFor[batch](), false},
-		{reflect.TypeFor[twal.Log](), reflect.TypeFor[twal.Batch](), true},
+		{logWith[[]*tidwallSegment]{}, tidwallBatch{}, true},
+		{logWith[[]*segment]{}, tidwallBatch{}, false},
+		{struct{ segments []*tidwallSegment }{}, tidwallBatch{}, false},
+		{logWith[[]*tidwallSegment]{}, batch{}, false},
 	} {
-		if _, got := findSegments(c.log, c.batch); got != c.want {
-			t.Errorf("%v, %v: lending %v, want %v", c.log, c.batch, got, c.want)
+		_, errTidwallLayout = findFields(reflect.TypeOf(c.log), reflect.TypeOf(c.batch))
+		s, err := OpenStore(Options{Dir: t.TempDir()})
+		if err == nil {
+			s.Close()
+		}
+		if (err == nil) != c.opens || err != nil && !strings.Contains(err.Error(), "build with the version") {
+			t.Errorf("%T, %T: got the error %v, want a store: %t", c.log, c.batch, err, c.opens)
 		}
 	}
+}
+
+type logWith[T any] struct {
+	segments  T
+	sfile     *os.File
+	opts      twal.Options
+	lastIndex uint64
 }
 
 func TestTailHoldsNoMemoryBetweenWrites(t *testing.T) {
@@ -73,27 +72,5 @@ func TestNextWriteDoesNotChangeLentFrame(t *testing.T) {
 	appendTo(t, l, recordsFrame(1, 1, 1, 1, []byte("x")), recordsFrame(1, 2, 1, 1, []byte("y")))
 	if !bytes.Equal(lone, before) {
 		t.Error("a frame that was appended was overwritten by the next write")
-	}
-}
-
-func TestTailsAreClosedToSaveMemoryWithoutLending(t *testing.T) {
-	lending = false
-	defer func() { lending = true }()
-	s := openStore(t, t.TempDir(), func(o *Options) { o.TailMemory = 4 << 20 })
-	rng := rand.New(rand.NewPCG(3, 3))
-	logs, models := map[string]*Log{}, map[string]*model{}
-	for _, name := range []string{"a-0", "b-0", "c-0", "d-0", "e-0", "f-0", "g-0", "h-0"} {
-		logs[name], models[name] = openLog(t, s, name), newModel()
-	}
-	for range 30 {
-		for name, l := range logs {
-			appendTo(t, l, models[name].add(rng, 60<<10))
-		}
-	}
-	for name, l := range logs {
-		models[name].checkLog(t, l)
-	}
-	if held := s.Stats().TailBytes; held == 0 || held > 6<<20 {
-		t.Errorf("tails hold %d bytes under a budget of %d", held, 4<<20)
 	}
 }

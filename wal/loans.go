@@ -52,7 +52,7 @@ func (p *loans) get() *loan {
 }
 
 func (p *loans) put(b *loan) {
-	if lending && b.size() <= p.share {
+	if b.size() <= p.share {
 		p.mu.Lock()
 		p.idle = append(p.idle, b)
 		p.mu.Unlock()

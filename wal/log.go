@@ -242,8 +242,7 @@ func (l *Log) Close() error {
 	}
 	l.store.syncer.syncDirty(l.syncs, true)
 	l.SyncLater(nil)
-	closing := l.writer.detach()
-	l.store.runInBackground(func() { l.store.closeTail(closing) })
+	l.store.runInBackground(l.writer.detach())
 	l.forgetFiles()
 	l.store.markClosed(l.name)
 	return nil

@@ -9,12 +9,6 @@ import (
 	"github.com/troupe/troupe/test/scratch"
 )
 
-func TestResumingSupportsPinnedVersion(t *testing.T) {
-	if !canResume() {
-		t.Fatal("tidwall/wal is not laid out as resume.go says: each tail is read whenever it is opened")
-	}
-}
-
 func TestLogsThatTakeTurnsWithDescriptorsKeepTheirSegments(t *testing.T) {
 	dir, rng := scratch.Dir(t), rand.New(rand.NewPCG(5, 6))
 	s := openStore(t, dir)

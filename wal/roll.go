@@ -31,8 +31,7 @@ func (l *Log) sealTail() {
 	if err := l.sidecar.flush(l.tail.points, &sum); err != nil {
 		l.store.log.Warn().Err(err).Str("log", l.name).Msg("could not write the index of a segment; the next start scans the segment")
 	}
-	closing := l.writer.detach()
-	l.store.runInBackground(func() { l.store.closeTail(closing) })
+	l.store.runInBackground(l.writer.detach())
 	if l.unsyncedTail != nil {
 		l.unsyncedFiles = append(l.unsyncedFiles, l.unsyncedTail)
 		l.unsyncedTail = nil

@@ -30,7 +30,7 @@ type Stats struct {
 	OpenTails       int
 	ReadFiles       int // descriptors kept open for readers
 	LentBuffers     int
-	TailBytes       int64 // held in memory by tails; 0 if buffers are lent
+	TailBytes       int64 // of the write buffers of tails
 	BallastHeld     bool
 }
 
@@ -82,7 +82,7 @@ func (s *Store) Stats() Stats {
 		st.PacerWindow, _ = s.pacer.state()
 	}
 	s.tails.mu.Lock()
-	st.OpenTails, st.TailBytes = len(s.tails.open), s.tails.heldBytes()
+	st.OpenTails, st.TailBytes = len(s.tails.open), s.opts.TailMemory/3-s.tails.bufferBudget.Load()
 	s.tails.mu.Unlock()
 	s.syncer.mu.Lock()
 	st.DirtyLogs = len(s.syncer.urgent) + len(s.syncer.delayed) + len(s.syncer.nextCommit.tickets)

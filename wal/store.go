@@ -60,9 +60,6 @@ func (o *Options) setDefaults() {
 	if o.SegmentBytes <= 0 {
 		o.SegmentBytes = defaultSegmentBytes
 	}
-	if !lending {
-		o.SegmentBytes = min(o.SegmentBytes, max(o.TailMemory/4, 1<<20))
-	}
 	o.Stores = max(o.Stores, 1)
 	if o.Now == nil {
 		o.Now = time.Now
@@ -122,6 +119,9 @@ type Store struct {
 // OpenStore opens the data directory for this process only, and creates it if necessary. ErrInUse and ErrVersion tell
 // the user what to do.
 func OpenStore(o Options) (*Store, error) {
+	if errTidwallLayout != nil {
+		return nil, errTidwallLayout
+	}
 	o.setDefaults()
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
 		return nil, fmt.Errorf("making the data directory: %w", err)
@@ -132,7 +132,7 @@ func OpenStore(o Options) (*Store, error) {
 	}
 	s := &Store{
 		opts: o, log: o.Log, lock: lock,
-		tails:              &tailWriters{limit: max(1, tailLimit()/o.Stores), bytes: o.TailMemory, open: map[*tailWriter]struct{}{}},
+		tails:              &tailWriters{limit: max(1, tailLimit()/o.Stores), open: map[*tailWriter]struct{}{}},
 		loans:              newLoans(2*runtime.GOMAXPROCS(0), o.TailMemory*2/3),
 		opening:            make(chan struct{}, 2),
 		open:               map[string]*Log{},

@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -18,10 +17,9 @@ type tailWriter struct {
 	dir   string
 	used  atomic.Int64 // time of the last write, counted in writes of the whole store
 
-	mu   sync.Mutex   // needed because the store may close the tail to save descriptors and memory
-	log  *twal.Log    // nil if closed
-	file *handle      // of the same file, for the syncer
-	held atomic.Int64 // bytes that tidwall/wal holds in memory if lending is off
+	mu   sync.Mutex // needed because the store may close the tail to save descriptors
+	log  *twal.Log  // nil if closed
+	file *handle    // of the same file, for the syncer
 	// opened is the segment that was opened last. Only the log's owner uses it.
 	opened *segment
 	writeBehind
@@ -73,7 +71,7 @@ var tidwallOptions = twal.Options{
 // readsToOpen reports whether opening a tail of size bytes reads all of it. The first time it does, which also finds damage that recovery
 // has skipped.
 func (t *tailWriter) readsToOpen(seg *segment, size int64) bool {
-	return size > 0 && seg != t.opened || !canResume()
+	return size > 0 && seg != t.opened
 }
 
 // open opens the tail for writing. size is the length of the file, and next tidwall/wal's index of the next entry. The caller must hold
@@ -85,42 +83,28 @@ func (t *tailWriter) open(seg *segment, size int64, next uint64) error {
 	t.mu.Unlock() // limitOpen may wait for the syncer, which flushes tails. Only the owner opens this one.
 	t.store.tails.limitOpen(t.store)
 	t.mu.Lock()
-	log, f, err := t.openFile(seg, size, next)
+	log, err := t.openFile(seg, size, next)
 	if err != nil {
 		return err
 	}
-	t.log, t.file, t.opened = log, t.store.tails.handle(f, size), seg
-	if lending {
-		s := lastSegment(log)
-		s.ebuf, s.epos = nil, nil
-	} else {
-		t.held.Store(size)
-	}
+	t.log, t.file, t.opened = log, t.store.tails.handle(fileOf(log), size), seg
+	s := lastSegment(log)
+	s.ebuf, s.epos = nil, nil
 	t.store.tails.addOpen(t)
 	return nil
 }
 
-// openFile returns tidwall/wal's log for the tail, and the descriptor for the syncer.
-func (t *tailWriter) openFile(seg *segment, size int64, next uint64) (*twal.Log, *os.File, error) {
+// openFile returns tidwall/wal's log for the tail.
+func (t *tailWriter) openFile(seg *segment, size int64, next uint64) (*twal.Log, error) {
 	if !t.readsToOpen(seg, size) {
 		if log := resumeLog(seg, size, next); log != nil {
-			return log, fileOf(log), nil
+			return log, nil
 		}
 	}
-	f, err := os.OpenFile(seg.path(), os.O_RDWR, 0) // tidwall/wal would create a file that is missing
-	if err != nil {
-		return nil, nil, err
+	if _, err := os.Stat(seg.path()); err != nil { // tidwall/wal would create a file that is missing
+		return nil, err
 	}
-	log, err := twal.Open(t.dir, new(tidwallOptions))
-	switch {
-	case err != nil:
-		f.Close()
-		return nil, nil, err
-	case fileKnown:
-		f.Close()
-		f = fileOf(log)
-	}
-	return log, f, nil
+	return twal.Open(t.dir, new(tidwallOptions))
 }
 
 // maxJoinedBytes is the maximum total size of frames that are combined into one write. For larger ones, copying costs
@@ -174,9 +158,6 @@ func (t *tailWriter) writeBatch(b *loan, size int64) error {
 	}
 	t.store.stats.writes.Add(1)
 	t.file.written.Add(size)
-	if !lending {
-		t.held.Add(size)
-	}
 	return nil
 }
 
@@ -186,42 +167,30 @@ func (t *tailWriter) isOpen() bool {
 	return t.log != nil
 }
 
-// detach flushes and closes the tail, and returns a function that closes its files. It returns nil if the tail wasn't open.
-func (t *tailWriter) detach() func() error {
+// close flushes and closes the tail, if it is open.
+func (t *tailWriter) close() { t.detach()() }
+
+// detach is close, but leaves the release of the descriptor, which may be slow, to the function that it returns.
+func (t *tailWriter) detach() (release func()) {
 	t.mu.Lock()
 	err := t.flushLocked()
 	t.endReservation()
-	closing := t.detachLocked()
+	release = t.detachLocked()
 	t.mu.Unlock()
 	if err != nil {
 		t.store.syncer.fail(err)
 	}
-	return closing
+	return release
 }
 
-func (t *tailWriter) detachLocked() func() error {
+func (t *tailWriter) detachLocked() (release func()) {
 	if t.log == nil {
-		return nil
+		return func() {}
 	}
-	log, file := t.log, t.file
+	release = t.file.release
 	t.log, t.file = nil, nil
-	t.held.Store(0)
 	t.store.tails.removeOpen(t)
-	return func() error {
-		defer file.release()
-		return closeLog(log)
-	}
-}
-
-// closeTail calls the function that detach returned. It fails only if the kernel reports a write-back error, which is
-// permanent.
-func (s *Store) closeTail(closing func() error) {
-	if closing == nil {
-		return
-	}
-	if err := closing(); err != nil {
-		s.syncer.fail(fmt.Errorf("closing a segment: %w", err))
-	}
+	return release
 }
 
 func framesSize(frames []Frame) (n int64) {

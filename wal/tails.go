@@ -7,13 +7,12 @@ import (
 	"time"
 )
 
-// tailWriters holds the open tails of a node. It limits their descriptors and, if lending is off, their memory. The handle of a
-// closed tail stays open until the syncer has finished with it, and thousands of logs may be written between two syncs. So there are
-// descriptors for a third more handles than open tails, and writes go on while the syncer frees those.
+// tailWriters holds the open tails of a node. It limits their descriptors. The handle of a closed tail stays open until the syncer has
+// finished with it, and thousands of logs may be written between two syncs. So there are descriptors for a third more handles than open
+// tails, and writes go on while the syncer frees those.
 type tailWriters struct {
 	clock   atomic.Int64
 	limit   int
-	bytes   int64
 	handles atomic.Int64 // open handles
 	// promotedAt is when everything was last synced to free handles, or nil.
 	promotedAt atomic.Pointer[time.Time]
@@ -58,7 +57,7 @@ func (l *Log) AwaitDescriptor() {
 func (ts *tailWriters) limitOpen(s *Store) {
 	for began, spare := time.Now(), ts.spare(); ; {
 		if victim := ts.takeVictim(); victim != nil {
-			s.closeTail(victim.detach())
+			victim.close()
 			continue
 		}
 		beyond := ts.handles.Load() - int64(ts.limit)
@@ -117,7 +116,7 @@ const victimSample = 32
 // victim returns a tail to close so that another one can be opened, or nil if there is room. The caller must hold
 // ts.mu.
 func (ts *tailWriters) victim() *tailWriter {
-	if len(ts.open) < ts.limit && (lending || ts.heldBytes() <= ts.bytes) {
+	if len(ts.open) < ts.limit {
 		return nil
 	}
 	var oldest *tailWriter
@@ -132,11 +131,4 @@ func (ts *tailWriters) victim() *tailWriter {
 		}
 	}
 	return oldest
-}
-
-func (ts *tailWriters) heldBytes() (sum int64) {
-	for t := range ts.open {
-		sum += t.held.Load()
-	}
-	return sum
 }

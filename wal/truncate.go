@@ -107,7 +107,7 @@ func (l *Log) truncateAfter(index uint64, keep *spanBuilder) error {
 	if err := l.moveBackRecoveryPoint(position{end.seg.number, end.end, index}); err != nil {
 		return err
 	}
-	l.store.closeTail(l.writer.detach())
+	l.writer.close()
 	l.states.dropAfter(index)
 	if keep != nil {
 		kept[n-1].seg = newSegment(l.dir, keep.seg.number, keep.seg.first, keep.seg.base, keep.seg.createdAt())

@@ -1,7 +1,9 @@
 package clock
 
 import (
+	"fmt"
 	"reflect"
+	"runtime"
 	"time"
 	"unsafe"
 )
@@ -11,18 +13,26 @@ import (
 //
 //	wall  1 bit: has a monotonic reading   33 bits: seconds since 1885   30 bits: nanoseconds
 //
-// If another version of Go has another layout, or the result is outside of these years, Shift returns t.
+// If the result is outside of these years, Shift returns t. It relies on CheckShift.
 func Shift(t time.Time, seconds int64) time.Time {
 	want := t.Add(time.Duration(seconds) * time.Second)
 	if t == t.Round(0) { // it has no monotonic reading
 		return want
 	}
 	shifted := t
-	if reflect.TypeFor[time.Time]().Field(0).Type.Kind() == reflect.Uint64 {
-		*(*uint64)(unsafe.Pointer(&shifted)) = *(*uint64)(unsafe.Pointer(&want))
-	}
+	*(*uint64)(unsafe.Pointer(&shifted)) = *(*uint64)(unsafe.Pointer(&want))
 	if shifted.UnixNano() != want.UnixNano() || shifted.Sub(t) != 0 {
 		return t
 	}
 	return shifted
+}
+
+// CheckShift returns an error if this version of Go has another layout than Shift needs.
+func CheckShift() error {
+	now := time.Now()
+	if reflect.TypeFor[time.Time]().Field(0).Type.Kind() != reflect.Uint64 || Shift(now, 1).Unix() != now.Unix()+1 {
+		return fmt.Errorf("time.Time of %s has other private fields than Troupe needs: build with the version of Go in Troupe's go.mod",
+			runtime.Version())
+	}
+	return nil
 }

@@ -6,6 +6,9 @@ import (
 )
 
 func TestShiftMovesOnlyTheTimeOfDay(t *testing.T) {
+	if err := CheckShift(); err != nil {
+		t.Fatal(err)
+	}
 	now := System().Now()
 	for _, seconds := range []int64{0, 30 * 86400, -50 * 365 * 86400} {
 		for _, from := range []time.Time{now, now.Round(0)} {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/descriptors"
@@ -65,7 +67,7 @@ type Node struct {
 // Start starts a node and returns when it serves: its image is up to date, its listeners are open, and its partitions
 // have leaders, except for those that have none after LeaderTimeout. If it fails or ctx ends, everything is stopped again.
 func Start(ctx context.Context, o Options) (*Node, error) {
-	if err := o.Check(); err != nil {
+	if err := cmp.Or(o.Check(), clock.CheckShift()); err != nil {
 		return nil, err
 	}
 	o = o.withDefaults()

@@ -1,12 +1,12 @@
 package bus
 
 import (
-	"cmp"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
 // The accounts separate the bus from the clients: they share no subjects.
@@ -76,28 +76,24 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 		return false
 	}
 	c.RegisterUser(&server.User{Account: account, Permissions: permissions})
-	return internal || d.clients.Limit(c)
+	if !internal {
+		d.clients.Limit(c)
+	}
+	return true
 }
 
 // raiseLimits gives the relay its limits, since the server has no options for one connection.
 func raiseLimits(c server.ClientAuthentication) {
-	mu, muErr := PrivateField[sync.RWMutex](c, "mu")
-	pending, pendingErr := PrivateField[int64](c, "out", "mp")
-	deadline, deadlineErr := PrivateField[time.Duration](c, "out", "wdl")
-	if cmp.Or(muErr, pendingErr, deadlineErr) == nil { // otherwise it keeps the usual ones
-		mu.Lock()
-		defer mu.Unlock()
-		*pending, *deadline = relayMaxPending, relayWriteDeadline
-	}
+	private.Lock.Of(c).Lock()
+	defer private.Lock.Of(c).Unlock()
+	*private.MaxQueued.Of(c), *private.WriteDeadline.Of(c) = relayMaxPending, relayWriteDeadline
 }
 
 // tokenOf reads a connection's token under its lock. During a change of routes, its own goroutine may be decoding CONNECT.
 func tokenOf(c server.ClientAuthentication) string {
 	options := c.GetOpts()
-	if mu, err := PrivateField[sync.RWMutex](c, "mu"); err == nil {
-		mu.RLock()
-		defer mu.RUnlock()
-	}
+	private.Lock.Of(c).RLock()
+	defer private.Lock.Of(c).RUnlock()
 	return options.Token
 }
 

@@ -1,30 +1,31 @@
 package bus
 
 import (
+	"errors"
 	"net"
+	"reflect"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
-// newcomer is a connection of the node itself that has not sent CONNECT yet.
-type newcomer struct {
-	server.ClientAuthentication
-	registered *server.User
+// newcomer returns a connection of the node itself that has not sent CONNECT yet.
+func newcomer() server.ClientAuthentication {
+	subscription := reflect.New(reflect.TypeOf((*server.Sublist).Insert).In(1).Elem()).Interface()
+	c := reflect.New(private.Client.Of(subscription).Type().Elem()).Interface()
+	*private.Conn.Of(c), _ = net.Pipe()
+	return c.(server.ClientAuthentication)
 }
-
-func (*newcomer) RemoteAddress() net.Addr       { near, _ := net.Pipe(); return near.RemoteAddr() }
-func (*newcomer) GetOpts() *server.ClientOpts   { return &server.ClientOpts{} }
-func (c *newcomer) RegisterUser(u *server.User) { c.registered = u }
 
 // The server asks again for all connections when a node joins. That must not interfere with a login at the same moment.
 func TestConnectionGetsNoAccountBeforeItLogsIn(t *testing.T) {
-	d := &authenticator{accounts: func(name string) (*server.Account, error) { return server.NewAccount(name), nil }}
-	c := &newcomer{}
-	if !d.Check(c) {
+	d := &authenticator{accounts: func(name string) (*server.Account, error) {
+		t.Errorf("got the account %s, want none", name)
+		return nil, errors.New("no account")
+	}}
+	if !d.Check(newcomer()) {
 		t.Error("the connection was refused, want that it can log in")
-	}
-	if c.registered != nil {
-		t.Errorf("got the account %s, want none", c.registered.Account.Name)
 	}
 }

@@ -3,6 +3,7 @@ package bus
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/bus/presence"
+	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
 // reconnectWait is the pause before the node's own connection is restored, in case the server ever closes it.
@@ -72,12 +74,12 @@ func open(o Options) (*Bus, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b.server, err = server.NewServer(options); err != nil {
+	if b.server, err = private.NewServer(options); err != nil {
 		return nil, err
 	}
 	names := resolver{names: o.Resolver}
 	names.running, b.endLookups = context.WithCancel(context.Background())
-	names.install(b.server)
+	private.RouteResolver.Of(b.server).Set(reflect.ValueOf(names))
 	auth := options.CustomClientAuthentication.(*authenticator)
 	auth.accounts, auth.clients = b.server.LookupAccount, o.Clients
 	if err := StartServer(b.server, options, o.Clients, o.Log); err != nil {

@@ -1,9 +1,7 @@
 package bus
 
 import (
-	"cmp"
 	"crypto/tls"
-	"errors"
 	"iter"
 	"net"
 	"reflect"
@@ -13,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
 // A server sends a client's message to all routes with a subscriber, and has no way to publish for its own subscribers alone. So the
@@ -51,13 +50,9 @@ func (a Audience) Plus(b Audience) Audience {
 	return Audience{a.Subscribers + b.Subscribers, a.Queued + b.Queued, min(a.LeastQueued, b.LeastQueued), append(a.conns, b.conns...)}
 }
 
-// AudienceOf returns the subscribers of a subject in an account of any embedded server. It finds none if the server lacks a field.
+// AudienceOf returns the subscribers of a subject in an account of any embedded server.
 func AudienceOf(account *server.Account, subject string) Audience {
-	list, err := subscriptionsOf(account)
-	if err != nil {
-		return Audience{}
-	}
-	return audienceOf(localMatches(list, subject))
+	return audienceOf(localMatches(*private.Sublist.Of(account), subject))
 }
 
 func audienceOf(all []subscription) (a Audience) {
@@ -76,8 +71,7 @@ func audienceOf(all []subscription) (a Audience) {
 
 // HasLocalSubscribers is HasClientSubscribers without those of other nodes.
 func (b *Bus) HasLocalSubscribers(subject string) bool {
-	found := reflect.ValueOf(b.borrowing.from.Match(subject)).Elem()
-	for s := range subscriptionsIn(found) {
+	for s := range matches(b.borrowing.from, subject) {
 		if !s.isRoute() {
 			return true
 		}
@@ -87,7 +81,7 @@ func (b *Bus) HasLocalSubscribers(subject string) bool {
 
 // NodesWithSubscribers returns the other nodes whose clients subscribe to a subject, in any order. A node may occur more than once.
 func (b *Bus) NodesWithSubscribers(subject string) (nodes []msg.NodeID) {
-	for s := range subscriptionsIn(reflect.ValueOf(b.borrowing.from.Match(subject)).Elem()) {
+	for s := range matches(b.borrowing.from, subject) {
 		if !s.isRoute() {
 			continue
 		}
@@ -122,11 +116,10 @@ func (b *Bus) GatherSubscribers(subject string) Audience {
 
 // SplitsQueueGroup reports whether a queue group that subscribes to a subject of the clients' account has members on several nodes.
 func (b *Bus) SplitsQueueGroup(subject string) bool {
-	found := reflect.ValueOf(b.borrowing.from.Match(subject)).Elem()
-	for _, group := range found.FieldByIndex(private.groups).Seq2() {
+	for _, group := range private.GroupMatches.Of(b.borrowing.from.Match(subject)).Seq2() {
 		var members []subscription
 		for _, s := range group.Seq2() {
-			members = append(members, subscriptionAt(s))
+			members = append(members, subscription{s.Interface()})
 		}
 		route := slices.IndexFunc(members, subscription.isRoute)
 		if route >= 0 && slices.ContainsFunc(members, func(s subscription) bool { return s.client() != members[route].client() }) {
@@ -147,35 +140,26 @@ func (l *borrowing) open(s *server.Server, clients *server.Account) error {
 	if err != nil {
 		return err
 	}
-	var fromErr error
-	l.from, fromErr = subscriptionsOf(clients)
-	l.to, err = subscriptionsOf(local)
-	return cmp.Or(fromErr, err)
-}
-
-func subscriptionsOf(account *server.Account) (*server.Sublist, error) {
-	list, err := PrivateField[*server.Sublist](account, "sl")
-	if err = cmp.Or(err, private.err); err != nil {
-		return nil, err
-	}
-	return *list, nil
+	l.from, l.to = *private.Sublist.Of(clients), *private.Sublist.Of(local)
+	return nil
 }
 
 // localMatches returns the subscriptions that match a subject, without those of routes.
 func localMatches(list *server.Sublist, subject string) []subscription {
-	return slices.DeleteFunc(slices.Collect(subscriptionsIn(reflect.ValueOf(list.Match(subject)).Elem())), subscription.isRoute)
+	return slices.DeleteFunc(slices.Collect(matches(list, subject)), subscription.isRoute)
 }
 
-// subscriptionsIn lists those of a server.SublistResult, which never changes.
-func subscriptionsIn(found reflect.Value) iter.Seq[subscription] {
+// matches lists the subscriptions that match a subject. The server never changes the result of a match.
+func matches(list *server.Sublist, subject string) iter.Seq[subscription] {
 	return func(yield func(subscription) bool) {
-		lists := []reflect.Value{found.FieldByIndex(private.plain)}
-		for _, group := range found.FieldByIndex(private.groups).Seq2() {
+		found := list.Match(subject)
+		lists := []reflect.Value{private.PlainMatches.Of(found)}
+		for _, group := range private.GroupMatches.Of(found).Seq2() {
 			lists = append(lists, group)
 		}
 		for _, list := range lists {
 			for i := range list.Len() {
-				if !yield(subscriptionAt(list.Index(i))) {
+				if !yield(subscription{list.Index(i).Interface()}) {
 					return
 				}
 			}
@@ -186,79 +170,29 @@ func subscriptionsIn(found reflect.Value) iter.Seq[subscription] {
 // subscription points to a value of the server's unexported type of that name.
 type subscription struct{ pointer any }
 
-func subscriptionAt(pointer reflect.Value) subscription { return subscription{exposed(pointer)} }
-
-// exposed returns a pointer that was read from a private field.
-func exposed(pointer reflect.Value) any {
-	return reflect.NewAt(pointer.Type().Elem(), pointer.UnsafePointer()).Interface()
-}
-
 func (s subscription) client() server.ClientAuthentication {
-	return exposed(reflect.ValueOf(s.pointer).Elem().FieldByIndex(private.client)).(server.ClientAuthentication)
+	return private.Client.Of(s.pointer).Interface().(server.ClientAuthentication)
 }
 
 func (s subscription) isRoute() bool { return s.client().Kind() == server.ROUTER }
 
 // output returns the client's connection, which is nil once it is closed, and how many bytes wait for it.
 func (s subscription) output() (queued int64, _ net.Conn) {
-	client, mu := s.lockClient()
-	defer mu.RUnlock()
-	return client.FieldByIndex(private.queued).Int(), *exposed(client.FieldByIndex(private.conn).Addr()).(*net.Conn)
+	c := s.client()
+	private.Lock.Of(c).RLock()
+	defer private.Lock.Of(c).RUnlock()
+	return *private.Queued.Of(c), *private.Conn.Of(c)
 }
 
 // remoteServer returns the name of the server at the other end of a route.
 func (s subscription) remoteServer() string {
-	client, mu := s.lockClient()
-	defer mu.RUnlock()
-	return client.FieldByIndex(private.remoteName).String()
-}
-
-// lockClient returns the client's fields, and their mutex, which it has locked for reading.
-func (s subscription) lockClient() (reflect.Value, *sync.RWMutex) {
-	client := reflect.ValueOf(s.client()).Elem()
-	mu := exposed(client.FieldByIndex(private.mu).Addr()).(*sync.RWMutex)
-	mu.RLock()
-	return client, mu
+	c := s.client()
+	private.Lock.Of(c).RLock()
+	defer private.Lock.Of(c).RUnlock()
+	return *private.RemoteName.Of(private.Route.Of(c).Interface())
 }
 
 // passTo calls Insert or Remove of a server.Sublist. They fail only for an invalid subject, or a subscription that is not there.
 func (s subscription) passTo(method any) {
 	reflect.ValueOf(method).Call([]reflect.Value{reflect.ValueOf(s.pointer)})
-}
-
-// private has the indexes of the server's fields, since a lookup by name would cost more than a delivery.
-var private = findFields()
-
-type fieldIndexes struct {
-	plain, groups, client, mu, conn, queued, remoteName []int
-	err                                                 error
-}
-
-func findFields() (f fieldIndexes) {
-	result, sub := reflect.TypeFor[server.SublistResult](), reflect.TypeOf((*server.Sublist).Insert).In(1)
-	plain, _ := result.FieldByName("psubs")
-	groups, _ := result.FieldByName("qsubs")
-	client, found := sub.Elem().FieldByName("client")
-	f.err = errors.New("this version of nats-server keeps its subscriptions in other fields: build with the version in Troupe's go.mod")
-	if !found || plain.Type != reflect.SliceOf(sub) || groups.Type != reflect.SliceOf(plain.Type) ||
-		!client.Type.Implements(reflect.TypeFor[server.ClientAuthentication]()) {
-		return f
-	}
-	mu, _ := client.Type.Elem().FieldByName("mu")
-	conn, _ := client.Type.Elem().FieldByName("nc")
-	out, found := client.Type.Elem().FieldByName("out")
-	if !found || mu.Type != reflect.TypeFor[sync.RWMutex]() || conn.Type != reflect.TypeFor[net.Conn]() {
-		return f
-	}
-	queued, _ := out.Type.FieldByName("pb")
-	route, found := client.Type.Elem().FieldByName("route")
-	if !found || queued.Type != reflect.TypeFor[int64]() || route.Type.Kind() != reflect.Pointer {
-		return f
-	}
-	remoteName, _ := route.Type.Elem().FieldByName("remoteName")
-	if remoteName.Type != reflect.TypeFor[string]() {
-		return f
-	}
-	return fieldIndexes{plain.Index, groups.Index, client.Index, mu.Index, conn.Index, slices.Concat(out.Index, queued.Index),
-		slices.Concat(route.Index, remoteName.Index), nil}
 }

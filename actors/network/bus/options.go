@@ -46,8 +46,8 @@ type Clients interface {
 	// Admit returns the permissions of a client that connects through a listener, or false to reject it. It is called again for
 	// all clients whenever the routes change.
 	Admit(server.ClientAuthentication) (permissions *server.Permissions, admitted bool)
-	// Limit is called each time that an admitted client has got its account, which resets its limits. False rejects the client.
-	Limit(server.ClientAuthentication) bool
+	// Limit is called each time that an admitted client has got its account, which resets its limits.
+	Limit(server.ClientAuthentication)
 }
 
 // check validates the options.

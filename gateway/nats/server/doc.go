@@ -15,9 +15,7 @@
 // writes.go lets the messages for a crowd of subscribers gather, so that each connection gets them in one write.
 // stop.go lets a node that stops finish what it has read before it disconnects its clients, and close.go keeps slow ones from delaying it.
 //
-// usage.go reports what each connection does to gateway/broker/activity. It reads private fields of the server's clients (internals.go),
-// and counts nothing with a version that lacks them. The same holds for unserved.go, which logs subjects that no node subscribes to,
-// for tails.go, which reports the new tails of authenticated clients, and for stranded.go, which disconnects those of a cut-off node.
-//
-// listen.go and websocket.go use private fields of the NATS server. With a version that lacks them, the servers don't start.
+// usage.go reports what each connection does to gateway/broker/activity, unserved.go logs subjects that no node subscribes to, tails.go
+// reports the new tails of authenticated clients, and stranded.go disconnects those of a cut-off node. They and the listeners use private
+// fields of the NATS server (internals.go, actors/network/bus/private). With a version that lacks one, the servers don't start.
 package server

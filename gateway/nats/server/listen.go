@@ -6,7 +6,9 @@ import (
 	"net"
 	"net/netip"
 
-	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
 // wrappedListener accepts NATS clients by TCP, and returns what wrap makes of their connections. It closes those from an
@@ -52,11 +54,8 @@ func listen(address string, accepts func(netip.Addr) bool, wrap func(net.Conn) n
 
 // listenFor opens the client listener and stores it in a private field of a NATS server, before the server starts: the
 // server accepts from a listener that is already set. Otherwise it would listen itself, without pacing and limits.
-func listenFor(server any, address string, accepts func(netip.Addr) bool, wrap func(net.Conn) net.Conn) error {
-	field, err := bus.PrivateField[net.Listener](server, "listener")
-	if err == nil {
-		*field, err = listen(address, accepts, wrap)
-	}
+func listenFor(s *server.Server, address string, accepts func(netip.Addr) bool, wrap func(net.Conn) net.Conn) (err error) {
+	*private.Listener.Of(s), err = listen(address, accepts, wrap)
 	if err != nil {
 		return fmt.Errorf("opening the listener for NATS clients: %w", err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/bus/private"
 	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/gateway/broker/activity"
 )
@@ -125,12 +126,11 @@ func (s *LoginServer) start() error {
 	if err != nil {
 		return err
 	}
-	if s.server, err = server.NewServer(options); err != nil {
+	if s.server, err = private.NewServer(options); err != nil {
 		return err
 	}
-	if s.noRoom, err = registerFullAccount(s.server); err != nil {
-		return err
-	}
+	s.noRoom, _ = s.server.LookupOrRegisterAccount("$FULL")
+	*private.MaxConnections.Of(s.noRoom) = 0 // the server tells a client so, and closes its connection
 	// Check logs refused logins itself, with the reason.
 	unlogged := []string{"authentication error", server.ErrTooManyAccountConnections.Error()}
 	if err := bus.StartServer(s.server, options, loginListeners{s}, s.o.Log, unlogged...); err != nil {
@@ -220,7 +220,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	s.pace.usages.admit(c, admitted.User)
 	account, _ := s.server.LookupOrRegisterAccount(admitted.Account)
 	c.RegisterUser(&server.User{Account: account, Permissions: clientPermissions(), ConnectionDeadline: admitted.Expires})
-	if conn := s.admission.find(from); conn != nil {
+	if conn := s.admission.find(from); conn != nil && admitted.Tailed != nil {
 		conn.tails.Store(newTailWatch(c, account, admitted.Tailed))
 	}
 	return true

@@ -1,19 +1,18 @@
 package server
 
 import (
-	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
-	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/bus/private"
 	"github.com/troupe/troupe/actors/network/descriptors"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/activity"
@@ -152,18 +151,11 @@ func (c nodeClients) Admit(client server.ClientAuthentication) (*server.Permissi
 
 // Limit sets the limit of subscriptions for one client. The server's option would also apply to the node's own connections, which need a
 // subscription for each partition that is led here. As the client has its permissions by now, Limit also begins to watch its subjects.
-func (c nodeClients) Limit(client server.ClientAuthentication) bool {
-	mu, muErr := bus.PrivateField[sync.RWMutex](client, "mu")
-	limit, limitErr := bus.PrivateField[int32](client, "msubs")
-	if err := cmp.Or(muErr, limitErr); err != nil {
-		c.o.Bus.Log.Error().Err(err).Msg("a NATS client is rejected")
-		return false
-	}
-	c.watchSubjects(client, mu)
-	mu.Lock()
-	defer mu.Unlock()
-	*limit = maxSubscriptions
-	return true
+func (c nodeClients) Limit(client server.ClientAuthentication) {
+	c.watchSubjects(client)
+	private.Lock.Of(client).Lock()
+	defer private.Lock.Of(client).Unlock()
+	*private.MaxSubscriptions.Of(client) = maxSubscriptions
 }
 
 func (c nodeClients) Configure(options *server.Options) (err error) {

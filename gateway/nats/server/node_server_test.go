@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/actors/network/bus"
@@ -147,13 +146,6 @@ func TestSubscriptionsOfAuthenticatedClientsAreLimited(t *testing.T) {
 	address, _ := loginServer(t, nil).Addresses()
 	conn, rejected := client(t, address, nats.UserInfo("ann", "ann"))
 	exceedSubscriptions(t, conn, rejected)
-}
-
-// The client is one of a version of nats-server that has other private fields.
-func TestClientThatCannotBeLimitedIsRejected(t *testing.T) {
-	if (nodeClients{&NodeServer{}}).Limit(&struct{ server.ClientAuthentication }{}) {
-		t.Error("got the client admitted without a limit, want it rejected")
-	}
 }
 
 func subscribeMany(t *testing.T, conn *nats.Conn, n int) {

@@ -9,21 +9,6 @@ import (
 	"github.com/troupe/troupe/test/poll"
 )
 
-func TestServerWithOtherPrivateFieldsGetsNoListeners(t *testing.T) {
-	for name, server := range map[string]any{
-		"no fields":   &struct{}{},
-		"other types": &struct{ listener, websocket *int }{listener: new(int), websocket: new(int)},
-	} {
-		const want = "clients can't be paced"
-		if err := listenFor(server, "127.0.0.1:0", nil, nil); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s, TCP: got %v, want an error with %q", name, err, want)
-		}
-		if _, err := takeWebSocketHandler(server); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s, WebSocket: got %v, want an error with %q", name, err, want)
-		}
-	}
-}
-
 func TestInvalidListenersAreRefused(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

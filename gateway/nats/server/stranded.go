@@ -26,7 +26,7 @@ func (us *usages) closeStranded(isStranded func(subjects []string) bool) (closed
 
 // usedSubjects returns the allowed subjects in the cache of the client's permissions, and its tails.
 func (in *internals) usedSubjects() (all []string) {
-	if cache, _ := permissionCache(in.client, in.mu); cache != nil {
+	if cache, _ := permissionCache(in.client); cache != nil {
 		for key, value := range cache.Range {
 			subject, _ := key.(string)
 			if allowed, _ := value.(bool); allowed {

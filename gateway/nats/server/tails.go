@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
 // maxWatchedSubscriptions bounds the work before each read from a client. The tails of a client with more subscriptions are not reported.
@@ -24,18 +24,8 @@ type tailWatch struct {
 	known   map[string]bool
 }
 
-// newTailWatch returns nil if report is nil, or if this version of the server lacks one of the fields.
 func newTailWatch(c server.ClientAuthentication, account *server.Account, report func(subjects []string)) *tailWatch {
-	client := internalsOf(c)
-	list, err := bus.PrivateField[*server.Sublist](account, "sl")
-	if report == nil || client == nil || err != nil {
-		return nil
-	}
-	generation, err := bus.PrivateField[uint64](*list, "genid")
-	if err != nil {
-		return nil
-	}
-	return &tailWatch{client: client, report: report, generation: generation}
+	return &tailWatch{client: internalsOf(c), report: report, generation: private.Generation.Of(*private.Sublist.Of(account))}
 }
 
 // check reports the tails that the client has subscribed to since the last call.

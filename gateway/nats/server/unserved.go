@@ -1,7 +1,6 @@
 package server
 
 import (
-	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -9,7 +8,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/troupe/troupe/actors/loglimit"
-	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
 // leaderSubjects have no subscriber during each election, which the clients that use them expect.
@@ -25,12 +24,11 @@ type usedSubjects struct {
 	check   func(subject string)
 }
 
-// watchSubjects has the subjects of a client checked, unless this version of the server lacks the cache. The client must have its
-// permissions, and mu is its lock.
-func (s *NodeServer) watchSubjects(client server.ClientAuthentication, mu *sync.RWMutex) {
+// watchSubjects has the subjects of a client checked. The client must have its permissions.
+func (s *NodeServer) watchSubjects(client server.ClientAuthentication) {
 	address := client.RemoteAddress()
 	u, open := s.pace.usages.all.Load(address)
-	cache, size := permissionCache(client, mu)
+	cache, size := permissionCache(client)
 	if !open || cache == nil {
 		return
 	}
@@ -43,21 +41,15 @@ func (s *NodeServer) watchSubjects(client server.ClientAuthentication, mu *sync.
 	}})
 }
 
-// permissionCache returns the cache of a client's permissions and its size, or nil if there is none. mu is the client's lock.
-func permissionCache(client server.ClientAuthentication, mu *sync.RWMutex) (*sync.Map, *int32) {
-	mu.RLock() // a change of routes authenticates the client again, which replaces its permissions
-	defer mu.RUnlock()
-	field := reflect.ValueOf(client).Elem().FieldByName("perms")
-	if field.Kind() != reflect.Pointer || field.IsNil() {
+// permissionCache returns the cache of a client's permissions and its size, or nil if there is none.
+func permissionCache(client server.ClientAuthentication) (*sync.Map, *int32) {
+	private.Lock.Of(client).RLock() // a change of routes authenticates the client again, which replaces its permissions
+	defer private.Lock.Of(client).RUnlock()
+	permissions := private.Permissions.Of(client)
+	if permissions.IsNil() {
 		return nil, nil
 	}
-	permissions := reflect.NewAt(field.Type().Elem(), field.UnsafePointer()).Interface()
-	cache, cacheErr := bus.PrivateField[sync.Map](permissions, "pcache")
-	size, sizeErr := bus.PrivateField[int32](permissions, "pcsz")
-	if cacheErr != nil || sizeErr != nil {
-		return nil, nil
-	}
-	return cache, size
+	return private.PermissionCache.Of(permissions.Interface()), private.PermissionCacheSize.Of(permissions.Interface())
 }
 
 // checkIfGrown checks the allowed subjects if there are new ones. The server itself logs the others. Only the client's reading goroutine

@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/bus"
+	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
 // webSocket is the listener for WebSocket clients. The NATS server would open its own listener, which paces nobody and accepts any
@@ -86,12 +87,8 @@ func (l handshakeLog) Write(line []byte) (int, error) {
 }
 
 // takeWebSocketHandler closes a NATS server's own WebSocket listener, and returns its handler.
-func takeWebSocketHandler(s any) (http.Handler, error) {
-	field, err := bus.PrivateField[*http.Server](s, "websocket", "server")
-	if err != nil {
-		return nil, err
-	}
-	own := *field
+func takeWebSocketHandler(s *server.Server) (http.Handler, error) {
+	own := *private.WebSocket.Of(s)
 	if own == nil {
 		return nil, errors.New("the NATS server has not opened its WebSocket listener")
 	}
