@@ -8,8 +8,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// loosePEM matches a block without headers, wherever its lines are broken.
-var loosePEM = regexp.MustCompile(`[ \t]*(-----BEGIN [A-Z0-9 ]+-----)([A-Za-z0-9+/=\s]*)(-----END [A-Z0-9 ]+-----)\s*`)
+// loosePEM matches a block without headers, wherever its lines are broken. Files that were concatenated have a mark before each.
+var loosePEM = regexp.MustCompile(`[ \t\x{FEFF}]*(-----BEGIN [A-Z0-9 ]+-----)([A-Za-z0-9+/=\s]*)(-----END [A-Z0-9 ]+-----)\s*`)
 
 // NormalizePEM returns a text as encoding/pem needs it, which silently skips other blocks. Editors add a byte-order mark or save
 // UTF-16, YAML leaves lines indented, and a value in Java's properties has spaces, or nothing, in place of its line ends.
@@ -17,7 +17,6 @@ func NormalizePEM(text []byte) []byte {
 	if decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), text); err == nil {
 		text = decoded
 	}
-	text = bytes.ReplaceAll(text, []byte("\uFEFF"), nil) // of files that were concatenated
 	return loosePEM.ReplaceAllFunc(text, func(block []byte) []byte {
 		parts := loosePEM.FindSubmatch(block)
 		lines := append([][]byte{parts[1]}, bytes.Fields(parts[2])...)

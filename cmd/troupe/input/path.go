@@ -3,6 +3,7 @@ package input
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -22,15 +23,16 @@ func CheckPath(path string) error {
 		"its working directory: put ./ before the URL to use them", found[1]+found[2])
 }
 
-// openFile is os.Open whose error explains a URL, and does not repeat contents that were given as the name.
+// readFile passes a file to read. The error of opening it explains a URL, and does not repeat contents that were given as the name.
 // It covers the paths that are in files of properties.
-func openFile(path string) (*os.File, error) {
+func readFile(path string, read func(string, io.Reader) (string, error)) (string, error) {
 	f, err := os.Open(path)
 	if strings.ContainsAny(path, "=\n") { // these may be properties with a password
 		err = HideSecretName(err, path, "whose name has = or a line end")
 	}
 	if err != nil {
-		return nil, cmp.Or(CheckPath(path), err)
+		return "", cmp.Or(CheckPath(path), err)
 	}
-	return f, nil
+	defer f.Close()
+	return read(path, f)
 }

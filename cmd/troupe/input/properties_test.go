@@ -22,3 +22,11 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 		}
 	}
 }
+
+func TestHalfOfASurrogatePairIsAnErrorOutsideComments(t *testing.T) {
+	for text, valid := range map[string]bool{`a=\uD83D`: false, `a=\uDE00\uD83D`: false, `# \uD83D`: true, "a=\\uD83D\\\n \\uDE00": true} {
+		if got, err := ParseProperties(text); (err == nil) != valid {
+			t.Errorf("%q: got %q, %v, want it valid: %t", text, got, err, valid)
+		}
+	}
+}

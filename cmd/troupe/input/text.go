@@ -3,82 +3,52 @@ package input
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/transform"
 )
 
 // maxTextFile is the maximum size of a file that is read as a whole, such as a settings file.
 const maxTextFile = 64 << 20
 
-// marks are the byte-order marks. Those of UTF-32 come first, because one of them begins with a mark of UTF-16.
-var marks = []struct {
-	bytes    string
-	encoding encoding.Encoding // nil: UTF-8
-}{
-	{"\xEF\xBB\xBF", nil},
-	{"\xFF\xFE\x00\x00", utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)},
-	{"\x00\x00\xFE\xFF", utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
-	{"\xFF\xFE", unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)},
-	{"\xFE\xFF", unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)},
-}
-
-// DecodedText is a stream without its byte-order mark. If it had one, its text is converted to UTF-8.
+// DecodedText is a stream without its byte-order mark. If that was one of UTF-16, its text is converted to UTF-8.
 type DecodedText struct {
 	io.Reader
-	// recoded reports that the stream was in UTF-16 or UTF-32. Invalid characters were replaced by U+FFFD.
-	recoded bool
+	isUTF16 bool
 }
 
-// DecodeText reads the byte-order mark of a stream. It waits for no more bytes than it needs to know that there is
-// none, so that text typed at a terminal arrives line by line.
+// DecodeText reads the byte-order mark of a stream.
 func DecodeText(in io.Reader) DecodedText {
 	r := bufio.NewReader(in)
-	for _, m := range marks {
-		if !beginsWith(r, m.bytes) {
-			continue
-		}
-		_, _ = r.Discard(len(m.bytes)) // can't fail, as the bytes have been peeked
-		if m.encoding == nil {
-			break
-		}
-		return DecodedText{m.encoding.NewDecoder().Reader(r), true}
-	}
-	return DecodedText{r, false}
-}
-
-func beginsWith(r *bufio.Reader, mark string) bool {
-	for i := range len(mark) {
-		if b, err := r.Peek(i + 1); err != nil || b[i] != mark[i] {
-			return false
+	var start []byte
+	for n := 1; n <= 2; n++ {
+		if start, _ = r.Peek(n); len(start) < n || start[n-1] == '\n' {
+			return DecodedText{Reader: r} // BOMOverride would hold this line back until a third byte is typed
 		}
 	}
-	return true
+	isUTF16 := string(start) == "\xFF\xFE" || string(start) == "\xFE\xFF"
+	return DecodedText{transform.NewReader(r, unicode.BOMOverride(transform.Nop)), isUTF16}
 }
 
-// Check returns an error if the line contains characters that were invalid in the stream's encoding.
+// Check returns an error if the decoder has replaced a part of a line by U+FFFD, or has found the zeros of UTF-32 in it.
 func (t DecodedText) Check(line []byte) error {
-	if t.recoded && bytes.ContainsRune(line, utf8.RuneError) {
-		return fmt.Errorf("%q has bytes that are not valid in the encoding of the text's byte-order mark; save it as UTF-8", line)
+	if t.isUTF16 && bytes.ContainsAny(line, "\ufffd\x00") {
+		return errors.New("it is not valid UTF-16, which its byte-order mark announces, and may be UTF-32; save it as UTF-8")
 	}
 	return nil
 }
 
-// ReadTextFile reads a text file in UTF-8, or in UTF-16 or UTF-32 with a byte-order mark. Lines end in \n in the
+// ReadTextFile reads a text file in UTF-8, or in UTF-16 with a byte-order mark. Lines end in \n in the
 // result. Errors don't quote the file, which may have passwords.
-func ReadTextFile(name string) (string, error) {
-	f, err := openFile(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	return ReadText(name, f)
-}
+func ReadTextFile(name string) (string, error) { return readFile(name, ReadText) }
+
+// ReadAnyTextFile is ReadTextFile without the check for valid UTF-8, for files whose comments may be in any encoding.
+func ReadAnyTextFile(name string) (string, error) { return readFile(name, readAnyText) }
 
 // ReadText is ReadTextFile for a stream, which errors call name.
 func ReadText(name string, in io.Reader) (string, error) {
@@ -92,16 +62,6 @@ func ReadText(name string, in io.Reader) (string, error) {
 	return text, nil
 }
 
-// ReadAnyTextFile is ReadTextFile without the check for valid UTF-8, for files whose comments may be in any encoding.
-func ReadAnyTextFile(name string) (string, error) {
-	f, err := openFile(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	return readAnyText(name, f)
-}
-
 func readAnyText(name string, in io.Reader) (string, error) {
 	t := DecodeText(in)
 	all, err := io.ReadAll(io.LimitReader(t, maxTextFile+1))
@@ -113,9 +73,8 @@ func readAnyText(name string, in io.Reader) (string, error) {
 	}
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(all))
 	for n, line := range NumberedLines(text) {
-		if t.recoded && strings.ContainsRune(line, utf8.RuneError) {
-			return "", fmt.Errorf("%s, line %d has bytes that are not valid in the encoding of the file's mark; save it as UTF-8",
-				name, n)
+		if err := t.Check([]byte(line)); err != nil {
+			return "", fmt.Errorf("%s, line %d: %w", name, n, err)
 		}
 		if strings.ContainsRune(line, 0) {
 			return "", fmt.Errorf("%s, line %d has zero bytes, as in UTF-16, but no byte-order mark; save it as UTF-8", name, n)

@@ -36,7 +36,7 @@ func Command(s cli.Shell) *cobra.Command {
 		Use:   "produce TOPIC [FILE…]",
 		Short: "Append records: lines of standard input or of files",
 		Long: "Each line is a record; lines end with a line feed, with or without a carriage return before it. A byte-order mark at\n" +
-			"the beginning names the encoding, and such text is stored as UTF-8. Without one, bytes are stored unchanged. With\n" +
+			"the beginning names UTF-8 or UTF-16, and such text is stored as UTF-8. Without one, bytes are stored unchanged. With\n" +
 			"--key-separator, blank lines are skipped. --whole stores files unchanged.\n\n" +
 			"With --input-format json, each line is a record as `consume --json` prints it, with its key, headers, timestamp and " +
 			"schemas.\n" +

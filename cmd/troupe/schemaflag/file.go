@@ -24,7 +24,7 @@ type File struct {
 	Normalize  bool
 }
 
-const FileHelp = "FILE is in UTF-8, or has a byte-order mark; - is standard input. Its type follows from the extension\n" +
+const FileHelp = "FILE is in UTF-8, or in UTF-16 with a byte-order mark; - is standard input. Its type follows from the extension\n" +
 	"(.avsc, .proto) or from its content, unless --type gives it."
 
 func (f *File) AddFlags(c *cobra.Command) {

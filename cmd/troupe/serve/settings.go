@@ -251,9 +251,6 @@ func (s *settings) take(f *pflag.FlagSet, name string, file map[string][]string,
 	}
 	for _, v := range values {
 		err := flag.Value.Set(v)
-		if digits, ok := settingsfile.YAMLNumber(v); err != nil && ok && from == fromFile(s.file) {
-			err = flag.Value.Set(digits)
-		}
 		if err != nil && flag.Value.Type() == "bool" {
 			return cli.Misusef("invalid %s from %s: got %q, want true or false", name, from, v)
 		}

@@ -137,20 +137,16 @@ func TestNullInAFileIsNoValue(t *testing.T) {
 	}
 }
 
-// Settings that are numbers in YAML keep their meaning if there is only one way to read them.
-func TestNumbersInAFileMayBeInYAMLsNotations(t *testing.T) {
-	s, err := resolved(t, nil, nil, "node-id: 010\nnats-connections: 1e4\nmemory-limit: 1.28e+08\n"+
-		"set: {log.retention.ms: 6.048e+08, log.retention.bytes: 1_000, num.partitions: 0600, log.segment.bytes: 0x200000, "+
-		"min.insync.replicas: 2.0}\n")
+func TestNumbersInAFileAreReadAsThoseOfFlags(t *testing.T) {
+	s, err := resolved(t, nil, nil, "node-id: 010\nset: {num.partitions: 0600}\n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.nodeID != 10 || s.natsMax != 10_000 || s.memoryLimit != "128000000" {
-		t.Errorf("node-id %d, nats-connections %d, memory-limit %s; want 10, 10000, 128000000", s.nodeID, s.natsMax, s.memoryLimit)
+	if got := s.kafkaConfig["num.partitions"]; s.nodeID != 10 || got != "0600" {
+		t.Errorf("got node-id %d and num.partitions %s, want 10 and 0600", s.nodeID, got)
 	}
-	want := "log.retention.bytes=1000,log.retention.ms=604800000,log.segment.bytes=2097152,min.insync.replicas=2,num.partitions=0600"
-	if got := strings.Join(configflag.Pairs(s.kafkaConfig), ","); got != want {
-		t.Errorf("set: %s\nwant %s", got, want)
+	if _, err := resolved(t, nil, nil, "nats-connections: 1e4\n"); err == nil || !strings.Contains(err.Error(), `got "1e4"`) {
+		t.Errorf("got %v, want an error that names the value", err)
 	}
 }
 
@@ -299,7 +295,7 @@ func TestVariableMayHoldPasswords(t *testing.T) {
 func TestCommitLogSizeReachesTheNode(t *testing.T) {
 	const invalid = 1
 	for text, want := range map[string]int64{
-		"auto": 0, "off": -1, "64KiB": 64 << 10, "1e+06": 1e6, "64GiB": 64 << 30,
+		"auto": 0, "off": -1, "64KiB": 64 << 10, "1000000": 1e6, "64GiB": 64 << 30,
 		"65535": invalid, "65GiB": invalid, "0": invalid, "1GB": invalid,
 	} {
 		s, err := resolved(t, nil, nil, "commit-log-size: "+text+"\n")

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -118,7 +117,7 @@ func settingValues(name string, v any) ([]string, error) {
 			if err != nil {
 				return nil, err
 			}
-			all = append(all, key+"="+configText(key, value))
+			all = append(all, key+"="+value)
 		}
 		return all, nil
 	case []any:
@@ -133,9 +132,6 @@ func settingValues(name string, v any) ([]string, error) {
 		return all, nil
 	}
 	value, err := scalar(name, v)
-	if name == "memory-limit" || name == "commit-log-size" {
-		value = acceptable(value, func(text string) error { _, err := input.ParseBytes(text); return err })
-	}
 	return []string{value}, err
 }
 
@@ -157,35 +153,4 @@ func scalar(name string, v any) (string, error) {
 		return strings.Join(items, ","), nil
 	}
 	return "", fmt.Errorf("%s: want a text, a number, true or false, or a list of them", name)
-}
-
-// configText returns the value of a Kafka config as text that the config accepts, if possible.
-func configText(key, text string) string {
-	k, ok := configs.Lookup(msg.BrokerResource, key)
-	if !ok {
-		return text
-	}
-	return acceptable(text, k.Parse)
-}
-
-// acceptable returns a value as it was typed. Only if check refuses it, and it is a number in one of YAML's
-// notations, is it returned in plain digits: tools that write YAML turn 1000000 into 1e+06.
-func acceptable(text string, check func(string) error) string {
-	if check(text) == nil {
-		return text
-	}
-	if digits, ok := YAMLNumber(text); ok && check(digits) == nil {
-		return digits
-	}
-	return text
-}
-
-// YAMLNumber parses a number in one of YAML's notations, such as 1e+06, 1_000 or 0x10, and returns it in plain
-// digits.
-func YAMLNumber(text string) (digits string, ok bool) {
-	if n, err := strconv.ParseInt(text, 0, 64); err == nil {
-		return strconv.FormatInt(n, 10), true
-	}
-	f, err := strconv.ParseFloat(text, 64)
-	return strconv.FormatFloat(f, 'f', -1, 64), err == nil
 }
