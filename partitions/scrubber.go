@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -120,11 +121,11 @@ func (s *scrubber) schedule(c *actors.Context) {
 	if s.BytesPerSecond == 0 {
 		return
 	}
-	at := latest(s.notBefore, c.Now())
+	at := clock.Later(s.notBefore, c.Now())
 	if len(s.urgent) == 0 {
-		at = latest(at, s.startedAt.Add(min(scrubDelay, s.Interval)))
+		at = clock.Later(at, s.startedAt.Add(min(scrubDelay, s.Interval)))
 		if len(s.pass) == 0 && s.progress.Next == nil {
-			at = latest(at, s.progress.Began.Add(s.Interval))
+			at = clock.Later(at, s.progress.Began.Add(s.Interval))
 		}
 	}
 	c.After(at.Sub(c.Now()), s.timer)

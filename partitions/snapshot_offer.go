@@ -1,6 +1,7 @@
 package partitions
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/troupe/troupe/actors"
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/repair"
 	"github.com/troupe/troupe/partitions/replica"
@@ -101,9 +103,9 @@ func (r *replicaActor) recordSentSnapshot(c *actors.Context, m *raftpb.Message) 
 // which no member fetches.
 func (r *replicaActor) checkOffers(c *actors.Context) {
 	now := c.Now()
-	for _, id := range sortedKeys(r.offers.sent) {
+	for _, id := range slices.Sorted(maps.Keys(r.offers.sent)) {
 		s := r.offers.sent[id]
-		quiet := now.Sub(latest(s.at, r.host.files.LastRequest(r.spec.ID, s.index, s.to))) > r.host.ticks(transfer.StuckTicks)
+		quiet := now.Sub(clock.Later(s.at, r.host.files.LastRequest(r.spec.ID, s.index, s.to))) > r.host.ticks(transfer.StuckTicks)
 		switch {
 		case quiet:
 			r.core.SnapshotFailed(id)
@@ -133,22 +135,6 @@ func (r *replicaActor) memberGaveUp(id, index uint64) {
 		r.core.SnapshotFailed(id)
 		delete(r.offers.sent, id)
 	}
-}
-
-func sortedKeys[V any](m map[uint64]V) []uint64 {
-	keys := make([]uint64, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // throttle returns replica.Config.Throttle. The cluster's metadata has none, as a new node can't start without it.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/partitions/upload"
 	"github.com/troupe/troupe/wal"
@@ -104,11 +105,7 @@ func (h *Host) awaitRepair(ctx context.Context, p *hosted) ReaderFiles {
 		if r := p.view.Load().files(); r != nil && !r.HasDamage() {
 			return r
 		}
-		due := make(chan struct{})
-		h.o.System.Clock().AfterFunc(h.ticks(1), func() { close(due) })
-		select {
-		case <-due:
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, h.o.System.Clock(), h.ticks(1)) {
 			return nil
 		}
 	}

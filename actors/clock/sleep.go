@@ -14,3 +14,11 @@ func Sleep(ctx context.Context, c Clock, d time.Duration) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// Backoff returns the pause before a retry: first after no earlier retry, twice as long after each, and at most longest.
+func Backoff(first, longest time.Duration, retries int) time.Duration {
+	if first > longest>>retries {
+		return longest
+	}
+	return first << retries
+}

@@ -22,3 +22,11 @@ func TestSleepEndsWithItsTimeOrItsContext(t *testing.T) {
 		}
 	})
 }
+
+func TestBackoffDoublesUpToItsLimit(t *testing.T) {
+	for retries, want := range map[int]time.Duration{0: 3, 1: 6, 5: 96, 6: 100, 63: 100, 1000: 100} {
+		if got := Backoff(3, 100, retries); got != want {
+			t.Errorf("after %d retries: got %v, want %v", retries, got, want)
+		}
+	}
+}

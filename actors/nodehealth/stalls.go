@@ -3,6 +3,7 @@ package nodehealth
 import (
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -21,7 +22,7 @@ type leaderStalls struct {
 func (m *Monitor) NoteStall(lasts time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.stalls.until = later(m.stalls.until, m.clocks.Clock.Now().Add(lasts))
+	m.stalls.until = clock.Later(m.stalls.until, m.clocks.Clock.Now().Add(lasts))
 }
 
 // NoteResignation sets Status.Stalled for msg.StallProbation, and LeadersStall for longer.
@@ -33,14 +34,14 @@ func (m *Monitor) NoteResignation() {
 	if since := now.Sub(s.resigned); since >= msg.StallProbation && since < msg.RelapseWithin {
 		lasts = msg.RelapseWithin // leaders return later after a relapse
 	}
-	s.resigned, s.namedUntil = now, later(s.namedUntil, now.Add(lasts))
+	s.resigned, s.namedUntil = now, clock.Later(s.namedUntil, now.Add(lasts))
 }
 
 // NoteBacklog sets LeadersStall for a while. Unlike a stall, it has no effect on who leads.
 func (m *Monitor) NoteBacklog() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.stalls.namedUntil = later(m.stalls.namedUntil, m.clocks.Clock.Now().Add(namedFor))
+	m.stalls.namedUntil = clock.Later(m.stalls.namedUntil, m.clocks.Clock.Now().Add(namedFor))
 }
 
 // LeadersStall reports whether leaders of this node have lately resigned, or waited many seconds for their commits.
@@ -54,11 +55,4 @@ func (m *Monitor) LeadersStall() bool {
 func (m *Monitor) Stalled(node msg.NodeID) bool {
 	s, _ := m.Status(node)
 	return s.Stalled
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/logqueue"
 )
 
@@ -35,15 +36,8 @@ func newLifetime() lifetime {
 
 // sleep waits for d, or returns an error when ctx ends.
 func (n *Node) sleep(ctx context.Context, d time.Duration) error {
-	over := make(chan struct{})
-	timer := n.o.Clock.AfterFunc(d, func() { close(over) })
-	defer timer.Stop()
-	select {
-	case <-over:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	clock.Sleep(ctx, n.o.Clock, d)
+	return context.Cause(ctx)
 }
 
 // restartNeeded is a reason to end the process that a restart resolves.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -37,7 +38,7 @@ func (r *round) issueToken(q *msg.AlterTokens) error {
 	q.Token = msg.DelegationToken{ID: id.String(), Owner: q.Issue.Owner, Requester: q.Issue.Requester, Renewers: q.Issue.Renewers,
 		Issued: now, Groups: q.Issue.Groups}
 	q.Token.MaxExpires = now.Add(atMost(q.Issue.MaxLifetimeMillis, r.milliseconds("delegation.token.max.lifetime.ms")))
-	q.Token.Expires = earlier(q.Token.MaxExpires, now.Add(r.milliseconds("delegation.token.expiry.time.ms")))
+	q.Token.Expires = clock.Earlier(q.Token.MaxExpires, now.Add(r.milliseconds("delegation.token.expiry.time.ms")))
 	if err := r.checkRoomFor(&q.Token); err != nil {
 		return err
 	}
@@ -91,11 +92,11 @@ func (r *round) changeToken(q *msg.AlterTokens) error {
 	case c.Expire:
 		t.Expires = now
 		if period > 0 {
-			t.Expires = earlier(t.MaxExpires, now.Add(atMost(period, maxTokenLifetime)))
+			t.Expires = clock.Earlier(t.MaxExpires, now.Add(atMost(period, maxTokenLifetime)))
 		}
 		change = metadata.TokenRenewed{ID: t.ID, Expires: t.Expires}
 	default:
-		t.Expires = earlier(t.MaxExpires, now.Add(atMost(period, r.milliseconds("delegation.token.expiry.time.ms"))))
+		t.Expires = clock.Earlier(t.MaxExpires, now.Add(atMost(period, r.milliseconds("delegation.token.expiry.time.ms"))))
 		change = metadata.TokenRenewed{ID: t.ID, Expires: t.Expires}
 	}
 	q.Token = t
@@ -120,13 +121,6 @@ func atMost(ms int64, limit time.Duration) time.Duration {
 		return limit
 	}
 	return time.Duration(ms) * time.Millisecond
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
 }
 
 // tokenCheckInterval is how often expired tokens are removed.

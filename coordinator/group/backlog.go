@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -108,7 +109,7 @@ func (c *core) measureBacklog(g *group, t *metadata.Topic, logs topicLogs) {
 			continue
 		}
 		b.Lost += positions[n].lost().recentAt(c.now)
-		b.Used = latest(b.Used, time.UnixMilli(positions[n].committed))
+		b.Used = clock.Later(b.Used, time.UnixMilli(positions[n].committed))
 		first := positions[n].offset
 		lag := msg.Lag(first, logs.starts[n], logs.ends[n])
 		if isShare {

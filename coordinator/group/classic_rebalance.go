@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/wording"
 )
 
 // The states of a classic group:
@@ -112,7 +114,7 @@ func (c *core) startGeneration(g *group) {
 	k.topics = k.subscribedTopics()
 	c.setState(g, completing)
 	c.addEvent(g, generationBegan, "", c.now.Sub(k.startedAt),
-		fmt.Sprintf("%s joined, %s leads, protocol %s", counted(len(k.members.list), "member"),
+		fmt.Sprintf("%s joined, %s leads, protocol %s", wording.Counted(len(k.members.list), "member"),
 			k.leader, k.protocol))
 	k.startedAt = c.now
 	k.syncBy = c.now.Add(k.maxRebalanceTimeout())

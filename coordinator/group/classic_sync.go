@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/coordinator/statelog"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -86,7 +87,7 @@ func (c *core) assign(g *group, q *msg.SyncGroup) {
 	c.write(r)
 	k.written = true
 	c.addEvent(g, groupStable, "", c.now.Sub(k.startedAt),
-		fmt.Sprintf("%s assigned to %s", k.leader, counted(len(k.members.list), "member")))
+		fmt.Sprintf("%s assigned to %s", k.leader, wording.Counted(len(k.members.list), "member")))
 	for _, m := range k.members.list {
 		if waiting := m.sync; waiting != nil {
 			m.sync = nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 )
 
 // A member of a consumer group hears of a new assignment only with the answer to its next heartbeat. With Kafka's interval of 5 s,
@@ -108,7 +109,7 @@ func (c *core) giveOrphans(g *group, m *consumerMember) bool {
 	k.target[m.id] = now
 	c.write(targetMemberRecord(g.id, m.id, now))
 	c.enterTarget(g, fmt.Sprintf("%s gets %s of members that have left, until all have heard of it", m.id,
-		counted(orphans.count(), "partition")))
+		wording.Counted(orphans.count(), "partition")))
 	k.uneven, k.hurriesUntil = true, c.now.Add(2*normal)
 	return true
 }

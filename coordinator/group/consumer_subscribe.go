@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 )
 
 // subscribe applies the data of a heartbeat to its member. The group's epoch rises if this changes what the member
@@ -147,8 +148,8 @@ func (c *core) computeTarget(g *group) error {
 	k.target = target
 	c.charge(g, more*partitionOverhead)
 	k.uneven = k.nextTargetAt.After(c.now) && k.isLopsided() // in a large group, the assignor may have reached maxAssignorSteps
-	c.enterTarget(g, fmt.Sprintf("%s assigned to %s, and moves %s", name, counted(len(ids), "member"),
-		counted(more, g.reconciled().unitName())))
+	c.enterTarget(g, fmt.Sprintf("%s assigned to %s, and moves %s", name, wording.Counted(len(ids), "member"),
+		wording.Counted(more, g.reconciled().unitName())))
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -69,12 +68,4 @@ func (c *core) explain(q *msg.ExplainGroup) error {
 	q.Events, q.Partitions, q.Pending, q.Lags = g.journal.all(), c.progress(g), c.describePending(g), g.lags.describe()
 	q.State = g.kind.stateName()
 	return nil
-}
-
-// counted returns a number with what it counts, such as 1 member or 2 members.
-func counted(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprintf("%d %s", n, what)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -88,19 +89,12 @@ func (c *core) measureLags() {
 	if l.next == l.end { // the round is complete
 		c.retention.endRound(l.began)
 		c.endBacklogs()
-		l.due = latest(l.began.Add(lagInterval), c.now.Add(lagInterval/2))
+		l.due = clock.Later(l.began.Add(lagInterval), c.now.Add(lagInterval/2))
 		return
 	}
 	l.due = c.now.Add(2 * lagInterval)
 	l.asked = &msg.ReadLogs{Logs: allLogs(topics)}
 	c.out.Sends = append(c.out.Sends, l.asked)
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }
 
 // allLogs lists all partitions of topics, given their numbers, in a fixed order.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
@@ -131,7 +132,7 @@ func (s *gaps) deadline(now time.Time) time.Time {
 	if len(s.jumps) == 0 {
 		return time.Time{}
 	}
-	return latest(s.nextQuestion, now)
+	return clock.Later(s.nextQuestion, now)
 }
 
 func (c *core) askAboutJumps() {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/statelog/fakelog"
@@ -94,7 +95,7 @@ func (s *lossTest) commit(offset int64) {
 func (s *lossTest) pass(d time.Duration) {
 	until := s.now.Add(d)
 	for !s.core.NextDeadline().After(until) {
-		s.now = latest(s.now, s.core.NextDeadline())
+		s.now = clock.Later(s.now, s.core.NextDeadline())
 		s.core.Tick(s.now)
 		for s.print(); len(s.unanswered) > 0; s.print() {
 			s.core.Receive(s.respond(s.unanswered[0]), s.now)

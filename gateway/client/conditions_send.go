@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/internal/bridge"
 	"github.com/troupe/troupe/wal/record"
@@ -137,7 +138,7 @@ func (c *client) retry(ctx context.Context, operation, topic string, attempt fun
 		c.conditional.mu.Lock()
 		delete(c.conditional.routes, topic)
 		c.conditional.mu.Unlock()
-		if wait := min(requestBackoff<<min(n, 10), maxPublishBackoff); c.cfg.sleep(ctx, wait/2+rand.N(wait/2+1)) == nil {
+		if wait := clock.Backoff(requestBackoff, maxPublishBackoff, n); c.cfg.sleep(ctx, wait/2+rand.N(wait/2+1)) == nil {
 			continue
 		}
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {

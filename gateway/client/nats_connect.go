@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/redact"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
@@ -220,7 +221,7 @@ func (b *natsBackend) close() error {
 
 // backOff waits before the n-th retry, counted from 0, or until ctx ends.
 func (b *natsBackend) backOff(ctx context.Context, n int) error {
-	wait := min(requestBackoff<<min(n, 10), maxRequestBackoff)
+	wait := clock.Backoff(requestBackoff, maxRequestBackoff, n)
 	return b.cfg.sleep(ctx, wait/2+rand.N(wait/2+1))
 }
 

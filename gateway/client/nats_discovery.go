@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
@@ -69,11 +70,7 @@ func isLoopback(address string) bool {
 
 // sleepRealTime waits by the machine's clock, as the NATS client does between its attempts. It returns false if ctx has ended.
 func sleepRealTime(ctx context.Context, wait time.Duration) bool {
-	select {
-	case <-time.After(wait):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+	return clock.Sleep(ctx, clock.System(), wait)
 }
 
 // follow keeps the addresses current until the connection is lost. It calls tried after each look-up. Only a client that has just

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // maxLoginInterval is the longest interval at which a client that is not let in any more tries again.
@@ -64,7 +66,7 @@ func (b *natsBackend) explain(err error) error {
 // reconnectDelay returns how long to wait before all servers are tried again.
 func (b *natsBackend) reconnectDelay(attempts int) time.Duration {
 	if b.refusal() != nil {
-		return min(reconnectInterval<<min(attempts, 10), maxLoginInterval)
+		return clock.Backoff(reconnectInterval, maxLoginInterval, attempts)
 	}
 	return reconnectInterval + rand.N(reconnectJitter)
 }

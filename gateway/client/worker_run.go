@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/broker/queue"
 )
 
@@ -136,7 +137,7 @@ func (w *worker) takeJobs() {
 	session, failures := w.session, w.failedTakes
 	go func() {
 		if failures > 0 {
-			_ = w.client.sleep(w.ctx, min(workerBackoff<<min(failures-1, 10), time.Second)) // a stop is noticed below
+			_ = w.client.sleep(w.ctx, clock.Backoff(workerBackoff, time.Second, failures-1)) // a stop is noticed below
 		}
 		var jobs []*heldJob
 		var err error

@@ -100,9 +100,7 @@ func (a *access) login(answer http.Handler) http.Handler {
 		if err != nil {
 			a.refusedLogins.Warn("authentication failed", loglimit.Host(q.RemoteAddr), err.Error()).
 				Err(err).Str("client", q.RemoteAddr).Str("listener", "http").Send()
-			elapsed := make(chan struct{})
-			a.clock.AfterFunc(failedLoginDelay, func() { close(elapsed) })
-			<-elapsed
+			clock.Sleep(context.Background(), a.clock, failedLoginDelay)
 			if q.Header.Get("Authorization") == "" { // only a new connection can bring another certificate
 				w.Header().Set("Connection", "close")
 			}

@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -222,7 +223,7 @@ func (c *Core) Silence(p *Follower, now time.Time) time.Duration {
 	if p.complete() {
 		return 0
 	}
-	return now.Sub(later(p.heard, c.lease.base))
+	return now.Sub(clock.Later(p.heard, c.lease.base))
 }
 
 // RefreshFollowers advances Heard and CaughtUp of the members that lack nothing, and therefore send nothing.

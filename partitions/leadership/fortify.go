@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -77,7 +78,7 @@ func (c *Core) BeginRound(now time.Time) {
 		if p.fortified() {
 			// The lease continues without a gap: a ping from before any release is as good as a heartbeat.
 			if echo := p.session.Echo(); c.lease.currentNumber() == c.number {
-				c.recordAck(p, earlier(echo, now), now)
+				c.recordAck(p, clock.Earlier(echo, now), now)
 			}
 		}
 	}
@@ -147,19 +148,4 @@ func (c *Core) NoteAppend(hasRecords bool, now time.Time) {
 			c.probeAt = now.Add(msg.UnlinkedProbeTicks * c.TickInterval)
 		}
 	}
-}
-
-// earlier returns the earlier of two times.
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

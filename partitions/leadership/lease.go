@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -26,7 +27,7 @@ var _ msg.Lease = (*lease)(nil)
 // Until returns when the lease expires.
 func (l *lease) Until() time.Time {
 	supported := l.supportedUntil() // first, as until is renewed before the support ends
-	return later(supported, l.base.Add(time.Duration(l.until.Load())))
+	return clock.Later(supported, l.base.Add(time.Duration(l.until.Load())))
 }
 
 // Moves implements msg.Lease.

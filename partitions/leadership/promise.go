@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -22,7 +23,7 @@ func (c *Core) InheritPromise(now time.Time) {
 	if given.self != c.Self || given.term < c.replica.Term() || c.replica.OnlyMember() {
 		*given = promise{}
 	} else if at, _ := c.Promises.ended(given); !at.IsZero() {
-		*given, c.priorLeaseEnd = promise{}, later(at, now).Add(msg.WithholdTicks*c.TickInterval)
+		*given, c.priorLeaseEnd = promise{}, clock.Later(at, now).Add(msg.WithholdTicks*c.TickInterval)
 	}
 	c.awaitsHeartbeat = true
 }
@@ -53,7 +54,7 @@ func (c *Core) CheckPromises(now time.Time) Loss {
 	if c.inUse(now) || !slices.Contains(c.replica.Voters().Incoming, c.Self) {
 		c.Wake()
 	}
-	c.forgetLeader(node, later(at, now))
+	c.forgetLeader(node, clock.Later(at, now))
 	if leaseOver {
 		return c.PeerGone(node)
 	}

@@ -3,6 +3,7 @@ package leadership
 import (
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/invariants"
 )
@@ -92,7 +93,7 @@ func (c *Core) AssertLease(now time.Time) {
 		if echo.IsZero() {
 			return // the link may have broken a moment after a ping
 		}
-		heard = later(heard, echo)
+		heard = clock.Later(heard, echo)
 	}
 	invariants.AtMost(until.Sub(heard), (msg.ElectionTicks-1)*c.TickInterval, "a lease ends before the election timeout")
 }

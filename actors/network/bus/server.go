@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -86,9 +87,7 @@ func awaitListeners(log *serverLog, open func() bool) error {
 		if open() {
 			return nil
 		}
-		passed := make(chan struct{})
-		clock.System().AfterFunc(startPause, func() { close(passed) })
-		<-passed
+		clock.Sleep(context.Background(), clock.System(), startPause)
 	}
 	return fmt.Errorf("the listeners did not open within %v", startPause*startTries)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/unverified"
@@ -39,7 +40,7 @@ func (l *Links) Serve(on net.Listener) error {
 		case err != nil:
 			// The process is probably out of file descriptors, which will be freed.
 			l.limited.Line(zerolog.ErrorLevel, "a connection of a peer could not be taken", "", err.Error()).Err(err).Send()
-			l.pause(100 * time.Millisecond)
+			clock.Sleep(l.ctx, l.o.Clock, 100*time.Millisecond)
 			continue
 		}
 		l.accept(raw)

@@ -231,13 +231,3 @@ func (l *Links) after(d time.Duration) (due <-chan struct{}, stop func() bool) {
 	c := make(chan struct{}, 1)
 	return c, l.o.Clock.AfterFunc(d, func() { c <- struct{}{} }).Stop
 }
-
-// pause waits for d or until Close.
-func (l *Links) pause(d time.Duration) {
-	due, stop := l.after(d)
-	defer stop()
-	select {
-	case <-due:
-	case <-l.ctx.Done():
-	}
-}

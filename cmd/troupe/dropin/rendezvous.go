@@ -19,6 +19,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/loglimit"
 	"github.com/troupe/troupe/actors/network/endpoint"
 	"github.com/troupe/troupe/actors/network/peerlink"
@@ -178,19 +179,9 @@ func (b *Broker) keepAnnouncing(ctx context.Context, controllers []string, found
 			b.brokers.Store(seeds)
 			once.Do(func() { found <- seeds })
 		}
-		if !sleep(ctx, announceInterval) {
+		if !clock.Sleep(ctx, clock.System(), announceInterval) {
 			return
 		}
-	}
-}
-
-// sleep reports whether the time has passed before ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

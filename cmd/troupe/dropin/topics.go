@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
@@ -75,7 +76,7 @@ func (p *Plan) CreateTopics(ctx context.Context, create func(context.Context, ms
 	}
 	pending := slices.DeleteFunc(slices.Clone(p.Topics), settle)
 	go func() {
-		for len(pending) > 0 && sleep(ctx, createInterval) {
+		for len(pending) > 0 && clock.Sleep(ctx, clock.System(), createInterval) {
 			pending = slices.DeleteFunc(pending, settle)
 		}
 	}()

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // probeInterval is long enough for most clusters to form first.
@@ -18,7 +20,7 @@ const probeInterval = 5 * time.Second
 // no cluster. A new cluster needs a response from every seed, which such a controller never gives. The node keeps waiting, since it may
 // still join an existing cluster through another seed.
 func ReportDedicatedSeeds(ctx context.Context, id int32, dir string, seeds []string, log zerolog.Logger) {
-	for unknown := slices.Clone(seeds); len(unknown) > 0 && sleep(ctx, probeInterval) && !isMember(dir, id); {
+	for unknown := slices.Clone(seeds); len(unknown) > 0 && clock.Sleep(ctx, clock.System(), probeInterval) && !isMember(dir, id); {
 		unknown = slices.DeleteFunc(unknown, func(seed string) bool {
 			text, err := callController(ctx, http.MethodGet, seed, nil)
 			if strings.HasPrefix(string(text), onlyForBrokers) {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
@@ -192,11 +193,7 @@ func (r tableRow) offset() (m Offset, group string, err error) {
 // offsetWithoutGroup parses TOPIC,PARTITION,OFFSET.
 func (r tableRow) offsetWithoutGroup() (Offset, error) {
 	if len(r.fields) != 3 {
-		fields := "fields"
-		if len(r.fields) == 1 {
-			fields = "field"
-		}
-		return Offset{}, fmt.Errorf("%q has %d %s; %s", strings.Join(r.fields, ","), len(r.fields), fields, offsetsFileWants)
+		return Offset{}, fmt.Errorf("%q has %s; %s", strings.Join(r.fields, ","), wording.Counted(len(r.fields), "field"), offsetsFileWants)
 	}
 	if r.fields[0] == "" {
 		return Offset{}, fmt.Errorf("the topic is missing; %s", offsetsFileWants)

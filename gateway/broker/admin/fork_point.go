@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/point"
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -126,9 +127,7 @@ func (s *forkSource) Wait(partition int, t msg.OpenTransaction) error {
 		return msg.Errorf(kerr.RequestTimedOut, "partition %d has not learnt the outcome of the transaction of producer %d within %s; "+
 			"`troupe partition describe %s:%d` shows why", partition, t.ProducerID, forkTimeout, s.topic.Name, partition)
 	}
-	over := make(chan struct{})
-	s.client.Clock.AfterFunc(markerWait, func() { close(over) })
-	<-over
+	clock.Sleep(context.Background(), s.client.Clock, markerWait)
 	return nil
 }
 

@@ -205,7 +205,7 @@ func (s *scheduler) forget() {
 
 // fail pauses the delivery. Failovers cause a few failures in a row, so only later ones are warnings.
 func (s *scheduler) fail(err error, now time.Time) {
-	backoff := min(firstBackoff<<min(s.failures, 10), longestBackoff)
+	backoff := clock.Backoff(firstBackoff, longestBackoff, s.failures)
 	s.failures++
 	s.notBefore = now.Add(backoff)
 	level := zerolog.DebugLevel

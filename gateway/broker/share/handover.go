@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -119,11 +120,6 @@ func (s *Shares) AwaitHandovers(ctx context.Context) {
 
 func (s *Shares) awaitRemoteCalls(ctx context.Context, deadline time.Time) {
 	for s.remoteCalls.Load() > 0 && ctx.Err() == nil && s.o.Clock.Now().Before(deadline) {
-		ticked := make(chan struct{})
-		s.o.Clock.AfterFunc(tickSpacing, func() { close(ticked) })
-		select {
-		case <-ticked:
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, s.o.Clock, tickSpacing)
 	}
 }

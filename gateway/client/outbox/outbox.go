@@ -4,6 +4,8 @@ import (
 	"errors"
 	"math"
 	"time"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // MaxInFlight is how many batches may be undecided at the same time: a broker recognizes duplicates among a
@@ -192,9 +194,9 @@ func (o *Outbox[M]) startProbing(err error, now time.Time) {
 	if err != nil {
 		o.lastErr = err
 	}
-	wait := o.options.Backoff << min(o.failures, 16)
+	wait := clock.Backoff(o.options.Backoff, o.options.MaxBackoff, o.failures)
 	o.failures++
-	o.probing, o.retryAt = true, now.Add(min(wait, o.options.MaxBackoff))
+	o.probing, o.retryAt = true, now.Add(wait)
 	for _, b := range o.inFlight {
 		b.awaitingResponse = false
 	}

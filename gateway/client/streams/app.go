@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/clientinternal"
 )
@@ -94,10 +95,8 @@ func (a *App) Run(ctx context.Context) error {
 		}
 		lossLog.Warn("the instance goes back to its last commit, and joins again", "error", err)
 		a.report(hooks, map[Event]int64{{Name: EventRejoined}: 1})
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, clock.System(), backoff) {
 			return nil
-		case <-time.After(backoff):
 		}
 	}
 }

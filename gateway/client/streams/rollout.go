@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/clientinternal"
 )
@@ -131,10 +132,8 @@ func (s *session) awaitTurn() error {
 		}
 		s.now = time.Now()
 		s.showRivals(others)
-		select {
-		case <-s.base.Done():
+		if !clock.Sleep(s.base, clock.System(), membersEvery) {
 			return s.base.Err()
-		case <-time.After(membersEvery):
 		}
 		if group, err = s.describeGroup(); err != nil {
 			return err

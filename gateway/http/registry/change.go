@@ -59,7 +59,7 @@ func (s *Store) change(ctx context.Context, decide func(*catalog.Catalog) ([]rec
 			return fail(notPermitted, "%v", err)
 		}
 		a.unanswered = a.unanswered || !errors.Is(err, kerr.OffsetOutOfRange)
-		if !pause(ctx, clock.System(), writePause) {
+		if !clock.Sleep(ctx, clock.System(), writePause) {
 			return a.failure(err)
 		}
 	}

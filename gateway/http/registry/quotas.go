@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/quota"
 )
 
@@ -23,7 +24,7 @@ func (q *request) throttle() error {
 	if d := quotas.Pause(q.client, quota.Processing); d > delay {
 		delay, name = d, "request_percentage"
 	}
-	if delay == 0 || delay <= maxQuotaDelay && pause(q.ctx, q.registry.o.Clock, delay) {
+	if delay == 0 || delay <= maxQuotaDelay && clock.Sleep(q.ctx, q.registry.o.Clock, delay) {
 		return nil
 	}
 	seconds := int(math.Ceil(delay.Seconds()))

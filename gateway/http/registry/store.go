@@ -9,7 +9,6 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/storage"
@@ -182,17 +181,4 @@ func (s *Store) index(versions []*catalog.Version) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.catalog.Index(versions)
-}
-
-// pause waits for d. It returns false if ctx has ended.
-func pause(ctx context.Context, c clock.Clock, d time.Duration) bool {
-	passed := make(chan struct{})
-	timer := c.AfterFunc(d, func() { close(passed) })
-	defer timer.Stop()
-	select {
-	case <-passed:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -1,12 +1,14 @@
 package session
 
 import (
+	"context"
 	"encoding/base64"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
@@ -108,6 +110,6 @@ func (s *Sessions) awaitNews(q *http.Request, id, began string) {
 		if _, known := s.o.Admin().Image().Security().Token(id); known || q.Context().Err() != nil {
 			return
 		}
-		s.pause(spreadInterval)
+		clock.Sleep(context.Background(), s.o.Clock, spreadInterval)
 	}
 }

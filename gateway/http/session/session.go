@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -147,7 +148,7 @@ func (s *Sessions) login(w http.ResponseWriter, q *http.Request) {
 	if err != nil {
 		s.refused.Warn("authentication failed", loglimit.Host(q.RemoteAddr), err.Error()).
 			Err(err).Str("client", q.RemoteAddr).Str("listener", "http").Send()
-		s.pause(failedLoginDelay)
+		clock.Sleep(context.Background(), s.o.Clock, failedLoginDelay)
 		refuse(w, err)
 		return
 	}

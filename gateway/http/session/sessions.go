@@ -64,12 +64,6 @@ func New(o Options) *Sessions {
 	return s
 }
 
-func (s *Sessions) pause(d time.Duration) {
-	over := make(chan struct{})
-	s.o.Clock.AfterFunc(d, func() { close(over) })
-	<-over
-}
-
 var errStarting = errors.New("the node is starting: try again in a moment")
 
 // start has the cluster remember a session, and gives the browser its cookie. secure means that the browser uses TLS.

@@ -122,7 +122,7 @@ func (s *Server) Serve(l net.Listener, of Listener) error {
 		default: // probably out of file descriptors, of which some will be free soon
 			s.limited.Line(zerolog.ErrorLevel, "can't accept a connection", "", err.Error()).
 				Err(err).Str("listener", of.Name).Dur("again_in", backoff).Send()
-			s.sleep(backoff)
+			clock.Sleep(context.Background(), s.Clock, backoff)
 			backoff = min(2*backoff, time.Second)
 		}
 	}
@@ -139,12 +139,6 @@ func (s *Server) addListener(l net.Listener) bool {
 		s.sweepTimer = s.Clock.AfterFunc(s.sweepInterval(), s.closeIdle)
 	}
 	return true
-}
-
-func (s *Server) sleep(d time.Duration) {
-	done := make(chan struct{})
-	s.Clock.AfterFunc(d, func() { close(done) })
-	<-done
 }
 
 // Draining reports whether Shutdown has been called.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 )
 
@@ -143,10 +144,5 @@ func (i *Importer) differingGroupConfigs(ctx context.Context, groups []string) (
 
 // SomeOf lists the first few names, and the number of the others.
 func SomeOf(names []string) string {
-	const few = 10
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) <= few {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:few], ", "), len(names)-few)
+	return wording.SomeOf(slices.Compact(slices.Sorted(slices.Values(names))), 10)
 }

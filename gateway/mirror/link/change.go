@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/mirror/importer"
@@ -311,10 +312,4 @@ func namesOf(topics []*metadata.Topic) []string {
 }
 
 // someOf lists the first few names, and the number of the others.
-func someOf(names []string) string {
-	const few = 10
-	if len(names) <= few {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:few], ", "), len(names)-few)
-}
+func someOf(names []string) string { return wording.SomeOf(names, 10) }

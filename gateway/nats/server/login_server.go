@@ -206,7 +206,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 	admitted, err := s.login(c, from)
 	if errors.Is(err, errFull) {
 		logFull(s.limited, from, err)
-		s.delayRejection()
+		clock.Sleep(context.Background(), s.clock, failedLoginDelay)
 		c.RegisterUser(&server.User{Account: s.noRoom}) // or it hears "Authorization Violation", after which some clients never try again
 		return false
 	}
@@ -214,7 +214,7 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 		name := fmt.Sprintf("%.200s", c.GetOpts().Name) // the services of one host get a line each
 		s.limited.Warn("a NATS client failed to authenticate", loglimit.Host(from.String()), name+": "+err.Error()).
 			Err(err).Stringer("address", from).Str("client", name).Send()
-		s.delayRejection()
+		clock.Sleep(context.Background(), s.clock, failedLoginDelay)
 		return false
 	}
 	s.pace.usages.admit(c, admitted.User)
@@ -228,12 +228,6 @@ func (s *LoginServer) Check(c server.ClientAuthentication) bool {
 
 // failedLoginDelay is how long the answer to a failed login takes.
 const failedLoginDelay = 100 * time.Millisecond
-
-func (s *LoginServer) delayRejection() {
-	elapsed := make(chan struct{})
-	s.clock.AfterFunc(failedLoginDelay, func() { close(elapsed) })
-	<-elapsed
-}
 
 func (s *LoginServer) login(c server.ClientAuthentication, from net.Addr) (Admission, error) {
 	conn := s.admission.find(from)

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -178,8 +179,6 @@ func (c *Conn) reconnect(broken error) net.Conn {
 			return conn
 		}
 		c.mu.Unlock()
-		pause := make(chan struct{})
-		c.o.Clock.AfterFunc(redialDelay, func() { close(pause) })
-		<-pause
+		clock.Sleep(context.Background(), c.o.Clock, redialDelay)
 	}
 }

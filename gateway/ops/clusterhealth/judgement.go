@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/gateway/ops/shellword"
 )
 
@@ -158,7 +159,7 @@ func (e *entry) placeholders(node msg.NodeID, sees func(string) bool) *strings.R
 	topics := strings.Join(names, ", ")
 	switch more := len(e.examples) - len(names); {
 	case len(names) == 0:
-		topics = counted(more, "topic")
+		topics = wording.Counted(more, "topic")
 	case more > 0:
 		topics += fmt.Sprintf(" and %d more", more)
 	}
@@ -167,7 +168,7 @@ func (e *entry) placeholders(node msg.NodeID, sees func(string) bool) *strings.R
 		peers = "node " + strings.ReplaceAll(strings.Trim(fmt.Sprint(e.peers), "[]"), " ", " and node ")
 		orPeers = ", or that of " + peers + ","
 	}
-	return strings.NewReplacer("{node}", fmt.Sprint(node), "{topics}", topics+" ("+counted(e.partitions, "partition")+")",
+	return strings.NewReplacer("{node}", fmt.Sprint(node), "{topics}", topics+" ("+wording.Counted(e.partitions, "partition")+")",
 		"{describe}", describe, "{include}", e.includeFlags(), "{peers}", peers, "{or peers}", orPeers)
 }
 
@@ -179,11 +180,4 @@ func (e *entry) includeFlags() (flags string) {
 		}
 	}
 	return flags
-}
-
-func counted(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprint(n, " ", what)
 }

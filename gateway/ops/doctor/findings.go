@@ -1,10 +1,10 @@
 package doctor
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
 )
 
@@ -93,9 +93,5 @@ const listedNames = 5
 
 // listed names the first few.
 func listed(names []string) string {
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	if len(names) > listedNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:listedNames], ", "), len(names)-listedNames)
-	}
-	return strings.Join(names, ", ")
+	return wording.SomeOf(slices.Compact(slices.Sorted(slices.Values(names))), listedNames)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -59,9 +60,7 @@ func (g *Guard) Await(ctx context.Context, c *admin.Client, id msg.TopicPartitio
 			return msg.Errorf(kerr.LeaderNotAvailable, "recovering partition %d of %s: a majority of its replicas is on running nodes, "+
 				"and may still elect a leader; nothing was changed, try again", id.Partition, t.Name)
 		}
-		due := make(chan struct{})
-		c.Clock.AfterFunc(pollInterval, func() { close(due) })
-		<-due
+		clock.Sleep(ctx, c.Clock, pollInterval)
 	}
 	return ctx.Err()
 }

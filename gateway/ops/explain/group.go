@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -184,9 +186,7 @@ func (s *GroupStory) measure(in inquiry, progress []msg.GroupProgress) (lags boo
 		return false
 	}
 	stable := in.stableOffsets(lagging)
-	passed := make(chan struct{})
-	in.Clock.AfterFunc(rateSpan, func() { close(passed) })
-	<-passed
+	clock.Sleep(context.Background(), in.Clock, rateSpan)
 	after := in.logSpans(all)
 	span := in.Clock.Now().Sub(at).Seconds()
 	s.look(in.Client, progress)

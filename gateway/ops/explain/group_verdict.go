@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/troupe/troupe/actors/wording"
 )
 
 // Verdict is the one explanation of a whole group's lag. Rates that are not known are -1.
@@ -80,7 +82,7 @@ func (s *GroupStory) judge(t trend, arriving float64) {
 	}
 	v.Why += a.String() + s.disturbance() + LossClause(v.Lost)
 	if v.Unknown > 0 {
-		v.Why += fmt.Sprintf("; no leader responded for %s", counted(v.Unknown, "partition"))
+		v.Why += fmt.Sprintf("; no leader responded for %s", wording.Counted(v.Unknown, "partition"))
 	}
 }
 
@@ -89,7 +91,7 @@ func LossClause(lost int64) string {
 	if lost == 0 {
 		return ""
 	}
-	return fmt.Sprintf("; it has lost %s to retention or DeleteRecords", counted(int(lost), "record"))
+	return fmt.Sprintf("; it has lost %s to retention or DeleteRecords", wording.Counted(int(lost), "record"))
 }
 
 // follow replaces the rates by two whose difference is the slope of the lag. rateSpan is too short for producers that send in bursts,
@@ -170,7 +172,7 @@ func (s *GroupStory) conclude(lag int64, t trend) {
 	}
 	p, where := c.worst, fmt.Sprintf("%s:%d", c.worst.Topic, c.worst.Partition)
 	if c.partitions > 1 {
-		where += " and " + counted(c.partitions-1, "more partition")
+		where += " and " + wording.Counted(c.partitions-1, "more partition")
 	}
 	v.Reason, v.Problem = p.Reason, true
 	switch p.Reason {
@@ -224,11 +226,4 @@ func (s *GroupStory) unowned(where string, t trend) (why string, problem bool) {
 			growth, t.grows && !keepsUp
 	}
 	return "has no members" + growth, true
-}
-
-func counted(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprintf("%d %s", n, what)
 }

@@ -3,6 +3,8 @@ package explain
 import (
 	"fmt"
 	"slices"
+
+	"github.com/troupe/troupe/actors/wording"
 )
 
 // Values of Reason that only share groups have.
@@ -47,7 +49,7 @@ func (q *Queue) judge(t trend, read float64) {
 	q.nameBlockedKeys()
 	q.warnOfRetention()
 	if v.Unknown > 0 {
-		v.Why += fmt.Sprintf("; no leader responded for %s", counted(v.Unknown, "partition"))
+		v.Why += fmt.Sprintf("; no leader responded for %s", wording.Counted(v.Unknown, "partition"))
 	}
 	if q.Partial {
 		v.Why += "; the figures leave out topics that you have no permission to describe"
@@ -67,10 +69,10 @@ func (q *Queue) nameBlockedKeys() {
 		if b.Key != "" {
 			key = "the key " + b.Key
 		}
-		text := fmt.Sprintf("; %s has %s behind offset %d of %s:%d", key, counted(b.Behind, "record"),
+		text := fmt.Sprintf("; %s has %s behind offset %d of %s:%d", key, wording.Counted(b.Behind, "record"),
 			b.Offset, p.Topic, p.Partition)
 		if b.Failures > 0 {
-			text += ", which has failed " + counted(b.Failures, "time")
+			text += ", which has failed " + wording.Counted(b.Failures, "time")
 		}
 		p.Why += text
 		if b.Behind > most {
@@ -84,8 +86,8 @@ func (q *Queue) warnOfRetention() {
 	v := q.Verdict
 	if at := slices.IndexFunc(q.Partitions, func(p QueuePartition) bool { return p.Expiring > 0 }); at >= 0 {
 		v.Problem = true
-		v.Why += fmt.Sprintf("; retention will soon delete about %s: raise that of %s", counted(int(q.Total.Expiring), "unfinished record"),
-			q.Partitions[at].Topic)
+		v.Why += fmt.Sprintf("; retention will soon delete about %s: raise that of %s",
+			wording.Counted(q.Total.Expiring, "unfinished record"), q.Partitions[at].Topic)
 	}
 	v.Lost = q.Total.Lost
 	v.Why += LossClause(v.Lost)
@@ -120,13 +122,13 @@ func (p *QueuePartition) judge(hasWorkers bool) {
 func (c QueueCounts) mainState() (reason, why string) {
 	switch max(c.Waiting, c.Blocked, c.Retrying, c.Locked+c.Dying) {
 	case c.Blocked:
-		return lagKeyOrder, counted(int(c.Blocked), "record") + " behind earlier ones with the same key"
+		return lagKeyOrder, wording.Counted(int(c.Blocked), "record") + " behind earlier ones with the same key"
 	case c.Retrying:
-		return lagRetrying, counted(int(c.Retrying), "record") + " in backoff after a failed delivery"
+		return lagRetrying, wording.Counted(int(c.Retrying), "record") + " in backoff after a failed delivery"
 	case c.Waiting:
-		return lagBusy, counted(int(c.Waiting), "record") + " waiting for a free worker"
+		return lagBusy, wording.Counted(int(c.Waiting), "record") + " waiting for a free worker"
 	}
-	return lagKeepingUp, counted(int(c.Locked+c.Dying), "record") + " in progress"
+	return lagKeepingUp, wording.Counted(int(c.Locked+c.Dying), "record") + " in progress"
 }
 
 // judge gives the verdict on a group that has workers and a lag. The sentence lacks its subject.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"math"
 	"time"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // minStep is the shortest interval between wake-ups. At higher rates, several calls are due at the same time.
@@ -44,12 +46,8 @@ func Calls(rate int, span time.Duration) int64 {
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
+	clock.Sleep(ctx, clock.System(), d)
+	return context.Cause(ctx)
 }
 
 // repeat calls do at intervals, until stop is called. stop waits for a call that is running.

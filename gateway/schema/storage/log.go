@@ -107,7 +107,7 @@ func (l *Log) Read(ctx context.Context, at Position) (Page, error) {
 		if f, err = replay(ctx, b, topic.ID, at.Offset); err == nil {
 			return newPage(at, f, decodedBytes)
 		}
-		if !l.pause(ctx) {
+		if !clock.Sleep(ctx, l.Clock, retryInterval) {
 			return Page{}, model.InPartition("reading", msg.SchemasTopic, 0, err)
 		}
 	}
@@ -129,7 +129,7 @@ func (l *Log) find(ctx context.Context, b *broker.Broker) (*metadata.Topic, erro
 		if topic, found := l.Image().Topic(msg.SchemasTopic); found {
 			return topic, nil
 		}
-		if !l.pause(ctx) {
+		if !clock.Sleep(ctx, l.Clock, retryInterval) {
 			return nil, msg.Errorf(kerr.RequestTimedOut, "the topic %s was created, and this node does not know it yet", msg.SchemasTopic)
 		}
 	}
@@ -270,17 +270,4 @@ func (l *Log) timeout(ctx context.Context, limit time.Duration) time.Duration {
 		return min(limit, end.Sub(l.Clock.Now()))
 	}
 	return limit
-}
-
-// pause waits a moment before another attempt. It returns false if ctx has ended.
-func (l *Log) pause(ctx context.Context) bool {
-	passed := make(chan struct{})
-	timer := l.Clock.AfterFunc(retryInterval, func() { close(passed) })
-	defer timer.Stop()
-	select {
-	case <-passed:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
