@@ -117,7 +117,7 @@ func (topic generatedTopic) fill(t *testing.T, c *cluster.Cluster, g generator) 
 	succeed(t, added.Error())
 	poll.NoError(t, func() error {
 		ends, err := kadm.NewClient(topic.connect(t, c)).ListEndOffsets(ctx, topic.name)
-		return poll.Want(err == nil && ends.Error() == nil && len(ends[topic.name]) == partitions, "got %v and %v, want all ends", ends, err)
+		return poll.Want(err == nil && ends.Error() == nil && len(ends[topic.name]) == partitions, "got %v, %v, want all", ends, err)
 	})
 	topic.produce(t, c, g, generatedRecords/2, generatedRecords)
 
