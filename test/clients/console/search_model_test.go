@@ -72,7 +72,9 @@ var criteria = map[string]criterion{
 	"header": func(g generator, query url.Values) func(*kgo.Record) bool {
 		op, with := g.operator(), oneOf(g, numberLike...)
 		query.Add("find", "header:trace-id "+op+" "+with)
-		return func(r *kgo.Record) bool { return len(r.Headers) > 0 && fitsNumber(string(r.Headers[0].Value), op, with) }
+		return func(r *kgo.Record) bool {
+			return len(r.Headers) > 0 && fitsNumber(string(r.Headers[0].Value), op, with)
+		}
 	},
 	"field with a local time": func(g generator, query url.Values) func(*kgo.Record) bool {
 		op, with, zone, east := g.operator(), g.eventTime(), oneOf(g, "Europe/Oslo", "-05:00"), -5*time.Hour
