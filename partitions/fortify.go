@@ -25,7 +25,7 @@ type (
 func (promiseNews) Bytes() int { return 0 }
 func (membersDue) Bytes() int  { return 0 }
 
-// EnableFortification lets leaders ask for promises, which nodes know from metadata.FortificationLevel on.
+// EnableFortification lets leaders ask for promises. Call it once no member can be of a release below metadata.ServingLevel.
 func (h *Host) EnableFortification() {
 	if h.sweeper.links != nil && !h.fortifies.Swap(true) {
 		h.notifyAll(promiseNews{})

@@ -142,8 +142,6 @@ type Host struct {
 	uploader   *upload.Uploader
 	corrupt    sync.Map // msg.TopicPartition to *hosted, see Corrupt
 	holdups    sync.Map // holdupKey to *hosted, see Holdups
-	patches    atomic.Bool
-	tierHints  atomic.Bool
 	stopping   atomic.Bool
 	drain      drain
 	losses     losses

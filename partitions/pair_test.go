@@ -27,7 +27,7 @@ func TestHealthyVoterContinuesWithoutDamagedOne(t *testing.T) {
 		"at the leader":   (*cluster).leader,
 	} {
 		t.Run(name+", found by a reader", func(t *testing.T) {
-			belowHealthLevel(t, 2, func(t *testing.T, c *cluster) {
+			withoutPatches(t, 2, func(t *testing.T, c *cluster) {
 				c.up(1, 2)
 				c.fill(0, 20)
 				sick := choose(c)
@@ -37,7 +37,7 @@ func TestHealthyVoterContinuesWithoutDamagedOne(t *testing.T) {
 			})
 		})
 		t.Run(name+", found at the start", func(t *testing.T) {
-			belowHealthLevel(t, 2, func(t *testing.T, c *cluster) {
+			withoutPatches(t, 2, func(t *testing.T, c *cluster) {
 				c.up(1, 2)
 				c.fill(0, 20)
 				sick := choose(c)

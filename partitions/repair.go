@@ -25,9 +25,6 @@ type damageFound struct{}
 
 func (damageFound) Bytes() int { return 0 }
 
-// EnablePatches lets replicas send the messages that nodes know from metadata.HealthLevel on.
-func (h *Host) EnablePatches() { h.patches.Store(true) }
-
 // Corrupt lists the partitions whose logs here have known corruption, in order. Its cost depends only on their number.
 func (h *Host) Corrupt() (all []msg.TopicPartition) {
 	h.corrupt.Range(func(id, p any) bool {
@@ -91,7 +88,7 @@ func (r *replicaActor) condition(c *actors.Context) repair.Replica {
 		OnlyMember: r.core.OnlyMember(), Dispensable: r.core.Dispensable(),
 		Self: r.spec.Self, Applied: r.core.Applied(), GivenUpTo: r.core.GivenUpTo(), Helpers: r.core.Helpers(),
 		Fetching: r.incoming.order != nil, FetchPaused: now.Before(r.incoming.pausedUntil),
-		Patched: r.patcher != nil && r.patcher.Patched(), CanPatch: r.host.patches.Load(),
+		Patched: r.patcher != nil && r.patcher.Patched(),
 	}
 }
 

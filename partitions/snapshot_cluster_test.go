@@ -45,8 +45,8 @@ type cluster struct {
 	farthest time.Duration
 	// capacity is that of each disk from its node's start on.
 	capacity int64
-	// belowHealthLevel is set if the nodes send neither patches nor hints.
-	belowHealthLevel bool
+	// losesPatches is set if all requests for entries are lost.
+	losesPatches bool
 	// idleAfter and retentionInterval are those of HostOptions.
 	idleAfter, retentionInterval time.Duration
 
@@ -200,10 +200,6 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: c.retentionInterval}, h.logs)
 	h.host.EnableFortification()
-	if !c.belowHealthLevel {
-		h.host.EnablePatches()
-		h.host.EnableTierHints()
-	}
 	c.mu.Lock()
 	c.nodes[id] = h
 	c.mu.Unlock()
@@ -255,6 +251,9 @@ func (h *clusterNode) Send(to msg.NodeID, _ peerlink.Lane, k peerlink.Kind, payl
 		return false
 	}
 	p := bytes.Join(payload, nil)
+	if h.cluster.losesPatches && carries[transfer.EntriesRequest](k, p) {
+		return true
+	}
 	if spoil != nil {
 		if p = spoil(h.id, to, k, p); p == nil {
 			return true

@@ -129,16 +129,16 @@ func (c *cluster) dropFrames(what ...transfer.Message) (release func()) {
 	return func() { c.tamperWith(nil) }
 }
 
-// belowHealthLevel is like inVirtualTime, for nodes that can't patch a log, and so replace all of it after any damage.
-func belowHealthLevel(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *cluster)) {
+// withoutPatches is like inVirtualTime, for nodes that get no patches, and so replace the whole log after any damage.
+func withoutPatches(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *cluster)) {
 	inVirtualTime(t, voters, func(t *testing.T, c *cluster) {
-		c.belowHealthLevel = true
+		c.losesPatches = true
 		test(t, c)
 	})
 }
 
 func TestDamagedReplicaFetchesLog(t *testing.T) {
-	belowHealthLevel(t, 3, func(t *testing.T, c *cluster) {
+	withoutPatches(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 30)
 		sick := c.follower()
@@ -198,7 +198,7 @@ func TestDamageFoundByReaderIsRepaired(t *testing.T) {
 		"at the leader": (*cluster).leader,
 	} {
 		t.Run(name, func(t *testing.T) {
-			belowHealthLevel(t, 3, func(t *testing.T, c *cluster) {
+			withoutPatches(t, 3, func(t *testing.T, c *cluster) {
 				c.up(1, 2, 3)
 				c.fill(0, 30)
 				sick := choose(c)
@@ -218,7 +218,7 @@ func TestDamageFoundByReaderIsRepaired(t *testing.T) {
 }
 
 func TestFollowerWithZeroedPageFetchesLog(t *testing.T) {
-	belowHealthLevel(t, 3, func(t *testing.T, c *cluster) {
+	withoutPatches(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 28) // the last file has room for more
 		sick := c.follower()
@@ -238,7 +238,7 @@ func TestFollowerWithZeroedPageFetchesLog(t *testing.T) {
 
 // Raft finds damage in the entries after the last saved state when they are replayed, and can't continue without them.
 func TestDamageInReplayedEntriesIsRepaired(t *testing.T) {
-	belowHealthLevel(t, 3, func(t *testing.T, c *cluster) {
+	withoutPatches(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 30)
 		sick := c.follower()
@@ -305,20 +305,21 @@ func TestDamagedVoterKeepsVotingWhileOtherOneIsAway(t *testing.T) {
 // A leader sends a damaged file, which the member refuses and reports. So the leader finds its own damage and gives up
 // leadership, and the third replica repairs both.
 func TestMemberDetectsDamagedFileOfLeader(t *testing.T) {
-	belowHealthLevel(t, 3, func(t *testing.T, c *cluster) {
+	withoutPatches(t, 3, func(t *testing.T, c *cluster) {
 		lost := c.leaveMemberBehind()
 		sick := c.leader()
 		c.corrupt(sick, c.firstEntries(sick)[7])
 		c.up(lost)
 		c.eventually("another leader", func() bool { return c.leader() != sick })
 		c.awaitSame(lost)
+		c.eventually("the former leader's log to come anew", func() bool { return c.readAll(sick) == nil })
 		c.awaitSame(sick)
 	})
 }
 
 // It may have acknowledged entries that are not in a snapshot that does not answer its own request.
 func TestDamagedReplicaIgnoresUnrequestedSnapshots(t *testing.T) {
-	belowHealthLevel(t, 3, func(t *testing.T, c *cluster) {
+	withoutPatches(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 30)
 		sick := c.follower()
@@ -427,7 +428,7 @@ func TestNeedsSnapshot(t *testing.T) {
 // The leader offers nothing to a damaged member until everything is committed that the leader had when the request
 // came.
 func TestRepairWaitsForCommit(t *testing.T) {
-	belowHealthLevel(t, 3, func(t *testing.T, c *cluster) {
+	withoutPatches(t, 3, func(t *testing.T, c *cluster) {
 		c.up(1, 2, 3)
 		c.fill(0, 20)
 		sick, l := c.follower(), c.leader()

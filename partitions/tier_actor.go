@@ -81,12 +81,10 @@ type hint interface {
 	Slot() *msg.Completion
 }
 
-// hintMember sends a hint to the replica on another node, if all nodes know it.
+// hintMember sends a hint to the replica on another node.
 func (r *replicaActor) hintMember(node msg.NodeID, q hint) {
-	if r.host.tierHints.Load() {
-		q.Slot().Done = func(error) {}
-		_ = r.host.o.System.At(node, msg.PartitionName(r.spec.ID)).Post(q)
-	}
+	q.Slot().Done = func(error) {}
+	_ = r.host.o.System.At(node, msg.PartitionName(r.spec.ID)).Post(q)
 }
 
 // reportLocalStart waits for files that are being fetched, since these may begin later than the present ones.

@@ -25,9 +25,6 @@ func newUploader(o *HostOptions) *upload.Uploader {
 
 func (h *Host) storeVerified() bool { return h.o.Objects != nil && h.o.Objects.Verified() }
 
-// EnableTierHints lets replicas send the requests that nodes know from metadata.RestoreLevel on.
-func (h *Host) EnableTierHints() { h.tierHints.Store(true) }
-
 // TierStats describes the tiered partitions of a node.
 type TierStats struct {
 	// LocalBytes covers all replicas here. RemoteBytes and BacklogBytes cover the leaders, so they add up over the nodes.

@@ -3,7 +3,7 @@ package msg
 // ActivityName is the name of the actor that reports what a node's clients do. Each node has one.
 const ActivityName = "activity"
 
-// ReadActivity requests that report, from metadata.ActivityLevel on. gateway/broker/activity defines its encoding.
+// ReadActivity requests that report. gateway/broker/activity defines its encoding.
 type ReadActivity struct {
 	Completion
 	Report []byte `json:"-"`

@@ -6,7 +6,7 @@ type AppendRecords struct {
 	Partition TopicPartition
 	// Batches are complete batches. Either all are appended, or none; but see Identified.
 	Batches []byte
-	// TransactionalID is set if they are part of a transaction, of TransactionV2. It needs metadata.QueuesLevel.
+	// TransactionalID is set if they are part of a transaction, of TransactionV2.
 	TransactionalID string
 	// LeaderEpoch and Expected are those of Append. Mind that -1 stands for any epoch.
 	LeaderEpoch int32
@@ -17,8 +17,7 @@ type AppendRecords struct {
 	// Own marks one batch that a node has built for its own state. The topic's rules for the records of clients don't apply to it,
 	// and the load of other partitions does not keep it out.
 	Own bool
-	// Conditional means that records have conditions, so that they are rejected if the topic does not evaluate these. It needs
-	// metadata.QueuesLevel.
+	// Conditional means that records have conditions, so that they are rejected if the topic does not evaluate these.
 	Conditional bool
 }
 

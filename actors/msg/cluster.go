@@ -69,10 +69,7 @@ type Heartbeat struct {
 	Applied int64 `json:"Applied"`
 	// Stopping means that the node is about to shut down cleanly. It is fenced at once.
 	Stopping bool `json:"Stopping"`
-	// DiskBytes and Led are part of the released format. Nodes up to 0.4.0 set them, and only controllers up to 0.3.0 read them.
-	DiskBytes int64 `json:"DiskBytes"`
-	Led       int   `json:"Led"`
-	// Memory is that of the node in bytes, or 0 if it is unknown. It is sent from metadata.BoundsLevel on.
+	// Memory is that of the node in bytes, or 0 if it is unknown.
 	Memory int64 `json:"Memory,omitempty"`
 }
 

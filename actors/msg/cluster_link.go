@@ -88,7 +88,7 @@ type LinkCredentials struct {
 	Password  string `json:"password,omitempty"`
 	Delegated bool   `json:"delegated,omitempty"`
 	// With OAUTHBEARER, User and Password are the id and the secret of a client, and Extensions is NAME=VALUE,…. With AWS_MSK_IAM they are
-	// an access key, or empty for the node's role. Both mechanisms need metadata.CloudLinksLevel.
+	// an access key, or empty for the node's role.
 	TokenURL   string `json:"token_url,omitempty"`
 	Scope      string `json:"scope,omitempty"`
 	Extensions string `json:"extensions,omitempty"`

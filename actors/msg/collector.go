@@ -19,8 +19,6 @@ type CollectorState struct {
 	// Leftovers is set from an adoption until the store has no upload with a term or an offset that its partition has not reached.
 	Leftovers bool `json:"leftovers,omitempty"`
 
-	// The fields below need metadata.RestoreLevel.
-
 	// Point is the newest restore point. Declaring is the next one, from when it is complete until it is declared in the store.
 	Point     RestorePoint `json:"point,omitzero"`
 	Declaring RestorePoint `json:"declaring,omitzero"`
@@ -47,7 +45,7 @@ type AlterCollector struct {
 	// Covered comes with a new mark: it is the next raft id of the image whose partitions have reported. If there is a newer partition,
 	// the request fails with INVALID_UPDATE_VERSION, too.
 	Covered uint64 `json:"covered,omitempty"`
-	// Store comes with a mark that has found no object in use, and replaces the cluster's store. It needs metadata.RestoreLevel.
+	// Store comes with a mark that has found no object in use, and replaces the cluster's store.
 	Store NewStore `json:"store,omitzero"`
 }
 

@@ -151,7 +151,7 @@ func ConflictOffset(code int16, message string) (current int64, ok bool) {
 }
 
 // FindKey asks a partition's leader for the offset of a key's latest record. The response is linearizable, and names a committed
-// record. It is sent only for topics with KeyConditions, which a cluster has from metadata.QueuesLevel on.
+// record. It is sent only for topics with KeyConditions.
 type FindKey struct {
 	Completion
 	Key []byte `json:"Key"`

@@ -16,7 +16,7 @@ type Completion struct {
 	// Applied is set with the answer: the offset of the last metadata record in the answering node's image. Another
 	// node shows the change once its own image has reached that offset. It is zero if nothing was changed.
 	Applied int64 `json:"-"`
-	// Warning may be set with the answer of the controller, from metadata.BoundsLevel on. It names a risk of the granted change.
+	// Warning may be set with the answer of the controller. It names a risk of the granted change.
 	Warning string `json:"-"`
 	// Attempt, if it is set, is a name that no other request to the controller has, in the whole cluster and ever. The
 	// answer is then kept under that name (FindAnswer). A request that is sent again gets another name.
@@ -76,7 +76,7 @@ type NewTopic struct {
 	// ByLink is set if a cluster link asks for it. Nobody else may change what makes a topic a link's copy.
 	ByLink bool `json:"ByLink,omitempty"`
 	// Prepared, if not nil, says what logs the partitions begin with. ID is then the topic's id, and Assignment has all
-	// replicas. Only for clusters with metadata.StorageLevel.
+	// replicas.
 	Prepared *PreparedTopic `json:"Prepared,omitempty"`
 
 	// The answer. ID is the new topic's id; if the topic was not created, Err is the reason. Partitions and
@@ -134,7 +134,7 @@ type AlterConfigs struct {
 	Resources    []*AlteredResource `json:"Resources"`
 	ValidateOnly bool               `json:"ValidateOnly"`
 	// By becomes the troupe.deadletterqueue.principal of groups whose dead letters the request directs. It is "" for a client that no
-	// ACL restricts. Release 5b429363 neither sends nor reads it, and stores and ignores that config.
+	// ACL restricts.
 	By string `json:"By,omitempty"`
 }
 

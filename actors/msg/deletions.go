@@ -4,7 +4,7 @@ package msg
 const DeletionsName = "deletions"
 
 // ReadDeletions asks a node how far its clients have lately deleted logs with DeleteRecords, wherever these are led. A log does not
-// record why its start has advanced. Release 0.7.0 rejects the request.
+// record why its start has advanced.
 type ReadDeletions struct {
 	Completion
 	Logs []TopicPartition `json:"Logs"`

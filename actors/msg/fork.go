@@ -47,8 +47,7 @@ type OpenTransaction struct {
 	Epoch            int16 `json:"epoch"`
 	CoordinatorEpoch int32 `json:"coordinatorEpoch"` // of the producer's last marker, 0 if there is none
 	FirstOffset      int64 `json:"firstOffset"`
-	// Commit is set if the transaction is committed. A replica of release 28375a93 ignores it, so it makes a shorter log than the
-	// leader, and is no founder.
+	// Commit is set if the transaction is committed.
 	Commit *Commit `json:"commit,omitempty"`
 }
 

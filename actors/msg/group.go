@@ -230,7 +230,6 @@ type FetchOffsets struct {
 	// (KIP-447).
 	RequireStable bool `json:"RequireStable,omitempty"`
 	// AlsoPending makes All include the partitions whose only offset is in an open transaction, which Kafka's OffsetFetch leaves out.
-	// Release 28375a93 ignores it.
 	AlsoPending bool `json:"AlsoPending,omitempty"`
 }
 
@@ -329,8 +328,7 @@ type HeartbeatConsumer struct {
 	Rack       *string `json:"Rack"`
 	ClientID   string  `json:"ClientID"`
 	ClientHost string  `json:"ClientHost"`
-	// Principal is the client's, as TYPE:NAME. Regex matches only the topics that it may describe, or all if it is empty. Nodes
-	// of release 28375a93 neither send nor read it.
+	// Principal is the client's, as TYPE:NAME. Regex matches only the topics that it may describe, or all if it is empty.
 	Principal string `json:"Principal,omitempty"`
 	// PrincipalGroups are the client's groups at its identity provider, as gateway/auth encodes them.
 	PrincipalGroups string `json:"PrincipalGroups,omitempty"`

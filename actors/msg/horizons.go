@@ -1,7 +1,6 @@
 package msg
 
-// ReadHorizons asks the actor LogsName which records of the logs that its node leads are beyond an age or a size. It needs
-// metadata.ShareChangesLevel.
+// ReadHorizons asks the actor LogsName which records of the logs that its node leads are beyond an age or a size.
 type ReadHorizons struct {
 	Completion
 	Logs []LogLimits `json:"Logs"`

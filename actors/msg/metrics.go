@@ -26,7 +26,7 @@ const (
 )
 
 // ReadThroughput asks the same actor for the throughput of a topic on its node. The zero Topic stands for all topics but the internal
-// ones. Release 28375a93 does not know the request.
+// ones.
 type ReadThroughput struct {
 	Completion
 	Topic TopicID `json:"Topic"`

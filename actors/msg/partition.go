@@ -171,7 +171,7 @@ func (d *DeleteRecords) Answer(lowWatermark int64, err error) {
 // Refuse completes the request with err.
 func (d *DeleteRecords) Refuse(err error) { d.Answer(-1, err) }
 
-// AdvanceLogStart is DeleteRecords from another node. Release 28375a93 does not know the request.
+// AdvanceLogStart is DeleteRecords from another node.
 type AdvanceLogStart struct {
 	Completion
 	// Offset is DeleteRecords.Offset.

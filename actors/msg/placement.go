@@ -3,7 +3,7 @@ package msg
 // LoadName is the address of the actor that answers ReadLoad on each node.
 const LoadName = "load"
 
-// ReadLoad asks a node for what the placement of replicas depends on. The controller's node sends it, from metadata.HealthLevel on.
+// ReadLoad asks a node for what the placement of replicas depends on. The controller's node sends it.
 type ReadLoad struct {
 	Completion
 	Load NodeLoad `json:"-"`

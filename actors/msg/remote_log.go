@@ -88,14 +88,14 @@ func AppendRange(list []OffsetRange, r OffsetRange) []OffsetRange {
 }
 
 // CheckObjects tells a replica that its manifest may be lost, or the objects with some offsets. It is a hint: the replica responds at
-// once, and then reads them itself. Between nodes it needs metadata.RestoreLevel.
+// once, and then reads them itself.
 type CheckObjects struct {
 	Completion
 	Ranges []OffsetRange `json:"ranges"`
 }
 
 // ReportLocalStart tells the leader of Term where a member's files begin, after tiering was turned off. The member has saved the
-// detached manifest of the entry at Index, so it drops no more files. It needs metadata.RestoreLevel.
+// detached manifest of the entry at Index, so it drops no more files.
 type ReportLocalStart struct {
 	Completion
 	Member     uint64 `json:"member"`

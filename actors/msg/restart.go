@@ -14,7 +14,7 @@ type RestartPartition struct {
 	Empty []uint64 `json:"Empty"`
 }
 
-// InspectReplica asks a replica, which need not lead, what a recovery could continue with. It needs metadata.RecoveryLevel.
+// InspectReplica asks a replica, which need not lead, what a recovery could continue with.
 type InspectReplica struct {
 	Completion
 	Remains Remains `json:"-"`

@@ -1,6 +1,6 @@
 package msg
 
-// The requests of this file restore from a restore point (cmd/node/restore). They need metadata.RestoreLevel, and are idempotent.
+// The requests of this file restore from a restore point (cmd/node/restore). They are idempotent.
 
 // FounderName is the name of the actor that makes logs from restore points. Each node has one.
 const FounderName = "founder"

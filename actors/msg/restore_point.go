@@ -49,7 +49,7 @@ func (o PointOrigin) SameLeader(process string, epoch int32) bool {
 	return o.Process == process && o.Epoch == epoch
 }
 
-// The requests below need metadata.RestoreLevel. Their Point is a random number that identifies an attempt.
+// In the requests below, Point is a random number that identifies an attempt.
 
 // TakePoint asks the actor CollectorName on the controller's node for a restore point. It is answered at once. Repeat it with
 // Progress.Since until Progress.Point is set.

@@ -186,7 +186,7 @@ type DelegationToken struct {
 	Issued     time.Time `json:"issued"`
 	Expires    time.Time `json:"expires"`
 	MaxExpires time.Time `json:"maxExpires"`
-	// Groups are the owner's, as gateway/auth encodes them. They need metadata.ProviderGroupsLevel.
+	// Groups are the owner's, as gateway/auth encodes them.
 	Groups string `json:"groups,omitempty"`
 }
 

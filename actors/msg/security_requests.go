@@ -1,7 +1,6 @@
 package msg
 
-// The requests of this file change who may do what. They are for the controller, like those of controller.go, and need
-// metadata.SecurityLevel.
+// The requests of this file change who may do what. They are for the controller, like those of controller.go.
 
 // AlterACLs deletes rules and then creates others.
 type AlterACLs struct {

@@ -1,7 +1,6 @@
 package msg
 
 // SurveyPartition asks a partition's leader about its transactions, to find the point of a copy (actors/point). It changes nothing.
-// Release 28375a93 answers UNSUPPORTED_VERSION.
 type SurveyPartition struct {
 	Completion
 	// Survey is what to read for Findings. If it is nil, only Position is answered.

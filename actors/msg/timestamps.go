@@ -4,7 +4,7 @@ package msg
 const TimestampsName = "timestamps"
 
 // ReadTimestamps asks a node for the timestamps of the records that consumers get next at offsets of logs that it leads. It limits its
-// work, and begins with the first. The request needs metadata.TimestampsLevel.
+// work, and begins with the first.
 type ReadTimestamps struct {
 	Completion
 	Offsets []LogOffset `json:"Offsets"`

@@ -11,7 +11,7 @@ import (
 // judge the whole cluster. A report has room for 15 bits, whose meanings are in gateway/ops/clusterhealth. All are taken.
 type Defects uint16
 
-// NamedDefects are the defects that have no bit. Each name is followed by a space. Releases up to 0.7.0 neither send nor read them.
+// NamedDefects are the defects that have no bit. Each name is followed by a space.
 type NamedDefects string
 
 // With returns d with one more defect, whose name has no space.

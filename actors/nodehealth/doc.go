@@ -23,5 +23,5 @@
 // A path has two ends, and a partition has only some of the nodes. So leaders don't go by the sickness of the network, but by the paths
 // between their own voters (partitions/leadership/resign.go). Pings and probes need no leader, so a node that leads nothing is judged too.
 //
-// Nothing is sent before the cluster has metadata.HealthLevel. Until then, and without other nodes, the machine's clock is trusted.
+// Without other nodes, the machine's clock is trusted.
 package nodehealth

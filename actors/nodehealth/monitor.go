@@ -70,10 +70,8 @@ type Monitor struct {
 	status      Status
 	recovery    recovery
 	stalls      leaderStalls
-	// comparesAccess is set once network and store are judged.
-	comparesAccess bool
-	network        network
-	store          storeAccess
+	network     network
+	store       storeAccess
 	// The last overload lasts from overloadedSince to overloadedUntil.
 	overloadedSince, overloadedUntil time.Time
 	// The times of the last report, of the last call of Act, and when the clock was last confirmed; zero after a warning.
@@ -154,7 +152,7 @@ func (m *Monitor) repeat(f func()) {
 	})
 }
 
-// SetCluster sets the other nodes of the cluster, which are none below metadata.HealthLevel.
+// SetCluster sets the other nodes of the cluster. Nothing is sent or compared before the first call.
 func (m *Monitor) SetCluster(others []msg.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -167,13 +165,6 @@ func (m *Monitor) SetCluster(others []msg.NodeID) {
 	m.othersSince = now
 	m.compareClocks(now)
 	m.report(now)
-}
-
-// CompareAccess begins to judge the node's access to the network and the object store, which nodes know from metadata.RecoveryLevel on.
-func (m *Monitor) CompareAccess() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.comparesAccess = true
 }
 
 // Receive handles a frame from the monitor of another node.
@@ -274,7 +265,7 @@ func (m *Monitor) examine(now time.Time) (symptoms msg.Sickness) {
 
 // examineAccess is the part of examine that compares this node's network and object store with those of the others.
 func (m *Monitor) examineAccess(now time.Time) (symptoms msg.Sickness) {
-	if !m.comparesAccess {
+	if !m.hasCluster {
 		return 0
 	}
 	m.checkPaths(now)

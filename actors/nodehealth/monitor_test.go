@@ -53,7 +53,6 @@ func start(ahead ...int64) (v *clock.Virtual, all []*machine) {
 		}
 		m.Start(Hooks{DiskFull: func() bool { return false }, Act: func(Handover) {}, Send: send, SendBulk: send,
 			Echo: func(msg.NodeID) time.Time { return time.Time{} }})
-		m.CompareAccess()
 		m.SetCluster(slices.Delete([]msg.NodeID{0, 1, 2, 3, 4}[:len(ahead)], i, i+1))
 		all = append(all, m)
 	}
@@ -200,7 +199,7 @@ func TestJitterOfTimersDelaysNoReport(t *testing.T) {
 		r, _ := decodeReport(frame)
 		r.response = true
 		c.Virtual.AfterFunc(0, func() { m.Receive(2, r.encode()) })
-	}})
+	}, SendBulk: func(msg.NodeID, []byte) {}, Echo: func(msg.NodeID) time.Time { return c.Now() }})
 	m.SetCluster([]msg.NodeID{2})
 	c.Advance(10 * time.Second)
 	got = 0

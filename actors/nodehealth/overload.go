@@ -6,8 +6,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// overloadMemory is how long Status.Overloaded outlasts an overload. No verdict here depends on that flag. It is for operators, the pacing
-// of producers, and nodes of 0.5.0, which need it for as long as the history by which they judge disks and paths.
+// overloadMemory is how long Status.Overloaded outlasts an overload. No verdict here depends on that flag. It is for operators, and the
+// pacing of producers.
 const overloadMemory = msg.HealthHistory
 
 // NoteOverload sets Status.Overloaded for a while, from the next check on.

@@ -143,7 +143,7 @@ func (n *network) cutOff() (nodes []msg.NodeID) {
 func (m *Monitor) Linked(node msg.NodeID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.comparesAccess {
+	if m.hasCluster {
 		m.network.path(node).relinks |= 1
 		m.hooks.Send(node, m.request(m.clocks.Clock.Now()).encode()) // the link may not last until the next check
 		m.hooks.SendBulk(node, largeProbe)

@@ -22,9 +22,8 @@ type Status struct {
 	// StoreFails means that probes of the object store fail or hang, and StoreWorks that one has just succeeded.
 	StoreFails, StoreWorks bool
 	// Overloaded means that the work of clients has lately queued for the processors. The node is late then, and nothing is broken.
-	Overloaded bool
-	Defects    Defects
-	// DefectPeers is empty in the reports of releases before 0.7.0.
+	Overloaded   bool
+	Defects      Defects
 	DefectPeers  DefectPeers
 	NamedDefects NamedDefects
 	// Stopping means that the node has begun a clean stop, and must not be given leaderships. That is no sickness.

@@ -167,9 +167,7 @@ func readRegistration(body []byte, q *msg.AddToTransaction) error {
 		copy(p.Topic[:], r.take(len(p.Topic)))
 		p.Name, p.Partition = r.text(), int32(r.int())
 	}
-	if r.more() {
-		q.Number = r.int()
-	}
+	q.Number = r.int()
 	return r.err
 }
 
@@ -196,15 +194,11 @@ func readMarkers(body []byte, q *msg.WriteMarkers) error {
 			Commit:           r.int() != 0,
 			CoordinatorEpoch: int32(r.int())}
 	}
-	if r.more() {
-		for i := range q.Markers {
-			q.Markers[i].Number = r.int()
-		}
+	for i := range q.Markers {
+		q.Markers[i].Number = r.int()
 	}
-	if r.more() {
-		for i := range q.Markers {
-			q.Markers[i].Time = r.int()
-		}
+	for i := range q.Markers {
+		q.Markers[i].Time = r.int()
 	}
 	return r.err
 }
@@ -234,9 +228,6 @@ type fieldReader struct {
 }
 
 func (r *fieldReader) fail() { r.rest, r.err = nil, errCut }
-
-// more reports whether there are more fields, which earlier releases don't send.
-func (r *fieldReader) more() bool { return len(r.rest) > 0 }
 
 func (r *fieldReader) int() int64 {
 	v, n := binary.Varint(r.rest)

@@ -2,7 +2,6 @@ package remote
 
 import (
 	"encoding/json"
-	"slices"
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -30,23 +29,19 @@ func TestRequestsOfEachTransactionAreShort(t *testing.T) {
 
 func TestCutTransactionRequestsAreRejected(t *testing.T) {
 	known := newRegistry(codecs())
-	for _, tt := range []struct {
-		q     request
-		added []int // bytes of the fields that each earlier release doesn't send
-	}{
-		{&msg.WriteMarkers{Markers: []msg.Marker{{ProducerID: 5, Epoch: 1}, {ProducerID: 500}}}, []int{4, 2}},
-		{&msg.AddToTransaction{Producer: msg.Producer{TransactionalID: "x"},
-			Partitions: []msg.TransactionPartitionID{{Name: "t"}, {Name: "u"}}}, []int{1}},
+	for _, q := range []request{
+		&msg.WriteMarkers{Markers: []msg.Marker{{ProducerID: 5, Epoch: 1}, {ProducerID: 500}}},
+		&msg.AddToTransaction{Producer: msg.Producer{TransactionalID: "x"},
+			Partitions: []msg.TransactionPartitionID{{Name: "t"}, {Name: "u"}}},
 	} {
-		_, kind := known.forMessage(tt.q)
-		whole, err := kind.encode(tt.q)
+		_, kind := known.forMessage(q)
+		whole, err := kind.encode(q)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for n := range whole {
-			earlier := slices.Contains(tt.added, len(whole)-n)
-			if accepted := kind.decode(whole[:n], kind.newRequest()) == nil; accepted != earlier {
-				t.Errorf("%s: %d of %d bytes: accepted %v, want %v", kind.name, n, len(whole), accepted, earlier)
+			if kind.decode(whole[:n], kind.newRequest()) == nil {
+				t.Errorf("%s: got %d of %d bytes accepted, want an error", kind.name, n, len(whole))
 			}
 		}
 		// A later release may append fields.

@@ -38,8 +38,7 @@
 // # Calls
 //
 // Records don't travel that way. Calls (calls.go) carry a small head and a binary body of up to 128 MiB in each direction, between
-// the brokers of two nodes, over the bulk lane and never over the bus. They have their own timeout, and can be cancelled. Release
-// 28375a93 drops their frames, so they are sent only from metadata.BrokerLevel on.
+// the brokers of two nodes, over the bulk lane and never over the bus. They have their own timeout, and can be cancelled.
 //
 //	Send ── open: head, size ──▶ the handler reserves memory, and calls Receive
 //	     ◀─ pull ──────────────                                                  a body of less than 1 MiB comes with open

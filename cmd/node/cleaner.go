@@ -6,14 +6,13 @@ import (
 	"github.com/troupe/troupe/partitions"
 )
 
-// applyCleanerConfigs applies the configs of the log cleaner. Nodes of earlier releases can't read the files of a
-// compacted log, so nothing is compacted before all nodes can.
+// applyCleanerConfigs applies the configs of the log cleaner.
 func (n *Node) applyCleanerConfigs(i *metadata.Image) {
 	c := configs.CleanerOf(n.configs().Broker(i))
 	o := partitions.CleanerOptions{
 		Threads: c.Threads, MapBytes: n.cleanerMemory(c.MapBytes), BytesPerSecond: c.BytesPerSecond, Pause: c.Pause,
 	}
-	if !c.Enabled || i.Level() < metadata.StorageLevel {
+	if !c.Enabled {
 		o.Threads = 0
 	}
 	if o != n.actors.cleaner {

@@ -9,14 +9,10 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/bus"
 	"github.com/troupe/troupe/actors/network/peerlink"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/nats/consume"
 )
-
-// membersSubject is the bus subject on which nodes report the group members that they serve, below metadata.RecoveryLevel.
-const membersSubject = "troupe.news.members"
 
 // serveConsumers starts the part of the NATS gateway that serves consumers.
 func (n *Node) serveConsumers(context.Context) error {
@@ -36,9 +32,6 @@ func (n *Node) serveConsumers(context.Context) error {
 	}
 	n.gateways.consumers.Store(c)
 	c.Lead(n.ledPartitions()...)
-	if err := n.deps.nats.Subscribe(membersSubject, func(_ string, data []byte) { b.Groups().Hear(data) }); err != nil {
-		return fmt.Errorf("subscribing to the group members of other nodes: %w", err)
-	}
 	if err := n.deps.nats.Subscribe(consume.NewsSubject(n.o.ID), func(_ string, data []byte) { c.HearNews(data) }); err != nil {
 		return fmt.Errorf("subscribing to the tails of other nodes: %w", err)
 	}
@@ -69,17 +62,9 @@ func (n *Node) syncRelay() {
 	}
 }
 
-// publishMembers sends a hint to the brokers of other nodes. Once all nodes expect it there, it takes the links, since a cluster may have
-// no routes.
+// publishMembers sends a hint to the brokers of other nodes. It takes the links, since a cluster may have no routes.
 func (n *Node) publishMembers(data []byte) {
-	i := n.image.Load()
-	if i.Level() < metadata.RecoveryLevel {
-		if err := n.deps.nats.Publish(membersSubject, data); err != nil {
-			n.log.Debug().Err(err).Msg("group members could not be published to the other nodes")
-		}
-		return
-	}
-	for _, node := range i.Nodes() {
+	for _, node := range n.image.Load().Nodes() {
 		if node.ID != n.o.ID {
 			n.deps.links.Send(node.ID, peerlink.Urgent, peerlink.Members, data)
 		}
@@ -88,7 +73,7 @@ func (n *Node) publishMembers(data []byte) {
 
 // repeatMembers sends a node the hints that it has missed while it could not be reached. They may be many, so they take the bulk lane.
 func (n *Node) repeatMembers(to msg.NodeID) {
-	if b := n.gateways.broker.Load(); b != nil && n.image.Load().Level() >= metadata.RecoveryLevel {
+	if b := n.gateways.broker.Load(); b != nil {
 		b.Groups().Retell(func(data []byte) { n.deps.links.Send(to, peerlink.Bulk, peerlink.Members, data) })
 	}
 }

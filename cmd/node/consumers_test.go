@@ -7,7 +7,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/test/long"
 )
@@ -25,8 +24,8 @@ func TestMemberIsTakenOverWithoutRoutes(t *testing.T) {
 	awaitMembers := func(n *Node, want int) {
 		t.Helper()
 		awaitReason(t, fmt.Sprintf("node %d with %d members", n.o.ID, want), func() error {
-			if got, level := n.meter.Members.Read().Members, n.Image().Level(); got != want || level < metadata.RecoveryLevel {
-				return fmt.Errorf("%d members at feature level %d", got, level)
+			if got := n.meter.Members.Read().Members; got != want {
+				return fmt.Errorf("%d members", got)
 			}
 			return nil
 		}, "")

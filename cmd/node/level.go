@@ -16,6 +16,12 @@ func (n *Node) awaitServingLevel(i *metadata.Image) {
 	}
 }
 
+// enablePeerProtocols turns on what the metadata log does without while older nodes may be among its members.
+func (n *Node) enablePeerProtocols() {
+	n.actors.host.EnableFortification()
+	n.network.announcer.EnableVersions(n.member.incarnation)
+}
+
 func levelWaitReason(i *metadata.Image) error {
 	var older []msg.NodeID
 	for _, node := range i.Nodes() {

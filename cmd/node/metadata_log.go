@@ -178,7 +178,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 		n.awaitServingLevel(i)
 		return
 	}
-	n.enableFeatures(i)
+	n.enablePeerProtocols()
 	n.monitorNodes(i)
 	n.objects.ApplyConfigs(i)
 	if self, registered := i.Node(n.o.ID); registered {
@@ -244,22 +244,6 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 	n.objects.Watch()
 	n.actors.schedulers.Follow(i, i.Topics())
 	n.actors.jobRetention.Follow(i, i.Topics())
-}
-
-// enableFeatures lets the node send what all nodes know at the image's feature level.
-func (n *Node) enableFeatures(i *metadata.Image) {
-	if i.Level() >= metadata.HealthLevel {
-		n.actors.host.EnablePatches()
-	}
-	if i.Level() >= metadata.RestoreLevel {
-		n.actors.host.EnableTierHints()
-	}
-	if i.Level() >= metadata.FortificationLevel {
-		n.actors.host.EnableFortification()
-	}
-	if i.Level() >= metadata.RecoveryLevel {
-		n.network.announcer.EnableVersions(n.member.incarnation)
-	}
 }
 
 // followCoordinators starts and stops the coordinators of groups and transactions, as their topics' replicas do.

@@ -38,7 +38,7 @@ func (n *Node) servePublishers(context.Context) error {
 }
 
 // servesNATSRequests reports whether this node handles requests of the NATS API. A node without a listener for NATS clients does if it
-// has routes: NATS clients of other nodes reach its partitions that way, and so do their HTTP clients below metadata.BrokerLevel.
+// has routes: NATS clients of other nodes reach its partitions that way.
 func (n *Node) servesNATSRequests() bool {
 	return n.o.NATS != "" || n.o.Routes != "" || n.listeners.http != nil
 }

@@ -69,17 +69,12 @@ func (n *Node) leaveSickNodes(h nodehealth.Handover) {
 // monitorNodes tells the monitor the other nodes of an image, including those that have yet to register. Nodes that are written off don't
 // count for the clocks' majority, or a survivor would never have one.
 func (n *Node) monitorNodes(i *metadata.Image) {
-	if i.Level() >= metadata.RecoveryLevel {
-		n.monitor.CompareAccess()
-	}
 	var all []msg.NodeID
-	if i.Level() >= metadata.HealthLevel {
-		for _, node := range i.Nodes() {
-			all = append(all, node.ID)
-		}
-		for _, q := range i.Quorum() {
-			all = append(all, q.Node)
-		}
+	for _, node := range i.Nodes() {
+		all = append(all, node.ID)
+	}
+	for _, q := range i.Quorum() {
+		all = append(all, q.Node)
 	}
 	slices.Sort(all)
 	n.monitor.SetCluster(slices.DeleteFunc(slices.Compact(all), func(id msg.NodeID) bool {

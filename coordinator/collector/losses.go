@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/wal/remote"
 )
 
@@ -113,7 +112,7 @@ func (o *Options) findMissing(manifest remote.Ref, listed func(string) bool) (mi
 func (o *Options) tellOwners(owners []msg.TopicPartition, missing []msg.OffsetRange) {
 	for _, id := range owners {
 		l, known := o.Directory.Leadership(id)
-		if known && l.Leader != msg.NoNode && o.Image().Level() >= metadata.RestoreLevel {
+		if known && l.Leader != msg.NoNode {
 			q := &msg.CheckObjects{Ranges: missing}
 			q.Done = func(error) {}
 			_ = o.At(l.Leader, msg.PartitionName(id)).Post(q)

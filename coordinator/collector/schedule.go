@@ -42,7 +42,7 @@ func checkTakesPoints(image *metadata.Image) error {
 		return msg.Errorf(kerr.InvalidRequest, "this cluster was restored from point %s, and takes no points while the store may belong "+
 			"to the original: stop that for good, and run `troupe storage adopt`", from)
 	}
-	return image.CheckLevel(metadata.RestoreLevel, "taking a restore point")
+	return nil
 }
 
 // request handles TakePoint on the controller.

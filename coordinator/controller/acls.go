@@ -11,22 +11,8 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
-// checkSecurityLevel checks that all nodes know the records of users, rules, quotas and tokens.
-func (r *round) checkSecurityLevel() error {
-	if level := r.image().Level(); level < metadata.SecurityLevel {
-		return msg.Errorf(kerr.UnsupportedVersion,
-			"storing who may do what: the cluster has feature level %d, and this needs %d: upgrade all nodes", level,
-			metadata.SecurityLevel)
-	}
-	return nil
-}
-
 // alterACLs decides AlterACLs. Each filter succeeds or fails on its own, and an invalid rule does not keep others from being created.
 func (r *round) alterACLs(q *msg.AlterACLs) {
-	if err := r.checkSecurityLevel(); err != nil {
-		r.refuse(q, err)
-		return
-	}
 	for _, d := range q.Delete {
 		d.Err = r.deleteACLs(d)
 	}

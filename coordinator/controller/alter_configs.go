@@ -60,7 +60,7 @@ func (r *round) alterResource(a *msg.AlteredResource, by string, validateOnly bo
 		return err
 	}
 	if a.Type == msg.TopicResource {
-		r.addKeyIndexDefaults(before, after, false)
+		configs.AddKeyIndexDefaults(before, after, false)
 	}
 	changed := maps.Clone(after)
 	maps.DeleteFunc(changed, func(key, value string) bool { old, ok := before[key]; return ok && old == value })

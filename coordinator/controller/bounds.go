@@ -10,7 +10,6 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // stagingConfigs are set by a restore so that its staging topic loses no record. The restored topic is held to their bounds.
@@ -55,14 +54,6 @@ func (r *round) isExempt(topic string, validateOnly bool) bool {
 // isBoundsConfig reports whether a broker config is one of those that bound topics.
 func isBoundsConfig(key string) bool {
 	return key == configs.MemoryCheck || strings.HasPrefix(key, configs.BoundsPrefix)
-}
-
-// checkBoundsLevel rejects these configs while the next controller may be one that ignores them.
-func (r *round) checkBoundsLevel(key string) error {
-	if !isBoundsConfig(key) {
-		return nil
-	}
-	return r.image().CheckLevel(metadata.BoundsLevel, "setting "+key)
 }
 
 // checkNewTopicBounds checks the replication factor and the configs of a new topic.

@@ -11,7 +11,6 @@ import (
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // boundedCluster is the leading core of three nodes.
@@ -245,14 +244,4 @@ func TestReplacingTheBrokerConfigsKeepsBounds(t *testing.T) {
 	replacing.Resources[0].Replace = true
 	c.expect("", replacing)
 	c.expect("at most 0", creating("a.t", 1, 1))
-}
-
-func TestBoundsBeginWithTheirFeatureLevel(t *testing.T) {
-	for key, value := range map[string]string{configs.BoundsPrefix + "a": "partitions=1", configs.MemoryCheck: "true"} {
-		set := map[string]string{key: value}
-		err := roundAt(metadatatest.AtLevel(t, metadata.BoundsLevel-1)).checkOverrides(msg.BrokerResource, "", set, set)
-		if !errors.Is(err, kerr.UnsupportedVersion) {
-			t.Errorf("%s: got %v, want UNSUPPORTED_VERSION", key, err)
-		}
-	}
 }

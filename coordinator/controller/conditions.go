@@ -10,26 +10,13 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
-// checkConditions checks a topic that turns on conditional writes or misplaced.keys, which a leader of an earlier release would ignore.
-func (r *round) checkConditions(t msg.ResourceType, name string, changed map[string]string) error {
-	_, placesKeys := changed[msg.MisplacedKeysConfig]
-	switch level := r.image().Level(); {
-	case placesKeys && level < metadata.JobsLevel:
-		return msg.Errorf(kerr.InvalidConfig, "%s needs feature level %d, and the cluster has %d: upgrade all nodes",
-			msg.MisplacedKeysConfig, metadata.JobsLevel, level)
-	case t != msg.TopicResource || msg.ParseConditionMode(changed[msg.ConditionsConfig]) == msg.NoConditions:
-	case msg.InternalTopic(name) || name == msg.SchemasTopic:
+// checkConditions checks a topic that turns on conditional writes.
+func checkConditions(t msg.ResourceType, name string, changed map[string]string) error {
+	turnsOn := t == msg.TopicResource && msg.ParseConditionMode(changed[msg.ConditionsConfig]) != msg.NoConditions
+	if turnsOn && (msg.InternalTopic(name) || name == msg.SchemasTopic) {
 		return msg.Errorf(kerr.InvalidConfig, "%s can't be set for topic %s, which the nodes write themselves", msg.ConditionsConfig, name)
-	case level < metadata.QueuesLevel:
-		return msg.Errorf(kerr.InvalidConfig, "%s needs feature level %d, and the cluster has %d: upgrade all nodes", msg.ConditionsConfig,
-			metadata.QueuesLevel, level)
 	}
 	return nil
-}
-
-// addKeyIndexDefaults completes a topic's new overrides. isCopy is for a fork or a restored topic.
-func (r *round) addKeyIndexDefaults(before, after map[string]string, isCopy bool) {
-	configs.AddKeyIndexDefaults(before, after, isCopy || r.image().Level() < metadata.JobsLevel)
 }
 
 // keepIndexedKeys ends the retention of the key indexes of earlier releases, unless the topic, the cluster or bounds ask for one.

@@ -11,19 +11,18 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
-func TestConditionalWritesNeedTheirLevelAndATopicOfClients(t *testing.T) {
+func TestConditionalWritesNeedATopicOfClients(t *testing.T) {
 	for _, c := range []struct {
-		level       int
 		topic, mode string
 		want        int16
 	}{
-		{metadata.QueuesLevel, "t", "key", 0},
-		{metadata.QueuesLevel - 1, "t", "none", 0},
-		{metadata.QueuesLevel - 1, "t", " partition", kerr.InvalidConfig.Code},
-		{metadata.QueuesLevel, msg.OffsetsTopic, "key", kerr.InvalidConfig.Code},
-		{metadata.QueuesLevel, msg.SchemasTopic, "key", kerr.InvalidConfig.Code},
+		{"t", "key", 0},
+		{msg.OffsetsTopic, "none", 0},
+		{msg.OffsetsTopic, " partition", kerr.InvalidConfig.Code},
+		{msg.OffsetsTopic, "key", kerr.InvalidConfig.Code},
+		{msg.SchemasTopic, "key", kerr.InvalidConfig.Code},
 	} {
-		r := roundAt(metadatatest.AtLevel(t, c.level))
+		r := roundAt(metadatatest.New(t))
 		configs := map[string]string{msg.ConditionsConfig: c.mode}
 		if err := r.checkOverrides(msg.TopicResource, c.topic, configs, configs); msg.Code(err) != c.want {
 			t.Errorf("%+v: got %v, want code %d", c, err, c.want)

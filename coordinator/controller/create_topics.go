@@ -110,7 +110,7 @@ func (r *round) newTopicConfigs(t *msg.NewTopic) (map[string]string, error) {
 	if len(null) > 0 {
 		return nil, msg.Errorf(kerr.InvalidConfig, "Null value not supported for topic configs: %s", strings.Join(null, ","))
 	}
-	r.addKeyIndexDefaults(nil, overrides, t.Prepared != nil)
+	configs.AddKeyIndexDefaults(nil, overrides, t.Prepared != nil)
 	return overrides, r.checkOverrides(msg.TopicResource, t.Name, overrides, overrides)
 }
 

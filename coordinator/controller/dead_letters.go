@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // checkDeadLetters rejects a group's dead-letter topic that does not accept dead letters.
@@ -18,7 +17,7 @@ func (r *round) checkDeadLetters(t msg.ResourceType, key, value string) error {
 	}
 	image, topic := r.image(), strings.TrimSpace(value)
 	_, exists := image.Topic(topic)
-	if err := r.node.CheckDeadLetterTopic(image, topic, !exists && image.Level() >= metadata.JobsLevel); err != nil {
+	if err := r.node.CheckDeadLetterTopic(image, topic, !exists); err != nil {
 		return msg.Errorf(kerr.InvalidConfig, "invalid %s: %v", key, err)
 	}
 	return nil

@@ -41,9 +41,7 @@ func wantedReplicas(t *metadata.Topic, factors map[string]int) int {
 func (r *round) setReplicationFactor(q *msg.SetReplicationFactor) {
 	t, exists := r.image().Topic(q.Topic)
 	nodes := r.stayingNodes()
-	switch err := r.image().CheckLevel(metadata.RecoveryLevel, "changing a replication factor"); {
-	case err != nil:
-		r.refuse(q, err)
+	switch {
 	case !exists || t.ID == msg.MetadataTopicID:
 		r.refuse(q, unknownTopic(q.Topic))
 	case q.Factor < 1 || int(q.Factor) > nodes:
@@ -81,7 +79,7 @@ func (r *round) keepFactor(id msg.TopicID) {
 	t, _ := r.image().TopicByID(id)
 	factor := len(t.Partitions[0].Members())
 	differs := func(p metadata.Partition) bool { return len(p.Members()) != factor }
-	if r.image().Level() >= metadata.RecoveryLevel && !t.AutoFactor && t.WantedFactor == 0 && !slices.ContainsFunc(t.Partitions, differs) {
+	if !t.AutoFactor && t.WantedFactor == 0 && !slices.ContainsFunc(t.Partitions, differs) {
 		r.must(metadata.TopicFactorSet{ID: id, Factor: int16(factor)})
 	}
 }

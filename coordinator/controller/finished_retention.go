@@ -8,18 +8,11 @@ import (
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
-// checkFinishedRetentionLevel rejects these configs while some leaders would ignore them, and let their disks fill up, or delete the jobs
-// of a queue.
-func (r *round) checkFinishedRetentionLevel(key string) error {
-	needed := 0
-	switch key {
-	case configs.FinishedRetention:
-		needed = metadata.FinishedRetentionLevel
-	case configs.QueueTopic:
-		needed = metadata.QueueTopicsLevel
-	}
-	if level := r.image().Level(); level < needed {
-		return msg.Errorf(kerr.InvalidConfig, "%s needs feature level %d, and the cluster has %d: upgrade all nodes", key, needed, level)
+// checkQueueTopicLevel rejects that config while some leaders would ignore it, and delete the jobs of a queue.
+func (r *round) checkQueueTopicLevel(key string) error {
+	if level := r.image().Level(); key == configs.QueueTopic && level < metadata.QueueTopicsLevel {
+		return msg.Errorf(kerr.InvalidConfig, "%s needs feature level %d, and the cluster has %d: upgrade all nodes", key,
+			metadata.QueueTopicsLevel, level)
 	}
 	return nil
 }

@@ -26,9 +26,7 @@ func (r *round) linkChanges(q *msg.AlterLink) ([]metadata.Record, error) {
 	if present, exists := image.Link(link.Name); exists {
 		version = present.Version
 	}
-	switch err := image.CheckLinksLevel(); {
-	case err != nil:
-		return nil, msg.Errorf(kerr.UnsupportedVersion, "%v", err)
+	switch {
 	case link.Name == "":
 		return nil, msg.Errorf(kerr.InvalidRequest, "a link needs a name")
 	case link.Version != version:

@@ -81,7 +81,7 @@ func (r *round) quorumRecovered(q *msg.PartitionRecovered) {
 
 // abandon records that a forced recovery has continued without a node.
 func (r *round) abandon(node msg.NodeID) {
-	if _, registered := r.image().Node(node); registered && r.image().Level() >= metadata.RecoveryLevel {
+	if _, registered := r.image().Node(node); registered {
 		r.must(metadata.NodeAbandoned{Node: node})
 	}
 }

@@ -11,7 +11,7 @@ import (
 // request, whose limits are Kafka's. It is much shorter than what it marks.
 func (r *round) keepPlaced(topic string, first, count int) {
 	t, _ := r.image().Topic(topic)
-	if r.image().Level() < metadata.HealthLevel || countManual(t.Partitions[first:first+count]) == count {
+	if countManual(t.Partitions[first:first+count]) == count {
 		return
 	}
 	records, bytes := r.recordsLeft, r.bytesLeft

@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // member is the part of the actor's state that keeps the node in the cluster: it registers the node with the leading
@@ -109,13 +108,10 @@ func (a *actor) confirm() {
 }
 
 func (a *actor) newHeartbeat(done func(error)) *msg.Heartbeat {
-	q := &msg.Heartbeat{
+	return &msg.Heartbeat{
 		Completion: msg.Completion{Done: done}, Node: a.Node.ID, Incarnation: a.Node.Incarnation, Applied: a.core.image.Offset(),
+		Memory: a.Memory,
 	}
-	if a.core.image.Level() >= metadata.BoundsLevel {
-		q.Memory = a.Memory
-	}
-	return q
 }
 
 // reportRefusal logs and reports why the cluster refuses this node, once for each reason.

@@ -6,7 +6,6 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // checkMemory rejects replicas that don't fit into a node's memory, or returns a warning if the check is off. A node that is too full
@@ -47,9 +46,7 @@ func (r *round) warn(warning string, validateOnly bool) {
 	if warning == "" {
 		return
 	}
-	if r.image().Level() >= metadata.BoundsLevel {
-		r.warning = warning
-	}
+	r.warning = warning
 	if !validateOnly {
 		r.core.out.overcommitted = warning
 	}

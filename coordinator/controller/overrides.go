@@ -70,13 +70,7 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 		if err := checkOverride(t, key, changed[key]); err != nil {
 			return err
 		}
-		if err := r.checkProtectionLevel(t, key); err != nil {
-			return err
-		}
-		if err := r.checkBoundsLevel(key); err != nil {
-			return err
-		}
-		if err := r.checkFinishedRetentionLevel(key); err != nil {
+		if err := r.checkQueueTopicLevel(key); err != nil {
 			return err
 		}
 		if err := r.checkImportEndsLevel(key); err != nil {
@@ -96,7 +90,7 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 				key)
 		}
 	}
-	if err := r.checkConditions(t, name, changed); err != nil {
+	if err := checkConditions(t, name, changed); err != nil {
 		return err
 	}
 	if err := r.checkPointConfigs(t, name, all); err != nil {
@@ -108,7 +102,7 @@ func (r *round) checkOverrides(t msg.ResourceType, name string, changed, all map
 	if len(all) == 0 {
 		return nil
 	}
-	if err := r.checkDelays(t, name, all); err != nil {
+	if err := checkDelays(t, name, all); err != nil {
 		return err
 	}
 	if err := configs.Check(t, r.effectiveConfigs(t, name, all)); err != nil {

@@ -47,7 +47,7 @@ const (
 	// pinInterval is the interval between checks of pinned leaders.
 	pinInterval = time.Second
 	// pinDelay is how long a leader stays misplaced. A stopping node must not get its leaderships back. Leaders reject that transfer once
-	// it has reported its stop. Nodes of release 0.6.0 don't report it, and are fenced within two seconds.
+	// it has reported its stop. One whose report is lost is fenced within two seconds.
 	pinDelay    = 3 * time.Second
 	maxPinDelay = 5 * time.Minute
 )

@@ -73,8 +73,6 @@ func (p *planning) run(j *job) {
 	for _, t := range j.image.Topics() {
 		c.Topics = append(c.Topics, planner.Topic{
 			Topic: t, Factor: wantedReplicas(t, j.factors), LeaderRacks: j.configs.Topic(j.image, t.Name).LeaderRacks(),
-			// Below this level nothing records what an operator has placed, and it may be any topic with an explicit factor.
-			KeepOrder: !t.AutoFactor && j.image.Level() < metadata.HealthLevel,
 		})
 	}
 	if j.requested {

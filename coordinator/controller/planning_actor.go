@@ -77,11 +77,11 @@ func (a *plannerActor) Receive(c *actors.Context, m msg.Message) {
 // begin plans with the known loads if that is enough, as it is for most changes of the metadata.
 func (a *plannerActor) begin(c *actors.Context, j *job) {
 	a.poll = nil // the controller has given up its job
-	age, reported := c.Now().Sub(a.polledAt).Abs(), j.image.Level() >= metadata.HealthLevel
-	if !reported || age < loadInterval && !j.requested && !j.dryRun && slices.Equal(a.polled, j.image.Nodes()) {
+	age := c.Now().Sub(a.polledAt).Abs()
+	if age < loadInterval && !j.requested && !j.dryRun && slices.Equal(a.polled, j.image.Nodes()) {
 		a.run(j)
 		lacking := slices.ContainsFunc(a.polled, func(n *metadata.Node) bool { return !n.Fenced && !a.answered[n.ID] })
-		if !reported || age < freshLoad || len(j.plan.Moves) == 0 && !lacking {
+		if age < freshLoad || len(j.plan.Moves) == 0 && !lacking {
 			a.reply(c, j)
 			return
 		}

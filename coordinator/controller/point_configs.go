@@ -3,17 +3,10 @@ package controller
 import (
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // checkPointConfigs checks the overrides that a resource is to have for restore points.
 func (r *round) checkPointConfigs(t msg.ResourceType, name string, overrides map[string]string) error {
-	for _, key := range []string{configs.PointsEnable, configs.PointsInterval, configs.PointsRetention, configs.PointsExclude} {
-		if _, set := overrides[key]; set && r.image().Level() < metadata.RestoreLevel {
-			return msg.Errorf(configError(t), "%s needs feature level %d, and the cluster has %d: upgrade all nodes", key,
-				metadata.RestoreLevel, r.image().Level())
-		}
-	}
 	if (name == msg.OffsetsTopic || name == msg.SchemasTopic) && configs.ExcludesPoints(overrides) {
 		return msg.Errorf(configError(t), "%s can't be set for topic %s, which the other topics need", configs.PointsExclude, name)
 	}

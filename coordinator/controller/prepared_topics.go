@@ -17,13 +17,8 @@ func (r *round) newTopicID(t *msg.NewTopic) (msg.TopicID, error) {
 	return t.ID, r.checkPrepared(t)
 }
 
-// checkPrepared checks that the logs of a new topic are there, and that all nodes know what to do with them.
+// checkPrepared checks that the logs of a new topic are there.
 func (r *round) checkPrepared(t *msg.NewTopic) error {
-	if level := r.image().Level(); level < metadata.StorageLevel {
-		return msg.Errorf(kerr.UnsupportedVersion,
-			"creating topic %q with records: the cluster has feature level %d, and this needs %d: upgrade all nodes", t.Name, level,
-			metadata.StorageLevel)
-	}
 	if _, taken := r.image().TopicByID(t.ID); taken || t.ID == (msg.TopicID{}) || t.ID == msg.MetadataTopicID {
 		return msg.Errorf(kerr.InvalidRequest, "creating topic %q with records: its id %s is taken", t.Name, t.ID)
 	}

@@ -22,10 +22,6 @@ var (
 
 // alterQuotas decides AlterQuotas (KIP-546).
 func (r *round) alterQuotas(q *msg.AlterQuotas) {
-	if err := r.checkSecurityLevel(); err != nil {
-		r.refuse(q, err)
-		return
-	}
 	for i, e := range q.Entities {
 		if e.Err = tooMany(i); e.Err == nil {
 			e.Err = r.alterEntity(e, q.ValidateOnly)

@@ -76,9 +76,6 @@ func (r *round) restoreTopic(q *msg.RestoreTopic) {
 
 func (r *round) checkRestored(q *msg.RestoreTopic) error {
 	t := &q.Topic
-	if err := r.image().CheckLevel(metadata.RestoreLevel, "restoring a topic"); err != nil {
-		return err
-	}
 	if err := checkNewTopicName(r.image(), t.Name); err != nil {
 		return err
 	}

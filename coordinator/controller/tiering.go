@@ -11,8 +11,8 @@ import (
 // reportStore decides ReportStore. The node learns the outcome from the image.
 func (r *round) reportStore(q *msg.ReportStore) {
 	switch i := r.image(); {
-	case q.Storage == "" || i.Level() < metadata.TieredLevel:
-		r.refuse(q, msg.Errorf(kerr.InvalidRequest, "an object store needs a storage id and feature level %d", metadata.TieredLevel))
+	case q.Storage == "":
+		r.refuse(q, msg.Errorf(kerr.InvalidRequest, "an object store needs a storage id"))
 	case i.StorageID() == "" || i.StorageID() == q.Storage && !i.HasVerifiedStore(q.Directory):
 		r.grant(q, metadata.StoreVerified{Storage: q.Storage, Directory: q.Directory})
 	}
@@ -48,10 +48,6 @@ func (r *round) checkTiering(t msg.ResourceType, name string, overrides map[stri
 
 // checkStoreIsShared keeps a config from sending records to a store that only some nodes reach, such as a directory of one machine.
 func checkStoreIsShared(i *metadata.Image, config string) error {
-	if i.Level() < metadata.TieredLevel {
-		return msg.Errorf(kerr.InvalidConfig, "%s needs feature level %d, and the cluster has %d: upgrade all nodes", config,
-			metadata.TieredLevel, i.Level())
-	}
 	if i.StorageID() == "" {
 		return msg.Errorf(kerr.InvalidConfig, "%s needs an object store, and no node has reached one: start all nodes with --object-store",
 			config)

@@ -36,7 +36,6 @@ func expectTopicConfigs(t *testing.T, r *round, topic, pairs, want string) {
 }
 
 func TestTieringNeedsOneStoreOnAllLiveNodes(t *testing.T) {
-	expectTopicConfigs(t, roundAt(metadatatest.AtLevel(t, metadata.TieredLevel-1)), "t", tieringOn, "feature level")
 	r := roundAt(metadatatest.New(t).Apply(metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "b"}}))
 	expectTopicConfigs(t, r, "t", tieringOn, "no node has reached one")
 	r.decideKind(&msg.ReportStore{Storage: "first", Directory: "d"})
@@ -73,8 +72,7 @@ func TestTieringConfigsFollowKafkasRules(t *testing.T) {
 	expectTopicConfigs(t, r, "tiered", "remote.log.delete.on.disable=true", "")
 }
 
-func TestRestorePointsNeedTheirLevelAndAStore(t *testing.T) {
-	expectTopicConfigs(t, roundAt(metadatatest.AtLevel(t, metadata.RestoreLevel-1)), "t", configs.PointsExclude+"=true", "feature level")
+func TestRestorePointsNeedAStore(t *testing.T) {
 	expectTopicConfigs(t, roundAt(metadatatest.New(t)), msg.SchemasTopic, configs.PointsExclude+"=true", "the other topics need")
 	on := map[string]string{configs.PointsEnable: "true"}
 	err := roundAt(metadatatest.New(t)).checkOverrides(msg.BrokerResource, "", on, on)

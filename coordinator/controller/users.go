@@ -18,10 +18,6 @@ const (
 // alterUsers decides AlterUsers. As in Kafka, a request can change one credential of a user. If it names a user twice, none
 // of that user's credentials change.
 func (r *round) alterUsers(q *msg.AlterUsers) {
-	if err := r.checkSecurityLevel(); err != nil {
-		r.refuse(q, err)
-		return
-	}
 	first := map[string]*msg.AlteredCredential{}
 	for i, c := range q.Credentials {
 		of := c.Credential.User

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // The assignor "range:a,b;c,d" is range for a group that needs only some sets of topics assigned alike, such as those that a streams
@@ -20,11 +19,10 @@ func assignorName(assignor string) string {
 	return assignor
 }
 
-// offersAssignor rejects sets while a coordinator of an earlier release may take over, which would assign uniformly.
+// offersAssignor reports whether a member may ask for an assignor, which may name sets of topics.
 func (c *core) offersAssignor(assignor string) bool {
 	name := assignorName(assignor)
-	return assignors[name] != nil && slices.Contains(c.settings.assignors, name) &&
-		(name == assignor || validText(assignor) && c.image.Level() >= metadata.HealthLevel)
+	return assignors[name] != nil && slices.Contains(c.settings.assignors, name) && (name == assignor || validText(assignor))
 }
 
 // runAssignor computes a target with the group's assignor.

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 func TestRangesOfSetsAreAlikeEvenAndStable(t *testing.T) {
@@ -39,16 +37,6 @@ func TestRangesOfSetsAreAlikeEvenAndStable(t *testing.T) {
 			if again := ranges(q); !maps.EqualFunc(again, result, assignment.equal) {
 				t.Fatalf("seed %d: got %v the second time, want %v", seed, again, result)
 			}
-		}
-	}
-}
-
-func TestSetsOfTopicsNeedTheirFeatureLevel(t *testing.T) {
-	s := newCoreTest(t)
-	for level, want := range map[int]bool{metadata.HealthLevel - 1: false, metadata.FeatureLevel: true} {
-		s.core.observe(metadatatest.AtLevel(t, level).Image(), s.set)
-		if got := s.core.offersAssignor("range:t"); got != want {
-			t.Errorf("level %d: got that the assignor is offered: %v, want %v", level, got, want)
 		}
 	}
 }

@@ -161,7 +161,7 @@ func (c *core) endBacklogs() {
 	b.waiting, b.measuring = b.measuring, nil
 	maps.DeleteFunc(b.timestamps, func(_ msg.LogOffset, t *timestamp) bool { return !t.round.Equal(c.lags.began) })
 	due := b.dueTimestamps(c.now)
-	if len(due) == 0 || c.image.Level() < metadata.TimestampsLevel {
+	if len(due) == 0 {
 		b.makeReport(c.now)
 		return
 	}

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
-	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 )
 
 // backlogTest has logs in which the record at offset n was written n seconds after origin, which is 100 s before the first round.
@@ -100,9 +98,6 @@ func TestAnAgeThatCannotBeReadIsUnknownAndHoldsNothingBack(t *testing.T) {
 	s := newBacklogTest(t, 1)
 	s.ends[0] = 100
 	s.commit("g", 90)
-	s.core.observe(metadatatest.AtLevel(t, metadata.TimestampsLevel-1).Topic("t", topicNamed("t"), 1).Image(), s.set)
-	s.round(0, "g 10 -1ns")
-	s.core.observe(s.image, s.set)
 	s.silent, s.ends[0] = true, 101
 	s.round(0, "g 10 -1ns")
 	s.round(0, "g 11 -1ns")

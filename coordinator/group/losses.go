@@ -84,7 +84,7 @@ type gaps struct {
 	awaitCauses  map[*msg.ReadDeletions][]gap
 }
 
-// deletionsRead is the answer of all nodes. It is partial if one has not responded, as those of release 0.7.0 don't.
+// deletionsRead is the answer of all nodes. It is partial if one has not responded.
 type deletionsRead struct {
 	question *msg.ReadDeletions
 	partial  bool

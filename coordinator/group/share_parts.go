@@ -22,7 +22,7 @@ func (c *core) storeShareState(g *group, k *shared, at namedPartition, topic msg
 	c.storeShareChanges(g, k, at, topic, s)
 }
 
-// storeShareChanges writes a state whose ranges have at most grown since it was stored. It needs metadata.ShareChangesLevel.
+// storeShareChanges writes a state whose ranges have at most grown since it was stored.
 func (c *core) storeShareChanges(g *group, k *shared, at namedPartition, topic msg.TopicID, s *shareState) {
 	v := k.setState(at, topic, s, c.now.UnixMilli())
 	g.measureCommit(at, v)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // The coordinator watches what retention does to share groups, since one without workers has no owner that could.
@@ -49,8 +48,7 @@ func (s *shareState) lost() int64 { return s.Lost + s.presumedLost }
 // presumeLost counts the offsets that a state without an active owner has lost for certain. The next owner finds the exact number.
 func (c *core) presumeLost(g *group, k *shared, at namedPartition, s *shareState, logStart int64) {
 	more := logStart - s.Start - s.Finished - s.presumedLost
-	if more <= 0 || c.now.Sub(s.reported) < msg.ShareReportLife || c.now.Before(k.allReported) ||
-		c.image.Level() < metadata.ShareChangesLevel {
+	if more <= 0 || c.now.Sub(s.reported) < msg.ShareReportLife || c.now.Before(k.allReported) {
 		return
 	}
 	if c.topicConfig(at.topic).StoredBatches {
@@ -84,9 +82,6 @@ func (c *core) describeRetention(group string, p *msg.DescribedShare, logStart i
 
 // watchRetention is part of a step of the lags.
 func (c *core) watchRetention(groups []*group, topics map[msg.TopicID]topicLogs) {
-	if c.image.Level() < metadata.ShareChangesLevel {
-		return
-	}
 	var behind []msg.TopicPartition
 	for _, g := range groups {
 		k, is := kindAs[*shared](g)

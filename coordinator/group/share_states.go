@@ -153,13 +153,8 @@ func (c *core) saveShares(q *msg.SaveShares) {
 		if p.State == nil {
 			continue
 		}
-		if s.node == nil && c.image.Level() < metadata.ShareChangesLevel {
-			p.Err = c.checkRecordSize("the state of a share group", len(p.State.Ranges))
-		}
-		if p.Err == nil {
-			s.sequence = q.Sequence
-			c.saveShare(g, k, at, s, p)
-		}
+		s.sequence = q.Sequence
+		c.saveShare(g, k, at, s, p)
 	}
 }
 

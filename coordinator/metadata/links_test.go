@@ -30,7 +30,7 @@ func checkLinks(t *testing.T, of string, i *Image, want ...LinkSet) {
 	}
 }
 
-var foundedWithLinks = ClusterFounded{ClusterID: "c", Level: LinksLevel}
+var foundedWithLinks = ClusterFounded{ClusterID: "c", Level: FeatureLevel}
 
 func TestLinksAreSortedAndEarlierImagesKeepTheirs(t *testing.T) {
 	a, b, c := linkNamed("a", 1), linkNamed("b", 1), linkNamed("c", 1)

@@ -87,7 +87,7 @@ type Restart struct {
 func (i *Image) LastRestart() int64 { return i.lastRestart }
 
 // PartitionRestarted gives a partition a new raft group with an empty log. It is written for RestartPartition, directly after the
-// PartitionMoved that makes the founders its replicas. It needs RecoveryLevel.
+// PartitionMoved that makes the founders its replicas.
 type PartitionRestarted struct {
 	Topic    msg.TopicID `json:"topic"`
 	Number   int32       `json:"number"`
@@ -118,7 +118,7 @@ func (i *Image) CheckLost(t *Topic, number int32, empty []uint64) error {
 				operation, r.Node)
 		}
 	}
-	return i.CheckLevel(RecoveryLevel, operation)
+	return nil
 }
 
 // CheckLevel returns an error for an operation that needs a feature level, unless the cluster has it.

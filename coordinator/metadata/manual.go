@@ -7,7 +7,7 @@ import (
 )
 
 // PartitionsPlaced sets or clears Manual of Count partitions, from First on. It is written when a client names the nodes of partitions, and
-// for ReleasePartitions. It needs HealthLevel.
+// for ReleasePartitions.
 type PartitionsPlaced struct {
 	Topic  msg.TopicID `json:"topic"`
 	First  int32       `json:"first"`

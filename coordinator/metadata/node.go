@@ -23,7 +23,7 @@ func (n *Node) WrittenOff() bool { return n.Fenced && (n.Leaving || n.Abandoned)
 // Stays reports whether the cluster can count on the node in the long run.
 func (n *Node) Stays() bool { return !n.Leaving && !n.WrittenOff() }
 
-// NodeAbandoned sets Abandoned. It needs RecoveryLevel.
+// NodeAbandoned sets Abandoned.
 type NodeAbandoned struct {
 	Node msg.NodeID `json:"node"`
 }
@@ -32,7 +32,7 @@ func (r NodeAbandoned) apply(d *Draft) error {
 	return d.changeNode(r.Node, "abandoned", func(n *Node) { n.Abandoned = true })
 }
 
-// NodeSick sets Sick. It is written when a node reports a change of its health. It needs HealthLevel.
+// NodeSick sets Sick. It is written when a node reports a change of its health.
 type NodeSick struct {
 	Node msg.NodeID   `json:"node"`
 	Sick msg.Sickness `json:"sick"`

@@ -12,7 +12,7 @@ import (
 )
 
 // StoreVerified says that the node with a data directory has read the marker of the cluster's object store. The first one sets the
-// storage id. It is written for ReportStore, and needs TieredLevel.
+// storage id. It is written for ReportStore.
 type StoreVerified struct {
 	Storage   string `json:"storage"`
 	Directory string `json:"directory"`
@@ -26,8 +26,7 @@ func (r StoreVerified) apply(d *Draft) error {
 	return nil
 }
 
-// StoreReplaced gives the cluster another storage id, which only one node has verified so far. It is written for AlterCollector, and
-// needs RestoreLevel.
+// StoreReplaced gives the cluster another storage id, which only one node has verified so far. It is written for AlterCollector.
 type StoreReplaced struct{ msg.NewStore }
 
 func (r StoreReplaced) apply(d *Draft) error {
@@ -63,7 +62,7 @@ func (i *Image) CheckStoreReplaceable() error {
 			return StoreInUse("topic " + t.Name + " is tiered")
 		}
 	}
-	return i.CheckLevel(RestoreLevel, "replacing the object store")
+	return nil
 }
 
 // StoreInUse returns the error for an object store that can't be replaced.

@@ -126,7 +126,7 @@ type TopicFactorFixed struct {
 }
 
 // TopicFactorSet sets WantedFactor, and clears AutoFactor. It is written for SetReplicationFactor, and when a decommission leaves too few
-// nodes for a topic. It needs RecoveryLevel.
+// nodes for a topic.
 type TopicFactorSet struct {
 	ID     msg.TopicID `json:"id"`
 	Factor int16       `json:"factor"`
@@ -147,7 +147,7 @@ type PartitionCreated struct {
 }
 
 // PartitionBegun says that the founders of a partition have a log before the partition is created. It is written for forked
-// and restored topics, directly after PartitionCreated. It needs StorageLevel.
+// and restored topics, directly after PartitionCreated.
 type PartitionBegun struct {
 	Topic  msg.TopicID `json:"topic"`
 	Number int32       `json:"number"`

@@ -9,7 +9,7 @@ import (
 
 // Others compare the pointers, to find out whether they have to do anything.
 func TestSecurityIsSharedUntilItChanges(t *testing.T) {
-	before := apply(Empty(), []Record{ClusterFounded{ClusterID: "c", Level: SecurityLevel}, ACLCreated{exampleACL}})
+	before := apply(Empty(), []Record{ClusterFounded{ClusterID: "c", Level: FeatureLevel}, ACLCreated{exampleACL}})
 	same := apply(before, []Record{SetConfig(msg.BrokerResource, "", "k", "v")})
 	if same.Security() != before.Security() {
 		t.Error("another Security after a change of something else")
@@ -31,7 +31,7 @@ func TestSecurityIsSharedUntilItChanges(t *testing.T) {
 
 func TestTokenIsFoundByItsSecretOnly(t *testing.T) {
 	of := func(secret string) *Image {
-		return apply(Empty(), []Record{ClusterFounded{ClusterID: "c", Level: SecurityLevel, Secret: secret}})
+		return apply(Empty(), []Record{ClusterFounded{ClusterID: "c", Level: FeatureLevel, Secret: secret}})
 	}
 	image, id := of("s"), exampleToken.ID
 	secret := image.TokenHMAC(id)
@@ -55,7 +55,7 @@ func TestTokenIsFoundByItsSecretOnly(t *testing.T) {
 func TestFilterForOneACLExaminesNoOthers(t *testing.T) {
 	a, other := exampleACL, exampleACL
 	other.Name += "-other"
-	s := apply(Empty(), []Record{ClusterFounded{ClusterID: "c", Level: SecurityLevel}, ACLCreated{a}, ACLCreated{other}}).Security()
+	s := apply(Empty(), []Record{ClusterFounded{ClusterID: "c", Level: FeatureLevel}, ACLCreated{a}, ACLCreated{other}}).Security()
 	for name, c := range map[string]struct {
 		change            func(*msg.ACLFilter)
 		examined, matched int

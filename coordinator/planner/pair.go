@@ -63,7 +63,7 @@ func (p *pair) shiftOf(part *partition, from, to *node) (s shift, ok bool) {
 	leader := part.leader()
 	if part.isOn(to) {
 		amount := vector{leaders: 1, traffic: part.weight(true)[traffic] - part.In}
-		return shift{partition: part, amount: amount}, leader == from && !part.topic.KeepOrder && part.rank(to) == part.rank(from)
+		return shift{partition: part, amount: amount}, leader == from && part.rank(to) == part.rank(from)
 	}
 	if p.d == leaders && !p.mayCopyToLead(part, to) || len(part.on) < part.topic.Factor || !part.canCopy(from, to) ||
 		slices.Contains(part.left, to.ID) {
@@ -166,9 +166,6 @@ func (p *pair) shiftSome() bool {
 
 // savesLaterSteps reports whether a shift harms no later goal, and spreads its topic.
 func (p *pair) savesLaterSteps(s *shift) bool {
-	if s.topic.KeepOrder && (s.amount[leaders] > 0) != (p.from.load[leaders] > p.to.load[leaders]+1) {
-		return false // its leaders can only go with their replicas
-	}
 	d := leaders
 	if s.copies {
 		d = replicas

@@ -45,8 +45,6 @@ type Topic struct {
 	// Factor is the number of replicas that its partitions grow to, or 0.
 	Factor      int
 	LeaderRacks configs.Racks
-	// KeepOrder forbids changes of the preferred leader that move no replica.
-	KeepOrder bool
 }
 
 // Load is the size of one replica of a partition, and the bytes per second that clients produce to it and consume from it.

@@ -31,8 +31,7 @@
 //
 // Any replica without a leader may also be made to await its turn, if many others on its node have none.
 //
-// Below metadata.FortificationLevel there are no promises, so idle groups tick. There a leader of release 0.6.0 or earlier asks its
-// followers to quiesce, which they always refuse (heartbeat.go).
+// Until a starting node knows that its cluster has metadata.ServingLevel, there are no promises, so its metadata log ticks.
 //
 // The scripts in testdata show these transitions, and the rule.
 //

@@ -24,9 +24,9 @@ const (
 type heartbeatKind uint8
 
 const (
-	heartbeatWithoutLease heartbeatKind = iota // a heartbeat during a leadership transfer, or from a leader of an older version
-	heartbeatQuiesce                           // from an idle leader of release 0.6.0 or earlier; never returned
-	heartbeatAwake                             // returned in its place; also sent by a member to wake its leader
+	heartbeatWithoutLease heartbeatKind = iota // a heartbeat during a leadership transfer
+	_                                          // was a request to stop ticking without a promise
+	heartbeatAwake                             // sent by a member to wake its leader
 	heartbeatWithLease                         // the usual heartbeat: the leader has a lease by the answer
 	heartbeatFortify                           // a heartbeatWithLease that asks for a promise
 	heartbeatPromised                          // returned if the member gives it
@@ -112,10 +112,7 @@ func (c *Core) CompleteMessage(m *raftpb.Message) bool {
 		return true
 	}
 	what, since, _ := decodeHeartbeat(m)
-	if what == heartbeatQuiesce {
-		// Raft echoes the request. Its leader would take that for consent, and renew its lease by pings while this replica may vote.
-		m.Context = heartbeatAwake.context(since)
-	} else if what == heartbeatFortify {
+	if what == heartbeatFortify {
 		c.consent(m, since)
 	}
 	return what != heartbeatCommit

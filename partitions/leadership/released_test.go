@@ -32,32 +32,3 @@ func TestReleasedNumberedHeartbeatKeepsItsBytes(t *testing.T) {
 		t.Errorf("decoded: got %+v in session %d, want round 2 of term 1 in session 3", got, session)
 	}
 }
-
-// An idle leader of release 64298db6 sends these requests in place of heartbeats, and has a lease by the responses.
-func TestRequestToQuiesceIsRefusedAndCountsAsHeartbeat(t *testing.T) {
-	g := newTrio(t, false)
-	leader, follower := &g.members[0].core, g.members[1]
-	leader.BeginTransfer(g.now)
-	g.deliver()
-	leader.EndTransfer(g.now)
-
-	request := leader.newHeartbeat(raftpb.MsgHeartbeat, 2, heartbeatQuiesce, time.Second)
-	g.must(follower.core.Step(request, 1, g.now))
-	const awake = "02000000003b9aca00"
-	if out := g.ready(follower); len(out) != 1 || hex.EncodeToString(out[0].GetContext()) != awake {
-		t.Errorf("got the responses %v, want one with the context %s", out, awake)
-	}
-	if got := follower.core.State(); got != Ticking {
-		t.Errorf("got the state %v, want %v", got, Ticking)
-	}
-
-	term := follower.Term()
-	g.must(follower.core.Step(&raftpb.Message{
-		Type: raftpb.MsgVote.Enum(), From: new(uint64(3)), To: new(uint64(2)), Term: new(term + 1), LogTerm: new(term),
-		Index: new(follower.Last()), Context: []byte(transferContext),
-	}, 3, g.now))
-	g.ready(follower)
-	if follower.Term() != term {
-		t.Errorf("after a late candidate of the failed transfer: got term %d, want %d", follower.Term(), term)
-	}
-}

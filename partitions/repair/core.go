@@ -57,8 +57,6 @@ type Replica struct {
 	Fetching, FetchPaused bool
 	// Patched is set if entries were replaced since the log was opened.
 	Patched bool
-	// CanPatch is set if all nodes know the requests for entries and for relief.
-	CanPatch bool
 }
 
 // Core is the repair of one replica.
@@ -66,7 +64,6 @@ type Core struct {
 	config    Config
 	state     State
 	scheduled bool // a round
-	rounds    int  // since the log was opened
 
 	suspendedAt time.Time
 	votesUntil  time.Time // the vote is not suspended again before that
@@ -92,7 +89,7 @@ func (c *Core) Opened(now time.Time) {
 }
 
 // Moved reports that the replica continues with a copy of its log on another disk. That changes nothing about its vote.
-func (c *Core) Moved() { c.rounds, c.entries = 0, entryRequests{} }
+func (c *Core) Moved() { c.entries = entryRequests{} }
 
 // Replaced reports that the actor becomes a replica with another raft id.
 func (c *Core) Replaced() { c.state = Voting }
@@ -118,7 +115,6 @@ func (c *Core) observe(r Replica) {
 // RoundDue follows ScheduleRound.
 func (c *Core) RoundDue(r Replica) []Effect {
 	c.scheduled = false
-	c.rounds++
 	c.entries.nextRound()
 	return c.Check(r)
 }
@@ -159,10 +155,8 @@ func (c *Core) repairWhileVoting(r Replica) []Effect {
 		return effects
 	case !r.Dispensable:
 		return append(effects, RequestLeave{})
-	case r.CanPatch:
-		return append(effects, RequestRelief{})
 	default:
-		return append(effects, c.suspend(r.Now)...)
+		return append(effects, RequestRelief{})
 	}
 }
 
@@ -175,7 +169,7 @@ func (c *Core) repairWithoutVote(r Replica) []Effect {
 		return append(effects, Rejoin{})
 	}
 	effects = append(effects, c.requestLog(r)...)
-	if c.whole.cramped && r.CanPatch {
+	if c.whole.cramped {
 		effects = append(effects, RequestRelief{})
 	}
 	return effects

@@ -36,10 +36,7 @@ func (p *entryRequests) nextHelper() {
 
 // requestEntries requests the entries of a hole, and reports whether patches are still expected to repair the log.
 func (c *Core) requestEntries(r Replica) (effects []Effect, patching bool) {
-	// The feature level may be in the very entries that are corrupt. If no leader helps, the metadata's replica asks without knowing it:
-	// earlier releases log the request, and drop it.
-	lastResort := c.config.Metadata && c.rounds >= patchRounds && !r.Fetching
-	if len(r.Found.Holes) == 0 || !r.CanPatch && !lastResort {
+	if len(r.Found.Holes) == 0 {
 		return nil, false
 	}
 	p := &c.entries

@@ -24,7 +24,7 @@ func TestCore(t *testing.T) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			if d.Cmd == "new" {
 				s = script{core: New(Config{Tick: time.Second, Node: 1, Metadata: d.HasArg("metadata"), Isolated: d.HasArg("isolated")})}
-				s.r = Replica{Now: time.Unix(0, 7), Size: 100, Dispensable: true, Self: 1, Applied: 10, CanPatch: true}
+				s.r = Replica{Now: time.Unix(0, 7), Size: 100, Dispensable: true, Self: 1, Applied: 10}
 				s.r.Helpers = []msg.NodeID{1, 2, 3}
 			}
 			s.out.Reset()
@@ -51,7 +51,7 @@ func (s *script) change(t *testing.T, d *datadriven.TestData) {
 	r := &s.r
 	for name, field := range map[string]any{
 		"dispensable": &r.Dispensable, "alone": &r.OnlyMember, "elected": &r.Elected, "fetching": &r.Fetching, "paused": &r.FetchPaused,
-		"can-patch": &r.CanPatch, "unreachable": &s.unreachable,
+		"unreachable": &s.unreachable,
 	} {
 		d.MaybeScanArgs(t, name, field)
 	}

@@ -49,7 +49,7 @@ func newGroup(t *testing.T, voters ...uint64) *group {
 	return g
 }
 
-// newUnfortifiedGroup returns a group at a feature level before fortification. The test itself reports what happens to its links.
+// newUnfortifiedGroup returns a group whose nodes have not enabled fortification yet. The test itself reports what happens to its links.
 func newUnfortifiedGroup(t *testing.T, voters ...uint64) *group {
 	g := newEmptyGroup(t, voters)
 	g.fortifies = false

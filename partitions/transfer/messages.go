@@ -50,7 +50,6 @@ type (
 	VoteGivenUp struct{ UpTo uint64 }
 )
 
-// These are sent from metadata.HealthLevel on.
 type (
 	// EntriesRequest asks any member for entries. A range of more than 65,535 arrives cut to that length.
 	EntriesRequest struct{ wal.EntryRange }

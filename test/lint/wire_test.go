@@ -22,7 +22,7 @@ var wireNames = map[string][]string{
 	"actors/msg":              {"Sickness", "PathState"},
 	"actors/network/peerlink": {"Kind", "Lane", "noteKind"},
 	"actors/remote":           {"frameRequest", "frameAnswer", "callKind", "Service"},
-	"cmd/node":                {"membersSubject", "listenersSubject"},
+	"cmd/node":                {"listenersSubject"},
 	"actors/network/leaders":  {"Subject"},
 	"coordinator/bootstrap":   {"RequestKind"},
 	"coordinator/controller":  {"answersHeader"},

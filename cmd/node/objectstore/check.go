@@ -169,7 +169,7 @@ func (a *Access) note(err error) {
 // check reads the cluster's marker, or proposes one if there is none yet.
 func (a *Access) check(ctx context.Context, image *metadata.Image) error {
 	id := image.StorageID()
-	if image.Level() < metadata.TieredLevel || id == "" && image.Collector().Restoring {
+	if id == "" && image.Collector().Restoring {
 		return nil
 	}
 	if id == "" {
@@ -231,11 +231,7 @@ func (a *Access) isReported(image *metadata.Image) bool {
 
 // Await lets the first client of a new cluster create a tiered topic. A store that fails does not keep the node from serving.
 func (a *Access) Await(ctx context.Context) (err error) {
-	pending := func() bool {
-		image := a.o.Image()
-		return a.o.Store != nil && image.Level() >= metadata.TieredLevel && !a.isReported(image) &&
-			!a.Fails()
-	}
+	pending := func() bool { return a.o.Store != nil && !a.isReported(a.o.Image()) && !a.Fails() }
 	for until := a.o.Clock.Now().Add(storeTimeout); err == nil && pending() && a.o.Clock.Now().Before(until); {
 		err = a.o.Sleep(ctx, awaitInterval)
 	}

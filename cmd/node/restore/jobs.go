@@ -86,7 +86,7 @@ func (r *Restorer) checkRequest(name string, q *adminapi.Restore) error {
 	case image.StorageID() == "":
 		return msg.Errorf(kerr.InvalidRequest, "restoring topic %s: the cluster has no --object-store, and so no restore points", name)
 	}
-	return image.CheckLevel(metadata.RestoreLevel, "restoring topic "+name)
+	return nil
 }
 
 // extend is called with mu held.
