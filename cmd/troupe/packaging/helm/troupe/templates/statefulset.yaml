@@ -165,8 +165,7 @@ spec:
             - {name: routes, containerPort: 6222}
           # The next pod is updated once this one is ready, so that must mean that its replicas are in sync. A node that waits for
           # others, or copies a lost disk for hours, must not be restarted for that.
-          # The probe also waits for a link that another node has to relay, since that node may be the next to stop. Images of release
-          # 0.6.0 and earlier ignore that parameter.
+          # The probe also waits for a link that another node has to relay, since that node may be the next to stop.
           startupProbe:
             httpGet:
               path: /readyz?scope=node&replicas=in-sync&max-link-wait=5m
@@ -175,7 +174,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 1000000
           # Without the scope, one partition without a leader would take all of its nodes out of the services.
-          # A pod that is cut off from most partitions leaves them. Images of release 0.8.0 and earlier ignore that parameter.
+          # A pod that is cut off from most partitions leaves them.
           readinessProbe:
             httpGet:
               path: /readyz?scope=node&minority=unready
