@@ -185,8 +185,9 @@ func unknownConfig(t msg.ResourceType, name string) error {
 
 // checkImportEndsLevel rejects that config while the next controller may be one that does not know it.
 func (r *round) checkImportEndsLevel(key string) error {
-	if key != msg.ImportEndsConfig {
-		return nil
+	if level := r.image().Level(); key == msg.ImportEndsConfig && level < metadata.ImportEndsLevel {
+		return msg.Errorf(kerr.UnsupportedVersion, "setting %s: the cluster has feature level %d, and this needs %d: upgrade all nodes, "+
+			"and set auto.feature.upgrade.enable=true", key, level, metadata.ImportEndsLevel)
 	}
-	return r.image().CheckLevel(metadata.ImportEndsLevel, "setting "+key)
+	return nil
 }

@@ -3,18 +3,11 @@ package metadata
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
-
-// LinksLevel is the feature level from which on a cluster has links to others. The records of this file need it.
-const LinksLevel = 7
-
-// CloudLinksLevel is the feature level from which on links authenticate with OAUTHBEARER and AWS_MSK_IAM.
-const CloudLinksLevel = 9
 
 // SetBackLevel is the feature level from which on a failover records its time, and group coordinators set offsets back for it.
 const SetBackLevel = 13
@@ -39,14 +32,6 @@ func WithoutCredentials(r record.Record) []byte {
 	link := change.(LinkSet)
 	link.Credentials = msg.LinkCredentials{}
 	return Encode(link).Value
-}
-
-// CheckLinksLevel returns an error if the cluster can't have links yet.
-func (i *Image) CheckLinksLevel() error {
-	if i.level < LinksLevel {
-		return fmt.Errorf("the cluster has feature level %d, and links need %d: upgrade all nodes", i.level, LinksLevel)
-	}
-	return nil
 }
 
 // Links lists the links to other clusters by name.

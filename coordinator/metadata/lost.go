@@ -120,12 +120,3 @@ func (i *Image) CheckLost(t *Topic, number int32, empty []uint64) error {
 	}
 	return nil
 }
-
-// CheckLevel returns an error for an operation that needs a feature level, unless the cluster has it.
-func (i *Image) CheckLevel(level int, operation string) error {
-	if i.level >= level {
-		return nil
-	}
-	return msg.Errorf(kerr.UnsupportedVersion, "%s: the cluster has feature level %d, and this needs %d: upgrade all nodes, and set "+
-		"auto.feature.upgrade.enable=true", operation, i.level, level)
-}

@@ -10,77 +10,8 @@ const FeatureLevel = 13
 // support it, and is then raised. So only what is newer than this level has to check the level.
 const ServingLevel = 12
 
-// TransactionsLevel is the feature level from which on a cluster has transactions. Earlier releases have no state for
-// them, so until then nothing transactional is stored, sent or advertised.
-const TransactionsLevel = 3
-
-// StorageLevel is the feature level from which on topics can begin with the records of others, and the members of a
-// partition agree on how far its log may be compacted. Until then, nothing of that is stored or sent.
-const StorageLevel = 4
-
-// TieredLevel is the feature level from which on a cluster can have an object store, and tiered topics.
-const TieredLevel = 9
-
-// BrokerLevel is the feature level from which on every node appends and reads for the clients of other nodes (gateway/broker).
-const BrokerLevel = 6
-
-// PendingOffsetsLevel is the feature level from which on every group coordinator knows msg.FetchOffsets.AlsoPending.
-const PendingOffsetsLevel = 7
-
-// LogStartLevel is the feature level from which on every partition accepts msg.AdvanceLogStart.
-const LogStartLevel = 7
-
-// QueuesLevel is the feature level from which on every node knows share groups, delayed delivery and conditional writes.
-const QueuesLevel = 8
-
-// JobsLevel is the feature level from which on every node knows holds on delayed keys, misplaced.keys, share.version=2, and the letters
-// that a redrive has left.
-const JobsLevel = 9
-
-// ActivityLevel is the feature level from which on nodes report what their clients do.
-const ActivityLevel = 9
-
 // RawBytesLevel is the feature level from which on REST and the console store Avro's "bytes" without their length by default.
 const RawBytesLevel = 13
-
-// ProtectionLevel is the feature level from which on every controller honors deletion.protection.
-const ProtectionLevel = 9
-
-// TimestampsLevel is the feature level from which on every node answers msg.ReadTimestamps.
-const TimestampsLevel = 9
-
-// CopiesLevel is the feature level from which on links copy delay configs, and the whole states of share groups.
-const CopiesLevel = 9
-
-// StreamsGroupsLevel is the feature level from which on every node knows streams groups.
-const StreamsGroupsLevel = 9
-
-// HealthLevel is the feature level from which on nodes compare their clocks, report their health and load, and repair parts of logs.
-const HealthLevel = 9
-
-// FortificationLevel is the feature level from which on followers give promises to their leaders, and healthy groups have no ticks.
-const FortificationLevel = 9
-
-// ShareChangesLevel is the feature level from which on share groups save changes in place of whole states, hand their locks over, can be
-// purged, and count lost records.
-const ShareChangesLevel = 9
-
-// RecoveryLevel is the feature level from which on nodes report faults of their network and object store, and lost partitions can be
-// restarted empty.
-const RecoveryLevel = 10
-
-// RestoreLevel is the feature level from which on a cluster takes restore points, repairs and replaces its object store, and moves
-// applications from Kafka in waves.
-const RestoreLevel = 11
-
-// BoundsLevel is the feature level from which on every controller honors the bounds of prefixes, and nodes report their memory to it.
-const BoundsLevel = 11
-
-// ProviderGroupsLevel is the feature level from which on clients can have the groups of an identity provider.
-const ProviderGroupsLevel = 11
-
-// FinishedRetentionLevel is the feature level from which on every node knows finished.retention.ms.
-const FinishedRetentionLevel = 12
 
 // UnknownGroupsLevel is the feature level from which on every node applies all groups' DENYs to a client whose token lacks the claim for
 // groups.

@@ -6,10 +6,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// SecurityLevel is the feature level from which on a cluster stores rules, users, quotas and delegation tokens. The records of
-// this file need it.
-const SecurityLevel = 5
-
 // ACLCreated creates a rule. It is written for AlterACLs. A rule that exists already stays as it is.
 type ACLCreated struct{ msg.ACL }
 
