@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"net/netip"
@@ -19,6 +20,19 @@ var Anonymous = Principal{"User", "ANONYMOUS"}
 
 // User returns the principal of a user.
 func User(name string) Principal { return Principal{"User", name} }
+
+// CheckUserName returns an error for a name that no new user may have. Stored users may have any.
+func CheckUserName(name string) error {
+	switch {
+	case name == "*":
+		return errors.New(`invalid user name "*": in ACLs it stands for all users, so choose another one`)
+	case name == Anonymous.Name:
+		return fmt.Errorf("invalid user name %q: it stands for clients that have not logged in, so choose another one", name)
+	case name != strings.TrimSpace(name):
+		return fmt.Errorf("invalid user name %.100q: remove the space at its beginning or end", name)
+	}
+	return nil
+}
 
 // ParsePrincipal parses TYPE:NAME.
 func ParsePrincipal(text string) (Principal, error) {

@@ -21,8 +21,8 @@ import (
 func init() { register(0, 0, (*Server).alterCredentials) }
 
 func (s *Server) alterCredentials(c *conn.Call, req *kmsg.AlterUserSCRAMCredentialsRequest) {
-	empty := usersWithEmptyPassword(req)
-	changes := slices.DeleteFunc(credentialChanges(req), func(c msg.AlteredCredential) bool { return empty[c.Credential.User] })
+	rejected := s.rejectedUsers(req)
+	changes := slices.DeleteFunc(credentialChanges(req), func(c msg.AlteredCredential) bool { return rejected[c.Credential.User] != nil })
 	_, endsTokens := findTag(&req.UnknownTags, msg.EndTokensTag)
 	askController(s, c.Client(), alterTimeout, func() *msg.AlterUsers {
 		q := &msg.AlterUsers{}
@@ -48,9 +48,9 @@ func (s *Server) alterCredentials(c *conn.Call, req *kmsg.AlterUserSCRAMCredenti
 				ErrorMessage: errorText(err)})
 			c.Failed(msg.Code(err))
 		}
-		for _, user := range slices.Sorted(maps.Keys(empty)) {
+		for _, user := range slices.Sorted(maps.Keys(rejected)) {
 			resp.Results = append(resp.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: user,
-				ErrorCode: kerr.UnacceptableCredential.Code, ErrorMessage: new("Salted password must not be empty")})
+				ErrorCode: kerr.UnacceptableCredential.Code, ErrorMessage: errorText(rejected[user])})
 			c.Failed(kerr.UnacceptableCredential.Code)
 		}
 		if requestErr == nil {
@@ -60,12 +60,15 @@ func (s *Server) alterCredentials(c *conn.Call, req *kmsg.AlterUserSCRAMCredenti
 	})
 }
 
-// usersWithEmptyPassword returns the users that would get an empty salted password, with which anybody could authenticate.
-func usersWithEmptyPassword(req *kmsg.AlterUserSCRAMCredentialsRequest) map[string]bool {
-	users := map[string]bool{}
+// rejectedUsers returns why users get no credential: anybody could authenticate with an empty salted password, and some names are not for
+// new users. The controller can't check the names, since it also gets those of a node's file and of a link, which must not fail.
+func (s *Server) rejectedUsers(req *kmsg.AlterUserSCRAMCredentialsRequest) map[string]error {
+	users := map[string]error{}
 	for _, u := range req.Upsertions {
 		if _, hashed := hashedCredential(&u); !hashed && len(u.SaltedPassword) == 0 {
-			users[u.Name] = true
+			users[u.Name] = msg.Errorf(kerr.UnacceptableCredential, "Salted password must not be empty")
+		} else if err := auth.CheckUserName(u.Name); err != nil && !s.Image().Security().HasPassword(u.Name) {
+			users[u.Name] = msg.Errorf(kerr.UnacceptableCredential, "%v", err)
 		}
 	}
 	return users

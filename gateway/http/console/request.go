@@ -234,7 +234,7 @@ func errorOf(err error, from *auth.Client) *Error {
 		answer.status = http.StatusConflict
 	case kerr.InvalidTopicException, kerr.InvalidRequest, kerr.InvalidGroupID, kerr.InvalidPartitions, kerr.InvalidReplicationFactor,
 		kerr.InvalidConfig, kerr.PolicyViolation, kerr.InvalidReplicaAssignment, kerr.OffsetOutOfRange, kerr.InvalidRecord,
-		kerr.MessageTooLarge, kerr.UnsupportedVersion:
+		kerr.MessageTooLarge, kerr.UnsupportedVersion, kerr.UnacceptableCredential:
 		answer.status = http.StatusUnprocessableEntity
 	default:
 		if e.Retriable {
