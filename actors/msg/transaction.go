@@ -112,6 +112,16 @@ var ErrAbortedBeforeCommit = Errorf(kerr.InvalidTxnState,
 type AbortTransaction struct {
 	Completion
 	TransactionalID string `json:"transactionalID"`
+	// Started, unless it is zero, is when the transaction began that is meant. It needs metadata.NamedAbortsLevel.
+	Started time.Time `json:"started,omitzero"`
+}
+
+// CheckStart returns an error if the request is not meant for a transaction that began at a time.
+func (q *AbortTransaction) CheckStart(started time.Time) error {
+	if q.Started.IsZero() || q.Started.Equal(started) {
+		return nil
+	}
+	return Errorf(kerr.InvalidTxnState, "that transaction of %q has ended meanwhile: nothing was changed", q.TransactionalID)
 }
 
 // DescribeTransaction describes a transactional id.

@@ -23,6 +23,12 @@ const QueueTopicsLevel = 13
 // LastingKeysLevel is the feature level from which on no topic with a key index has a retention that nobody has set.
 const LastingKeysLevel = 13
 
+// NamedAbortsLevel is the feature level from which on every coordinator checks which transaction an operator's abort is meant for.
+const NamedAbortsLevel = 13
+
+// RedriveCountsLevel is the feature level from which on a leader reports the records of a redrive that the group was about to get anyway.
+const RedriveCountsLevel = 13
+
 // PositionsLevel is the feature level from which on every node takes a position of /events that names its cluster and topic.
 const PositionsLevel = 13
 

@@ -90,9 +90,13 @@ func (c *core) abortNothing(t *transaction, q *msg.EndTransaction) {
 // abortTransaction aborts the open transaction of a transactional id on an operator's request.
 func (c *core) abortTransaction(q *msg.AbortTransaction) {
 	t, known := c.transactions[q.TransactionalID]
-	switch {
-	case !known:
+	if !known {
 		c.answer(q, notFound(q.TransactionalID))
+		return
+	}
+	switch err := q.CheckStart(t.started); {
+	case err != nil:
+		c.answer(q, err)
 	case t.status == prepareAbort:
 		c.answer(q, nil)
 	case t.status != ongoing:

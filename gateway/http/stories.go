@@ -3,6 +3,7 @@ package http
 import (
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -23,5 +24,5 @@ func (a *administration) explainTransaction(c *admin.Client, q *http.Request) (a
 }
 
 func (a *administration) abortTransaction(c *admin.Client, q *http.Request) (any, error) {
-	return explain.AbortTransaction(c, a.access.authority, clientOf(q), q.PathValue("id"))
+	return explain.AbortTransaction(c, a.access.authority, clientOf(q), q.PathValue("id"), time.Time{})
 }

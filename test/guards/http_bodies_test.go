@@ -141,6 +141,7 @@ var httpBodies = map[string]bodies{
 	"POST /console/api/groups/{group}/offsets":    offsetLists,
 	"POST /console/api/groups/{group}/redrive":    {"ranges": `{"topic":"x","ranges":[<{},>{}]}`},
 	"POST /console/api/topics":                    {"settings": `{"name":"x","partitions":1,"replicas":1,"settings":{<"@":"",>"a":""}}`},
+	"POST /console/api/topics/{topic}/cuts":       {"cuts": `{"cuts":[<{"partition":0,"before":0},>{"partition":0,"before":0}]}`},
 	"POST /console/api/topics/{topic}/messages":   {"headers": `{"headers":[<{},>{}]}`, "value": `{"value":{"text":"<x>"}}`},
 	"POST /console/api/topics/{topic}/partitions": {"count": `{"partitions":2000000000}`},
 	"POST /console/api/topics/{topic}/settings":   {"settings": `{<"@":"",>"a":""}`},

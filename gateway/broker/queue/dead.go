@@ -111,6 +111,9 @@ func (q *Queue) CanReopen(offsets []int64) bool {
 	return more == 0 || q.unfinished+more <= maxUnfinished+leastRoom
 }
 
+// IsUnfinished reports whether a record has been read from the log, and is not finished.
+func (q *Queue) IsUnfinished(offset int64) bool { return q.find(offset) != nil }
+
 // Reopen has a finished record delivered again, with all its attempts, after CanReopen. It does nothing for one that is still to be
 // delivered. With key order the record comes after those of its key that have been read.
 func (q *Queue) Reopen(offset int64, key Key) {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -140,8 +141,12 @@ func (a *actor) applyDeferred(p *partition, view msg.View) {
 
 // reopen carries out a request to deliver records again. It returns false if that has to wait for the log.
 func (a *actor) reopen(p *partition, view msg.View, r pendingAcks) bool {
-	gone, err := a.reopenOffsets(p, view, r.call.Acks[r.index].Reopen)
-	r.call.response.Acked[r.index].Gone = gone
+	gone, unfinished, err := a.reopenOffsets(p, view, r.call.Acks[r.index].Reopen)
+	outcome := &r.call.response.Acked[r.index]
+	outcome.Gone = gone
+	if a.image.Level() >= metadata.RedriveCountsLevel {
+		outcome.Unfinished = unfinished
+	}
 	switch {
 	case errors.Is(err, errLater):
 		return false
@@ -154,12 +159,12 @@ func (a *actor) reopen(p *partition, view msg.View, r pendingAcks) bool {
 }
 
 // reopenOffsets reopens all records or none. Otherwise some could be finished by the time that the request is repeated, and come twice.
-func (a *actor) reopenOffsets(p *partition, view msg.View, offsets []int64) (gone []int64, _ error) {
+func (a *actor) reopenOffsets(p *partition, view msg.View, offsets []int64) (gone []int64, unfinished int64, _ error) {
 	found, keys := []int64{}, map[int64]queue.Key{}
 	for len(offsets) > 0 {
 		b, err := a.batchAt(p, view, offsets[0])
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		n := 1
 		if b != nil {
@@ -171,7 +176,7 @@ func (a *actor) reopenOffsets(p *partition, view msg.View, offsets []int64) (gon
 			})
 		}
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		for _, offset := range offsets[:n] {
 			if _, exists := keys[offset]; exists {
@@ -183,10 +188,13 @@ func (a *actor) reopenOffsets(p *partition, view msg.View, offsets []int64) (gon
 		offsets = offsets[n:]
 	}
 	if !p.queue.CanReopen(found) {
-		return nil, errNoRoom
+		return nil, 0, errNoRoom
 	}
 	for _, offset := range found {
+		if p.queue.IsUnfinished(offset) {
+			unfinished++
+		}
 		p.queue.Reopen(offset, keys[offset])
 	}
-	return gone, nil
+	return gone, unfinished, nil
 }

@@ -25,6 +25,7 @@ type wireResponse struct {
 type wireAcked struct {
 	Error       *model.Error `json:"error,omitempty"`
 	Gone        []int64      `json:"gone,omitempty"`
+	Unfinished  int64        `json:"unfinished,omitempty"`
 	Purged      int64        `json:"purged,omitempty"`
 	Misdirected bool         `json:"misdirected,omitempty"`
 }
@@ -114,7 +115,7 @@ func encodeResponse(r *Response) (head []byte, batches [][]byte) {
 				failure = &model.Error{Code: failure.Code, Message: "the acknowledgement has failed, like many others of the request"}
 			}
 		}
-		w.Acked = append(w.Acked, wireAcked{failure, a.Gone, a.Purged, a.misdirected})
+		w.Acked = append(w.Acked, wireAcked{failure, a.Gone, a.Unfinished, a.Purged, a.misdirected})
 	}
 	failures := 0
 	for _, d := range r.Deliveries {
@@ -141,7 +142,7 @@ func decodeResponse(q *Request, head, body []byte) (*Response, error) {
 	}
 	r := &Response{Lock: w.Lock, Yielding: w.Yielding}
 	for _, a := range w.Acked {
-		r.Acked = append(r.Acked, Acked{orNil(a.Error), a.Gone, a.Purged, a.Misdirected})
+		r.Acked = append(r.Acked, Acked{orNil(a.Error), a.Gone, a.Unfinished, a.Purged, a.Misdirected})
 	}
 	for _, d := range w.Deliveries {
 		if d.Bytes < 0 || d.Bytes > len(body) {

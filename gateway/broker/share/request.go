@@ -77,6 +77,8 @@ type Acked struct {
 	Err error
 	// Gone has the offsets to reopen that the log no longer has.
 	Gone []int64
+	// Unfinished counts the offsets to reopen that were open already, as after another redrive.
+	Unfinished int64
 	// Purged is the number of offsets that a purge has finished.
 	Purged int64
 	// misdirected means that nothing was applied, as another node leads the partition.

@@ -13,5 +13,6 @@
 // (gateway/http/guard). Records are written as they are decoded, and never held as a whole response.
 //
 // Reading order: console.go, request.go, assets.go, then a file for each subject, and search, which finds messages; in assets
-// main.js, page.js, api.js (requests and their deadline), refresh.js (the age of data) and ui.js, then the pages.
+// main.js, page.js, api.js (requests and their deadline), refresh.js (the age of data) and ui.js, dialog.js (the rules of all
+// dialogs), then the pages.
 package console

@@ -14,6 +14,7 @@ import (
 var nodeSettingRoutes = []route{
 	{"GET settings", listNodeSettings},
 	{"POST settings", changeNodeSettings},
+	{"GET settings/value", previewValue},
 }
 
 // nodeSettingsBytes is the memory for all broker configs with their documentation.

@@ -64,6 +64,8 @@ type MovedOffset struct {
 	Skipped int64 `json:"skipped"`
 	Again   int64 `json:"again"`
 	Lag     int64 `json:"lag"`
+	// Outside is set if the log does not have the chosen offset, so that To is its start or its end.
+	Outside bool `json:"outside,omitempty"`
 }
 
 // previewOffsets returns what a reset would change.
@@ -95,10 +97,14 @@ func previewOffsets(q *request) (any, error) {
 	case failed.NoPartition:
 		return nil, fail(http.StatusNotFound, "The topic %s has no partition %d.", t.topic, t.partitions[0])
 	}
+	if err := reset.CheckRequested(moves); err != nil {
+		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
+	}
 	shown := []MovedOffset{}
 	for _, m := range moves {
 		from := m.Log.Nearest(m.From)
-		shown = append(shown, MovedOffset{Move: m, Skipped: max(m.To-from, 0), Again: max(from-m.To, 0), Lag: m.Log.End - m.To})
+		shown = append(shown, MovedOffset{Move: m, Skipped: max(m.To-from, 0), Again: max(from-m.To, 0), Lag: m.Log.End - m.To,
+			Outside: m.To != m.Requested})
 	}
 	return shown, err
 }

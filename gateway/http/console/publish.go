@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
 	"github.com/troupe/troupe/gateway/schema"
@@ -37,6 +38,20 @@ type outgoingData struct {
 	Schema int    `json:"schema"`
 	// Message is the name of a Protobuf message, or "" for the first one.
 	Message string `json:"message"`
+	// Format says how a text without a schema becomes bytes, such as long.
+	Format string `json:"format"`
+}
+
+// plain returns the bytes of a text without a schema.
+func (d *outgoingData) plain(what string) (b []byte, _ error) {
+	format, err := search.ParseFormat(d.Format)
+	if err == nil {
+		b, err = format.Encode(d.Text)
+	}
+	if err != nil {
+		return nil, fail(http.StatusUnprocessableEntity, "The %s: %v", what, err)
+	}
+	return b, nil
 }
 
 // published is the answer: where the message is.
@@ -112,10 +127,12 @@ func (q *request) encode(what string, d *outgoingData, warnings *[]string) ([]by
 		return nil, fail(http.StatusUnprocessableEntity, "The %s has bytes, and a text or a schema too: send one of them.", what)
 	case d.Message != "" && d.Schema == 0:
 		return nil, fail(http.StatusUnprocessableEntity, "The %s has the name of a message, which needs a Protobuf schema.", what)
+	case d.Format != "" && (d.Bytes != nil || d.Schema != 0):
+		return nil, fail(http.StatusUnprocessableEntity, "The %s has a format, which is only for a text without a schema.", what)
 	case d.Bytes != nil:
 		return d.Bytes, nil
 	case d.Schema == 0:
-		return []byte(d.Text), nil
+		return d.plain(what)
 	case q.console.o.Serde == nil:
 		return nil, fail(http.StatusUnprocessableEntity, "this cluster has no schema registry")
 	}

@@ -150,6 +150,9 @@ func (q *request) alterSettings(change deletion.Change, what string) (any, error
 	if len(to) == 0 {
 		return nil, errNoChange
 	}
+	if err := convertUnits(to); err != nil {
+		return nil, err
+	}
 	t := msg.BrokerResource
 	if change.Topic != "" {
 		t = msg.TopicResource

@@ -31,6 +31,8 @@ var topicRoutes = []route{
 	{"GET topics/{topic}/groups", listTopicGroups},
 	{"GET topics/{topic}/throughput", showTopicThroughput},
 	{"GET topics/{topic}/offsets", findOffsets},
+	{"GET topics/{topic}/cuts", previewCuts},
+	{"POST topics/{topic}/cuts", deleteRecords},
 }
 
 // Topic is a topic in a list. Numbers that are not known are -1.
@@ -211,6 +213,9 @@ type newTopic struct {
 func createTopic(q *request) (any, error) {
 	var t newTopic
 	if err := q.decode(&t); err != nil {
+		return nil, err
+	}
+	if err := convertUnits(t.Settings); err != nil {
 		return nil, err
 	}
 	if t.Partitions == 0 {

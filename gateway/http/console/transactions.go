@@ -3,6 +3,7 @@ package console
 import (
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -149,6 +150,7 @@ func showTransaction(q *request) (any, error) {
 	return explain.DescribeTransaction(o.Admin(), o.Authority, q.client, id)
 }
 
+// abortTransaction aborts the transaction that began at the parameter started, and no later one.
 func abortTransaction(q *request) (any, error) {
 	o, id := q.console.o, q.PathValue("id")
 	if err := o.Administers(q.Request); err != nil {
@@ -157,7 +159,16 @@ func abortTransaction(q *request) (any, error) {
 	if !rights.Transact.Allows(o.Authority, q.client, id) {
 		return nil, msg.Errorf(rights.Transact.Code(), "permission denied: this request needs WRITE on the transactional id %s", id)
 	}
-	t, err := explain.AbortTransaction(o.Admin(), o.Authority, q.client, id)
+	given, err := q.query("started")
+	if err != nil {
+		return nil, err
+	}
+	started, err := time.Parse(time.RFC3339, given.Get("started"))
+	if err != nil || started.IsZero() {
+		return nil, fail(http.StatusUnprocessableEntity, "invalid parameter started: got %.40q, want the start of the transaction",
+			given.Get("started"))
+	}
+	t, err := explain.AbortTransaction(o.Admin(), o.Authority, q.client, id, started)
 	if errors.Is(err, kerr.InvalidTxnState) {
 		return nil, fail(http.StatusConflict, "%v", err)
 	}

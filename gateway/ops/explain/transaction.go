@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/audit"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -66,14 +67,30 @@ func DescribeTransaction(c *admin.Client, authority *auth.Authority, client *aut
 }
 
 // AbortTransaction aborts the open transaction of a transactional id, on which the client must have the right to write. The result
-// shows which partitions have not confirmed that yet.
-func AbortTransaction(c *admin.Client, authority *auth.Authority, client *auth.Client, id string) (*Transaction, error) {
-	err := askTransactions(c, id, &msg.AbortTransaction{TransactionalID: id})
+// shows which partitions have not confirmed that yet. Unless started is zero, only the transaction that began then is aborted.
+func AbortTransaction(c *admin.Client, authority *auth.Authority, client *auth.Client, id string, started time.Time) (*Transaction, error) {
+	err := sendAbort(c, &msg.AbortTransaction{TransactionalID: id, Started: started})
 	c.Audit.Record(client, audit.Change{Action: "abort-transaction", Resource: audit.Transaction, Name: id, Err: err})
 	if err != nil {
 		return nil, err
 	}
 	return DescribeTransaction(c, authority, client, id)
+}
+
+// sendAbort checks the start itself while a coordinator may not know that field. The producer can then still begin another transaction
+// between the two requests.
+func sendAbort(c *admin.Client, q *msg.AbortTransaction) error {
+	if !q.Started.IsZero() && c.Image().Level() < metadata.NamedAbortsLevel {
+		current := &msg.DescribeTransaction{TransactionalID: q.TransactionalID}
+		if err := askTransactions(c, q.TransactionalID, current); err != nil {
+			return err
+		}
+		if err := q.CheckStart(current.Described.Start); err != nil {
+			return err
+		}
+		q.Started = time.Time{}
+	}
+	return askTransactions(c, q.TransactionalID, q)
 }
 
 func askTransactions(c *admin.Client, id string, q admin.Request) error {

@@ -237,6 +237,9 @@ func (t *step) reopen(letters []letter) (err error) {
 				t.Sent++
 			}
 		}
+		if outcome.Err == nil {
+			t.Sent -= outcome.Unfinished // a run on another node has sent and counted them
+		}
 	}
 	return err
 }

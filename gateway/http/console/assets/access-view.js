@@ -2,7 +2,8 @@
 import { html, nothing } from './vendor/lit-html.js';
 import { api } from './api.js';
 import { Page } from './page.js';
-import { confirm, tabs } from './ui.js';
+import { confirm } from './dialog.js';
+import { tabs } from './ui.js';
 
 const views = [['Users', '/access'], ['ACLs', '/access/rules'], ['Quotas', '/access/quotas'], ['Tokens', '/access/tokens']];
 

@@ -1,11 +1,11 @@
 import { html } from './vendor/lit-html.js';
-import { dialog } from './ui.js';
+import { inform } from './dialog.js';
 
 /** Handles the keys that work on every page. */
 export function shortcuts(places, go) {
   let leading = false;
   document.addEventListener('keydown', (e) => {
-    if (e.ctrlKey || e.metaKey || e.altKey || e.target.closest('input, textarea, select, dialog')) return;
+    if (e.ctrlKey || e.metaKey || e.altKey || e.target.closest('input, textarea, select') || document.querySelector('dialog[open]')) return;
     const place = leading && places.find(([, , key]) => key === e.key);
     leading = e.key === 'g';
     if (place) go(place[1]);
@@ -17,13 +17,11 @@ export function shortcuts(places, go) {
 }
 
 function help(places) {
-  dialog(html`
-    <h2>Keys</h2>
+  inform('Keys', html`
     <dl class="pairs">
       <dt><kbd>/</kbd></dt><dd>Search this page</dd>
       ${places.map(([text, , key]) => html`<dt><kbd>g</kbd> <kbd>${key}</kbd></dt><dd>${text}</dd>`)}
       <dt><kbd>Esc</kbd></dt><dd>Close a dialog</dd>
     </dl>
-    <div class="actions"><button value="">Close</button></div>
   `);
 }

@@ -2,7 +2,7 @@
 import { html, nothing } from './vendor/lit-html.js';
 import { api, request, part } from './api.js';
 import { compare } from './schema-text.js';
-import { confirm } from './ui.js';
+import { confirm } from './dialog.js';
 
 export const typeNames = { AVRO: 'Avro', JSON: 'JSON Schema', PROTOBUF: 'Protobuf' };
 

@@ -1,6 +1,7 @@
 // The list of the configs of a topic or a node.
 import { html, nothing } from './vendor/lit-html.js';
 import { api } from './api.js';
+import { Loss } from './dialog.js';
 import { badge, bytes, count, duration, plural, toast } from './ui.js';
 
 /**
@@ -38,7 +39,7 @@ function setting(page, s, instead) {
   return html`<section role="listitem" aria-label=${s.name}>
     <div>
       <h3 class="mono">${s.name}</h3>
-      <div class="value"><b class="mono">${shown(s, s.value)}</b> ${readable(s.name, s.value)}</div>
+      <div class="value"><b class="mono">${shown(s, s.value)}</b> <span class="quiet">${inWords(s.name, s.value)}</span></div>
       <div class="quiet">${s.own
         ? html`${badge(sources[s.source], 'good')} otherwise ${otherwise(s)}`
         : sources[s.source] ?? s.source}</div>
@@ -51,23 +52,37 @@ function setting(page, s, instead) {
   </section>`;
 }
 
-/** The form field for a new value. */
-export const valueField = (s) => s.type === 'BOOLEAN'
-  ? html`<select name="value">${['true', 'false'].map((v) => html`<option ?selected=${s.value === v}>${v}</option>`)}</select>`
-  : html`<input name="value" type=${s.sensitive ? 'password' : 'text'} value=${s.value ?? ''} autocomplete="off" spellcheck="false" class="mono">`;
+/** The form field for a new value. A number is shown in words while it is typed. */
+export function valueField(s, label) {
+  const hint = s.name.endsWith('.ms') ? 'Milliseconds, or a duration such as 30m, 12h or 2d.'
+    : s.name.endsWith('.bytes') ? 'Bytes, or a size such as 512MiB.' : '';
+  const isNumber = ['INT', 'LONG', 'DOUBLE'].includes(s.type) && !s.sensitive;
+  const input = s.type === 'BOOLEAN'
+    ? html`<select name="value">${['true', 'false'].map((v) => html`<option ?selected=${s.value === v}>${v}</option>`)}</select>`
+    : html`<input name="value" type=${s.sensitive ? 'password' : 'text'} value=${s.value ?? ''} autocomplete="off"
+        spellcheck="false" class="mono" @input=${isNumber ? (e) => explain(s.name, e.target) : nothing}>`;
+  return html`<div><label class="field"><span>${label}</span>${input}</label>
+    ${isNumber ? html`<output name="words" .textContent=${inWords(s.name, s.value)}></output>
+      <small class="quiet">${hint}</small>` : nothing}</div>`;
+}
 
-/** Sends a change from a dialog with the fields given. One that deletes records fails with a box to tick, which confirms only that change. */
-export async function saveSettings(path, body, given, parameters = {}) {
-  const change = JSON.stringify([parameters, body]);
+/** Asks the node what it makes of the text of a field, since it has the only parser of units. */
+async function explain(name, field) {
+  const { value, form: { elements: { words } } } = field;
+  words.textContent = '';
+  const text = await api(`settings/value?${new URLSearchParams({ name, value: value.trim() })}`)
+    .then((plain) => inWords(name, plain), (e) => e.message);
+  if (field.value === value) words.textContent = text;
+}
+
+/** Sends a change from a dialog. One that deletes records is a Loss until it is accepted. */
+export async function saveSettings(path, body, accepted, parameters = {}) {
   const query = new URLSearchParams(parameters);
-  if (given.get('accepted') === change) query.set('accept_loss', 'true');
+  if (accepted) query.set('accept_loss', 'true');
   try {
     return await api(`${path}?${query}`, { body });
   } catch (failure) {
-    if (failure.code === 'DELETES_RECORDS') {
-      failure.field = html`<label class="check"><input type="checkbox" name="accepted" value=${change}> Delete these records</label>`;
-    }
-    throw failure;
+    throw failure.code === 'DELETES_RECORDS' ? new Loss(failure.message) : failure;
   }
 }
 
@@ -92,12 +107,17 @@ const sources = {
 
 const shown = (s, value) => (s.sensitive ? 'secret' : value === null ? 'not set' : value === '' ? 'empty' : value);
 
-/** Large numbers of bytes and milliseconds in words. */
-function readable(name, value) {
-  if (value === '9223372036854775807') return html`<span class="quiet">= no limit</span>`;
-  if (value === '-1' && name.startsWith('retention.')) return html`<span class="quiet">= unlimited</span>`;
+/** The milliseconds in the unit that a config's name ends with. */
+const milliseconds = { ms: 1, seconds: 1000, minutes: 60_000, hours: 3_600_000 };
+
+/** A duration, a size or a large count in words, such as "= 2 d", or "". */
+function inWords(name, value) {
+  if (value === '9223372036854775807') return '= no limit';
+  if (value === '-1' && /^(log\.)?retention\./.test(name)) return '= unlimited';
   const n = Number(value);
-  if (!(n >= 1000) || n > Number.MAX_SAFE_INTEGER) return nothing;
-  const text = name.endsWith('.ms') ? duration(n) : name.endsWith('.bytes') ? bytes(n) : /\.(messages|records)$/.test(name) ? count(n) : '';
-  return text && html`<span class="quiet">= ${text}</span>`;
+  if (!/^\+?\d+$/.test(value) || n > Number.MAX_SAFE_INTEGER) return '';
+  const unit = name.split('.').at(-1);
+  if (unit in milliseconds) return `= ${duration(n * milliseconds[unit])}`;
+  if (unit === 'bytes') return `= ${bytes(n)}`;
+  return n >= 1000 && ['messages', 'records'].includes(unit) ? `= ${count(n)}` : '';
 }

@@ -1,5 +1,5 @@
 // What several pages draw.
-import { html, nothing, render } from './vendor/lit-html.js';
+import { html, nothing } from './vendor/lit-html.js';
 
 /** A number with separators. Unknown ones, which are negative or missing, are a dash. */
 export const count = (n) => (n === undefined || n === null || n < 0 ? '–' : n.toLocaleString('en'));
@@ -124,61 +124,28 @@ export function table(page, rows, columns, { empty = 'Nothing here yet.', search
 
 const compare = (a, b) => (typeof a === 'number' && typeof b === 'number' ? a - b : String(a).localeCompare(String(b), 'en', { numeric: true }));
 
-/**
- * Opens a dialog, and returns the value of the button that closes it, "" for Escape. Buttons are in the template; the first one is the
- * default of the Enter key.
- */
-export function dialog(content, opened = () => {}) {
-  const host = document.createElement('dialog');
-  document.body.append(host);
-  const draw = (what) => render(html`<form method="dialog">${what}</form>`, host);
-  draw(content);
-  host.showModal();
-  opened(host, draw);
-  return new Promise((resolve) => {
-    host.addEventListener('close', () => {
-      resolve(host.returnValue);
-      host.remove();
-    });
-  });
+/** The time that a timeField has, in milliseconds since 1970, or NaN. The browser applies the offset that its zone has on that day. */
+export const timeOf = (text) => Date.parse(text);
+
+/** The browser's time zone. Where it knows none, it shows times in UTC. */
+export const zoneName = Intl.DateTimeFormat().resolvedOptions().timeZone?.replace('Etc/Unknown', 'UTC') ?? 'UTC';
+
+/** The browser's time zone, with its offset at a time, such as "Europe/Berlin, UTC+01:00". */
+export function zone(ms = Date.now()) {
+  const format = new Intl.DateTimeFormat('en', { timeZoneName: 'longOffset' });
+  const offset = format.formatToParts(ms).find((p) => p.type === 'timeZoneName').value.replace('GMT', 'UTC');
+  return zoneName === 'UTC' ? zoneName : `${zoneName}, ${offset}`;
 }
 
 /**
- * Asks before a change, carries it out, and says what happened. A failure stays in the dialog, which can be tried again.
- * @param {{title: string, text: any, button: string, danger?: boolean, act: (form: FormData) => Promise<string | void>}} change text may have form
- *   fields; act returns what to report, and its failure may have a further field
- * @returns {Promise<boolean>} whether the change was made
+ * A field for a time, which names its zone. Give it the same first value in every drawing: to set a value ends what is being typed.
+ * @param {{name: string, label: string, first?: string}} field
  */
-export async function confirm({ title, text, button, danger = false, act }) {
-  let done = false;
-  await dialog(nothing, (host, draw) => {
-    const show = (failure, busy) =>
-      draw(html`
-        <h2>${title}</h2>
-        <div>${text}</div>
-        ${failure ? html`<div class="notice bad" role="alert">${failure.message}</div>` : nothing}
-        ${failure?.field ?? nothing}
-        <div class="actions">
-          <button type="button" ?disabled=${busy} @click=${() => host.close('')}>Cancel</button>
-          <button class=${danger ? 'danger' : 'main'} ?disabled=${busy}>${busy ? 'Working…' : button}</button>
-        </div>`);
-    show();
-    (host.querySelector('input, select, textarea') ?? host.querySelector(danger ? 'button' : 'button.main')).focus();
-    host.querySelector('form').addEventListener('submit', async (e) => {
-      e.preventDefault();
-      const form = new FormData(e.target);
-      show(undefined, true);
-      try {
-        const report = await act(form);
-        done = true;
-        host.close('done');
-        if (report) toast(report);
-      } catch (failure) {
-        show(failure);
-      }
-    });
-  });
-  return done;
+export function timeField({ name, label, first = '' }) {
+  const zoneAt = (text) => zone(timeOf(text) || undefined);
+  return html`<span class="bar"><input type="datetime-local" step="1" max="9999-12-31T23:59:59" name=${name} aria-label=${label}
+      value=${first} @input=${(e) => (e.target.nextElementSibling.textContent = zoneAt(e.target.value))}>
+    <small class="quiet" .textContent=${zoneAt(first)}></small></span>`;
 }
 
 /** Shows a short message for some seconds. */

@@ -1,7 +1,8 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { AccessPage, mode, shortName } from '../access-view.js';
-import { badge, confirm, table } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { badge, table } from '../ui.js';
 import { warned } from './rules.js';
 
 /** The users who log in with a password. */

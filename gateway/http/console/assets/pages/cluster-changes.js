@@ -1,7 +1,8 @@
 // The changes of the cluster. Each is explained, and made after a confirmation.
 import { html, nothing } from '../vendor/lit-html.js';
 import { api } from '../api.js';
-import { bytes, confirm, plural } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { bytes, plural } from '../ui.js';
 
 const choice = (value, title, text, checked) => html`<label class="option">
   <input type="radio" name="change" value=${value} required ?checked=${checked}>

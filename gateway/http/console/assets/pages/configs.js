@@ -2,7 +2,7 @@ import { html, nothing } from '../vendor/lit-html.js';
 import { api } from '../api.js';
 import { Page } from '../page.js';
 import { otherwise, saveSettings, settingsView, showWarnings, valueField } from '../settings-view.js';
-import { confirm } from '../ui.js';
+import { confirm } from '../dialog.js';
 
 const usual = ['auto.create.topics.enable', 'num.partitions', 'default.replication.factor', 'min.insync.replicas', 'log.retention.ms',
   'message.max.bytes', 'topic.deletion.protection'];
@@ -44,13 +44,13 @@ export default class Configs extends Page {
     if (await confirm({
       title: `Change ${s.name}`,
       text: html`<p>${s.text}</p><div class="stack">
-        <label class="field"><span>Value</span>${valueField(s)}</label>
+        ${valueField(s, 'Value')}
         <label class="field"><span>For</span><select name="node">
           ${s.per_node ? nothing : html`<option value="">All nodes without a value of their own</option>`}
           ${s.cluster_wide ? nothing : html`<option value=${node} ?selected=${isForNode(s)}>Node ${node}</option>`}
         </select></label></div>`,
       button: 'Change',
-      act: (given) => this.set(s, s.sensitive ? given.get('value') : given.get('value').trim(), given.get('node'), given),
+      act: (given, accepted) => this.set(s, s.sensitive ? given.get('value') : given.get('value').trim(), given.get('node'), accepted),
     })) this.reload();
   }
 
@@ -60,12 +60,12 @@ export default class Configs extends Page {
       title: `Reset ${s.name} for ${isForNode(s) ? `node ${node}` : 'all nodes'}?`,
       text: html`<p>Node ${node} then uses ${otherwise(s)}.</p>`,
       button: 'Reset',
-      act: (given) => this.set(s, null, isForNode(s) ? String(node) : '', given),
+      act: (_, accepted) => this.set(s, null, isForNode(s) ? String(node) : '', accepted),
     })) this.reload();
   }
 
-  async set(s, value, node, given) {
-    const response = await saveSettings('settings', { [s.name]: value }, given, node ? { node } : {});
+  async set(s, value, node, accepted) {
+    const response = await saveSettings('settings', { [s.name]: value }, accepted, node ? { node } : {});
     if (showWarnings(response)) return '';
     return `${s.name} is ${value === null ? 'reset' : 'changed'} for ${node ? `node ${node}` : 'all nodes'}.`;
   }

@@ -1,13 +1,15 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { Page } from '../page.js';
-import { count, plural, table, toast } from '../ui.js';
+import { count, plural, table, timeField, timeOf, toast } from '../ui.js';
 
 /** Resets the offsets of a group, after a look at what that changes. The choices are in the URL. */
 export default class GroupReset extends Page {
   title = 'Reset offsets';
   every = 5000;
   moves = [];
+  /** What the fields begin with. They are never set again, which would end what is being typed. */
+  first = { time: this.query('time'), offset: this.query('offset') };
 
   crumbs() {
     return [['Groups', '/groups'], [this.params.name, `/groups/${part(this.params.name)}`]];
@@ -31,10 +33,16 @@ export default class GroupReset extends Page {
   async preview(signal) {
     this.all ??= await api(this.path('/offsets?to=end'), { signal });
     const target = this.target();
-    const moves = target ? await api(this.path(`/offsets?${target}`), { signal }) : [];
+    let moves = [];
+    let rejection;
+    try {
+      if (target) moves = await api(this.path(`/offsets?${target}`), { signal });
+    } catch (failure) {
+      if (failure.status !== 422) throw failure;
+      rejection = failure; // the choice is wrong, and the page is current
+    }
     if (String(target) !== String(this.target())) return; // another choice was made meanwhile
-    this.moves = moves;
-    this.previewed = String(target);
+    Object.assign(this, { moves, rejection, previewed: String(target) });
   }
 
   /** What the form says, or undefined while it is not complete. */
@@ -42,13 +50,14 @@ export default class GroupReset extends Page {
     const to = this.query('to', 'start');
     const target = new URLSearchParams({ to, topic: this.query('topic'), partition: this.query('partition') });
     if (to === 'start' || to === 'end') return target;
-    const at = to === 'time' ? Date.parse(this.query('time')) : parseInt(this.query('offset'), 10);
+    const at = to === 'time' ? timeOf(this.query('time')) : parseFloat(this.query('offset'));
     if (Number.isNaN(at)) return undefined;
     target.set('at', at);
     return target;
   }
 
   choose(parameters) {
+    this.failure = undefined;
     this.show(parameters);
     this.reload();
   }
@@ -60,6 +69,7 @@ export default class GroupReset extends Page {
     const partitions = this.all.filter((m) => m.topic === topic).map((m) => m.partition);
     const current = this.previewed === String(this.target());
     const changed = current ? this.moves.filter((m) => m.from !== m.to) : [];
+    const failure = this.failure ?? (current && this.rejection);
     return html`
       ${members.length ? this.occupied(members) : nothing}
       ${this.group.type === 'share' ? html`<div class="notice">These are the start offsets of a share group. After a reset it gets all records from
@@ -70,10 +80,10 @@ export default class GroupReset extends Page {
             <legend>Where should the group continue?</legend>
             ${this.choice('start', 'At the start', 'It reads everything again.')}
             ${this.choice('end', 'At the end', 'It skips all records that are there now.')}
-            ${this.choice('time', 'At a time', html`<input type="datetime-local" step="1" aria-label="Time" .value=${this.query('time')}
-              @change=${(e) => this.choose({ to: 'time', time: e.target.value })}>`)}
-            ${this.choice('offset', 'At an offset', html`<input type="number" min="0" aria-label="Offset" .value=${this.query('offset')}
-              @change=${(e) => this.choose({ to: 'offset', offset: e.target.value })}>`)}
+            ${this.choice('time', 'At a time', html`<span @input=${(e) => this.choose({ to: 'time', time: e.target.value })}>
+              ${timeField({ name: 'time', label: 'Time', first: this.first.time })}</span>`)}
+            ${this.choice('offset', 'At an offset', html`<input type="number" min="0" aria-label="Offset" value=${this.first.offset}
+              @input=${(e) => this.choose({ to: 'offset', offset: e.target.value })}>`)}
           </fieldset>
           <div class="bar">
             <label>In <select aria-label="Topic" @change=${(e) => this.choose({ topic: e.target.value, partition: '' })}>
@@ -86,6 +96,7 @@ export default class GroupReset extends Page {
                 </select>`
               : nothing}
           </div>
+          ${failure ? html`<div class="notice bad" role="alert">${failure.message}</div>` : nothing}
           <div class="bar">
             <button class="main" ?disabled=${members.length > 0 || !changed.length || this.busy}>
               ${changed.length ? `Reset ${plural(changed.length, 'partition')}` : 'Reset'}</button>
@@ -99,7 +110,7 @@ export default class GroupReset extends Page {
 
   withoutMoves(current) {
     if (!this.target()) return 'Choose a time or an offset to see what changes.';
-    if (current) return 'The group has committed no offsets.';
+    if (current) return this.rejection ? 'Choose another time or offset.' : 'The group has committed no offsets.';
     return this.previewFailed ? 'The new offsets could not be determined.' : 'Loading…';
   }
 
@@ -124,21 +135,23 @@ export default class GroupReset extends Page {
     if (skipped) parts.push(`skips ${plural(skipped, 'record')}`);
     if (!changed.length) return this.target() ? 'Nothing changes.' : '';
     const lag = this.moves.reduce((sum, m) => sum + m.lag, 0);
-    return `${parts.length ? `The group ${parts.join(' and ')}. ` : ''}Its lag in these partitions will be ${count(lag)}.`;
+    const outside = this.moves.filter((m) => m.outside).length;
+    const nearest = outside ? `That offset is not in ${plural(outside, 'partition')}, where the nearest one is taken. ` : '';
+    return `${nearest}${parts.length ? `The group ${parts.join(' and ')}. ` : ''}Its lag in these partitions will be ${count(lag)}.`;
   }
 
   async reset(e, changed) {
     e.preventDefault();
     if (this.busy || !changed.length) return;
-    this.busy = true;
+    Object.assign(this, { busy: true, failure: undefined });
     this.update();
     try {
       await api(this.path('/offsets'), { body: { offsets: changed.map((m) => ({ topic: m.topic, partition: m.partition, offset: m.to })) } });
       toast(`The offsets of ${this.params.name} were reset.`);
       this.app.go(`/groups/${part(this.params.name)}`);
     } catch (failure) {
-      toast(failure.message, 'bad');
-      this.busy = false;
+      Object.assign(this, { busy: false, failure });
+      this.update();
       this.reload();
     }
   }
@@ -148,7 +161,8 @@ const columns = [
   { title: 'Topic', value: (m) => m.topic },
   { title: 'Partition', value: (m) => m.partition, number: true },
   { title: 'Offset now', value: (m) => m.from, cell: (m) => (m.from < 0 ? html`<span class="quiet">none</span>` : count(m.from)), number: true },
-  { title: 'New offset', value: (m) => m.to, cell: (m) => count(m.to), number: true },
+  { title: 'New offset', value: (m) => m.to,
+    cell: (m) => count(m.to) + (m.outside ? (m.lag ? ', the start' : ', the end') : ''), number: true },
   { title: 'Effect', value: (m) => m.again - m.skipped,
     cell: (m) => html`<span class="line">${m.again ? `reads ${plural(m.again, 'record')} again` : m.skipped ? `skips ${plural(m.skipped, 'record')}` : m.from < 0 ? 'begins there' : 'stays'}</span>` },
   { title: 'Lag afterwards', value: (m) => m.lag, cell: (m) => count(m.lag), number: true },

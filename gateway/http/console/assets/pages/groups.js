@@ -2,7 +2,8 @@ import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { attention } from '../attention.js';
 import { Page } from '../page.js';
-import { badge, confirm, count, plural, table } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { badge, count, plural, table } from '../ui.js';
 
 /** All groups, first those that need attention. */
 export default class Groups extends Page {

@@ -1,7 +1,8 @@
 // The page of a share group. Its data is loaded by group.js.
 import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
-import { confirm, count, figure, plural, table } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { count, figure, plural, table } from '../ui.js';
 import { withTransaction } from './transactions.js';
 
 /** How many dead letters have not been sent back, in words. */

@@ -1,7 +1,8 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api } from '../api.js';
 import { AccessPage } from '../access-view.js';
-import { bytes, confirm, count, table } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { bytes, count, table } from '../ui.js';
 
 /** The limits: Kafka's names, a title, the unit in which people enter them, and its size. */
 const limits = [
@@ -59,13 +60,14 @@ export default class Quotas extends AccessPage {
     const done = await confirm({
       title: `Quota for ${whom(entity)}`,
       text: html`<div class="form">${possible.map(([key, title, unit, size]) => html`<label class="field"><span>${title}, ${unit}</span>
-        <input name=${key} type="number" min="0" step="any" value=${old[key] === undefined ? '' : old[key] / size}></label>`)}
+        <input name=${key} type="number" min="0" step=${key === ofAddress ? 1 : 'any'}
+          value=${old[key] === undefined ? '' : inUnit(old[key], size)}></label>`)}
         <p class="quiet">An empty field means no limit.</p></div>`,
       button: 'Save',
       act: async (form) => {
         const changed = {};
         for (const [key, , , size] of possible) {
-          const value = form.get(key) === '' ? null : Number(form.get(key)) * size;
+          const value = form.get(key) === '' ? null : stored(Number(form.get(key)), size);
           if (value !== (old[key] ?? null)) changed[key] = value;
         }
         if (!Object.keys(changed).length) return 'Nothing was changed.';
@@ -89,6 +91,15 @@ export default class Quotas extends AccessPage {
     });
     if (done) this.reload();
   }
+}
+
+/** The limit for a number in a unit. Limits in bytes are whole numbers. */
+const stored = (n, size) => (size > 1 ? Math.round(n * size) : n);
+
+/** The shortest number in a unit that stands for a limit, so that 0.1 does not return as 0.10000038. */
+function inUnit(limit, size) {
+  const rounded = Array.from({ length: 8 }, (_, digits) => Number((limit / size).toFixed(digits)));
+  return rounded.find((n) => stored(n, size) === limit) ?? limit / size;
 }
 
 /** Whom a quota is for, such as "user ann, client id billing". */

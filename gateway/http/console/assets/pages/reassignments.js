@@ -1,7 +1,8 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { Page } from '../page.js';
-import { bytes, confirm, table } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { bytes, table } from '../ui.js';
 import { balance } from './cluster-changes.js';
 
 export default class Reassignments extends Page {

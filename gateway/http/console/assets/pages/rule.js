@@ -3,7 +3,8 @@ import { api } from '../api.js';
 import { principalOf, shortName } from '../access-view.js';
 import { Page } from '../page.js';
 import { allow, clusterKind, deny, grouped, literal, operations, prefixed, resources, sentence } from '../sentences.js';
-import { confirm, panel, toast } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { panel, toast } from '../ui.js';
 import { consequences, lockedOut, warned } from './rules.js';
 
 const all = 2;

@@ -3,7 +3,8 @@ import { api } from '../api.js';
 import { withManual } from '../manual.js';
 import { AccessPage, mode, shortName } from '../access-view.js';
 import { about, clusterKind, deny, grouped, literal, operations, resources, sentence, verbs } from '../sentences.js';
-import { badge, confirm, count, plural, time, toast } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { badge, count, plural, time, toast } from '../ui.js';
 
 /** How many principals or resources are shown at first, and added on request. */
 const step = 100;

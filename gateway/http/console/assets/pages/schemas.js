@@ -2,7 +2,8 @@ import { html, nothing } from '../vendor/lit-html.js';
 import { api } from '../api.js';
 import { Page } from '../page.js';
 import { chooseLevel, levels, subjectPath, typeNames } from '../schema-view.js';
-import { badge, confirm, plural, table } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { badge, plural, table } from '../ui.js';
 
 /** The subjects of the schema registry. */
 export default class Schemas extends Page {

@@ -3,7 +3,8 @@ import { part, request } from '../api.js';
 import { Page } from '../page.js';
 import { pretty } from '../schema-text.js';
 import { chooseLevel, difference, levels, subjectPath, subjectStatus, typeNames } from '../schema-view.js';
-import { badge, confirm, copy, panel, plural } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { badge, copy, panel, plural } from '../ui.js';
 
 /** A subject: one version, or two side by side. */
 export default class Subject extends Page {

@@ -1,7 +1,8 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { AccessPage, principalOf, shortName } from '../access-view.js';
-import { confirm, dialog, table, time } from '../ui.js';
+import { confirm, inform } from '../dialog.js';
+import { table, time } from '../ui.js';
 
 /** The delegation tokens, with which programs log in for a user without the user's password. */
 export default class Tokens extends AccessPage {
@@ -47,10 +48,9 @@ export default class Tokens extends AccessPage {
     });
     if (!done) return;
     this.reload();
-    await dialog(html`<h2>The token is ready</h2>
+    await inform('The token is ready', html`
       <p><b>This is shown only once.</b> These are the settings of a Kafka client that authenticates with it:</p>
-      <textarea readonly rows="5" aria-label="Settings">${settings(created)}</textarea>
-      <div class="actions"><button value="">Close</button></div>`);
+      <textarea readonly rows="5" aria-label="Settings">${settings(created)}</textarea>`);
   }
 
   async renew(t) {

@@ -2,7 +2,8 @@ import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { Page } from '../page.js';
 import { retention } from '../retention.js';
-import { badge, bytes, confirm, count, plural, table } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { badge, bytes, count, plural, table } from '../ui.js';
 
 /** How many topics are loaded, unless the user asks for all. Each costs the nodes a look at its partitions. */
 const limit = 1000;
@@ -119,7 +120,7 @@ const form = html`
       </select></label>
     <label class="field wide"><span>Other settings</span>
       <textarea name="settings" class="short" spellcheck="false" placeholder="max.message.bytes=2000000"></textarea>
-      <small>One per line, as name=value. All can be changed later.</small></label>
+      <small>One per line, as name=value, with units such as 2d or 1GiB. All can be changed later.</small></label>
   </div>`;
 
 /** Returns the settings that were filled in. */

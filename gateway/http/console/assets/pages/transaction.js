@@ -1,7 +1,8 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { Page } from '../page.js';
-import { confirm, count, duration, events, figure, plural, table } from '../ui.js';
+import { confirm } from '../dialog.js';
+import { count, duration, events, figure, plural, table, time, zone } from '../ui.js';
 import { words } from './transactions.js';
 
 /** A transactional id with its current or last transaction. */
@@ -57,12 +58,15 @@ export default class Transaction extends Page {
     const t = this.transaction;
     const done = await confirm({
       title: `Abort the transaction of ${t.transactional_id}?`,
-      text: html`<p>What it has written to ${plural(t.partitions.length, 'partition')} is lost for consumers with <code>read_committed</code>, and so are the offsets in it.
+      text: html`<p>It began at ${time(Date.parse(t.started))} (${zone(Date.parse(t.started))}).
+          If it ends meanwhile, nothing is aborted.</p>
+        <p>What it has written to ${plural(t.partitions.length, 'partition')} is lost for consumers with <code>read_committed</code>,
+          and so are the offsets in it.
           Its producer is fenced: the program gets an error, and has to start its producer again.</p><p>This can't be undone.</p>`,
       button: 'Abort transaction',
       danger: true,
       act: async () => {
-        await api(`transactions/${part(t.transactional_id)}/abort`, { method: 'POST' });
+        await api(`transactions/${part(t.transactional_id)}/abort?started=${part(t.started)}`, { method: 'POST' });
         return `The transaction of ${t.transactional_id} was aborted.`;
       },
     });

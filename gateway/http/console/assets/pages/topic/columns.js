@@ -1,6 +1,6 @@
 // The JSON fields that the list of records shows as columns. They are in the URL, as column.
 import { html } from '../../vendor/lit-html.js';
-import { confirm } from '../../ui.js';
+import { confirm } from '../../dialog.js';
 
 /** How many columns fit, and how many fields are offered. */
 export const maxColumns = 8;

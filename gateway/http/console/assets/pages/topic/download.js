@@ -1,7 +1,8 @@
 // Saves the records that a search finds as a file, and says what the file lacks.
 import { html, nothing } from '../../vendor/lit-html.js';
 import { blob } from '../../api.js';
-import { confirm, count, plural } from '../../ui.js';
+import { confirm } from '../../dialog.js';
+import { count, plural } from '../../ui.js';
 import { notice, reasons } from './left-out.js';
 
 /** The formats for Excel. It expects semicolons where the decimal mark is a comma, so the browser's language decides which comes first. */
@@ -23,6 +24,7 @@ export function download(page, done) {
   return confirm({
     title: 'Download records',
     button: 'Download',
+    lasting: true,
     text: html`
       <p>${page.filtered ? 'The records that match your conditions' : 'The records'},
         ${page.from === 'newest' ? 'the newest first' : 'from where the list begins'}. They are read with <code>read_committed</code>, like the list.

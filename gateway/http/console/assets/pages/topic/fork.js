@@ -1,6 +1,7 @@
 import { html } from '../../vendor/lit-html.js';
 import { api, part, request } from '../../api.js';
-import { confirm, dialog } from '../../ui.js';
+import { confirm, inform } from '../../dialog.js';
+import { timeField, timeOf } from '../../ui.js';
 
 /** Asks for a name and a point, forks the topic of a page, and opens the new one. */
 export async function fork(page) {
@@ -15,13 +16,13 @@ export async function fork(page) {
           <input name="name" required maxlength="249" pattern="[a-zA-Z0-9._\\-]+" autocomplete="off" spellcheck="false" value="${page.name}-fork"
             title="Letters, digits, dots, underscores and hyphens"></label>
         <label class="field wide"><span>Only records before</span>
-          <input name="before" type="datetime-local" step="1">
+          ${timeField({ name: 'before', label: 'Only records before' })}
           <small>Leave it empty for all records. Transactions that were open at that point are aborted in the fork.</small></label>
         <label class="check"><input type="checkbox" name="accept"> If that is before a restore or an import, accept the loss of keys and of
           parts of transactions</label>
       </div>`,
     act: async (given) => {
-      const ends = given.get('before') ? await api(`${page.at}/offsets?time=${new Date(given.get('before')).getTime()}`) : undefined;
+      const ends = given.get('before') ? await api(`${page.at}/offsets?time=${timeOf(given.get('before'))}`) : undefined;
       const body = { topic: given.get('name'), ends, accept_loss: given.has('accept') || undefined };
       forked = await request(`/admin/${page.at}/fork`, { body });
       return `Created ${forked.topic} from ${page.name}.`;
@@ -29,9 +30,7 @@ export async function fork(page) {
   });
   if (!done) return;
   if (forked.warnings?.length) {
-    await dialog(html`<h2>${forked.topic} may differ from its source</h2>
-      <ul>${forked.warnings.map((text) => html`<li>${text}</li>`)}</ul>
-      <div class="actions"><button value="">Close</button></div>`);
+    await inform(`${forked.topic} may differ from its source`, html`<ul>${forked.warnings.map((text) => html`<li>${text}</li>`)}</ul>`);
   }
   page.app.go('/topics/' + part(forked.topic));
 }

@@ -1,6 +1,6 @@
 import { html, nothing } from '../../vendor/lit-html.js';
 import { api, Failure, lines } from '../../api.js';
-import { count, plural, time } from '../../ui.js';
+import { count, plural, time, zoneName } from '../../ui.js';
 import { chooseColumns, maxColumns } from './columns.js';
 import { download } from './download.js';
 import { notice, reasons, sum } from './left-out.js';
@@ -12,9 +12,6 @@ import { TopicPage } from './topic.js';
 const step = 50;
 const kept = 1000;
 const pollInterval = 1000;
-
-/** The browser's time zone. Where it knows none, it shows times in UTC. */
-const zone = Intl.DateTimeFormat().resolvedOptions().timeZone?.replace('Etc/Unknown', 'UTC') ?? 'UTC';
 
 /** The kinds of conditions, with examples. */
 const kinds = {
@@ -63,7 +60,7 @@ export default class Messages extends TopicPage {
     this.until = given.get('until') ?? '';
     /** What was typed into the fields for times since the last search. Drawing it would erase a time that is not complete yet. */
     this.typedTimes = {};
-    this.zone = given.get('zone') ?? zone;
+    this.zone = given.get('zone') ?? zoneName;
     this.partition = given.get('partition') ?? '';
     const ofReading = ['key_format', 'value_format', 'context', 'bytes_with_length'];
     this.formats = Object.fromEntries([...given].filter(([name, format]) => ofReading.includes(name) && format));
@@ -385,7 +382,8 @@ export default class Messages extends TopicPage {
         <button type="button" @click=${() => this.save()}>Download…</button>
       </div>
       ${this.conditions.map((c, i) => this.condition(c, i))}
-      <div class="quiet">Times are in ${zone}${this.zone === zone ? ', also in conditions' : `, and those in conditions in ${this.zone}`}.</div>
+      <div class="quiet">Times are in ${zoneName}${this.zone === zoneName
+        ? ', also in conditions' : `, and those in conditions in ${this.zone}`}.</div>
     </form>`;
   }
 

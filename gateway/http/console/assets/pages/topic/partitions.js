@@ -1,7 +1,9 @@
 import { html, nothing } from '../../vendor/lit-html.js';
 import { api } from '../../api.js';
-import { badge, bytes, confirm, count, plural, table } from '../../ui.js';
+import { confirm } from '../../dialog.js';
+import { badge, bytes, count, plural, table } from '../../ui.js';
 import { reassign } from '../reassignments.js';
+import { deleteRecords } from './delete-records.js';
 import { TopicPage } from './topic.js';
 
 export default class Partitions extends TopicPage {
@@ -13,7 +15,9 @@ export default class Partitions extends TopicPage {
     return html`
       ${this.throughput.view()}
       ${table(this, t.parts, [...columns, { title: '', cell: button, number: true }])}
-      ${t.internal ? nothing : html`<div><button @click=${() => this.add()}>Add partitions</button></div>`}`;
+      ${t.internal ? nothing : html`<div class="bar"><button @click=${() => this.add()}>Add partitions</button>
+        <button class="danger" @click=${async () => (await deleteRecords(this, t.partitions)) && this.summarize()}
+          >Delete records…</button></div>`}`;
   }
 
   async add() {
@@ -23,7 +27,7 @@ export default class Partitions extends TopicPage {
       text: html`<p>More members of a group can read at the same time. From then on, most keys belong to other partitions than before:
           records of a key that were written before and after the change can be read out of order.</p>
         <label class="field"><span>New partition count</span>
-          <input name="partitions" type="number" required min=${now + 1} value=${now + 1}>
+          <input name="partitions" type="number" required min=${now + 1}>
           <small>There are ${now} now. Partitions can't be removed.</small></label>`,
       button: 'Add partitions',
       act: async (given) => {

@@ -1,6 +1,7 @@
 import { html, nothing } from '../../vendor/lit-html.js';
 import { api, part, request } from '../../api.js';
-import { confirm, toast } from '../../ui.js';
+import { confirm } from '../../dialog.js';
+import { toast } from '../../ui.js';
 
 /** Whether the API has sent all of a record, so that a copy can be exact. A header's name that is not UTF-8 arrives with U+FFFD. */
 export const canCopy = (m) => !m.key?.cut && !m.value?.cut && !m.headers_cut && !m.headers.some((h) => h.name.includes('\ufffd'));
@@ -8,7 +9,7 @@ export const canCopy = (m) => !m.key?.cut && !m.value?.cut && !m.headers_cut && 
 /**
  * Asks for a message, and publishes it.
  * @param {any} [like] a message to begin with. What is not changed in the form keeps its bytes
- * @param {Record<string, string>} formats the parameters of the page's URL, of which context and bytes_with_length apply
+ * @param {Record<string, string>} formats the parameters of the page's URL that say how records are read
  * @returns {Promise<boolean>} whether a message was published
  */
 export async function publish(topic, path, partitions, like, formats) {
@@ -22,8 +23,8 @@ export async function publish(topic, path, partitions, like, formats) {
     toast(`Can't look up the schemas of ${topic}: ${e.message}`, 'bad');
     return false;
   }
-  const key = new Field('key', keySchema, like?.key);
-  const value = new Field('value', valueSchema, like?.value);
+  const key = new Field('key', keySchema, like?.key, formats.key_format);
+  const value = new Field('value', valueSchema, like?.value, formats.value_format);
   const shownHeaders = (like?.headers ?? []).filter((h) => !schemaHeaders.includes(h.name));
   const headerText = shownHeaders.map((h) => `${h.name}: ${h.value ? textOf(h.value) : '(null)'}`).join('\n');
   const fixedHeaders = !shownHeaders.every(fitsLine);
@@ -85,26 +86,32 @@ class Field {
    * @param {'key' | 'value'} name
    * @param {any} [schema] the latest version of its subject
    * @param {any} [was] the data of the record that is copied
+   * @param {string} [format] the one that the list is read in
    */
-  constructor(name, schema, was) {
+  constructor(name, schema, was, format) {
     Object.assign(this, { name, schema, was });
+    /** The format, if its bytes are not those of the text. */
+    this.format = ['text', 'json'].includes(format) ? undefined : format;
     /** Whether the bytes can't be made of a text. */
-    this.fixed = Boolean(was?.bytes && !was.type);
+    this.fixed = Boolean(was?.bytes && !was.type && (!this.format || was.unreadable));
+    /** What the choice of the format begins with: the id of a schema, the format, or 0 for text. */
+    this.first = String(was?.schema ?? this.format ?? (was ? 0 : schema?.id ?? 0));
     /** The text, with the line ends that a browser's fields have. */
     this.text = was ? textOf(was).replace(/\r\n?/g, '\n') : '';
   }
 
   /** The fields for the schema and the Protobuf message. */
   options() {
-    const { name, schema, was } = this;
+    const { name, schema, was, format } = this;
     if (this.fixed) return html`<small class="wide quiet">The ${name} is binary, and is copied unchanged.</small>`;
-    if (!schema && !was?.schema) return nothing;
+    if (!schema && !was?.schema && !format) return nothing;
+    const option = (value, text) => html`<option value=${value} ?selected=${String(value) === this.first}>${text}</option>`;
     return html`
       <label class="field wide"><span>Format of the ${name}</span><select name="${name}-schema">
-        ${was?.schema && was.schema !== schema?.id ? html`<option value=${was.schema} selected>JSON, encoded with schema ${was.schema}</option>` : nothing}
-        ${schema ? html`<option value=${schema.id} ?selected=${!was || was.schema === schema.id}>
-          JSON, encoded with ${schema.subject} version ${schema.version}</option>` : nothing}
-        <option value="0" ?selected=${was && !was.schema}>Text as it is</option></select></label>
+        ${was?.schema && was.schema !== schema?.id ? option(was.schema, `JSON, encoded with schema ${was.schema}`) : nothing}
+        ${schema ? option(schema.id, `JSON, encoded with ${schema.subject} version ${schema.version}`) : nothing}
+        ${format ? option(format, `Encoded as ${format}, like the list`) : nothing}
+        ${option(0, 'Text as it is')}</select></label>
       ${was?.message || schema?.schemaType === 'PROTOBUF' ? html`<label class="field wide"><span>Protobuf message of the ${name}</span>
         <input name="${name}-message" class="mono" autocomplete="off" spellcheck="false" value=${was?.message ?? ''}
           placeholder="the first one of the schema"></label>` : nothing}`;
@@ -112,14 +119,16 @@ class Field {
 
   /** What the form has. */
   read(given) {
-    const schema = Number(given.get(`${this.name}-schema`) ?? 0);
-    return { text: given.get(this.name), schema, message: (schema && given.get(`${this.name}-message`)?.trim()) || '' };
+    const chosen = given.get(`${this.name}-schema`);
+    const schema = Number(chosen) || 0;
+    const format = chosen === this.format ? chosen : undefined;
+    return { text: given.get(this.name), schema, format, message: (schema && given.get(`${this.name}-message`)?.trim()) || '' };
   }
 
   isUnchanged(given) {
-    const { text, schema, message } = this.read(given);
+    const { text, schema, format, message } = this.read(given);
     if (!this.was) return !text;
-    return this.fixed || (text === this.text && schema === (this.was.schema ?? 0) && message === (this.was.message ?? ''));
+    return this.fixed || (text === this.text && String(format ?? schema) === this.first && message === (this.was.message ?? ''));
   }
 
   /** What to send. A text that had only CRLF gets it back after a change. */

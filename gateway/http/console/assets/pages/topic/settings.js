@@ -1,7 +1,7 @@
 import { html } from '../../vendor/lit-html.js';
 import { api } from '../../api.js';
 import { otherwise, saveSettings, settingsView, showWarnings, valueField } from '../../settings-view.js';
-import { confirm } from '../../ui.js';
+import { confirm } from '../../dialog.js';
 import { TopicPage } from './topic.js';
 
 /** The settings that people look for most often, in the order in which they are shown. */
@@ -22,9 +22,9 @@ export default class Settings extends TopicPage {
   async change(s) {
     if (await confirm({
       title: `Change ${s.name}`,
-      text: html`<p>${s.text}</p><label class="field"><span>Value for ${this.name}</span>${valueField(s)}</label>`,
+      text: html`<p>${s.text}</p>${valueField(s, `Value for ${this.name}`)}`,
       button: 'Change',
-      act: (given) => this.set(s, given.get('value').trim(), given),
+      act: (given, accepted) => this.set(s, given.get('value').trim(), accepted),
     })) this.reload();
   }
 
@@ -33,12 +33,12 @@ export default class Settings extends TopicPage {
       title: `Reset ${s.name}?`,
       text: html`<p>The topic then uses ${otherwise(s)}.</p>`,
       button: 'Reset',
-      act: (given) => this.set(s, null, given),
+      act: (_, accepted) => this.set(s, null, accepted),
     })) this.reload();
   }
 
-  async set(s, value, given) {
-    const response = await saveSettings(this.at + '/settings', { [s.name]: value }, given);
+  async set(s, value, accepted) {
+    const response = await saveSettings(this.at + '/settings', { [s.name]: value }, accepted);
     this.summarize();
     if (showWarnings(response)) return '';
     return value === null ? `${s.name} is reset.` : `${s.name} is ${value || 'empty'} now.`;

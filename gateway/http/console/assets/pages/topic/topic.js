@@ -3,7 +3,8 @@ import { api, part } from '../../api.js';
 import { Page } from '../../page.js';
 import { perPartition, retention } from '../../retention.js';
 import { Throughput } from '../../throughput.js';
-import { bytes, confirm, count, figure, tabs } from '../../ui.js';
+import { confirm } from '../../dialog.js';
+import { bytes, count, figure, tabs } from '../../ui.js';
 import { fork } from './fork.js';
 
 /** How often the summary is loaded, in milliseconds. */
