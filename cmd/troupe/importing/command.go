@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/troupe/troupe/cmd/troupe/cli"
-	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/mirror/importer"
+	"github.com/troupe/troupe/gateway/ops/units"
 )
 
 // importing holds the flags of import.
@@ -75,7 +75,7 @@ func CopyFlags(f *pflag.FlagSet, filter *importer.Filter, replicas *int16, maxRa
 
 // ParseMaxRate returns the bytes per second of --max-rate, or 0 for no limit.
 func ParseMaxRate(text string) (int64, error) {
-	limit, err := input.ParseBytes(text)
+	limit, err := units.ParseBytes(text)
 	if err != nil || limit < 1 {
 		return 0, cli.Misusef("--max-rate %s: want a size such as 50MiB, or off", text)
 	}

@@ -1,4 +1,4 @@
-// Package input reads what people give to commands: text in files and on standard input, Java's properties, paths, lists, sizes and
+// Package input reads what people give to commands: text in files and on standard input, Java's properties, paths, lists and
 // misspelt names.
 //
 // All text from files and from standard input goes through text.go. A byte-order mark of UTF-8 or UTF-16 names the encoding, and

@@ -14,9 +14,9 @@ import (
 
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/troupe/cli"
-	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 	httpapi "github.com/troupe/troupe/gateway/http"
+	"github.com/troupe/troupe/gateway/ops/units"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -48,7 +48,7 @@ func verifyCommand(s cli.Shell) *cobra.Command {
 		Args: cli.Arguments(cobra.MaximumNArgs(1)),
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		limit, err := input.ParseBytes(rate)
+		limit, err := units.ParseBytes(rate)
 		if err != nil {
 			return cli.Misusef("--rate %s: %w", rate, err)
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
-	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/perf"
+	"github.com/troupe/troupe/gateway/ops/units"
 )
 
 const (
@@ -88,7 +88,7 @@ func (p *perfRun) checkSizes() (err error) {
 }
 
 func perfSize(flag, text string, smallest int) (int, error) {
-	n, err := input.ParseBytes(text)
+	n, err := units.ParseBytes(text)
 	if err != nil || n < int64(smallest) || n > maxPerfBatch {
 		return 0, cli.Misusef("invalid --%s: got %q, want a size from %d to %dMiB, such as 100 or 16KiB", flag, text, smallest,
 			maxPerfBatch>>20)

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/ops/overview"
+	"github.com/troupe/troupe/gateway/ops/units"
 )
 
 // Position says where to start reading. The first of its fields that is set counts; if none is, reading starts at the
@@ -32,7 +32,7 @@ func Parse(text string, now time.Time) (Position, error) {
 		}
 		return Position{Offset: &offset}, nil
 	}
-	if ago, err := input.ParseDuration(text); err == nil {
+	if ago, err := units.ParseDuration(text); err == nil {
 		t := now.Add(-ago.Abs())
 		return Position{Time: &t}, nil
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe/troupe/cmd/memory"
-	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/units"
 )
 
 const defaultMemoryLimit = "auto"
@@ -56,7 +56,7 @@ func (s *settings) availableMemory() (int64, error) {
 	if s.memory == "auto" {
 		return has, nil
 	}
-	given, err := input.ParseBytes(s.memory)
+	given, err := units.ParseBytes(s.memory)
 	if err != nil || given < leastMemory || given == math.MaxInt64 {
 		return 0, fmt.Errorf("invalid memory: got %q, want auto, or a size of at least 64MiB, such as 512MiB or 2GiB", s.memory)
 	}
@@ -69,7 +69,7 @@ func (s *settings) availableMemory() (int64, error) {
 // parseMemoryLimit parses --memory-limit. It returns 0 for auto and math.MaxInt64 for off.
 func parseMemoryLimit(text string) (limit int64, err error) {
 	if text != "auto" {
-		limit, err = input.ParseBytes(text)
+		limit, err = units.ParseBytes(text)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("memory-limit %s: %w, or auto", text, err)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/units"
 	"github.com/troupe/troupe/wal"
 )
 
@@ -13,7 +13,7 @@ const largestCommitLog = 64 << 30
 
 // parseCommitLogSize converts --commit-log-size into node.Options.CommitLogBytes.
 func parseCommitLogSize(text string) (int64, error) {
-	size, err := input.ParseBytes(text)
+	size, err := units.ParseBytes(text)
 	switch {
 	case strings.EqualFold(text, "auto"):
 		return 0, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/flagcheck"
 	"github.com/troupe/troupe/cmd/troupe/input"
+	"github.com/troupe/troupe/gateway/ops/units"
 )
 
 // spelling is a flag of rpk, kcat or Kafka's scripts. It becomes a hidden flag that sets ours, or it is rejected with advice. A name that
@@ -215,7 +216,7 @@ func wantedValue(f *pflag.Flag, err error) error {
 	case strings.HasPrefix(kind, "uint"):
 		return errors.New("want a whole number, 0 or more, without a unit")
 	}
-	if n, err := input.ParseBytes(number.Num); err == nil && strings.HasSuffix(number.Num, "B") {
+	if n, err := units.ParseBytes(number.Num); err == nil && strings.HasSuffix(number.Num, "B") {
 		return fmt.Errorf("want a whole number without a unit; %s is %d bytes", number.Num, n)
 	}
 	return errors.New("want a whole number without a unit")
