@@ -10,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/coordinator/metadata/metadatatest"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/ops/explain"
@@ -29,7 +30,9 @@ func (r *abortRecorder) Post(m msg.Message) error {
 }
 
 func TestStartOfAnAbortIsCheckedBeforehandWhileCoordinatorsMayNotKnowIt(t *testing.T) {
-	r := &abortRecorder{controller: newControllerAt(t, metadata.NamedAbortsLevel-1)}
+	cluster := metadatatest.AtLevel(t, metadata.NamedAbortsLevel-1).Apply(metadatatest.Node(2, ""), metadata.RaftIDsIssued{Next: 11})
+	cluster.Topic(msg.TransactionsTopic, msg.TopicID{3}, 1, 2)
+	r := &abortRecorder{controller: &controller{t: t, image: cluster.Image()}}
 	c := admin.New(admin.Options{At: func(msg.NodeID, string) msg.Target { return r }, Directory: r,
 		Image: func() *metadata.Image { return r.image }, Clock: clock.NewVirtual(start)})
 	_, err := explain.AbortTransaction(c, nil, &auth.Client{}, "a/b", start.Add(-time.Second))
