@@ -106,7 +106,7 @@ var arrows = []struct {
 	{"cmd/node/declared", []string{"actors/msg", "gateway/auth", "cmd/node/datadir"}},
 	{"cmd/node/joining", []string{"actors", "coordinator/bootstrap", "coordinator/metadata", "cmd/node/datadir"}},
 	{"cmd/node/replicas", []string{"actors/msg", "actors/configs", "coordinator/metadata", "partitions"}},
-	{"cmd/troupe/input", []string{"gateway/spelling"}},
+	{"cmd/troupe/input", []string{"gateway/spelling", "gateway/ops/units"}},
 	{"cmd/troupe/version", nil},
 	{"cmd/troupe/clientconfig", []string{"actors/msg", "actors/network/certificates", "gateway/auth", "gateway/mirror/cloudauth",
 		"cmd/troupe/input", "cmd/troupe/providers"}},

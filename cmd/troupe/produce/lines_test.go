@@ -74,7 +74,7 @@ func TestBadLinesAreNamed(t *testing.T) {
 		{"no separator", lines{separator: ":"}, "k:v\nkv\n", "standard input, line 2: the key separator \":\" is missing"},
 		{"a tab spelled out", lines{separator: `\t`}, "k\tv\n", `a tab is --key-separator $'\t'`},
 		{"bytes that are not in the marked encoding", lines{}, "\xff\xfea\x00\n\x00\x00\xd8\n\x00",
-			"standard input, line 2: \"\ufffd\" has bytes that are not valid"},
+			"standard input, line 2: it is not valid UTF-16"},
 		{"too long", lines{}, "a\n" + strings.Repeat("x", 11) + "\n", "standard input, line 2 is longer than 10 bytes"},
 		{"a header without a name", lines{headers: []string{"=x"}}, "", "want KEY=VALUE"},
 	} {

@@ -51,7 +51,7 @@ func TestUnusableFirstUsersAreRefusedWithoutTheirPasswords(t *testing.T) {
 		"ann: secret":                 "space",
 		"ann:secret\xfc":              "line 1 is not UTF-8",
 		"a\x00n\x00n\x00:\x00secret":  "line 1 has zero bytes",
-		"\xFF\xFEa\x00:\x00s\x00\x00": "line 1 has bytes that are not valid",
+		"\xFF\xFEa\x00:\x00s\x00\x00": "line 1: it is not valid UTF-16",
 	} {
 		if _, err := usersIn(t, content); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: got %v, want an error with %q and without the password", content, err, want)

@@ -41,7 +41,7 @@ var (
 	GroupMatches = find(matches, "qsubs", is(reflect.SliceOf(reflect.SliceOf(subscription))))
 
 	Subject = typed[[]byte](subscription, "subject")
-	Client  = find(subscription, "client", func(t reflect.Type) bool { return t.Implements(reflect.TypeFor[server.ClientAuthentication]()) })
+	Client  = find(subscription, "client", isClient)
 )
 
 // Fields of a client, of its route and of its permissions. Lock guards those of the client, except for the atomic InMessages and InBytes.
