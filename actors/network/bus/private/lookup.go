@@ -77,4 +77,6 @@ func is(want reflect.Type) func(reflect.Type) bool {
 
 func isPointer(t reflect.Type) bool { return t.Kind() == reflect.Pointer }
 
-func isClient(t reflect.Type) bool { return t.Implements(reflect.TypeFor[server.ClientAuthentication]()) }
+func isClient(t reflect.Type) bool {
+	return t.Implements(reflect.TypeFor[server.ClientAuthentication]())
+}
