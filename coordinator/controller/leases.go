@@ -77,11 +77,11 @@ func (l *leases) restartSessions(now time.Time) {
 }
 
 // fenceNodes writes records that fence nodes whose lease has expired, and unfence those that are heard from again. This
-// node counts as alive while it leads and isn't stopping.
+// node counts as alive while it leads, isn't stopping, and may serve at the cluster's level.
 func (c *core) fenceNodes(r *round) {
 	c.leases.restartSessions(c.now)
 	for _, n := range r.image().Nodes() {
-		if n.ID == c.node.ID && !c.stopping {
+		if n.ID == c.node.ID && !c.stopping && r.image().Level() >= metadata.ServingLevel {
 			c.leases.renew(n.ID, n.Incarnation, c.now)
 		}
 		switch {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // member is the part of the actor's state that keeps the node in the cluster: it registers the node with the leading
@@ -81,6 +82,9 @@ func (a *actor) sendHeartbeat(c *actors.Context) {
 	}
 	if a.Stuck != nil {
 		a.Stuck(a.imageIsStuck(c.Now(), a.core.settings.SessionTimeout))
+	}
+	if a.core.image.Level() < metadata.ServingLevel {
+		return // the node has to be fenced, or older nodes would direct their clients to it
 	}
 	leader, ok := a.remoteController()
 	if !ok || a.core.stopping || !a.core.hasRegistration() || a.imageIsStuck(c.Now(), 2*a.core.settings.HeartbeatInterval) {

@@ -98,7 +98,9 @@ func TestAnAgeThatCannotBeReadIsUnknownAndHoldsNothingBack(t *testing.T) {
 	s := newBacklogTest(t, 1)
 	s.ends[0] = 100
 	s.commit("g", 90)
-	s.silent, s.ends[0] = true, 101
+	s.silent, s.core.lags.backlogs.report = true, &[]Backlog{}
+	s.round(0)
+	s.ends[0] = 101
 	s.round(0, "g 10 -1ns")
 	s.round(0, "g 11 -1ns")
 	s.silent = false
