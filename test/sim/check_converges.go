@@ -33,7 +33,7 @@ func (c *Cluster) converges() {
 		}
 		c.Run(lookEvery)
 		pending := c.unconverged()
-		if pending == "" && c.ticks() != ticks && !c.knobs.quiesce && !slices.ContainsFunc(c.sacrificed, c.lostMajority) {
+		if pending == "" && c.ticks() != ticks && !slices.ContainsFunc(c.sacrificed, c.lostMajority) {
 			pending = "replicas still tick now and then"
 		}
 		if pending == "" {
@@ -175,7 +175,7 @@ func (c *Cluster) unconvergedReplica(n *node, id msg.TopicPartition, s, led *msg
 		return "has an open transaction"
 	case led.Tier != nil && (s.Tier == nil || s.Tier.Remote.End != led.Tier.Remote.End):
 		return "does not know the last upload"
-	case n.inside.Host().Ticking(id) && !c.knobs.quiesce:
+	case n.inside.Host().Ticking(id):
 		return "still ticks"
 	}
 	return ""

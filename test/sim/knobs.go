@@ -26,7 +26,6 @@ type knobs struct {
 	files          bool
 	caching        bool
 	roundTrip      time.Duration
-	quiesce        bool
 	racks          int
 	bandwidth      int
 	// These matter only with real files.
@@ -79,7 +78,6 @@ func (k *knobs) flags() *flag.FlagSet {
 	s.DurationVar(&k.roundTrip, "round-trip", k.roundTrip, "between any two nodes, as between regions: no seed draws it")
 	s.IntVar(&k.bandwidth, "bandwidth", k.bandwidth, "bytes per second from any node to another; 0: no limit. No seed draws it")
 	s.IntVar(&k.racks, "racks", k.racks, "node 1 is in rack r1, and so on in turn; 0: there are none. No seed draws it")
-	s.BoolVar(&k.quiesce, "quiesce", k.quiesce, "no group is fortified, as below feature level 9, so idle ones tick. No seed draws it")
 	s.BoolVar(&k.caching, "caching", k.caching,
 		"batches are acknowledged from page caches (write.caching): no seed draws it, as what a majority loses is lost then")
 	k.productionFlags(s)

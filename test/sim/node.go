@@ -99,11 +99,7 @@ func (n *node) start() {
 		RaftID: n.disk.raftID, Founders: c.founders(), Kafka: n.endpoint(), Store: store, Files: files, Actors: actorPort{p.relay},
 		Calls: p.relay, Frames: replicatest.PoisonedFrames{}, Bus: n.openBus(), Block: life.block,
 		Transport: func(host func() *partitions.Host) partitions.Transport {
-			peers := partitions.NewPeersWithRunner(p.relay, host, life.Schedule)
-			if c.knobs.quiesce {
-				return struct{ partitions.Transport }{peers} // hides the sessions
-			}
-			return peers
+			return partitions.NewPeersWithRunner(p.relay, host, life.Schedule)
 		},
 		Shown: n.shows, AssertionFailed: n.assertionFailed,
 		Marked: func(isGarbage func(string) bool) { c.bucket.check.marked(life, isGarbage) },
