@@ -124,7 +124,7 @@ func TestLeadersStayUnlessAMajorityHasABetterNetwork(t *testing.T) {
 // Nodes 1 and 2 are sick, as they are the smaller part. Yet they have the majority of some partitions.
 func TestEachPartitionIsLedOnTheSideOfItsMajority(t *testing.T) {
 	long.Test(t)
-	p := Draw(3, 5, 0)
+	p := newPlan(3, 5, 0)
 	p.knobs.files = false
 	c := New(t, p.apply)
 	c.createTopic("orders", 20, 3, nil)
@@ -149,7 +149,7 @@ func TestEachPartitionIsLedOnTheSideOfItsMajority(t *testing.T) {
 
 func TestNodeThatAloneLacksTheStoreLeavesOnlyTieredPartitions(t *testing.T) {
 	long.Test(t)
-	p := Draw(3, 3, 0)
+	p := newPlan(3, 3, 0)
 	p.knobs.caching, p.knobs.skew = false, 0
 	c := New(t, p.apply, func(o *options) { o.tiered = true })
 	c.Run(3 * time.Second)

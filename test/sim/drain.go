@@ -2,7 +2,6 @@ package sim
 
 import "github.com/troupe/troupe/actors/msg"
 
-// drainFaults are for plans. No seed draws them.
 var drainFaults = []faultKind{{"drain", 1, (*Cluster).beginDrain, (*Cluster).endDrain}}
 
 func (c *Cluster) beginDrain(f Fault) {
@@ -10,8 +9,16 @@ func (c *Cluster) beginDrain(f Fault) {
 	c.changeNode(f.A, msg.DrainNode)
 }
 
-// endDrain checks that the node leads no partition that has another replica, and puts it back into service.
+// endDrain puts the node back into service.
 func (c *Cluster) endDrain(f Fault) {
+	if f.For > progressWithin && len(c.suffered) == 1 {
+		c.checkDrained(f)
+	}
+	c.changeNode(f.A, msg.UndrainNode)
+}
+
+// checkDrained checks that the node leads no partition that has another replica. That takes time, and other faults may prevent it.
+func (c *Cluster) checkDrained(f Fault) {
 	for _, t := range c.topics {
 		for _, id := range t.partitions {
 			n := c.leaderOf(id)
@@ -23,7 +30,6 @@ func (c *Cluster) endDrain(f Fault) {
 			}
 		}
 	}
-	c.changeNode(f.A, msg.UndrainNode)
 }
 
 // changeNode repeats its request until a controller has accepted it.

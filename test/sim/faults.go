@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 )
@@ -37,10 +38,16 @@ type faultKind struct {
 	begin, end func(*Cluster, Fault)
 }
 
+func allFaults() []faultKind { return slices.Concat(clusterFaults(), groupFaults, bucketFaults) }
+
+// clusterFaults are the kinds that need neither a group nor a bucket.
+func clusterFaults() []faultKind {
+	return slices.Concat(faults, sickFaults, rotFaults, replicationFaults, networkFaults, productionFaults, overloadFaults, drainFaults)
+}
+
 // kindOf finds a kind by its name. The name of the result is "" if there is none.
 func kindOf(kind string) (found faultKind) {
-	for _, k := range slices.Concat(faults, groupFaults, sickFaults, rotFaults, replicationFaults, bucketFaults, networkFaults,
-		productionFaults, overloadFaults, drainFaults) {
+	for _, k := range allFaults() {
 		if k.kind == kind {
 			found = k
 		}
@@ -48,7 +55,7 @@ func kindOf(kind string) (found faultKind) {
 	return found
 }
 
-// faults are all kinds that affect nodes.
+// faults are the common kinds that affect nodes.
 var faults = []faultKind{
 	{"kill", 1, func(c *Cluster, f Fault) { c.Kill(f.A) }, restartDead},
 	{"power", 1, func(c *Cluster, f Fault) { c.PowerLoss(f.A) }, restartDead},
@@ -111,10 +118,19 @@ func mend(c *Cluster, f Fault) {
 	}
 }
 
-// Plan draws faults for a period from the cluster's seed: one per interval every on average, of the kinds that this
-// seed has.
+// Plan draws faults for a period from the cluster's seed: one per interval every on average, of half of the common kinds. It is for
+// tests with their own clients.
 func (c *Cluster) Plan(during, every time.Duration) []Fault {
-	return drawFaults(c.stream(streamFaults), len(c.nodes), len(c.groups) > 0, c.Now(), c.Now()+during, every)
+	r := c.stream(streamFaults)
+	half := func(string) bool { return r.IntN(2) == 0 }
+	kinds := namesOf(faults, half)
+	if len(c.groups) > 0 {
+		kinds = append(kinds, namesOf(groupFaults, half)...)
+	}
+	if len(kinds) == 0 {
+		kinds = []string{"kill"}
+	}
+	return drawOf(kinds, r, len(c.nodes), c.Now(), c.Now()+during, every)
 }
 
 // Suffer schedules faults, which happen during Run.
@@ -133,4 +149,29 @@ func (c *Cluster) Suffer(plan []Fault) {
 			}
 		})
 	}
+}
+
+// drawOf draws faults of these kinds: one per interval every on average.
+func drawOf(kinds []string, r *rand.Rand, nodes int, from, to, every time.Duration) (drawn []Fault) {
+	for at := from; ; {
+		at += time.Duration(r.ExpFloat64() * float64(every))
+		if at >= to {
+			return drawn
+		}
+		drawn = append(drawn, drawFault(kinds, r, nodes, at))
+	}
+}
+
+func drawFault(kinds []string, r *rand.Rand, nodes int, at time.Duration) Fault {
+	a := r.IntN(nodes)
+	b := (a + 1 + r.IntN(max(1, nodes-1))) % nodes
+	length := 50*time.Millisecond + time.Duration(r.ExpFloat64()*float64(2*time.Second))
+	f := Fault{At: at.Round(time.Millisecond), Kind: kinds[r.IntN(len(kinds))], For: length.Round(time.Millisecond)}
+	if k := kindOf(f.Kind); k.nodes > 0 {
+		f.A = a + 1
+		if k.nodes > 1 {
+			f.B = b + 1
+		}
+	}
+	return f
 }

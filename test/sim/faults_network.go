@@ -7,7 +7,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
-// networkFaults leave links half broken. Those with one node affect all of its links. Only ProductionSeeds draw them.
+// networkFaults leave links half broken. Those with one node affect all of its links.
 var networkFaults = []faultKind{
 	faultOfLinks("lag", 1, lagLink),
 	faultOfLinks("lag-link", 2, lagLink),

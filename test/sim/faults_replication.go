@@ -7,8 +7,7 @@ import (
 	"github.com/troupe/troupe/actors/network/peerlink"
 )
 
-// replicationFaults affect replicas and their messages while their nodes keep responding to pings. Draw leaves them out, so that each
-// seed keeps its plan.
+// replicationFaults affect replicas and their messages while their nodes keep responding to pings.
 var replicationFaults = []faultKind{
 	dropFault("drop-raft", peerlink.Raft),
 	dropFault("drop-entries", peerlink.RaftEntries),

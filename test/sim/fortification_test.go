@@ -55,7 +55,7 @@ func (c *Cluster) appendOne(id msg.TopicPartition) {
 }
 
 func newIdleCluster(t *testing.T, partitions int) (*Cluster, []msg.TopicPartition) {
-	p := Draw(1, 3, 0)
+	p := newPlan(1, 3, 0)
 	p.knobs.files = false
 	c := New(t, p.apply)
 	c.createTopic("orders", partitions, 3, map[string]string{"retention.ms": "-1"})
@@ -140,7 +140,7 @@ func TestPromisesHoldUnderFaultsOfReplicas(t *testing.T) {
 		kinds = append(kinds, k.kind, k.kind)
 	}
 	for seed := range max(*promiseSeeds, 8) {
-		p := Draw(seed, 0, 20*time.Second)
+		p := newPlan(seed, []int{3, 3, 4, 5}[seed%4], 20*time.Second)
 		p.Works = []string{"orders", "idle", trickleTopic}
 		p.Faults = drawOf(kinds, stream(seed, streamFaults), p.Nodes, 2*time.Second, p.For, 500*time.Millisecond)
 		o, err := Play(p)

@@ -13,7 +13,7 @@ var threadSeeds = flag.Int("sim.threads", 4, "how many seeds have a streams grou
 func TestTasksAreActiveOnceAndStreamsGroupsSettle(t *testing.T) {
 	long.Test(t)
 	for seed := range uint64(*threadSeeds) {
-		p := Draw(seed, 3, 30*time.Second)
+		p := newPlan(seed, 3, 30*time.Second)
 		p.Works = []string{"orders", streamsWork}
 		p.knobs.partitions, p.knobs.producers, p.knobs.pause = 3+int(seed%6), 1, 200*time.Millisecond
 		kinds := []string{"kill", "power", "cut"}

@@ -31,7 +31,7 @@ type knobs struct {
 	// These matter only with real files.
 	commitLog int64
 	syncLag   time.Duration
-	// Only ProductionSeeds draw these.
+	// These are off unless drawProduction or a plan sets them.
 	idleAfter, stepDelay time.Duration
 	bus, liveness        bool
 }
@@ -80,27 +80,17 @@ func (k *knobs) flags() *flag.FlagSet {
 	s.IntVar(&k.racks, "racks", k.racks, "node 1 is in rack r1, and so on in turn; 0: there are none. No seed draws it")
 	s.BoolVar(&k.caching, "caching", k.caching,
 		"batches are acknowledged from page caches (write.caching): no seed draws it, as what a majority loses is lost then")
-	k.productionFlags(s)
-	return s
-}
-
-func (k *knobs) productionFlags(s *flag.FlagSet) {
 	s.DurationVar(&k.idleAfter, "idle-after", k.idleAfter, "without writes until a log of real files is closed; 0: never")
 	s.DurationVar(&k.stepDelay, "step-delay", k.stepDelay, "for which an actor may wait for a processor, while its mailbox fills")
 	s.BoolVar(&k.bus, "bus", k.bus, "requests and announcements also travel on the bus")
 	s.BoolVar(&k.liveness, "liveness", k.liveness, "check convergence after the faults, and progress beside a lasting one")
+	return s
 }
 
-// String lists the knobs with their names. It omits those of ProductionSeeds that are off, so that other seeds keep their text and trace.
+// String lists the knobs with their names.
 func (k knobs) String() string {
 	var all []string
-	var off flag.FlagSet
-	new(knobs).productionFlags(&off)
-	k.flags().VisitAll(func(f *flag.Flag) {
-		if o := off.Lookup(f.Name); o == nil || o.DefValue != f.Value.String() {
-			all = append(all, f.Name+"="+f.Value.String())
-		}
-	})
+	k.flags().VisitAll(func(f *flag.Flag) { all = append(all, f.Name+"="+f.Value.String()) })
 	return strings.Join(all, " ")
 }
 

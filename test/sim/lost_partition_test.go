@@ -40,7 +40,7 @@ func newSolo(t *testing.T, c *Cluster, topic string, configs map[string]string) 
 }
 
 func fourNodes(t *testing.T, tiered bool) *Cluster {
-	p := Draw(3, 4, 0)
+	p := newPlan(3, 4, 0)
 	p.knobs.caching, p.knobs.skew, p.knobs.files = false, 0, tiered
 	return New(t, p.apply, func(o *options) { o.tiered = tiered })
 }

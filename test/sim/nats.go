@@ -16,11 +16,6 @@ import (
 // natsPort is the port on which every node listens for NATS clients.
 const natsPort = 4222
 
-// NATS is ServeNATS.
-//
-// Deprecated: Use ServeNATS, whose name says that it starts servers.
-func (c *Cluster) NATS() string { return c.ServeNATS() }
-
 // ServeNATS starts the nodes' NATS servers unless they run, and returns their URL for NATS clients and the Go client, which must connect
 // through Dialer. The simulation must run inside synctest.Test.
 //

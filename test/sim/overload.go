@@ -6,13 +6,8 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
-// OverloadSeeds is the first of a million seeds that are like ProductionSeeds, but whose nodes are overloaded by bursts throughout. Each
-// has a fault that lasts, beside which partitions must take writes.
-const OverloadSeeds = 8_100_000_000
-
 const (
-	overloadSeedsEnd = OverloadSeeds + 1_000_000
-	streamBursts     = 1 << 27
+	streamBursts = 1 << 27
 
 	burstInterval = 3 * time.Second
 	// longestBurst is more than an election timeout.
@@ -65,5 +60,3 @@ func (c *Cluster) overloadOthers(f Fault) {
 		})
 	}
 }
-
-func hasBursts(seed uint64) bool { return seed >= OverloadSeeds && seed < overloadSeedsEnd }

@@ -3,7 +3,6 @@ package sim
 import (
 	"bufio"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,115 +34,8 @@ type Plan struct {
 	Faults []Fault
 }
 
-// Draw draws a plan for the given number of nodes, or for a random number if nodes is 0. Each seed has its own kinds of
-// faults and work, so that some seeds show what a common kind would hide (swarm testing).
-func Draw(seed uint64, nodes int, during time.Duration) *Plan {
-	p := drawPlan(seed, nodes, during)
-	p.Works = append(p.Works, resumeWork)
-	return p
-}
-
-func drawPlan(seed uint64, nodes int, during time.Duration) *Plan {
-	r := stream(seed, streamPlan)
-	sizes, production := []int{3, 3, 3, 3, 4, 5}, seed >= ProductionSeeds && seed < productionSeedsEnd || hasBursts(seed)
-	if production {
-		sizes = []int{3, 3, 3, 4, 5, 5, 6, 7}
-	}
-	if drawn := sizes[r.IntN(len(sizes))]; nodes == 0 {
-		nodes = drawn
-	}
-	p := &Plan{Seed: seed, Nodes: nodes, For: during, knobs: drawKnobs(seed, stream(seed, streamCluster))}
-	if production {
-		p.drawProduction(r)
-		return p
-	}
-	if seed >= tieredSeeds && seed < tieredSeedsEnd {
-		p.drawTiered(r)
-		return p
-	}
-	if seed >= pointSeeds && seed < pointSeedsEnd {
-		p.drawPoints(r)
-		return p
-	}
-	p.drawWorks(r, false)
-	every := []time.Duration{2, 3, 5, 10}[r.IntN(4)] * time.Second
-	p.Faults = drawFaults(r, nodes, slices.Contains(p.Works, groupWork), 0, during, every)
-	p.drawWorks(r, true)
-	if len(p.Works) == 0 {
-		p.Works = []string{txnWorks[0].name}
-	}
-	return p
-}
-
-// drawWorks draws the works of the plan, either from those that are drawn last or from the others.
-func (p *Plan) drawWorks(r *rand.Rand, last bool) {
-	from := works
-	if p.Seed >= TransactionSeeds {
-		from = txnWorks
-	}
-	for _, w := range from {
-		if w.last == last && r.IntN(100) < w.share {
-			p.Works = append(p.Works, w.name)
-		}
-	}
-}
-
-// Aim replaces the plan's faults by new ones: one per interval every on average, of these kinds only.
-func (p *Plan) Aim(every time.Duration, kinds ...string) {
-	p.Faults = drawOf(kinds, stream(p.Seed, streamFaults), p.Nodes, 0, p.For, every)
-}
-
 // Set sets one of the plan's knobs from a text of the form name=value.
 func (p *Plan) Set(knob string) error { return p.knobs.set(knob) }
-
-// drawFaults draws kinds of faults, and then faults of these kinds: one per interval every on average.
-func drawFaults(r *rand.Rand, nodes int, groups bool, from, to, every time.Duration) []Fault {
-	return drawOf(drawKinds(r, groups), r, nodes, from, to, every)
-}
-
-// drawOf draws faults of these kinds: one per interval every on average.
-func drawOf(kinds []string, r *rand.Rand, nodes int, from, to, every time.Duration) (drawn []Fault) {
-	for at := from; ; {
-		at += time.Duration(r.ExpFloat64() * float64(every))
-		if at >= to {
-			return drawn
-		}
-		drawn = append(drawn, drawFault(kinds, r, nodes, at))
-	}
-}
-
-func drawFault(kinds []string, r *rand.Rand, nodes int, at time.Duration) Fault {
-	a := r.IntN(nodes)
-	b := (a + 1 + r.IntN(max(1, nodes-1))) % nodes
-	length := 50*time.Millisecond + time.Duration(r.ExpFloat64()*float64(2*time.Second))
-	f := Fault{At: at.Round(time.Millisecond), Kind: kinds[r.IntN(len(kinds))], For: length.Round(time.Millisecond)}
-	if k := kindOf(f.Kind); k.nodes > 0 {
-		f.A = a + 1
-		if k.nodes > 1 {
-			f.B = b + 1
-		}
-	}
-	return f
-}
-
-// drawKinds draws half of the kinds of faults, or at least one. Kinds that affect members are included only if there
-// are groups.
-func drawKinds(r *rand.Rand, groups bool) (kinds []string) {
-	for _, f := range faults {
-		if r.IntN(2) == 0 {
-			kinds = append(kinds, f.kind)
-		}
-	}
-	for _, f := range groupFaults {
-		if groups && r.IntN(2) == 0 {
-			kinds = append(kinds, f.kind)
-		}
-	}
-	if len(kinds) == 0 {
-		kinds = append(kinds, faults[r.IntN(len(faults))].kind)
-	}
-	return kinds
-}
 
 // String formats the plan as ParsePlan reads it.
 func (p *Plan) String() string {

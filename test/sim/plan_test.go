@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,13 +12,32 @@ import (
 // TestPlansAreText holds that a plan that is written and read again is the same plan.
 func TestPlansAreText(t *testing.T) {
 	for seed := range uint64(50) {
-		p := Draw(seed+seed%2*ProductionSeeds, 0, time.Minute)
+		p := Draw(seed, 0, time.Minute)
 		read, err := ParsePlan("# a comment\n\n" + p.String())
 		if err != nil {
 			t.Fatal(err)
 		}
 		if read.String() != p.String() || read.knobs != p.knobs {
 			t.Errorf("written:\n%s\nread:\n%s", p, read)
+		}
+	}
+}
+
+// A kind that few seeds have would seldom meet the others.
+func TestSeedsDrawEveryKindOfFault(t *testing.T) {
+	const seeds, least = 2000, 20
+	have := map[string]int{}
+	for seed := range uint64(seeds) {
+		p := Draw(seed, 0, time.Minute)
+		for _, k := range allFaults() {
+			if slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == k.kind }) {
+				have[k.kind]++
+			}
+		}
+	}
+	for _, k := range allFaults() {
+		if have[k.kind] < least {
+			t.Errorf("%s: got %d of %d seeds with it, want at least %d", k.kind, have[k.kind], seeds, least)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func Play(p *Plan, opts ...Option) (*Outcome, error) {
 	defer c.Close()
 	c.Suffer(p.Faults)
 	for _, w := range allWorks() {
-		if slices.Contains(p.Works, w.name) {
+		if p.has(w.name) {
 			w.begin(c)
 		}
 	}
@@ -50,9 +50,8 @@ func Play(p *Plan, opts ...Option) (*Outcome, error) {
 // apply applies the plan as an option.
 func (p *Plan) apply(o *options) {
 	o.seed, o.nodes, o.knobs = p.Seed, p.Nodes, &p.knobs
-	o.points = slices.Contains(p.Works, pointsWork)
-	o.tiered = o.points || slices.Contains(p.Works, keptTopic) ||
-		slices.ContainsFunc(tieredWorks, func(w work) bool { return slices.Contains(p.Works, w.name) })
+	o.points = p.has(pointsWork)
+	o.tiered = o.points || p.has(keptTopic) || slices.ContainsFunc(tieredWorks, func(w work) bool { return p.has(w.name) })
 }
 
 // Same returns an error that describes how two runs of the same plan differ, or nil.

@@ -2,16 +2,11 @@ package sim
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 )
-
-// The seeds from pointSeeds up to pointSeedsEnd take restore points.
-const pointSeeds, pointSeedsEnd = 9_100_000_000, 9_101_000_000
 
 const (
 	pointsWork     = "restore-points"
@@ -21,25 +16,10 @@ const (
 )
 
 var pointWorks = []work{
-	{pointsWork, 0, false, func(*Cluster) {}}, // it sets the configs with which the nodes start
-	{rareTopic, 0, false, func(c *Cluster) {
+	{pointsWork, 30, tieredTopic, func(*Cluster) {}}, // it sets the configs with which the nodes start
+	{rareTopic, 50, pointsWork, func(c *Cluster) {
 		c.createUnwatched(rareTopic, nil, 2500*time.Millisecond)
 	}},
-}
-
-// drawPoints adds transactions, compaction and closed logs to the works and faults of tiered topics.
-func (p *Plan) drawPoints(r *rand.Rand) {
-	p.drawTiered(r)
-	p.Works = append(slices.DeleteFunc(p.Works, func(name string) bool { return name == "history" }), pointsWork, "chain", "table")
-	for i, f := range p.Faults {
-		if f.Kind == "clock-ahead" { // two such clocks would be a majority, and expire the records of transactions
-			p.Faults[i].A = 1 + int(p.Seed%uint64(p.Nodes))
-		}
-	}
-	losesDisk := func(f Fault) bool { return f.Kind == "wipe" || f.Kind == "old-disk" }
-	if r.IntN(2) == 0 && !slices.ContainsFunc(p.Faults, losesDisk) {
-		p.Works, p.knobs.idleAfter = append(p.Works, rareTopic), 500*time.Millisecond
-	}
 }
 
 // usePoints is called before the nodes start.

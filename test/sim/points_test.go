@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	pointsFrom  = flag.Uint64("points.from", 0, "the number of the first seed with restore points")
+	pointsFrom  = flag.Uint64("points.from", 0, "the first seed with restore points")
 	pointsCount = flag.Int("points.seeds", 0, "how many seeds with restore points")
 )
 
@@ -20,7 +20,7 @@ func TestRestorePointsAreWholeAndConsistentUntilTheyExpire(t *testing.T) {
 		seeds = 2
 	}
 	for n := range uint64(seeds) {
-		p := Draw(pointSeeds+*pointsFrom+n, 3, 8*time.Second)
+		p := Draw(*pointsFrom+n, 3, 8*time.Second, tieredTopic, pointsWork, "chain", "table")
 		o := playTiered(t, p)
 		if o.Broken != nil {
 			t.Errorf("%v\n\n%v\n%s", o.Broken, p, o.Trace.Last(shownLines))

@@ -10,7 +10,8 @@ import (
 // The only replica would be closed for being idle before retention looks at it.
 func TestDeletedRecordsLeaveTheDisksOfAllReplicas(t *testing.T) {
 	for _, factor := range []int{1, 3} {
-		p := Draw(ProductionSeeds, 3, 0)
+		p := newPlan(1, 3, 0)
+		p.knobs.drawProduction(stream(1, streamPlan))
 		p.knobs.idleAfter = 100 * time.Millisecond
 		c := New(t, p.apply)
 		c.CreateTopic(expiringTopic, 1, factor)

@@ -12,11 +12,9 @@ var regionSeeds = flag.Uint64("sim.regions", 2, "how many seeds lose regions")
 // drawRegionLosses returns a plan in which one region after the other is lost as a whole, and returns. Odd seeds have transactions.
 func drawRegionLosses(seed uint64) *Plan {
 	r := stream(seed, streamFaults)
-	p := Draw(seed+seed%2*TransactionSeeds, []int{3, 3, 6}[r.IntN(3)], 30*time.Second)
-	p.knobs.roundTrip, p.knobs.racks, p.Faults = []time.Duration{30, 100, 150}[r.IntN(3)]*time.Millisecond, 3, nil
-	if seed%2 == 0 {
-		p.Works = []string{"orders", groupWork}
-	}
+	p := newPlan(seed, []int{3, 3, 6}[r.IntN(3)], 30*time.Second)
+	p.knobs.roundTrip, p.knobs.racks = []time.Duration{30, 100, 150}[r.IntN(3)]*time.Millisecond, 3
+	p.Works = [][]string{{"orders", groupWork}, {"transfers", "chain", "late-messages", resumeWork}}[seed%2]
 	for at := time.Duration(0); ; {
 		region, kind := r.IntN(3), []string{"kill", "power", "cut"}[r.IntN(3)]
 		lasts := time.Duration(500+r.IntN(8000)) * time.Millisecond

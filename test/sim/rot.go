@@ -45,7 +45,7 @@ func (c *Cluster) Rot(id int) {
 	}
 }
 
-// rotFaults are for plans only: no seed draws them. rot-wipe replaces the disk of node B at the moment at which that of A rots.
+// rotFaults strike old segments of a node that runs. rot-wipe replaces the disk of node B at the moment at which that of A rots.
 var rotFaults = []faultKind{
 	{"rot-old", 1, func(c *Cluster, f Fault) { c.harm(f, bearable{least: 2}, func() { c.rotOld(f.A) }) }, nil},
 	{"rot-wipe", 2, func(c *Cluster, f Fault) {

@@ -22,17 +22,6 @@ var (
 	asChild   = flag.Bool("sim.child", false, "run the seeds once, and write what they came to, for a parent that compares")
 )
 
-// seedsToRun returns that many seeds, or a few more. Those with production's settings take more than half of the time.
-func seedsToRun(seeds uint64) (all []uint64) {
-	kinds := []struct{ first, percent uint64 }{{0, 28}, {sim.TransactionSeeds, 7}, {sim.ProductionSeeds, 50}, {sim.OverloadSeeds, 15}}
-	for _, kind := range kinds {
-		for n := range (seeds*kind.percent + 99) / 100 {
-			all = append(all, kind.first+*fromSeed+n)
-		}
-	}
-	return all
-}
-
 // TestSeeds runs each seed twice, in two processes side by side, in which chance that does not come from the seed differs (the order of
 // maps, addresses). Both must go the same way, and break no promise.
 func TestSeeds(t *testing.T) {
@@ -43,7 +32,7 @@ func TestSeeds(t *testing.T) {
 	}
 	began, ran := time.Now(), time.Duration(0)
 	one, two := child(t, seeds), child(t, seeds)
-	for _, seed := range seedsToRun(seeds) {
+	for seed := *fromSeed; seed < *fromSeed+seeds; seed++ {
 		a, b := one(seed), two(seed)
 		if a.Broken != nil {
 			t.Errorf("%v\n\nthe last of what happened:\n%s\n\nsee all of it with: go run ./cmd/troupe sim replay %d --for %v "+
@@ -61,7 +50,7 @@ func TestSeeds(t *testing.T) {
 
 // playSeeds writes the outcomes of seeds, each a line of JSON.
 func playSeeds(t *testing.T, seeds uint64) {
-	for _, seed := range seedsToRun(seeds) {
+	for seed := *fromSeed; seed < *fromSeed+seeds; seed++ {
 		o, err := sim.Play(sim.Draw(seed, 0, *simulated))
 		if err != nil {
 			t.Fatal(err)

@@ -19,8 +19,9 @@ func TestShrink(t *testing.T) {
 		}
 	}, nil}}, faults...)
 
-	p := Draw(3, 5, 30*time.Second)
-	p.Faults = append(drawFaults(stream(3, streamFaults), 5, true, 0, 10*time.Second, 2*time.Second),
+	p := newPlan(3, 5, 30*time.Second)
+	p.Works = []string{"orders", "tail", groupWork}
+	p.Faults = append(drawOf(survivableFaults, stream(3, streamFaults), 5, 0, 10*time.Second, 2*time.Second),
 		Fault{10 * time.Second, "kill", 2, 0, 3 * time.Second}, Fault{11 * time.Second, "bug", 1, 3, 0},
 		Fault{12 * time.Second, "pause", 1, 0, time.Second})
 	small, o, err := Shrink(p, 60, nil)

@@ -14,7 +14,7 @@ const (
 	clockTolerance = 5 * time.Minute
 )
 
-// sickFaults are further kinds that make a node sick, besides full, slow and hang. Draw leaves them out, so that each seed keeps its plan.
+// sickFaults are further kinds that make a node sick, besides full, slow and hang.
 var sickFaults = []faultKind{
 	{"clock-ahead", 1, func(c *Cluster, f Fault) { c.setClock(f.A, wrongBy) }, func(c *Cluster, f Fault) { c.setClock(f.A, 0) }},
 	{"clock-behind", 1, func(c *Cluster, f Fault) { c.setClock(f.A, -wrongBy) }, func(c *Cluster, f Fault) { c.setClock(f.A, 0) }},

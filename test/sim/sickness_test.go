@@ -26,7 +26,7 @@ func TestOneSickNodeIsNoWorseThanADeadOne(t *testing.T) {
 	kinds := []string{"clock-ahead", "clock-behind", "full", "freeze", "hang", "slow"}
 	for i := range uint64(*sickSeeds) {
 		seed := *firstSickSeed + i
-		p := Draw(seed+seed%5/4*TransactionSeeds, 0, 35*time.Second)
+		p := Draw(seed, 0, 35*time.Second)
 		p.knobs.pause = max(p.knobs.pause, 100*time.Millisecond)
 		r := stream(seed, streamFaults)
 		sick := Fault{At: 17 * time.Second, Kind: kinds[seed%6], A: 1 + r.IntN(p.Nodes), For: 15 * time.Second}
@@ -56,7 +56,7 @@ func TestOneSickNodeIsNoWorseThanADeadOne(t *testing.T) {
 
 // ward returns three nodes with these broker configs, each of which leads a partition of orders.
 func ward(t *testing.T, files bool, broker, topic map[string]string) *Cluster {
-	p := Draw(3, 3, 0)
+	p := newPlan(3, 3, 0)
 	p.knobs.files, p.knobs.caching, p.knobs.pause = files, false, 200*time.Millisecond
 	c := New(t, p.apply)
 	maps.Copy(c.static, broker)

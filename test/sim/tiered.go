@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -11,9 +10,6 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
-
-// The seeds from tieredSeeds up to tieredSeedsEnd have tiered topics and a bucket.
-const tieredSeeds, tieredSeedsEnd = 9_000_000_000, 9_001_000_000
 
 const (
 	garbageGrace    = 2 * time.Second
@@ -24,24 +20,24 @@ const (
 
 // tieredWorks give a plan a bucket, and real files.
 var tieredWorks = []work{
-	{tieredTopic, 100, false, func(c *Cluster) {
+	{tieredTopic, 25, "", func(c *Cluster) {
 		c.createTiered(tieredTopic, min(2, c.knobs.partitions), true)
 		c.ProduceEvery(tieredTopic, min(2, c.knobs.partitions), 200*time.Millisecond)
 	}},
-	{"tiered-transfers", 40, false, func(c *Cluster) {
+	{"tiered-transfers", 30, tieredTopic, func(c *Cluster) {
 		c.transacts()
 		c.createTiered("ledger", 2, false)
 		c.transferIn("ledger", 1)
 	}},
-	{"forks", 60, false, func(c *Cluster) { c.script("forks", c.stream(streamBucket+1), forkAndDelete) }},
-	{"history", 60, false, func(c *Cluster) {
+	{"forks", 40, tieredTopic, func(c *Cluster) { c.script("forks", c.stream(streamBucket+1), forkAndDelete) }},
+	{"history", 60, tieredTopic, func(c *Cluster) {
 		c.script("history", c.stream(streamBucket+2), func(s *script) {
 			for ; !c.healed && len(c.histories) > 0; s.pause(time.Second) {
 				c.histories[s.random.IntN(len(c.histories))].read(s)
 			}
 		})
 	}},
-	{singleTopic, 0, false, func(c *Cluster) { c.createUnwatched(singleTopic, tieredConfigs(false), scribblePause) }},
+	{singleTopic, 20, tieredTopic, func(c *Cluster) { c.createUnwatched(singleTopic, tieredConfigs(false), scribblePause) }},
 }
 
 const scribblePause = 400 * time.Millisecond
@@ -56,29 +52,6 @@ func (c *Cluster) createUnwatched(name string, overrides map[string]string, paus
 		}
 		c.scribble(t.partitions[0], pause)
 	}
-}
-
-// drawTiered draws the works and faults of a seed with tiered topics.
-func (p *Plan) drawTiered(r *rand.Rand) {
-	p.knobs.files, p.knobs.skew = true, 0
-	for _, w := range tieredWorks {
-		if r.IntN(100) < w.share {
-			p.Works = append(p.Works, w.name)
-		}
-	}
-	ofNodes := []string{"kill", "power", "blackout", "pause", "isolate", "cut", "slow", "transfer", "reopen", "clock-ahead", "write-error"}
-	if !slices.Contains(p.Works, "forks") { // the atlas does not know prepared logs
-		ofNodes = append(ofNodes, "wipe", "old-disk")
-	}
-	ofBucket := []string{"bucket-down", "bucket-cut", "bucket-errors", "bucket-slow", "bucket-drops", "bucket-flips", "bucket-hides"}
-	half := func(string) bool { return r.IntN(2) == 0 }
-	p.Faults = slices.Concat(
-		drawOf(append(slices.DeleteFunc(ofNodes, half), "move", "move"), r, p.Nodes, time.Second, p.For, 3*time.Second),
-		drawOf(append(slices.DeleteFunc(ofBucket, half), "bucket-late"), r, p.Nodes, 0, p.For, 5*time.Second))
-	if r.IntN(3) == 0 {
-		p.Faults = append(p.Faults, Fault{At: p.For * time.Duration(2+r.IntN(5)) / 10, Kind: "copy", For: 3 * garbageGrace})
-	}
-	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 }
 
 // useBucket is called before the nodes start. A cluster beside another one is its copy.

@@ -27,7 +27,7 @@ const (
 )
 
 func newErasure(t *testing.T) *erasure {
-	p := Draw(3, 4, 0)
+	p := newPlan(3, 4, 0)
 	p.knobs.caching, p.knobs.skew = false, 0
 	c := New(t, p.apply, func(o *options) { o.tiered = true })
 	c.Run(3 * time.Second)

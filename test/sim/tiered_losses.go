@@ -16,8 +16,7 @@ import (
 // keptTopic is tiered, and keeps its files until a fault changes that.
 const keptTopic = "kept"
 
-// keptWork is only in written plans, like the faults that need it.
-var keptWork = work{keptTopic, 0, false, func(c *Cluster) {
+var keptWork = work{keptTopic, 30, tieredTopic, func(c *Cluster) {
 	configs := tieredConfigs(false)
 	delete(configs, "local.retention.ms")
 	c.createTopic(keptTopic, 1, min(3, len(c.nodes)), configs)

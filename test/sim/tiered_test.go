@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	tieredFrom  = flag.Uint64("tiered.from", 0, "the number of the first seed with tiered topics")
+	tieredFrom  = flag.Uint64("tiered.from", 0, "the first seed with tiered topics")
 	tieredCount = flag.Int("tiered.seeds", 0, "how many seeds with tiered topics")
 )
 
@@ -20,7 +20,7 @@ func TestTieredRecordsStayReadableAndGarbageGoes(t *testing.T) {
 		seeds = 4
 	}
 	for n := range uint64(seeds) {
-		p := Draw(tieredSeeds+*tieredFrom+n, 0, 12*time.Second)
+		p := Draw(*tieredFrom+n, 0, 12*time.Second, tieredTopic, "history")
 		o := playTiered(t, p)
 		if o.Broken != nil {
 			t.Errorf("%v\n\n%v\n%s", o.Broken, p, o.Trace.Last(shownLines))

@@ -14,7 +14,7 @@ func never(file, condition string) cut { return cut{file, condition, "!GONE && "
 // endsUnchecked removes the second guard against copies and rollbacks, which would hide the lack of the first.
 var endsUnchecked = never("coordinator/collector/snapshots.go", "ends[i] > s.end")
 
-// deletionMutants are the rules by which files and objects of tiered topics are deleted. Seeds from 9000000000 on have such topics.
+// deletionMutants are the rules by which files and objects of tiered topics are deleted.
 var deletionMutants = []mutant{
 	{"an upload is read back", []cut{never("partitions/upload/object.go", "err == nil {\n\t\t_, err = remote.ReadFooter")}, "bucket-drops"},
 	{"only uploaded files are dropped", []cut{{localRetention, "for m.covers(segments[n:]) &&",

@@ -62,7 +62,7 @@ func (m mutant) hunt() (found bool, err error) {
 	}
 	for seed := *from; seed < *from+tried; seed++ {
 		fmt.Fprintln(os.Stderr, "seed", seed)
-		p := sim.Draw(seed, 0, simulated)
+		p := sim.Draw(seed, 0, simulated, m.works()...)
 		if *aim {
 			if err := m.aimed(p); err != nil {
 				return false, err
@@ -82,6 +82,14 @@ func (m mutant) hunt() (found bool, err error) {
 	}
 	fmt.Printf("not found in %d seeds", tried)
 	return false, nil
+}
+
+// works returns the works of the mutant's plan, if it has one and the seeds aim at it.
+func (m mutant) works() []string {
+	if p, err := m.plan(); *aim && err == nil {
+		return p.Works
+	}
+	return nil
 }
 
 // playPlan reports whether a mutant's plan fails.

@@ -2,7 +2,7 @@ package main
 
 const collectorSchedule = "coordinator/collector/schedule.go"
 
-// pointMutants are the rules that keep restore points consistent and whole. Seeds from 9100000000 on take points.
+// pointMutants are the rules that keep restore points consistent and whole.
 var pointMutants = []mutant{
 	{"commits wait for a point", []cut{never("coordinator/txn/end.go", "q.Commit && c.hold != nil")}, "slow"},
 	{"a point waits for markers", []cut{{"coordinator/txn/hold.go", "if c.hold.committing == 0", "if GONE || c.hold.committing == 0"}},
