@@ -52,7 +52,7 @@ loss faults copies guards grow:
 	@ONLY=^$@ test/soak/run.sh
 
 sim: ## SEEDS simulated minutes, each twice, in two processes that must agree
-	$(GO_TEST) -count=1 -timeout 0 $(SIM_TAGS) ./test/sim -run '^TestSeeds$$' -v -sim.seeds=$(or $(SEEDS),200) -sim.for=60s
+	$(GO_TEST) -count=1 -timeout 0 $(SIM_TAGS) ./test/brokersim -run '^TestSeeds$$' -v -sim.seeds=$(or $(SEEDS),200) -sim.for=60s
 
 lint: ## formatting, vet, staticcheck (pinned in go.mod), and the repository's own rules
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt -w on these files"; exit 1; }

@@ -56,9 +56,9 @@
 // # What replication sends
 //
 // With three replicas, an idle partition costs no raft message and no tick. A batch costs four messages: an append and an acknowledgement
-// for each follower (go test ./test/sim -run LoneRecord). Followers learn of the commit with the next entries, or within 100 ms from one
-// frame for all partitions of a node. Telling followers with waiting consumers within 5 ms takes two more messages. A follower that needs
-// entries which the log no longer has receives the log's files (snapshot.go), and an interrupted transfer resumes.
+// for each follower (go test ./test/brokersim -run LoneRecord). Followers learn of the commit with the next entries, or within 100 ms
+// from one frame for all partitions of a node. Telling followers with waiting consumers within 5 ms takes two more messages. A follower
+// that needs entries which the log no longer has receives the log's files (snapshot.go), and an interrupted transfer resumes.
 //
 // A fortified leader sends heartbeats only during a leadership transfer or a reassignment, or while a follower is silent, catches up, has
 // no room, or is reached through a third node. Once 256 replicas of a node tick, only 80 more leaders per second begin to tick for a silent

@@ -17,7 +17,7 @@ import (
 
 const day = 24 * time.Hour
 
-// world carries out the steps of a core, for one partition whose manifest lists nothing. test/sim has the rules that need a cluster.
+// world carries out the steps of a core, for one partition whose manifest lists nothing. test/brokersim has the rules that need a cluster.
 type world struct {
 	*testing.T
 	core    core

@@ -38,5 +38,5 @@
 //
 // Reading order: steps.go has the effects; core.go chooses the next one, from claims.go or round.go; listing.go is a round's memory.
 // schedule.go begins and expires points, and taking.go has their steps. actor.go, perform.go and perform_points.go carry steps out.
-// test/sim has a mutant for each rule.
+// test/brokersim has a mutant for each rule.
 package collector

@@ -29,7 +29,7 @@ const maxLeaderChanges = 2
 // TestClientsWriteWhileLinksAreBroken breaks links between nodes that all run, and that every client reaches. Each
 // partition keeps a majority of replicas that can talk, so all of them must accept records. As long as any two nodes can
 // reach each other, over a third one at least, all replicas must stay in sync, and leaders where they are.
-// TestWritesContinueWhileLinksAreBroken in test/sim bounds how long records wait.
+// TestWritesContinueWhileLinksAreBroken in test/brokersim bounds how long records wait.
 func TestClientsWriteWhileLinksAreBroken(t *testing.T) {
 	long.Test(t)
 	t.Parallel()

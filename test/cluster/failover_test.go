@@ -67,7 +67,7 @@ func failovers() int {
 }
 
 // TestFailover ends a partition's leader, by SIGKILL and cleanly, and waits for the next acknowledged record. It logs how
-// long that takes; TestWritesResumeSoonAfterFailover in test/sim bounds it.
+// long that takes; TestWritesResumeSoonAfterFailover in test/brokersim bounds it.
 func TestFailover(t *testing.T) {
 	long.Test(t)
 	t.Parallel()

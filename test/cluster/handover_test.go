@@ -25,7 +25,7 @@ const maxAttempts = 5
 
 // Nodes are drained one after the other while their partitions are written to. Slow disks keep records in flight at any
 // time. A node that rejects a record must name the new leader, or else franz-go looks for it only after up to five
-// seconds. The test of the same name in test/sim bounds how long records wait.
+// seconds. The test of the same name in test/brokersim bounds how long records wait.
 func TestLeadersMoveWithoutAPause(t *testing.T) {
 	long.Test(t)
 	t.Parallel()

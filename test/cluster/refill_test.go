@@ -11,7 +11,7 @@ import (
 	"github.com/troupe/troupe/test/poll"
 )
 
-// It logs the rate; TestRefillUsesTheBandwidthOfDistantLinks in test/sim bounds it.
+// It logs the rate; TestRefillUsesTheBandwidthOfDistantLinks in test/brokersim bounds it.
 func TestWipedNodeIsRefilledFromAfar(t *testing.T) {
 	long.Test(t)
 	t.Parallel()

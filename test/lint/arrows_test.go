@@ -115,7 +115,7 @@ var arrows = []struct {
 	{"cmd/troupe/settingsfile", []string{"actors/msg", "actors/configs", "cmd/troupe/input", "cmd/troupe/providers"}},
 	{"cmd/troupe/cli", []string{"actors", "gateway", "cmd/troupe/clientconfig", "cmd/troupe/input", "cmd/troupe/stall",
 		"cmd/troupe/version"}},
-	{"cmd/troupe", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd", "test/sim"}},
+	{"cmd/troupe", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd", "test/sim", "test/brokersim"}},
 	{"cmd", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd"}},
 	{"test", []string{"wal", "actors", "partitions", "coordinator", "gateway", "cmd", "test"}},
 }

@@ -10,7 +10,7 @@ import (
 
 // These folders of test make franz-go clients themselves: benchmarks and interop tests use its defaults, and the simulator's tests
 // are examples for users.
-var ownFranzClients = []string{"test/bench", "test/interop", "test/sim", "test/internal/franz"}
+var ownFranzClients = []string{"test/bench", "test/brokersim", "test/interop", "test/sim", "test/internal/franz"}
 
 // With franz-go's defaults, a test fails if it happens to kill a node during the first request of a connection.
 func TestClientsOfTestsSurviveTheDeathOfANode(t *testing.T) {

@@ -7,11 +7,12 @@ import (
 	"testing"
 )
 
-// The simulator is the only package below test that the binary links.
+// The simulator's packages are the only ones below test that the binary links.
 func TestSimulatorChangesNothingByBeingLinked(t *testing.T) {
 	for _, s := range sources(t) {
 		for _, decl := range s.file.Decls {
-			if f, ok := decl.(*ast.FuncDecl); ok && s.pkg == "test/sim" && !s.isTest && f.Recv == nil && f.Name.Name == "init" {
+			isSimulator := s.pkg == "test/sim" || s.pkg == "test/brokersim"
+			if f, ok := decl.(*ast.FuncDecl); ok && isSimulator && !s.isTest && f.Recv == nil && f.Name.Name == "init" {
 				t.Errorf("%s: got an init function, want none: it would run in every node", s.at(f))
 			}
 		}

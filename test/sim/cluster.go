@@ -1,341 +1,130 @@
 package sim
 
 import (
-	cryptorand "crypto/rand"
-	"fmt"
-	"io"
-	"maps"
-	"math/rand/v2"
-	"os"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/rs/zerolog"
-
-	"github.com/troupe/troupe/actors"
-	"github.com/troupe/troupe/actors/clock"
-	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/brokersim"
 )
 
-// Each part has its own random stream, so that more draws in one part do not change the others.
-const (
-	streamCluster = iota
-	streamRaft
-	streamNetwork
-	streamWork
-	streamFaults
-	streamPlan
-	streamDisks // one for each node
-)
+// Cluster is the simulated cluster of a scenario, for faults of particular nodes and for queries. Scenario.Cluster provides it. Nodes are
+// numbered from 1.
+type Cluster struct{ inside *brokersim.Cluster }
 
-// Cluster is a simulated cluster. Everything in it runs inside calls of its methods, which must all come from one
-// goroutine.
-type Cluster struct {
-	t     TB
-	o     options
-	knobs knobs
-
-	clock   *clock.Virtual
-	steps   *actors.Deterministic
-	random  *rand.Rand
-	log     zerolog.Logger
-	trace   *trace
-	network *network
-	nodes   []*node
-	topics  []*topic
-	watched map[msg.TopicPartition]bool // the partitions of topics
-	clients *clients
-	guests  *guests // nil if there are none
-	inbox   *inbox  // nil unless nodes have goroutines
-	groups  []*Group
-	scripts []*script
-	txns    *transactions // nil if there are none
-	tables  []*table
-	lone    *disk // of the lone store, or nil
-	checks  checks
-	// bucket is nil without tiered topics. histories are their partitions.
-	bucket    *bucket
-	histories []history
-	// static are the nodes' static broker configs.
-	static map[string]string
-	// offsets is the id of the offsets topic, once it is watched. makesOffsets is true while it is being created.
-	offsets      msg.TopicID
-	makesOffsets bool
-	// broken is the first violation. The simulation stops there.
-	broken *Violation
-	// rotten is the damage in files that may still exist.
-	rotten []rot
-	// sacrificed are the partitions whose majority a lost disk has taken.
-	sacrificed []msg.TopicPartition
-	// suffered counts the faults that have happened, by kind.
-	suffered map[string]int
-	marks    [marksEnd]int
-	// burstsUntil is when the fault "bursts" ends.
-	burstsUntil time.Duration
-	// healed cancels the faults that are still planned.
-	healed bool
-	// stepped counts the steps that actors have made.
-	stepped    int
-	coroutines coroutines
-
-	// atStart, if it is set, is called for each new process.
-	atStart func(*node)
-	// timeline is nil outside of Test.
-	timeline *timeline
-
-	// systemRandom is the crypto/rand.Reader that the simulation has replaced.
-	systemRandom io.Reader
-	closed       bool
+// Fault is a fault for Cluster.Suffer, such as Fault{At: c.Now(), Kind: "kill", A: 1, For: time.Second}.
+type Fault struct {
+	// At is when it begins, on the scale of Cluster.Now.
+	At time.Duration
+	// Kind is a name from the plans that troupe sim plan prints, such as kill, power, pause, isolate, cut or slow.
+	Kind string
+	// A and B are nodes. They are 0 if the kind needs none, or only A.
+	A, B int
+	// For is how long it lasts.
+	For time.Duration
 }
 
-// topic is a topic that the simulation has created and watches.
-type topic struct {
-	name       string
-	partitions []msg.TopicPartition
-	// minISR is min.insync.replicas if the topic sets it.
-	minISR int
-	// expendable is set if no client depends on it to finish, so that a fault may destroy its partitions.
-	expendable bool
-}
-
-// metadataLog is watched like any other topic.
-var metadataLog = &topic{name: msg.MetadataTopic, partitions: []msg.TopicPartition{{Topic: msg.MetadataTopicID}}}
-
-type options struct {
-	seed  uint64
-	nodes int
-	knobs *knobs // drawn from the seed if nil
-	to    io.Writer
-	// id is that of the cluster. beside, if it is set, is another one whose clock and steps it shares.
-	id     string
-	beside *Cluster
-	// tiered gives the nodes a bucket, and points has them take restore points.
-	tiered, points bool
-	// clocksAgree gives the nodes of a scenario the same time of day.
-	clocksAgree bool
-	// compaction keeps the logs of a scenario in files.
-	compaction bool
-	// configs replace static broker configs.
-	configs map[string]string
-}
-
-// Option configures a Cluster.
-type Option func(*options)
-
-// Seed sets the seed that determines the whole run. For Test it is the first seed.
-func Seed(n uint64) Option { return func(o *options) { o.seed = n } }
-
-// Nodes sets the number of nodes. Their ids begin at 1.
-func Nodes(n int) Option { return func(o *options) { o.nodes = n } }
-
-// Compaction has the nodes of Test and Search compact topics. They keep their logs in files for that, which is slower than in memory.
-func Compaction() Option {
-	return func(o *options) { // the check of retention also rolls an idle segment
-		o.compaction, o.configs = true, map[string]string{"log.retention.check.interval.ms": "2000"}
+// Suffer schedules faults, and returns at once.
+func (c *Cluster) Suffer(plan []Fault) {
+	for _, f := range plan {
+		c.inside.Suffer([]brokersim.Fault{brokersim.Fault(f)})
 	}
-}
-
-// Verbose writes events to standard error as they happen.
-func Verbose() Option { return To(os.Stderr) }
-
-// To writes events to w as they happen.
-func To(w io.Writer) Option { return func(o *options) { o.to = w } }
-
-// running is true while a simulation has replaced crypto/rand.Reader.
-var running atomic.Bool
-
-// TB is the part of *testing.T that a simulation needs.
-type TB interface {
-	Helper()
-	Name() string
-	Cleanup(func())
-	Fatal(...any)
-	Fatalf(string, ...any)
-}
-
-// New returns a cluster whose nodes have just been started, and stops it at the end of the test. Only one cluster can
-// exist at a time.
-func New(t TB, opts ...Option) *Cluster {
-	t.Helper()
-	c, err := open(opts...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.t = t
-	t.Cleanup(c.Close)
-	return c
-}
-
-func configure(opts []Option) options {
-	o := options{seed: 1, nodes: 3, id: "simulated"}
-	for _, opt := range opts {
-		opt(&o)
-	}
-	return o
-}
-
-func open(opts ...Option) (*Cluster, error) {
-	o := configure(opts)
-	if o.nodes < 1 {
-		return nil, fmt.Errorf("simulating %d nodes: there is at least one", o.nodes)
-	}
-	if o.beside == nil && !running.CompareAndSwap(false, true) {
-		return nil,
-			fmt.Errorf("simulating seed %d: another simulation runs in this process, and both would draw from crypto/rand.Reader; close "+
-				"that one first", o.seed)
-	}
-	c := &Cluster{o: o, clock: clock.NewVirtual(epoch), trace: &trace{}, log: zerolog.Nop(), suffered: map[string]int{},
-		watched: map[msg.TopicPartition]bool{}}
-	c.trace.to = o.to
-	c.random = c.stream(streamCluster)
-	c.static = groupConfigs(c.stream(streamGroups - 1))
-	c.static["log.cleaner.backoff.ms"] = "1000"
-	c.static["clock.max.offset.ms"] = fmt.Sprint(clockTolerance.Milliseconds())
-	maps.Copy(c.static, o.configs)
-	c.steps = actors.NewDeterministic(o.seed)
-	if o.beside != nil {
-		c.clock, c.steps = o.beside.clock, o.beside.steps
-	}
-	if c.knobs = drawKnobs(o.seed, c.random); o.knobs != nil {
-		c.knobs = *o.knobs
-	}
-	if c.knobs.liveness {
-		c.static["log.retention.check.interval.ms"] = "2000"
-	}
-	c.systemRandom, cryptorand.Reader = cryptorand.Reader, &lockedReader{from: c.bytes(streamRaft)}
-	for i := range o.nodes {
-		c.nodes = append(c.nodes, &node{cluster: c, id: msg.NodeID(i + 1), disk: newDisk(c, msg.NodeID(i+1))})
-	}
-	if o.tiered {
-		if err := c.useBucket(); err != nil {
-			return nil, err
-		}
-	}
-	c.clients = newClients(c)
-	c.checks = newChecks(c)
-	for _, n := range c.nodes {
-		n.start()
-	}
-	c.watch(metadataLog)
-	c.network = newNetwork(c)
-	c.checks.available.look()
-	c.checks.named.look()
-	(&oneSick{cluster: c}).look()
-	c.trace.line(0, "seed %d, %d nodes, %v", o.seed, o.nodes, c.knobs)
-	return c, nil
-}
-
-// Close ends the simulation. It may be called twice.
-func (c *Cluster) Close() {
-	if c.closed {
-		return
-	}
-	cryptorand.Reader = c.systemRandom
-	c.stop()
-	c.release()
-}
-
-// stop ends the nodes and their clients.
-func (c *Cluster) stop() {
-	c.closed = true
-	if c.bucket != nil {
-		c.bucket.endCopy()
-	}
-	for _, s := range c.scripts {
-		s.stop()
-	}
-	if c.guests != nil {
-		c.guests.leave()
-	}
-	for _, d := range c.disks() {
-		d.unmount()
-	}
-	c.coroutines.stop()
-}
-
-// release lets the process run another simulation, or NATS clients outside of one.
-func (c *Cluster) release() {
-	if c.guests != nil && c.guests.nats {
-		emptyPools()
-	}
-	running.Store(false)
-}
-
-// lockedReader is safe for concurrent use, as guests expect of crypto/rand.Reader.
-type lockedReader struct {
-	mu   sync.Mutex
-	from io.Reader
-}
-
-func (r *lockedReader) Read(p []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.from.Read(p)
-}
-
-func (c *Cluster) disks() (all []*disk) {
-	for _, n := range c.nodes {
-		all = append(all, n.disk)
-	}
-	if c.lone != nil {
-		all = append(all, c.lone)
-	}
-	return all
-}
-
-// stream returns an independent random stream.
-func (c *Cluster) stream(n uint64) *rand.Rand { return stream(c.o.seed, n) }
-
-func stream(seed, n uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, n)) }
-
-// bytes is like stream, for code that reads random bytes.
-func (c *Cluster) bytes(n uint64) io.Reader {
-	var key [32]byte
-	r := c.stream(n)
-	for i := range key {
-		key[i] = byte(r.Uint32())
-	}
-	return rand.NewChaCha8(key)
 }
 
 // Now returns how long the cluster has been running.
-func (c *Cluster) Now() time.Duration { return c.clock.Passed() }
+func (c *Cluster) Now() time.Duration { return c.inside.Now() }
 
-// Steps returns how many steps actors have made.
-func (c *Cluster) Steps() int { return c.stepped }
-
-// stepsAtOnce limits how many steps actors may make while no time passes.
-const stepsAtOnce = 200_000
-
-// Run advances the time by d. It stops early if a promise is broken.
-func (c *Cluster) Run(d time.Duration) {
-	end := c.Now() + d
-	for c.guests != nil && c.Now() < end && c.broken == nil {
-		c.host(end, func() bool { return false })
-	}
-	for c.settle(); c.broken == nil; c.settle() {
-		next, waits := c.clock.Next()
-		if !waits || c.Now()+next > end {
-			c.clock.Advance(end - c.Now())
-			return
-		}
-		c.clock.Advance(next)
-	}
+// CreateTopic creates a topic and waits until it exists. It repeats the request as often as necessary.
+func (c *Cluster) CreateTopic(name string, partitions, replicas int) {
+	c.inside.CreateTopic(name, partitions, replicas)
 }
 
-// settle runs actors until all of them wait for time to pass.
-func (c *Cluster) settle() {
-	for n := 0; c.broken == nil && c.step(); n++ {
-		c.stepped++
-		if n == stepsAtOnce {
-			c.violated("progress", "actors made %d steps while no time passed", n)
-		}
-	}
+// Move requests once that a partition's replicas move to these nodes. It does not wait for the move.
+func (c *Cluster) Move(topic string, partition int, to ...int) {
+	c.inside.Move(topic, partition, to...)
 }
 
-// step runs one step of an actor, and reports whether there was one.
-func (c *Cluster) step() bool {
-	c.inbox.drain()
-	return c.steps.Step()
+// Leader returns the node that leads a partition and may answer for it now, or 0 if there is none.
+func (c *Cluster) Leader(topic string, partition int) int { return c.inside.Leader(topic, partition) }
+
+// LeaderEpoch returns the leader epoch of a partition, or -1 if it has no Leader. Every attempt to elect one begins a new epoch.
+func (c *Cluster) LeaderEpoch(topic string, partition int) int {
+	return c.inside.LeaderEpoch(topic, partition)
 }
+
+// LogEnd returns the offset after the last record of a node's replica, or -1 if it has no replica.
+func (c *Cluster) LogEnd(id int, topic string, partition int) int64 {
+	return c.inside.LogEnd(id, topic, partition)
+}
+
+// Kill ends a node's process at once. What it has written stays in the page cache.
+func (c *Cluster) Kill(id int) { c.inside.Kill(id) }
+
+// PowerLoss ends a node's process. Writes that were not synced are lost, completely or in part. The other nodes are not
+// notified.
+func (c *Cluster) PowerLoss(id int) { c.inside.PowerLoss(id) }
+
+// Restart starts a node's process again. A running process is killed first.
+func (c *Cluster) Restart(id int) { c.inside.Restart(id) }
+
+// Pause stops a node's process for a while, as SIGSTOP does. Its connections stay open and its clock goes on.
+func (c *Cluster) Pause(id int, d time.Duration) { c.inside.Pause(id, d) }
+
+// Wipe ends a node's process and replaces its disk by an empty one. The node returns with new replicas of everything.
+func (c *Cluster) Wipe(id int) { c.inside.Wipe(id) }
+
+// JumpClock sets a node's time of day forward, or back if by is negative.
+func (c *Cluster) JumpClock(id int, by time.Duration) { c.inside.JumpClock(id, by) }
+
+// Cut drops everything between two nodes, in both directions.
+func (c *Cluster) Cut(a, b int) { c.inside.Cut(a, b) }
+
+// CutOneWay drops everything that one node sends to another.
+func (c *Cluster) CutOneWay(from, to int) { c.inside.CutOneWay(from, to) }
+
+// Isolate cuts a node off from all other nodes.
+func (c *Cluster) Isolate(id int) { c.inside.Isolate(id) }
+
+// Stall delays everything between two nodes until the given time has passed. Then all of it arrives.
+func (c *Cluster) Stall(a, b int, d time.Duration) { c.inside.Stall(a, b, d) }
+
+// Refuse answers everything that one node sends to another with resets, as a firewall that rejects packets does. The
+// other node is not notified, and what it sends finds its connection gone.
+func (c *Cluster) Refuse(from, to int) { c.inside.Refuse(from, to) }
+
+// Break breaks the connection between two nodes, which then connect again. The cause lies between the nodes and
+// notifies both, so Break has no effect where a link is cut.
+func (c *Cluster) Break(a, b int) { c.inside.Break(a, b) }
+
+// Flap breaks the link between two nodes again and again, for the given time.
+func (c *Cluster) Flap(a, b int, d time.Duration) { c.inside.Flap(a, b, d) }
+
+// LongTail delays one frame in a hundred by up to several seconds.
+func (c *Cluster) LongTail(on bool) { c.inside.LongTail(on) }
+
+// Weather sets how many frames in a thousand are lost, and the mean of the random part of delays.
+func (c *Cluster) Weather(loss int, tail time.Duration) { c.inside.Weather(loss, tail) }
+
+// SetRoundTrip sets the distance between two nodes, as the time for a message and its response. It is no fault, and Heal keeps it.
+func (c *Cluster) SetRoundTrip(a, b int, d time.Duration) { c.inside.SetRoundTrip(a, b, d) }
+
+// SetBandwidth limits the bytes per second of entries and files between two nodes, in each direction. 0 means no limit. It is no fault,
+// and Heal keeps it.
+func (c *Cluster) SetBandwidth(a, b, bytesPerSecond int) { c.inside.SetBandwidth(a, b, bytesPerSecond) }
+
+// SlowDisk delays each sync of a node's disk by the given time. 0 ends the delay.
+func (c *Cluster) SlowDisk(id int, by time.Duration) { c.inside.SlowDisk(id, by) }
+
+// HangDisk makes all syncs of a node's disk hang until a power loss, which then loses everything that was not synced.
+// So nothing that the node sends meanwhile may depend on these syncs.
+func (c *Cluster) HangDisk(id int) { c.inside.HangDisk(id) }
+
+// FillDisk leaves a node's disk no space for producers, or ends that.
+func (c *Cluster) FillDisk(id int, full bool) { c.inside.FillDisk(id, full) }
+
+// FailWrites makes all writes to a node's logs fail, or ends that.
+func (c *Cluster) FailWrites(id int, fail bool) { c.inside.FailWrites(id, fail) }
+
+// FailSync makes a node's next sync fail, which ends its process. What was not synced is lost, completely or in part.
+func (c *Cluster) FailSync(id int) { c.inside.FailSync(id) }
+
+// Heal ends all faults: cuts, stalls, slow disks, pauses, wrong clocks. It starts the nodes that are down.
+func (c *Cluster) Heal() { c.inside.Heal() }

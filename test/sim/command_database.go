@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 // storedRows is what Command.Stored has printed.
@@ -147,7 +149,7 @@ func (s *commandStage) lookUpSample() {
 	all, waiting, history := s.trial.records.snapshot()
 	dead := findDeadLetters(history)
 	sample := slices.DeleteFunc(all, func(r *inputRecord) bool { return dead[r] || slices.Contains(waiting, r) })
-	stream(s.trial.seed, streamLookups).Shuffle(len(sample), func(a, b int) { sample[a], sample[b] = sample[b], sample[a] })
+	brokersim.Stream(s.trial.seed, streamLookups).Shuffle(len(sample), func(a, b int) { sample[a], sample[b] = sample[b], sample[a] })
 	n := min(len(sample), lookupSample)
 	switch missing := slices.DeleteFunc(sample[:n], s.lookUp); len(missing) {
 	case 0:

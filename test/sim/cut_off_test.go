@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/brokersim"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -23,11 +24,11 @@ func withOwnAndFarTopic(t *testing.T, scenario func(*sim.Scenario)) {
 	runOnce(t, func(s *sim.Scenario) {
 		for i, topic := range []string{"own", "far"} {
 			s.CreateTopic(topic, 1)
-			s.Cluster(func(c *sim.Cluster) { c.Move(topic, 0, i+1) })
+			s.Inside(func(c *brokersim.Cluster) { c.Move(topic, 0, i+1) })
 		}
 		time.Sleep(3 * time.Second)
 		scenario(s)
-		s.Cluster(func(c *sim.Cluster) { c.Heal() })
+		s.Inside(func(c *brokersim.Cluster) { c.Heal() })
 	})
 }
 
@@ -64,7 +65,7 @@ func TestCutOffNodeDisconnectsOnlyNATSClientsThatItCanServeNothing(t *testing.T)
 				t.Error(err)
 			}
 		}
-		s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
+		s.Inside(func(c *brokersim.Cluster) { c.Isolate(1) })
 		time.Sleep(5500 * time.Millisecond)
 		for _, c := range clients {
 			if got := c.conn.Stats().Reconnects; got > 0 != c.stranded {
@@ -109,13 +110,13 @@ func TestCutOffNodeEndsOnlyStreamsThatItCanServeNothingAndStaysReady(t *testing.
 			}
 		}
 		wantProbes(http.StatusOK, http.StatusOK)
-		s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
+		s.Inside(func(c *brokersim.Cluster) { c.Isolate(1) })
 		time.Sleep(5500 * time.Millisecond)
 		if own.Load() || !far.Load() {
 			t.Errorf("got the end of own: %v, and of far: %v; want only that of far", own.Load(), far.Load())
 		}
 		wantProbes(http.StatusOK, http.StatusServiceUnavailable)
-		s.Cluster(func(c *sim.Cluster) { c.Rejoin(1) })
+		s.Inside(func(c *brokersim.Cluster) { c.Rejoin(1) })
 		time.Sleep(3 * time.Second)
 		wantProbes(http.StatusOK, http.StatusOK)
 	})
@@ -126,10 +127,10 @@ func TestCutOffNodeIsUnreadyOnlyIfItReachesFewerThanHalfOfThePartitions(t *testi
 		runOnce(t, func(s *sim.Scenario) {
 			s.CreateTopic("t", 4)
 			for p := range 4 {
-				s.Cluster(func(c *sim.Cluster) { c.Move("t", p, min(1+p/own, 2)) })
+				s.Inside(func(c *brokersim.Cluster) { c.Move("t", p, min(1+p/own, 2)) })
 			}
 			time.Sleep(3 * time.Second)
-			s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
+			s.Inside(func(c *brokersim.Cluster) { c.Isolate(1) })
 			time.Sleep(5500 * time.Millisecond)
 			for node, want := range map[int]int{1: want, 3: http.StatusOK} {
 				q, _ := http.NewRequest("GET", "http://"+s.HTTPAddress(node)+"/readyz?scope=node&minority=unready", nil) // the URL is valid
@@ -144,7 +145,7 @@ func TestCutOffNodeIsUnreadyOnlyIfItReachesFewerThanHalfOfThePartitions(t *testi
 					t.Errorf("node %d, while node 1 is cut off with %d of 4 partitions: got %d, want %d", node, own, r.StatusCode, want)
 				}
 			}
-			s.Cluster(func(c *sim.Cluster) { c.Heal() })
+			s.Inside(func(c *brokersim.Cluster) { c.Heal() })
 		})
 	}
 }
@@ -165,13 +166,13 @@ func TestChangeOverNATSOutlastsALongCutOnlyWithinItsTimeout(t *testing.T) {
 			}
 			return inbox
 		}
-		s.Cluster(func(c *sim.Cluster) { c.Isolate(1) })
+		s.Inside(func(c *brokersim.Cluster) { c.Isolate(1) })
 		time.Sleep(2 * time.Second)
 		early, patient := request("early", ""), request("patient", `,"timeout_ms":60000`)
 		time.Sleep(5 * time.Second)
 		late := request("late", "")
 		time.Sleep(time.Second)
-		s.Cluster(func(c *sim.Cluster) { c.Rejoin(1) })
+		s.Inside(func(c *brokersim.Cluster) { c.Rejoin(1) })
 		const reason = "cut off from the controller"
 		for i, inbox := range []*nats.Subscription{early, late, patient} {
 			want := []string{reason, reason, `"id":`}[i]

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/test/sim"
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 // These are the operations in which nodes go away, and the pairs of operations.
@@ -27,29 +27,30 @@ func (d *simulatedDay) whileAway(node int, f func()) {
 }
 
 // fail takes a node away and brings it back.
-func (d *simulatedDay) fail(node int, what string, leave func(*sim.Cluster), length time.Duration, comeBack func(*sim.Cluster)) {
+func (d *simulatedDay) fail(node int, what string, leave func(*brokersim.Cluster), length time.Duration,
+	comeBack func(*brokersim.Cluster)) {
 	d.whileAway(node, func() {
-		d.Cluster(func(c *sim.Cluster) {
-			d.disturbNode(c, node, what, func(p sim.PartitionProbe) bool { return p.Leader == node || p.Leader == 0 })
+		d.Inside(func(c *brokersim.Cluster) {
+			d.disturbNode(c, node, what, func(p brokersim.PartitionProbe) bool { return p.Leader == node || p.Leader == 0 })
 			leave(c)
 		})
 		time.Sleep(length)
-		d.Cluster(func(c *sim.Cluster) {
+		d.Inside(func(c *brokersim.Cluster) {
 			comeBack(c)
-			d.disturbNode(c, node, "is back", func(p sim.PartitionProbe) bool { return slices.Contains(p.Replicas, node) })
+			d.disturbNode(c, node, "is back", func(p brokersim.PartitionProbe) bool { return slices.Contains(p.Replicas, node) })
 		})
 	})
 }
 
 // disturbNode notes a fault that may cost only the node's clients and the partitions that it hits, or all if it hits their coordinator.
-func (d *simulatedDay) disturbNode(c *sim.Cluster, node int, what string, hits func(sim.PartitionProbe) bool) {
+func (d *simulatedDay) disturbNode(c *brokersim.Cluster, node int, what string, hits func(brokersim.PartitionProbe) bool) {
 	d.note("node %d %s", node, what)
 	noted := disturbance{at: d.now(), cost: failure, node: node}
 	d.addHits(c, &noted, hits)
 	d.locked(func() { d.disturbances = append(d.disturbances, noted) })
 }
 
-func (d *simulatedDay) addHits(c *sim.Cluster, noted *disturbance, hits func(sim.PartitionProbe) bool) {
+func (d *simulatedDay) addHits(c *brokersim.Cluster, noted *disturbance, hits func(brokersim.PartitionProbe) bool) {
 	noted.hitsCoordinator = noted.hitsCoordinator || slices.ContainsFunc(d.coordinators(c), hits)
 	_, partitions := c.Probe(dayTopic)
 	for i, p := range partitions {
@@ -60,7 +61,7 @@ func (d *simulatedDay) addHits(c *sim.Cluster, noted *disturbance, hits func(sim
 }
 
 // coordinators returns the partitions without which the day's consumers can't work on any of theirs.
-func (d *simulatedDay) coordinators(c *sim.Cluster) (all []sim.PartitionProbe) {
+func (d *simulatedDay) coordinators(c *brokersim.Cluster) (all []brokersim.PartitionProbe) {
 	w := d.plan.way
 	if _, offsets := c.Probe(msg.OffsetsTopic); len(offsets) > 0 && w.position != ownPosition && w.position != noPosition {
 		all = append(all, offsets[msg.GroupPartition(dayGroup, len(offsets))])
@@ -85,7 +86,7 @@ func (d *simulatedDay) restartNodes() {
 			d.disturb("node %d is told to stop", node)
 			d.stopNode(node)
 			time.Sleep(time.Second)
-			d.Cluster(func(c *sim.Cluster) { c.Restart(node) })
+			d.Inside(func(c *brokersim.Cluster) { c.Restart(node) })
 			d.disturb("node %d is back", node)
 		})
 		time.Sleep(cleanStop.silence)
@@ -93,9 +94,9 @@ func (d *simulatedDay) restartNodes() {
 }
 
 func (d *simulatedDay) stopNode(node int) {
-	d.rush(func() { d.Cluster(func(c *sim.Cluster) { c.StopNode(node) }) })
+	d.rush(func() { d.Inside(func(c *brokersim.Cluster) { c.StopNode(node) }) })
 	for isDown := false; !isDown; time.Sleep(dayTick) {
-		d.Cluster(func(c *sim.Cluster) { isDown = c.IsDown(node) })
+		d.Inside(func(c *brokersim.Cluster) { isDown = c.IsDown(node) })
 	}
 	d.disturb("node %d has stopped", node)
 }
@@ -103,14 +104,14 @@ func (d *simulatedDay) stopNode(node int) {
 func (d *simulatedDay) killNode() { d.kill(d.drawNode(opKill), 5*time.Second) }
 
 func (d *simulatedDay) kill(node int, length time.Duration) {
-	d.fail(node, "is killed", func(c *sim.Cluster) { c.Kill(node) }, length, func(c *sim.Cluster) { c.Restart(node) })
+	d.fail(node, "is killed", func(c *brokersim.Cluster) { c.Kill(node) }, length, func(c *brokersim.Cluster) { c.Restart(node) })
 }
 
 func (d *simulatedDay) freezeNode() { d.freeze(d.drawNode(opFreeze)) }
 
 func (d *simulatedDay) freeze(node int) {
 	frozenAt := d.now()
-	d.fail(node, "is frozen", func(c *sim.Cluster) { c.Pause(node, outage) }, outage, func(*sim.Cluster) {})
+	d.fail(node, "is frozen", func(c *brokersim.Cluster) { c.Pause(node, outage) }, outage, func(*brokersim.Cluster) {})
 	var all []*dayClient
 	d.locked(func() { all = append(slices.Clone(d.running), d.publisher) })
 	for _, c := range all {
@@ -130,7 +131,8 @@ func (d *simulatedDay) freeze(node int) {
 
 func (d *simulatedDay) cutOffNode() {
 	node := d.drawNode(opCutOff)
-	d.fail(node, "is cut off from the others", func(c *sim.Cluster) { c.Isolate(node) }, outage, func(c *sim.Cluster) { c.Rejoin(node) })
+	d.fail(node, "is cut off from the others", func(c *brokersim.Cluster) { c.Isolate(node) }, outage,
+		func(c *brokersim.Cluster) { c.Rejoin(node) })
 }
 
 func freezesSeveralNodes(p dayPlan) bool { return p.oneIn(2, "nodes freeze") }
@@ -153,7 +155,7 @@ func (d *simulatedDay) failSeveralNodes() {
 func (d *simulatedDay) takePartitionOffline() {
 	node := d.drawNode(opOffline)
 	d.disturb("partition 1 moves to node %d alone", node)
-	d.Cluster(func(c *sim.Cluster) { c.Move(dayTopic, 1, node) })
+	d.Inside(func(c *brokersim.Cluster) { c.Move(dayTopic, 1, node) })
 	time.Sleep(restTime)
 	d.kill(node, outage)
 }
@@ -168,19 +170,22 @@ func (d *simulatedDay) slowLinks() {
 		bandwidth *= 10
 	}
 	d.note("the links of node %d carry %d bytes per second", node, bandwidth)
-	d.Cluster(func(c *sim.Cluster) {
+	d.Inside(func(c *brokersim.Cluster) {
 		for other := 1; other <= d.plan.nodes(); other++ {
 			c.SetBandwidth(node, other, bandwidth)
 		}
 	})
 	slow := disturbance{at: d.now(), cost: cost{silence: outage + failure.silence}, node: node}
 	for end := d.now() + outage; d.now() < end; time.Sleep(time.Second) { // the node may come to lead other partitions meanwhile
-		d.Cluster(func(c *sim.Cluster) { d.addHits(c, &slow, func(p sim.PartitionProbe) bool { return p.Leader == node }) })
+		d.Inside(func(c *brokersim.Cluster) {
+			d.addHits(c, &slow, func(p brokersim.PartitionProbe) bool { return p.Leader == node })
+		})
 	}
 	d.locked(func() { d.disturbances = append(d.disturbances, slow) })
-	d.Cluster(func(c *sim.Cluster) {
+	d.Inside(func(c *brokersim.Cluster) {
 		c.RestoreBandwidth()
-		d.disturbNode(c, node, "has its bandwidth again", func(p sim.PartitionProbe) bool { return slices.Contains(p.Replicas, node) })
+		d.disturbNode(c, node, "has its bandwidth again",
+			func(p brokersim.PartitionProbe) bool { return slices.Contains(p.Replicas, node) })
 	})
 }
 

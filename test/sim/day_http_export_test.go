@@ -9,14 +9,14 @@ import (
 )
 
 // HTTPAddress returns a node's address for HTTP clients.
-func (s *Scenario) HTTPAddress(id int) string { return s.cluster.node(id).httpAddress() }
+func (s *Scenario) HTTPAddress(id int) string { return s.cluster.HTTPAddress(id) }
 
 // HTTPClient returns a client that no fault of an instance affects.
-func (s *Scenario) HTTPClient() *http.Client { return s.cluster.guests.machine.httpClient() }
+func (s *Scenario) HTTPClient() *http.Client { return s.cluster.Machine().HTTPClient() }
 
 // DialHTTP is Dial for the addresses of Scenario.HTTPAddress.
 func (e Endpoint) DialHTTP(ctx context.Context, network, address string) (net.Conn, error) {
-	return e.instance.machine.dialHTTP(ctx, network, address)
+	return e.instance.machine.DialHTTP(ctx, network, address)
 }
 
 // isLeftByKilledNode reports whether a problem is only that HTTP handlers have outlived the scenario. One that waits for an actor when its

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/sim"
+	"github.com/troupe/troupe/test/brokersim"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -58,8 +58,8 @@ func (d *day) write(to appender, partition int32, size int) {
 }
 
 // eachPartition calls f for the partitions of the topic, while the simulation waits.
-func (d *simulatedDay) eachPartition(f func(c *sim.Cluster, partition int32, p sim.PartitionProbe)) {
-	d.Cluster(func(c *sim.Cluster) {
+func (d *simulatedDay) eachPartition(f func(c *brokersim.Cluster, partition int32, p brokersim.PartitionProbe)) {
+	d.Inside(func(c *brokersim.Cluster) {
 		_, partitions := c.Probe(dayTopic)
 		for i, p := range partitions {
 			f(c, int32(i), p)
@@ -73,7 +73,7 @@ func (d *simulatedDay) fill() {
 	defer d.isPaused.Store(false)
 	time.Sleep(time.Second)
 	d.writeBacklog(func(partitions []int32, size int) {
-		d.eachPartition(func(_ *sim.Cluster, partition int32, p sim.PartitionProbe) {
+		d.eachPartition(func(_ *brokersim.Cluster, partition int32, p brokersim.PartitionProbe) {
 			if slices.Contains(partitions, partition) {
 				d.write(p, partition, size)
 			}
@@ -118,12 +118,12 @@ func (d *simulatedDay) planFirstWrites(o *operation) {
 
 func (d *simulatedDay) tickUntilEvening() {
 	for ; d.ctx.Err() == nil; time.Sleep(dayTick) {
-		d.Cluster(d.tick)
+		d.Inside(d.tick)
 	}
 }
 
 // tick adds what the partitions show to the history, and writes the records that are due.
-func (d *simulatedDay) tick(c *sim.Cluster) {
+func (d *simulatedDay) tick(c *brokersim.Cluster) {
 	id, partitions := c.Probe(dayTopic)
 	_, outputs := c.Probe(outputTopic)
 	committed, coordinators := d.Committed(dayGroup), d.coordinators(c)
@@ -164,7 +164,7 @@ func (d *simulatedDay) followTopic(id msg.TopicID, partitions int) {
 	}
 }
 
-func (d *simulatedDay) watch(l *partitionLog, p sim.PartitionProbe) {
+func (d *simulatedDay) watch(l *partitionLog, p brokersim.PartitionProbe) {
 	now := d.now()
 	sinceLastTick := span{now - dayTick, now}
 	if d.lacksMajority(p) {
@@ -223,7 +223,7 @@ func (l *partitionLog) noteStart(start int64, after time.Duration) {
 }
 
 // lacksMajority needs the lock.
-func (d *simulatedDay) lacksMajority(p sim.PartitionProbe) bool {
+func (d *simulatedDay) lacksMajority(p brokersim.PartitionProbe) bool {
 	present := slices.DeleteFunc(slices.Clone(p.Replicas), func(node int) bool { return d.away[node] })
 	return 2*len(present) <= len(p.Replicas)
 }
@@ -264,7 +264,7 @@ func (d *simulatedDay) rush(f func()) {
 	defer d.isRushed.Store(false)
 	time.Sleep(rushLead)
 	for n := range int32(rushLead / rushEvery) {
-		d.eachPartition(func(_ *sim.Cluster, partition int32, p sim.PartitionProbe) {
+		d.eachPartition(func(_ *brokersim.Cluster, partition int32, p brokersim.PartitionProbe) {
 			if partition == n%busyPartitions {
 				d.write(p, partition, 0)
 			}

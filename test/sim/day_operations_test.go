@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
-	"github.com/troupe/troupe/test/sim"
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 // operation is something that happens to a cluster or its clients on an ordinary day.
@@ -114,7 +114,7 @@ type controllerRequest interface {
 // request sends a request to the controller, and waits for its result.
 func (d *simulatedDay) request(q controllerRequest) error {
 	result := make(chan error, 1)
-	d.Cluster(func(c *sim.Cluster) { c.Administer(q, func(err error) { result <- err }) })
+	d.Inside(func(c *brokersim.Cluster) { c.Administer(q, func(err error) { result <- err }) })
 	return <-result
 }
 
@@ -127,7 +127,7 @@ func (d *simulatedDay) administer(q controllerRequest) {
 func (d *simulatedDay) changeNode(node int, change msg.NodeChange) {
 	for {
 		result := make(chan error, 1)
-		d.Cluster(func(c *sim.Cluster) {
+		d.Inside(func(c *brokersim.Cluster) {
 			c.Administer(&msg.ChangeNode{Node: msg.NodeID(node), Change: change}, func(err error) { result <- err })
 		})
 		select {
@@ -154,7 +154,7 @@ func (d *simulatedDay) drainNode() {
 func (d *simulatedDay) moveLeaders() {
 	for range 2 {
 		d.disturb("the leaders move")
-		d.eachPartition(func(c *sim.Cluster, partition int32, p sim.PartitionProbe) {
+		d.eachPartition(func(c *brokersim.Cluster, partition int32, p brokersim.PartitionProbe) {
 			if partition < busyPartitions {
 				d.write(p, partition, 0)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/test/brokersim"
 	"github.com/troupe/troupe/test/sim"
 )
 
@@ -81,7 +82,7 @@ func (d *simulatedDay) begin(o *operation) {
 
 func (d *simulatedDay) setUp() {
 	for nodes := 0; nodes < d.plan.nodes(); time.Sleep(dayTick) {
-		d.Cluster(func(c *sim.Cluster) { nodes = c.LiveNodes() })
+		d.Inside(func(c *brokersim.Cluster) { nodes = c.LiveNodes() })
 	}
 	if !d.plan.has(freshConfig) {
 		d.must("configuring the queue", func() error { return d.configureQueue(d.ctx, d.Client()) })

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/brokersim"
 	"github.com/troupe/troupe/test/sim/internal/proxy"
 )
 
@@ -23,7 +24,7 @@ type Instance struct {
 	scenario *Scenario
 	trial    *trial // nil unless Search has started the instance
 	name     string
-	machine  *Machine
+	machine  *brokersim.Machine
 	// alive ends with errKilled. The application's context ends with it, or by stop.
 	alive  context.Context
 	die    context.CancelCauseFunc
@@ -45,7 +46,7 @@ type instanceKey struct{}
 // when its context ends. The name appears in the timeline; if it is used again, as for a restart, it gets a number. opts configure the
 // client, except for its name and dialer.
 func (s *Scenario) Start(name string, app func(ctx context.Context, c client.Client) error, opts ...client.Option) *Instance {
-	return s.start(name, nil, withClient(s.cluster.natsURL(), app, opts))
+	return s.start(name, nil, withClient(s.cluster.NATSURL(), app, opts))
 }
 
 // StartKafka is like Start, with a client that uses Kafka's protocol. It needs go test -tags synctests.
@@ -82,7 +83,7 @@ type instanceMain func(context.Context, *Instance) error
 func withEndpoint(app func(context.Context, Endpoint) error) instanceMain {
 	return func(ctx context.Context, i *Instance) error {
 		c := i.scenario.cluster
-		return app(ctx, Endpoint{Brokers: c.Brokers(), NATS: c.natsURL(), Name: i.name, Dial: i.dial, instance: i})
+		return app(ctx, Endpoint{Brokers: c.Brokers(), NATS: c.NATSURL(), Name: i.name, Dial: i.dial, instance: i})
 	}
 }
 
@@ -95,11 +96,11 @@ func (s *Scenario) start(name string, x *trial, app instanceMain) *Instance {
 		if s.names[name]++; s.names[name] > 1 {
 			i.name = fmt.Sprint(name, "#", s.names[name])
 		}
-		i.machine = s.cluster.Machine()
-		i.machine.address = address(instanceHost + i.name)
+		var disturb func(*brokersim.NATSMessage) *brokersim.NATSMessage
 		if x != nil {
-			i.machine.disturbNATS = i.disturbNATS
+			disturb = i.disturbNATS
 		}
+		i.machine = s.cluster.NamedMachine(instanceHost+i.name, disturb)
 		s.instances = append(s.instances, i)
 		s.timeline.add("%s starts", i.name)
 		go i.run(ctx, app)
@@ -141,13 +142,14 @@ func (i *Instance) reportPanic(err *error) {
 // dial implements Endpoint.Dial. Without the build tag, franz-go would hang in some runs only, so its absence fails all of them.
 func (i *Instance) dial(ctx context.Context, network, host string) (net.Conn, error) {
 	i.dialed.Store(true)
-	if !franzLocksAreVirtual && slices.Contains(i.machine.guests.kafkaAddresses, host) {
+	isKafka := slices.Contains(i.scenario.cluster.Brokers(), host)
+	if !franzLocksAreVirtual && isKafka {
 		err := errors.New("franz-go waits for mutexes, which stops virtual time, unless it is built with: go test -tags synctests")
 		i.scenario.fail("instance %s uses Kafka's protocol: %v", i.name, err)
 		return nil, err
 	}
 	conn, err := i.machine.Dial(ctx, network, host)
-	if err == nil && i.trial != nil && slices.Contains(i.machine.guests.kafkaAddresses, host) {
+	if err == nil && i.trial != nil && isKafka {
 		conn = proxy.Intercept(watchedConn{conn, i}, i.disturbKafka)
 	}
 	return conn, err
@@ -165,15 +167,15 @@ func (i *Instance) kill() {
 		i.machine.Kill()
 		i.diedAt = time.Now()
 		i.die(errKilled)
-		i.machine.dropHeld()
-		i.machine.resume()
+		i.machine.DropHeld()
+		i.machine.Resume()
 	}
 }
 
 // Stop shuts the instance down in good order, as SIGTERM does: it resumes the instance, ends the application's context, and waits for
 // it to return. The result is the application's error, unless that is context.Canceled or the instance was killed.
 func (i *Instance) Stop() error {
-	i.inject("is told to stop", func() { i.machine.resume(); i.stop() })
+	i.inject("is told to stop", func() { i.machine.Resume(); i.stop() })
 	i.awaitStop()
 	if i.alive.Err() != nil || errors.Is(i.err, context.Canceled) {
 		return nil
@@ -193,17 +195,17 @@ func (i *Instance) awaitStop() {
 // Pause stalls the instance until Resume, like a long garbage collection or a suspended machine. Its connections stay open, and what is
 // sent over them in either direction arrives after Resume. Work does not return, and the client from Start delivers no message. Other
 // code and timers keep running.
-func (i *Instance) Pause() { i.inject("is paused", i.machine.pause) }
+func (i *Instance) Pause() { i.inject("is paused", i.machine.Pause) }
 
 // Resume ends Pause.
-func (i *Instance) Resume() { i.inject("is resumed", i.machine.resume) }
+func (i *Instance) Resume() { i.inject("is resumed", i.machine.Resume) }
 
 // Disconnect closes the instance's connections, and makes new ones fail until Reconnect. The instance keeps running, and handles the
 // messages that it has already received.
-func (i *Instance) Disconnect() { i.inject("is disconnected", i.machine.disconnect) }
+func (i *Instance) Disconnect() { i.inject("is disconnected", i.machine.Disconnect) }
 
 // Reconnect ends Disconnect.
-func (i *Instance) Reconnect() { i.inject("is reconnected", i.machine.reconnect) }
+func (i *Instance) Reconnect() { i.inject("is reconnected", i.machine.Reconnect) }
 
 func (i *Instance) inject(event string, fault func()) {
 	i.scenario.inTurn(func() {
@@ -233,7 +235,7 @@ func (i *Instance) awaitReturn() bool {
 
 // awaitRunning waits while the instance is paused. It returns errKilled if the instance was killed.
 func (i *Instance) awaitRunning() error {
-	i.machine.awaitResume(i.alive)
+	i.machine.AwaitResume(i.alive)
 	return context.Cause(i.alive)
 }
 

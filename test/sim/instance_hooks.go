@@ -165,7 +165,7 @@ func (i *Instance) sawPublish(topic string, when moment) {
 	text := fmt.Sprintf("%s a record (publishing to %s)", when, topic)
 	if when == beforeProcessing && t.fault.slow {
 		i.note(slowWritesNote)
-		i.machine.delayPublishes(t.springAround(text, 0))
+		i.machine.DelayPublishes(t.springAround(text, 0))
 	} else {
 		t.spring(text)
 	}

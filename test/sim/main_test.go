@@ -5,9 +5,15 @@
 package sim_test
 
 import (
+	"flag"
 	"os"
 	"runtime/debug"
 	"testing"
+)
+
+var (
+	fromSeed = flag.Uint64("sim.from", 1, "the first seed of searches")
+	asChild  = flag.Bool("sim.child", false, "fail as a user's test would, for a parent that reads the output")
 )
 
 // TestMain has the collector run seldom: a simulation makes much garbage and holds little.

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/brokersim"
 	"github.com/troupe/troupe/test/sim"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -16,7 +17,7 @@ import (
 func TestTailHasEachRecordOnceWhileLeadersMoveAndOtherNodesRestart(t *testing.T) {
 	for _, replicas := range []int{1, 3} {
 		runOnce(t, func(s *sim.Scenario) {
-			s.Cluster(func(c *sim.Cluster) { c.CreateTopic("orders", 3, replicas) })
+			s.Inside(func(c *brokersim.Cluster) { c.CreateTopic("orders", 3, replicas) })
 			conn := connectToNode(t, s, 1)
 			defer conn.Close()
 			tail, err := conn.SubscribeSync(protocol.TailSubject("orders"))
@@ -25,8 +26,8 @@ func TestTailHasEachRecordOnceWhileLeadersMoveAndOtherNodesRestart(t *testing.T)
 				return
 			}
 			time.Sleep(time.Second)
-			eachPartition := func(f func(int, sim.PartitionProbe)) {
-				s.Cluster(func(c *sim.Cluster) {
+			eachPartition := func(f func(int, brokersim.PartitionProbe)) {
+				s.Inside(func(c *brokersim.Cluster) {
 					_, all := c.Probe("orders")
 					for i, p := range all {
 						f(i, p)
@@ -34,12 +35,12 @@ func TestTailHasEachRecordOnceWhileLeadersMoveAndOtherNodesRestart(t *testing.T)
 				})
 			}
 			for _, step := range []func(){
-				func() { eachPartition(func(_ int, p sim.PartitionProbe) { p.Transfer() }) },
-				func() { s.Cluster(func(c *sim.Cluster) { c.StopNode(2) }) },
-				func() { s.Cluster(func(c *sim.Cluster) { c.Restart(2) }) },
+				func() { eachPartition(func(_ int, p brokersim.PartitionProbe) { p.Transfer() }) },
+				func() { s.Inside(func(c *brokersim.Cluster) { c.StopNode(2) }) },
+				func() { s.Inside(func(c *brokersim.Cluster) { c.Restart(2) }) },
 			} {
 				for i := range 100 {
-					eachPartition(func(_ int, p sim.PartitionProbe) { p.Append(record.Record{Value: []byte("order")}) })
+					eachPartition(func(_ int, p brokersim.PartitionProbe) { p.Append(record.Record{Value: []byte("order")}) })
 					if i == 10 {
 						step()
 					}
@@ -51,7 +52,7 @@ func TestTailHasEachRecordOnceWhileLeadersMoveAndOtherNodesRestart(t *testing.T)
 			for m, err := tail.NextMsg(time.Second); err == nil; m, err = tail.NextMsg(time.Second) {
 				got[int(partitionOf(m))] = append(got[int(partitionOf(m))], number(m, protocol.OffsetHeader))
 			}
-			eachPartition(func(i int, p sim.PartitionProbe) {
+			eachPartition(func(i int, p brokersim.PartitionProbe) {
 				var want []int64
 				p.Read(0, func(r record.Record) { want = append(want, r.Offset) })
 				if len(want) == 0 || !slices.Equal(got[i], want) {
@@ -88,7 +89,7 @@ func (o *tailOfOrders) received() []int64 {
 // appendOrders appends ten records to the only partition, and returns its leader.
 func appendOrders(s *sim.Scenario) (leader int) {
 	for range 10 {
-		s.Cluster(func(c *sim.Cluster) {
+		s.Inside(func(c *brokersim.Cluster) {
 			_, all := c.Probe("orders")
 			leader = all[0].Leader
 			all[0].Append(record.Record{Value: []byte("order")})
@@ -110,7 +111,7 @@ func wantFirstOffsets(t *testing.T, who string, got []int64, count int) {
 
 func TestFrozenNodeDelaysNoOtherTailAndCatchesUpWithItsOwn(t *testing.T) {
 	runOnce(t, func(s *sim.Scenario) {
-		s.Cluster(func(c *sim.Cluster) { c.CreateTopic("orders", 1, 3) })
+		s.Inside(func(c *brokersim.Cluster) { c.CreateTopic("orders", 1, 3) })
 		tails := map[int]*tailOfOrders{}
 		for node := 1; node <= 3; node++ {
 			conn := connectToNode(t, s, node)
@@ -118,7 +119,7 @@ func TestFrozenNodeDelaysNoOtherTailAndCatchesUpWithItsOwn(t *testing.T) {
 			tails[node] = subscribeToOrders(t, conn, "")
 		}
 		frozen := appendOrders(s)%3 + 1
-		s.Cluster(func(c *sim.Cluster) { c.Pause(frozen, 10*time.Second) })
+		s.Inside(func(c *brokersim.Cluster) { c.Pause(frozen, 10*time.Second) })
 		time.Sleep(3 * time.Second)
 		appendOrders(s)
 		wantFirstOffsets(t, "the tail of a running node", tails[frozen%3+1].received(), 20)
@@ -129,7 +130,7 @@ func TestFrozenNodeDelaysNoOtherTailAndCatchesUpWithItsOwn(t *testing.T) {
 
 func TestQueueGroupOnTwoNodesSharesATailWithoutRepeatsForOthers(t *testing.T) {
 	runOnce(t, func(s *sim.Scenario) {
-		s.Cluster(func(c *sim.Cluster) { c.CreateTopic("orders", 1, 3) })
+		s.Inside(func(c *brokersim.Cluster) { c.CreateTopic("orders", 1, 3) })
 		first, second := connectToNode(t, s, 1), connectToNode(t, s, 2)
 		defer first.Close()
 		defer second.Close()
@@ -151,7 +152,7 @@ func TestQueueGroupOnTwoNodesSharesATailWithoutRepeatsForOthers(t *testing.T) {
 func TestOnlyTailCatchesUpAfterAFreezeWithoutAFurtherRecord(t *testing.T) {
 	runOnce(t, func(s *sim.Scenario) {
 		var frozen int
-		s.Cluster(func(c *sim.Cluster) {
+		s.Inside(func(c *brokersim.Cluster) {
 			c.CreateTopic("orders", 1, 3)
 			_, all := c.Probe("orders")
 			frozen = all[0].Leader%3 + 1
@@ -160,7 +161,7 @@ func TestOnlyTailCatchesUpAfterAFreezeWithoutAFurtherRecord(t *testing.T) {
 		defer conn.Close()
 		tail := subscribeToOrders(t, conn, "")
 		appendOrders(s)
-		s.Cluster(func(c *sim.Cluster) { c.Pause(frozen, 20*time.Second) })
+		s.Inside(func(c *brokersim.Cluster) { c.Pause(frozen, 20*time.Second) })
 		time.Sleep(15 * time.Second)
 		appendOrders(s)
 		time.Sleep(time.Minute)
@@ -179,7 +180,7 @@ func runOnce(t *testing.T, scenario func(*sim.Scenario)) {
 func connectToNode(t *testing.T, s *sim.Scenario, node int) *nats.Conn {
 	var address string
 	var dial natsDialer
-	s.Cluster(func(c *sim.Cluster) {
+	s.Inside(func(c *brokersim.Cluster) {
 		address, dial = strings.Split(c.ServeNATS(), ",")[node-1], natsDialer(c.Dialer())
 	})
 	conn, err := nats.Connect(address, nats.SkipHostLookup(), nats.SetCustomDialer(dial), nats.SyncQueueLen(1024),

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 // Test tests an application against a simulated cluster. It calls scenario once for each of the given number of seeds, in a subtest
@@ -56,11 +57,11 @@ func forEachSeed(t *testing.T, caller string, seeds int, o options, run func(*te
 // except for Rand, Between and FailNodes, which the scenario's goroutine calls in an order that the seed determines.
 type Scenario struct {
 	t        *testing.T
-	cluster  *Cluster
+	cluster  *brokersim.Cluster
 	random   *rand.Rand
 	timeline *timeline
 	// machine is the scenario's own, on which client runs.
-	machine   *Machine
+	machine   *brokersim.Machine
 	client    client.Client
 	publisher client.Publisher
 
@@ -82,7 +83,7 @@ type Scenario struct {
 
 // CreateTopic creates a topic with a replication factor of 3, or of the number of nodes if that is less.
 func (s *Scenario) CreateTopic(name string, partitions int) {
-	s.Cluster(func(c *Cluster) { c.CreateTopic(name, partitions, min(3, len(c.nodes))) })
+	s.Cluster(func(c *Cluster) { c.CreateTopic(name, partitions, min(3, s.cluster.NodeCount())) })
 	s.exitIfOver()
 }
 
@@ -136,19 +137,11 @@ func (s *Scenario) Between(shortest, longest time.Duration) time.Duration {
 	return drawDuration(s.random, shortest, longest)
 }
 
-// survivableFaults are the kinds of faults after which a cluster recovers within seconds.
-var survivableFaults = []string{"kill", "power", "pause", "isolate", "cut", "slow"}
-
-// nodeFaultInterval is the mean time between two faults of FailNodes.
-const nodeFaultInterval = 4 * time.Second
-
 // FailNodes schedules faults of nodes for the given time from now on, and returns at once. Nodes are killed, lose power, pause, are cut
 // off or get a slow disk, as the seed determines: on average every four seconds, for two seconds.
 func (s *Scenario) FailNodes(during time.Duration) {
-	r := stream(s.random.Uint64(), streamFaults) // the number of draws depends on during, and must not shift those of the scenario
-	s.Cluster(func(c *Cluster) {
-		c.Suffer(drawOf(survivableFaults, r, len(c.nodes), c.Now(), c.Now()+during, nodeFaultInterval))
-	})
+	seed := s.random.Uint64() // the number of draws depends on during, and must not shift those of the scenario
+	s.inTurn(func() { s.cluster.FailNodes(seed, during) })
 }
 
 // Cluster calls f with the simulated cluster, for a particular fault or query:
@@ -156,7 +149,7 @@ func (s *Scenario) FailNodes(during time.Duration) {
 //	s.Cluster(func(c *sim.Cluster) { c.Kill(c.Leader("orders", 0)) })
 //
 // The simulation waits for f. So f must not use a client, the scenario or an instance, and c must not be used after f has returned.
-func (s *Scenario) Cluster(f func(c *Cluster)) { s.inTurn(func() { f(s.cluster) }) }
+func (s *Scenario) Cluster(f func(c *Cluster)) { s.inTurn(func() { f(&Cluster{s.cluster}) }) }
 
 // defaultTimeLimit ends a scenario that waits forever, after some seconds of real time.
 const defaultTimeLimit = 15 * time.Minute
@@ -168,7 +161,7 @@ func (s *Scenario) SetTimeLimit(d time.Duration) { s.inTurn(func() { s.limit = d
 // goroutines of an instance at once, and t.Fatal or a panic in f ends the caller and not the simulation.
 func (s *Scenario) inTurn(f func()) {
 	s.waiting.Add(1)
-	s.cluster.guests.poke()
+	s.cluster.Wake()
 	select {
 	case <-s.granted:
 	case <-s.over:
@@ -202,7 +195,7 @@ func (s *Scenario) fail(format string, args ...any) {
 	if !slices.Contains(s.problems, problem) {
 		s.problems = append(s.problems, problem)
 	}
-	s.cluster.guests.poke()
+	s.cluster.Wake()
 }
 
 // failures returns the problems so far.

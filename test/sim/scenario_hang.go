@@ -30,12 +30,12 @@ func (b *bubble) await() (hang string) {
 		if s == nil {
 			continue
 		}
-		g := s.cluster.guests
-		if at := g.idleAt.Load(); at != seen {
+		c := s.cluster
+		if at := c.IdleAt(); at != seen {
 			seen, stalled = at, 0
 		} else if stalled++; stalled%blockedSeconds == 0 {
-			if hang := describeHang(b.goroutines(), stalled); hang != "" && g.idleAt.Load() == seen {
-				g.abandoned.Store(true)
+			if hang := describeHang(b.goroutines(), stalled); hang != "" && c.IdleAt() == seen {
+				c.Abandon()
 				return hang
 			}
 		}

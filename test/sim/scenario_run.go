@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	cryptorand "crypto/rand"
 	"fmt"
 	"regexp"
 	"runtime/debug"
@@ -13,6 +12,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/troupe/troupe/test/brokersim"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // A seed of Test has three goroutines of its own. The subtest's goroutine stays outside of the bubble, in real time, where it notices a
@@ -80,8 +82,7 @@ func runScenario(parent, t *testing.T, o options, scenario func(*testing.T, *Sce
 		t.FailNow() // newScenario has reported why
 	}
 	// Instances outlive the cluster, and use crypto/rand and pooled timers until the bubble ends.
-	cryptorand.Reader = s.cluster.systemRandom
-	s.cluster.release()
+	s.cluster.Release()
 	r.timeline, r.problems = s.timeline, slices.Concat(s.failures(), r.problems)
 	// A scenario may use the t of the enclosing test by mistake.
 	r.reported = t.Failed() || parent.Failed() && !failedBefore
@@ -116,7 +117,7 @@ func (b *bubble) run(t *testing.T, o options, scenario func(*testing.T, *Scenari
 		s := newScenario(t, o)
 		b.scenario.Store(s)
 		// This runs last, after t.Context has ended, so that goroutines which wait for that can finish.
-		t.Cleanup(func() { time.Sleep(shutdownTimeout); s.cluster.guests.awaitIdle() })
+		t.Cleanup(func() { time.Sleep(shutdownTimeout); s.cluster.AwaitIdle() })
 		go s.play(scenario)
 		s.simulate(b)
 		b.clean, b.skipped = len(s.failures()) == 0 && !t.Failed(), t.Skipped()
@@ -125,34 +126,33 @@ func (b *bubble) run(t *testing.T, o options, scenario func(*testing.T, *Scenari
 }
 
 func newScenario(t *testing.T, o options) *Scenario {
-	k := drawKnobs(o.seed, stream(o.seed, streamCluster))
-	k.files = o.compaction
-	if o.clocksAgree {
-		k.skew = 0
-	}
-	o.knobs = &k
-	c, err := open(func(to *options) { *to = o })
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.t, c.timeline = t, newTimeline(epoch, c.topicName)
-	c.ServeNATS()
+	var events *timeline
+	c := brokersim.NewForScenario(t, func(c *brokersim.Cluster) brokersim.Observer {
+		events = newTimeline(brokersim.Epoch, c.TopicName)
+		return observer{events}
+	}, append(slices.Clone(o.cluster), brokersim.Seed(o.seed)))
 	return &Scenario{
-		t: t, cluster: c, random: c.stream(streamScenario), timeline: c.timeline, machine: c.Machine(), limit: defaultTimeLimit,
+		t: t, cluster: c, random: c.Stream(streamScenario), timeline: events, machine: c.Machine(), limit: defaultTimeLimit,
 		granted: make(chan struct{}), returned: make(chan struct{}, 1), over: make(chan struct{}), names: map[string]int{},
 	}
 }
 
+// observer writes what happens in the cluster to a timeline.
+type observer struct{ timeline *timeline }
+
+func (o observer) Fault(format string, args ...any) { o.timeline.add(format, args...) }
+func (o observer) Committed(b record.Batch)         { o.timeline.wrote(b) }
+
 // play runs the scenario.
 func (s *Scenario) play(scenario func(*testing.T, *Scenario)) {
-	defer s.cluster.guests.poke()
+	defer s.cluster.Wake()
 	defer s.played.Store(true)
 	defer func() {
 		if r := recover(); r != nil {
 			s.fail("the scenario panicked: %v\n\n%s", r, debug.Stack())
 		}
 	}()
-	c, err := connect(s.t.Context(), "scenario", s.cluster.natsURL(), s.machine.Dial, nil)
+	c, err := connect(s.t.Context(), "scenario", s.cluster.NATSURL(), s.machine.Dial, nil)
 	if err != nil {
 		s.fail("connecting the scenario's client: %v", err)
 		return
@@ -169,29 +169,29 @@ const offsetsTopicPoll = 20 * time.Millisecond
 func (s *Scenario) simulate(b *bubble) {
 	c := s.cluster
 	ended := func() bool { return s.played.Load() || len(s.failures()) > 0 }
-	for c.broken == nil && !ended() {
-		left := s.limit - time.Since(epoch)
+	for c.Broken() == nil && !ended() {
+		left := s.limit - time.Since(brokersim.Epoch)
 		if left <= 0 {
 			s.fail("the scenario has not returned after %v of virtual time: wait with Await, which has a timeout, or raise the limit "+
 				"with SetTimeLimit\n\n%s", s.limit, formatStacks(withFrame(b.goroutines(), "(*Scenario).play(")))
 			return
 		}
-		if !c.watchesOffsets() {
+		if !c.WatchesOffsets() {
 			left = min(left, offsetsTopicPoll)
 		}
-		c.host(c.Now()+left, func() bool { return s.waiting.Load() > 0 || ended() })
-		if c.broken == nil && s.waiting.Load() > 0 {
+		c.Host(c.Now()+left, func() bool { return s.waiting.Load() > 0 || ended() })
+		if c.Broken() == nil && s.waiting.Load() > 0 {
 			s.grantTurn()
 		}
 	}
-	if c.broken != nil {
-		s.fail("the simulated cluster stopped: %v\n\nits last events:\n%s", c.broken, c.Trace().Last(shownLines))
+	if c.Broken() != nil {
+		s.fail("the simulated cluster stopped: %v\n\nits last events:\n%s", c.Broken(), c.LastEvents())
 	}
 }
 
 // grantTurn lets one caller of inTurn go on, and waits for it, until the time limit at most.
 func (s *Scenario) grantTurn() {
-	limit := time.NewTimer(s.limit - time.Since(epoch))
+	limit := time.NewTimer(s.limit - time.Since(brokersim.Epoch))
 	defer limit.Stop()
 	s.waiting.Add(-1)
 	s.granted <- struct{}{}
@@ -207,7 +207,7 @@ const shutdownTimeout = 5 * time.Minute
 
 // shutDown kills the instances, stops the cluster, and waits for the instances. clean is false if the run has failed already.
 func (s *Scenario) shutDown(clean bool) {
-	s.cluster.guests.awaitIdle()
+	s.cluster.AwaitIdle()
 	close(s.over)
 	for _, i := range s.instances {
 		if !i.dialed.Load() && !i.hasReturned() {
@@ -217,7 +217,7 @@ func (s *Scenario) shutDown(clean bool) {
 	}
 	s.timeline.end()
 	s.machine.Kill()
-	s.cluster.stop()
+	s.cluster.Stop()
 	for _, i := range s.instances {
 		if !i.awaitReturn() && clean {
 			s.fail("instance %s has not returned %v after its context ended", i.name, shutdownTimeout)

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 // Search looks for faults under which an application loses, repeats or reorders records, or stops making progress or committing. For each
@@ -143,7 +145,7 @@ func (s *seedSearch) shrink(best trialResult, guesses [][]instanceFault) trialRe
 		fails(guess)
 	}
 	for smaller := true; smaller && len(best.faults) > 2; {
-		smaller = dropChunks(best.faults, fails)
+		smaller = brokersim.DropChunks(best.faults, fails)
 	}
 	return best
 }

@@ -121,5 +121,5 @@ func (a *App) main(s *Scenario) instanceMain {
 	case a.Kafka:
 		return withClient(s.kafkaURL(), a.Run, a.ClientOptions)
 	}
-	return withClient(s.cluster.natsURL(), a.Run, a.ClientOptions)
+	return withClient(s.cluster.NATSURL(), a.Run, a.ClientOptions)
 }

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 // instanceAction is what a fault does to its victim.
@@ -62,7 +64,7 @@ func (x *trial) drawFaults() []instanceFault {
 
 // drawInstanceFaults returns one fault of each action. Any four consecutive seeds have each action at each moment.
 func drawInstanceFaults(seed uint64) (faults []instanceFault) {
-	r := stream(seed, streamInstanceFaults)
+	r := brokersim.Stream(seed, streamInstanceFaults)
 	actions := []instanceAction{killInstance, stopInstance, pauseInstance, disconnectInstance, joinInstance}
 	moments := []moment{inBacklog, beforeProcessing, afterProcessing, duringRevocation}
 	for n, a := range r.Perm(len(actions)) {
@@ -90,7 +92,7 @@ func drawWriteFaults(seed uint64, first int, seekDuplicates bool) []instanceFaul
 	if seekDuplicates {
 		faults = slices.Insert(faults, 0, instanceFault{action: killInstance, moment: afterProcessing})
 	}
-	r := stream(seed, streamWriteFaults)
+	r := brokersim.Stream(seed, streamWriteFaults)
 	for n := range faults {
 		faults[n].number, faults[n].skip = first+n, r.IntN(backlogRecords/3)
 	}

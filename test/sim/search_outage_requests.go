@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	subjects "github.com/troupe/troupe/gateway/nats/protocol"
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 // An error is never invented for a request that took effect: the broker does not get one that is rejected, and one whose response is lost
@@ -154,15 +155,15 @@ func (i *Instance) disturbKafka(request kmsg.Request) (rejection kmsg.Response, 
 
 // disturbNATS returns the response to a message that an outage rejects, or nil. It loses a response by changing the reply subject. The
 // connection stays open, as it carries all other requests too.
-func (i *Instance) disturbNATS(m *message) (rejection *message) {
-	x, a := i.trial, subjects.Parse(m.subject)
-	if isPublishSubject(m.subject) && a.Topic == x.app.Output && x.outageOf(storeFails) != nil {
+func (i *Instance) disturbNATS(m *brokersim.NATSMessage) (rejection *brokersim.NATSMessage) {
+	x, a := i.trial, subjects.Parse(m.Subject)
+	if brokersim.IsPublishSubject(m.Subject) && a.Topic == x.app.Output && x.outageOf(storeFails) != nil {
 		return rejectNATS(m, kerr.TopicAuthorizationFailed)
 	}
-	switch o := x.meetOutage(i.name, findNATSStep(a, m.payload)); {
+	switch o := x.meetOutage(i.name, findNATSStep(a, m.Payload)); {
 	case o == nil:
 	case o.action == responsesLost:
-		m.reply = "_INBOX.lost"
+		m.Reply = "_INBOX.lost"
 	default:
 		return rejectNATS(m, kerr.CoordinatorLoadInProgress)
 	}
@@ -188,10 +189,10 @@ func findNATSStep(a subjects.Address, payload []byte) protocolStep {
 	return otherStep
 }
 
-func rejectNATS(request *message, e *kerr.Error) *message {
+func rejectNATS(request *brokersim.NATSMessage, e *kerr.Error) *brokersim.NATSMessage {
 	failure := model.Error{Code: e.Code, Name: e.Message, Message: "an outage (simulated)", Retriable: e.Retriable}
-	return &message{
-		subject: request.reply, header: fmt.Appendf(nil, "NATS/1.0\r\n%s: %s\r\n\r\n", subjects.ErrorName, e.Message),
-		payload: subjects.ErrorPayload(&failure),
+	return &brokersim.NATSMessage{
+		Subject: request.Reply, Header: fmt.Appendf(nil, "NATS/1.0\r\n%s: %s\r\n\r\n", subjects.ErrorName, e.Message),
+		Payload: subjects.ErrorPayload(&failure),
 	}
 }

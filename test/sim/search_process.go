@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 // ErrWriteFailed is the error of Process for a write that Search lets fail.
@@ -95,7 +97,7 @@ const (
 
 // drawWriteTime does not depend on the order in which goroutines call it.
 func (x *trial) drawWriteTime(instance, id string) time.Duration {
-	return drawDuration(stream(x.seed, uint64(crc32.ChecksumIEEE([]byte(instance+id)))), shortestWrite, longestWrite)
+	return drawDuration(brokersim.Stream(x.seed, uint64(crc32.ChecksumIEEE([]byte(instance+id)))), shortestWrite, longestWrite)
 }
 
 // awaitWrite lets the time before a write pass.

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 )
@@ -35,7 +34,7 @@ func runSimulated(x *trial, s *Scenario, app App) {
 	x.app.setDefaults()
 	searching.Store(x)
 	s.inTurn(func() {
-		x.nodesMayFail = len(s.cluster.nodes) > 1
+		x.nodesMayFail = s.cluster.NodeCount() > 1
 		s.timeline.onRevoking = x.sawRevocation
 		if s.limit == defaultTimeLimit {
 			s.limit = trialTimeLimit
@@ -47,20 +46,12 @@ func runSimulated(x *trial, s *Scenario, app App) {
 // ensureTopic creates a topic, unless the setup has done so.
 func (s simulatedStage) ensureTopic(name string) {
 	exists := false
-	s.Cluster(func(c *Cluster) {
-		exists = slices.ContainsFunc(c.topics, func(t *topic) bool { return t.name == name })
-	})
+	s.inTurn(func() { exists = s.cluster.Watches(name) })
 	if !exists {
 		s.CreateTopic(name, s.trial.app.Partitions)
 	}
 	if name == s.trial.app.Output {
-		s.Cluster(func(c *Cluster) {
-			for _, n := range c.nodes {
-				if t, ok := n.inside.Image().Topic(name); ok {
-					s.trial.outputID = t.ID
-				}
-			}
-		})
+		s.inTurn(func() { s.trial.outputID = s.cluster.TopicID(name) })
 	}
 }
 
@@ -135,8 +126,8 @@ func (s simulatedStage) guessMistake() string {
 func (i *Instance) label() string           { return i.name }
 func (i *Instance) isKilled() bool          { return i.alive.Err() != nil }
 func (i *Instance) beginStop()              { i.inject(string(stopInstance), i.stop) }
-func (i *Instance) freeze()                 { i.machine.pause() }
-func (i *Instance) thaw()                   { i.scenario.inTurn(i.machine.resume) }
+func (i *Instance) freeze()                 { i.machine.Pause() }
+func (i *Instance) thaw()                   { i.scenario.inTurn(i.machine.Resume) }
 func (i *Instance) expireSession()          {}
 func (i *Instance) exited() <-chan struct{} { return i.returned }
 func (i *Instance) reap()                   { i.scenario.inTurn(i.kill) }
@@ -144,7 +135,7 @@ func (i *Instance) reap()                   { i.scenario.inTurn(i.kill) }
 // enterOutage holds back results for a second longer than the store hangs, so that a kill at its end precedes them.
 func (i *Instance) enterOutage(o *outage) {
 	if app := &i.trial.app; o.action == storeHangs && app.Output != "" {
-		i.machine.delayPublishes(time.Until(o.armedAt.Add(app.OutageDuration + time.Second)))
+		i.machine.DelayPublishes(time.Until(o.armedAt.Add(app.OutageDuration + time.Second)))
 	}
 }
 

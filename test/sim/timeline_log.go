@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/brokersim"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -49,7 +49,7 @@ func (l *timeline) wrote(b record.Batch) {
 			l.groups[group] = g
 		}
 		switch kind {
-		case offsetKey:
+		case brokersim.OffsetKey:
 			p := client.TopicPartition{Topic: key.String(), Partition: key.Int32()}
 			c := offsetCommit{group: group, partition: p, value: slices.Clone(r.Value)}
 			l.attributeCommit(&c)
@@ -59,14 +59,14 @@ func (l *timeline) wrote(b record.Batch) {
 				l.readOffset(c)
 			}
 			continue
-		case classicKey:
+		case brokersim.ClassicKey:
 			if len(g.classic) > 0 && isRebalancing(r.Value) {
 				continue
 			}
 			l.setClassicOwners(g, readClassicOwners(r.Value))
-		case memberKey:
+		case brokersim.MemberKey:
 			g.readMember(key.String(), r.Value)
-		case currentKey:
+		case brokersim.CurrentKey:
 			if m := g.consumer[key.String()]; m != nil {
 				assigned, revoking := l.readCurrentAssignment(r.Value)
 				m.partitions = append(assigned, revoking...)
@@ -190,14 +190,4 @@ func (l *timeline) readCurrentAssignment(value []byte) (assigned, revoking []cli
 		}
 	}
 	return assigned, revoking
-}
-
-// topicName returns the name of a topic, or its id if no node knows it.
-func (c *Cluster) topicName(id msg.TopicID) string {
-	for _, n := range c.nodes {
-		if t, ok := n.inside.Image().TopicByID(id); ok {
-			return t.Name
-		}
-	}
-	return id.String()
 }

@@ -15,7 +15,7 @@
 // These are the rules for a new assertion:
 //
 //   - Only a bug in this release may trip it. What a client, a peer, a corrupt disk or stored data can cause is an error.
-//   - It has no side effects, and the code after it does not depend on the panic: test/sim/mutants silences assertions to
+//   - It has no side effects, and the code after it does not depend on the panic: test/brokersim/mutants silences assertions to
 //     show that the simulator's checkers find the same bugs.
 //   - It needs the build tag if it takes more than constant time per request, or if it runs while committed entries are
 //     applied. There, a wrong assertion would stop all replicas at the same entry.
@@ -63,6 +63,6 @@
 // A failed assertion logs the actor's state and stops the actor until the node restarts (actors/assertions.go). A standby takes over its
 // address and rejects requests. That of a partition keeps the replica offline, and its group elects another leader. That of a coordinator
 // hands the leadership of its log to another node (coordinator/statelog/standby.go). That of the controller does so too, and still applies
-// the metadata. In the simulator a failed assertion ends the run. test/sim/mutants reports which bugs an assertion catches before a checker
-// does.
+// the metadata. In the simulator a failed assertion ends the run. test/brokersim/mutants reports which bugs an assertion catches
+// before a checker does.
 package invariants

@@ -12,7 +12,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/input"
-	"github.com/troupe/troupe/test/sim"
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 func Command(cli.Shell) *cobra.Command {
@@ -58,15 +58,15 @@ func (d *drawing) command(verb string, seed uint64) string {
 }
 
 // plan returns the plan of a seed, or the one in a file.
-func (d *drawing) plan(arg string) (*sim.Plan, error) {
+func (d *drawing) plan(arg string) (*brokersim.Plan, error) {
 	if seed, err := strconv.ParseUint(arg, 10, 64); err == nil {
-		return sim.Draw(seed, d.nodes, d.during), nil
+		return brokersim.Draw(seed, d.nodes, d.during), nil
 	}
 	text, err := input.ReadAnyTextFile(arg)
 	if err != nil {
 		return nil, fmt.Errorf("reading the plan to simulate: %w; give a seed, or the file of a plan", err)
 	}
-	return sim.ParsePlan(text)
+	return brokersim.ParsePlan(text)
 }
 
 // parseSeeds parses FIRST..LAST, or a single seed.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/cmd/troupe/cli"
-	"github.com/troupe/troupe/test/sim"
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 func replayCommand() *cobra.Command {
@@ -29,11 +29,11 @@ func replayCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		var opts []sim.Option
+		var opts []brokersim.Option
 		if trace {
-			opts = append(opts, sim.To(c.OutOrStdout()))
+			opts = append(opts, brokersim.To(c.OutOrStdout()))
 		}
-		o, err := sim.Play(p, opts...)
+		o, err := brokersim.Play(p, opts...)
 		if err != nil {
 			return err
 		}
@@ -45,7 +45,7 @@ func replayCommand() *cobra.Command {
 // shownLines is how many of the last events are printed when a promise was broken.
 const shownLines = 60
 
-func printOutcome(out io.Writer, p *sim.Plan, o *sim.Outcome, traced bool) error {
+func printOutcome(out io.Writer, p *brokersim.Plan, o *brokersim.Outcome, traced bool) error {
 	if o.Broken == nil {
 		fmt.Fprintf(out, "seed %d: every promise held; %d events in %v, trace %016x\n", p.Seed, o.Trace.Events, o.Ran, o.Trace.Sum)
 		return nil
@@ -84,7 +84,7 @@ func shrinkCommand() *cobra.Command {
 		Use:   "shrink SEED|FILE",
 		Short: "Find the smallest plan that breaks the same promise",
 		Long: "shrink removes time, work, faults and nodes from a plan, and simplifies its settings, as long as the same promise is\n" +
-			"broken. The smallest plan is printed, or written to a file. The tests run the plans in test/sim/testdata/plans.",
+			"broken. The smallest plan is printed, or written to a file. The tests run the plans in test/brokersim/testdata/plans.",
 		Args: cli.Arguments(cobra.ExactArgs(1)),
 	}
 	d.flags(c)
@@ -95,7 +95,7 @@ func shrinkCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		small, o, err := sim.Shrink(p, plays, func(p *sim.Plan, v *sim.Violation) {
+		small, o, err := brokersim.Shrink(p, plays, func(p *brokersim.Plan, v *brokersim.Violation) {
 			fmt.Fprintf(c.ErrOrStderr(), "%d faults on %d nodes in %v: %s\n", len(p.Faults), p.Nodes, p.For, v.Checker)
 		})
 		if err != nil {

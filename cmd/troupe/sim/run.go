@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/cmd/troupe/cli"
-	"github.com/troupe/troupe/test/sim"
+	"github.com/troupe/troupe/test/brokersim"
 )
 
 func runCommand() *cobra.Command {
@@ -77,15 +77,15 @@ func newTally(to io.Writer, seeds uint64) *tally {
 // run simulates a seed, and prints the promise that it breaks, if any. If twice is set, it simulates the seed a
 // second time, and reports if the two runs differ.
 func (t *tally) run(out io.Writer, d *drawing, seed uint64, twice bool) error {
-	p := sim.Draw(seed, d.nodes, d.during)
-	o, err := sim.Play(p)
+	p := brokersim.Draw(seed, d.nodes, d.during)
+	o, err := brokersim.Play(p)
 	if err != nil {
 		return err
 	}
 	t.add(o)
 	var went error
 	if twice {
-		again, err := sim.Play(p)
+		again, err := brokersim.Play(p)
 		if err != nil {
 			return err
 		}
@@ -106,7 +106,7 @@ func (t *tally) run(out io.Writer, d *drawing, seed uint64, twice bool) error {
 	return nil
 }
 
-func (t *tally) add(o *sim.Outcome) {
+func (t *tally) add(o *brokersim.Outcome) {
 	t.done++
 	t.ran += o.Ran
 	t.acknowledged += o.Acknowledged
@@ -159,7 +159,7 @@ func (t *tally) summary(out io.Writer) {
 	}
 	fmt.Fprintf(out, "\nmarks that were reached\n")
 	never := 0
-	for _, mark := range sim.Marks() {
+	for _, mark := range brokersim.Marks() {
 		if t.marks[mark] == 0 {
 			never++
 			continue
@@ -168,7 +168,7 @@ func (t *tally) summary(out io.Writer) {
 	}
 	if never > 0 {
 		fmt.Fprintf(out, "\nmarks that were NOT reached\n")
-		for _, mark := range sim.Marks() {
+		for _, mark := range brokersim.Marks() {
 			if t.marks[mark] == 0 {
 				fmt.Fprintf(out, "%9s  %s\n", "never", mark)
 			}
