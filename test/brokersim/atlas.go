@@ -86,7 +86,7 @@ func (c *Cluster) whole(id int, b bearable, then func() bool) {
 // bears reports whether the partitions can do without a node's disk, according to the image of every node: some of them
 // may not know yet what a raft group has already done.
 func (c *Cluster) bears(without *node, b bearable) bool {
-	if c.mended(); len(c.rotten) > 0 {
+	if c.mended(); len(c.rotten) > 0 || c.placesFewReplicas {
 		return false
 	}
 	for _, n := range c.nodes {

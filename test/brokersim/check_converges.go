@@ -24,6 +24,9 @@ const restsFor = 2 * time.Second
 func (c *Cluster) converges() {
 	c.clients.hold()
 	defer c.clients.release()
+	if c.o.points {
+		c.script("end of points", c.bucket.random, c.endPoints).background = true
+	}
 	late := c.Now() + healsWithin
 	for since, ticks := c.Now(), c.ticks(); c.Now()-since < restsFor && c.broken == nil; ticks = c.ticks() {
 		for _, g := range c.groups {
@@ -87,6 +90,9 @@ func (c *Cluster) writeToAll() {
 
 // unconverged describes the first thing that is not as it should be, or returns "". So do the functions that it calls.
 func (c *Cluster) unconverged() string {
+	if c.takesPoints() {
+		return "no restore point is taken"
+	}
 	all := c.allPartitions()
 	for _, n := range c.nodes {
 		if what := c.unconvergedNode(n, all); what != "" {

@@ -73,6 +73,8 @@ type Cluster struct {
 	marks    [marksEnd]int
 	// burstsUntil is when the fault "bursts" ends.
 	burstsUntil time.Duration
+	// placesFewReplicas is set until the topics with fewer than three replicas exist, which a lost disk would destroy at once.
+	placesFewReplicas bool
 	// healed cancels the faults that are still planned.
 	healed bool
 	// stepped counts the steps that actors have made.

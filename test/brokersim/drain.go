@@ -1,12 +1,16 @@
 package brokersim
 
-import "github.com/troupe/troupe/actors/msg"
+import (
+	"time"
+
+	"github.com/troupe/troupe/actors/msg"
+)
 
 var drainFaults = []faultKind{{"drain", 1, (*Cluster).beginDrain, (*Cluster).endDrain}}
 
 func (c *Cluster) beginDrain(f Fault) {
 	c.logFault("%v", f)
-	c.changeNode(f.A, msg.DrainNode)
+	c.changeNode(f.A, msg.DrainNode, c.Now()+f.For)
 }
 
 // endDrain puts the node back into service.
@@ -14,7 +18,7 @@ func (c *Cluster) endDrain(f Fault) {
 	if f.For > progressWithin && len(c.suffered) == 1 {
 		c.checkDrained(f)
 	}
-	c.changeNode(f.A, msg.UndrainNode)
+	c.changeNode(f.A, msg.UndrainNode, never)
 }
 
 // checkDrained checks that the node leads no partition that has another replica. That takes time, and other faults may prevent it.
@@ -32,11 +36,11 @@ func (c *Cluster) checkDrained(f Fault) {
 	}
 }
 
-// changeNode repeats its request until a controller has accepted it.
-func (c *Cluster) changeNode(id int, change msg.NodeChange) {
+// changeNode repeats its request until a controller has accepted it, or until the given time.
+func (c *Cluster) changeNode(id int, change msg.NodeChange, until time.Duration) {
 	c.ask(&msg.ChangeNode{Node: msg.NodeID(id), Change: change}, func(err error) {
-		if err != nil {
-			c.clock.AfterFunc(msg.Tick, func() { c.changeNode(id, change) })
+		if err != nil && c.Now()+msg.Tick < until {
+			c.clock.AfterFunc(msg.Tick, func() { c.changeNode(id, change, until) })
 		}
 	})
 }

@@ -80,14 +80,13 @@ func (p *Plan) drawFaults(r *rand.Rand) {
 		}
 	}
 	// The faults of the bucket and those of members have their own pace, so that the many others don't crowd them out.
-	for _, family := range [][]faultKind{clusterFaults(), groupFaults, bucketFaults} {
-		kinds := namesOf(family, func(kind string) bool { return p.admits(kind) && r.IntN(2) == 0 })
+	for _, family := range []struct {
+		kinds []faultKind
+		pace  time.Duration
+	}{{clusterFaults(), time.Second}, {groupFaults, 2 * time.Second}, {bucketFaults, 2 * time.Second}} {
+		kinds := namesOf(family.kinds, func(kind string) bool { return p.admits(kind) && r.IntN(2) == 0 })
 		if len(kinds) > 0 {
-			every := time.Duration(1+r.IntN(4)) * time.Second
-			if len(family) < len(faults) {
-				every *= 2
-			}
-			p.Faults = append(p.Faults, drawOf(kinds, r, p.Nodes, 0, until, every)...)
+			p.Faults = append(p.Faults, drawOf(kinds, r, p.Nodes, 0, until, time.Duration(1+r.IntN(4))*family.pace)...)
 		}
 	}
 	p.Faults = append(p.Faults, drawOf([]string{"transfer", "move"}, r, p.Nodes, 0, until, 15*time.Second)...)

@@ -33,11 +33,13 @@ func Play(p *Plan, opts ...Option) (*Outcome, error) {
 	}
 	defer c.Close()
 	c.Suffer(p.Faults)
+	c.placesFewReplicas = p.has("rf1", "rf2", expiringTopic, singleTopic, rareTopic)
 	for _, w := range allWorks() {
 		if p.has(w.name) {
 			w.begin(c)
 		}
 	}
+	c.placesFewReplicas = false
 	c.Run(p.For - c.Now())
 	c.Verify()
 	c.mended()

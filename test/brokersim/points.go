@@ -2,6 +2,7 @@ package brokersim
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe/troupe/actors/configs"
@@ -28,16 +29,20 @@ func (c *Cluster) usePoints() {
 	c.static[configs.PointsRetention] = fmt.Sprint(pointRetention.Milliseconds())
 }
 
-// endPoints waits for a point after the faults, and then turns points off, so that all garbage can go.
+// endPoints waits for a point after the faults, and then turns points off, so that the cluster can rest and all garbage can go. One
+// partition that has lost its majority stops all points.
 func (c *Cluster) endPoints(s *script) {
 	k := &c.bucket.points
-	for before := len(k.taken); len(k.taken) == before; {
+	for before := len(k.taken); len(k.taken) == before && c.takesPoints() && !slices.ContainsFunc(c.sacrificed, c.lostMajority); {
 		s.sleep(100 * time.Millisecond)
 	}
-	for c.latestImage().Overrides(msg.BrokerResource, "")[configs.PointsEnable] == "" {
+	for c.takesPoints() {
 		off := &msg.AlteredResource{Type: msg.BrokerResource, Ops: []msg.ConfigOp{{Name: configs.PointsEnable, Value: new("false")}}}
 		c.ask(&msg.AlterConfigs{Resources: []*msg.AlteredResource{off}}, func(error) {})
 		s.sleep(200 * time.Millisecond)
 	}
-	k.checkTransactions()
+}
+
+func (c *Cluster) takesPoints() bool {
+	return c.o.points && c.latestImage().Overrides(msg.BrokerResource, "")[configs.PointsEnable] == ""
 }

@@ -147,6 +147,7 @@ func (c *Cluster) verifyTiered() {
 		if c.o.points {
 			checker, awaited = "restore points", "no point is taken"
 			c.endPoints(s)
+			c.bucket.points.checkTransactions()
 		}
 		readAll(s)
 		for checker, awaited = c.unsettled(); checker != ""; checker, awaited = c.unsettled() {

@@ -14,26 +14,28 @@ import (
 // forkAndDelete forks tiered partitions, also forks, and deletes all but the last two. It sends the requests of admin.Client.Fork itself,
 // which uses goroutines.
 func forkAndDelete(s *script) {
-	c, originals := s.cluster, len(s.cluster.histories)
+	c := s.cluster
+	sources, originals := slices.Clone(c.histories), len(c.histories) // without keptTopic, whose work begins later
 	for number := 1; originals > 0; number++ {
 		s.pause(time.Second)
 		if c.healed {
 			return
 		}
-		h := c.histories[s.random.IntN(len(c.histories))]
+		h := sources[s.random.IntN(len(sources))]
 		t := prepareFork(s, h, number)
 		if t == nil || !createFork(s, t) {
 			continue
 		}
 		h.id, h.end = msg.TopicPartition{Topic: t.ID}, min(h.end, t.Prepared.Partitions[0].End)
-		c.histories = append(c.histories, h)
+		sources, c.histories = append(sources, h), append(c.histories, h)
 		if s.oneIn(2) {
 			c.scribble(h.id, scribblePause)
 		}
-		if len(c.histories) > originals+2 {
-			oldest := c.histories[originals].id.Topic
-			c.histories = slices.Delete(c.histories, originals, originals+1)
-			deleteFork(s, oldest)
+		if len(sources) > originals+2 {
+			oldest := sources[originals].id
+			sources = slices.Delete(sources, originals, originals+1)
+			c.histories = slices.DeleteFunc(c.histories, func(h history) bool { return h.id == oldest })
+			deleteFork(s, oldest.Topic)
 		}
 	}
 }
