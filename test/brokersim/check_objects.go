@@ -198,11 +198,11 @@ func (k *objectsKept) deleted(by *node, key string) {
 	}
 }
 
-// remains describes some garbage, or returns "".
+// remains describes some garbage, or returns "". A copy that was made before the cluster had a storage id has its own keys.
 func (k *objectsKept) remains() string {
 	claims := 0
 	for _, full := range k.bucket.keys() {
-		if key, ours := strings.CutPrefix(full, k.prefix); isClaim(full) {
+		if key, ours := strings.CutPrefix(full, k.prefix); ours && isClaim(full) {
 			claims++
 		} else if ours && k.prefix != "" && !k.isLive(key) && !k.bucket.points.mayRemain(key) {
 			return key
