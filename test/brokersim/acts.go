@@ -59,6 +59,7 @@ func (c *Cluster) Pause(id int, d time.Duration) {
 func (c *Cluster) resume(n *node, l *life) {
 	if l.paused && !l.dead {
 		c.logFault("node %d: goes on", n.id)
+		n.resumedAt = c.Now()
 		c.checkLeases(n)
 		l.resume()
 	}

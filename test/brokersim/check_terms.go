@@ -20,7 +20,7 @@ func (k terms) saw(n *node, id msg.TopicPartition, before, now msg.View) {
 		k.cluster.network.silence(n) < aloneFor {
 		return
 	}
-	if n.disk.blockedUntil+aloneFor > k.cluster.Now() { // an actor that was stuck handles old messages
+	if max(n.disk.blockedUntil, n.resumedAt)+aloneFor > k.cluster.Now() { // an actor that was stuck or paused handles old messages
 		return
 	}
 	others := func(m msg.Member) bool { return !m.Learner && m.Node != n.id }

@@ -28,6 +28,8 @@ type node struct {
 	jumped time.Duration
 	// starvedUntil is until when the machine is short of processors.
 	starvedUntil time.Duration
+	// resumedAt is when its last pause has ended.
+	resumedAt time.Duration
 
 	// This is the current process, or the last one.
 	*process
