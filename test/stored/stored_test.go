@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/internal/franz"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/process"
 )
 
@@ -289,10 +290,12 @@ func checkRecords(t *testing.T, n *process.Node, rounds int, topics ...string) {
 
 func checkOffsets(t *testing.T, n *process.Node) {
 	t.Helper()
-	committed, err := kadm.NewClient(client(t, n)).FetchOffsets(patience(t), group)
-	if err != nil {
-		t.Fatal(err)
-	}
+	adm := kadm.NewClient(client(t, n))
+	var committed kadm.OffsetResponses
+	poll.NoError(t, func() (err error) { // a cluster may have to elect the coordinator
+		committed, err = adm.FetchOffsets(patience(t), group)
+		return err
+	})
 	for p := range int32(2) {
 		if got, _ := committed.Lookup(plain, p); got.At != committedAt || got.Metadata != "half way" {
 			t.Errorf("committed offset of partition %d: got %d, %q; want %d, %q", p, got.At, got.Metadata, committedAt, "half way")
