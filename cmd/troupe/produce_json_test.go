@@ -112,8 +112,8 @@ func TestRecordsComeBackFromAFileWithEqualBytes(t *testing.T) {
 		"line 1: topic edited has no partition 1")
 	test.want(`{"amount":138.78,"day":"1970-01-02"}`, "produce readable --schema 1", "produced 1 record")
 	test.want("", "consume readable --until-end", payment)
-	test.want("\n"+text, "produce envelopes --json", "line 2 looks like the output of `troupe consume --json`")
-	test.want(`{"partition":0,"offset":0,"time":"1970-01-01T00:00:00Z","value":"a"}`, "produce envelopes", "looks like a download")
+	test.want("\n"+text, "produce envelopes --json", "line 2 is a whole record", "--input-format json")
+	test.want(`{"partition":0,"offset":0,"time":"1970-01-01T00:00:00Z","value":"a"}`, "produce envelopes", "is a whole record")
 	test.want(`{"offset":0,"value":5,"value_schema_id":3}`, "produce edited --input-format json", "run consume without --decode")
 
 	test.want(`"12.30"`, "produce readable --schema 5", "would be read as bytes", "exit 1")

@@ -219,7 +219,7 @@ func HTTPListenerOf(bootstrap string, authenticates bool) string {
 	host, text, err := net.SplitHostPort(firstAddress(bootstrap))
 	port, _ := strconv.Atoi(text)
 	if isNATS {
-		port -= NatsPort
+		port -= NATSPort
 	}
 	if err != nil || strings.ContainsAny(host, "@/") || port+HTTPPort <= 0 || port != kafkaPort && (authenticates || isNATS) {
 		return ""

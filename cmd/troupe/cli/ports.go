@@ -6,8 +6,8 @@ const (
 	HTTPPort   = 8080 - 9092
 	PeerPort   = 9093 - 9092
 	RoutesPort = 6222 - 9092
-	NatsPort   = 4222 - 9092
+	NATSPort   = 4222 - 9092
 	LowestPort = 9092 - 4222 + 1
 )
 
-var PortOffsets = []int{0, HTTPPort, PeerPort, RoutesPort, NatsPort}
+var PortOffsets = []int{0, HTTPPort, PeerPort, RoutesPort, NATSPort}

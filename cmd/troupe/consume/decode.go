@@ -227,8 +227,8 @@ func showDecoded(text *string, schema *schemaflag.PartSchema) (_ json.RawMessage
 	case schema == nil:
 		quoted, _ := json.Marshal(text) // strings can always be encoded
 		return quoted, 0, "", ""
-	case schema.Id.GUID != schemaid.GUID{}:
-		return json.RawMessage(*text), 0, schema.Id.String(), schema.Message
+	case schema.ID.GUID != schemaid.GUID{}:
+		return json.RawMessage(*text), 0, schema.ID.String(), schema.Message
 	}
-	return json.RawMessage(*text), schema.Id.Number, "", schema.Message
+	return json.RawMessage(*text), schema.ID.Number, "", schema.Message
 }

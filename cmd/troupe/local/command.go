@@ -141,7 +141,7 @@ func (l *local) arguments(i int) []string {
 		"serve", "--node-id", strconv.Itoa(i), "--data", l.nodeDir(i), "--kafka", kafka, "--http",
 		l.address(i, cli.HTTPPort), "--peer", l.address(i, cli.PeerPort), "--nats-routes",
 		l.address(i, cli.RoutesPort),
-		"--nats", l.address(i, cli.NatsPort), "--seeds", strings.Join(seeds, ","), "--object-store", cmp.Or(l.objectStore, l.objectsDir()),
+		"--nats", l.address(i, cli.NATSPort), "--seeds", strings.Join(seeds, ","), "--object-store", cmp.Or(l.objectStore, l.objectsDir()),
 	}
 	if l.secure {
 		args = append(args, l.secureArguments()...)
@@ -221,7 +221,7 @@ func (l *local) nodeRows() (rows [][]string) {
 	for i := range l.nodes {
 		n := i + 1
 		rows = append(rows, []string{
-			strconv.Itoa(n), strconv.Itoa(l.pids[n]), l.address(n, 0), l.address(n, cli.NatsPort), l.address(n, cli.HTTPPort),
+			strconv.Itoa(n), strconv.Itoa(l.pids[n]), l.address(n, 0), l.address(n, cli.NATSPort), l.address(n, cli.HTTPPort),
 			l.address(n, cli.PeerPort), l.logFile(n),
 		})
 	}

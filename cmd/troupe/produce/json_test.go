@@ -11,20 +11,20 @@ import (
 func TestInvalidJSONRecordsAreRejected(t *testing.T) {
 	for line, want := range map[string]string{
 		`{`:                                               "each record must be on one line",
-		`[{"value":"a"}]`:                                 "want a JSON object",
-		"{\"value\":\"\xfc\"}":                            "not valid UTF-8",
-		`{"Value":"a"}`:                                   `unknown member "Value"`,
-		`{"value":"a","value":"b"}`:                       `"value" occurs twice`,
+		`[{"value":"a"}]`:                                 "want an object",
+		"{\"value\":\"\xfc\"}":                            "not UTF-8",
+		`{"Value":"a"}`:                                   "unknown member Value",
+		`{"value":"a","value":"b"}`:                       "value is given twice",
 		`{"key":"a"}`:                                     "the member value is missing",
 		`{"value":{"a":1}}`:                               "other JSON needs value_schema_id",
 		`{"value":"\ud83d"}`:                              "unpaired surrogates",
 		`{"value":"a","value_base64":"YQ=="}`:             "both value and value_base64",
 		`{"value_base64":"?"}`:                            "invalid value_base64",
-		`{"value_base64":[1]}`:                            "invalid value_base64",
-		`{"value":"","partition":"1"}`:                    "invalid partition",
+		`{"value_base64":[1]}`:                            "member value_base64: got array",
+		`{"value":"","partition":"1"}`:                    "member partition: got string",
 		`{"value":"","timestamp":17}`:                     "invalid timestamp",
 		`{"value":"","headers":{"a":"1"}}`:                "invalid headers",
-		`{"value":"","headers":[{"a":"1"}]}`:              `header 1: unknown member "a"`,
+		`{"value":"","headers":[{"a":"1"}]}`:              "header 1: unknown member a",
 		`{"value":"","headers":[{"key":"a"}]}`:            "header 1: want the members key and value",
 		`{"value":"","value_schema_id":0}`:                "invalid value_schema_id",
 		`{"value":"","value_schema_guid":"1"}`:            "invalid value_schema_guid",
@@ -37,6 +37,24 @@ func TestInvalidJSONRecordsAreRejected(t *testing.T) {
 		_, err := sent(t, l, "\n"+line, nil, false, 100)
 		if got := fmt.Sprint(err); !strings.HasPrefix(got, "standard input, line 2: ") || !strings.Contains(got, want) {
 			t.Errorf("%s: got %v, want line 2 and %q", line, err, want)
+		}
+	}
+}
+
+func TestJSONTellsEmptyPartsFromNull(t *testing.T) {
+	for line, want := range map[string]string{
+		`{"value":null}`:                       "[]byte(nil) []byte(nil)",
+		`{"key":"","value":""}`:                "[]byte{} []byte{}",
+		`{"key_base64":"","value_base64":""}`:  "[]byte{} []byte{}",
+		`{"value":null,"value_base64":"/w=="}`: "[]byte(nil) []byte{0xff}",
+		`{"value":"\ufffd","headers":null}`:    "[]byte(nil) []byte{0xef, 0xbf, 0xbd}",
+	} {
+		r, err := new(jsonInput).record(t.Context(), []byte(line))
+		if err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		if got := fmt.Sprintf("%#v %#v", r.Key, r.Value); got != want {
+			t.Errorf("%s: got the key and value %s, want %s", line, got, want)
 		}
 	}
 }

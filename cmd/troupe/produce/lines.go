@@ -121,13 +121,9 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send sendFunc) er
 		if l.skips(line) {
 			continue
 		}
-		if first && l.parseJSON == nil && looksLikeRecord(line) {
-			fmt.Fprintf(l.warnings, "warning: %s, line %d looks like the output of `troupe consume --json`, and is read as plain text; to "+
-				"restore its key, value and headers, add --input-format json\n", cli.Printable(name, ""), n)
-		}
-		if first && l.parseJSON == nil && looksLikeDownload(line) {
-			fmt.Fprintf(l.warnings, "warning: %s, line %d looks like a download of the console, and is read as plain text; to copy "+
-				"records, use `troupe consume --json` and --input-format json\n", cli.Printable(name, ""), n)
+		if first && l.parseJSON == nil && isPrintedRecord(line) {
+			fmt.Fprintf(l.warnings, "warning: %s, line %d is a whole record, and is read as plain text; to copy records with their keys "+
+				"and headers, use `troupe consume --json` and --input-format json\n", cli.Printable(name, ""), n)
 		}
 		first = first && len(bytes.TrimSpace(line)) == 0
 		r, err := l.record(line)
@@ -186,8 +182,11 @@ func (l *lines) skips(line []byte) bool {
 func (l *lines) record(line []byte) (*client.Message, error) {
 	if l.parseJSON != nil {
 		r, err := l.parseJSON(line)
+		if err != nil {
+			return nil, err
+		}
 		r.Headers = append(r.Headers, l.parsed...)
-		return r, err
+		return r, nil
 	}
 	r := &client.Message{Headers: l.parsed}
 	if l.separator == "" {

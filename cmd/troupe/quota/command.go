@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
+	"github.com/troupe/troupe/gateway/ops/units"
 )
 
 func Command(s cli.Shell) *cobra.Command {
@@ -205,15 +206,11 @@ func alterQuotas(ctx context.Context, admin *kadm.Client, change kadm.AlterClien
 
 // quotaValue parses a number, or a size such as 10MiB.
 func quotaValue(text string) (float64, error) {
-	factor := 1.0
-	for unit, bytes := range map[string]float64{"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30} {
-		if number, ok := strings.CutSuffix(text, unit); ok {
-			text, factor = number, bytes
-		}
-	}
-	value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
-	if err != nil || !(value > 0) || value > 1e18 {
+	number := strings.TrimRight(text, "KMGiB") // unlike a size, it may be a fraction
+	factor, unitErr := units.ParseBytes("1" + text[len(number):])
+	value, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
+	if err != nil || unitErr != nil || !(value > 0) || value > 1e18 {
 		return 0, errors.New("want LIMIT=VALUE with a number above 0, or a size such as 10MiB")
 	}
-	return value * factor, nil
+	return value * float64(factor), nil
 }

@@ -14,7 +14,7 @@ import (
 
 // PartSchema is what encoding a decoded key or value again needs.
 type PartSchema struct {
-	Id      schemaid.ID
+	ID      schemaid.ID
 	Message string
 	Framing schemajson.Framing
 }
@@ -41,7 +41,7 @@ type loadedEncoder struct {
 }
 
 func (r *Reencoder) load(ctx context.Context, s PartSchema) loadedEncoder {
-	stored, err := r.Registry.ByID(ctx, s.Id, "", schemaclient.AsText)
+	stored, err := r.Registry.ByID(ctx, s.ID, "", schemaclient.AsText)
 	if err != nil {
 		return loadedEncoder{err: err}
 	}
@@ -64,7 +64,7 @@ func (r *Reencoder) CheckPlainText(ctx context.Context, subject string, s PartSc
 	if err != nil {
 		return err
 	}
-	_, err = r.allowed.Get(ctx, subjectSchema{subject, s.Id}, func() (struct{}, error) {
+	_, err = r.allowed.Get(ctx, subjectSchema{subject, s.ID}, func() (struct{}, error) {
 		return struct{}{}, r.Registry.CheckPlainText(ctx, subject, e.stored)
 	})
 	return err
@@ -80,14 +80,14 @@ func (r *Reencoder) Encode(ctx context.Context, s PartSchema, header, text []byt
 	switch {
 	case err != nil:
 		return nil, err
-	case header == nil && s.Id.GUID != schemaid.GUID{}:
+	case header == nil && s.ID.GUID != schemaid.GUID{}:
 		return nil, errors.New("only a header can name a schema by its GUID, and the record has no such header")
 	case header == nil:
 		return data, nil
 	}
 	empty := schemaid.Part{Header: header, Data: []byte{}}
-	if id, _, _ := empty.Schema(); id != s.Id {
-		return nil, fmt.Errorf("its header does not name schema %s; remove the header to change the schema", s.Id)
+	if id, _, _ := empty.Schema(); id != s.ID {
+		return nil, fmt.Errorf("its header does not name schema %s; remove the header to change the schema", s.ID)
 	}
 	isProtobuf := e.stored.Type == schema.Protobuf
 	indexes, err := empty.Payload(isProtobuf)
