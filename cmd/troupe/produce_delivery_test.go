@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
@@ -28,7 +28,7 @@ func TestARejectedRecordIsReportedWithItsLineAndReason(t *testing.T) {
 				line := fmt.Sprintf("produce %s %s --key-separator : --null NULL --bootstrap %s %s", topic, file, bootstrap, c.flags)
 				got := runShell(t, test.env, "", strings.Fields(line)...)
 				stored := int64(strings.Count(runShell(t, test.env, "", "consume", topic, "--until-end"), "\n"))
-				wanted := []string{", " + cli.Counted(stored, "record") + " acknowledged: " + file + ", line 37: ", c.reason, "exit 1"}
+				wanted := []string{", " + wording.Counted(stored, "record") + " acknowledged: " + file + ", line 37: ", c.reason, "exit 1"}
 				if stored > 0 {
 					wanted = append(wanted, fmt.Sprintf("sent was %s, line %d; not stored: %[1]s, line 37\n", file, stored+1))
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/aclcheck"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -185,7 +186,7 @@ func refusedCommand(s cli.Shell) *cobra.Command {
 		}
 		if dropped > 0 {
 			fmt.Fprintf(c.ErrOrStderr(), "warning: the node's list is full, and has lost %s of the principals with the most\n",
-				cli.Counted(dropped, "older denial"))
+				wording.Counted(dropped, "older denial"))
 		}
 		if o.AsJSON {
 			return cli.PrintJSON(c.OutOrStdout(), all)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
 	"github.com/troupe/troupe/gateway/ops/bounds"
@@ -125,7 +126,7 @@ func setCommand(s cli.Shell) *cobra.Command {
 		if r.AsJSON {
 			return cli.PrintJSON(c.OutOrStdout(), changedBounds{Prefix: prefix, Set: given.Names()})
 		}
-		_, err = fmt.Fprintf(c.OutOrStdout(), "set %s for prefix %s\n", cli.Counted(int64(len(given)), "bound"), prefix)
+		_, err = fmt.Fprintf(c.OutOrStdout(), "set %s for prefix %s\n", wording.Counted(len(given), "bound"), prefix)
 		return err
 	}
 	s.RemoteFlags(c, &r)
@@ -241,7 +242,7 @@ func removeCommand(s cli.Shell) *cobra.Command {
 		if r.AsJSON {
 			return cli.PrintJSON(c.OutOrStdout(), changedBounds{Prefix: prefix, Removed: names})
 		}
-		_, err = fmt.Fprintf(c.OutOrStdout(), "removed %s of prefix %s\n", cli.Counted(int64(len(names)), "bound"), prefix)
+		_, err = fmt.Fprintf(c.OutOrStdout(), "removed %s of prefix %s\n", wording.Counted(len(names), "bound"), prefix)
 		return err
 	}
 	s.RemoteFlags(c, &r)

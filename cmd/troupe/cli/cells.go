@@ -8,16 +8,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/actors/wording"
 )
 
 // SomeOf lists the first few names, and the number of the others.
-func SomeOf(names []string) string {
-	const few = 5
-	if len(names) <= few {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:few], ", "), len(names)-few)
-}
+func SomeOf(names []string) string { return wording.SomeOf(names, 5) }
 
 func OrDash(s string) string {
 	if s == "" {

@@ -64,14 +64,6 @@ func NoteAbsent(c *cobra.Command, what string) {
 	fmt.Fprintf(c.ErrOrStderr(), "nothing to remove: %s\n", Printable(what, ""))
 }
 
-// Counted formats a number with a noun: "1 record", "2 records".
-func Counted(n int64, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
-
 func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 func PrintWarnings(to io.Writer, warnings []string) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/mattn/go-isatty"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 // ProgressEvery is the interval at which a command that waits checks the progress.
@@ -57,9 +59,7 @@ func Progress(ctx context.Context, out io.Writer, look func(context.Context) (St
 			}
 			return nil
 		}
-		select {
-		case <-time.After(ProgressEvery):
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, clock.System(), ProgressEvery) {
 			return stoppedWaiting(ctx)
 		}
 	}

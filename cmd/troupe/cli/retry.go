@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/actors/clock"
 )
 
 const RetryBackoff = 250 * time.Millisecond
@@ -21,10 +23,8 @@ func Retried[T any](ctx context.Context, limit time.Duration, read func() (T, er
 	defer cancel()
 	result, err := read()
 	for IsFailover(err) {
-		select {
-		case <-limited.Done():
+		if !clock.Sleep(limited, clock.System(), RetryBackoff) {
 			return result, err
-		case <-time.After(RetryBackoff):
 		}
 		next, nextErr := read()
 		if nextErr != nil && ctx.Err() != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
@@ -64,13 +65,13 @@ func (b *awaitedPoint) look(ctx context.Context) (cli.Step, error) {
 	switch p := now.Point; {
 	case p != nil:
 		says := fmt.Sprintf("took restore point %s@%s: %s, %s, %s; commits paused for %.1f ms", p.StorageID, p.ID,
-			cli.Counted(int64(p.Topics), "topic"), cli.Counted(int64(p.Partitions), "partition"), cli.Sized(p.Bytes), p.CommitPauseMs)
+			wording.Counted(p.Topics, "topic"), wording.Counted(p.Partitions, "partition"), cli.Sized(p.Bytes), p.CommitPauseMs)
 		return cli.Step{Finished: true, Says: says}, nil
 	case b.failures >= backupAttempts:
 		return cli.Step{}, fmt.Errorf("no restore point was taken in %d attempts: %s", b.failures, now.Failure)
 	case now.Partitions > 0:
 		done, all := int64(now.Uploaded), int64(now.Partitions)
-		return cli.Step{Done: done, All: all, Says: fmt.Sprintf("uploaded %d of %s", done, cli.Counted(all, "partition"))}, nil
+		return cli.Step{Done: done, All: all, Says: fmt.Sprintf("uploaded %d of %s", done, wording.Counted(all, "partition"))}, nil
 	case b.failures > 0:
 		return cli.Step{Says: "trying again: " + now.Failure}, nil
 	}

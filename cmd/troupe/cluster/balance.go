@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
@@ -76,8 +77,8 @@ func balance(ctx context.Context, o *cli.Operator, out io.Writer) error {
 	if o.AsJSON {
 		return cli.PrintJSON(out, balanceResult{Balanced: begun})
 	}
-	fmt.Fprintf(out, "%s started, leader changes requested for %s\n", cli.Counted(int64(begun.Moves), "move"),
-		cli.Counted(int64(begun.Leaders), "partition"))
+	fmt.Fprintf(out, "%s started, leader changes requested for %s\n", wording.Counted(begun.Moves, "move"),
+		wording.Counted(begun.Leaders, "partition"))
 	return nil
 }
 
@@ -103,8 +104,8 @@ func printBalancePlan(out io.Writer, plan msg.Balance) error {
 	if more := plan.Copies + plan.Reorders - len(plan.Moves); more > 0 {
 		fmt.Fprintf(w, "and %d more\n", more)
 	}
-	fmt.Fprintf(w, "%s would copy %s, and %s would only get another preferred leader\n", cli.Counted(int64(plan.Copies), "move"),
-		cli.Sized(plan.Bytes), cli.Counted(int64(plan.Reorders), "partition"))
+	fmt.Fprintf(w, "%s would copy %s, and %s would only get another preferred leader\n", wording.Counted(plan.Copies, "move"),
+		cli.Sized(plan.Bytes), wording.Counted(plan.Reorders, "partition"))
 	for _, o := range plan.Waits {
 		if o.Topic == "" {
 			fmt.Fprintf(w, "waiting: %s\n", o.Reason)
@@ -116,7 +117,7 @@ func printBalancePlan(out io.Writer, plan msg.Balance) error {
 		fmt.Fprintf(w, "waiting for %d more\n", more)
 	}
 	if plan.PlacedPartitions > 0 {
-		fmt.Fprintf(w, "placed by an operator, and not balanced: %s of %s\n", cli.Counted(int64(plan.PlacedPartitions), "partition"),
+		fmt.Fprintf(w, "placed by an operator, and not balanced: %s of %s\n", wording.Counted(plan.PlacedPartitions, "partition"),
 			strings.Join(plan.Placed, ", "))
 	}
 	if plan.Paused {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 )
@@ -130,10 +131,8 @@ func awaitProbes(ctx context.Context, addresses []string, path string, wait time
 		if failures == nil {
 			return remarks, nil
 		}
-		select {
-		case <-waiting.Done():
+		if !clock.Sleep(waiting, clock.System(), checkInterval) {
 			return remarks, failures
-		case <-time.After(checkInterval):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/version"
 	"github.com/troupe/troupe/gateway/client"
@@ -105,8 +106,8 @@ func printFindings(w io.Writer, all []doctor.Finding) {
 		}
 		fmt.Fprintf(w, "%s (%s): %s\n    remedy: %s\n", f.Severity, f.Check, cli.Printable(f.Text, ""), cli.Printable(f.Remedy, ""))
 	}
-	fmt.Fprintf(w, "%s, %s\n", cli.Counted(countFindings(all, doctor.Problem), "problem"),
-		cli.Counted(countFindings(all, doctor.Warning), "warning"))
+	fmt.Fprintf(w, "%s, %s\n", wording.Counted(countFindings(all, doctor.Problem), "problem"),
+		wording.Counted(countFindings(all, doctor.Warning), "warning"))
 }
 
 func writeBundle(ctx context.Context, o *cli.Operator, e *doctor.Examination, path string, out, notes io.Writer) error {

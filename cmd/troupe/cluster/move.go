@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
@@ -244,7 +245,7 @@ func sayMoved(o *cli.Operator, out io.Writer, partitions []clusterview.Partition
 	if o.AsJSON {
 		return cli.PrintJSON(out, map[string]int{what: len(partitions)})
 	}
-	fmt.Fprintf(out, "%s %s\n", what, cli.Counted(int64(len(partitions)), "partition"))
+	fmt.Fprintf(out, "%s %s\n", what, wording.Counted(len(partitions), "partition"))
 	return nil
 }
 
@@ -260,7 +261,7 @@ func movesOf(partitions []clusterview.Partition) func(v, first *clusterview.View
 		if left == 0 {
 			return cli.Step{Finished: true, Says: "no moves are in progress"}
 		}
-		return cli.Step{Done: copied, All: size, Says: fmt.Sprintf("%s in progress, %s copied", cli.Counted(int64(left), "move"),
+		return cli.Step{Done: copied, All: size, Says: fmt.Sprintf("%s in progress, %s copied", wording.Counted(left, "move"),
 			cli.Portion(copied, size))}
 	}
 }
@@ -315,6 +316,6 @@ func releaseAll(ctx context.Context, o *cli.Operator, out io.Writer, args []stri
 	if o.AsJSON {
 		return cli.PrintJSON(out, map[string]int{"released": released})
 	}
-	fmt.Fprintf(out, "released %s\n", cli.Counted(int64(released), "partition"))
+	fmt.Fprintf(out, "released %s\n", wording.Counted(released, "partition"))
 	return nil
 }

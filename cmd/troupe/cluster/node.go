@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
@@ -104,7 +105,7 @@ func drained(v *clusterview.View, node int32, first *clusterview.View) cli.Step 
 		}
 		return cli.Step{Err: err}
 	}
-	says := fmt.Sprintf("node %d still leads %s", node, cli.Counted(int64(now.Leads), "partition"))
+	says := fmt.Sprintf("node %d still leads %s", node, wording.Counted(now.Leads, "partition"))
 	if stuck := withoutSuccessor(v, node); len(stuck) > 0 {
 		says += fmt.Sprintf("; waiting for %s: no healthy node in service has another replica in sync", cli.SomeOf(stuck))
 	}
@@ -143,5 +144,5 @@ func decommissioned(v *clusterview.View, node int32, first *clusterview.View) cl
 		return cli.Step{Finished: true, Says: fmt.Sprintf("node %d is not a member of the cluster any more", node)}
 	}
 	return cli.Step{Done: int64(before.Replicas - now.Replicas), All: int64(before.Replicas),
-		Says: fmt.Sprintf("node %d still has %d replicas; %s in progress", node, now.Replicas, cli.Counted(int64(len(v.Moves)), "move"))}
+		Says: fmt.Sprintf("node %d still has %d replicas; %s in progress", node, now.Replicas, wording.Counted(len(v.Moves), "move"))}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/gateway/ops/clusterhealth"
@@ -105,7 +106,7 @@ func printStatus(v *clusterview.View, w io.Writer) error {
 	if err := cli.Table(w, rows); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%s, %d without a leader, %d with replicas out of sync\n", cli.Counted(int64(v.Partitions), "partition"), v.Leaderless,
+	fmt.Fprintf(w, "%s, %d without a leader, %d with replicas out of sync\n", wording.Counted(v.Partitions, "partition"), v.Leaderless,
 		v.UnderReplicated)
 	for _, f := range v.Faults {
 		if f.Cause != clusterhealth.NoController || !v.Unled { // the first line has that
@@ -145,7 +146,7 @@ func describeRisk(r overview.RackRisk) string {
 		if n > maxTopicsAtRisk {
 			names += ", …"
 		}
-		lost = append(lost, fmt.Sprintf("%s (%s)", cli.Counted(int64(n), "topic"), names))
+		lost = append(lost, fmt.Sprintf("%s (%s)", wording.Counted(n, "topic"), names))
 	}
 	return fmt.Sprintf("without rack %q, no majority of replicas would be left for %s", r.Rack, strings.Join(lost, " and "))
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/position"
 	"github.com/troupe/troupe/gateway/client"
@@ -139,7 +140,7 @@ func (q *consuming) interruption(r *reading) error {
 	if r.hasEnough() || !q.untilEnd && q.count == 0 {
 		return nil
 	}
-	return fmt.Errorf("interrupted after %s of %s, so the output is incomplete", cli.Counted(r.printed.Load(), "record"), r.topic)
+	return fmt.Errorf("interrupted after %s of %s, so the output is incomplete", wording.Counted(r.printed.Load(), "record"), r.topic)
 }
 
 // resolveFormat validates the flags that say how to print a record.

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/cmd/troupe/position"
 	"github.com/troupe/troupe/gateway/client"
 )
@@ -79,10 +80,8 @@ func (q *consuming) splitByLeader(ctx context.Context, cl client.Client, topic s
 // runOnReturn is runAlone once the chosen partitions have leaders.
 func (q *consuming) runOnReturn(ctx context.Context, cl client.Client, r *reading, from consumeStart) error {
 	for {
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, clock.System(), time.Second) {
 			return nil
-		case <-time.After(time.Second):
 		}
 		if online, _ := q.splitByLeader(ctx, cl, r.topic); len(online) == len(q.partitions) {
 			return q.runAlone(ctx, cl, r, from)

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/cmd/troupe/txn"
@@ -56,10 +57,8 @@ func (q *consuming) watchTransactions(ctx context.Context, r *reading, notes io.
 func (w *transactionWatch) run(ctx context.Context, mayWait func() bool) {
 	var cl client.Client
 	for pause := transactionCheck; ; {
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, clock.System(), pause) {
 			return
-		case <-time.After(pause):
 		}
 		if !mayWait() {
 			return

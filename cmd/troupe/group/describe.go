@@ -20,7 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/explain"
@@ -88,10 +90,8 @@ func describeCommand(s cli.Shell) *cobra.Command {
 			if watch == 0 || err != nil && ctx.Err() == nil {
 				return err
 			}
-			select {
-			case <-ctx.Done():
+			if !clock.Sleep(ctx, clock.System(), watch) {
 				return nil
-			case <-time.After(watch):
 			}
 		}
 	}
@@ -258,7 +258,7 @@ func (v *View) Print(out io.Writer) error {
 		lost += p.Lost
 	}
 	fmt.Fprintf(out, "%s: %s, %s, %s, lag %s, coordinated by node %d%s\n", cli.Printable(v.Group, ""), v.Type, v.State,
-		cli.Counted(int64(len(v.Members)), "member"), cli.Known(v.totalLag()), v.Coordinator, explain.LossClause(lost))
+		wording.Counted(len(v.Members), "member"), cli.Known(v.totalLag()), v.Coordinator, explain.LossClause(lost))
 	hosts := map[string]string{}
 	for _, m := range v.Members {
 		hosts[m.ID] = m.Host

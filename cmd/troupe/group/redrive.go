@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/redrive"
 )
@@ -83,7 +84,7 @@ const streamsGetNoRedrive = "a stream application gets no redrive, since its oth
 
 // unsent returns an error if the run has left records that the user wanted to send.
 func (r *redriving) unsent() error {
-	gone := cli.Counted(r.total.Gone, "record")
+	gone := wording.Counted(r.total.Gone, "record")
 	switch {
 	case r.total.Gone > 0 && r.next.DeadLetterTopic != "":
 		return fmt.Errorf("%s could not be sent back; their letters stay in %s", gone, r.next.Topic)
@@ -105,7 +106,7 @@ func (r *redriving) advance(ctx context.Context) (cli.Step, error) {
 	r.total.Add(p.Result)
 	r.next, r.examined = p.Next, r.examined+p.Examined
 	all := r.examined + p.Remaining
-	says := fmt.Sprintf("%d of %s of %s examined, %d sent back", r.examined, cli.Counted(all, "offset"), p.Next.Topic, r.total.Sent)
+	says := fmt.Sprintf("%d of %s of %s examined, %d sent back", r.examined, wording.Counted(all, "offset"), p.Next.Topic, r.total.Sent)
 	if p.Waiting != "" {
 		says += "; waiting: " + p.Waiting
 	}
@@ -113,19 +114,19 @@ func (r *redriving) advance(ctx context.Context) (cli.Step, error) {
 }
 
 func (r *redriving) print(out io.Writer) {
-	if sent := cli.Counted(r.total.Sent, "record"); r.next.RetryTopic != "" {
+	if sent := wording.Counted(r.total.Sent, "record"); r.next.RetryTopic != "" {
 		fmt.Fprintf(out, "sent %s of group %s to topic %s\n", sent, cli.Printable(r.group, ""), cli.Printable(r.next.RetryTopic, ""))
 	} else {
 		fmt.Fprintf(out, "sent %s back to group %s\n", sent, cli.Printable(r.group, ""))
 	}
 	if r.total.Republished > 0 {
-		fmt.Fprintf(out, "published %s again\n", cli.Counted(r.total.Republished, "record"))
+		fmt.Fprintf(out, "published %s again\n", wording.Counted(r.total.Republished, "record"))
 	}
 	if others := r.total.Skipped - r.total.OfStreams; others > 0 {
-		fmt.Fprintf(out, "skipped %s that this group did not write\n", cli.Counted(others, "record"))
+		fmt.Fprintf(out, "skipped %s that this group did not write\n", wording.Counted(others, "record"))
 	}
 	if r.total.OfStreams > 0 {
-		fmt.Fprintf(out, "skipped %s: %s\n", cli.Counted(r.total.OfStreams, "letter"), streamsGetNoRedrive)
+		fmt.Fprintf(out, "skipped %s: %s\n", wording.Counted(r.total.OfStreams, "letter"), streamsGetNoRedrive)
 	}
 	r.printUnsent(out)
 }
@@ -142,11 +143,11 @@ func (r *redriving) printUnsent(out io.Writer) {
 		fmt.Fprintf(out, "%s: %d more\n", label, more)
 	}
 	if partial := r.total.Gone - r.total.Copies; partial > 0 && ofConsumer {
-		fmt.Fprintf(out, "parts of the record are omitted in %s: read the original in its topic\n", cli.Counted(partial, "letter"))
+		fmt.Fprintf(out, "parts of the record are omitted in %s: read the original in its topic\n", wording.Counted(partial, "letter"))
 	}
 	if r.total.Rejection != "" {
 		fmt.Fprintf(out, "not published: %s\n", cli.Printable(r.total.Rejection, ""))
 	} else if r.total.Copies > 0 {
-		fmt.Fprintf(out, "the letters have a copy of %s; --republish publishes those\n", cli.Counted(r.total.Copies, "gone record"))
+		fmt.Fprintf(out, "the letters have a copy of %s; --republish publishes those\n", wording.Counted(r.total.Copies, "gone record"))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/offsetsfile"
 	"github.com/troupe/troupe/cmd/troupe/position"
@@ -25,7 +26,7 @@ func (q *resetting) fromFile(ctx context.Context, admin *kadm.Client, group stri
 		return nil, cli.Misusef("--from-file: %w", err)
 	}
 	for _, other := range cli.SortedKeys(others) {
-		fmt.Fprintf(notes, "left out %s of group %s\n", cli.Counted(int64(others[other]), "row"), cli.Printable(other, ""))
+		fmt.Fprintf(notes, "left out %s of group %s\n", wording.Counted(int64(others[other]), "row"), cli.Printable(other, ""))
 	}
 	if offsets, err = q.selectRows(ctx, admin, offsets, notes); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/reset"
@@ -63,7 +64,7 @@ func (q *resetting) summarize(notes io.Writer, group string, isNew bool, moves [
 }
 
 func NoteDistance(notes io.Writer, skipped, repeated int64) {
-	fmt.Fprintf(notes, "the reset skips %s, and repeats %d\n", cli.Counted(skipped, "record"), repeated)
+	fmt.Fprintf(notes, "the reset skips %s, and repeats %d\n", wording.Counted(skipped, "record"), repeated)
 }
 
 // rejectedReset is an error that concerns the whole group, so that no offset has changed.
@@ -88,6 +89,6 @@ func (q *resetting) reportFailure(ctx context.Context, admin *kadm.Client, out i
 		return failure
 	}
 	partly := fmt.Errorf("the reset has failed in part: it has changed only the %s that it printed",
-		cli.Counted(int64(len(done)), "partition"))
+		wording.Counted(len(done), "partition"))
 	return errors.Join(failure, partly, q.print(out, done))
 }

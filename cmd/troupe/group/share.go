@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
 	"github.com/troupe/troupe/gateway/ops/explain"
@@ -57,9 +58,9 @@ func (v *View) AddQueue(ctx context.Context, api adminapi.Client, warnings io.Wr
 }
 
 func (v *View) printShares(out io.Writer) error {
-	members, lag := cli.Counted(int64(len(v.Members)), "member"), v.totalLag()
+	members, lag := wording.Counted(len(v.Members), "member"), v.totalLag()
 	if q := v.Queue; q != nil && q.Workers > 0 {
-		members += " and " + cli.Counted(int64(q.Workers), "worker") + " over NATS or HTTP"
+		members += " and " + wording.Counted(q.Workers, "worker") + " over NATS or HTTP"
 	}
 	if q := v.Queue; q != nil && q.Verdict.Unknown == 0 {
 		lag = q.Total.Lag // of the same moment as the table
@@ -102,10 +103,11 @@ func noteGivenUp(out io.Writer, q *explain.Queue) {
 	group := cli.Printable(cli.ShellWord(q.Group), "")
 	if n := q.Total.DeadLettered; n > 0 && q.DeadLetterTopic != "" {
 		fmt.Fprintf(out, "%s so far; `troupe group redrive %s` sends back those in %s that were not sent before\n",
-			cli.Counted(n, "dead letter"), group, cli.Printable(q.DeadLetterTopic, ""))
+			wording.Counted(n, "dead letter"), group, cli.Printable(q.DeadLetterTopic, ""))
 	}
 	if n := q.Total.Dropped; n > 0 && q.Drops {
-		fmt.Fprintf(out, "%s dropped so far; to keep such records, run `troupe group alter %s --set %s=TOPIC`\n", cli.Counted(n, "record"),
+		fmt.Fprintf(out, "%s dropped so far; to keep such records, run `troupe group alter %s --set %s=TOPIC`\n",
+			wording.Counted(n, "record"),
 			group, configs.DeadLetterTopic)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/explain"
 )
@@ -58,7 +59,7 @@ func explainGroup(w io.Writer, group string, story *explain.GroupStory) {
 			fmt.Fprintf(w, "%s:%d lags by %d: %s\n", p.Topic, p.Partition, p.Lag, cli.Printable(p.Why, ""))
 		}
 		if p.Lost > 0 {
-			fmt.Fprintf(w, "%s:%d has lost %s that the group had not committed\n", p.Topic, p.Partition, cli.Counted(p.Lost, "record"))
+			fmt.Fprintf(w, "%s:%d has lost %s that the group had not committed\n", p.Topic, p.Partition, wording.Counted(p.Lost, "record"))
 		}
 		if step := stepForBlocker(&p); step != "" && !slices.Contains(steps, step) {
 			steps = append(steps, step)
@@ -68,7 +69,7 @@ func explainGroup(w io.Writer, group string, story *explain.GroupStory) {
 	fmt.Fprintf(w, "verdict: group %s %s\n", cli.Printable(group, ""), cli.Printable(v.Why, ""))
 	if v.Uncommitted > 0 {
 		fmt.Fprintf(w, "of its lag of %d, %d is in %s without a committed offset, where auto.offset.reset decides what is read\n", v.Lag,
-			v.UncommittedLag, cli.Counted(int64(v.Uncommitted), "partition"))
+			v.UncommittedLag, wording.Counted(v.Uncommitted, "partition"))
 	}
 	if story.Queue != nil {
 		noteGivenUp(w, story.Queue)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 )
@@ -80,11 +81,11 @@ const shownLags = 3
 
 // progressOf describes how far an import is.
 func progressOf(s *importer.Status) string {
-	text := fmt.Sprintf("%s, %s copied, %s/s", cli.Counted(int64(s.Topics), "topic"), cli.Sized(s.Bytes), cli.Sized(s.BytesPerSecond))
+	text := fmt.Sprintf("%s, %s copied, %s/s", wording.Counted(s.Topics, "topic"), cli.Sized(s.Bytes), cli.Sized(s.BytesPerSecond))
 	if !s.Known {
 		text += ", looking where the partitions end"
 	} else if s.Lag > 0 {
-		text += fmt.Sprintf(", %s to go", cli.Counted(s.Lag, "record"))
+		text += fmt.Sprintf(", %s to go", wording.Counted(s.Lag, "record"))
 		if s.Seconds >= 0 {
 			text += ", about " + (time.Duration(s.Seconds) * time.Second).String()
 		}

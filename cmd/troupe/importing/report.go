@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 )
@@ -86,7 +87,7 @@ func noteExtra(extra []string, what string, note func(string, ...any)) {
 
 func noteGroups(r *importer.Report, note func(string, ...any)) {
 	if r.Groups > 0 {
-		note("%s with offsets in these topics, %s", cli.Counted(int64(r.Groups), "group"), isOrAre(len(r.Offsets), "offset")+" different")
+		note("%s with offsets in these topics, %s", wording.Counted(r.Groups, "group"), isOrAre(len(r.Offsets), "offset")+" different")
 	}
 	for _, c := range r.Offsets[:min(len(r.Offsets), shownDifferences)] {
 		here := fmt.Sprint(c.Here)

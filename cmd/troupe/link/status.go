@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
@@ -151,15 +152,16 @@ func noteOnLinkedTopic(t *linkapi.TopicStatus) string {
 		return t.Failure
 	case t.Source != nil && t.Application != "" && t.Source.Ahead > 0:
 		return fmt.Sprintf("application %s has moved here, and THE SOURCE HAS %s more than at the move; stop its producers there",
-			t.Application, cli.Counted(t.Source.Ahead, "offset"))
+			t.Application, wording.Counted(t.Source.Ahead, "offset"))
 	case t.Application != "":
 		return "it has moved here with application " + t.Application
 	case t.Source != nil && t.Source.Written:
 		return fmt.Sprintf("THE SOURCE TAKES WRITES, and has %s more than at the failover; if its producers are to stay there, "+
-			"run `troupe link resume`; otherwise stop its producers, and run `troupe link failback`", cli.Counted(t.Source.Ahead, "offset"))
+			"run `troupe link resume`; otherwise stop its producers, and run `troupe link failback`",
+			wording.Counted(t.Source.Ahead, "offset"))
 	case t.Source != nil:
 		return fmt.Sprintf("the source is reachable, and has %s more than at the failover; `troupe link failback` makes a Troupe "+
-			"cluster follow, and `troupe link resume` undoes the failover", cli.Counted(t.Source.Ahead, "offset"))
+			"cluster follow, and `troupe link resume` undoes the failover", wording.Counted(t.Source.Ahead, "offset"))
 	case t.OpenTransaction:
 		return "the copy waits for an open transaction in the source"
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/wal"
@@ -112,7 +113,7 @@ func printCommitLogAdvice(w io.Writer, pending *wal.PendingReplay, dir string) {
 	data, _ := wal.DataDirectoryOf(dir)
 	fmt.Fprintf(w, "The %s is corrupt, ", sharedFiles[filepath.Base(pending.Damage.File)])
 	if len(pending.Affected) > 0 {
-		fmt.Fprintf(w, "so %s may lack acknowledged records, ", cli.Counted(int64(len(pending.Affected)), "log"))
+		fmt.Fprintf(w, "so %s may lack acknowledged records, ", wording.Counted(len(pending.Affected), "log"))
 	}
 	fmt.Fprintf(w, "and a node can't use the data directory.\nSee what a repair does: troupe log repair %s\n", cli.ShellWord(data))
 }

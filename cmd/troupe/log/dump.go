@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/wal"
@@ -258,7 +259,7 @@ func (s shownEntry) print(w io.Writer) {
 func (s shownBatch) print(w io.Writer) {
 	if s.Records > 0 {
 		fmt.Fprintf(w, "    batch  offsets %d to %d  %s  %d bytes  %s  leader epoch %d  to %s", s.Offset, s.Last,
-			cli.Counted(int64(s.Records), "record"), s.Bytes, s.Compression, s.LeaderEpoch, s.MaxTimestamp)
+			wording.Counted(s.Records, "record"), s.Bytes, s.Compression, s.LeaderEpoch, s.MaxTimestamp)
 		if s.Producer >= 0 {
 			fmt.Fprintf(w, "  producer %d epoch %d", s.Producer, s.Epoch)
 		}

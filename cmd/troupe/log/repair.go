@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/partitions/replica"
 	"github.com/troupe/troupe/wal"
@@ -183,7 +184,7 @@ func printSharedRepair(w io.Writer, l repairedLog, dir string) {
 	if len(l.Affected) > 0 {
 		fmt.Fprintf(w, "  After the repair, the replicas of %s give up their votes and fetch everything from the other replicas. A\n"+
 			"  partition without others continues with its records; after a power loss, the last ones may be missing.\n",
-			cli.Counted(int64(len(l.Affected)), "log"))
+			wording.Counted(len(l.Affected), "log"))
 	}
 	if l.Discarded {
 		fmt.Fprintf(w, "  The %s was rebuilt.\n", sharedFiles[l.Log])
@@ -196,7 +197,7 @@ func printSharedRepair(w io.Writer, l repairedLog, dir string) {
 func printCommitLogRepair(w io.Writer, l repairedLog, dir string) {
 	fmt.Fprintln(w, l.Damage[0])
 	fmt.Fprintf(w, "  The last acknowledged records may be missing from %s; which records is unknown:\n",
-		cli.Counted(int64(len(l.Affected)), "log"))
+		wording.Counted(len(l.Affected), "log"))
 	for _, name := range l.Affected {
 		fmt.Fprintf(w, "    %s\n", name)
 	}
@@ -234,7 +235,7 @@ func printRepaired(w io.Writer, found []repairedLog, all int, dir string) {
 				continue
 			}
 			fmt.Fprintf(w, "  %s entries %d to %d: %s from offset %d on\n", verb, lost.FirstIndex, lost.LastIndex,
-				cli.Counted(lost.Next-lost.First, "record"), lost.First)
+				wording.Counted(lost.Next-lost.First, "record"), lost.First)
 			if lost.EndMissing {
 				fmt.Fprintf(w, "  and any number of further records, which left no trace: offsets from %d on are used again\n", lost.Next)
 			}
@@ -243,7 +244,7 @@ func printRepaired(w io.Writer, found []repairedLog, all int, dir string) {
 			fmt.Fprintf(w, "  the log as it was: %s\n", l.Copy)
 		}
 	}
-	fmt.Fprintf(w, summary, len(found), cli.Counted(int64(all), "log"))
+	fmt.Fprintf(w, summary, len(found), wording.Counted(all, "log"))
 	if len(found) > 0 && found[0].Copy == "" {
 		fmt.Fprintf(w,
 			"Partitions with other replicas are repaired from them when the node starts. For others, restore a backup, or drop\n"+

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/waves"
@@ -57,9 +58,9 @@ func (m *migrating) printPlan(out io.Writer, p *waves.Plan) error {
 		}
 	}
 	for _, w := range p.Written {
-		line := fmt.Sprintf("%s: %s in %s", w.Topic, cli.Counted(w.Offsets, "offset"), m.watch)
+		line := fmt.Sprintf("%s: %s in %s", w.Topic, wording.Counted(w.Offsets, "offset"), m.watch)
 		if w.Moved {
-			line = fmt.Sprintf("%s: %s AFTER ITS MOVE, missing here", w.Topic, cli.Counted(w.Offsets, "offset"))
+			line = fmt.Sprintf("%s: %s AFTER ITS MOVE, missing here", w.Topic, wording.Counted(w.Offsets, "offset"))
 		}
 		if len(w.Writers) > 0 {
 			line += " (" + cli.SomeOf(w.Writers) + ")"

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/cmd/troupe/input"
@@ -149,21 +150,21 @@ func (o *recovery) withoutLeader(ctx context.Context, says io.Writer) ([]cluster
 		var silentlyLed int
 		if all, silentlyLed = leaderless(v, o.node); silentlyLed > 0 && time.Now().Before(until) {
 			return cli.Step{Says: fmt.Sprintf("waiting until the cluster has fenced nodes that do not respond; they led %s",
-				cli.Counted(int64(silentlyLed), "partition"))}, nil
+				wording.Counted(silentlyLed, "partition"))}, nil
 		}
 		if v.Uncounted || slices.ContainsFunc(all, func(p clusterview.Partition) bool { return overview.IsHidden(p.Topic) }) {
 			return cli.Step{Err: fmt.Errorf("nothing was changed, as the leaderless partitions can't be listed: %w",
 				clusterview.ErrHiddenTopics)}, nil
 		}
 		if n := pending.Observe(withRunningMajority(v, all), time.Now()); n > 0 {
-			return cli.Step{Says: "waiting for elections in " + cli.Counted(int64(n), "partition") +
+			return cli.Step{Says: "waiting for elections in " + wording.Counted(n, "partition") +
 				" with a majority on running nodes"}, nil
 		}
 		if len(all) == 0 {
 			return cli.Step{Err: fmt.Errorf("there is nothing to recover: every partition with a replica on node %d has a leader",
 				o.node)}, nil
 		}
-		says := cli.Counted(int64(len(all)), "partition") + " without a leader"
+		says := wording.Counted(len(all), "partition") + " without a leader"
 		if silentlyLed > 0 {
 			says += fmt.Sprintf("; nodes that do not respond still count as the leaders of %d more: repeat the command for these",
 				silentlyLed)
@@ -221,15 +222,15 @@ func ledAgain(partitions []clusterview.Partition) func(v, _ *clusterview.View) c
 			}
 		}
 		if hidden > 0 && led+hidden == len(partitions) {
-			says := fmt.Sprintf("not waiting for the leaders of %s: %v", cli.Counted(int64(hidden), "partition"),
+			says := fmt.Sprintf("not waiting for the leaders of %s: %v", wording.Counted(hidden, "partition"),
 				clusterview.ErrHiddenTopics)
 			return cli.Step{Finished: true, Says: says}
 		}
 		if led == len(partitions) {
-			return cli.Step{Finished: true, Says: cli.Counted(int64(led), "partition") + " can be used again"}
+			return cli.Step{Finished: true, Says: wording.Counted(led, "partition") + " can be used again"}
 		}
 		return cli.Step{Done: int64(led), All: int64(len(partitions)),
-			Says: fmt.Sprintf("%d of %s have a leader", led, cli.Counted(int64(len(partitions)), "partition"))}
+			Says: fmt.Sprintf("%d of %s have a leader", led, wording.Counted(len(partitions), "partition"))}
 	}
 }
 
@@ -241,7 +242,7 @@ func (o *recovery) confirm(c *cobra.Command, partitions []clusterview.Partition)
 	what, word, answer := fmt.Sprintf("replica of %s:%d on node %d becomes", partitions[0].Topic, partitions[0].Partition, o.node),
 		"the topic's name", partitions[0].Topic
 	if o.leaderless {
-		what, word, answer = fmt.Sprintf("replicas of %s on node %d each become", cli.Counted(int64(len(partitions)), "partition"), o.node),
+		what, word, answer = fmt.Sprintf("replicas of %s on node %d each become", wording.Counted(len(partitions), "partition"), o.node),
 			"the number of partitions", fmt.Sprint(len(partitions))
 	}
 	fmt.Fprintf(c.ErrOrStderr(), "The %s the only one. Acknowledged records that it lacks are lost,\n"+

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/cmd/troupe/txn"
@@ -85,7 +86,7 @@ func (o *recovery) confirmLost(c *cobra.Command, lost []clusterview.Partition) e
 	}
 	if len(names) > 0 {
 		what := fmt.Sprintf("%s\n%s will start empty. An old disk that returns won't bring the records back", strings.Join(names, " "),
-			cli.Counted(int64(len(names)), "lost partition"))
+			wording.Counted(len(names), "lost partition"))
 		if err := cli.ConfirmByTyping(c, what, "the number of partitions", fmt.Sprint(len(names))); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/perf"
 )
@@ -50,16 +51,16 @@ func (r perfReport) print(w io.Writer) error {
 		return nil
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s, %s, replication factor %d, acks=%s, records of %s, %s\n", cli.Counted(int64(r.Brokers), "broker"),
-		cli.Counted(int64(r.Partitions), "partition"), r.ReplicationFactor, r.Acks, cli.Sized(int64(r.RecordSize)),
-		cli.Counted(int64(r.Consumers), "consumer"))
+	fmt.Fprintf(&b, "%s, %s, replication factor %d, acks=%s, records of %s, %s\n", wording.Counted(r.Brokers, "broker"),
+		wording.Counted(r.Partitions, "partition"), r.ReplicationFactor, r.Acks, cli.Sized(int64(r.RecordSize)),
+		wording.Counted(r.Consumers, "consumer"))
 	if l := r.Latency; l != nil {
 		fmt.Fprintf(&b, "\nLatency at %s records/s, from the intended send time\n", withCommas(float64(r.Rate)))
 		r.printMeasured(&b, l.Result, []namedTimes{{"end to end", l.EndToEnd}, {"acknowledgement", l.Acknowledgement},
 			{"client's send delay", l.SendDelay}})
 	}
 	if t := r.Throughput; t != nil {
-		fmt.Fprintf(&b, "\nThroughput with %s for each leader, and batches of %s\n", cli.Counted(int64(r.Producers), "producer"),
+		fmt.Fprintf(&b, "\nThroughput with %s for each leader, and batches of %s\n", wording.Counted(r.Producers, "producer"),
 			cli.Sized(int64(r.BatchSize)))
 		r.printMeasured(&b, t.Result, []namedTimes{{"acknowledgement", t.Acknowledgement}})
 	}
@@ -86,7 +87,7 @@ func (r perfReport) printMeasured(b *strings.Builder, m perf.Result, rows []name
 	}
 	fmt.Fprintf(b, "  records   %s in %.1f s, %s failed, %s\n", withCommas(float64(m.Acknowledged)), m.Seconds,
 		withCommas(float64(m.Failed)), missing)
-	fmt.Fprintf(b, "  client    %.2f of %s\n", m.ClientCores, cli.Counted(int64(runtime.GOMAXPROCS(0)), "core"))
+	fmt.Fprintf(b, "  client    %.2f of %s\n", m.ClientCores, wording.Counted(int64(runtime.GOMAXPROCS(0)), "core"))
 	rows = slices.DeleteFunc(rows, func(row namedTimes) bool { return row.Count == 0 })
 	if len(rows) > 0 {
 		const columns = "  %-19s %7s %7s %7s %7s %7s\n"

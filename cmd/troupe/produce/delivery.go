@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/client"
 )
@@ -135,7 +136,7 @@ func (d *delivery) finish(unread error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("producing to %s, %s acknowledged: %w", d.topic, cli.Counted(d.records, "record"), err)
+	return fmt.Errorf("producing to %s, %s acknowledged: %w", d.topic, wording.Counted(d.records, "record"), err)
 }
 
 func explainRejection(topic string, err error) error {
@@ -196,7 +197,7 @@ func listLines(all []inputLine) string {
 
 func (d *delivery) report(c *cobra.Command, topic string, asJSON bool) error {
 	if !asJSON {
-		_, err := fmt.Fprintf(c.OutOrStdout(), "produced %s to %s\n", cli.Counted(d.records, "record"), topic)
+		_, err := fmt.Fprintf(c.OutOrStdout(), "produced %s to %s\n", wording.Counted(d.records, "record"), topic)
 		return err
 	}
 	ranges := []*producedRange{}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -35,7 +36,7 @@ func (p *producing) reportCreation(c *cobra.Command, cl client.Client, topic str
 	t, lookup := cl.Admin().Topic(c.Context(), topic)
 	switch {
 	case lookup == nil:
-		partitions := cli.Counted(int64(len(t.Partitions)), "partition")
+		partitions := wording.Counted(len(t.Partitions), "partition")
 		fmt.Fprintf(c.ErrOrStderr(), "created topic %s with the cluster's defaults: %s\n", topic, partitions)
 		if p.partition >= 0 {
 			return kafkaclient.CheckPartition(topic, len(t.Partitions), p.partition)

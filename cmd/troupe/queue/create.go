@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
 	"github.com/troupe/troupe/gateway/client"
@@ -120,7 +121,7 @@ func createQueue(ctx context.Context, r *cli.Remote, name string, wanted client.
 	passed, err := cli.Retried(ctx, r.Timeout, func() (int64, error) { return q.Passed(ctx, kadm.NewClient(cl), topicName) })
 	if passed > 0 {
 		fmt.Fprintf(warnings, "warning: a worker came before this command and began at the end of the topic, so up to %s never ran; to "+
-			"run all jobs, also finished ones, stop the workers and run %s\n", cli.Counted(passed, "job"),
+			"run all jobs, also finished ones, stop the workers and run %s\n", wording.Counted(passed, "job"),
 			shellword.Command("troupe group reset", name, "--to start --execute"))
 	}
 	return q, err

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
@@ -177,7 +178,7 @@ func changeCommand(s cli.Shell, c *cobra.Command, done string, parse func(string
 		if r.AsJSON {
 			return cli.PrintJSON(c.OutOrStdout(), changed)
 		}
-		limits := cli.Counted(int64(len(entry.Ops)-len(absent)), "limit")
+		limits := wording.Counted(int64(len(entry.Ops)-len(absent)), "limit")
 		fmt.Fprintf(c.OutOrStdout(), "%s %s for %s\n", done, limits, cli.Printable(changed.Whom, ""))
 		return nil
 	}

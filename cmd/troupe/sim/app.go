@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/redact"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/test/sim"
 )
@@ -211,10 +212,10 @@ func (a *appSearch) search(ctx context.Context, first, last uint64, progress io.
 		if r.Failure != nil {
 			return appSearchReport{"failed", "", results}, broke
 		}
-		counts := []string{cli.Counted(int64(r.Faults), "fault"), cli.Counted(int64(r.Records), "record"),
-			cli.Counted(int64(r.Repeats), "repeat")}
+		counts := []string{wording.Counted(r.Faults, "fault"), wording.Counted(r.Records, "record"),
+			wording.Counted(r.Repeats, "repeat")}
 		if len(a.DeadLetters) > 0 {
-			counts = append(counts, cli.Counted(int64(r.DeadLetters), "dead letter"))
+			counts = append(counts, wording.Counted(r.DeadLetters, "dead letter"))
 		}
 		a.Progress(fmt.Sprintf("seed %d passes: %s", seed, strings.Join(counts, ", ")))
 		if seed == last {
@@ -242,7 +243,7 @@ func (a *appSearch) describe(report appSearchReport) string {
 			"no rewind": !a.Lenient && !a.AllowLag, "no late commit": !a.Lenient && !a.AllowLag, "membership": !a.Lenient,
 		}
 		names := slices.DeleteFunc(cli.SortedKeys(held), func(name string) bool { return !held[name] })
-		text := fmt.Sprintf("no bug found in %s; checked: %s\n", cli.Counted(int64(len(report.Seeds)), "seed"), strings.Join(names, ", "))
+		text := fmt.Sprintf("no bug found in %s; checked: %s\n", wording.Counted(len(report.Seeds), "seed"), strings.Join(names, ", "))
 		return describeAppReplay(report.Seeds[0]) + text + describeAppWarnings(report.Seeds)
 	}
 	return ""
@@ -257,7 +258,7 @@ func describeAppReplay(r sim.CommandResult) string {
 		found = 1
 	}
 	return fmt.Sprintf("the replay had a finding in %d of %s; its faults struck at their moments in %d (--replays)\n",
-		found, cli.Counted(int64(r.Runs), "run"), r.Struck)
+		found, wording.Counted(r.Runs, "run"), r.Struck)
 }
 
 // describeAppWarnings returns the last line of a pass with warnings.
@@ -272,7 +273,7 @@ func describeAppWarnings(seeds []sim.CommandResult) string {
 	switch {
 	case len(violated) > 0:
 		return fmt.Sprintf("read the %s above: without --strict=false, the application fails these checks: %s\n",
-			cli.Counted(int64(warnings), "warning"), strings.Join(cli.SortedKeys(violated), ", "))
+			wording.Counted(warnings, "warning"), strings.Join(cli.SortedKeys(violated), ", "))
 	case warnings > 0:
 		return "read the warnings above: they may point to a bug that could not be verified\n"
 	}

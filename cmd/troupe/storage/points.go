@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/node/restore"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/serve"
@@ -153,7 +154,7 @@ func (l *pointListing) verifyAll(ctx context.Context, store *objects.Bound, decl
 			_ = cli.Progress(ctx, l.notes, func(context.Context) (cli.Step, error) { // fails only with ctx, as verifying does
 				s := cli.Step{Finished: ended.Load(), Done: done.Load(), All: int64(len(declared))}
 				read := store.Counters[objects.Get].Bytes.Load()
-				s.Says = fmt.Sprintf("verified %d of %s, read %s", s.Done, cli.Counted(s.All, "point"), cli.Sized(read))
+				s.Says = fmt.Sprintf("verified %d of %s, read %s", s.Done, wording.Counted(s.All, "point"), cli.Sized(read))
 				return s, nil
 			})
 		})

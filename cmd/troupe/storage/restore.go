@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/node/restore"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
@@ -80,7 +81,7 @@ func restoreCommand(s cli.Shell) *cobra.Command {
 				"command with --at %s --groups\n", done.Topic, done.Point)
 		}
 		_, err = fmt.Fprintf(c.OutOrStdout(), "restored %s from point %s: %s\n%s", done.Topic, done.Point,
-			cli.Counted(int64(done.Partitions), "partition"), said)
+			wording.Counted(done.Partitions, "partition"), said)
 		return errors.Join(failed, err)
 	}
 	s.OperatorFlags(c, &o)
@@ -119,7 +120,7 @@ func restoreGroups(ctx context.Context, o backup.Options, done adminapi.Restorin
 		}
 		switch err := set(ctx, o, done.Topic); {
 		case err == nil:
-			said += fmt.Sprintf("restored group %q in %s\n", g.Group, cli.Counted(int64(len(g.Offsets)), "partition"))
+			said += fmt.Sprintf("restored group %q in %s\n", g.Group, wording.Counted(len(g.Offsets), "partition"))
 		case errors.Is(err, backup.ErrGroupConfigs):
 			failed = errors.Join(failed, explainDeadLetters(err, g, done.Point))
 		default:

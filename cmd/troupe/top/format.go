@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/broker/activity"
 	"github.com/troupe/troupe/gateway/ops/top"
@@ -54,7 +55,7 @@ func formatTopSummary(s *top.Snapshot) string {
 	var b strings.Builder
 	const totals = "%s; per second: %s in, %s out, %s requests, %s errors\n"
 	if s.Ready {
-		fmt.Fprintf(&b, totals, cli.Counted(int64(s.ActiveClients), "active client"), cli.Sized(int64(s.Total.BytesIn)),
+		fmt.Fprintf(&b, totals, wording.Counted(s.ActiveClients, "active client"), cli.Sized(int64(s.Total.BytesIn)),
 			cli.Sized(int64(s.Total.BytesOut)), topNumber(s.Total.Requests), topNumber(s.Total.Errors))
 	} else { // a zero would look like an idle cluster
 		fmt.Fprintf(&b, totals, "- active clients", "-", "-", "-", "-")

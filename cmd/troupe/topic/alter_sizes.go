@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -51,7 +52,7 @@ func (o *topicAlteration) resize(c *cobra.Command, cl *kgo.Client, admin *kadm.C
 		done.Changes = append(done.Changes, topicChange{name, new(strconv.Itoa(old)), new(strconv.Itoa(next))})
 	}
 	if o.partitions == len(topic.Partitions) {
-		fmt.Fprintf(says, "topic %s already has %s\n", topic.Topic, cli.Counted(int64(o.partitions), "partition"))
+		fmt.Fprintf(says, "topic %s already has %s\n", topic.Topic, wording.Counted(o.partitions, "partition"))
 	} else if o.partitions != 0 {
 		if !o.DryRun {
 			if err := widen(ctx, says, admin.UpdatePartitions, topic.Topic, o.partitions); err != nil {
@@ -103,7 +104,7 @@ func factorProgress(v *clusterview.View, topic string, factor int16) cli.Step {
 			unled = append(unled, fmt.Sprintf("%s:%d", topic, p.Partition))
 		}
 	}
-	s.Finished, s.Says = s.Done == s.All, fmt.Sprintf("%d of %s with replication factor %d", s.Done, cli.Counted(s.All, "partition"),
+	s.Finished, s.Says = s.Done == s.All, fmt.Sprintf("%d of %s with replication factor %d", s.Done, wording.Counted(s.All, "partition"),
 		factor)
 	if len(unled) > 0 {
 		s.Says += "; without a leader: " + cli.SomeOf(unled)

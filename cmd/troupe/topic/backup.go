@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/mirror/backup"
 )
@@ -40,8 +41,8 @@ func backupCommand(s cli.Shell) *cobra.Command {
 		for _, p := range b.Partitions {
 			records += p.Records
 		}
-		_, err = fmt.Fprintf(c.OutOrStdout(), "backed up %s: %s in %s, %d bytes in %s\n", args[0], cli.Counted(records, "record"),
-			cli.Counted(int64(len(b.Partitions)), "partition"), b.Bytes(), dir)
+		_, err = fmt.Fprintf(c.OutOrStdout(), "backed up %s: %s in %s, %d bytes in %s\n", args[0], wording.Counted(records, "record"),
+			wording.Counted(len(b.Partitions), "partition"), b.Bytes(), dir)
 		return err
 	}
 	s.RemoteFlags(c, &r)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -119,7 +120,7 @@ func printCreated(c *cobra.Command, asJSON bool, made []createdTopic) error {
 		return cli.PrintJSON(c.OutOrStdout(), made)
 	}
 	for _, t := range made {
-		line := fmt.Sprintf("created %s: %s, replication factor %d, id %s", t.Topic, cli.Counted(int64(t.Partitions), "partition"),
+		line := fmt.Sprintf("created %s: %s, replication factor %d, id %s", t.Topic, wording.Counted(t.Partitions, "partition"),
 			t.ReplicationFactor, t.ID)
 		switch {
 		case t.Existed:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/http/rest"
 )
@@ -48,7 +49,7 @@ func delayedCommand(s cli.Shell) *cobra.Command {
 }
 
 func printDelayed(out io.Writer, d *rest.Delayed) error {
-	_, err := fmt.Fprintf(out, "%s pending in %s for %s\n", cli.Counted(d.Pending, "record"), d.StagingTopic, d.TargetTopic)
+	_, err := fmt.Fprintf(out, "%s pending in %s for %s\n", wording.Counted(d.Pending, "record"), d.StagingTopic, d.TargetTopic)
 	if err != nil || len(d.Records) == 0 {
 		return err
 	}
@@ -70,7 +71,7 @@ func printDelayed(out io.Writer, d *rest.Delayed) error {
 		}
 	}
 	if d.Held > 0 {
-		fmt.Fprintf(out, "%s held back until the target accepts the first of each key\n", cli.Counted(d.Held, "record"))
+		fmt.Fprintf(out, "%s held back until the target accepts the first of each key\n", wording.Counted(d.Held, "record"))
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
@@ -91,7 +92,8 @@ func (o *recordDeletion) run(c *cobra.Command, args []string) error {
 	}
 	done, failed := summarizeCuts(cuts)
 	if done.Records > 0 && !o.AcceptLoss && !o.DryRun {
-		return errors.Join(failed, configflag.UnconfirmedLoss("this deletes "+cli.Counted(done.Records, "record")+" of "+cli.SomeOf(args)))
+		return errors.Join(failed, configflag.UnconfirmedLoss("this deletes "+wording.Counted(done.Records, "record")+" of "+
+			cli.SomeOf(args)))
 	}
 	if len(done.Partitions) == 0 {
 		return failed
@@ -129,6 +131,6 @@ func (o *recordDeletion) print(c *cobra.Command, done deletedRecords) error {
 	if o.DryRun {
 		verb = "would delete"
 	}
-	_, err := fmt.Fprintln(c.OutOrStdout(), verb, cli.Counted(done.Records, "record"))
+	_, err := fmt.Fprintln(c.OutOrStdout(), verb, wording.Counted(done.Records, "record"))
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -173,7 +174,7 @@ func (f topicFacts) describe(topic kadm.TopicDetail, allConfigs bool) describedT
 }
 
 func (t describedTopic) print(w io.Writer) error {
-	fmt.Fprintf(w, "topic %s, %s, id %s\n", t.Topic, cli.Counted(int64(len(t.Partitions)), "partition"), t.ID)
+	fmt.Fprintf(w, "topic %s, %s, id %s\n", t.Topic, wording.Counted(len(t.Partitions), "partition"), t.ID)
 	for _, c := range t.Configs {
 		fmt.Fprintf(w, "  %s=%s (%s)\n", c.Key, cli.Printable(c.Value, ""), c.Source)
 	}

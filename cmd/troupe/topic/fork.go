@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
 	"github.com/troupe/troupe/cmd/troupe/position"
@@ -124,9 +125,9 @@ func (f *forking) findPoint(ctx context.Context, source string) ([]reset.Move, e
 }
 
 func printForked(out io.Writer, t *adminapi.Forked) error {
-	line := fmt.Sprintf("created %s from %s: %s, id %s", t.Topic, t.Source, cli.Counted(int64(len(t.Partitions)), "partition"), t.ID)
+	line := fmt.Sprintf("created %s from %s: %s, id %s", t.Topic, t.Source, wording.Counted(len(t.Partitions), "partition"), t.ID)
 	if t.ID == "" {
-		line = fmt.Sprintf("%s can be created from %s: %s", t.Topic, t.Source, cli.Counted(int64(len(t.Partitions)), "partition"))
+		line = fmt.Sprintf("%s can be created from %s: %s", t.Topic, t.Source, wording.Counted(len(t.Partitions), "partition"))
 	}
 	if _, err := fmt.Fprintln(out, line); err != nil {
 		return err

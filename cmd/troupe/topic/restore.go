@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
 	"github.com/troupe/troupe/gateway/broker/admin"
@@ -110,7 +111,7 @@ func (r *restoring) run(ctx context.Context, out io.Writer) (err error) {
 	if r.dryRun {
 		done = "the backup is intact, and has the records for"
 	}
-	_, err = fmt.Fprintf(out, "%s %s: %s, %d bytes\n", done, r.name, cli.Counted(int64(len(r.backup.Partitions)), "partition"),
+	_, err = fmt.Fprintf(out, "%s %s: %s, %d bytes\n", done, r.name, wording.Counted(len(r.backup.Partitions), "partition"),
 		r.backup.Bytes())
 	return err
 }

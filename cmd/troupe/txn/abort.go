@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/explain"
 )
@@ -93,7 +94,7 @@ func (o *abortion) confirmOpen(c *cobra.Command, shown explain.Transaction) erro
 		return fmt.Errorf("transactional id %q has no open transaction: it is in state %s", shown.ID, shown.State)
 	}
 	what := fmt.Sprintf("The transaction of %s, open in %s since %s, will be aborted, and its producer\nwill be fenced",
-		cli.Printable(shown.ID, ""), cli.Counted(int64(len(shown.Partitions)), "partition"), cli.LocalTime(*shown.Started))
+		cli.Printable(shown.ID, ""), wording.Counted(len(shown.Partitions), "partition"), cli.LocalTime(*shown.Started))
 	if err := o.confirm(c, what, "the transactional id", shown.ID); err != nil {
 		return err
 	}
@@ -117,7 +118,7 @@ func abortProgress(t explain.Transaction) cli.Step {
 		s.Says = "waiting for " + missingMarker(t.WaitsFor[0])
 	}
 	if others := len(t.WaitsFor) - 1; others > 0 {
-		s.Says += fmt.Sprintf("; and for %s more", cli.Counted(int64(others), "partition"))
+		s.Says += fmt.Sprintf("; and for %s more", wording.Counted(others, "partition"))
 	}
 	return s
 }

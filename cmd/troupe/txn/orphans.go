@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/clusterview"
 )
@@ -27,7 +28,7 @@ func AbortOrphans(ctx context.Context, o *cli.Operator, says io.Writer) error {
 		if err != nil && !denied && time.Now().Before(until) {
 			return cli.Step{Says: "looking for transactions that no coordinator knows"}, nil
 		}
-		return cli.Step{Finished: true, Says: "aborted " + cli.Counted(int64(aborted), "orphaned transaction")}, err
+		return cli.Step{Finished: true, Says: "aborted " + wording.Counted(aborted, "orphaned transaction")}, err
 	})
 	if err != nil {
 		return fmt.Errorf("aborting orphaned transactions: %w; `%s` tries again", err, RecoverIncluding(msg.TransactionsTopic))

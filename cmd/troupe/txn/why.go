@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/ops/explain"
 )
@@ -47,7 +48,7 @@ func explainTransaction(w io.Writer, t explain.Transaction) {
 	}
 	switch {
 	case t.State == "Ongoing":
-		where := cli.Counted(int64(len(t.Partitions)), "partition")
+		where := wording.Counted(len(t.Partitions), "partition")
 		if len(t.Partitions) == 0 {
 			where = "topics that you may not describe"
 		}
@@ -57,7 +58,7 @@ func explainTransaction(w io.Writer, t explain.Transaction) {
 		fmt.Fprintf(w, "%s waits for nothing: its state is %s\n", cli.Printable(t.ID, ""), t.State)
 	}
 	for _, m := range t.WaitsFor {
-		fmt.Fprintf(w, "it waits for %s (sent %s)\n", missingMarker(m), cli.Counted(int64(m.Attempts), "time"))
+		fmt.Fprintf(w, "it waits for %s (sent %s)\n", missingMarker(m), wording.Counted(m.Attempts, "time"))
 	}
 }
 
