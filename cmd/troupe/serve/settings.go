@@ -88,6 +88,8 @@ func fromFile(path string) cli.Origin { return cli.Origin("file " + path) }
 
 const HTTPTLSUsage = "TLS on the HTTP listener: accept (also requests without it), or require (for all but /healthz and /readyz)"
 
+const httpUsage = "listener for /metrics, /healthz, /readyz, /admin, the REST API and the schema registry, `HOST:PORT` or off"
+
 // declare adds a flag for each setting, with its default.
 func (s *settings) declare(f *pflag.FlagSet) {
 	f.StringVar(&s.file, "config", "", "YAML `file` with settings, whose keys are the names of these flags; or Kafka's server.properties")
@@ -100,8 +102,7 @@ func (s *settings) declare(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.advertise, "kafka-advertise", nil,
 		"address that is advertised to clients, `[NAME=]HOST:PORT` (default: the address of the listener; this machine's name if that "+
 			"is 0.0.0.0)")
-	f.StringVar(&s.http, "http", "127.0.0.1:8080",
-		"listener for /metrics, /healthz, /readyz, /admin, the REST API and the schema registry, `HOST:PORT` or off")
+	f.StringVar(&s.http, "http", "127.0.0.1:8080", httpUsage)
 	f.BoolVar(&s.pprof, "pprof", false, "also serve /debug/pprof on --http")
 	f.BoolVar(&s.adminAnywhere, "admin-anywhere", false,
 		"accept /admin requests on --http from other machines, too, while ACLs are not enforced")

@@ -86,6 +86,11 @@ func restoreCommand(s cli.Shell) *cobra.Command {
 	}
 	s.OperatorFlags(c, &o)
 	c.Flags().StringVar(&name, "as", "", "the `NAME` of the new topic; by default that of the topic in the point")
+	addRestoreFlags(c, &q)
+	return c
+}
+
+func addRestoreFlags(c *cobra.Command, q *adminapi.Restore) {
 	c.Flags().StringVar(&q.At, "at", "",
 		"the id of a `POINT`, or the latest time for one: 2006-01-02T15:04:05Z, or a duration ago such as 3h")
 	c.Flags().Var(configflag.Assignments{Values: &q.Configs}, "set",
@@ -96,7 +101,6 @@ func restoreCommand(s cli.Shell) *cobra.Command {
 	c.MarkFlagsMutuallyExclusive("allow-gaps", "accept-loss")
 	cli.SkipACLsFlag(c, &q.SkipACLs, cli.EscapeDenialsUsage)
 	c.Flags().BoolVar(&q.Groups, "groups", false, "also set the offsets and configs that groups had; they must have no members")
-	return c
 }
 
 // restoreGroups returns a line for each group that has got its offsets, and an error with the commands for the others.
