@@ -15,6 +15,7 @@ import (
 // SomeOf lists the first few names, and the number of the others.
 func SomeOf(names []string) string { return wording.SomeOf(names, 5) }
 
+// OrDash returns a dash in place of an empty cell.
 func OrDash(s string) string {
 	if s == "" {
 		return "-"
@@ -22,6 +23,7 @@ func OrDash(s string) string {
 	return s
 }
 
+// BytesOrDash is Sized, or a dash for a size that is not known.
 func BytesOrDash(n int64) string {
 	if n < 0 {
 		return "-"
@@ -50,6 +52,7 @@ func Portion(done, all int64) string {
 	return fmt.Sprintf("%d%% of %s", 100*done/all, Sized(all))
 }
 
+// RFC3339 formats a time for programs: in UTC, with milliseconds.
 func RFC3339(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z07:00") }
 
 // Known formats a number, or a dash for -1, which means that it is not known.

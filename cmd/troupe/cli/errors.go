@@ -42,6 +42,7 @@ func Misuse(err error) error { return misuse{err} }
 // Misusef is Misuse with the arguments of fmt.Errorf.
 func Misusef(format string, args ...any) error { return misuse{fmt.Errorf(format, args...)} }
 
+// IsMisuse reports whether an error, which must not be nil, is one in the way the command was called.
 func IsMisuse(err error) bool {
 	var m misuse
 	if errors.As(err, &m) {

@@ -64,8 +64,10 @@ func NoteAbsent(c *cobra.Command, what string) {
 	fmt.Fprintf(c.ErrOrStderr(), "nothing to remove: %s\n", Printable(what, ""))
 }
 
+// SortedKeys returns the keys of a map in ascending order.
 func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
+// PrintWarnings prints each warning on a line of its own.
 func PrintWarnings(to io.Writer, warnings []string) {
 	for _, warning := range warnings {
 		fmt.Fprintln(to, "warning:", Printable(warning, "\n"))

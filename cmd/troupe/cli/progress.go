@@ -82,6 +82,7 @@ func Drawn(s Step) string {
 	return "[" + strings.Repeat("#", int(filled)) + strings.Repeat(".", int(places-filled)) + "]"
 }
 
+// IsTerminal reports whether w is a terminal.
 func IsTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && isatty.IsTerminal(f.Fd())

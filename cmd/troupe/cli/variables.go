@@ -7,6 +7,7 @@ const RegistryVariable = "TROUPE_REGISTRY"
 // Origin is the source of a setting's value.
 type Origin string
 
+// FromEnvironment is the origin of a value that the variable of a flag has given.
 func FromEnvironment(name string) Origin { return Origin("environment " + Variable(name)) }
 
 // Variable returns the name of a setting's environment variable.

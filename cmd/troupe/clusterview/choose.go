@@ -21,6 +21,7 @@ func Choose(ctx context.Context, cluster kafkaclient.Cluster, args []string) ([]
 	return all, err
 }
 
+// ChooseWithMetadata is Choose, and also returns the metadata that it has read.
 func ChooseWithMetadata(ctx context.Context, cluster kafkaclient.Cluster, args []string) (*kafkaclient.Metadata, []Partition, error) {
 	names := make([]string, len(args))
 	for i, arg := range args {

@@ -69,6 +69,7 @@ func Wait(ctx context.Context, o *cli.Operator, out io.Writer, how func(v, first
 	return WaitWith(ctx, o, client, out, how)
 }
 
+// WaitWith is Wait with a client that is already connected.
 func WaitWith(ctx context.Context, o *cli.Operator, client *kgo.Client, out io.Writer, how func(v, first *View) cli.Step) error {
 	if o.AsJSON {
 		out = nil

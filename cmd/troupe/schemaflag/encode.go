@@ -44,6 +44,7 @@ func (e *Encoding) AddFlags(c *cobra.Command, r *cli.Remote) {
 	AddRegistryFlag(c, r, &e.Access)
 }
 
+// FramingFlag adds --bytes-with-length.
 func FramingFlag(c *cobra.Command, f *schemajson.Framing) {
 	c.Flags().BoolVar((*bool)(f), "bytes-with-length", false,
 		`values of the Avro schema "bytes" are stored with their length, as by REST with bytes_with_length=true`)
