@@ -3,6 +3,8 @@ package node
 import (
 	"sync/atomic"
 
+	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker"
 	"github.com/troupe/troupe/gateway/broker/admin"
 	"github.com/troupe/troupe/gateway/http"
@@ -33,4 +35,35 @@ type gateways struct {
 	inside atomic.Pointer[inprocess.Dialer]
 	// clusterLinks copies topics from other clusters.
 	clusterLinks atomic.Pointer[link.Manager]
+}
+
+// imageChanged tells the open gateways of a new image.
+func (g *gateways) imageChanged(changes metadata.Changes) {
+	if logins := g.logins.Load(); logins != nil {
+		logins.TopicsCreated(changes.Created)
+	}
+	if d := g.publishers.Load(); d != nil {
+		d.Changed()
+	}
+	if c := g.consumers.Load(); c != nil {
+		c.Changed()
+	}
+	if links := g.clusterLinks.Load(); links != nil {
+		links.Changed()
+	}
+}
+
+// leadershipChanged tells the open gateways of a change in a partition on the node self.
+func (g *gateways) leadershipChanged(self msg.NodeID, id msg.TopicPartition, s *msg.State) {
+	if d := g.publishers.Load(); d != nil {
+		d.LeadershipChanged(id, s)
+	}
+	if c := g.consumers.Load(); c != nil {
+		c.LeadershipChanged(id, s)
+	} else {
+		g.tailStarts.LeadershipChanged(self, id, s)
+	}
+	if links := g.clusterLinks.Load(); links != nil {
+		links.LeadershipChanged(id)
+	}
 }

@@ -185,41 +185,36 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 		n.actors.host.SetDraining(self.Draining || self.Leaving)
 	}
 	if n.startup.isUpToDate() {
-		n.actors.replicas.ApplyChanges(i, c)
-		n.adaptRoutePatience()
-		n.applyTransferRate(i)
-		n.applyCleanerConfigs(i)
-		n.applyScrubberConfigs(i)
-		n.actors.coordinators.Forget(c.Deleted)
-		n.image.Store(i)
-		n.authority.Apply(i)
-		n.quotas.Apply(i)
-		if logins := n.gateways.logins.Load(); logins != nil {
-			logins.TopicsCreated(c.Created)
-		}
-		if d := n.gateways.publishers.Load(); d != nil {
-			d.Changed()
-		}
-		if c := n.gateways.consumers.Load(); c != nil {
-			c.Changed()
-		}
-		if links := n.gateways.clusterLinks.Load(); links != nil {
-			links.Changed()
-		}
-		n.followCoordinators(i)
-		n.startCollector(i)
-		n.actors.schedulers.Follow(i, c.Created, c.Reconfigured, c.Deleted, c.Moved)
-		n.actors.jobRetention.Follow(i, c.Created, c.Reconfigured, c.Deleted)
-		n.actors.replicas.Remove(c.Deleted)
-		n.forgetLeaders(c.Deleted)
-		if c.Nodes || c.Quorum {
-			n.deps.updatePeers(i)
-		}
-		return
+		n.followImage(i, c)
 	}
 	if c.Nodes || c.Quorum {
 		n.deps.updatePeers(i)
 	}
+	if !n.startup.isUpToDate() {
+		n.startFromImage(i)
+	}
+}
+
+// followImage applies the changes of an image to a node that is up to date.
+func (n *Node) followImage(i *metadata.Image, c metadata.Changes) {
+	n.actors.replicas.ApplyChanges(i, c)
+	n.adaptRoutePatience()
+	n.applyHostConfigs(i)
+	n.actors.coordinators.Forget(c.Deleted)
+	n.image.Store(i)
+	n.authority.Apply(i)
+	n.quotas.Apply(i)
+	n.gateways.imageChanged(c)
+	n.followCoordinators(i)
+	n.startCollector(i)
+	n.actors.schedulers.Follow(i, c.Created, c.Reconfigured, c.Deleted, c.Moved)
+	n.actors.jobRetention.Follow(i, c.Created, c.Reconfigured, c.Deleted)
+	n.actors.replicas.Remove(c.Deleted)
+	n.forgetLeaders(c.Deleted)
+}
+
+// startFromImage starts all that an image asks for, if it has the registration of this start.
+func (n *Node) startFromImage(i *metadata.Image) {
 	self, registered := i.Node(n.o.ID)
 	if !registered || self.Incarnation != n.member.incarnation {
 		return
@@ -229,9 +224,7 @@ func (n *Node) applyImage(i *metadata.Image, c metadata.Changes) {
 			"the metadata", n.o.Dir, i.ClusterID(), datadir.IdentityFile, n.member.identity.Load().Cluster))
 		return
 	}
-	n.applyTransferRate(i)
-	n.applyCleanerConfigs(i)
-	n.applyScrubberConfigs(i)
+	n.applyHostConfigs(i)
 	n.actors.replicas.StartAll(i)
 	n.adaptRoutePatience()
 	n.image.Store(i)
@@ -252,6 +245,12 @@ func (n *Node) followCoordinators(i *metadata.Image) {
 	n.actors.transactions.Follow(i)
 }
 
+func (n *Node) applyHostConfigs(i *metadata.Image) {
+	n.applyTransferRate(i)
+	n.applyCleanerConfigs(i)
+	n.applyScrubberConfigs(i)
+}
+
 // applyTransferRate applies the configured limit to the copying of replicas.
 func (n *Node) applyTransferRate(i *metadata.Image) {
 	rate := configs.Resolve(msg.BrokerResource, "follower.replication.throttled.rate", n.configs().Broker(i))
@@ -266,17 +265,7 @@ func (n *Node) applyTransferRate(i *metadata.Image) {
 func (n *Node) leadershipChanged(id msg.TopicPartition, s *msg.State) {
 	n.network.announcer.LeadershipChanged(id, s)
 	n.actors.schedulers.LeadershipChanged(id)
-	if d := n.gateways.publishers.Load(); d != nil {
-		d.LeadershipChanged(id, s)
-	}
-	if c := n.gateways.consumers.Load(); c != nil {
-		c.LeadershipChanged(id, s)
-	} else {
-		n.gateways.tailStarts.LeadershipChanged(n.o.ID, id, s)
-	}
-	if links := n.gateways.clusterLinks.Load(); links != nil {
-		links.LeadershipChanged(id)
-	}
+	n.gateways.leadershipChanged(n.o.ID, id, s)
 }
 
 // announcedLeadership returns what a partition's leader has last announced, without the replicas that were lost since.

@@ -85,7 +85,9 @@ func TestMembersEndWithTheirCredentials(t *testing.T) {
 		s.request(ann, "troupe.group.g.pull", `{"member":"m","topics":["orders"],"session_ms":3600000}`)
 		if !connected {
 			ann.Close()
-			poll.Within(s, patience, func() error { return poll.Want(s.node.meter.Logins.Read().Clients == 0, "the client is still there") })
+			poll.Within(s, patience, func() error {
+				return poll.Want(s.node.meter.Logins.Read().Clients == 0, "the client is still there")
+			})
 		}
 		if got := s.node.meter.Members.Read().Members; got != 1 {
 			t.Fatalf("got %d members, want 1", got)

@@ -92,8 +92,8 @@ func (n *Node) newKafka(dirs kafka.LogDirs) *kafka.Server {
 		Broker: n.gateways.broker.Load(), Leaders: n.network.announcer.Watch, Quiet: n.actors.host.Quiet,
 		FallsBehind: n.fallsBehind, Overloaded: n.monitor.Overloaded, SetLogLevel: n.o.SetLogLevel, Report: n.doctorReport,
 		Static: n.static(), LogDirs: dirs, Authority: n.authority, Quotas: n.quotas, Expansion: n.expansion, Activity: n.activity,
-		Schemas: n.schemas, SchemaPage: n.schemas.ReadPage, Log: n.log, Random: n.o.Random, Registerer: n.meter.Registry, Limits: n.limits(),
-		Descriptors: n.descriptors.Kafka,
+		Schemas: n.schemas, SchemaPage: n.schemas.ReadPage, Log: n.log, Random: n.o.Random, Registerer: n.meter.Registry,
+		Limits: n.limits(), Descriptors: n.descriptors.Kafka,
 	})
 }
 
