@@ -102,7 +102,8 @@ type Sender struct {
 	Broker    func() *broker.Broker
 	Authority *auth.Authority
 	// busy has the groups with a request in progress.
-	busy sync.Map
+	busy    sync.Map
+	tallies tallies
 }
 
 // step is one request.
@@ -122,6 +123,8 @@ type step struct {
 	bookmarks    map[int32]bookmark
 	// copyMemory is what is reserved for the copies of a round.
 	copyMemory int
+	// onlyCounts is set for a Backlog. That waits for no failover, so that one queue does not hold up the counts of the others.
+	onlyCounts bool
 	Progress
 }
 

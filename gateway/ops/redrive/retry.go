@@ -18,7 +18,7 @@ const maxAttempts, retryDelay = 30, 250 * time.Millisecond
 func (t *step) retry(ctx context.Context, temporary func(error) bool, attempt func() error) error {
 	for n := 1; ; n++ {
 		err := attempt()
-		if !temporary(err) || n == maxAttempts || !clock.Sleep(ctx, t.broker.Admin().Clock, retryDelay) {
+		if !temporary(err) || t.onlyCounts || n == maxAttempts || !clock.Sleep(ctx, t.broker.Admin().Clock, retryDelay) {
 			return err
 		}
 	}

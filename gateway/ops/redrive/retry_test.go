@@ -75,3 +75,13 @@ func TestRequestOutlastsFailoversButNotAnOutage(t *testing.T) {
 		})
 	}
 }
+
+func TestCountWaitsForNoFailover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBroker(t, failovers{time.Now(), 2 * time.Second})
+		sender := Sender{Broker: func() *broker.Broker { return b }}
+		if _, err := sender.Backlog(t.Context(), &auth.Client{}, "g"); !errors.Is(err, kerr.NotCoordinator) {
+			t.Errorf("got %v, want NOT_COORDINATOR", err)
+		}
+	})
+}

@@ -49,8 +49,8 @@ type batch struct {
 	// ofStreams are those of the others that a stream application has written.
 	ofStreams []int64
 	next      int64
-	// copyBytes is the memory of their copies.
-	copyBytes int
+	// copyBytes is the memory of their copies, and fetched the size of all that was read.
+	copyBytes, fetched int
 }
 
 // bookmarkAt returns the bookmark of a range's partition, advanced to its start, and whether there was one.
@@ -143,7 +143,7 @@ func (t *step) readLetters(ctx context.Context, r *Range, mark *bookmark) (b bat
 	} else if err != nil {
 		return b, err
 	}
-	b.next = r.Until
+	b.next, b.fetched = r.Until, f.Size()
 	err = f.Visit(ctx, r.From, t.mayRead, func(one *fetch.Record) bool {
 		if one.Offset >= r.Until || one.Offset-r.From >= window || len(b.letters) == share.MaxRecords || b.copyBytes >= roundBytes {
 			b.next = min(b.next, one.Offset)
