@@ -48,3 +48,18 @@ func TestImportedUsersAuthenticateWithTheirPasswordsFromKafka(t *testing.T) {
 	authenticates("bob", "bob-secret", true)
 	authenticates("bob", "own", false)
 }
+
+func TestImportOfANameThatNoNewUserMayHaveStopsBeforeAnyChange(t *testing.T) {
+	t.Parallel()
+	dump, err := os.ReadFile("../../gateway/mirror/kraft/testdata/dump.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	test, users := newTxnTest(t), strings.ReplaceAll(string(dump), `"late"`, `"late "`)
+	for _, line := range []string{"user import --dry-run -", "user import -"} {
+		test.want(users, line, `invalid user name "late "`, "nothing was imported", "exit 1")
+	}
+	if got, err := test.admin.DescribeUserSCRAMs(test.ctx); err != nil || len(got) > 0 {
+		t.Errorf("got the users %v (%v), want none", got, err)
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/mirror/kraft"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/gateway/ops/scram"
@@ -130,8 +131,14 @@ func (u *userImport) store(ctx context.Context, users map[string][]msg.ScramCred
 	if err != nil {
 		return nil, fmt.Errorf("listing users: %w", err)
 	}
+	names := slices.Sorted(maps.Keys(users))
+	for _, name := range names { // so that a dry run tells, and a real one does not stop halfway
+		if err := auth.CheckUserName(name); err != nil && len(here[name].CredInfos) == 0 {
+			return nil, fmt.Errorf("%w\nnothing was imported: run the command again with --exclude for this user", err)
+		}
+	}
 	done := []importedUser{}
-	for _, name := range slices.Sorted(maps.Keys(users)) {
+	for _, name := range names {
 		one, present := importedUser{User: name, Action: "keep"}, here[name].CredInfos
 		if len(present) == 0 {
 			one.Action = "add"

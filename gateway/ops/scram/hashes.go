@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/auth"
 )
 
 // SetHashes gives a user the credentials that another cluster has stored for it. It removes those of its present ones that have other
@@ -36,7 +35,7 @@ func setHash(ctx context.Context, cl *kgo.Client, c msg.ScramCredential) error {
 	q := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	q.Upsertions = append(q.Upsertions, u)
 	_, err := alterOne(ctx, cl, q)
-	if errors.Is(err, kerr.UnacceptableCredential) && auth.CheckUserName(c.User) == nil {
+	if errors.Is(err, kerr.UnacceptableCredential) {
 		return fmt.Errorf("%w; only Troupe accepts the hashes of passwords: check --bootstrap", err)
 	}
 	return err
