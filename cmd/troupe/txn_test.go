@@ -4,6 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"sync"
 	"testing"
@@ -123,6 +127,25 @@ func TestAbortSparesATransactionThatBeganDuringThePrompt(t *testing.T) {
 	if want := "nothing was changed"; code != 1 || !strings.Contains(out.String(), want) {
 		t.Errorf("got exit code %d and %q, want 1 and %q", code, &out, want)
 	}
+	test.want("", "txn describe mover", "mover: Ongoing")
+}
+
+func TestAbortSparesATransactionThatBeganAfterTheLastLook(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	test.begin("mover")
+	node := &url.URL{Scheme: "http", Host: test.env["TROUPE_OPERATOR"]}
+	slow := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(q *httputil.ProxyRequest) {
+		if q.SetURL(node); q.In.Method == http.MethodPost {
+			test.begin("mover")
+		}
+	}})
+	defer slow.Close()
+	got := runShell(t, map[string]string{"TROUPE_OPERATOR": slow.Listener.Addr().String()}, "mover\n", "txn", "abort", "mover")
+	if want := "has ended meanwhile: nothing was changed"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	test.wantHTTP("POST /admin/transactions/mover/abort?started=", "", "invalid parameter started")
 	test.want("", "txn describe mover", "mover: Ongoing")
 }
 

@@ -61,7 +61,8 @@ import (
 //	POST /admin/groups/GROUP/redrive      send the next dead letters of a group back
 //	POST /admin/groups/GROUP/purge        finish all records of a share group
 //	GET  /admin/transactions/ID/why       recent events of a transactional id, and what its transaction waits for
-//	POST /admin/transactions/ID/abort     abort the open transaction of a transactional id, and fence its producer
+//	POST /admin/transactions/ID/abort     abort the open transaction of a transactional id, and fence its producer; with
+//	                                      ?started=TIME only the one that began then
 //	GET  /admin/links                     the links from other clusters, with their topics and lag (links.go)
 //	GET  /admin/links/LINK                one of them
 //	POST /admin/links/LINK/ACTION         create, pause, resume, fail over or delete a link, or take a step of its reversal
@@ -179,6 +180,7 @@ var adminParameters = map[string][]string{
 	"POST /admin/partitions/{topic}/{number}/recover-unsafe": {"node"},
 	"POST /admin/topics/{topic}/replication-factor":          {"to"},
 	"POST /admin/links/{link}/{action}":                      {"application"},
+	"POST /admin/transactions/{id}/abort":                    {"started"},
 }
 
 // checkQuery rejects a request whose known parameters are ambiguous, and warns of others.

@@ -24,5 +24,12 @@ func (a *administration) explainTransaction(c *admin.Client, q *http.Request) (a
 }
 
 func (a *administration) abortTransaction(c *admin.Client, q *http.Request) (any, error) {
-	return explain.AbortTransaction(c, a.access.authority, clientOf(q), q.PathValue("id"), time.Time{})
+	var started time.Time
+	if given := q.URL.Query(); given.Has("started") {
+		var err error
+		if started, err = explain.ParseStart(given.Get("started")); err != nil {
+			return nil, err
+		}
+	}
+	return explain.AbortTransaction(c, a.access.authority, clientOf(q), q.PathValue("id"), started)
 }

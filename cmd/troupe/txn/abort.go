@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -62,7 +63,11 @@ func (o *abortion) abort(c *cobra.Command, id string) error {
 			return err
 		}
 	}
-	if t, err = o.API().AbortTransaction(c.Context(), id); err != nil {
+	var meant *time.Time // with --yes, whichever is open
+	if !o.yes {
+		meant = t.Started
+	}
+	if t, err = o.API().AbortTransaction(c.Context(), id, meant); err != nil {
 		return err
 	}
 	if !o.Detach {
@@ -87,8 +92,8 @@ func (o *abortion) abort(c *cobra.Command, id string) error {
 	return nil
 }
 
-// confirmOpen fails unless the operator confirms the abort of a transaction that is still open afterwards. The coordinator aborts
-// whichever is open, and the producer may have begun another one meanwhile.
+// confirmOpen fails unless the operator confirms the abort of a transaction that is still open afterwards. The producer may have
+// begun another one meanwhile, and a node of 0.9.0 aborts whichever is open.
 func (o *abortion) confirmOpen(c *cobra.Command, shown explain.Transaction) error {
 	if shown.State != "Ongoing" {
 		return fmt.Errorf("transactional id %q has no open transaction: it is in state %s", shown.ID, shown.State)

@@ -3,7 +3,6 @@ package console
 import (
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -163,10 +162,9 @@ func abortTransaction(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	started, err := time.Parse(time.RFC3339, given.Get("started"))
-	if err != nil || started.IsZero() {
-		return nil, fail(http.StatusUnprocessableEntity, "invalid parameter started: got %.40q, want the start of the transaction",
-			given.Get("started"))
+	started, err := explain.ParseStart(given.Get("started"))
+	if err != nil {
+		return nil, err
 	}
 	t, err := explain.AbortTransaction(o.Admin(), o.Authority, q.client, id, started)
 	if errors.Is(err, kerr.InvalidTxnState) {

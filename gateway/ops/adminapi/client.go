@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"time"
 
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
@@ -87,9 +88,13 @@ func (c Client) ExplainTransaction(ctx context.Context, id string) (explain.Tran
 	return get[explain.Transaction](ctx, c, "transactions/"+url.PathEscape(id)+"/why")
 }
 
-// AbortTransaction begins to abort the open transaction of a transactional id.
-func (c Client) AbortTransaction(ctx context.Context, id string) (explain.Transaction, error) {
-	return post[explain.Transaction](ctx, c, "transactions/"+url.PathEscape(id)+"/abort", nil)
+// AbortTransaction begins to abort the open transaction of a transactional id. Unless started is nil, it must have begun then.
+func (c Client) AbortTransaction(ctx context.Context, id string, started *time.Time) (explain.Transaction, error) {
+	path := "transactions/" + url.PathEscape(id) + "/abort"
+	if started != nil {
+		path += "?started=" + started.UTC().Format(time.RFC3339Nano)
+	}
+	return post[explain.Transaction](ctx, c, path, nil)
 }
 
 // Refusals lists what the ACLs have denied on the node, or would have denied.

@@ -66,6 +66,15 @@ func DescribeTransaction(c *admin.Client, authority *auth.Authority, client *aut
 	return t, nil
 }
 
+// ParseStart reads the parameter started, with which an abort names the Started of a Transaction.
+func ParseStart(text string) (time.Time, error) {
+	started, err := time.Parse(time.RFC3339, text)
+	if err != nil || started.IsZero() {
+		return started, msg.Errorf(kerr.InvalidRequest, "invalid parameter started: got %.40q, want the start of the transaction", text)
+	}
+	return started, nil
+}
+
 // AbortTransaction aborts the open transaction of a transactional id, on which the client must have the right to write. The result
 // shows which partitions have not confirmed that yet. Unless started is zero, only the transaction that began then is aborted.
 func AbortTransaction(c *admin.Client, authority *auth.Authority, client *auth.Client, id string, started time.Time) (*Transaction, error) {
