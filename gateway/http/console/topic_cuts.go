@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/ops/deletion"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -21,6 +22,8 @@ type Cut struct {
 	Partition int32 `json:"partition" input:"required"`
 	Before    int64 `json:"before" input:"required"`
 	Records   int64 `json:"records"`
+	// TopicID is the topic of the preview. If it is given, no later topic with the same name loses records.
+	TopicID string `json:"topic_id"`
 }
 
 // cutter deletes records of one topic.
@@ -56,6 +59,8 @@ func (c *cutter) partition(number int32) (kafkaclient.Partition, error) {
 	}
 	return kafkaclient.Partition{Topic: c.topic, Number: number}, nil
 }
+
+func (c *cutter) topicID() string { return msg.TopicID(c.metadata.Topics[c.topic].ID).String() }
 
 // choose returns the partition with a number, or all for "".
 func (c *cutter) choose(number string) (all []kafkaclient.Partition, _ error) {
@@ -122,7 +127,7 @@ func previewCuts(q *request) (any, error) {
 			return nil, fail(http.StatusUnprocessableEntity, "Partition %d: %v", cut.Number, cut.Err)
 		}
 		if cut.Records() > 0 {
-			cuts = append(cuts, Cut{cut.Number, cut.NewStart, cut.Records()})
+			cuts = append(cuts, Cut{cut.Number, cut.NewStart, cut.Records(), c.topicID()})
 		}
 	}
 	return cuts, nil
@@ -148,6 +153,10 @@ func deleteRecords(q *request) (any, error) {
 	}
 	before := map[kafkaclient.Partition]int64{}
 	for _, cut := range body.Cuts {
+		if cut.TopicID != "" && cut.TopicID != c.topicID() {
+			return nil, fail(http.StatusConflict, "The topic %s was deleted and created again since its records were counted. "+
+				"Nothing was deleted. Try again to count the new ones.", c.topic)
+		}
 		p, err := c.partition(cut.Partition)
 		if err != nil {
 			return nil, err

@@ -13,6 +13,10 @@ async function create(topic, ...records) {
 
 const add = (topic, partition) => api(`topics/${topic}/messages`, { partition, value: { text: 'x' } });
 
+/** Returns the end offset and the number of records of each partition that has some. */
+const left = async (topic) => (await api(`topics/${topic}/cuts?before=end`))
+  .map(({ partition, before, records }) => ({ partition, before, records }));
+
 /** Holds back the requests to a URL until the result is called, and then has them fail. */
 async function hold(page, url) {
   let resolve;
@@ -84,7 +88,7 @@ test('records are deleted before an offset, after their number was confirmed', a
   await dialog.getByRole('checkbox', { checked: false }).check();
   await submit();
   await page.getByText('Deleted 3 records of trimmed.').waitFor();
-  assert.deepEqual(await api('topics/trimmed/cuts?before=end'),
+  assert.deepEqual(await left('trimmed'),
     [{ partition: 0, before: 5, records: 5 }, { partition: 1, before: 5, records: 2 }], 'the records that are left');
 });
 
@@ -105,7 +109,23 @@ test('records are deleted before a time in the named zone, and those that arrive
   await dialog.getByLabel('Delete these records').check();
   await submit();
   await page.getByText('Deleted 3 records of dated.').waitFor();
-  assert.deepEqual(await api('topics/dated/cuts?before=end'), [{ partition: 0, before: 3, records: 1 }], 'the records that are left');
+  assert.deepEqual(await left('dated'), [{ partition: 0, before: 3, records: 1 }], 'the records that are left');
+});
+
+test('a count of records does not delete those of a new topic with the same name', async (t) => {
+  await create('renewed', 1);
+  const page = await open(t, '/topics/renewed/partitions');
+  const dialog = page.getByRole('dialog');
+  const submit = () => dialog.getByRole('button', { name: 'Delete records' }).click();
+  await page.getByRole('button', { name: 'Delete records…' }).click();
+  await dialog.getByLabel('All that are there now').check();
+  await submit();
+  await dialog.getByLabel('Delete these records').check();
+  await api('topics/renewed', undefined, 'DELETE');
+  await create('renewed', 2);
+  await submit();
+  await page.getByText(/deleted and created again|Deleted 1 record/).waitFor();
+  assert.deepEqual(await left('renewed'), [{ partition: 0, before: 2, records: 2 }], 'the records that are left');
 });
 
 test('a reset rejects an offset that no partition has, and names the partitions that lack it', async (t) => {
@@ -121,6 +141,18 @@ test('a reset rejects an offset that no partition has, and names the partitions 
   (await hold(page, '**/groups/uneven/offsets'))();
   await page.getByRole('button', { name: 'Reset 2 partitions' }).click();
   await page.getByRole('alert').getByText('It has failed late.').waitFor();
+});
+
+test('a reset shows all partitions as chosen after a change of the topic', async (t) => {
+  const topics = ['left', 'right'];
+  for (const topic of topics) await create(topic, 1, 1);
+  await api('groups/both/offsets', { offsets: topics.flatMap((topic) => [0, 1].map((partition) => ({ topic, partition, offset: 1 }))) });
+  const page = await open(t, '/groups/both/reset?topic=left');
+  await page.getByLabel('Partition').selectOption('1');
+  await page.getByRole('button', { name: 'Reset 1 partition' }).waitFor();
+  await page.getByLabel('Topic').selectOption('right');
+  await page.getByRole('button', { name: 'Reset 2 partitions' }).waitFor();
+  assert.equal(await page.getByLabel('Partition').inputValue(), '');
 });
 
 test('a time is typed through refreshes, and its zone is named', async (t) => {

@@ -91,8 +91,8 @@ export default class GroupReset extends Page {
             </select></label>
             ${topic
               ? html`<select aria-label="Partition" @change=${(e) => this.choose({ partition: e.target.value })}>
-                  <option value="">all partitions</option>
-                  ${partitions.map((p) => html`<option value=${p} ?selected=${String(p) === this.query('partition')}>partition ${p}</option>`)}
+                  <option value="" .selected=${!this.query('partition')}>all partitions</option>
+                  ${partitions.map((p) => html`<option value=${p} .selected=${String(p) === this.query('partition')}>partition ${p}</option>`)}
                 </select>`
               : nothing}
           </div>
