@@ -145,15 +145,3 @@ func (d *decoder) reader(alsoStored bool) search.Reader {
 	}
 	return search.Reader{Format: d.format, AlsoStored: alsoStored, Decode: decode}
 }
-
-// hasEncodedKeys reports whether the keys may have a schema or a format, so that their bytes are not what people search for.
-func (q *request) hasEncodedKeys() bool {
-	if format := q.decoding.keys.format; format != search.Auto && format != search.Text || q.decoding.context != catalog.DefaultContext {
-		return true
-	}
-	if q.console.o.Schemas == nil {
-		return false
-	}
-	has, err := q.console.o.Schemas.HasSubject(q.Context(), q.client, q.PathValue("topic")+"-key")
-	return err != nil || has
-}

@@ -23,8 +23,6 @@ type summary struct {
 	Unsearched  int64          `json:"unsearched,omitempty"`
 	Uncommitted int64          `json:"uncommitted,omitempty"`
 	LeftOut     search.LeftOut `json:"left_out,omitzero"`
-	// UnsearchedPartitions are those that Kafka's Java producer does not choose for the key of a condition.
-	UnsearchedPartitions int `json:"unsearched_partitions,omitempty"`
 	// AsStored counts the records that the file has without decoding, and Shortened those with a cell that is cut.
 	AsStored  int64 `json:"as_stored,omitempty"`
 	Shortened int64 `json:"shortened,omitempty"`
@@ -38,7 +36,6 @@ type summary struct {
 func (f *file) summarize(r *search.Result, err error) string {
 	s := f.summary
 	s.Unsearched, s.Uncommitted, s.LeftOut = r.Unsearched, r.Uncommitted, r.LeftOut
-	s.UnsearchedPartitions = f.q.skippedPartitions
 	s.Undecoded = f.q.decoding.reasonFor(s.AsStored + s.LeftOut.Undecoded)
 	switch {
 	case err != nil:
@@ -50,7 +47,7 @@ func (f *file) summarize(r *search.Result, err error) string {
 	case r.Late:
 		s.Error = fmt.Sprintf("a download ends after %.0f minutes: choose one partition, or a later offset", downloadTime.Minutes())
 	}
-	s.Complete = s.Error == "" && s.Unsearched == 0 && s.UnsearchedPartitions == 0 && s.LeftOut == search.LeftOut{} && s.Shortened == 0
+	s.Complete = s.Error == "" && s.Unsearched == 0 && s.LeftOut == search.LeftOut{} && s.Shortened == 0
 	text, _ := json.Marshal(s) // numbers and strings have no errors
 	return string(text)
 }

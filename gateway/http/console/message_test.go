@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 	"github.com/troupe/troupe/wal/record"
@@ -80,25 +79,29 @@ func TestDataWithoutTextIsShownAsBytes(t *testing.T) {
 	}
 }
 
-func TestKeySelectsAPartitionOnlyAmongTooMany(t *testing.T) {
-	all, err := partitionsFor(url.Values{"find": {"key:k"}}, 3)
-	if err != nil || !slices.Equal(all, []int32{0, 1, 2}) {
-		t.Errorf("with few partitions: got partitions %v and error %v, want all", all, err)
+func TestSearchReadsAllChosenPartitionsOrFails(t *testing.T) {
+	for _, c := range []struct {
+		query string
+		count int
+		want  []int32
+		error string
+	}{
+		{query: "find=key:k", count: 3, want: []int32{0, 1, 2}},
+		{query: "find=key:k&partition=7", count: 30, want: []int32{7}},
+		{query: "find=key:k&partition=500-502", count: 503, want: []int32{500, 501, 502}},
+		{query: "find=key:k", count: 501, error: "partition=0-499"},
+		{query: "partition=all", count: 501, error: "partition=0-499"},
+		{query: "partition=0-500", count: 501, error: "partition=0-499"},
+	} {
+		given, _ := url.ParseQuery(c.query)
+		got, err := partitionsFor(given, c.count)
+		if !slices.Equal(got, c.want) || err != nil && !strings.Contains(err.Error(), c.error) {
+			t.Errorf("%s with %d partitions: got %v and error %v, want %v and error %q", c.query, c.count, got, err, c.want, c.error)
+		}
 	}
-	one, err := partitionsFor(url.Values{"find": {"text:x", "key:k:1"}}, maxPartitions+1)
-	if want := model.PartitionOf([]byte("k:1"), maxPartitions+1); err != nil || !slices.Equal(one, []int32{want}) {
-		t.Errorf("with a key: got partitions %v and error %v, want %d", one, err, want)
-	}
-	chosen, err := partitionsFor(url.Values{"find": {"key:k"}, "partition": {"7"}}, 30)
-	if err != nil || !slices.Equal(chosen, []int32{7}) {
-		t.Errorf("with a key and a partition: got partitions %v and error %v, want 7", chosen, err)
-	}
-	for _, missing := range []string{"30", "-1", "x", ""} {
+	for _, missing := range []string{"30", "-1", "x", "", "0-30", "2-1", "1-", "0--1"} {
 		if _, err := partitionsFor(url.Values{"partition": {missing}}, 30); err == nil {
 			t.Errorf("partition %q of 30: got no error", missing)
 		}
-	}
-	if _, err := partitionsFor(url.Values{}, maxPartitions+1); err == nil {
-		t.Error("more partitions than can be read at once: got no error")
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/guard"
-	"github.com/troupe/troupe/gateway/http/input"
 	"github.com/troupe/troupe/wal/record"
 )
 
@@ -47,7 +46,7 @@ const (
 //
 //	from        newest, which is the default, oldest, offset:N, or time:T in milliseconds since 1970
 //	until       only records before this time, in milliseconds since 1970
-//	partition   only this one, or all
+//	partition   only this one, a range such as 0-499, or all
 //	find        a condition of search.Parse, any number of times
 //	zone        the time zone of the conditions
 //	at, since   positions from an earlier answer: where to go on, and what is older than wanted
@@ -86,7 +85,7 @@ func (q *request) newSearch(otherwise, most int, alsoStored bool) (*search.Optio
 	if err != nil {
 		return nil, fail(http.StatusUnprocessableEntity, "%v", err)
 	}
-	if o.Partitions, err = q.choosePartitions(given, len(t.Partitions)); err != nil {
+	if o.Partitions, err = partitionsFor(given, len(t.Partitions)); err != nil {
 		return nil, err
 	}
 	if o.Positions, err = positions(given.Get("at")); err == nil {
@@ -137,50 +136,29 @@ func startFrom(o *search.Options, from string) error {
 	return nil
 }
 
-// keyOf returns the key that is searched for.
-func keyOf(given url.Values) (key string, found bool) {
-	for _, condition := range given["find"] {
-		if key, found := strings.CutPrefix(condition, "key:"); found {
-			return key, true
-		}
-	}
-	return "", false
-}
-
-// choosePartitions returns the partitions to search, and warns if it leaves some out that the request has not.
-func (q *request) choosePartitions(given url.Values, count int) ([]int32, error) {
-	if _, byKey := keyOf(given); byKey && count > maxPartitions && !given.Has("partition") && q.hasEncodedKeys() {
-		given.Set("partition", "all")
-	}
-	chosen, err := partitionsFor(given, count)
-	if err == nil && !given.Has("partition") && len(chosen) < count {
-		q.skippedPartitions = count - len(chosen)
-		input.Warn(q.call.Header(), "searched only partition %d, which Kafka's Java producer chooses for the key: the topic has more than "+
-			"%d partitions", chosen[0], maxPartitions)
-	}
-	return chosen, err
-}
-
-// partitionsFor returns the chosen partition, or all: a key can be in any, after partitions were added or with another partitioner.
-// Only if they are too many, it returns the one that is most likely for a key.
+// partitionsFor returns the chosen partitions, or all. A key chooses none: it can be in any, after partitions were added or with another
+// partitioner.
 func partitionsFor(given url.Values, count int) ([]int32, error) {
-	if given.Has("partition") && given.Get("partition") != "all" {
-		n, err := strconv.ParseInt(given.Get("partition"), 10, 32)
-		if err != nil || n < 0 || int(n) >= count {
-			return nil, fail(http.StatusNotFound, "The topic has no partition %.20s, only 0 to %d.", given.Get("partition"), count-1)
+	first, last := 0, count-1
+	if text := given.Get("partition"); given.Has("partition") && text != "all" {
+		from, to, isRange := strings.Cut(text, "-")
+		if !isRange {
+			to = from
 		}
-		return []int32{int32(n)}, nil
+		var err, err2 error
+		first, err = strconv.Atoi(from)
+		last, err2 = strconv.Atoi(to)
+		if err != nil || err2 != nil || first > last || last >= count {
+			return nil, fail(http.StatusNotFound, "The topic has no partition %.20s, only 0 to %d.", text, count-1)
+		}
 	}
-	if key, found := keyOf(given); found && !given.Has("partition") && count > maxPartitions {
-		return []int32{model.PartitionOf([]byte(key), count)}, nil
+	if last-first >= maxPartitions {
+		return nil, fail(http.StatusUnprocessableEntity, "A search reads at most %d partitions, and the topic has %d. Search one range of "+
+			"them after the other, beginning with 0-%d. In a URL, that is partition=0-%[3]d.", maxPartitions, count, maxPartitions-1)
 	}
-	if count > maxPartitions {
-		return nil, fail(http.StatusUnprocessableEntity,
-			"The topic has %d partitions, and %d can be read at once: choose one of them, or a key that is text.", count, maxPartitions)
-	}
-	all := make([]int32, count)
-	for i := range all {
-		all[i] = int32(i)
+	var all []int32
+	for p := first; p <= last; p++ {
+		all = append(all, int32(p))
 	}
 	return all, nil
 }

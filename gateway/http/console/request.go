@@ -60,9 +60,7 @@ type request struct {
 	connected *kgo.Client
 	// reservedGroups is for how many groups reserveForGroups has reserved.
 	reservedGroups int
-	// skippedPartitions is how many partitions a search leaves out because of its key.
-	skippedPartitions int
-	decoding          decoding
+	decoding       decoding
 }
 
 func (c *Console) handle(r route) http.HandlerFunc {

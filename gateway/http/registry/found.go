@@ -79,17 +79,6 @@ func (r *Registry) Refresh(ctx context.Context) {
 	_ = r.store.refresh(ctx) // Find reports the error if it lacks a schema
 }
 
-// HasSubject reports whether any context has a subject with this name.
-func (r *Registry) HasSubject(ctx context.Context, client *auth.Client, name string) (has bool, err error) {
-	if err := r.need(client, rights.ReadSubject, name); err != nil {
-		return false, err
-	}
-	_, err = r.store.view(ctx, func(c *catalog.Catalog) {
-		has = slices.ContainsFunc(c.Contexts(), func(in string) bool { return c.CountOf(catalog.InContext(in, name)) > 0 })
-	})
-	return has, err
-}
-
 // chooseByGUID returns the first version that the client may use, of several schemas with one GUID. They can differ, as the hash has
 // no type and no separators. Its error depends on the client, so it is no *Error, which callers remember for the id.
 func (r *Registry) chooseByGUID(client *auth.Client, all []*catalog.Version, to rights.SubjectRule) (*catalog.Version, error) {

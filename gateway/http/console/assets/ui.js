@@ -127,6 +127,9 @@ const compare = (a, b) => (typeof a === 'number' && typeof b === 'number' ? a - 
 /** The time that a timeField has, in milliseconds since 1970, or NaN. The browser applies the offset that its zone has on that day. */
 export const timeOf = (text) => Date.parse(text);
 
+/** The opposite of timeOf, to the second. */
+export const timeText = (ms) => time(ms).slice(0, 19).replace(' ', 'T');
+
 /** The browser's time zone. Where it knows none, it shows times in UTC. */
 export const zoneName = Intl.DateTimeFormat().resolvedOptions().timeZone?.replace('Etc/Unknown', 'UTC') ?? 'UTC';
 
@@ -139,12 +142,12 @@ export function zone(ms = Date.now()) {
 
 /**
  * A field for a time, which names its zone. Give it the same first value in every drawing: to set a value ends what is being typed.
- * @param {{name: string, label: string, first?: string}} field
+ * @param {{name: string, label: string, first?: string, required?: boolean}} field
  */
-export function timeField({ name, label, first = '' }) {
+export function timeField({ name, label, first = '', required = false }) {
   const zoneAt = (text) => zone(timeOf(text) || undefined);
   return html`<span class="bar"><input type="datetime-local" step="1" max="9999-12-31T23:59:59" name=${name} aria-label=${label}
-      value=${first} @input=${(e) => (e.target.nextElementSibling.textContent = zoneAt(e.target.value))}>
+      value=${first} ?required=${required} @input=${(e) => (e.target.nextElementSibling.textContent = zoneAt(e.target.value))}>
     <small class="quiet" .textContent=${zoneAt(first)}></small></span>`;
 }
 

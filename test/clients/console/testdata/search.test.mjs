@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { node, open, publish } from './browser.mjs';
+import { ask, node, open, publish } from './browser.mjs';
 
 async function send(method, path, body) {
   const answer = await fetch(`${node}/console/api/${path}`, { method, body: body && JSON.stringify(body) });
@@ -44,6 +44,56 @@ test('text that is typed and not submitted changes no search, no download and no
   assert.deepEqual(new URL(page.url()).searchParams.getAll('find'), ['text:ann']);
   assert.doesNotMatch(await download(page, 'json'), /bob/);
   assert.equal(await page.getByRole('searchbox').inputValue(), 'bob');
+});
+
+test('the dialog for a download names the search, and warns of changes that were not submitted', async (t) => {
+  await fill('tickets', ['ann', 'bob']);
+  const page = await open(t, `${finding('tickets', 'text:ann')}&partition=0&until=4102444800000`, { timezoneId: 'Asia/Tokyo' });
+  await page.getByText('1 record found').waitFor();
+  const dialog = page.getByRole('dialog');
+  await click(page, 'Download…');
+  assert.deepEqual(await dialog.locator('dd').allInnerTexts(),
+    ['ann', 'Partition 0', 'The newest record', '2100-01-01 09:00:00 (Asia/Tokyo, UTC+09:00)']);
+  assert.equal(await dialog.locator('.notice').count(), 0, 'warnings without a change');
+  await click(page, 'Cancel');
+  await page.getByRole('searchbox').fill('bob');
+  await page.getByText('Press Search to apply your changes.').waitFor();
+  await click(page, 'Download…');
+  await dialog.getByText('The file is that of the last search.').waitFor();
+  assert.equal(await dialog.locator('dd').first().innerText(), 'ann');
+});
+
+test('the form shows what is searched after a condition is removed, and an incomplete time is not dropped', async (t) => {
+  await fill('forms', ['ann']);
+  const page = await open(t, '/topics/forms?until=4102444800000');
+  await click(page, 'And…');
+  await page.getByRole('searchbox').first().fill('bob');
+  await page.getByLabel('Remove this condition').first().click();
+  await page.getByText('1 record found').waitFor();
+  assert.equal(await page.getByRole('searchbox').inputValue(), '');
+  await page.getByLabel('Until').focus();
+  await page.keyboard.press('Backspace');
+  await page.getByLabel('Partition', { exact: true }).selectOption('0');
+  assert.equal(new URL(page.url()).search, '?until=4102444800000');
+});
+
+test('a space that was pasted with a key is pointed out', async (t) => {
+  await fill('pasted', ['ann']);
+  const page = await open(t, finding('pasted', 'key:ann '));
+  await page.getByRole('status').filter({ hasText: '0 records found' }).getByText('begins or ends with a space').waitFor();
+});
+
+test('a key in a topic with too many partitions is searched in ranges', async (t) => {
+  await send('POST', 'topics', { name: 'wide', partitions: 502, replicas: 1 });
+  for (const partition of [3, 501]) await ask('POST', `${node}/console/api/topics/wide/messages`, { partition, key: { text: 'ann' } });
+  const page = await open(t, finding('wide', 'key:ann'));
+  await page.getByRole('alert').getByText('Search one range of them after the other').waitFor();
+  for (const [range, partition] of [['0-499', 3], ['500-501', 501]]) {
+    await page.getByLabel('Partition', { exact: true }).selectOption(`Partitions ${range}`);
+    await page.getByText('1 record found among 1').waitFor();
+    assert.match(await rows(page).textContent(), new RegExp(`partition ${partition}\\s`));
+  }
+  await send('DELETE', 'topics/wide');
 });
 
 test('a followed topic that is deleted loses its records, and the new one is shown from its start', async (t) => {

@@ -4,6 +4,7 @@ import { blob } from '../../api.js';
 import { confirm } from '../../dialog.js';
 import { count, plural } from '../../ui.js';
 import { notice, reasons } from './left-out.js';
+import { inWords } from './selection.js';
 
 /** The formats for Excel. It expects semicolons where the decimal mark is a comma, so the browser's language decides which comes first. */
 const excelFormats = [['excel', 'CSV for Excel, with commas'], ['excel-semicolon', 'CSV for Excel, with semicolons']];
@@ -25,10 +26,11 @@ export function download(page, done) {
     title: 'Download records',
     button: 'Download',
     lasting: true,
-    text: html`
-      <p>${page.filtered ? 'The records that match your conditions' : 'The records'},
-        ${page.from === 'newest' ? 'the newest first' : 'from where the list begins'}. They are read with <code>read_committed</code>, like the list.
-        Keep this tab open until the file is saved.</p>
+    text: html`<div class="stack">
+      <dl class="pairs">${inWords(page.asked).map(([title, text]) => html`<dt>${title}</dt><dd>${text}</dd>`)}</dl>
+      ${page.edited ? html`<div class="notice warn">The file is that of the last search. To apply what you have changed since, cancel and
+        press Search.</div>` : nothing}
+      <p>The records are read with <code>read_committed</code>, like the list. Keep this tab open until the file is saved.</p>
       ${page.columns.length ? html`<p>The columns that you chose are not in the file: it has the whole value of each record.</p>` : nothing}
       <div class="fields">
         <label class="field"><span>Format</span>
@@ -40,7 +42,7 @@ export function download(page, done) {
         <label class="field"><span>At most</span><input name="limit" type="number" min="1" max="1000000" value="10000" required></label>
         <label class="check wide"><input type="checkbox" name="readable">
           Decimals, dates and times as the list shows them, which files for Excel always have. CSV also gets the names of Protobuf messages.</label>
-      </div>`,
+      </div></div>`,
     act: async (given) => {
       const all = new URLSearchParams(page.asked);
       all.set('format', given.get('format'));
@@ -74,8 +76,6 @@ function report(name, s) {
   return notice(s.complete ? 'good' : 'warn', `Saved ${plural(s.records, 'record')} as ${name}.`, [
     s.error && `The download has ended early: ${s.error}`,
     s.unsearched && `It has not reached ${plural(s.unsearched, 'offset')}${s.error ? '' : `, as it ends after ${count(s.records)}. Raise “At most”`}.`,
-    s.unsearched_partitions && `It has skipped ${plural(s.unsearched_partitions, 'partition')} that Kafka's Java producer does not choose for this key. `
-      + 'Other producers may: choose each of their partitions, and download again.',
     ...reasons(s),
     s.as_stored && `The file has the stored bytes of ${plural(s.as_stored, 'record')} that could not be decoded (${s.undecoded}).`,
     s.shortened && `Cells that are too long for Excel are cut in ${plural(s.shortened, 'record')}.`,

@@ -1,25 +1,18 @@
 import { html, nothing } from '../../vendor/lit-html.js';
 import { api, Failure, lines } from '../../api.js';
-import { count, plural, time, zoneName } from '../../ui.js';
+import { count, plural, time, timeField, timeOf, timeText, zoneName } from '../../ui.js';
 import { chooseColumns, maxColumns } from './columns.js';
 import { download } from './download.js';
 import { notice, reasons, sum } from './left-out.js';
 import { Message, MessageList } from './message.js';
 import { publish } from './publish.js';
+import { kinds, partitionChoices, partitionsInWords, split } from './selection.js';
 import { TopicPage } from './topic.js';
 
 /** How many messages are added at once, how many a list that follows the topic keeps, and how often it looks for new ones. */
 const step = 50;
 const kept = 1000;
 const pollInterval = 1000;
-
-/** The kinds of conditions, with examples. */
-const kinds = {
-  text: ['Text', 'in the key or the value'],
-  key: ['Key', 'the whole key'],
-  field: ['JSON field', 'customer.city = Oslo, or price > 10'],
-  header: ['Header', 'trace-id = 1f, or only the name'],
-};
 
 /** How keys and values without a schema can be read. */
 const formats = {
@@ -58,8 +51,8 @@ export default class Messages extends TopicPage {
     this.from = from;
     this.start = start;
     this.until = given.get('until') ?? '';
-    /** What was typed into the fields for times since the last search. Drawing it would erase a time that is not complete yet. */
-    this.typedTimes = {};
+    /** What the fields begin with. It does not follow them, which would end what is being typed. */
+    this.first = { start, until: this.until };
     this.zone = given.get('zone') ?? zoneName;
     this.partition = given.get('partition') ?? '';
     const ofReading = ['key_format', 'value_format', 'context', 'bytes_with_length'];
@@ -86,6 +79,16 @@ export default class Messages extends TopicPage {
     return this.asked.has('find') || this.asked.has('until');
   }
 
+  /** Whether the list begins with the newest records. */
+  get newest() {
+    return !this.asked.has('from');
+  }
+
+  /** Whether the form says something else than what was searched. */
+  get edited() {
+    return String(this.parameters()) !== String(this.asked);
+  }
+
   /** The parameters of a request that continues the list. */
   request(limit) {
     const all = new URLSearchParams(this.asked);
@@ -96,10 +99,6 @@ export default class Messages extends TopicPage {
 
   /** Searches what the form says, and puts it into the URL. */
   async submit() {
-    for (const [name, text] of Object.entries(this.typedTimes)) this[name] = text && String(new Date(text).getTime());
-    this.typedTimes = {};
-    if (this.from === 'time' && !this.start) this.start = String(Date.now() - 3600_000);
-    if (this.from === 'offset' && !this.start) this.start = '0';
     if (this.from !== 'newest') this.live = false;
     this.asked = this.parameters();
     const text = this.address();
@@ -125,7 +124,7 @@ export default class Messages extends TopicPage {
 
   /** Forgets what was found. */
   clear() {
-    this.list = new MessageList(this.from === 'newest');
+    this.list = new MessageList(this.newest);
     this.next = this.result = undefined;
     this.searched = 0;
     this.shortened = this.interrupted = false;
@@ -251,11 +250,6 @@ export default class Messages extends TopicPage {
     this.follow();
   }
 
-  setFormat(name, format) {
-    this.formats = Object.fromEntries(Object.entries({ ...this.formats, [name]: format }).filter(([, chosen]) => chosen));
-    this.submit();
-  }
-
   add(data) {
     this.list.add(new Message(this.name, data, this.handlers()));
   }
@@ -314,7 +308,7 @@ export default class Messages extends TopicPage {
 
   async publish(like) {
     const done = await publish(this.name, this.at, this.topic?.partitions, like, this.formats);
-    if (done && this.from === 'newest' && this.ends && !this.running) await this.poll();
+    if (done && this.newest && this.ends && !this.running) await this.poll();
   }
 
   save() {
@@ -347,43 +341,52 @@ export default class Messages extends TopicPage {
         transaction on. The topic's record count includes these, and transaction markers.</p>`;
   }
 
+  /** Changes the form's state, and searches unless a field is incomplete. */
+  choose(form, changes) {
+    Object.assign(this, changes);
+    this.update();
+    form.requestSubmit();
+  }
+
   form() {
-    const choose = (e) => {
-      this[e.target.name] = e.target.value;
-      if (e.target.name === 'from') this.typedTimes.start = ''; // submit chooses one
-      this.submit();
+    const chooseFrom = ({ target: { form, value: from } }) => {
+      const start = { time: String(Date.now() - 3600_000), offset: '0' }[from] ?? '';
+      this.choose(form, { from, start, first: { ...this.first, start } });
+    };
+    const chooseFormat = (name, { form, value }) => {
+      this.choose(form, { formats: Object.fromEntries(Object.entries({ ...this.formats, [name]: value }).filter(([, chosen]) => chosen)) });
     };
     const option = (value, text, current) => html`<option value=${value} .selected=${value === current}>${text}</option>`;
     const format = (name, title) => html`<select aria-label="${title} without a schema" title="How ${title.toLowerCase()} without a schema are read"
-      @change=${(e) => this.setFormat(name, e.target.value)}>
+      @change=${(e) => chooseFormat(name, e.target)}>
       ${Object.entries(formats).map(([value, text]) => option(value, `${title}: ${text}`, this.formats[name] ?? ''))}</select>`;
-    const timeField = (name, label) => html`<input type="datetime-local" step="1" aria-label=${label} .value=${localTime(this[name])}
-      @input=${(e) => { this.typedTimes[name] = e.target.value; }}>`;
-    const count = this.topic?.partitions ?? 0;
-    return html`<form class="query" @submit=${(e) => { e.preventDefault(); this.submit(); }}>
+    const timeInput = (name, label, required) => html`<span
+      @input=${({ target: { value } }) => { this[name] = value && String(timeOf(value)); }}>
+      ${timeField({ name, label, required, first: this.first[name] && timeText(Number(this.first[name])) })}</span>`;
+    return html`<form class="query" @input=${(e) => e.target.localName === 'input' && this.update()}
+      @submit=${(e) => { e.preventDefault(); this.submit(); }}>
       <div class="bar">
-        <select name="from" aria-label="Begin with" @change=${choose}>
+        <select name="from" aria-label="Begin with" @change=${chooseFrom}>
           ${option('newest', 'Newest first', this.from)}${option('oldest', 'Oldest first', this.from)}
           ${option('time', 'From a time', this.from)}${option('offset', 'From an offset', this.from)}
         </select>
-        ${this.from === 'time' ? timeField('start', 'Time') : nothing}
-        ${this.from === 'offset' ? html`<input type="number" min="0" aria-label="Offset" .value=${this.start}
+        ${this.from === 'time' ? timeInput('start', 'Time', true) : nothing}
+        ${this.from === 'offset' ? html`<input type="number" min="0" required aria-label="Offset" value=${this.first.start}
           @input=${(e) => { this.start = e.target.value; }}>` : nothing}
-        <label title="Only records before this time">until ${timeField('until', 'Until')}</label>
-        <select name="partition" aria-label="Partition" @change=${choose}>
-          ${option(this.partition === 'all' ? 'all' : '', 'All partitions', this.partition)}
-          ${count ? Array.from({ length: count }, (_, i) => option(String(i), `Partition ${i}`, this.partition))
-            : this.partition && this.partition !== 'all' ? option(this.partition, `Partition ${this.partition}`, this.partition) : nothing}
+        <label class="bar" title="Only records before this time">until ${timeInput('until', 'Until')}</label>
+        <select aria-label="Partition" @change=${(e) => this.choose(e.target.form, { partition: e.target.value })}>
+          ${partitionChoices(this.topic?.partitions, this.partition).map((p) => option(p, partitionsInWords(p), this.partition))}
         </select>
         ${format('key_format', 'Keys')}${format('value_format', 'Values')}
-        ${this.from === 'newest' ? html`<button type="button" class=${this.live ? 'on' : ''} @click=${() => this.setLive(!this.live)}
+        ${this.newest ? html`<button type="button" class=${this.live ? 'on' : ''} @click=${() => this.setLive(!this.live)}
           title=${this.live ? 'New records appear on top' : 'Show new records as they arrive'}>${this.live ? 'Pause' : 'Follow'}</button>` : nothing}
         <button type="button" class="end" @click=${() => this.setColumns()}>Columns…</button>
         <button type="button" @click=${() => this.save()}>Download…</button>
       </div>
       ${this.conditions.map((c, i) => this.condition(c, i))}
       <div class="quiet">Times are in ${zoneName}${this.zone === zoneName
-        ? ', also in conditions' : `, and those in conditions in ${this.zone}`}.</div>
+        ? ', also in conditions' : `, and those in conditions in ${this.zone}`}.
+        ${this.edited ? html`<b class="warn">Press Search to apply your changes.</b>` : nothing}</div>
     </form>`;
   }
 
@@ -395,10 +398,8 @@ export default class Messages extends TopicPage {
       </select>
       <input type="search" aria-label="Condition" placeholder=${kinds[c[0]]?.[1] ?? ''} .value=${c[1]}
         @input=${(e) => { c[1] = e.target.value; }}>
-      ${this.conditions.length > 1 ? html`<button type="button" aria-label="Remove this condition" @click=${() => {
-        this.conditions.splice(i, 1);
-        this.submit();
-      }}>×</button>` : nothing}
+      ${this.conditions.length > 1 ? html`<button type="button" aria-label="Remove this condition"
+        @click=${(e) => this.choose(e.target.form, { conditions: this.conditions.toSpliced(i, 1) })}>×</button>` : nothing}
       ${last ? html`
         <button type="button" title="Another condition, which must hold, too" @click=${() => {
           this.conditions.push(['field', '']);
@@ -429,15 +430,14 @@ export default class Messages extends TopicPage {
         ${failed.length === 1 ? `Partition ${failed[0][0]}` : `${failed.length} partitions`} can't be read: ${failed[0][1]}
         ${unsearched && !this.filtered && this.result.complete ? `(at least ${plural(unsearched, 'offset')} left out)` : nothing}</div>` : nothing}
       ${leftOut.length ? notice('warn', 'Records may be missing.', leftOut) : nothing}
-      ${this.partition === '' && this.result?.partitions.length === 1 && this.topic?.partitions > 1 ? html`<div class="notice">
-        Only partition ${this.result.partitions[0]} was searched, which Kafka's Java producer chooses for this key. Other producers may choose another.
-        The topic has too many partitions to search all at once.</div>` : nothing}
       ${this.live && this.interrupted ? html`<div class="notice warn">New records can't be read at the moment: ${this.interrupted}</div>` : nothing}
       ${this.skipped ? html`<div class="notice">
         New records come faster than they can be shown: the list has skipped ${plural(this.skipped, 'offset')}.</div>` : nothing}
       ${this.filtered && !this.failure ? html`<div class="quiet" role="status">
         ${plural(this.list.all.length, 'record')} found among ${count(this.searched + searched)}${where}.
-        ${unsearched > 0 ? `Not searched yet: ${plural(unsearched, 'offset')}.` : nothing}</div>` : nothing}
+        ${unsearched > 0 ? `Not searched yet: ${plural(unsearched, 'offset')}.` : nothing}
+        ${this.asked.getAll('find').some((c) => /^(key|text):(\s|.*\s$)/.test(c))
+          ? html`<b class="warn">A condition begins or ends with a space, which must match, too.</b>` : nothing}</div>` : nothing}
       ${!this.list.all.length && this.result?.complete && !failed.length && !this.filtered
         ? html`<div class="panel empty">${this.live ? 'Waiting for records…' : 'There are no records here.'}</div>` : nothing}`;
   }
@@ -446,17 +446,7 @@ export default class Messages extends TopicPage {
   more() {
     if (this.running || this.failure || !this.next || this.result?.complete) return nothing;
     if (this.shortened) return html`<div class="quiet">The list keeps ${count(kept)} records. Search again to see older ones.</div>`;
-    const text = this.filtered ? 'Continue search' : this.from === 'newest' ? 'Show older' : 'Show more';
+    const text = this.filtered ? 'Continue search' : this.newest ? 'Show older' : 'Show more';
     return html`<div><button @click=${() => this.search()}>${text}</button></div>`;
   }
 }
-
-/** A time in the form that its field has. */
-function localTime(ms) {
-  return ms && time(Number(ms)).slice(0, 19).replace(' ', 'T');
-}
-
-const split = (text) => {
-  const at = text.indexOf(':');
-  return at < 0 ? [text, ''] : [text.slice(0, at), text.slice(at + 1)];
-};
