@@ -158,6 +158,8 @@ func (q *request) describeTopics(listed []*metadata.Topic, names ...string) ([]T
 		name := *t.Topic
 		if err := kerr.ErrorForCode(t.ErrorCode); errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return nil, noTopic(name)
+		} else if errors.Is(err, kerr.TopicAuthorizationFailed) {
+			return nil, adminErr("topic "+name, err, "not authorized: this needs Describe on the topic")
 		} else if err != nil {
 			return nil, adminErr("topic "+name, err, "")
 		}

@@ -54,6 +54,9 @@ func TestMessagesNeedTheRightToReadTheirTopic(t *testing.T) {
 				otherText)
 		}
 	}
+	if status, text := send("eve", "GET", "/secrets", ""); status != http.StatusForbidden || !strings.Contains(text, "needs Describe") {
+		t.Errorf("the summary as eve: got status %d: %s, want 403 with the missing permission", status, text)
+	}
 	for _, path := range []string{"connect", "throughput", "topics/secrets/throughput", "topics/secrets/offsets?time=0"} {
 		a, err := browser.Get("https://" + c.Node(1).HTTP + "/console/api/" + path)
 		if err != nil {
