@@ -42,7 +42,7 @@ func (o *Observer) compareNode(j *Judgement, n *metadata.Node) {
 	status, heard := o.Status(n.ID)
 	switch {
 	case n.Fenced || !o.reaches(n.ID):
-		j.AddNode(NodeDown, n.ID)
+		j.entry(NodeDown, n.ID).tooOld = n.MaxLevel < o.Image.Level()
 	case status.Stopping: // it may serve clients for seconds more, but can't stand in for another node
 		j.entry(NodeDown, n.ID).stopping = true
 	case !heard:

@@ -248,6 +248,20 @@ func TestRemedyForLostPartitionsLeavesNoTopicOffline(t *testing.T) {
 	}
 }
 
+func TestRemedyForAFencedNodeOfAnOlderReleaseIsItsUpgrade(t *testing.T) {
+	for level, want := range map[int]string{
+		metadata.ServingLevel - 1: "stop it, and start it with this release",
+		metadata.ServingLevel:     "start it, or check its network",
+	} {
+		w := newWorld(t)
+		node := metadata.NodeRegistered{Registration: msg.Registration{ID: 2, Directory: "d", MaxLevel: level}}
+		w.Image = metadatatest.AtLevel(t, metadata.ServingLevel).Apply(node, metadata.NodeFenced{Node: 2}).Image()
+		if got := w.Compare().Faults(seesAll); len(got) == 0 || got[0].Cause != NodeDown || !strings.HasPrefix(got[0].Remedy, want) {
+			t.Errorf("a node that knows level %d: got %v, want first that it is down, with the remedy %q", level, got, want)
+		}
+	}
+}
+
 func TestEachSicknessHasARemedy(t *testing.T) {
 	for _, cause := range (^msg.Sickness(0)).Causes() {
 		if !slices.Contains(Causes(), Cause(cause)) {

@@ -60,6 +60,8 @@ type entry struct {
 	partitions int
 	// stopping is set if the node of a NodeDown still runs.
 	stopping bool
+	// tooOld is set if the feature level was raised without the node of a NodeDown. If it still runs, it serves by outdated metadata.
+	tooOld bool
 	// examples has the first affected partition of each topic.
 	examples []example
 	// peers are the other ends of a fault between nodes. Those of a defect are unknown if an earlier release reports it.
@@ -126,6 +128,10 @@ func (j *Judgement) Faults(sees func(topic string) bool) []Fault {
 		k, words := e.kind, e.placeholders(at.node, sees)
 		if e.stopping {
 			k.text, k.remedy = "node {node} is stopping", "start it again, and stop no other node until it is back"
+		}
+		if e.tooOld {
+			k.text = "node {node} is down, or still runs a release that is too old for the cluster"
+			k.remedy = "stop it, and start it with this release; if it is gone for good, see docs/recover/failures.md#a-lost-node"
 		}
 		all = append(all, Fault{at.cause, k.severity, at.node, e.partitions, e.blocks, words.Replace(k.text), words.Replace(k.remedy)})
 	}
