@@ -22,6 +22,7 @@ func (n *Node) enablePeerProtocols() {
 	n.network.announcer.EnableVersions(n.member.incarnation)
 }
 
+// levelWaitReason is also logged during an upgrade that needs nothing but some seconds.
 func levelWaitReason(i *metadata.Image) error {
 	var older []msg.NodeID
 	for _, node := range i.Nodes() {
@@ -30,9 +31,11 @@ func levelWaitReason(i *metadata.Image) error {
 		}
 	}
 	cause := fmt.Sprintf("the nodes %v have an older release, and may still run", older)
+	remedy := "stop all nodes, and start them with this release"
 	if len(older) == 0 {
-		cause = "a controller of an older release may hold the level"
+		cause = "a controller of an earlier release may hold the level"
+		remedy = "run `troupe cluster config --set auto.feature.upgrade.enable=true` at a ready node, and unset it once this one is ready"
 	}
-	return fmt.Errorf("the cluster has feature level %d, and this release serves from %d on; %s: stop all nodes, and start them with "+
-		"this release", i.Level(), metadata.ServingLevel, cause)
+	return fmt.Errorf("the cluster has feature level %d, and this release serves from %d on; %s: if this lasts, %s", i.Level(),
+		metadata.ServingLevel, cause, remedy)
 }

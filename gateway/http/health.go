@@ -34,8 +34,8 @@ func (a *access) readiness(o Options) http.HandlerFunc {
 		}
 		switch {
 		case err != nil && !details && duringStart(q): // not even an administrator can authenticate yet
-			http.Error(w, "not ready: the node is starting, and shows no details until it knows its users; that needs a majority of "+
-				"the metadata log's voters", http.StatusServiceUnavailable)
+			http.Error(w, "not ready: the node is starting, and shows no details until it knows its users; its log says what it "+
+				"waits for, such as a majority of the metadata log's voters, or the upgrade of other nodes", http.StatusServiceUnavailable)
 			return
 		case err != nil && !details:
 			http.Error(w, "not ready", http.StatusServiceUnavailable)

@@ -58,6 +58,15 @@ func TestStartingNodeNeitherRejectsCredentialsNorDenies(t *testing.T) {
 	}
 }
 
+func TestStartingNodeRefersToItsLogForTheReasonThatItHides(t *testing.T) {
+	got := httptest.NewRecorder()
+	startingNode(t).ServeHTTP(got, httptest.NewRequest("GET", "http://127.0.0.1/readyz", nil))
+	body, want := got.Body.String(), "its log says what it waits for"
+	if !strings.Contains(body, want) || strings.Contains(body, "a detail") {
+		t.Errorf("got %q, want %q, without the reason", body, want)
+	}
+}
+
 func TestStartingNodeServesWhatNeedsNoMetadata(t *testing.T) {
 	for path, user := range map[string]string{"/metrics": "ann", "/console/topics": ""} {
 		q, got := httptest.NewRequest("GET", "http://127.0.0.1"+path, nil), httptest.NewRecorder()

@@ -47,7 +47,7 @@ func TestClusterOfAnEarlierReleaseOpensWhole(t *testing.T) {
 	})
 	t.Run("the third node returns later", func(t *testing.T) {
 		nodes := startMembers(t, copyMember(t, 1), copyMember(t, 2))
-		const want = "the nodes [3] have an older release, and may still run: stop all nodes"
+		const want = "the nodes [3] have an older release, and may still run: if this lasts, stop all nodes"
 		if got := nodes[0].Log() + nodes[1].Log(); !strings.Contains(got, want) {
 			t.Errorf("the logs: got %s, want %q in them", got, want)
 		}
