@@ -72,6 +72,9 @@ func ParsePlan(text string) (*Plan, error) {
 	}
 	p.knobs = drawKnobs(p.Seed, Stream(p.Seed, streamCluster))
 	for _, s := range settings {
+		if s == "quiesce=false" { // it has no effect, and is in every plan that 0.9.0 has saved
+			continue
+		}
 		if err := p.knobs.set(s); err != nil {
 			return nil, fmt.Errorf("reading a plan: %w", err)
 		}

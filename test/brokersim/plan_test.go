@@ -23,6 +23,15 @@ func TestPlansAreText(t *testing.T) {
 	}
 }
 
+func TestPlanThatTheLastReleaseHasSavedIsRead(t *testing.T) {
+	p, err := ParsePlan("seed 5\nnodes 4\nfor 1m0s\nknobs bandwidth=0 caching=false commit-log=1048576 doors=100 drift=0 " +
+		"files=false in-flight=1 partitions=2 pause=20ms producers=2 quiesce=false " +
+		"racks=0 records=2 round-trip=0s skew=1m0s sync-lag=40ms throughput=64\n")
+	if err != nil || p.knobs.producers != 2 {
+		t.Errorf("got %v and %v, want a plan with 2 producers", p, err)
+	}
+}
+
 // A kind that few seeds have would seldom meet the others.
 func TestSeedsDrawEveryKindOfFault(t *testing.T) {
 	const seeds, least = 2000, 20
