@@ -137,6 +137,16 @@ func TestNullInAFileIsNoValue(t *testing.T) {
 	}
 }
 
+func TestNumbersInAFileMayBeAsHelmPrintsThem(t *testing.T) {
+	s, err := resolved(t, nil, nil, "nats-connections: 1e+06\nmemory-limit: \"1.073741824e+09\"\nset: {log.retention.ms: 6.048e+08}\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := s.kafkaConfig["log.retention.ms"]; s.natsMax != 1e6 || s.memoryLimit != "1073741824" || got != "604800000" {
+		t.Errorf("got %d, %s and %s, want 1000000, 1073741824 and 604800000", s.natsMax, s.memoryLimit, got)
+	}
+}
+
 func TestNumbersInAFileAreReadAsThoseOfFlags(t *testing.T) {
 	s, err := resolved(t, nil, nil, "node-id: 010\nset: {num.partitions: 0600}\n")
 	if err != nil {

@@ -3,7 +3,9 @@ package settingsfile
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -135,12 +137,18 @@ func settingValues(name string, v any) ([]string, error) {
 	return []string{value}, err
 }
 
+// helmNumber matches a number of a million or more as Helm's templates print it: 604800000 becomes 6.048e+08.
+var helmNumber = regexp.MustCompile(`^[1-9](\.\d+)?e\+(0[6-9]|1\d)$`)
+
 // scalar returns a YAML value as text. The items of a list are separated by commas, as Kafka writes them.
 func scalar(name string, v any) (string, error) {
 	switch v := v.(type) {
 	case nil:
 		return "", nil
 	case string:
+		if n, err := strconv.ParseFloat(v, 64); err == nil && helmNumber.MatchString(v) {
+			return strconv.FormatFloat(n, 'f', -1, 64), nil
+		}
 		return v, nil
 	case []any:
 		items := make([]string, len(v))
