@@ -19,7 +19,8 @@ const maxTextFile = 64 << 20
 // DecodedText is a stream without its byte-order mark. If that was one of UTF-16, its text is converted to UTF-8.
 type DecodedText struct {
 	io.Reader
-	isUTF16 bool
+	// isWide means that the mark is one of UTF-16 or UTF-32.
+	isWide bool
 }
 
 // DecodeText reads the byte-order mark of a stream.
@@ -31,14 +32,15 @@ func DecodeText(in io.Reader) DecodedText {
 			return DecodedText{Reader: r} // BOMOverride would hold this line back until a third byte is typed
 		}
 	}
-	isUTF16 := string(start) == "\xFF\xFE" || string(start) == "\xFE\xFF"
-	return DecodedText{transform.NewReader(r, unicode.BOMOverride(transform.Nop)), isUTF16}
+	start, _ = r.Peek(min(4, r.Buffered()))
+	isWide := string(start[:2]) == "\xFF\xFE" || string(start[:2]) == "\xFE\xFF" || string(start) == "\x00\x00\xFE\xFF"
+	return DecodedText{transform.NewReader(r, unicode.BOMOverride(transform.Nop)), isWide}
 }
 
 // Check returns an error if the decoder has replaced a part of a line by U+FFFD, or has found the zeros of UTF-32 in it.
 func (t DecodedText) Check(line []byte) error {
-	if t.isUTF16 && bytes.ContainsAny(line, "\ufffd\x00") {
-		return errors.New("it is not valid UTF-16, which its byte-order mark announces, and may be UTF-32; save it as UTF-8")
+	if t.isWide && bytes.ContainsAny(line, "\ufffd\x00") {
+		return errors.New("it is not valid UTF-16, and its byte-order mark may be that of UTF-32; save it as UTF-8")
 	}
 	return nil
 }

@@ -36,8 +36,8 @@ func TestInvalidTextIsAnErrorAndNeverReplaced(t *testing.T) {
 		"\ufeffa\n\xfc":                    "line 2 is not UTF-8",
 		"\xff\xfea\x00\n\x00\x3d\xd8b\x00": "line 2: it is not valid UTF-16",
 		"\xff\xfea\x00b":                   "line 1: it is not valid UTF-16",
-		"\xff\xfe\x00\x00a\x00\x00\x00":    "line 1: it is not valid UTF-16, which its byte-order mark announces, and may be UTF-32",
-		"\x00\x00\xfe\xff\x00\x00\x00a":    "line 1 has zero bytes",
+		"\xff\xfe\x00\x00a\x00\x00\x00":    "line 1: it is not valid UTF-16, and its byte-order mark may be that of UTF-32",
+		"\x00\x00\xfe\xff\x00\x00\x00a":    "line 1: it is not valid UTF-16, and its byte-order mark may be that of UTF-32",
 		"a\x00=\x001\x00":                  "line 1 has zero bytes",
 	} {
 		text, err := ReadText("file", strings.NewReader(saved))
