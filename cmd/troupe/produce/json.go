@@ -75,7 +75,7 @@ func (j *jsonInput) record(ctx context.Context, line []byte) (_ *client.Message,
 	r := &client.Message{}
 	switch {
 	case err != nil:
-		return nil, err
+		return nil, fmt.Errorf(`%w (a line must be a record as consume --json prints it, such as {"key":"k","value":"v"})`, err)
 	case from.Value == nil && from.ValueBase64 == nil:
 		return nil, errors.New(`the member value is missing; a tombstone has "value":null`)
 	case from.Partition != nil:

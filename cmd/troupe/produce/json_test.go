@@ -13,6 +13,7 @@ func TestInvalidJSONRecordsAreRejected(t *testing.T) {
 		`{`:                                               "each record must be on one line",
 		`[{"value":"a"}]`:                                 "want an object",
 		"{\"value\":\"\xfc\"}":                            "not UTF-8",
+		`{"id":1}`:                                        "unknown member id (a line must be a record as consume --json prints it",
 		`{"Value":"a"}`:                                   "unknown member Value",
 		`{"value":"a","value":"b"}`:                       "value is given twice",
 		`{"key":"a"}`:                                     "the member value is missing",
