@@ -16,7 +16,7 @@ var ErrEmpty = errors.New("it is empty")
 // Text returns JSON without its byte order mark and the white space after it. It rejects what is not UTF-8, of which encoding/json would
 // replace characters.
 func Text(text []byte) ([]byte, error) {
-	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+	if !utf8.Valid(text) || bytes.IndexByte(text[:min(len(text), 2)], 0) >= 0 { // UTF-16 without a mark begins with such a zero
 		return nil, errors.New("it is not UTF-8: send it uncompressed, and convert it if it is UTF-16 or Latin-1")
 	}
 	text = bytes.TrimRight(bytes.TrimPrefix(text, []byte("\ufeff")), " \t\r\n")

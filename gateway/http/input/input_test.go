@@ -112,6 +112,7 @@ func TestLenientDecodingRejectsOnlyWhatWouldBeGarbled(t *testing.T) {
 		`{"items":[null]}`:               "ok",
 		`{"itmes":[]}`:                   `warning: 299 - "ignored the member itmes,`,
 		`{"items":[],"items":[]}`:        `warning: 299 - "member items is given twice`,
+		"{}\x00":                         `warning: 299 - "ignored what follows`,
 		"\ufeff{}\n}":                    `warning: 299 - "ignored what follows`,
 		`{"auto.offset.reset":"\ud83d"}`: "error: the string auto.offset.reset has half",
 		"\n{,}":                          "error: it is not JSON at byte 3: line 2, column 2",
