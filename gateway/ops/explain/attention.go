@@ -180,8 +180,8 @@ func (a *Attention) judge(names []string, verdict func(name string) *Verdict, la
 	}
 }
 
-// suspects reports whether a group's lag grows, or stands still although the group has members. One offset in each partition may be
-// a transaction marker. It counts the group as unsettled if a failover keeps it from telling.
+// suspects reports whether a group's lag grows, or stands still although the group has members or is a queue. One offset in each
+// partition may be a transaction marker. It counts the group as unsettled if a failover keeps it from telling.
 func (a *Attention) suspects(g *msg.ExplainGroup, now time.Time) bool {
 	if len(g.Lags) == 0 {
 		return false
@@ -194,7 +194,7 @@ func (a *Attention) suspects(g *msg.ExplainGroup, now time.Time) bool {
 	waiting, members := f.lag > int64(len(g.Partitions)), g.State != "Empty"
 	switch {
 	case f.uncommitted():
-	case t.grows, t.stands && members && waiting:
+	case t.grows, t.stands && members && waiting, t.stands && !members && slices.Contains(a.Queues, g.Group):
 		return true
 	case waiting && (members || !t.known) && (tookOver(g, now) || interrupted(g.Lags, now)):
 		a.Unsettled++

@@ -116,6 +116,14 @@ func TestOnlyLagsThatGrowOrStandStillAreSuspicious(t *testing.T) {
 	}
 }
 
+func TestQueueWhoseJobsWaitWithoutWorkersIsSuspicious(t *testing.T) {
+	g := &msg.ExplainGroup{Group: "mails", State: "Empty", Partitions: []msg.GroupProgress{left(time.Hour)}}
+	g.Lags = history(1, 1, 1, 1, 1, 1, 1)
+	if a := (&Attention{Queues: []string{"mails"}}); !a.suspects(g, start) {
+		t.Error("got no suspicion of a queue with a job and no workers, want one")
+	}
+}
+
 func TestPartitionsHaveTheArrivalsOfTheTrendOrMarkTheirSample(t *testing.T) {
 	for arriving, want := range map[float64]string{10: "5 records/s, 10/s arrive", -1: "5 records/s, 80/s arrive (in a sample of 1s)"} {
 		s := &GroupStory{State: "Stable", Partitions: []GroupPartition{lagging(reading(5), 700, 80)}}

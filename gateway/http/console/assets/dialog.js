@@ -2,6 +2,9 @@
 import { html, nothing, render } from './vendor/lit-html.js';
 import { toast } from './ui.js';
 
+// The browser's Back and Forward change the page behind a dialog.
+addEventListener('popstate', () => document.querySelectorAll('dialog').forEach((dialog) => dialog.close()));
+
 /** Shows a dialog, which leaves the document when the result settles. use gets the element and a function that draws its form. */
 async function withDialog(use) {
   const host = document.createElement('dialog');

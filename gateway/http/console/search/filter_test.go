@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/test/fuzzing"
@@ -179,7 +180,8 @@ func FuzzTextInAnyCase(f *testing.F) {
 		escaped, _ := json.Marshal(in) // strings have no errors
 		// Of the record, only a piece is copied at a time. Folding can triple it, and slices grow in steps.
 		fuzzing.CheckMemory(t, 40*(len(text)+foldedPiece), func() { newText(text).inUnescaped(escaped) })
-		want := strings.Contains(fold(in), fold(text))
+		has := func(form string) bool { return strings.Contains(fold(in), fold(form)) }
+		want := has(text) || has(norm.NFC.String(text)) || has(norm.NFD.String(text))
 		if got := newText(text).in([]byte(in)); got != want {
 			t.Errorf("%q in %q: got %v, want %v", text, in, got, want)
 		}
@@ -195,6 +197,13 @@ func TestEscapesAreSearchedAsWhatTheyStandFor(t *testing.T) {
 	checkConditions(t, record.Record{Value: []byte(`C:\new {"a":"\u0418"} \u04 ` + "\xff\\")}, map[string]bool{
 		"text:new": true, `text:c:\new`: true, `text:"и"`: true, `text:\u04 `: true, "text:\xff\\": true, "text:\xfe": false})
 	checkConditions(t, record.Record{Key: withSchema(`{"a":"\u0418"}`)}, map[string]bool{`key:{"a":"И"}`: true, `key:{"a":"и"}`: false})
+}
+
+func TestAccentsAreFoundComposedOrNot(t *testing.T) {
+	for _, name := range []string{"Jos\u00e9", "Jose\u0301", `Jose\u0301`} {
+		checkConditions(t, record.Record{Value: []byte(`{"name":"` + name + `"}`)}, map[string]bool{
+			"text:jos\u00e9": true, "text:jose\u0301": true, "field:name ~ JOS\u00c9": true, "text:jos\u00e8": false})
+	}
 }
 
 func BenchmarkText(b *testing.B) {

@@ -4,24 +4,32 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"slices"
 	"strings"
 	"sync"
 	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
 )
 
-// text finds a text in any case.
+// text finds a text in any case, whether its accents are composed or not.
 type text struct {
-	folded []byte
+	// forms are the different ones among the text, its NFC and its NFD, folded. So records need no normalization.
+	forms   [][]byte
+	longest int
 	// hasBackslash is set if the text may have been copied from JSON with its escapes.
 	hasBackslash bool
 }
 
 func newText(s string) *text {
-	folded, _ := appendFolded(nil, []byte(s), len(s), false)
-	return &text{folded: folded, hasBackslash: strings.Contains(s, `\`)}
+	t := &text{hasBackslash: strings.Contains(s, `\`)}
+	for _, form := range slices.Compact([]string{norm.NFC.String(s), s, norm.NFD.String(s)}) {
+		folded, _ := appendFolded(nil, []byte(form), len(form), false)
+		t.forms, t.longest = append(t.forms, folded), max(t.longest, len(folded))
+	}
+	return t
 }
 
 // in reports whether b contains the text as it is written.
@@ -44,10 +52,11 @@ func (t *text) search(b []byte, escapes bool) bool {
 	for folded := (*buffer)[:0]; ; {
 		folded, b = appendFolded(folded, b, foldedPiece, escapes)
 		*buffer = folded
-		if found := bytes.Contains(folded, t.folded); found || len(b) == 0 {
+		found := slices.ContainsFunc(t.forms, func(form []byte) bool { return bytes.Contains(folded, form) })
+		if found || len(b) == 0 {
 			return found
 		}
-		folded = append(folded[:0], folded[max(0, len(folded)-len(t.folded)):]...) // a match may begin here
+		folded = append(folded[:0], folded[max(0, len(folded)-t.longest):]...) // a match may begin here
 	}
 }
 

@@ -250,3 +250,12 @@ test('a new user cannot have a name that means something else', async (t) => {
     await dialog.getByRole('alert').getByText(why).waitFor();
   }
 });
+
+test("the browser's Back closes a dialog with its page", async (t) => {
+  const page = await open(t, '/topics');
+  await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Access' }).click();
+  await page.getByRole('button', { name: 'New user…' }).click();
+  await page.getByRole('dialog').waitFor();
+  await page.goBack();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+});
