@@ -8,9 +8,12 @@ import (
 // Sleep waits until d has passed or the context has ended, and reports whether the context has lasted. It blocks, so it is not for actors.
 func Sleep(ctx context.Context, c Clock, d time.Duration) bool {
 	if d > 0 {
-		waiting, wake := context.WithCancel(ctx)
-		defer c.AfterFunc(d, wake).Stop()
-		<-waiting.Done()
+		due := make(chan struct{})
+		defer c.AfterFunc(d, func() { close(due) }).Stop()
+		select {
+		case <-due:
+		case <-ctx.Done():
+		}
 	}
 	return ctx.Err() == nil
 }
