@@ -111,6 +111,6 @@ func NumberedLines(text string) func(yield func(int, string) bool) {
 
 // ReadAnswer reads one line that the user types. It may consume later lines, too, unless in is a bufio.Reader.
 func ReadAnswer(in io.Reader) string {
-	line, _ := bufio.NewReader(DecodeText(in).Reader).ReadSlice('\n') // at most the buffer's 4 KiB
-	return strings.TrimSpace(string(line))
+	line, _ := bufio.NewReader(in).ReadSlice('\n') // at most the buffer's 4 KiB; a decoder would read ahead
+	return strings.TrimSpace(strings.TrimPrefix(string(line), "\ufeff"))
 }

@@ -46,3 +46,12 @@ func TestInvalidTextIsAnErrorAndNeverReplaced(t *testing.T) {
 		}
 	}
 }
+
+func TestEachPromptTakesOneLineOfAPipe(t *testing.T) {
+	pipe := bufio.NewReader(strings.NewReader("\ufefforders\r\ny\n2"))
+	for _, want := range []string{"orders", "y", "2", ""} {
+		if got := ReadAnswer(pipe); got != want {
+			t.Errorf("got the answer %q, want %q", got, want)
+		}
+	}
+}
