@@ -127,9 +127,10 @@ func perfFailsWithTheCause(p perfTest) {
 
 // The reader of the output is gone too, as it is after Ctrl-C in a pipeline.
 func perfSurvivesASignal(p perfTest) {
+	binary := program.Troupe(p.t) // before the deadline, since it may have to be built
 	ctx, cancel := context.WithTimeout(p.t.Context(), hangAfter)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, program.Troupe(p.t), "perf", "--rate", "10", "--duration", "1h", "--timeout", "1m", "--bootstrap",
+	cmd := exec.CommandContext(ctx, binary, "perf", "--rate", "10", "--duration", "1h", "--timeout", "1m", "--bootstrap",
 		p.env["TROUPE_BOOTSTRAP"])
 	out, err := cmd.StderrPipe()
 	if err == nil {

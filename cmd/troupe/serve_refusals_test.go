@@ -132,6 +132,7 @@ func (s site) serves(args string) {
 // refuses checks that serve or config exits with 2, and prints each way out.
 func (s site) refuses(name, args string, ways ...wayOut) {
 	s.Helper()
+	program.Troupe(s.T) // before the deadline, since it may have to be built
 	ctx, cancel := context.WithTimeout(s.Context(), hangAfter)
 	defer cancel()
 	cmd := s.command(ctx, name, args)

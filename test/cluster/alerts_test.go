@@ -56,10 +56,11 @@ func (m *monitored) environment() []string {
 }
 
 func (m *monitored) command(line string) ([]byte, error) {
+	binary := program.Troupe(m.t) // before the deadline, since it may have to be built
 	ctx, cancel := context.WithTimeout(m.t.Context(), hangAfter)
 	defer cancel()
 	var complaints strings.Builder
-	cmd := exec.CommandContext(ctx, program.Troupe(m.t), strings.Fields(line)...)
+	cmd := exec.CommandContext(ctx, binary, strings.Fields(line)...)
 	cmd.Env, cmd.Stderr = m.environment(), &complaints
 	out, err := cmd.Output()
 	if err != nil {

@@ -28,9 +28,10 @@ func (m *monitored) examine() (findings []doctor.Finding, err error) {
 
 // shell runs a command as if it were pasted into a terminal, types the answers to its questions, and returns all that it prints.
 func (m *monitored) shell(line string, answers ...string) (string, error) {
+	binary := program.Troupe(m.t) // before the deadline, since it may have to be built
 	ctx, cancel := context.WithTimeout(m.t.Context(), hangAfter)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-c", `exec "$0"`+strings.TrimPrefix(line, "troupe"), program.Troupe(m.t))
+	cmd := exec.CommandContext(ctx, "sh", "-c", `exec "$0"`+strings.TrimPrefix(line, "troupe"), binary)
 	cmd.Env, cmd.Stdin = m.environment(), strings.NewReader(strings.Join(answers, "\n")+"\n")
 	out, err := cmd.CombinedOutput()
 	if err != nil {

@@ -144,7 +144,8 @@ func (s *site) troupe(args ...string) string {
 
 func (s *site) program(args ...string) *exec.Cmd {
 	all := slices.Concat(args, []string{"-b", s.kafka, "--timeout", "1m"}, s.flags)
-	cmd := exec.CommandContext(s.ctx(), program.Troupe(s.t), all...)
+	binary := program.Troupe(s.t) // before the deadline, since it may have to be built
+	cmd := exec.CommandContext(s.ctx(), binary, all...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "TROUPE_") })
 	return cmd
 }
