@@ -51,12 +51,18 @@ func (s *Store) checkBoot() error {
 	return replaceFile(s.disk, path, []byte(boot+"\n"), s.opts.Dir)
 }
 
+// forgetBoot makes the next start treat a failed sync like a restart of the machine. The kernel may evict the lost pages until then, and
+// nothing else would show that they existed. The removal needs no sync: if it is lost with the machine, the boot id differs anyway.
+func (s *Store) forgetBoot() {
+	_ = os.Remove(filepath.Join(s.opts.Dir, bootFile)) // if the disk rejects this too, uncacheSegment may still notice
+}
+
 // markPossibleLosses marks the logs that were written without syncs.
 func (s *Store) markPossibleLosses() error {
 	marked, err := s.updateCachedOwners(func(o *Owner) { o.Forgot = true })
 	if marked > 0 {
 		s.log.Warn().Int("logs", marked).
-			Msg("the machine went down while this node ran: logs of topics with write.caching may lack acknowledged records")
+			Msg("the machine went down while this node ran, or a sync failed: logs of topics with write.caching may lack acknowledged records")
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package wal
 import (
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 )
 
@@ -58,6 +59,25 @@ func TestNextBootMarksLogsWithPossibleLosses(t *testing.T) {
 				t.Errorf("%+v, %+v; want %+v", got, l.HardState(), was)
 			}
 		})
+	}
+}
+
+func TestFailedSyncMarksOnlyLogsWrittenWithoutSyncs(t *testing.T) {
+	dir := t.TempDir()
+	s := openStore(t, dir, inBoot("one"), func(o *Options) { o.Fatal = func(error) {} })
+	for name, cached := range map[string]bool{"cached-0": true, "synced-0": false} {
+		l := openLog(t, s, name)
+		l.SetOwner(Owner{Replica: 7, Cached: cached})
+		syncLog(t, l, nil)
+	}
+	s.syncer.fail(syscall.EIO)
+	s.Close()
+
+	s = openStore(t, dir, inBoot("one"))
+	for name, want := range map[string]Owner{"cached-0": {Replica: 7, Cached: true, Forgot: true}, "synced-0": {Replica: 7}} {
+		if got := openLog(t, s, name).Owner(); got != want {
+			t.Errorf("owner of %s: got %+v, want %+v", name, got, want)
+		}
 	}
 }
 

@@ -170,7 +170,8 @@
 //     once, marks the lost pages clean and keeps them. Until the machine restarts, the page cache therefore shows data
 //     that the device doesn't have, and later syncs succeed. So after an unclean stop, the journal and everything
 //     beyond a recovery point are read from the device (uncache.go). Some kernels can't read the lost blocks at all; then
-//     the file is copied from the page cache.
+//     the file is copied from the page cache, or if that has evicted a part, the lost blocks become holes. Logs that were written without
+//     syncs are marked as after a power failure (boot.go).
 //   - A direct write is durable when it has succeeded. Until then each of its sectors may be old or new, and no other one changes.
 //   - Allocated space reads as zeros until it is written.
 //   - After a power failure, any subset of the unsynced sectors may have been written. The file's length may be

@@ -2,6 +2,8 @@ package wal
 
 import (
 	"os"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -13,10 +15,12 @@ type followerLog struct {
 	*Log
 	t   *testing.T
 	now int64 // nanoseconds
+	// reclaimed is reclaimedPages before the log was written.
+	reclaimed string
 }
 
 func newFollowerLog(t *testing.T, segmentBytes int64) *followerLog {
-	f := &followerLog{t: t, now: time.Now().UnixNano()}
+	f := &followerLog{t: t, now: time.Now().UnixNano(), reclaimed: reclaimedPages()}
 	s := openStore(t, t.TempDir(), func(o *Options) { o.SegmentBytes, o.Now = segmentBytes, clockAt(&f.now) })
 	probe := openLog(t, s, "probe-0")
 	appendLarge(t, probe, 0)
@@ -56,6 +60,24 @@ func (f *followerLog) cachedMiB() (n int) {
 	return n
 }
 
+// reclaimedPages returns the kernel's counters of the pages that it has evicted by its own decision.
+func reclaimedPages() string {
+	text, _ := os.ReadFile("/proc/vmstat")
+	return strings.Join(regexp.MustCompile(`pgsteal\w* \d+`).FindAllString(string(text), -1), " ")
+}
+
+// checkCached checks how many MiB are cached. Too few prove nothing about the log if the kernel has reclaimed memory meanwhile.
+func (f *followerLog) checkCached(least, most int) {
+	f.t.Helper()
+	got := f.cachedMiB()
+	if got < least && reclaimedPages() != f.reclaimed {
+		f.t.Skipf("%d MiB are cached instead of %d, but the kernel has reclaimed memory", got, least)
+	}
+	if got < least || got > most {
+		f.t.Errorf("%d MiB are cached, want %d to %d", got, least, most)
+	}
+}
+
 // maxCachedMiB allows for a large folio, which is only evicted as a whole.
 const maxCachedMiB = (keptCached+evictionStep)/mib + 2
 
@@ -67,9 +89,7 @@ func TestLogThatNobodyReadsKeepsOnlyItsEndCached(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newFollowerLog(t, segmentBytes)
 			l.follow(40)
-			if got := l.cachedMiB(); got < keptCached/mib || got > maxCachedMiB {
-				t.Errorf("%d of 40 MiB are cached, want %d to %d", got, keptCached/mib, maxCachedMiB)
-			}
+			l.checkCached(keptCached/mib, maxCachedMiB)
 		})
 	}
 }
@@ -79,9 +99,7 @@ func TestLogStaysCachedWhileConsumersReadIt(t *testing.T) {
 	l.follow(1)
 	readFrom(t, l.Log, 0, 1)
 	l.follow(23)
-	if got := l.cachedMiB(); got != 24 {
-		t.Errorf("%d MiB are cached after a read, want all 24", got)
-	}
+	l.checkCached(24, 24)
 	l.now += cachedAfterRead.Nanoseconds()
 	l.follow(4)
 	if got := l.cachedMiB(); got > maxCachedMiB {

@@ -7,7 +7,7 @@ type Owner struct {
 	Replica uint64
 	// Cached is set if entries have been acknowledged without a sync since the log was last opened (write.caching).
 	Cached bool
-	// Forgot is set if the machine went down while Cached was set. Acknowledged entries may be missing.
+	// Forgot is set if the machine went down or a sync failed while Cached was set. Acknowledged entries may be missing.
 	Forgot bool
 	// Missing is set, together with Forgot, if the log was on another disk, which is not there any more. Everything that
 	// the replica has acknowledged is missing here, and Replica is its raft id, or 0 if that is not known yet.

@@ -241,6 +241,7 @@ func (y *syncer) fail(err error) {
 	if first {
 		y.store.log.Error().Err(err).Str("data", y.store.opts.Dir).
 			Msg("a sync failed: data written since the last one may be lost, so this data directory must not be used any more")
+		y.store.forgetBoot()
 		y.store.opts.Fatal(err)
 	}
 }

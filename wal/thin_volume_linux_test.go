@@ -167,42 +167,64 @@ func TestRecordsSyncedAfterFailedSyncSurviveCacheLoss(t *testing.T) {
 		t.Run("the page cache can be dropped", func(t *testing.T) {
 			failedSync(t, fs, func(string) func() { return func() {} })
 		})
+		t.Run("the kernel has evicted the file", func(t *testing.T) {
+			failedSync(t, fs, func(path string) func() { evictStart(t, path, 1<<30); return func() {} })
+		})
 		t.Run("another process has the file mapped", func(t *testing.T) {
 			failedSync(t, fs, func(path string) func() { return mapAll(t, path) })
 		})
 	})
 }
 
-// With write.caching, records are acknowledged before they are synced, so a failed sync loses acknowledged ones.
+// With write.caching, records are acknowledged before they are synced, so a failed sync loses acknowledged ones. The kernel may evict the
+// lost pages at any time, since it takes them for clean.
 func TestFailedSyncMarksCachedLogAsIncomplete(t *testing.T) {
 	long.Test(t)
 	volume.Each(t, func(t *testing.T, fs volume.FileSystem) {
-		v := newThinVolume(t, fs)
-		dir := filepath.Join(v.data, "data")
-		s, failed := failingStore(t, dir)
-		l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 16))
-		l.SetOwner(Owner{Replica: 1, Cached: true})
-		appendTo(t, l, w.add(rng, 50_000))
-		syncLog(t, l, &HardState{Term: 1})
-		v.refuse()
-		for range 40 {
-			appendTo(t, l, w.add(rng, 50_000))
-		}
-		l.SyncLater(nil)
-		<-failed
-		s.Close()
-		v.accept()
+		for name, evicted := range map[string]int64{"nothing is evicted": 0, "the start is evicted": 1 << 20, "all is evicted": 1 << 30} {
+			t.Run(name, func(t *testing.T) {
+				v := newThinVolume(t, fs)
+				dir := filepath.Join(v.data, "data")
+				s, failed := failingStore(t, dir)
+				l, w, rng := openLog(t, s, "a-0"), newModel(), rand.New(rand.NewPCG(1, 16))
+				l.SetOwner(Owner{Replica: 1, Cached: true})
+				appendTo(t, l, w.add(rng, 50_000))
+				syncLog(t, l, &HardState{Term: 1})
+				v.refuse()
+				for range 40 {
+					appendTo(t, l, w.add(rng, 50_000))
+				}
+				l.SyncLater(nil)
+				<-failed
+				s.Close()
+				v.accept()
+				evictStart(t, segmentPath(l.dir, 1), evicted)
 
-		s, _ = failingStore(t, dir)
-		l = openLog(t, s, "a-0")
-		lost := l.LastIndex() < w.last() // unless the kernel made the store copy the file from the page cache
-		if got, want := l.Owner(), (Owner{Replica: 1, Cached: true, Forgot: lost}); got != want {
-			t.Errorf("owner after the start with %d of %d entries: got %+v, want %+v", l.LastIndex(), w.last(), got, want)
-		}
-		if damage := l.Damage(); len(damage) > 0 {
-			t.Errorf("damage after the start: %v", damage)
+				s, _ = failingStore(t, dir)
+				l = openLog(t, s, "a-0")
+				if got, want := l.Owner(), (Owner{Replica: 1, Cached: true, Forgot: true}); got != want {
+					t.Errorf("owner after the start with %d of %d entries: got %+v, want %+v", l.LastIndex(), w.last(), got, want)
+				}
+				if damage := l.Damage(); len(damage) > 0 || l.LastIndex() < 1 {
+					t.Fatalf("got %d entries and the damage %v, want at least the synced one and none", l.LastIndex(), damage)
+				}
+				w.firstFrames(l.LastIndex()).checkLog(t, l)
+			})
 		}
 	})
+}
+
+// evictStart drops the first n bytes of a file from the page cache, as the kernel does when it needs memory.
+func evictStart(t *testing.T, path string, n int64) {
+	t.Helper()
+	f, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if n > 0 {
+		evictPages(f, n)
+	}
 }
 
 // The blocks of the commit log were written before, so it acknowledges appends for which the volume has no room in their segment.

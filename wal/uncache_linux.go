@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"unsafe"
 
@@ -22,8 +23,14 @@ func uncache(f *os.File, from int64) error {
 	}
 	page := int64(os.Getpagesize())
 	from -= from % page
-	if onlyCacheHas(f, from, info.Size()) {
-		return fmt.Errorf("the device can't deliver what the page cache has of %s: %w", f.Name(), ErrCached)
+	// After a failed write, some kernels answer reads of these blocks with an error until the file system is mounted again. That would
+	// be damage, although nothing that was synced is lost.
+	if errors.Is(readFromDevice(f.Name(), from, endOfData(f, from, info.Size())), unix.EIO) {
+		_, err := io.Copy(io.Discard, io.NewSectionReader(f, 0, info.Size()))
+		if err == nil {
+			return fmt.Errorf("the device can't deliver what the page cache has of %s: %w", f.Name(), ErrCached)
+		}
+		punchUnstored(f, from)
 	}
 	for _, drop := range []int64{from, from, 0} {
 		if err := unix.Fadvise(int(f.Fd()), drop, 0, unix.FADV_DONTNEED); err != nil {
@@ -42,15 +49,37 @@ func uncache(f *os.File, from int64) error {
 	return fmt.Errorf("dropping the cached pages of %s: %w", f.Name(), ErrCached)
 }
 
-// onlyCacheHas reports whether f, which has size bytes, can be read only as long as its pages from byte from on stay cached. After a
-// failed write, some kernels answer reads of these blocks with an error until the file system is mounted again. That would be damage,
-// although nothing that was synced is lost.
-func onlyCacheHas(f *os.File, from, size int64) bool {
-	if !errors.Is(readFromDevice(f.Name(), from, endOfData(f, from, size)), unix.EIO) {
-		return false
+// The kernel's FS_IOC_FIEMAP, FIEMAP_FLAG_SYNC and FIEMAP_EXTENT_DELALLOC, which x/sys lacks.
+const ioctlFiemap, fiemapSync, extentDelayed = 0xC020660B, 1, 4
+
+// fiemap is the kernel's struct fiemap, with room for one extent.
+type fiemap struct {
+	start, length           uint64
+	flags, mapped, count, _ uint32
+	extent                  struct {
+		logical, physical, length uint64
+		_                         [2]uint64
+		flags                     uint32
+		_                         [3]uint32
 	}
-	_, err := io.Copy(io.Discard, io.NewSectionReader(f, 0, size))
-	return err == nil
+}
+
+// punchUnstored makes holes of the extents of f, from byte from on, that have no place on the device even after a write-back. They then
+// read as zeros, as they would after the next mount. An unreadable block that has a place may have been synced, so it stays, and shows as
+// damage. So does whatever an error leaves behind.
+func punchUnstored(f *os.File, from int64) {
+	for at := uint64(from); ; {
+		m := fiemap{start: at, length: math.MaxInt64, flags: fiemapSync, count: 1}
+		_, _, errno := unix.Syscall(unix.SYS_IOCTL, f.Fd(), ioctlFiemap, uintptr(unsafe.Pointer(&m)))
+		end := m.extent.logical + m.extent.length
+		if errno != 0 || m.mapped == 0 || end <= at {
+			return
+		}
+		if m.extent.flags&extentDelayed != 0 {
+			_ = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, int64(m.extent.logical), int64(m.extent.length))
+		}
+		at = end
+	}
 }
 
 // readFromDevice reads a part of a file past the page cache, and returns the error. from must be at a page boundary.
