@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"fmt"
 	"os"
@@ -16,11 +16,14 @@ import (
 	"github.com/troupe/troupe/test/program"
 )
 
-//go:embed handler/handler.go
-var handlerSource []byte
+//go:embed handler/handler.go features/features.go
+var programSources embed.FS
 
 // build holds the binaries of one side of a comparison.
-type build struct{ name, troupe, handler string }
+type build struct {
+	name, troupe string
+	programs     map[string]string // the SDK programs, by name
+}
 
 // The sides of a comparison.
 const base, checkout = 0, 1
@@ -35,14 +38,14 @@ type comparison struct {
 func runComparison(ctx context.Context, o figures.Options, commit, troupe, dir string) error {
 	loads := slices.DeleteFunc(mixedLoads(), func(l mixedLoad) bool { return !o.Selects(l) })
 	if len(loads) == 0 {
-		return fmt.Errorf("-only %q selects nothing: try commits, crowd, transactions, cold, SDK, 30 ms, rest, slow volume or 3 nodes",
-			o.Only)
+		return fmt.Errorf("-only %q selects nothing: try commits, crowd, transactions, cold, SDK, 30 ms, rest, slow volume, 3 nodes "+
+			"or feature", o.Only)
 	}
 	if o.Rounds < 1 || o.Scale <= 0 {
 		return fmt.Errorf("got -rounds %d and -scale %g, want both above 0", o.Rounds, o.Scale)
 	}
 	loads = withoutImpossible(loads)
-	c := comparison{o, [2]build{base: {name: commit, troupe: troupe}, checkout: {name: "checkout"}}}
+	c := comparison{o, [2]build{base: {commit, troupe, map[string]string{}}, checkout: {"checkout", "", map[string]string{}}}}
 	if err := c.build(ctx, loads, dir); err != nil {
 		return err
 	}
@@ -91,22 +94,36 @@ func (c *comparison) build(ctx context.Context, loads []mixedLoad, dir string) (
 			return err
 		}
 	}
-	if slices.ContainsFunc(loads, func(l mixedLoad) bool { return l.sdk }) {
-		if ours.handler, err = filepath.Abs(filepath.Join(dir, "handler")); err != nil {
-			return err
-		}
-		source := ours.handler + ".go"
-		if err := os.WriteFile(source, handlerSource, 0o600); err != nil {
-			return err
-		}
-		if theirs.handler, err = program.BuildAt(theirs.name, source); err != nil {
-			return err
-		}
-		if out, err := exec.CommandContext(ctx, "go", "build", "-o", ours.handler, source).CombinedOutput(); err != nil {
-			return fmt.Errorf("building the SDK program: %w\n%s", err, out)
+	for _, l := range loads {
+		if l.program != "" && ours.programs[l.program] == "" {
+			if err := c.buildProgram(ctx, l.program, dir); err != nil {
+				return err
+			}
 		}
 	}
 	ours.troupe, err = trio.Build(ctx, dir)
+	return err
+}
+
+// buildProgram compiles an SDK program with the SDK of each side.
+func (c *comparison) buildProgram(ctx context.Context, name, dir string) error {
+	binary, err := filepath.Abs(filepath.Join(dir, name))
+	if err != nil {
+		return err
+	}
+	text, err := programSources.ReadFile(name + "/" + name + ".go")
+	if err != nil {
+		return err
+	}
+	source := binary + ".go"
+	if err := os.WriteFile(source, text, 0o600); err != nil {
+		return err
+	}
+	if out, err := exec.CommandContext(ctx, "go", "build", "-o", binary, source).CombinedOutput(); err != nil {
+		return fmt.Errorf("building the SDK program %s: %w\n%s", name, err, out)
+	}
+	c.builds[checkout].programs[name] = binary
+	c.builds[base].programs[name], err = program.BuildAt(c.builds[base].name, source)
 	return err
 }
 
@@ -141,7 +158,7 @@ func (c *comparison) turn(ctx context.Context, l mixedLoad, side int, dir string
 	if err := cluster.AwaitNodes(ctx); err != nil {
 		return nil, err
 	}
-	t := trial{load{contenderOf(cluster), "main", l.recordSize}, dir, c.builds[side].handler, cluster.Far, c.Scale, span}
+	t := trial{load{contenderOf(cluster), "main", l.recordSize}, dir, troupe, c.builds[side].programs[l.program], cluster, c.Scale, span}
 	if err := t.create(ctx, l.partitions, nil); err != nil {
 		return nil, err
 	}

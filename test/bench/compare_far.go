@@ -57,7 +57,7 @@ func farLoads() (loads []mixedLoad) {
 		{"UntilEnd", "nats", short, 100, 100_000},
 	} {
 		name := fmt.Sprintf("%d ms, %s, %s://, %s, %d partitions", farRoundTrip.Milliseconds(), f.way, f.scheme, f.name, f.partitions)
-		loads = append(loads, mixedLoad{name: name, nodes: 1, partitions: f.partitions, sdk: true, far: true, run: f.run})
+		loads = append(loads, mixedLoad{name: name, nodes: 1, partitions: f.partitions, program: "handler", sdk: true, far: true, run: f.run})
 	}
 	return loads
 }
@@ -70,7 +70,7 @@ func (f farLoad) run(t trial, ctx context.Context) ([]figure, error) {
 	if f.way == "Transact" {
 		records = min(records, transactedRecords)
 	}
-	u, err := t.runHandler(ctx, t.farURLs[f.scheme], f.way, records)
+	u, err := t.runHandler(ctx, t.cluster.Far[f.scheme], f.way, records)
 	speed := figure{"thousand records/s", float64(records) / 1000 / u.seconds}
 	if f.way == "UntilEnd" {
 		speed = figure{"seconds", u.seconds}

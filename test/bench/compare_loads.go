@@ -21,7 +21,8 @@ import (
 type mixedLoad struct {
 	name                          string
 	nodes, partitions, recordSize int
-	sdk                           bool // both sides use the checkout's broker, so that only the SDK differs
+	program                       string // the SDK program that it runs, if any
+	sdk                           bool   // both sides use the checkout's broker, so that only the SDK differs
 	onSlowVolume                  bool
 	far                           bool // its one node can be reached across farRoundTrip
 	// run returns the same figures each time. More is better if a figure's name ends in "/s", and otherwise less.
@@ -41,8 +42,8 @@ func (l mixedLoad) launch(dir, troupe string) (*trio.Cluster, error) {
 func mixedLoads() []mixedLoad {
 	return append([]mixedLoad{
 		{name: "at rest", nodes: 1, partitions: 100, run: trial.rest},
-		{name: "SDK", nodes: 1, partitions: 6, recordSize: 100, sdk: true, run: trial.handle},
-		{name: "SDK, Run and publish", nodes: 1, partitions: 6, recordSize: 100, sdk: true, run: trial.forward},
+		{name: "SDK", nodes: 1, partitions: 6, recordSize: 100, program: "handler", sdk: true, run: trial.handle},
+		{name: "SDK, Run and publish", nodes: 1, partitions: 6, recordSize: 100, program: "handler", sdk: true, run: trial.forward},
 		{name: "transactions", nodes: 1, partitions: partitions, recordSize: 100, run: trial.transactions},
 		{name: "transactions, 3 nodes", nodes: 3, partitions: partitions, recordSize: 100, run: trial.transactions},
 		{name: "cold reader", nodes: 1, partitions: partitions, recordSize: 1024, run: trial.readCold},
@@ -50,15 +51,16 @@ func mixedLoads() []mixedLoad {
 		{name: "bulk and commits, 3 nodes", nodes: 3, partitions: 6, recordSize: 1024, run: trial.produceAndCommit},
 		{name: "crowd", nodes: 1, partitions: heavyPartitions, recordSize: heavyRecord, run: trial.crowd},
 		{name: "slow volume", nodes: 1, partitions: 6, recordSize: 1000, onSlowVolume: true, run: trial.saturateVolume},
-	}, farLoads()...)
+	}, append(farLoads(), featureLoads()...)...)
 }
 
 // trial is one run of a mixedLoad. Its topic exists, and is empty.
 type trial struct {
 	load
-	dir     string            // has the nodes' files
-	handler string            // the binary of the SDK program
-	farURLs map[string]string // by scheme
+	dir     string // has the nodes' files
+	troupe  string // the nodes' binary
+	handler string // the binary of the SDK program
+	cluster *trio.Cluster
 	scale   float64
 	span    time.Duration
 }
@@ -94,8 +96,8 @@ func (t trial) forward(ctx context.Context) ([]figure, error) {
 type handlerUsage struct{ seconds, cpu, peakMiB float64 }
 
 // runHandler runs the SDK program until it has handled so many records in one of its ways.
-func (t trial) runHandler(ctx context.Context, url, way string, records int) (u handlerUsage, _ error) {
-	cmd := exec.CommandContext(ctx, t.handler, url, t.topic, fmt.Sprint(records), way)
+func (t trial) runHandler(ctx context.Context, url, way string, records int, more ...string) (u handlerUsage, _ error) {
+	cmd := exec.CommandContext(ctx, t.handler, append([]string{url, t.topic, fmt.Sprint(records), way}, more...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
