@@ -13,20 +13,24 @@ import (
 type pagedMap struct {
 	// pages has each page under the least key that belongs in it. Only the first one, under "", may be empty.
 	pages btree.Map[string, *page]
+	// bytes is the memory of the pages and their keys.
+	bytes int
+	// written is the page of the last write. A commit writes in order, so the next key is likely to belong there, too.
+	written *page
 }
 
 // pageBytes is the size above which a page is split, unless it has only one entry.
 const pageBytes = 4 << 10
 
-// pageOf returns the page in which a key belongs, and its key in pages. It is nil if nothing was ever set.
-func (m *pagedMap) pageOf(key string) (least string, p *page) {
-	m.pages.Descend(key, func(k string, found *page) bool { least, p = k, found; return false })
-	return least, p
+// pageOf returns the page in which a key belongs. It is nil if nothing was ever written.
+func (m *pagedMap) pageOf(key string) (p *page) {
+	m.pages.Descend(key, func(_ string, found *page) bool { p = found; return false })
+	return p
 }
 
 // get returns nil if there is no such key.
 func (m *pagedMap) get(key string) []byte {
-	if _, p := m.pageOf(key); p != nil {
+	if p := m.pageOf(key); p != nil {
 		if n, found := p.find(key); found {
 			_, value := p.entry(n)
 			return slices.Clone(value)
@@ -37,8 +41,7 @@ func (m *pagedMap) get(key string) []byte {
 
 // scan returns the first entries with from <= key < to, limit at most.
 func (m *pagedMap) scan(from, to string, limit int) (entries []Entry) {
-	least, _ := m.pageOf(from)
-	m.pages.Ascend(least, func(_ string, p *page) bool {
+	visit := func(p *page) bool {
 		for n, _ := p.search(from); n < len(p.slots); n++ {
 			key, value := p.entry(n)
 			if string(key) >= to || len(entries) >= limit {
@@ -47,40 +50,60 @@ func (m *pagedMap) scan(from, to string, limit int) (entries []Entry) {
 			entries = append(entries, Entry{string(key), slices.Clone(value)})
 		}
 		return true
-	})
+	}
+	if first := m.pageOf(from); first != nil && visit(first) {
+		m.pages.Ascend(first.least, func(_ string, p *page) bool { return p == first || visit(p) })
+	}
 	return entries
 }
 
-func (m *pagedMap) set(key string, value []byte) {
-	_, p := m.pageOf(key)
-	if p == nil {
-		p = &page{}
-		m.pages.Set("", p)
+// pageToWrite is pageOf for a write. It creates the first page.
+func (m *pagedMap) pageToWrite(key string) *page {
+	switch p := m.written; {
+	case p == nil:
+		m.written = m.add(&page{})
+	case len(p.slots) == 0 || key < p.least || key > string(p.key(len(p.slots)-1)):
+		m.written = m.pageOf(key)
 	}
-	p.set(key, value)
-	m.splitIfFull(p)
+	return m.written
 }
 
-func (m *pagedMap) splitIfFull(p *page) {
+func (m *pagedMap) add(p *page) *page {
+	m.pages.Set(p.least, p)
+	m.bytes += p.bytes()
+	return p
+}
+
+func (m *pagedMap) set(key string, value []byte) {
+	p := m.pageToWrite(key)
+	before := p.bytes()
+	p.set(key, value)
+	m.splitIfFull(p, before)
+}
+
+// splitIfFull also counts by how much the page has grown.
+func (m *pagedMap) splitIfFull(p *page, bytesBefore int) {
 	for len(p.data) > pageBytes && len(p.slots) > 1 {
-		upper := p.split()
-		m.pages.Set(string(upper.key(0)), upper)
-		m.splitIfFull(upper)
+		upper := m.add(p.split())
+		m.splitIfFull(upper, upper.bytes())
 	}
+	m.bytes += p.bytes() - bytesBefore
 }
 
 func (m *pagedMap) delete(key string) {
-	least, p := m.pageOf(key)
-	if p == nil {
+	p := m.pageToWrite(key)
+	n, found := p.find(key)
+	if !found {
 		return
 	}
-	if n, found := p.find(key); found {
-		p.resize(n, 0)
-		p.slots = splice(p.slots, n, n+1, 0)
+	m.bytes -= p.bytes()
+	p.resize(n, 0)
+	p.slots = splice(p.slots, n, n+1, 0)
+	if len(p.slots) == 0 && p.least != "" {
+		m.pages.Delete(p.least)
+		return
 	}
-	if len(p.slots) == 0 && least != "" {
-		m.pages.Delete(least)
-	}
+	m.bytes += p.bytes()
 }
 
 // page has entries in the order of their keys.
@@ -90,7 +113,12 @@ type page struct {
 	slots []slot
 	// shared is the length of a prefix that all keys have.
 	shared int
+	// least is its key in pagedMap.pages.
+	least string
 }
+
+// bytes returns the memory of the page, with about that of its fields and its place in the tree.
+func (p *page) bytes() int { return cap(p.data) + 8*cap(p.slots) + len(p.least) + 128 }
 
 // slot says where an entry begins. head has the four bytes of its key after the shared prefix, which decide most comparisons.
 type slot struct{ head, at uint32 }
@@ -197,7 +225,7 @@ func (p *page) findPrefix() {
 func (p *page) split() *page {
 	n := len(p.slots) / 2
 	at := p.start(n)
-	upper := &page{data: slices.Clone(p.data[at:]), slots: slices.Clone(p.slots[n:])}
+	upper := &page{data: slices.Clone(p.data[at:]), slots: slices.Clone(p.slots[n:]), least: string(p.key(n))}
 	for i := range upper.slots {
 		upper.slots[i].at -= uint32(at)
 	}

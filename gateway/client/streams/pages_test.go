@@ -48,6 +48,13 @@ func TestPagedMapEqualsAPlainMap(t *testing.T) {
 			if step%50 != 0 {
 				continue
 			}
+			bytes := 0
+			for _, p := range m.pages.Values() {
+				bytes += p.bytes()
+			}
+			if m.bytes != bytes {
+				t.Fatalf("seed %d, step %d: got a count of %d bytes, want %d", seed, step, m.bytes, bytes)
+			}
 			var want []Entry
 			for _, key := range slices.Sorted(maps.Keys(model)) {
 				if from <= key && key < to && len(want) < limit {

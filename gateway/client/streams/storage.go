@@ -71,6 +71,13 @@ func (s *memoryStore) Write(entries []Entry) error {
 	return nil
 }
 
+// Bytes returns the memory that the entries take. Package disk bounds its copies with it.
+func (s *memoryStore) Bytes() int {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.entries.bytes
+}
+
 func (s *memoryStore) Clear() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -36,9 +36,19 @@ func storeOf(t *testing.T, s streams.Storage, name string) streams.Store {
 	return store
 }
 
+// withoutCopies reads all stores from the database, as if they were large.
+type withoutCopies struct{ *Storage }
+
+func (s withoutCopies) Open(name string) (streams.Store, error) {
+	opened, err := s.Storage.Open(name)
+	s.copies.drop(opened.(*store))
+	return opened, err
+}
+
 func inMemoryAndOnDisk(t *testing.T, test func(*testing.T, streams.Storage)) {
 	t.Run("memory", func(t *testing.T) { test(t, streams.InMemory()) })
 	t.Run("disk", func(t *testing.T) { test(t, openSmall(t, t.TempDir())) })
+	t.Run("disk without copies", func(t *testing.T) { test(t, withoutCopies{openSmall(t, t.TempDir())}) })
 }
 
 func TestStoresAreSeparateOrderedMaps(t *testing.T) {

@@ -9,11 +9,11 @@
 //	return streams.New(c, t, streams.WithStorage(storage)).Run(ctx)
 //
 // All stores share one database, and so its cache and its log. Each has a prefix for its keys. Writes are not synced: the changelogs have
-// what a crash loses, and the log's order ensures that it is only the latest writes.
+// what a crash loses, and the log's order ensures that it is only the latest writes. While the stores fit into the
+// cache, they are read from copies in memory (copies.go).
 package disk
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -29,8 +29,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
-
-	"github.com/troupe/troupe/gateway/client/streams"
 )
 
 var (
@@ -55,8 +53,9 @@ func CacheBytes(n int64) Option { return func(o *options) { o.cacheBytes = n } }
 
 // Storage is a streams.Storage in a directory, for one instance.
 type Storage struct {
-	dir  string
-	lock *pebble.Lock
+	dir    string
+	lock   *pebble.Lock
+	copies *copies
 	// damage is the first corruption that was found. A compaction that meets one can't end, so later writes would stall.
 	damage atomic.Pointer[error]
 	// logFailure is the first failure of a log file (log_guard.go).
@@ -80,8 +79,9 @@ func Open(dir string, opts ...Option) (*Storage, error) {
 	case o.cacheBytes < leastCacheBytes:
 		return nil, fmt.Errorf("invalid CacheBytes: got %d, want at least %d", o.cacheBytes, leastCacheBytes)
 	}
-	s := &Storage{dir: dir}
+	s := &Storage{dir: dir, copies: newCopies(o.cacheBytes)}
 	if err := s.open(o); err != nil {
+		s.copies.close()
 		return nil, s.describe(err)
 	}
 	return s, nil
@@ -126,7 +126,7 @@ func (s *Storage) open(o options) error {
 func (s *Storage) settings(o options) *pebble.Options {
 	buffer := min(o.cacheBytes/4, 64<<20) // write buffers are taken from the cache, and there are usually two
 	settings := &pebble.Options{
-		FS: guardedFS{o.files, s}, Lock: s.lock, Logger: quiet{s}, CacheSize: o.cacheBytes,
+		FS: guardedFS{o.files, s}, Lock: s.lock, Logger: quiet{s}, Cache: s.copies.cache,
 		// Space is freed after Clear also if no more is written.
 		FlushDelayDeleteRange: 10 * time.Second,
 		MemTableSize:          uint64(buffer), MemTableStopWritesThreshold: 3,
@@ -174,12 +174,15 @@ func (s *Storage) warn(err error) {
 
 // Close syncs the state and releases the directory. Call it after Run has returned.
 func (s *Storage) Close() error {
+	s.copies.mu.Lock()
+	defer s.copies.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.db == nil {
 		return nil
 	}
 	err := errors.Join(s.db.Close(), s.lock.Close())
+	s.copies.close()
 	if failure := s.logFailure.Load(); failure != nil {
 		err = errors.Join(*failure, err)
 	}
@@ -210,75 +213,4 @@ func (s *Storage) use(f func(*pebble.DB) error) error {
 		}
 	}
 	return *s.damage.Load()
-}
-
-// Open implements streams.Storage.
-func (s *Storage) Open(name string) (streams.Store, error) {
-	return &store{s, string(binary.AppendUvarint(nil, uint64(len(name)))) + name}, nil
-}
-
-// store has the keys that consist of its name, a zero and the application's key. As the name follows its length, no other begins with it.
-type store struct {
-	storage *Storage
-	name    string
-}
-
-func (s *store) appendKey(to []byte, key string) []byte {
-	return append(append(append(slices.Grow(to, len(s.name)+1+len(key)), s.name...), 0), key...)
-}
-
-func (s *store) Get(key string) (value []byte, _ error) {
-	err := s.storage.use(func(db *pebble.DB) error {
-		found, closer, err := db.Get(s.appendKey(nil, key))
-		if err == pebble.ErrNotFound {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		value = append([]byte{}, found...)
-		return closer.Close()
-	})
-	return value, err
-}
-
-func (s *store) Scan(from, to string, limit int) (entries []streams.Entry, _ error) {
-	err := s.storage.use(func(db *pebble.DB) error {
-		it, err := db.NewIter(&pebble.IterOptions{LowerBound: s.appendKey(nil, from), UpperBound: s.appendKey(nil, max(from, to))})
-		if err != nil {
-			return err
-		}
-		for more := limit > 0 && it.First(); more; more = len(entries) < limit && it.Next() {
-			entries = append(entries, streams.Entry{Key: string(it.Key()[len(s.name)+1:]), Value: append([]byte{}, it.Value()...)})
-		}
-		return it.Close() // also returns the error that has ended the loop
-	})
-	if err != nil {
-		return nil, err
-	}
-	return entries, nil
-}
-
-func (s *store) Write(entries []streams.Entry) error {
-	return s.storage.use(func(db *pebble.DB) (err error) {
-		batch := db.NewBatch()
-		defer batch.Close()
-		var key []byte
-		for _, e := range entries {
-			if key = s.appendKey(key[:0], e.Key); e.Value == nil {
-				err = batch.Delete(key, nil)
-			} else {
-				err = batch.Set(key, e.Value, nil)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return batch.Commit(pebble.NoSync)
-	})
-}
-
-func (s *store) Clear() error {
-	return s.storage.use(func(db *pebble.DB) error {
-		return db.DeleteRange([]byte(s.name+"\x00"), []byte(s.name+"\x01"), pebble.NoSync)
-	})
 }
