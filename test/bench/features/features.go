@@ -131,6 +131,6 @@ func countKeys(in streams.Stream[string, string], to string) {
 }
 
 func countSessions(in streams.Stream[string, string], to string) {
-	streams.CountWindows(in, "sessions", streams.Sessions(time.Minute)).Updates().To(
+	streams.CountWindows(in, "sessions", streams.Sessions(time.Minute).Grace(time.Minute)).Updates().To(
 		serde.Topic[streams.Windowed[string], int64]{Name: to, Key: streams.WindowKeys(serde.String()), Value: serde.Int64()})
 }
