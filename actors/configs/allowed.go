@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // rule restricts a value beyond its type. The zero rule allows everything.
@@ -109,7 +111,7 @@ var throttledReplicas = rule{
 	func(p parsed) bool { return p.text == "*" || replicaPairs.accepts(p) },
 }
 
-var listenerForm = regexp.MustCompile(`^[A-Za-z0-9_.-]+://(\[[0-9A-Fa-f:.%]+\]|[A-Za-z0-9_.-]*):([0-9]{1,5})$`)
+var listenerForm = lazyregexp.New(`^[A-Za-z0-9_.-]+://(\[[0-9A-Fa-f:.%]+\]|[A-Za-z0-9_.-]*):([0-9]{1,5})$`)
 
 // listenerAddresses allows lists of NAME://host:port with unique names. An empty host means all addresses of the
 // machine.
@@ -145,7 +147,7 @@ func eachPair(pair, form string) rule {
 }
 
 // duration is an ISO 8601 duration of days, hours, minutes and seconds, without a sign.
-var duration = regexp.MustCompile(`(?i)^P([0-9]{1,9}D)?(T([0-9]{1,9}H)?([0-9]{1,9}M)?([0-9]{1,9}([.,][0-9]{1,9})?S)?)?$`)
+var duration = lazyregexp.New(`(?i)^P([0-9]{1,9}D)?(T([0-9]{1,9}H)?([0-9]{1,9}M)?([0-9]{1,9}([.,][0-9]{1,9})?S)?)?$`)
 
 // offsetReset is where a share group starts to read (KIP-932).
 var offsetReset = rule{

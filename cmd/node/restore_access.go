@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/coordinator/metadata"
@@ -36,9 +36,9 @@ type recordedListener struct {
 
 var (
 	// accessConfig matches the configs that checkAccess compares, also those of single listeners.
-	accessConfig = regexp.MustCompile(`authorizer\.|\.acl\.|super\.users|sasl\.oauthbearer\.|ssl\.client\.auth|ssl\.principal\.|\.reauth\.`)
+	accessConfig = lazyregexp.New(`authorizer\.|\.acl\.|super\.users|sasl\.oauthbearer\.|ssl\.client\.auth|ssl\.principal\.|\.reauth\.`)
 	// principalConfig matches those that decide which principal a certificate or a token stands for.
-	principalConfig = regexp.MustCompile(`(ssl\.principal\.mapping\.rules|sasl\.oauthbearer\.(sub|groups)\.claim\.name)$`)
+	principalConfig = lazyregexp.New(`(ssl\.principal\.mapping\.rules|sasl\.oauthbearer\.(sub|groups)\.claim\.name)$`)
 )
 
 // recordAccess returns points.Root.Access.

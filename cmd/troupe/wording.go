@@ -1,16 +1,16 @@
 package main
 
 import (
-	"regexp"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/troupe/configflag"
 )
 
 var (
-	exclusiveFlags = regexp.MustCompile(`^if any flags in the group \[.*\] are set none of the others can be; \[(.*)\] were all set$`)
-	requiredFlags  = regexp.MustCompile(`^at least one of the flags in the group \[(.*)\] is required$`)
-	unknownConfig  = regexp.MustCompile(`(Unknown topic config name: (.*)\.) DescribeConfigs lists those that there are\.`)
+	exclusiveFlags = lazyregexp.New(`^if any flags in the group \[.*\] are set none of the others can be; \[(.*)\] were all set$`)
+	requiredFlags  = lazyregexp.New(`^at least one of the flags in the group \[(.*)\] is required$`)
+	unknownConfig  = lazyregexp.New(`(Unknown topic config name: (.*)\.) DescribeConfigs lists those that there are\.`)
 )
 
 // inOurWords rewrites the errors of cobra and of the broker that are worded for programmers. They have no types to match.

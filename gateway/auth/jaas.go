@@ -2,9 +2,10 @@ package auth
 
 import (
 	"errors"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // JAASModule is a login module in the format of Java's JAAS files, which Kafka uses for logins:
@@ -49,17 +50,17 @@ type jaasToken struct {
 }
 
 var (
-	jaasSpace  = regexp.MustCompile(`^(?:[\x00- ]+|//.*|(?s:/\*.*?(?:\*/|$)))*`)
-	jaasQuoted = regexp.MustCompile(`^(?s:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')`)
-	jaasName   = regexp.MustCompile(`^(?:[^\x00- ;="'/]|/[^\x00- ;="'/*])+`)
-	jaasValue  = regexp.MustCompile(`^[^\x00- ;"']+`)
-	jaasEscape = regexp.MustCompile(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|(?s:.))`)
+	jaasSpace  = lazyregexp.New(`^(?:[\x00- ]+|//.*|(?s:/\*.*?(?:\*/|$)))*`)
+	jaasQuoted = lazyregexp.New(`^(?s:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')`)
+	jaasName   = lazyregexp.New(`^(?:[^\x00- ;="'/]|/[^\x00- ;="'/*])+`)
+	jaasValue  = lazyregexp.New(`^[^\x00- ;"']+`)
+	jaasEscape = lazyregexp.New(`\\(?:[0-3][0-7]{2}|[0-7]{1,2}|(?s:.))`)
 	// jaasAfterQuote matches what ends a word at its closing quote: a comment, a comma, or the next option.
-	jaasAfterQuote = regexp.MustCompile(`^(?:/[/*]|,|[^\x00- ;="']+[\x00- ]*=)`)
+	jaasAfterQuote = lazyregexp.New(`^(?:/[/*]|,|[^\x00- ;="']+[\x00- ]*=)`)
 	// jaasNoValue matches the space and the next option after NAME= without a value.
-	jaasNoValue = regexp.MustCompile(`^[\x00- ]+[^\x00- ;="']+=`)
+	jaasNoValue = lazyregexp.New(`^[\x00- ]+[^\x00- ;="']+=`)
 	// jaasComment matches a comment before a value. Others directly after the sign are the value itself.
-	jaasComment = regexp.MustCompile(`^(?s:/\*.*?\*/)[^;]`)
+	jaasComment = lazyregexp.New(`^(?s:/\*.*?\*/)[^;]`)
 )
 
 // splitJAAS returns the tokens up to the semicolon at the end of a text, without spaces, comments and quotes.
@@ -97,7 +98,7 @@ func splitJAAS(text string) (tokens []jaasToken, err error) {
 func skipJAASSpace(text string) string { return text[len(jaasSpace.FindString(text)):] }
 
 // cutJAASWord returns the name or value at the start of a text. It consists of parts in quotes, and of parts that match bare.
-func cutJAASWord(text string, bare *regexp.Regexp) (word, rest string, err error) {
+func cutJAASWord(text string, bare lazyregexp.Regexp) (word, rest string, err error) {
 	var parts strings.Builder
 	for {
 		part := bare.FindString(text)

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/network/certificates"
 )
 
@@ -41,8 +42,8 @@ type mappingRule struct {
 
 // ruleForm finds the next rule in a list. As in Kafka, a slash or a comma in a pattern is escaped with a backslash.
 var (
-	ruleForm  = regexp.MustCompile(`^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))\s*(?:,|$)`)
-	javaGroup = regexp.MustCompile(`\$(\d)`)
+	ruleForm  = lazyregexp.New(`^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))\s*(?:,|$)`)
+	javaGroup = lazyregexp.New(`\$(\d)`)
 )
 
 func parseMappingRules(text string) (mappingRules, error) {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/coordinator/metadata"
 )
 
@@ -265,8 +265,8 @@ const errorChallenge = `{"status":"invalid_token"}`
 
 // The client's first message is n,[a=USER],^Aauth=Bearer TOKEN^A, with more extensions, each KEY=VALUE^A, and ^A at the end.
 var (
-	oauthMessage   = regexp.MustCompile(`^n,(?:a=([^,\x01]*))?,\x01((?:[^\x01]+\x01)+)\x01$`)
-	oauthExtension = regexp.MustCompile(`^([A-Za-z]+)=([\x21-\x7E \t\r\n]+)$`)
+	oauthMessage   = lazyregexp.New(`^n,(?:a=([^,\x01]*))?,\x01((?:[^\x01]+\x01)+)\x01$`)
+	oauthExtension = lazyregexp.New(`^([A-Za-z]+)=([\x21-\x7E \t\r\n]+)$`)
 )
 
 func (o *oauth) step(ctx context.Context, message []byte) (answer []byte, done bool, err error) {

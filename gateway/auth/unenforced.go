@@ -3,18 +3,19 @@ package auth
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 var (
 	// securityPlugIn matches the configs whose classes decide who a client is, or what it may do.
-	securityPlugIn = regexp.MustCompile(`(authorizer\.class\.name|policy\.class\.name|security\.providers|` +
+	securityPlugIn = lazyregexp.New(`(authorizer\.class\.name|policy\.class\.name|security\.providers|` +
 		`(principal\.builder|server\.callback\.handler|engine\.factory|jwt\.validator)\.class)$`)
-	anyPlugIn = regexp.MustCompile(`\.(class|class\.name|reporters)$`)
+	anyPlugIn = lazyregexp.New(`\.(class|class\.name|reporters)$`)
 	// noConnections matches a limit of 0, also in a list of HOST:COUNT.
-	noConnections = regexp.MustCompile(`(^|:)\s*0\s*(,|$)`)
+	noConnections = lazyregexp.New(`(^|:)\s*0\s*(,|$)`)
 )
 
 // Unenforced is a broker config that Kafka would act on, and a node would not. Its texts have no secrets.

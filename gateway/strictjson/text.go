@@ -3,11 +3,12 @@ package strictjson
 import (
 	"bytes"
 	"errors"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // ErrEmpty is the error for a text that has only white space.
@@ -26,8 +27,15 @@ func Text(text []byte) ([]byte, error) {
 	return text, nil
 }
 
+// Unquote returns the contents of a string in a text that Decode has accepted, such as a json.RawMessage. ok is false if UTF-8 can't hold
+// them.
+func Unquote(quoted []byte) (text []byte, ok bool) {
+	v := gjson.ParseBytes(quoted)
+	return append([]byte{}, v.Str...), !hasLoneSurrogate(v)
+}
+
 // pairedSurrogates matches a valid JSON string in which each escaped surrogate is part of a pair.
-var pairedSurrogates = regexp.MustCompile(`(?i)^(?:[^\\]|(?-i:\\[^u])|\\u[^d]|\\ud[0-7]|\\ud[89ab]..\\ud[c-f])*$`)
+var pairedSurrogates = lazyregexp.New(`(?i)^(?:[^\\]|(?-i:\\[^u])|\\u[^d]|\\ud[0-7]|\\ud[89ab]..\\ud[c-f])*$`)
 
 // hasLoneSurrogate reports whether a string escapes half of a surrogate pair, which is decoded to U+FFFD.
 func hasLoneSurrogate(v gjson.Result) bool {

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/partitions"
 )
 
@@ -25,7 +25,7 @@ type rot struct {
 }
 
 // segments matches the log files that contain entries.
-var segments = regexp.MustCompile(`/[0-9]{20}$`)
+var segments = lazyregexp.New(`/[0-9]{20}$`)
 
 // Rot ends a node's process and flips a bit in the synced part of its logs. It has no effect on logs in memory.
 func (c *Cluster) Rot(id int) {

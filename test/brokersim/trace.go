@@ -5,9 +5,10 @@ import (
 	"hash/fnv"
 	"io"
 	"math/bits"
-	"regexp"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // keptLines is how many lines of text a trace keeps.
@@ -49,7 +50,7 @@ func (t *trace) passed(at time.Duration) {
 }
 
 // scratch matches the path of a ledger's directory, which differs from run to run.
-var scratch = regexp.MustCompile(`/\S*` + scratchName + `[0-9]+/`)
+var scratch = lazyregexp.New(`/\S*` + scratchName + `[0-9]+/`)
 
 // line adds a line to the text and to the checksum.
 func (t *trace) line(at time.Duration, format string, args ...any) {

@@ -15,6 +15,7 @@ var arrows = []struct {
 	may    []string
 }{
 	{invariants, nil},
+	{lazyRegexps, nil},
 	{longTests, nil},
 	{programs, []string{longTests}},
 	{fuzzChecks, nil},
@@ -124,9 +125,9 @@ var arrows = []struct {
 var belowProtocols = []string{"actors", "wal/record", "coordinator/metadata", "gateway/broker", "gateway/auth", "gateway/quota",
 	"gateway/audit", "gateway/budget", "gateway/validate", "gateway/due", "gateway/spelling", "gateway/strictjson"}
 
-// All code may import the first of these packages, and every test the others.
+// All code may import the first two of these packages, and every test the others.
 const (
-	invariants                                              = "wal/invariants"
+	invariants, lazyRegexps                                 = "wal/invariants", "actors/lazyregexp"
 	longTests, programs, fuzzChecks, freePorts, manualPages = "test/long", "test/program", "test/fuzzing", "test/ports", "test/manual"
 	parallelTests, scratchDirs, smallVolumes, polling       = "test/parallel", "test/scratch", "test/volume", "test/poll"
 	processes, proxies                                      = "test/process", "test/tcpproxy"
@@ -187,7 +188,7 @@ func checkArrow(t *testing.T, s source, ours string) {
 		}
 		forTests := slices.Contains([]string{longTests, programs, fuzzChecks, freePorts, manualPages, parallelTests, scratchDirs,
 			smallVolumes, polling, processes, proxies}, ours)
-		if ours == s.pkg || ours == invariants || s.isTest && forTests {
+		if ours == s.pkg || ours == invariants || ours == lazyRegexps || s.isTest && forTests {
 			return
 		}
 		for _, may := range a.may {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // A hint names a cause only if the run has evidence of it. For an application that can't be tested, it may state what the search
@@ -142,7 +144,7 @@ func (s *commandStage) suggestCause(f finding) string {
 }
 
 // librdkafkaNames matches the software names of librdkafka and of the clients that are built on it.
-var librdkafkaNames = regexp.MustCompile(`rdkafka|^confluent-kafka`)
+var librdkafkaNames = lazyregexp.New(`rdkafka|^confluent-kafka`)
 
 // explainHang returns the hint for a known bug of librdkafka if the owner of a waiting record shows its signs, or "".
 func (s *commandStage) explainHang(waiting *inputRecord) string {

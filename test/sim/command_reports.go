@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -23,8 +23,8 @@ const (
 
 var (
 	// reportPattern may be anywhere in a line, as loggers add prefixes, and threads may print before another's line has ended.
-	reportPattern = regexp.MustCompile(`processed[ \t]+([\w.-]+)[ \t]+(\d{1,9})[ \t]+(\d{1,18})`)
-	idPattern     = regexp.MustCompile(`(?i)rec-\d{5}`)
+	reportPattern = lazyregexp.New(`processed[ \t]+([\w.-]+)[ \t]+(\d{1,9})[ \t]+(\d{1,18})`)
+	idPattern     = lazyregexp.New(`(?i)rec-\d{5}`)
 )
 
 // parseReports returns the ids of the records that a text reports. Other positions are no error: an application may also read other
@@ -44,7 +44,7 @@ func (s *commandStage) parseReports(text string) (ids []string) {
 }
 
 // mixedReports finds the words of a report that another thread's report has interrupted.
-var mixedReports = regexp.MustCompile(`processed *processed|processed +[\w.-]+ *\d* *processed`)
+var mixedReports = lazyregexp.New(`processed *processed|processed +[\w.-]+ *\d* *processed`)
 
 func (i *commandInstance) readLine(line string) {
 	i.keepLine(line)

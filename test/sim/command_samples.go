@@ -3,15 +3,15 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/client"
 )
 
-var noResultMark = regexp.MustCompile(` *{{no-result}} *`)
+var noResultMark = lazyregexp.New(` *{{no-result}} *`)
 
 // sampler makes the records of a run from Command.Samples.
 type sampler struct {

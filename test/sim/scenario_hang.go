@@ -2,11 +2,12 @@ package sim
 
 import (
 	"fmt"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // A bubble hangs if its virtual time stands still for blockedSeconds of real time, or for busySeconds while a goroutine can run, as that
@@ -75,7 +76,7 @@ func describeHang(stacks []string, seconds int) string {
 const realProcessHint = "\nto test the application unchanged, run it as a real process: troupe sim app --topic TOPIC -- COMMAND"
 
 // lockCaller finds the file and line that follow the frames of package sync in a stack trace.
-var lockCaller = regexp.MustCompile(`(?m)(?:^sync\..*\n.*\n)+.*\n\t(.*:\d+)`)
+var lockCaller = lazyregexp.New(`(?m)(?:^sync\..*\n.*\n)+.*\n\t(.*:\d+)`)
 
 // describeLocks names the lines at which goroutines wait for a mutex.
 func describeLocks(stacks []string) string {
@@ -90,7 +91,7 @@ func describeLocks(stacks []string) string {
 }
 
 // bubbleName finds the bubble in the first line of a stack trace, such as "goroutine 7 [sleep (durable), synctest bubble 3]:".
-var bubbleName = regexp.MustCompile(`synctest bubble \d+`)
+var bubbleName = lazyregexp.New(`synctest bubble \d+`)
 
 func header(stack string) string {
 	line, _, _ := strings.Cut(stack, "\n")

@@ -2,7 +2,6 @@ package bus
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -10,6 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/loglimit"
 )
 
@@ -31,7 +31,7 @@ type serverLog struct {
 var _ server.Logger = (*serverLog)(nil)
 
 // addressInLine matches an IP address with a port.
-var addressInLine = regexp.MustCompile(`(\d+(\.\d+){3}|\[[^]\s]*:[^]\s]*]):\d+`)
+var addressInLine = lazyregexp.New(`(\d+(\.\d+){3}|\[[^]\s]*:[^]\s]*]):\d+`)
 
 // LogWarning logs a line of a NATS server, unless it repeats one. kind is the text of the line that counts the repeats.
 func LogWarning(log zerolog.Logger, limited *loglimit.Limiter, kind, line string) {

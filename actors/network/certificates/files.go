@@ -11,9 +11,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // Files are the paths of PEM files, or of PKCS #12 or JKS stores.
@@ -166,7 +167,7 @@ func (f Files) parse(c *contents, now time.Time) (*pair, error) {
 }
 
 // certificateBoundary matches the first and the last line of a certificate, unless they are commented out.
-var certificateBoundary = regexp.MustCompile(`(?m)^[ \t]*-----(BEGIN|END) CERTIFICATE-----`)
+var certificateBoundary = lazyregexp.New(`(?m)^[ \t]*-----(BEGIN|END) CERTIFICATE-----`)
 
 // checkComplete returns an error if a file has more certificates than were parsed. pem.Decode skips a corrupt one without an error.
 func checkComplete(text []byte, parsed int, path string) error {
@@ -177,7 +178,7 @@ func checkComplete(text []byte, parsed int, path string) error {
 }
 
 // otherCertificates matches the first line of a block that has certificates in a format that Go does not read.
-var otherCertificates = regexp.MustCompile(`(?m)^[ \t]*-----BEGIN ([A-Z0-9. ]{1,30} CERTIFICATE|PKCS ?#?7[A-Z ]{0,30}|CMS)-----`)
+var otherCertificates = lazyregexp.New(`(?m)^[ \t]*-----BEGIN ([A-Z0-9. ]{1,30} CERTIFICATE|PKCS ?#?7[A-Z ]{0,30}|CMS)-----`)
 
 // checkFormats returns an error that names the first such block of a file.
 func checkFormats(text []byte, path string) error {

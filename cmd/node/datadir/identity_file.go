@@ -9,8 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/coordinator/bootstrap"
 )
 
@@ -18,7 +18,7 @@ import (
 // ends with the field "checksum", the CRC-32 of the bytes before it, and has a copy. Earlier releases ignore both, and write neither.
 const copySuffix = ".copy"
 
-var checksumField = regexp.MustCompile(`,"checksum":"[^"]*"}\n$`)
+var checksumField = lazyregexp.New(`,"checksum":"[^"]*"}\n$`)
 
 // withChecksum returns a JSON object with the right checksum.
 func withChecksum(text []byte) []byte {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/coordinator/points"
@@ -21,8 +21,8 @@ import (
 )
 
 var (
-	storageID = regexp.MustCompile(`^[0-9a-f]{24}$`)
-	pointID   = regexp.MustCompile(`^\d{8}-\d{6}\.\d{3}-[0-9a-f]{8}$`)
+	storageID = lazyregexp.New(`^[0-9a-f]{24}$`)
+	pointID   = lazyregexp.New(`^\d{8}-\d{6}\.\d{3}-[0-9a-f]{8}$`)
 )
 
 // Source names points in a store.

@@ -1,18 +1,18 @@
 package cli
 
 import (
-	"regexp"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/auth"
 )
 
 var (
 	// typedDN matches TYPE:NAME with a distinguished name, and attribute the beginning of a further part of one.
-	typedDN   = regexp.MustCompile(`^[^:=]+:[\w.]+=`)
-	attribute = regexp.MustCompile(`^\s*[\w.]+=`)
+	typedDN   = lazyregexp.New(`^[^:=]+:[\w.]+=`)
+	attribute = lazyregexp.New(`^\s*[\w.]+=`)
 	// OpenQuote matches TYPE:"NAME without the closing quote.
-	OpenQuote = regexp.MustCompile(`^[^:"]+:"[^"]*$`)
+	OpenQuote = lazyregexp.New(`^[^:"]+:"[^"]*$`)
 )
 
 // RejoinNames returns the items TYPE:NAME of a list that was split at every comma. A comma is part of a name if that is in quotes, or

@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/client"
 )
@@ -58,7 +58,7 @@ func ParseFormat(template, null string) (recordFormat, error) {
 	}, nil
 }
 
-var formatModifier = regexp.MustCompile(`%[a-zA-Z]\{(hex|base64|unpack|go|strftime|big|little|byte|ascii|bool|[^}]*%[kv]=)`)
+var formatModifier = lazyregexp.New(`%[a-zA-Z]\{(hex|base64|unpack|go|strftime|big|little|byte|ascii|bool|[^}]*%[kv]=)`)
 
 // CheckForeignFormat returns an error for a template that is valid, but means something else to rpk.
 func CheckForeignFormat(template string) error {

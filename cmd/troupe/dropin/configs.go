@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/cmd/troupe/providers"
@@ -16,24 +16,24 @@ import (
 )
 
 var (
-	aboutSecurity = regexp.MustCompile(`(^|[._-])(acls?|m?tls|super|users?)($|[._-])|ssl|sasl|jaas|auth|secur|kerberos|ldap|rbac|` +
+	aboutSecurity = lazyregexp.New(`(^|[._-])(acls?|m?tls|super|users?)($|[._-])|ssl|sasl|jaas|auth|secur|kerberos|ldap|rbac|` +
 		`password|keystore|truststore|principal|encrypt|fips`)
 	// protectsNothing matches keys that look like security, but don't restrict the clients of a Kafka broker either: those for its
 	// connections to other services, for clients in its container, for encrypted keys, and Bitnami's where no listener needs them.
-	protectsNothing = regexp.MustCompile(`^(zookeeper|jmx|rest|confluent\.(telemetry|metrics|license|support|balancer))\.|` +
+	protectsNothing = lazyregexp.New(`^(zookeeper|jmx|rest|confluent\.(telemetry|metrics|license|support|balancer))\.|` +
 		`^(security\.protocol|(client\.)?sasl\.mechanisms?|ssl\.\w+\.credentials|certificate\.password|tls\.type|` +
 		`(client|controller|inter\.broker)\.(user|password)s?)(\.file)?$`)
-	securedListener = regexp.MustCompile(`(SSL|SASL_PLAINTEXT)://`)
+	securedListener = lazyregexp.New(`(SSL|SASL_PLAINTEXT)://`)
 
 	// ofClients matches the keys with which an application connects. No config of a broker has them.
-	ofClients = regexp.MustCompile(`^(producer|consumer)\.|^(bootstrap\.servers?|brokers?|url)$`)
+	ofClients = lazyregexp.New(`^(producer|consumer)\.|^(bootstrap\.servers?|brokers?|url)$`)
 	// ofResource matches the keys for an application's topics, groups and ids. They may be about anything, also users or passwords.
-	ofResource = regexp.MustCompile(`(^|[._-])(topics?|queues?|dlq|consumer\.groups?|(group|client|application)\.id)($|[._-])`)
+	ofResource = lazyregexp.New(`(^|[._-])(topics?|queues?|dlq|consumer\.groups?|(group|client|application)\.id)($|[._-])`)
 	// securityTerm matches the words that make even such a key a security setting.
-	securityTerm = regexp.MustCompile(`(^|[._-])(acls?|m?tls|ssl|sasl|jaas|oauth\w*|authori[sz]er|super|principals?|kerberos|ldap|rbac|` +
+	securityTerm = lazyregexp.New(`(^|[._-])(acls?|m?tls|ssl|sasl|jaas|oauth\w*|authori[sz]er|super|principals?|kerberos|ldap|rbac|` +
 		`fips|(key|trust)store|listeners?|confluent|class|enabled?|allow(ed)?|deny|denied)($|[._-])`)
-	resourceNames = regexp.MustCompile(`^[\w.-]+(\s*,\s*[\w.-]+)*$`)
-	switchValue   = regexp.MustCompile(`(?i)^(true|false|yes|no|on|off|none|required?|requested|enabled?|disabled?)$`)
+	resourceNames = lazyregexp.New(`^[\w.-]+(\s*,\s*[\w.-]+)*$`)
+	switchValue   = lazyregexp.New(`(?i)^(true|false|yes|no|on|off|none|required?|requested|enabled?|disabled?)$`)
 )
 
 func lookUp(key string) *configs.Key {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"syscall"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/node/datadir"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/shellword"
@@ -25,8 +25,8 @@ var apacheData = []string{"/tmp/kafka-logs", "/tmp/kraft-combined-logs"}
 
 // bitnamiVolume matches the mounts that hold bitnamiData, and bitnamiMount also those of configs and certificates.
 var (
-	bitnamiVolume = regexp.MustCompile(` /bitnami(/kafka(/data)?)? `)
-	bitnamiMount  = regexp.MustCompile(` /bitnami[ /]`)
+	bitnamiVolume = lazyregexp.New(` /bitnami(/kafka(/data)?)? `)
+	bitnamiMount  = lazyregexp.New(` /bitnami[ /]`)
 )
 
 // takeDirectories chooses the data directories. It rejects Kafka's data wherever an image would have used it: a node that started
@@ -72,7 +72,7 @@ func (p *Plan) ExplainVolume(err error) error {
 }
 
 // hasMount reports whether the table of mounts matches a pattern.
-func (t *translation) hasMount(pattern *regexp.Regexp) bool {
+func (t *translation) hasMount(pattern lazyregexp.Regexp) bool {
 	mounts, _ := os.ReadFile(filepath.Join(t.Root, "/proc/self/mounts")) // outside of Linux there is no container
 	return pattern.Match(mounts)
 }

@@ -4,17 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 var (
-	jaasOption = regexp.MustCompile(`-Djava\.security\.auth\.login\.config==?["']?(?:file:)?([^\s"']+)`)
+	jaasOption = lazyregexp.New(`-Djava\.security\.auth\.login\.config==?["']?(?:file:)?([^\s"']+)`)
 	// jaasPiece matches a text in quotes, a comment, or one character.
-	jaasPiece = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|//[^\n]*|/\*.*?\*/|.`)
+	jaasPiece = lazyregexp.New(`(?s)"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|//[^\n]*|/\*.*?\*/|.`)
 )
 
 // readJAASFile returns the sections of the file that a JVM option names, or else of Bitnami's. It returns nil if there is none.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
@@ -21,7 +21,7 @@ const (
 )
 
 // voterForm matches [ID@]HOST:PORT[:DIRECTORY].
-var voterForm = regexp.MustCompile(`^(?:(\d+)@)?(?:\w+://)?((?:\[[^]]+]|[^:@]+):\d+)(?::[\w-]+)?$`)
+var voterForm = lazyregexp.New(`^(?:(\d+)@)?(?:\w+://)?((?:\[[^]]+]|[^:@]+):\d+)(?::[\w-]+)?$`)
 
 func (t *translation) takeIdentity() error {
 	key := "node.id"

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/auth"
 )
@@ -174,7 +174,7 @@ func (t *translation) addBitnamiUser(passwordKey, mechanismKey, name, password s
 	return fmt.Sprintf(` "user_%s"="%s"`, quote(name), quote(user.Password)), nil
 }
 
-var scramField = regexp.MustCompile(`[\[,]\s*(name|password)=(?:"([^"]*)"|([^,]*))`)
+var scramField = lazyregexp.New(`[\[,]\s*(name|password)=(?:"([^"]*)"|([^,]*))`)
 
 // readFormattedUsers reads the arguments of `kafka-storage format --add-scram`, which the image's script has saved.
 func (t *translation) readFormattedUsers() error {

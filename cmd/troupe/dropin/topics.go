@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
@@ -22,7 +22,7 @@ const (
 	createInterval = time.Second
 )
 
-var topicForm = regexp.MustCompile(`^([^:\s]+):(\d{1,9}):(\d{1,4})(?::([^:]*))?$`)
+var topicForm = lazyregexp.New(`^([^:\s]+):(\d{1,9}):(\d{1,4})(?::([^:]*))?$`)
 
 // takeTopics reads the topics of wurstmeister's image. As there, an invalid one does not stop the broker.
 func (t *translation) takeTopics() error {

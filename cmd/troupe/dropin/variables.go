@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
@@ -19,11 +19,11 @@ const (
 var (
 	separators = strings.NewReplacer("___", "-", "__", "_", "_", ".")
 	// ofKubernetes matches the variables for a service whose name begins with kafka.
-	ofKubernetes = regexp.MustCompile(`_SERVICE_(HOST$|PORT)|_PORT_\d+_(TCP|UDP)`)
+	ofKubernetes = lazyregexp.New(`_SERVICE_(HOST$|PORT)|_PORT_\d+_(TCP|UDP)`)
 	// ofImages matches the images' variables that are no properties.
-	ofImages = regexp.MustCompile(`^(CONFLUENT_|JMX_|JAVA_|BITNAMI_|(CLUSTER_ID|EXTRA_ARGS|ALLOW_PLAINTEXT_LISTENER)$)`)
+	ofImages = lazyregexp.New(`^(CONFLUENT_|JMX_|JAVA_|BITNAMI_|(CLUSTER_ID|EXTRA_ARGS|ALLOW_PLAINTEXT_LISTENER)$)`)
 	// jvmSecurity matches the options with which a JVM accepts fewer connections.
-	jvmSecurity = regexp.MustCompile(`-D(jdk\.tls\.[\w.]+|java\.security\.properties|com\.sun\.net\.ssl\.checkRevocation)`)
+	jvmSecurity = lazyregexp.New(`-D(jdk\.tls\.[\w.]+|java\.security\.properties|com\.sun\.net\.ssl\.checkRevocation)`)
 )
 
 // IsVariable reports whether Kafka's images would read an environment variable as a property.

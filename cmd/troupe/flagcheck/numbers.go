@@ -1,18 +1,19 @@
 package flagcheck
 
 import (
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // decimal is an integer flag that reads 010 as ten, as Kafka does. The flag library would read it as octal, which is
 // eight.
 type decimal struct{ pflag.Value }
 
-var leadingZeros = regexp.MustCompile(`(^|,)([+-]?)0+([0-9])`)
+var leadingZeros = lazyregexp.New(`(^|,)([+-]?)0+([0-9])`)
 
 // Set implements pflag.Value.
 func (d decimal) Set(text string) error {

@@ -2,18 +2,18 @@ package flagcheck
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
 
 // pathPlaceholder matches what the help calls the value of a flag, or an argument, that is a path. Nothing else declares one.
-var pathPlaceholder = regexp.MustCompile(`(?i)\b(file|dir|directory|path)\b`)
+var pathPlaceholder = lazyregexp.New(`(?i)\b(file|dir|directory|path)\b`)
 
 // GuardPathArguments makes a command and its subcommands reject a URL in place of a path among their arguments.
 func GuardPathArguments(c *cobra.Command) {

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"strings"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // urlScheme matches the beginning of a URL. Java writes file:/ with one slash, and so does a program that has cleaned s3:// as a path.
-var urlScheme = regexp.MustCompile(`(?i)^\s*(?:([a-z][a-z0-9+.-]+)://|(file|s3):/)`)
+var urlScheme = lazyregexp.New(`(?i)^\s*(?:([a-z][a-z0-9+.-]+)://|(file|s3):/)`)
 
 // CheckPath rejects a URL, which the file system would take for a relative path. The error shows only its scheme, since the rest may
 // have a password or a signature.

@@ -3,12 +3,13 @@ package input
 import (
 	"encoding/json"
 	"errors"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/magiconair/properties"
 	"golang.org/x/text/encoding/charmap"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // NoClientProperty is the warning for a Kafka client's file of which nothing is used. It names no key, which may be a stray password.
@@ -16,7 +17,7 @@ const NoClientProperty = "the file has no effect, as it sets none of the propert
 	"bootstrap.servers=HOST:PORT, with Kafka's names and without a prefix such as spring.kafka"
 
 // surrogates matches escaped surrogates, a pair or a half, or else an escaped backslash, which begins no such escape.
-var surrogates = regexp.MustCompile(`\\\\|\\u[dD][89a-fA-F][[:xdigit:]]{2}(\\u[dD][c-fC-F][[:xdigit:]]{2})?`)
+var surrogates = lazyregexp.New(`\\\\|\\u[dD][89a-fA-F][[:xdigit:]]{2}(\\u[dD][c-fC-F][[:xdigit:]]{2})?`)
 
 // ParseProperties parses the format of java.util.Properties. A text that is not UTF-8 is Latin-1, as Kafka's tools read all such
 // files. The error shows nothing of the text, which may have passwords.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/gateway/ops/propagation"
@@ -89,7 +89,7 @@ func (c *call) configs(ctx context.Context) error {
 	return cmp.Or(err, kerr.ErrorForCode(all.ErrorCode))
 }
 
-var configPair = regexp.MustCompile(`^\s*([^=,\s]+)\s*=\s*(?:\[(.*?)]|([^,]*?))\s*(?:,|$)`)
+var configPair = lazyregexp.New(`^\s*([^=,\s]+)\s*=\s*(?:\[(.*?)]|([^,]*?))\s*(?:,|$)`)
 
 // parseConfigs adds those of KEY=VALUE,KEY=[VALUE,VALUE] to a map.
 func parseConfigs(text string, to map[string]string) error {

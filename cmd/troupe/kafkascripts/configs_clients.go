@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/gateway/ops/scram"
@@ -22,7 +22,7 @@ import (
 
 var (
 	scramMechanisms = map[string]kadm.ScramMechanism{"SCRAM-SHA-256": kadm.ScramSha256, "SCRAM-SHA-512": kadm.ScramSha512}
-	scramValue      = regexp.MustCompile(`^(?:iterations=(\d{1,9}),)?password=(.+)$`)
+	scramValue      = lazyregexp.New(`^(?:iterations=(\d{1,9}),)?password=(.+)$`)
 	quotaTypes      = map[string]string{"user": "user", "client": "client-id"}
 )
 

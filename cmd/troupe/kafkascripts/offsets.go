@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 const offsetsFlags = "topic= partitions= topic-partitions= time= exclude-internal-topics bootstrap-server|broker-list="
@@ -20,7 +22,7 @@ const offsetsFlags = "topic= partitions= topic-partitions= time= exclude-interna
 var namedTimes = []string{"latest", "earliest", "max-timestamp", "earliest-local", "latest-tiered", "earliest-pending-upload"}
 
 // partitionRange matches N, or [FROM]-[BELOW].
-var partitionRange = regexp.MustCompile(`^(?:(\d{0,9})|(\d{0,9})-(\d{0,9}))$`)
+var partitionRange = lazyregexp.New(`^(?:(\d{0,9})|(\d{0,9})-(\d{0,9}))$`)
 
 // partitionFilter selects a range of the partitions of some topics.
 type partitionFilter struct {

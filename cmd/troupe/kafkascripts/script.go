@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // Process is what a script runs in.
@@ -114,7 +115,7 @@ func (c *call) run(ctx context.Context, name string, args []string) (err error) 
 	return s.run(c, ctx)
 }
 
-var listenerName = regexp.MustCompile(`[\w-]+://|\s`)
+var listenerName = lazyregexp.New(`[\w-]+://|\s`)
 
 // connect sets client and admin. It comes after all numbers have been read, and fails if one was invalid.
 func (c *call) connect(ctx context.Context, opts ...kgo.Opt) (err error) {

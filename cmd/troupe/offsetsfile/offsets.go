@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
@@ -81,8 +81,8 @@ func Format(offsets []Offset) string {
 }
 
 var (
-	quotedField  = regexp.MustCompile(`"[^"]*"`)
-	anySeparator = regexp.MustCompile(`[,;\t]`)
+	quotedField  = lazyregexp.New(`"[^"]*"`)
+	anySeparator = lazyregexp.New(`[,;\t]`)
 )
 
 // tableRow is a non-empty row, without empty fields at its end.

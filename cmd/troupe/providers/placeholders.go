@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 )
@@ -21,11 +21,11 @@ var ErrUnresolved = errors.New("unresolved placeholder")
 
 var (
 	// placeholder matches ${PROVIDER:[PATH:]KEY}.
-	placeholder = regexp.MustCompile(`\$\{([\w.-]+):(?:([^}]*?):)?([^}]*)\}`)
+	placeholder = lazyregexp.New(`\$\{([\w.-]+):(?:([^}]*?):)?([^}]*)\}`)
 	// shellVariable matches a ${NAME} that is a whole secret, or a whole option of JAAS. Within a password it may be chance.
-	shellVariable = regexp.MustCompile(`(^|=\s*)["']?\$\{[A-Za-z_][\w.]*\}["']?($|[\s;])`)
+	shellVariable = lazyregexp.New(`(^|=\s*)["']?\$\{[A-Za-z_][\w.]*\}["']?($|[\s;])`)
 	// storePassword matches the configs with the passwords of key stores, also those of one listener.
-	storePassword = regexp.MustCompile(`ssl\.\w+\.password$`)
+	storePassword = lazyregexp.New(`ssl\.\w+\.password$`)
 )
 
 // Resolver resolves placeholders. The zero value has no providers.

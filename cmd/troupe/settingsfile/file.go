@@ -3,7 +3,6 @@ package settingsfile
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +15,7 @@ import (
 	"github.com/goccy/go-yaml/token"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/cmd/troupe/providers"
@@ -138,7 +138,7 @@ func settingValues(name string, v any) ([]string, error) {
 }
 
 // helmNumber matches a number of a million or more as Helm's templates print it: 604800000 becomes 6.048e+08.
-var helmNumber = regexp.MustCompile(`^[1-9](\.\d+)?e\+(0[6-9]|1\d)$`)
+var helmNumber = lazyregexp.New(`^[1-9](\.\d+)?e\+(0[6-9]|1\d)$`)
 
 // scalar returns a YAML value as text. The items of a list are separated by commas, as Kafka writes them.
 func scalar(name string, v any) (string, error) {

@@ -4,18 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/cmd/troupe/providers"
 )
 
 // startsWithProperty matches a text whose first line, after comments, is KEY=VALUE. No YAML file with settings is like that.
-var startsWithProperty = regexp.MustCompile(`^(?:[ \t]*(?:[#!].*)?\n)*[ \t]*[\w.-]+[ \t]*=`)
+var startsWithProperty = lazyregexp.New(`^(?:[ \t]*(?:[#!].*)?\n)*[ \t]*[\w.-]+[ \t]*=`)
 
 // settingsOfConfigs lists Kafka's configs that are settings here. Of two for the same setting the first one counts, as in Kafka.
 var settingsOfConfigs = []struct{ config, setting string }{

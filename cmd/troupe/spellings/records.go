@@ -3,11 +3,11 @@ package spellings
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/consume"
 )
@@ -113,9 +113,9 @@ var (
 		"start": "start", "beginning": "start", "oldest": "start", "earliest": "start", "stored": "start",
 		"end": "end", "newest": "end", "latest": "end", "-0": "end",
 	}
-	plainOffset = regexp.MustCompile(`^-?\d+$`)
+	plainOffset = lazyregexp.New(`^-?\d+$`)
 	// unixTime matches kcat's milliseconds, and rpk's milliseconds and seconds.
-	unixTime = regexp.MustCompile(`^(?:s@(\d+)|@(\d{13})|@(\d{10}))$`)
+	unixTime = lazyregexp.New(`^(?:s@(\d+)|@(\d{13})|@(\d{10}))$`)
 )
 
 // translateOffset takes the -o of rpk and of kcat, and the --offset of Kafka's console consumer.

@@ -3,17 +3,18 @@ package stall
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 var (
 	// partitionErrors matches CODE{TOPIC[PARTITION …] TOPIC …}.
-	partitionErrors = regexp.MustCompile(`([A-Z_]+)\{([^}]+)}`)
+	partitionErrors = lazyregexp.New(`([A-Z_]+)\{([^}]+)}`)
 	// retriedBatch matches TOPIC[… PARTITION{retrying@OFFSET,RECORDS(CODE: …
-	retriedBatch = regexp.MustCompile(`([\w.-]+)\[(?:[^]]*?, )??(\d+)\{retrying@[-\d,]+\(([A-Z_]+):`)
+	retriedBatch = lazyregexp.New(`([\w.-]+)\[(?:[^]]*?, )??(\d+)\{retrying@[-\d,]+\(([A-Z_]+):`)
 )
 
 // meanings has the codes whose names say too little.

@@ -3,9 +3,10 @@ package streams
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // Topology describes the steps of an application. It must not be changed once it runs, and building it is not safe for concurrent use.
@@ -101,7 +102,7 @@ type node struct {
 	keepsNullKeys bool
 }
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)
+var validName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)
 
 // NewTopology creates the topology of an application. Its name is that of the consumer group, and begins those of the internal topics.
 func NewTopology(application string) *Topology {

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"sync"
 )
 
 //go:embed assets
@@ -25,7 +26,7 @@ var kinds = map[string]string{
 	".svg": "image/svg+xml",
 }
 
-var assets = loadAssets()
+var assets = sync.OnceValue(loadAssets)
 
 func loadAssets() map[string]asset {
 	all := map[string]asset{}
@@ -63,7 +64,7 @@ func serveAsset(w http.ResponseWriter, q *http.Request) {
 	if !isFile {
 		name = "index.html"
 	}
-	a, exists := assets[name]
+	a, exists := assets()[name]
 	if !exists {
 		http.NotFound(w, q)
 		return

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/registry"
 	"github.com/troupe/troupe/gateway/http/registry/serde"
@@ -43,7 +43,7 @@ type decoder struct {
 	format search.Format
 }
 
-var contextName = regexp.MustCompile(`^[\w.-]{0,255}$`)
+var contextName = lazyregexp.New(`^[\w.-]{0,255}$`)
 
 // chooseFormats applies the parameters key_format, value_format, context and bytes_with_length. It is called before anything is decoded
 // or encoded.

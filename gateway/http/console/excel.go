@@ -4,10 +4,10 @@ import (
 	"encoding/base64"
 	"fmt"
 	"iter"
-	"regexp"
 	"strings"
 	"unicode"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/http/console/search"
 	"github.com/troupe/troupe/gateway/http/jsonstream"
 )
@@ -60,8 +60,8 @@ func (t excelTable) writeRow(w *jsonstream.Writer, h *search.Hit, key, value par
 
 var (
 	// numeric matches what Excel may convert to a number or a date, and plainNumber the numbers without redundant zeros.
-	numeric     = regexp.MustCompile(`^[(.,$]?\d[\d .,:/%)eE+-]*$`)
-	plainNumber = regexp.MustCompile(`^(0|-?[1-9]\d*|-?(0|[1-9]\d*)\.\d*[1-9])$`)
+	numeric     = lazyregexp.New(`^[(.,$]?\d[\d .,:/%)eE+-]*$`)
+	plainNumber = lazyregexp.New(`^(0|-?[1-9]\d*|-?(0|[1-9]\d*)\.\d*[1-9])$`)
 )
 
 // maxExcelNumber is how many characters of a number, without its sign, Excel shows unchanged.

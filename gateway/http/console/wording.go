@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/kafka/inprocess"
@@ -57,4 +57,4 @@ func requestError(err error, from *auth.Client) *Error {
 }
 
 // trailingCode is how msg.Errorf ends a text. The schema registry's errors keep only the text.
-var trailingCode = regexp.MustCompile(` \([A-Z]+(_[A-Z]+)+\)$`)
+var trailingCode = lazyregexp.New(` \([A-Z]+(_[A-Z]+)+\)$`)

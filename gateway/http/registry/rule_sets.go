@@ -3,14 +3,15 @@ package registry
 import (
 	"cmp"
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 var (
-	ruleName = regexp.MustCompile(`^[\pL_][\pL\p{Nd}_-]*$`)
+	ruleName = lazyregexp.New(`^[\pL_][\pL\p{Nd}_-]*$`)
 	// The modes of rules. The last one of each list has two directions, and can have an action for each.
 	migrationModes = []string{"UPGRADE", "DOWNGRADE", "UPDOWN"}
 	recordModes    = []string{"WRITE", "READ", defaultRuleMode}

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
-	"regexp"
 	"strconv"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -87,7 +87,7 @@ func (p *configPlan) adjust(l *Limit) error {
 }
 
 // boundInError matches the rejection of a retention. Reading the bounds themselves would need a permission on the cluster.
-var boundInError = regexp.MustCompile(`invalid (retention\.\w+) for topic .* bounds of prefix (\S+) allow (?:at most |from \d+ to )?(\d+):`)
+var boundInError = lazyregexp.New(`invalid (retention\.\w+) for topic .* bounds of prefix (\S+) allow (?:at most |from \d+ to )?(\d+):`)
 
 // learnBound reports whether an error names a tighter bound than a limit had.
 func learnBound(limits []*Limit, rejection error) bool {

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 )
 
@@ -210,7 +210,7 @@ func (e environment) call(ctx context.Context, method, to, header, value, body s
 }
 
 // tokenLike matches what may be an id of credentials, or a part or another encoding of a token.
-var tokenLike = regexp.MustCompile(`[\w+=%-]{36,}`)
+var tokenLike = lazyregexp.New(`[\w+=%-]{36,}`)
 
 // describeFailure returns the code and the message of an error of STS or a metadata service, after a colon, or "" if there is none.
 func describeFailure(response []byte, secrets ...string) string {

@@ -6,21 +6,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 )
 
 // The patterns are not anchored, since docker and kubectl may prefix each line.
 var (
-	segmentLine  = regexp.MustCompile(`(?:Log s|S)tarting offset: (\d+)`)
-	snapshotLine = regexp.MustCompile(`Snapshot end offset: (\d+)|KRaft bootstrap snapshot`)
-	batchLine    = regexp.MustCompile(`baseOffset: (\d+) lastOffset: (\d+)`)
-	recordLine   = regexp.MustCompile(`\| offset: (\d+)`)
+	segmentLine  = lazyregexp.New(`(?:Log s|S)tarting offset: (\d+)`)
+	snapshotLine = lazyregexp.New(`Snapshot end offset: (\d+)|KRaft bootstrap snapshot`)
+	batchLine    = lazyregexp.New(`baseOffset: (\d+) lastOffset: (\d+)`)
+	recordLine   = lazyregexp.New(`\| offset: (\d+)`)
 )
 
 var dumpedTypes = map[string]recordType{

@@ -8,12 +8,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/wal/record"
 )
@@ -24,8 +24,8 @@ const logDirectory = "__cluster_metadata-0"
 const maxItemBytes = 64 << 20
 
 var (
-	segmentName  = regexp.MustCompile(`^(0\d{19})\.log$`)
-	snapshotName = regexp.MustCompile(`^(0\d{19})-\d{10}\.checkpoint$`)
+	segmentName  = lazyregexp.New(`^(0\d{19})\.log$`)
+	snapshotName = lazyregexp.New(`^(0\d{19})-\d{10}\.checkpoint$`)
 )
 
 // AddPath reads the metadata log's directory, the directory above it, one of its files, or a dump.

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/cloudauth"
 	"github.com/troupe/troupe/gateway/mirror/importer"
@@ -21,8 +21,8 @@ import (
 )
 
 var (
-	validName   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
-	validPrefix = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9._-]{0,63})?$`)
+	validName   = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+	validPrefix = lazyregexp.New(`^([A-Za-z0-9][A-Za-z0-9._-]{0,63})?$`)
 )
 
 // configure takes over the request's settings and credentials.

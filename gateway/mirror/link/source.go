@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/certificates"
 	"github.com/troupe/troupe/actors/redact"
@@ -25,7 +25,7 @@ import (
 const requestTimeout = 5 * time.Second
 
 // clientAdvice matches the options and flags that the client's errors name. Those of the command concern this cluster.
-var clientAdvice = regexp.MustCompile(` \([^()]*With\w+, --[^()]+\)`)
+var clientAdvice = lazyregexp.New(` \([^()]*With\w+, --[^()]+\)`)
 
 // connector returns what connects to a link's source.
 func (m *Manager) connector(link *msg.ClusterLink) func(context.Context, ...kgo.Opt) (*kgo.Client, error) {

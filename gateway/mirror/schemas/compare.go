@@ -3,10 +3,10 @@ package schemas
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 )
 
@@ -56,7 +56,7 @@ func Conflicting(ctx context.Context, source, here *Registry, topics func(string
 }
 
 // subjectOfTopic matches the subject of a topic's keys or values, in any context.
-var subjectOfTopic = regexp.MustCompile(`([^:]+)-(?:key|value)$`)
+var subjectOfTopic = lazyregexp.New(`([^:]+)-(?:key|value)$`)
 
 // DescribeConflicts names the ids that stand for other schemas here.
 func DescribeConflicts(ids []int) string {

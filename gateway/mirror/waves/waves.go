@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/ops/adminapi"
@@ -97,7 +97,7 @@ func (m *Migration) following(topics []string) []string {
 
 const maxNameLength = 64
 
-var foreignToNames = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9._-]+`)
+var foreignToNames = lazyregexp.New(`^[^A-Za-z0-9]+|[^A-Za-z0-9._-]+`)
 
 // CheckName returns an error unless an application can have a name.
 func CheckName(name string) error {

@@ -2,12 +2,12 @@ package doctor
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/troupe/troupe/actors/configs"
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/shellword"
 )
@@ -82,7 +82,7 @@ func (all *findings) checkRegistry(e *Examination) {
 	}
 }
 
-var unfitForTopic = regexp.MustCompile(`[^a-zA-Z0-9._-]`)
+var unfitForTopic = lazyregexp.New(`[^a-zA-Z0-9._-]`)
 
 func (all *findings) checkQueues(e *Examination) {
 	const key, longestName = "errors.deadletterqueue.topic.name", 200

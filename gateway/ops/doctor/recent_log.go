@@ -2,10 +2,11 @@ package doctor
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // maxLogBytes is how much of its log a node keeps for a bundle.
@@ -61,8 +62,8 @@ var (
 	errorFields = strings.Fields("error why reason write_error")
 	ownFields   = strings.Fields("log data directory peer seed")
 
-	quotation = regexp.MustCompile(`(?s)".*"`)
-	errorCode = regexp.MustCompile(` \([A-Z]+(_[A-Z]+)+\)$`)
+	quotation = lazyregexp.New(`(?s)".*"`)
+	errorCode = lazyregexp.New(` \([A-Z]+(_[A-Z]+)+\)$`)
 )
 
 func redactFields(fields map[string]any) {

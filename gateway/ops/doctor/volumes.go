@@ -3,12 +3,13 @@ package doctor
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // anonymousVolume matches the source of a mount that Docker or Podman has named itself.
-var anonymousVolume = regexp.MustCompile(`/[0-9a-f]{64}/_data$`)
+var anonymousVolume = lazyregexp.New(`/[0-9a-f]{64}/_data$`)
 
 // OnAnonymousVolume reports whether a directory is, or would be created, on an anonymous volume. A container gets one where its image
 // declares a volume, and nothing is mounted.

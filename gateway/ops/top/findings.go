@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"math/bits"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/activity"
 )
@@ -33,9 +33,9 @@ var remedies = map[string]string{
 
 var (
 	// varying matches the parts of an id that may be a counter or random: the words with a digit.
-	varying = regexp.MustCompile(`[[:alpha:]]*[0-9][[:alnum:]]*`)
+	varying = lazyregexp.New(`[[:alpha:]]*[0-9][[:alnum:]]*`)
 	// generated matches the ids that Java and Python libraries give each new producer of a process.
-	generated = regexp.MustCompile(`^(kafka-python-|aiokafka-)?producer-[0-9]+$`)
+	generated = lazyregexp.New(`^(kafka-python-|aiokafka-)?producer-[0-9]+$`)
 )
 
 func lasting(seen uint8) bool { return bits.OnesCount8(seen) >= lastingSamples }

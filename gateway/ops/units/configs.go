@@ -3,13 +3,14 @@ package units
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
-var numberWithUnit = regexp.MustCompile(`^[0-9.]+ ?[a-zA-Z]`)
+var numberWithUnit = lazyregexp.New(`^[0-9.]+ ?[a-zA-Z]`)
 
 // ConfigValue returns the plain number that brokers take for a duration or a size with a unit. Any other value is returned unchanged.
 func ConfigValue(key, text string) (string, error) {

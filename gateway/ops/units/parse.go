@@ -3,10 +3,11 @@ package units
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // ParseBytes parses a size such as 128MiB. It returns math.MaxInt64 for off.
@@ -24,7 +25,7 @@ func ParseBytes(text string) (int64, error) {
 	return n * unit, nil
 }
 
-var daysOrWeeks = regexp.MustCompile(`[0-9.]+[dw]`)
+var daysOrWeeks = lazyregexp.New(`[0-9.]+[dw]`)
 
 // ParseDuration is time.ParseDuration that also takes d for 24 hours and w for 7 days, as in 1d12h.
 func ParseDuration(text string) (time.Duration, error) {

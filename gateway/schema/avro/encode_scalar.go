@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/schema"
 )
 
@@ -150,7 +150,7 @@ func appendBytes(to []byte, n *node, b []byte) []byte {
 // print many correct values that way.
 
 // numberText matches the texts that Encode does reject. The shortest have three bytes, and few values have such bytes.
-var numberText = regexp.MustCompile(`^[-+]?[0-9]+\.[0-9]+$`)
+var numberText = lazyregexp.New(`^[-+]?[0-9]+\.[0-9]+$`)
 
 // isPlainText reports whether bytes are printable ASCII that JSON does not escape.
 func isPlainText(b []byte) bool {

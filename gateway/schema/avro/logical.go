@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"math"
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/schema"
 )
 
@@ -141,7 +141,7 @@ func (c clock) format(count int64) (string, bool) {
 	return t.Format(c.layout), true
 }
 
-var fraction = regexp.MustCompile(`[.,](\d+)`)
+var fraction = lazyregexp.New(`[.,](\d+)`)
 
 // parse returns the count of a text, whose fraction of a second may have any length.
 func (c clock) parse(text string) (int64, error) {
@@ -173,7 +173,7 @@ func appendDuration(to, b []byte) []byte {
 		millis%1000)
 }
 
-var isoDuration = regexp.MustCompile(
+var isoDuration = lazyregexp.New(
 	`^P(?:(\d{1,10})Y)?(?:(\d{1,10})M)?(?:(\d{1,10})D)?(?:T(?:(\d{1,10})H)?(?:(\d{1,10})M)?(?:(\d{1,10})(?:\.(\d{1,3}))?S)?)?$`)
 
 // parseDuration returns the 12 bytes of an ISO 8601 duration, or nil.

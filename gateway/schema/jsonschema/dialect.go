@@ -3,12 +3,13 @@ package jsonschema
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"regexp/syntax"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // errUnsupported is wrapped by the error for a pattern that Java or JavaScript may accept, but that can't be matched here.
@@ -50,9 +51,9 @@ type translation struct {
 }
 
 var (
-	quantifier   = regexp.MustCompile(`^(?:[*+?]|\{(\d+)(,(\d*))?\})([?+]?)`)
-	groupStart   = regexp.MustCompile(`^\((?:\?(?:<?[=!]|>|P?<([^>()]+)>|([a-zA-Z-]*)[:)]))?`)
-	escapeSyntax = regexp.MustCompile(`(?s)^\\(?:u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}|u[[:xdigit:]]{4}|` +
+	quantifier   = lazyregexp.New(`^(?:[*+?]|\{(\d+)(,(\d*))?\})([?+]?)`)
+	groupStart   = lazyregexp.New(`^\((?:\?(?:<?[=!]|>|P?<([^>()]+)>|([a-zA-Z-]*)[:)]))?`)
+	escapeSyntax = lazyregexp.New(`(?s)^\\(?:u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}|u[[:xdigit:]]{4}|` +
 		`[ux]\{[[:xdigit:]]{1,6}\}|x[[:xdigit:]]{2}|c[a-zA-Z]|[pP]\{[\w =]+\}|[pP][A-Z]|k<\w+>|0[0-7]{0,2}|[1-9]\d?|.)?`)
 )
 

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/schema"
 )
 
@@ -48,9 +48,9 @@ func readableType(m protoreflect.MessageDescriptor) protoreflect.FullName {
 const nanosScale, nanosPerUnit = 9, 1_000_000_000
 
 var (
-	jsonNumber   = regexp.MustCompile(`^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d{1,3})?$`)
-	currencyCode = regexp.MustCompile(`^\w*$`)
-	timeOfDay    = regexp.MustCompile(`^\d\d:\d\d:\d\d(\.\d{1,9})?$`)
+	jsonNumber   = lazyregexp.New(`^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d{1,3})?$`)
+	currencyCode = lazyregexp.New(`^\w*$`)
+	timeOfDay    = lazyregexp.New(`^\d\d:\d\d:\d\d(\.\d{1,9})?$`)
 )
 
 // readableText returns the readable form of a message, or "" if it has none that setReadable reads as the same message.

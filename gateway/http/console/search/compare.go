@@ -3,9 +3,10 @@ package search
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // comparison is a condition on something with a name.
@@ -41,18 +42,18 @@ var operators = []operator{"==", unequal, lessOrEqual, greaterOrEqual, equal, le
 
 var (
 	// namePart is what stands before the operator. A name in quotes may contain the signs of operators.
-	namePart = regexp.MustCompile(`^(?:"[^"]*"|\['[^']*'\]|[^=!<>~])*`)
+	namePart = lazyregexp.New(`^(?:"[^"]*"|\['[^']*'\]|[^=!<>~])*`)
 	// foreignOperator, foreignName and conjunction find what other query languages have, and would never match here.
-	foreignOperator = regexp.MustCompile(`^(?:<>|=>|=~|~=|===|!==|=<[\s\d])`)
-	foreignName     = regexp.MustCompile(`(?i)^[^"']*(?::\s|\s(?:contains|like|in|is)\s)|["']\s*:`)
-	conjunction     = regexp.MustCompile(`(?i)(?:\sand\s|\sor\s|&&|\|\|).*[=<>~]`)
+	foreignOperator = lazyregexp.New(`^(?:<>|=>|=~|~=|===|!==|=<[\s\d])`)
+	foreignName     = lazyregexp.New(`(?i)^[^"']*(?::\s|\s(?:contains|like|in|is)\s)|["']\s*:`)
+	conjunction     = lazyregexp.New(`(?i)(?:\sand\s|\sor\s|&&|\|\|).*[=<>~]`)
 	// quoted is a value that is in quotes as a whole.
-	quoted = regexp.MustCompile(`^(?:"[^"]*"|'[^']*')$`)
-	uuid   = regexp.MustCompile(`^(?i)[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	quoted = lazyregexp.New(`^(?:"[^"]*"|'[^']*')$`)
+	uuid   = lazyregexp.New(`^(?i)[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 	// padded is digits with a leading zero, such as a postal code.
-	padded = regexp.MustCompile(`^0\d`)
+	padded = lazyregexp.New(`^0\d`)
 	// lostPlus is a timestamp whose + a URL has turned into a space.
-	lostPlus = regexp.MustCompile(`^\d{4}-\d\d-\d\dT[\d:.]+ \d\d(:?\d\d)?$`)
+	lostPlus = lazyregexp.New(`^\d{4}-\d\d-\d\dT[\d:.]+ \d\d(:?\d\d)?$`)
 )
 
 // parseComparison parses "NAME", or "NAME OPERATOR VALUE". A value in quotes is text, never a number.

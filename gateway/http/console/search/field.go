@@ -5,12 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/tidwall/gjson"
 
+	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/gateway/http/guard"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 	"github.com/troupe/troupe/wal/record"
@@ -33,7 +33,7 @@ type field struct {
 }
 
 // partOfValue matches the members of Debezium's VariableScaleDecimal, and of Protobuf's types for decimals, money, dates and times.
-var partOfValue = regexp.MustCompile(`\.(value|scale|precision|units|nanos|year|month|day|hours|minutes|seconds)$`)
+var partOfValue = lazyregexp.New(`\.(value|scale|precision|units|nanos|year|month|day|hours|minutes|seconds)$`)
 
 func newField(c *comparison) (*field, error) {
 	path, err := parsePath(c.name)

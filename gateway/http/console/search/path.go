@@ -2,8 +2,9 @@ package search
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // wildcard in a path stands for every element or member.
@@ -13,7 +14,7 @@ const wildcard = "*"
 const root = "$"
 
 // pathStep is the first step of a path as JSONPath, jq or JavaScript have it: a name in quotes, anything in brackets, or a plain name.
-var pathStep = regexp.MustCompile(`^\.?(?:\[\s*"([^"]+)"\s*\]|\[\s*'([^']+)'\s*\]|"([^"]+)"|'([^']+)'|\[\s*([\pL\pN_]+|\*|)\s*\]|([^.\[]+))`)
+var pathStep = lazyregexp.New(`^\.?(?:\[\s*"([^"]+)"\s*\]|\[\s*'([^']+)'\s*\]|"([^"]+)"|'([^']+)'|\[\s*([\pL\pN_]+|\*|)\s*\]|([^.\[]+))`)
 
 // parsePath returns a path with only dots between its names and indexes, for one as people know it from other tools: $.items[0].sku,
 // .items[].sku, ["first name"] or /items/0/sku.

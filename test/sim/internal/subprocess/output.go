@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"regexp"
 	"sync"
 	"syscall"
+
+	"github.com/troupe/troupe/actors/lazyregexp"
 )
 
 // output is a pseudo-terminal, whose lines go to a function.
@@ -25,7 +26,7 @@ const (
 	maxReads = 256
 )
 
-var decoration = regexp.MustCompile(`\x1b\[[0-9;?]*[a-zA-Z]|\r`)
+var decoration = lazyregexp.New(`\x1b\[[0-9;?]*[a-zA-Z]|\r`)
 
 func openOutput(receive func(string)) (*output, error) {
 	master, terminal, err := openTerminal()
