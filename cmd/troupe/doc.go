@@ -7,7 +7,8 @@
 // Kafka's scripts, the program is that script (kafka_scripts.go).
 //
 // All commands build on cli. Several share clusterview, configflag, schemaflag and position, and flagcheck and spellings apply to all.
-// Files are parsed by packages that know no commands: input, settingsfile, clientconfig and offsetsfile.
+// Files are parsed by packages that know no commands: input, settingsfile, clientconfig and offsetsfile. headroom sets how often a
+// command collects its garbage.
 //
 // Tests of whole command lines are in this package, so that one test binary runs them.
 package main

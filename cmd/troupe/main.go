@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe/troupe/actors/redact"
 	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/headroom"
 	"github.com/troupe/troupe/cmd/troupe/kafkascripts"
 	"github.com/troupe/troupe/cmd/troupe/serve"
 )
@@ -31,6 +32,7 @@ func main() {
 	}
 	switch {
 	case program == serve.KafkaServerName:
+		headroom.Stop()
 		os.Exit(serve.RunKafkaServer(context.Background(), s, os.Args[1:]))
 	case kafkascripts.Has(program):
 		os.Exit(runKafkaScript(context.Background(), s, program, os.Args[1:]))
@@ -42,6 +44,7 @@ func main() {
 func run(ctx context.Context, s cli.Shell, args []string) int {
 	root := rootCommand(s, args...)
 	if c, _, _ := root.Find(args); c.Parent() == root && (c.Name() == "serve" || c.Name() == "local") {
+		headroom.Stop()
 		flush := serve.QueueOutput(&s)
 		defer flush()
 		root = rootCommand(s, args...) // the commands have copies of s

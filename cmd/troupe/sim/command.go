@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/cmd/troupe/headroom"
 	"github.com/troupe/troupe/cmd/troupe/input"
 	"github.com/troupe/troupe/test/brokersim"
 )
@@ -27,6 +28,7 @@ func Command(cli.Shell) *cobra.Command {
 		Args: cli.HoldsCommands,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRun: func(*cobra.Command, []string) {
+			headroom.Stop()
 			if os.Getenv("GOGC") == "" {
 				// A simulation creates much garbage and has a small live heap. This saves a third of its time.
 				debug.SetGCPercent(400)
