@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/internal/bridge"
 )
 
 // Group reads topics as a member of a consumer group: each partition is read by one member at a time, from the
@@ -90,6 +91,8 @@ type groupConfig struct {
 	drain func([]TopicPartition) bool
 	// sizer limits the fetches. It is nil for Join.
 	sizer *fetchSizer
+	// output is nil unless the handlers have results besides the messages that they publish.
+	output bridge.Output[TopicPartition]
 }
 
 func configureGroup(opts []GroupOption) groupConfig {

@@ -76,6 +76,9 @@ func (m *member) checkResults(a *assignment) (unstored int64) {
 // selectStored puts into next as much of an offset as the results allow, and returns their failure. The caller holds mu.
 func (m *member) selectStored(next map[TopicPartition]int64, tp TopicPartition, offset int64) error {
 	a := m.assignments[tp]
+	if m.cfg.output != nil {
+		offset = min(offset, m.cfg.output.Limit(tp))
+	}
 	if offset = min(offset, m.checkResults(a)); m.queue.Advances(partitionOf(tp), offset) {
 		next[tp] = offset
 	}
@@ -106,7 +109,10 @@ func (m *member) awaitResults(ctx context.Context, partitions []TopicPartition) 
 		}
 	}
 	m.mu.Unlock()
-	return awaitMessages(ctx, incomplete)
+	if err := awaitMessages(ctx, incomplete); err != nil || m.cfg.output == nil {
+		return err
+	}
+	return m.cfg.output.Await(ctx)
 }
 
 // awaitResultsOf waits for the results of messages that the program commits, and of those before them. handled has their offsets. What

@@ -54,6 +54,10 @@ func (internals) MemberName(name string) GroupOption {
 	return func(c *groupConfig) { c.memberName = name }
 }
 
+func (internals) CommitAfter(o bridge.Output[TopicPartition]) GroupOption {
+	return func(c *groupConfig) { c.output = o }
+}
+
 func (internals) CopartitionedSets(sets [][]string) GroupOption {
 	return func(c *groupConfig) { c.copartitioned, c.sets = true, append(topicSets{}, sets...) }
 }

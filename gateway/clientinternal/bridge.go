@@ -23,6 +23,7 @@ var internals = bridge.Client.(interface {
 	ExistingTopicsOnly() client.PublisherOption
 	OnEndOffset(f func(partition int32, end int64)) client.ConsumerOption
 	MemberName(name string) client.GroupOption
+	CommitAfter(o Output) client.GroupOption
 	CopartitionedSets(sets [][]string) client.GroupOption
 
 	Observers(c client.Client) (*slog.Logger, client.Hooks)

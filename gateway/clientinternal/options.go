@@ -41,6 +41,13 @@ func OnEndOffset(f func(partition int32, end int64)) client.ConsumerOption {
 // members can reach it.
 func MemberName(name string) client.GroupOption { return internals.MemberName(name) }
 
+// Output is a buffer to which the handlers of a group member write.
+type Output = bridge.Output[client.TopicPartition]
+
+// CommitAfter makes a member treat the output of its handlers like the messages that they publish: automatic commits wait for it, also at
+// a rebalance and a stop, and no commit passes its limit. Group.Commit does not wait, so flush the output first.
+func CommitAfter(o Output) client.GroupOption { return internals.CommitAfter(o) }
+
 // CopartitionedSets is Copartitioned for each of these sets of topics, and not between them. Any other topic is a set of its own. So
 // members get equal shares also if each set has fewer partitions than there are members. All members must name the same sets, or use
 // Copartitioned, which the group may then fall back to.

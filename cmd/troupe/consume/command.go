@@ -331,7 +331,7 @@ func (r *reading) print(m *client.Message) (enough bool, err error) {
 	if write == nil {
 		return false, err
 	}
-	err = r.out.write(write)
+	err = r.out.write(m, write)
 	r.printed.Add(1)
 	return r.hasEnough(), err
 }

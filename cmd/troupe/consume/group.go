@@ -3,30 +3,27 @@ package consume
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/clientinternal"
 )
 
 // longJoin is how long a member waits for partitions before it says so. It exceeds the default delay of a first rebalance.
 const longJoin = 5 * time.Second
 
-// runInGroup prints records as a member of a group. Records that were printed are committed every second, and at the
-// end.
+// runInGroup prints records as a member of a group. Records that were written to the output are committed every second, and at the end.
 func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading, from consumeStart, notes io.Writer) error {
 	if _, err := cli.FindTopic(ctx, cl, r.topic); err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+	defer context.AfterFunc(r.out.failed, stop)()
 	b := &backlog{client: cl, group: q.group, topic: r.topic, partitions: q.partitions, fromEnd: from.End,
 		owned: map[int32]bool{}}
 	if q.untilEnd {
@@ -42,6 +39,7 @@ func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading
 	defer waiting.Stop()
 	disown := func(_ context.Context, partitions []client.TopicPartition) { b.setOwned(partitions, false) }
 	opts := []client.GroupOption{client.StartAt(from.Start()), client.OnRevoked(disown), client.OnLost(disown),
+		clientinternal.CommitAfter(r.out),
 		client.OnAssigned(func(_ context.Context, partitions []client.TopicPartition) {
 			waiting.Stop()
 			b.setOwned(partitions, true)
@@ -79,21 +77,22 @@ func (q *consuming) printAsMember(ctx context.Context, g client.Group, r *readin
 			return r.failure(err)
 		}
 		enough, err := r.print(&m)
-		if err == nil { // the member may commit a record as soon as the loop continues
+		if err == nil && ctx.Err() != nil { // a member that stops would not wait long for a slow reader
 			err = r.out.Flush()
-		}
-		if errors.Is(err, syscall.EPIPE) {
-			q.dropUncommitted(ctx, g, b)
 		}
 		if err != nil {
 			return err
 		}
-		handled := []client.Message{m}
 		end, complete := b.endsWith(&m)
-		if complete = complete && q.untilEnd; complete {
-			handled = append(handled, b.before(m.Partition, end))
-		} else if !enough {
+		if complete = complete && q.untilEnd; !complete && !enough {
 			continue
+		}
+		handled := []client.Message{m}
+		if complete {
+			handled = append(handled, b.before(m.Partition, end))
+		}
+		if err := r.out.Flush(); err != nil {
+			return err
 		}
 		// The message at which a loop is left is committed only by Commit, and only Commit reports a failure.
 		commitCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.Timeout)
@@ -103,18 +102,5 @@ func (q *consuming) printAsMember(ctx context.Context, g client.Group, r *readin
 			return err
 		}
 	}
-	return nil
-}
-
-// dropUncommitted keeps the member from committing when it leaves, as a closed pipe may have swallowed what was written last. A seek
-// forgets what was handled, and commits nothing. If it fails, the written records count as read.
-func (q *consuming) dropUncommitted(ctx context.Context, g client.Group, b *backlog) {
-	ctx, cancel := context.WithTimeout(ctx, q.Timeout)
-	defer cancel()
-	b.mu.Lock()
-	owned := slices.Collect(maps.Keys(b.owned))
-	b.mu.Unlock()
-	for _, p := range owned {
-		_ = g.Seek(ctx, client.TopicPartition{Topic: b.topic, Partition: p}, client.Latest())
-	}
+	return r.out.Flush()
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/clientinternal"
 )
 
 // headPipe takes some writes, as a pipe whose reader then exits.
@@ -48,9 +49,9 @@ func TestRecordsInABrokenPipeAreNotCommitted(t *testing.T) {
 		var q consuming
 		q.Timeout = hangAfter
 		r := &reading{topic: "orders", out: newPrompt(&headPipe{2}), prepare: func(*client.Message) (func(*bufio.Writer), error) {
-			return func(w *bufio.Writer) { w.WriteString("x") }, nil
+			return func(w *bufio.Writer) { w.Write(make([]byte, atomicWrite)) }, nil
 		}}
-		g := cl.Group(group, []string{"orders"}, client.CommitEvery(time.Hour))
+		g := cl.Group(group, []string{"orders"}, client.CommitEvery(time.Hour), clientinternal.CommitAfter(r.out))
 		err = q.printAsMember(t.Context(), g, r, &backlog{topic: "orders", owned: map[int32]bool{0: true}})
 		offsets, fetchErr := admin.FetchOffsets(t.Context(), group)
 		if !errors.Is(err, syscall.EPIPE) || fetchErr != nil || offsets["orders"][0].At > 0 {

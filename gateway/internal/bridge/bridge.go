@@ -2,7 +2,10 @@
 // neither of them.
 package bridge
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // Client is set by the package client. gateway/clientinternal knows its methods.
 var Client any
@@ -29,6 +32,14 @@ type Fetched[M any] struct {
 	At time.Time
 	// Reset reports that the log did not have the next offset any more, or not yet. Messages then begin at the start of the log.
 	Reset bool
+}
+
+// Output is a buffer to which the handlers of a group member write. P is the client's TopicPartition. It must be safe for concurrent use.
+type Output[P any] interface {
+	// Await waits until the output of the handlers that have returned has left the buffer, or ctx ends.
+	Await(ctx context.Context) error
+	// Limit returns the highest offset that may be committed for a partition. It must not block, nor call the member.
+	Limit(partition P) int64
 }
 
 // Clock provides the time and timers. It must be safe for concurrent use.
