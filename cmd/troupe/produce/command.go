@@ -130,6 +130,7 @@ func (p *producing) produceAll(c *cobra.Command, cl client.Client, opts []client
 		in = typed
 	}
 	var notCreated error
+	p.lines.onPause = d.hurry
 	err := p.lines.each(in, files, p.whole, int(p.maxBatchBytes), func(m *client.Message, from inputLine) error {
 		m.Topic = topic
 		p.due.apply(m, p.warnings)
@@ -184,7 +185,7 @@ func (p *producing) options() ([]client.PublisherOption, error) {
 		return nil, cli.Misusef("--compression %s: want none, gzip, snappy, lz4 or zstd", p.compression)
 	}
 	opts := []client.PublisherOption{client.Compress(p.compression), client.BatchBytes(int(p.maxBatchBytes)),
-		client.DeliveryTimeout(p.Timeout)}
+		client.DeliveryTimeout(p.Timeout), client.Linger(linger)}
 	switch p.acks {
 	case "all", "-1":
 	case "1":

@@ -9,6 +9,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +24,8 @@ const (
 	initialWindow = 256
 	// listedRanges is how many ranges of failed lines an error names.
 	listedRanges = 20
+	// linger is how long a record waits for others to share its batch, while more input is at hand.
+	linger = 25 * time.Millisecond
 )
 
 // delivery publishes records and counts those that are acknowledged. After a failure it sends no more, but those in flight may still be
@@ -33,6 +36,9 @@ type delivery struct {
 	ctx       context.Context
 	cancel    context.CancelFunc
 	last      inputLine // of the last record that was sent
+	// hurried has a value while a flush waits for flushing, which the one before it holds.
+	hurried  chan struct{}
+	flushing sync.Mutex
 
 	mu       sync.Mutex // guards the fields below, as acknowledgements arrive on the client's goroutines
 	decided  sync.Cond
@@ -58,16 +64,32 @@ type failedRecord struct {
 
 // newDelivery returns a delivery, whose cancel the caller calls.
 func newDelivery(ctx context.Context, publisher client.Publisher, topic string) *delivery {
-	d := &delivery{publisher: publisher, topic: topic, ranges: map[int32]*producedRange{}}
+	d := &delivery{publisher: publisher, topic: topic, ranges: map[int32]*producedRange{}, hurried: make(chan struct{}, 1)}
 	d.decided.L = &d.mu
 	d.ctx, d.cancel = context.WithCancel(ctx)
 	return d
+}
+
+// hurry ends the linger of the records that were sent so far, without waiting for them.
+func (d *delivery) hurry() {
+	select {
+	case d.hurried <- struct{}{}:
+	default: // a flush that has not begun yet covers them
+		return
+	}
+	go func() {
+		d.flushing.Lock()
+		defer d.flushing.Unlock()
+		<-d.hurried
+		_ = d.publisher.Flush(context.Background()) // each record reports its own failure, at the latest after its delivery timeout
+	}()
 }
 
 // send returns context.Canceled if an earlier record has failed.
 func (d *delivery) send(m *client.Message, from inputLine) error {
 	d.mu.Lock()
 	for d.inFlight >= initialWindow+d.records && d.ctx.Err() == nil {
+		d.hurry()
 		d.decided.Wait()
 	}
 	d.mu.Unlock()
@@ -112,6 +134,7 @@ func (d *delivery) count(ack client.Ack, size int64) {
 
 // flush waits until every record is acknowledged or has failed, and returns the first failure.
 func (d *delivery) flush() error {
+	d.hurry()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for d.inFlight > 0 {

@@ -133,11 +133,11 @@ func (p jsonPart) bytes(want string) ([]byte, error) {
 	case !bytes.HasPrefix(p.raw, []byte(`"`)):
 		return nil, fmt.Errorf("invalid %s: got %.80s, want %s", p.name, p.raw, want)
 	}
-	var text string
-	if strictjson.Decode(p.raw, &text) != nil {
+	text, ok := strictjson.Unquote(p.raw)
+	if !ok {
 		return nil, fmt.Errorf("invalid %s: got %.80s, want a string without unpaired surrogates", p.name, p.raw)
 	}
-	return append([]byte{}, text...), nil
+	return text, nil
 }
 
 func decodeBase64(name string, text *string) ([]byte, error) {

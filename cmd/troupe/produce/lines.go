@@ -28,6 +28,8 @@ type lines struct {
 	warnings  io.Writer
 	// parseJSON is set if each line is a whole record as JSON.
 	parseJSON func(line []byte) (*client.Message, error)
+	// onPause, if set, is called on any goroutine when the input has run dry.
+	onPause func()
 
 	parsed []client.Header
 }
@@ -45,6 +47,7 @@ func (o inputLine) String() string {
 	return fmt.Sprintf("%s, line %d", o.file, o.line)
 }
 
+// sendFunc must not keep the pointer, whose message is overwritten by the next one.
 type sendFunc func(*client.Message, inputLine) error
 
 // check parses the headers.
@@ -107,11 +110,14 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send sendFunc) er
 	if l.parseJSON != nil {
 		limit *= jsonExpansion
 	}
-	text := input.DecodeText(in)
+	if l.onPause != nil {
+		in = &pauseReader{in: in, onPause: l.onPause}
+	}
+	text := input.DecodeText(bufio.NewReaderSize(in, readSize))
 	scanner := bufio.NewScanner(text)
 	scanner.Buffer(make([]byte, 0, min(64<<10, limit+1)), limit+1)
 	scanner.Split(l.splitLines(name, limit))
-	n, first := 0, true
+	n, first, r := 0, true, &client.Message{}
 	for scanner.Scan() && !errors.Is(scanner.Err(), context.Canceled) { // an interrupted line is incomplete
 		n++
 		line := bytes.Clone(scanner.Bytes())
@@ -126,7 +132,7 @@ func (l *lines) eachLine(name string, in io.Reader, limit int, send sendFunc) er
 				"and headers, use `troupe consume --json` and --input-format json\n", cli.Printable(name, ""), n)
 		}
 		first = first && len(bytes.TrimSpace(line)) == 0
-		r, err := l.record(line)
+		err := l.record(line, r)
 		if err = errors.Join(text.Check(line), err); err != nil {
 			return fmt.Errorf("%s, line %d: %w", name, n, err)
 		}
@@ -178,20 +184,21 @@ func (l *lines) skips(line []byte) bool {
 	return l.schemas.Value.Encoder != nil && l.maybeNull(line) != nil
 }
 
-// record converts a line into a record, which refers to the line's memory.
-func (l *lines) record(line []byte) (*client.Message, error) {
+// record converts a line into r, which then refers to the line's memory.
+func (l *lines) record(line []byte, r *client.Message) error {
 	if l.parseJSON != nil {
-		r, err := l.parseJSON(line)
+		parsed, err := l.parseJSON(line)
 		if err != nil {
-			return nil, err
+			return err
 		}
+		*r = *parsed
 		r.Headers = append(r.Headers, l.parsed...)
-		return r, nil
+		return nil
 	}
-	r := &client.Message{Headers: l.parsed}
+	*r = client.Message{Headers: l.parsed}
 	if l.separator == "" {
 		r.Key, r.Value = l.fixedKey(), l.maybeNull(line)
-		return r, l.schemas.Encode(r)
+		return l.schemas.Encode(r)
 	}
 	key, value, ok := l.schemas.Cut(line, []byte(l.separator))
 	if !ok {
@@ -199,10 +206,10 @@ func (l *lines) record(line []byte) (*client.Message, error) {
 		if l.separator == `\t` {
 			err = fmt.Errorf(`%w; a tab is --key-separator $'\t' in most shells`, err)
 		}
-		return nil, err
+		return err
 	}
 	r.Key, r.Value = l.maybeNull(key), l.maybeNull(value)
-	return r, l.schemas.Encode(r)
+	return l.schemas.Encode(r)
 }
 
 // fixedKey returns the key of records that have none of their own.
