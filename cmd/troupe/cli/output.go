@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -31,7 +32,8 @@ func PrintJSON(w io.Writer, v any) error {
 
 // Table writes aligned rows, for people. The first row is the heading.
 func Table(w io.Writer, rows [][]string) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	var text bytes.Buffer // a tabwriter writes each cell and each padding separately
+	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	for _, row := range rows {
 		cells := make([]string, len(row))
 		for i := range row {
@@ -39,15 +41,18 @@ func Table(w io.Writer, rows [][]string) error {
 		}
 		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
-	return t.Flush()
+	_ = t.Flush() // a bytes.Buffer does not fail
+	_, err := text.WriteTo(w)
+	return err
 }
 
 // Printable makes text safe for a terminal. Control characters, for example in names that other users have chosen,
 // are shown as escapes such as \x1b, except for those in keep.
 func Printable(text, keep string) string {
 	var b strings.Builder
+	b.Grow(len(text))
 	for _, r := range text {
-		if (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)) && !strings.ContainsRune(keep, r) {
+		if IsControl(r) && !strings.ContainsRune(keep, r) {
 			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
 		} else {
 			b.WriteRune(r)
@@ -55,6 +60,9 @@ func Printable(text, keep string) string {
 	}
 	return b.String()
 }
+
+// IsControl reports whether a terminal would obey a character, instead of showing it.
+func IsControl(r rune) bool { return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) }
 
 // LocalTime formats a time for people: in their zone, and as flags such as --from take it.
 func LocalTime(t time.Time) string { return t.Local().Format("2006-01-02T15:04:05.000Z07:00") }

@@ -1,12 +1,12 @@
 package schemajson
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/tidwall/pretty"
 
 	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/avro"
@@ -142,9 +142,7 @@ func (d *Decoder) Decode(ctx context.Context, p schemaid.Part) (Decoded, error) 
 	if err != nil {
 		return Decoded{}, Undecodable{fmt.Errorf("schema %s: %.1000s", id, err)}
 	}
-	var line bytes.Buffer
-	err = json.Compact(&line, text)
-	return Decoded{JSON: line.Bytes(), Schema: id, Message: c.Message(p), Loss: loss}, err
+	return Decoded{JSON: pretty.Ugly(text), Schema: id, Message: c.Message(p), Loss: loss}, nil
 }
 
 func (d *Decoder) codec(ctx context.Context, id schemaid.ID) (*fetched, error) {
