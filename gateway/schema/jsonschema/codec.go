@@ -48,7 +48,7 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if err := c.validate(v, m); err != nil {
+	if err := c.validate(v, len(text), m); err != nil {
 		return nil, err
 	}
 	var to bytes.Buffer
@@ -56,7 +56,7 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 	return to.Bytes(), err
 }
 
-func (c *codec) validate(v any, m *schema.Meter) (err error) {
+func (c *codec) validate(v any, size int, m *schema.Meter) (err error) {
 	defer func() {
 		switch reason := recover().(type) {
 		case nil:
@@ -66,7 +66,7 @@ func (c *codec) validate(v any, m *schema.Meter) (err error) {
 			panic(reason)
 		}
 	}()
-	if err := chargeVisits(c.parsed, v, m); err != nil {
+	if err := chargeVisits(c.parsed, v, size, m); err != nil {
 		return err
 	}
 	if err := c.root.Validate(v); err != nil {

@@ -28,7 +28,7 @@ func (c *comparison) evaluators(s *jsonschema.Schema) []evaluator {
 	}
 	for i := 0; i < len(all); i++ {
 		add(parts(all[i].Schema), all[i].certain)
-		add(conditional(all[i].Schema), false)
+		add(appendConditional(nil, all[i].Schema), false)
 	}
 	return all[1:]
 }

@@ -2,8 +2,8 @@ package jsonschema
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -26,6 +26,8 @@ const (
 	partWork = 50
 	// equalWork is that of comparing two values without parts. Numbers are parsed for it.
 	equalWork = 200
+	// A quick survey gives up after quickVisits and one more for each byte of the value, after quickWork, or at quickLevels.
+	quickVisits, quickWork, quickLevels = 200, maxWork / 100, 64
 )
 
 var (
@@ -35,14 +37,14 @@ var (
 	errTooMuchWork = fmt.Errorf("validating the value would take more than %d steps: use shorter strings or simpler patterns", maxWork)
 )
 
-// applied returns the schemas that a schema applies to the value itself, except by dynamic references. Some may be nil.
-func applied(s *jsonschema.Schema) []*jsonschema.Schema {
-	return slices.Concat(s.AllOf, []*jsonschema.Schema{s.Ref, s.Not}, conditional(s))
+// appendApplied appends the schemas that a schema applies to the value itself, except by dynamic references. Some may be nil.
+func appendApplied(all []*jsonschema.Schema, s *jsonschema.Schema) []*jsonschema.Schema {
+	return appendConditional(append(append(all, s.AllOf...), s.Ref, s.Not), s)
 }
 
-// conditional returns the schemas that only some values of a schema match. Some may be nil.
-func conditional(s *jsonschema.Schema) []*jsonschema.Schema {
-	all := slices.Concat([]*jsonschema.Schema{s.If, s.Then, s.Else}, s.AnyOf, s.OneOf)
+// appendConditional appends the schemas that only some values of a schema match. Some may be nil.
+func appendConditional(all []*jsonschema.Schema, s *jsonschema.Schema) []*jsonschema.Schema {
+	all = append(append(append(all, s.If, s.Then, s.Else), s.AnyOf...), s.OneOf...)
 	for _, d := range s.DependentSchemas {
 		all = append(all, d)
 	}
@@ -54,86 +56,72 @@ func conditional(s *jsonschema.Schema) []*jsonschema.Schema {
 	return all
 }
 
-// usage is what the validator takes for applying a schema to a value.
-type usage struct {
-	// visits includes the values of enums.
-	visits, work int
-	// perByte is the additional work for each byte, if the value is a string.
-	perByte int
-	// errors is how many errors it may collect, and bytes their memory if the value is the root.
-	errors, bytes int
-	// levels is the depth of its recursion.
-	levels int
-}
-
-// plus adds the usage for the same value.
-func (u usage) plus(o usage) usage {
-	return usage{u.visits + o.visits, u.work + o.work, u.perByte + o.perByte, u.errors + o.errors, u.bytes + o.bytes,
-		max(u.levels, o.levels)}
-}
-
-// or returns the usage if either of two schemas is applied.
-func (u usage) or(o usage) usage {
-	return usage{max(u.visits, o.visits), max(u.work, o.work), max(u.perByte, o.perByte), max(u.errors, o.errors), max(u.bytes, o.bytes),
-		max(u.levels, o.levels)}
-}
-
-// below returns the usage for a part of a value. Each error has a copy of the path to its part.
-func (u usage) below(part any) usage {
-	text, _ := part.(string)
-	return usage{visits: u.visits, work: u.work + min(u.perByte, maxWork)*len(text), errors: u.errors, bytes: u.bytes + 16*u.errors,
-		levels: u.levels}
-}
-
-// ownUsage returns the usage of a schema without those that it applies.
-func ownUsage(s *jsonschema.Schema) usage {
-	u := usage{visits: 1, work: numberBits(s), perByte: 1 + instructions(s.Pattern), errors: 1, bytes: 200 + 32*len(s.Required)}
-	if u.work > 0 {
-		u.bytes += 400 // the number, written in full
-	}
-	if s.Enum != nil {
-		u.visits += len(s.Enum.Values)
-	}
-	if s.Format != nil && s.Format.Name == "regex" {
-		u.perByte += 5000
-	}
-	u.work += instructions(s.Pattern) + partWork*(len(s.Dependencies)+len(s.DependentRequired))
-	return u
-}
-
 // survey finds the usage of a validation, with each pair of a schema and a part of the value looked at once.
+//
+// Remembering the pairs costs more than an ordinary validation, which repeats few of them. So a quick survey comes first. It remembers
+// nothing and needs no memory, and finds the same usage unless it gives up.
 type survey struct {
 	anchors anchors
 	meter   *schema.Meter
+	// quick marks a quick survey, and visitsLeft is how many more pairs that looks at.
+	quick      bool
+	visitsLeft int
 	// scalar stands for all values without parts, whose usage depends only on the schema.
-	scalar surveyed
+	scalar *surveyed
 	// cycles counts the schemas that have led to themselves for the same value. work and levels are the survey's own.
 	cycles, work, levels int
 	err                  error
 }
 
-// surveyed is a part of the value.
+// surveyed is what is known of a part of the value. A quick survey has nil instead.
 type surveyed struct {
-	value any
 	known map[*jsonschema.Schema]*usage // nil while it is counted
-	parts map[any]*surveyed             // by name or index
+	parts map[member]*surveyed
 }
 
-// chargeVisits charges for validating a value, and rejects one that the validator would take long for.
-func chargeVisits(s parsed, value any, m *schema.Meter) error {
-	before, v := m.Used(), &survey{anchors: s.anchors, meter: m}
-	u := v.count(s.root, &surveyed{value: value}).below(value)
-	m.ReleaseTo(before)
-	if !v.allows(u) {
-		return v.err
+// member is the name or the index of a part.
+type member struct {
+	name  string
+	index int
+}
+
+// chargeVisits charges for validating a value whose text has that size, and rejects one that the validator would take long for.
+func chargeVisits(s parsed, value any, size int, m *schema.Meter) error {
+	u, err := surveyQuickly(s, value, size)
+	if err != nil {
+		u, err = surveyFully(s, value, m)
+	}
+	if err != nil {
+		return err
 	}
 	return m.Charge(u.bytes + levelBytes*u.levels)
+}
+
+var errNotQuick = errors.New("the validation needs a full survey")
+
+func surveyQuickly(s parsed, value any, size int) (usage, error) {
+	v := survey{anchors: s.anchors, quick: true, visitsLeft: quickVisits + size}
+	return v.total(s.root, value, nil)
+}
+
+func surveyFully(s parsed, value any, m *schema.Meter) (usage, error) {
+	defer m.ReleaseTo(m.Used())
+	v := survey{anchors: s.anchors, meter: m, scalar: new(surveyed)}
+	return v.total(s.root, value, new(surveyed))
+}
+
+func (v *survey) total(root *jsonschema.Schema, value any, at *surveyed) (usage, error) {
+	u := v.count(root, value, at).below(value)
+	v.allows(u)
+	return u, v.err
 }
 
 // allows reports whether the survey continues.
 func (v *survey) allows(u usage) bool {
 	switch {
 	case v.err != nil:
+	case v.quick && (v.visitsLeft < 0 || v.work > quickWork || v.levels > quickLevels):
+		v.err = errNotQuick
 	case u.visits >= maxVisits:
 		v.err = errTooManyVisits
 	case max(u.work, v.work) > maxWork:
@@ -150,10 +138,24 @@ func (v *survey) charge(bytes int) {
 	}
 }
 
-func (v *survey) count(s *jsonschema.Schema, at *surveyed) usage {
+// count returns the usage for applying a schema, which may be nil, to a part of the value.
+func (v *survey) count(s *jsonschema.Schema, value any, at *surveyed) (u usage) {
 	if s == nil || v.err != nil {
-		return usage{}
+		return u
 	}
+	v.levels++
+	if v.quick {
+		v.visitsLeft--
+		u = v.addParts(v.countSelf(s, value, at), s, value, at)
+	} else {
+		u = v.countOnce(s, value, at)
+	}
+	v.levels--
+	return u
+}
+
+// countOnce is count for a full survey.
+func (v *survey) countOnce(s *jsonschema.Schema, value any, at *surveyed) usage {
 	if u, ok := at.known[s]; ok && u != nil {
 		return *u
 	} else if ok { // the validator ends here
@@ -166,39 +168,51 @@ func (v *survey) count(s *jsonschema.Schema, at *surveyed) usage {
 	}
 	const perPair, perLevel = 100, 1 << 10
 	v.charge(perPair + perLevel)
-	v.levels++
-	defer func() { v.levels-- }()
 	if !v.allows(usage{}) {
 		return usage{}
 	}
 	defer v.meter.Release(perLevel)
 	at.known[s] = nil
-	u, cycles := ownUsage(s), v.cycles
-	for _, part := range applied(s) {
+	cycles := v.cycles
+	u := v.countSelf(s, value, at)
+	at.known[s] = &u
+	if v.cycles != cycles { // on another way to it, the validator ends elsewhere
+		defer delete(at.known, s)
+	}
+	u = v.addParts(u, s, value, at)
+	return u
+}
+
+// countSelf returns the usage of a schema and of those that it applies to the same value.
+func (v *survey) countSelf(s *jsonschema.Schema, value any, at *surveyed) usage {
+	u := ownUsage(s)
+	if !v.allows(u) {
+		return u
+	}
+	for _, other := range appendApplied(make([]*jsonschema.Schema, 0, 8), s) {
 		v.work += partWork
-		if u = u.plus(v.count(part, at)); !v.allows(u) {
+		if other == nil {
+			continue
+		}
+		u = u.plus(v.count(other, value, at))
+		if !v.allows(u) {
 			return u
 		}
 	}
-	u = u.plus(v.countDynamic(s, at)).plus(v.countComparisons(s, at.value))
-	u.work += u.visits                        // to find cycles, each visit looks at all schemas that have led to it
-	if at.known[s] = &u; v.cycles != cycles { // on another way to it, the validator ends elsewhere
-		defer delete(at.known, s)
-	}
-	u = u.plus(v.countParts(s, at))
-	u.levels++
+	u = u.plus(v.countDynamic(s, value, at)).plus(v.countComparisons(s, value))
+	u.work += u.visits // to find cycles, each visit looks at all schemas that have led to it
 	return u
 }
 
 // countDynamic returns the usage for the dynamic references of a schema, as if each led to its most expensive target.
-func (v *survey) countDynamic(s *jsonschema.Schema, at *surveyed) (u usage) {
+func (v *survey) countDynamic(s *jsonschema.Schema, value any, at *surveyed) (u usage) {
 	all, err := v.anchors.targets(s)
 	v.err = cmp.Or(v.err, err)
 	for _, targets := range all {
 		var most usage
 		for _, target := range targets {
 			if v.work += partWork; v.allows(most) {
-				most = most.or(v.count(target, at))
+				most = most.or(v.count(target, value, at))
 			}
 		}
 		u = u.plus(most)
@@ -242,35 +256,42 @@ func sizeOf(v any) int {
 	return n
 }
 
-// countParts returns the usage for the properties or items of a value.
-func (v *survey) countParts(s *jsonschema.Schema, at *surveyed) (u usage) {
-	add := func(key, value any, schemas []*jsonschema.Schema) bool {
+// addParts completes the usage of a schema with that for the properties or items of a value.
+func (v *survey) addParts(self usage, s *jsonschema.Schema, value any, at *surveyed) usage {
+	var u usage
+	add := func(key member, one any, schemas []*jsonschema.Schema) bool {
 		v.work, u.work = v.work+partWork, u.work+partWork
 		for _, p := range schemas {
 			if p != nil && v.allows(u) {
-				u = u.plus(v.count(p, v.part(at, key, value)).below(value))
+				u = u.plus(v.countPart(p, at, key, one).below(one))
 			}
 		}
 		return v.allows(u)
 	}
-	switch value := at.value.(type) {
+	schemas := make([]*jsonschema.Schema, 0, 4)
+	switch value := value.(type) {
 	case map[string]any:
 		matching := patternWork(s)
 		for name, one := range value {
 			work := matching * (1 + len(name))
 			v.work += work
-			u = u.plus(usage{work: work, bytes: 32}).plus(v.count(s.PropertyNames, &v.scalar).below(name))
-			if !v.allows(u) || !add(name, one, propertySchemas(s, name)) {
+			u = u.plus(usage{work: work, bytes: 32})
+			if s.PropertyNames != nil {
+				u = u.plus(v.count(s.PropertyNames, nil, v.scalar).below(name))
+			}
+			if !v.allows(u) || !add(member{name: name}, one, appendPropertySchemas(schemas, s, name)) {
 				break
 			}
 		}
 	case []any:
 		for i, one := range value {
-			if !add(i, one, itemSchemas(s, i)) {
+			if !add(member{index: i}, one, appendItemSchemas(schemas, s, i)) {
 				break
 			}
 		}
 	}
+	u = u.plus(self)
+	u.levels++
 	return u
 }
 
@@ -282,25 +303,30 @@ func patternWork(s *jsonschema.Schema) (n int) {
 	return n
 }
 
-func (v *survey) part(of *surveyed, key, value any) *surveyed {
+// countPart returns the usage for applying a schema to a property or an item.
+func (v *survey) countPart(s *jsonschema.Schema, of *surveyed, key member, value any) usage {
 	switch value.(type) {
 	case map[string]any, []any:
 	default:
-		return &v.scalar
+		return v.count(s, nil, v.scalar)
+	}
+	if v.quick {
+		return v.count(s, value, nil)
 	}
 	if of.parts == nil {
-		v.charge(250)
-		of.parts = map[any]*surveyed{}
+		v.charge(350)
+		of.parts = map[member]*surveyed{}
 	}
 	if of.parts[key] == nil {
 		v.charge(100)
-		of.parts[key] = &surveyed{value: value}
+		of.parts[key] = new(surveyed)
 	}
-	return of.parts[key]
+	return v.count(s, value, of.parts[key])
 }
 
-func propertySchemas(s *jsonschema.Schema, name string) []*jsonschema.Schema {
-	all := []*jsonschema.Schema{s.UnevaluatedProperties}
+// appendPropertySchemas appends the schemas of a property to an empty list. Some may be nil.
+func appendPropertySchemas(all []*jsonschema.Schema, s *jsonschema.Schema, name string) []*jsonschema.Schema {
+	all = append(all, s.UnevaluatedProperties)
 	if p := s.Properties[name]; p != nil {
 		all = append(all, p)
 	}
@@ -315,8 +341,8 @@ func propertySchemas(s *jsonschema.Schema, name string) []*jsonschema.Schema {
 	return all
 }
 
-func itemSchemas(s *jsonschema.Schema, i int) []*jsonschema.Schema {
-	all := []*jsonschema.Schema{s.Contains, s.UnevaluatedItems}
+func appendItemSchemas(all []*jsonschema.Schema, s *jsonschema.Schema, i int) []*jsonschema.Schema {
+	all = append(all, s.Contains, s.UnevaluatedItems)
 	first, rest := s.PrefixItems, s.Items2020
 	switch items := s.Items.(type) {
 	case *jsonschema.Schema:
