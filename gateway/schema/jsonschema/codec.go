@@ -36,11 +36,12 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 	if err := m.Charge(schema.ShapeOf(text).Decoded()); err != nil {
 		return nil, err
 	}
-	v, err := jsonschema.UnmarshalJSON(bytes.NewReader(text))
-	if err != nil {
+	var compact bytes.Buffer
+	if err := json.Compact(&compact, text); err != nil {
 		return nil, fmt.Errorf("the value is not JSON: %w", err)
 	}
-	if err := checkValue(v, 0); err != nil {
+	v, err := readValue(new(schema.Cursor(text)), 0)
+	if err != nil {
 		return nil, err
 	}
 	if c.backtracks {
@@ -51,9 +52,7 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 	if err := c.validate(v, len(text), m); err != nil {
 		return nil, err
 	}
-	var to bytes.Buffer
-	err = json.Compact(&to, text)
-	return to.Bytes(), err
+	return compact.Bytes(), nil
 }
 
 func (c *codec) validate(v any, size int, m *schema.Meter) (err error) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
@@ -355,40 +354,4 @@ func appendItemSchemas(all []*jsonschema.Schema, s *jsonschema.Schema, i int) []
 		return append(all, first[i])
 	}
 	return append(all, rest)
-}
-
-const (
-	// maxDigits is the limit of a number's text and of its exponent, since the validator writes numbers in full.
-	maxDigits = 400
-	// maxValueDepth is how deep a value may nest.
-	maxValueDepth = 500
-)
-
-// checkValue refuses values that the validator can't handle.
-func checkValue(v any, depth int) error {
-	switch v := v.(type) {
-	case map[string]any:
-		for _, one := range v {
-			if err := checkValue(one, depth+1); err != nil {
-				return err
-			}
-		}
-	case []any:
-		for _, one := range v {
-			if err := checkValue(one, depth+1); err != nil {
-				return err
-			}
-		}
-	case fmt.Stringer: // a json.Number
-		text := v.String()
-		_, exponent, _ := strings.Cut(strings.ToLower(text), "e")
-		exponent = strings.TrimLeft(exponent, "+-0")
-		if len(text) > maxDigits || len(exponent) > 3 || len(exponent) == 3 && exponent > "400" {
-			return fmt.Errorf("the number %.40s has more than %d digits", text, maxDigits)
-		}
-	}
-	if depth > maxValueDepth {
-		return fmt.Errorf("the value nests more than %d levels", maxValueDepth)
-	}
-	return nil
 }
