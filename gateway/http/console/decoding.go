@@ -2,7 +2,6 @@ package console
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -93,7 +92,7 @@ func (d *decoder) decode(ctx context.Context, p schemaid.Part, readable bool) (s
 		return serde.Decoded{JSON: d.format.Fixed(p.Data)}, nil
 	case size > 0:
 		return serde.Decoded{}, fmt.Errorf("got %d bytes, want %d for the format %s", len(p.Data), size, d.format)
-	case d.format == search.JSON && json.Valid(p.Data) && isText(p.Data):
+	case d.format == search.JSON && schema.IsJSON(p.Data) && isText(p.Data):
 		return serde.Decoded{JSON: p.Data}, nil
 	case d.format == search.JSON:
 		return serde.Decoded{}, errNotJSON
@@ -111,7 +110,7 @@ func (d *decoder) readsWithoutSchema(p schemaid.Part, err error) bool {
 }
 
 // isDocument reports whether bytes are an object or an array of JSON.
-func isDocument(b []byte) bool { return len(b) > 0 && (b[0] == '{' || b[0] == '[') && json.Valid(b) }
+func isDocument(b []byte) bool { return len(b) > 0 && (b[0] == '{' || b[0] == '[') && schema.IsJSON(b) }
 
 // remember keeps the reason why a search or a download could not decode something.
 func (d *decoder) remember(ctx context.Context, err error) {

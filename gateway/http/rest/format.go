@@ -96,7 +96,7 @@ type shown struct {
 // showJSON shows what is not JSON as showText does, so that such a record does not keep a consumer from the ones behind it.
 func showJSON(stored []byte) shown {
 	s := showText(stored)
-	if s.encoding == asText && json.Valid(stored) {
+	if s.encoding == asText && kinds.IsJSON(stored) {
 		s.encoding = asJSON
 	}
 	return s

@@ -39,7 +39,7 @@ func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
 	if err := m.Charge(shape.Decoded() + 4*shape.Exponents); err != nil {
 		return nil, err
 	}
-	if !json.Valid(text) {
+	if !schema.IsJSON(text) {
 		return nil, fmt.Errorf("the value is not JSON: %w", json.Unmarshal(text, new(json.RawMessage)))
 	}
 	e := encoding{codec: c, out: []byte{}, meter: m, room: len(text)}

@@ -25,7 +25,7 @@ func (*codec) Decode(data []byte, limit int, m *schema.Meter) ([]byte, error) {
 	if err := m.Charge(2 * len(data)); err != nil {
 		return nil, err
 	}
-	if !json.Valid(data) {
+	if !schema.IsJSON(data) {
 		return nil, errors.New("the value is not JSON")
 	}
 	return bytes.Clone(data), nil

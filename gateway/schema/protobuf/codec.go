@@ -1,7 +1,6 @@
 package protobuf
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -144,7 +143,7 @@ func (c *codec) Encode(text []byte, meter *schema.Meter) (_ []byte, err error) {
 	}
 	m := dynamicpb.NewMessage(c.encoded)
 	if err := c.readWithLibrary(text, m); err != nil {
-		if !json.Valid(text) {
+		if !schema.IsJSON(text) {
 			return nil, err
 		}
 		m = dynamicpb.NewMessage(c.encoded)

@@ -169,7 +169,7 @@ func checkJSON(text []byte, m *schema.Meter) error {
 	if !utf8.Valid(text) {
 		return malformed{errors.New("not valid UTF-8; save the input as UTF-8")}
 	}
-	if !json.Valid(text) {
+	if !schema.IsJSON(text) {
 		return malformed{fmt.Errorf("not valid JSON: %w", json.Unmarshal(text, new(json.RawMessage)))}
 	}
 	defer m.ReleaseTo(m.Used())
