@@ -162,7 +162,8 @@ func (v *view) readBatches(req msg.ReadRequest, limit int64) (msg.ReadResult, er
 }
 
 func (v *view) readSections(r ReaderFiles, req msg.ReadRequest, limit int64) (msg.ReadResult, error) {
-	p, err := r.ReadPieces(req.Offset, limit, req.MaxBytes, req.AtLeastOne, wal.ReadOptions{Sections: req.Sections, Memory: req.Memory})
+	p, err := r.ReadPieces(req.Offset, limit, req.MaxBytes, req.AtLeastOne,
+		wal.ReadOptions{Sections: req.Sections, Unverified: req.Unverified, Memory: req.Memory})
 	if err != nil {
 		p.Release()
 		return msg.ReadResult{Release: noRelease}, v.readError(err)

@@ -77,6 +77,8 @@
 // Within five minutes, the data most likely comes from the page cache, where it was intact. After that, after a start,
 // and after any damage was found in the segment, the frame is verified first.
 //
+// A reader that has its own checksums for the parts of a batch gets the position of any large frame (ReadOptions.Unverified).
+//
 // # Light and heavy clients
 //
 // A disk serves its queue in order, so a small write waits for all that was issued before it. While a light client appends (load.go), one

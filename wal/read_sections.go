@@ -36,6 +36,8 @@ const (
 type ReadOptions struct {
 	// Sections is for callers that can send file contents directly.
 	Sections bool
+	// Unverified is for callers that verify what they read of a section. They also get sections of frames that were not verified recently.
+	Unverified bool
 	// Memory, if set, is asked before a frame of more than largeFrame bytes is read beyond maxBytes. If it returns false, the read ends
 	// without that frame.
 	Memory interface{ ReserveFrame(bytes int) bool }
@@ -64,7 +66,7 @@ func (r *Reader) ReadPieces(offset, limit int64, maxBytes int, atLeastOne bool, 
 // readSections adds sections of a span to q, starting at from, and returns the position to continue reading from. q is
 // full if there is nothing more to read. Anything unusual is left to collectBatches, which verifies what it reads.
 func (r *Reader) readSections(sp *span, q *query, from point) point {
-	if sp.end-from.pos < minSectionBytes || q.maxBytes < minSectionBytes {
+	if sp.end-from.pos < minSectionBytes || q.maxBytes < minSectionBytes && !q.Unverified {
 		return from
 	}
 	buf := newReadBuffer(sectionWindow)
@@ -101,7 +103,7 @@ func (q *query) collectSections(c *cursor) {
 		case header.BaseOffset() >= q.limit:
 			q.full = q.bytes > 0
 			return
-		case !c.sp.seg.verified.covers(c.pos, c.pos+size, now) || q.bytes == 0 && header.BaseOffset() > q.offset:
+		case !q.Unverified && !c.sp.seg.verified.covers(c.pos, c.pos+size, now) || q.bytes == 0 && header.BaseOffset() > q.offset:
 			return
 		case header.Kind() != KindRecords:
 			c.pos += size
@@ -146,6 +148,8 @@ func (q *query) addSection(c *cursor, header Frame, size int64) bool {
 	}
 	q.sections = append(q.sections, Section{c.h.File, payload + from, to - from, records})
 	q.addBytes(int(to - from))
-	c.r.store.stats.sent.Add(to - from)
+	if !q.Unverified {
+		c.r.store.stats.sent.Add(to - from)
+	}
 	return true
 }

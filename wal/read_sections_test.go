@@ -171,6 +171,11 @@ func TestSectionsContainOnlyVerifiedFrames(t *testing.T) {
 	l.Close()
 	s.Close()
 	_, l = open()
+	p, err := l.Reader().ReadPieces(0, end, 1, true, ReadOptions{Sections: true, Unverified: true})
+	if all, n := p.joined(t); err != nil || n == 0 || n != len(all) {
+		t.Errorf("a reader that verifies: got %d bytes, %d of them in sections, and %v; want all in sections", len(all), n, err)
+	}
+	p.Release()
 	read("opened anew", false)
 	read("verified since", true)
 

@@ -157,6 +157,8 @@ type ReadRequest struct {
 	// Sections means that the caller can send pieces of files without reading them into memory. Otherwise the result
 	// has chunks only.
 	Sections bool
+	// Unverified means that the caller verifies what it reads of sections, so the log need not have done that.
+	Unverified bool
 	// Later means that the caller does not wait until an idle partition is open. The result is then empty, and a Wait at
 	// Offset opens the partition and ends when it can be read.
 	Later bool
@@ -206,7 +208,7 @@ func (r *ReadResult) CountConsumed(bytes, records int) {
 }
 
 // Section is a part of a file with committed batches, which never change. Its checksums were verified a short while
-// ago.
+// ago, unless the request was Unverified.
 type Section struct {
 	File *os.File // shared with other readers: don't use its position
 	At   int64    // bytes

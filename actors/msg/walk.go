@@ -39,6 +39,8 @@ type Walk struct {
 	Markers bool
 	// Consumed counts the runs as the traffic of consumers.
 	Consumed bool
+	// Unverified lets Read return sections, which its caller must verify. It is not for Runs.
+	Unverified bool
 }
 
 // Runs takes the step. The runs are valid until the iteration ends, which an error does.
@@ -67,11 +69,11 @@ func (w Walk) Runs(log ReadableLog) iter.Seq2[Run, error] {
 // there is an error.
 func (w Walk) Read(log ReadableLog) (ReadResult, error) {
 	read, err := log.Read(ReadRequest{Offset: w.Offset, MaxBytes: w.MaxBytes, AtLeastOne: true, Isolation: w.Isolation, Later: w.Later,
-		Memory: w.Memory, Principal: w.Principal})
+		Memory: w.Memory, Principal: w.Principal, Sections: w.Unverified, Unverified: w.Unverified})
 	if err != nil {
 		return ReadResult{}, err
 	}
-	if len(read.Chunks) == 0 && read.GapEnd <= w.Offset && w.Offset < log.State().Readable(w.Isolation) {
+	if len(read.Chunks)+len(read.Sections) == 0 && read.GapEnd <= w.Offset && w.Offset < log.State().Readable(w.Isolation) {
 		read.Release()
 		return ReadResult{}, ErrNotReadable
 	}

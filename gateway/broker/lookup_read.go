@@ -16,10 +16,10 @@ import (
 
 var errRecordGone = msg.Errorf(kerr.OffsetNotAvailable, "the key's record was replaced while it was read; try again")
 
-// batchAt returns the request for the batch with an offset.
+// batchAt returns the request for the batch with an offset, or a part of it.
 func batchAt(topic string, id msg.TopicPartition, offset int64) fetch.Request {
 	return fetch.Request{Topic: topic, TopicID: id.Topic, Partition: id.Partition, Start: model.Start{Offset: &offset}, MaxBytes: 1,
-		Trails: true}
+		Excerpt: 1, Trails: true}
 }
 
 // readRecord finishes an attempt with the record at an offset. It does not wait for memory: without it, the result has only the offset.
@@ -32,7 +32,7 @@ func (l *lookup) readRecord(id msg.TopicPartition, offset int64) {
 			}
 			read.Release()
 			switch {
-			case errors.Is(err, errNoRoom) || errors.Is(err, fetch.ErrNoMemory):
+			case errors.Is(err, fetch.ErrNoMemory):
 				err = nil
 			case errors.Is(err, kerr.OffsetOutOfRange):
 				err = errRecordGone
@@ -41,8 +41,6 @@ func (l *lookup) readRecord(id msg.TopicPartition, offset int64) {
 		})
 	})
 }
-
-var errNoRoom = errors.New("there is no memory to decode the batch")
 
 // decodeRecord returns the record at an offset of the first batch, or nil if it is too large for a response.
 func (l *lookup) decodeRecord(chunks [][]byte, offset int64) (*model.KeyRecord, error) {
@@ -53,21 +51,13 @@ func (l *lookup) decodeRecord(chunks [][]byte, offset int64) (*model.KeyRecord, 
 	if err != nil {
 		return nil, err
 	}
-	memory, held := l.o.Memory.For(auth.PrincipalOf(l.client)), 0
+	memory := l.o.Memory.For(auth.PrincipalOf(l.client))
 	defer memory.Release()
-	for r, err := range b.RecordsWithin(func(total int) error {
-		if total > held && !memory.TryGrow(total-held) {
-			return errNoRoom
-		}
-		held = max(held, total)
-		return nil
-	}) {
+	for r, err := range b.RecordsIf(fetch.TryReserve(&memory), func(at int64, _ int) bool { return at == offset }) {
 		if err != nil {
 			return nil, err
 		}
-		if r.Offset == offset {
-			return model.NewKeyRecord(&r), nil
-		}
+		return model.NewKeyRecord(&r), nil
 	}
 	return nil, errRecordGone
 }

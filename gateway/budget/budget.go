@@ -1,6 +1,7 @@
 package budget
 
 import (
+	"math"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -73,6 +74,14 @@ func (b *Budget) For(principal auth.Principal) Reservation {
 		return Reservation{}
 	}
 	return Reservation{budget: b, principal: unique.Make(principal)}
+}
+
+// Size returns what the budget was created with, or math.MaxInt if it has no limit.
+func (b *Budget) Size() int {
+	if b == nil {
+		return math.MaxInt
+	}
+	return b.size
 }
 
 // InUse returns the sum of all reservations.

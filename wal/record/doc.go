@@ -9,7 +9,8 @@
 //
 // Connections check each batch here before it becomes a message (Validate, Checker, KeylessRecords, Recompress). The
 // partition writes offset, epoch and time (Stamp, StampAppendTime). Readers find offsets and times (Next,
-// FirstAtOrAfter). Imports convert the messages of magic 0 and 1 that old logs of Kafka have (Converter).
+// FirstAtOrAfter), and a few records of a large batch (Index). Imports convert the messages of magic 0 and 1 that old
+// logs of Kafka have (Converter).
 //
 // Reading order: batch.go shows the format of a batch, record.go that of a record. validate.go and check.go have the
 // checks for producers' batches.

@@ -28,11 +28,16 @@ func (f *Filter) Excerpt(b Batch, from int64, limit int) (excerpt Batch, end int
 		}
 		excerpt, count = append(binary.AppendVarint(excerpt, int64(length)), p.buf[:length]...), count+1
 	}
-	excerpt.putAttributes(excerpt.attributes() &^ codecBits)
-	excerpt.putInt32(lengthAt, int32(len(excerpt)-lengthEnd))
-	excerpt.putInt32(countAt, count)
-	excerpt.putCRC()
+	excerpt.sealExcerpt(count)
 	return excerpt, end, nil
+}
+
+// sealExcerpt adjusts the header of another batch to the uncompressed records that follow it in b.
+func (b Batch) sealExcerpt(count int32) {
+	b.putAttributes(b.attributes() &^ codecBits)
+	b.putInt32(lengthAt, int32(len(b)-lengthEnd))
+	b.putInt32(countAt, count)
+	b.putCRC()
 }
 
 // peek moves to the next record, and returns its offset delta and its length.

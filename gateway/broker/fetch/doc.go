@@ -1,5 +1,5 @@
-// Package fetch reads any partition from any node, for every protocol. Results have whole batches, without control batches and, for
-// read_committed, without those of aborted transactions.
+// Package fetch reads any partition from any node, for every protocol. Results have whole batches, unless the request allows an excerpt.
+// They have no control batches and, for read_committed, none of aborted transactions.
 //
 //	Here    local.go     reads at once, if this node leads the partition. It is for actors, which decode what they get
 //	Await   wait.go      tells such an actor when to read again: after new records, or a load from object storage
@@ -9,6 +9,7 @@
 //	        failover.go  lets Read begin again at the next leader
 //	Fetch   fetched.go   waits for Read, and decodes within the memory of an HTTP request (records.go)
 //	        turn.go      lets a crowd of such requests take turns at the processors
+//	        excerpt.go   gives a reader of a few records only a part of a large batch, with the indexes of indexes.go
 //
 // A wait ends within a second when its client loses access, or the partition its leader. No read waits for memory: where there is none,
 // it fails with ErrNoMemory or returns how much it needs (memory.go), and its caller decides whether to wait. So two nodes that read

@@ -40,7 +40,7 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 	if p == nil {
 		return Result{Err: ErrLeaderMoves}, false
 	}
-	result = readView(view, q, m)
+	result = r.readView(view, q, m)
 	if result.Err == nil && q.reportsEnd(&result) {
 		if err := q.barrier.Check(r.o.Clock, p, view.State()); err != nil {
 			result.fail(err)
@@ -49,7 +49,7 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 	return result, true
 }
 
-func readView(view msg.View, q *Request, m *memory) Result {
+func (r *Reader) readView(view msg.View, q *Request, m *memory) Result {
 	state := view.State()
 	offset, err := offsetOf(view, q, m.principal)
 	result := Result{Err: err, Status: model.FetchStatus{
@@ -59,8 +59,12 @@ func readView(view msg.View, q *Request, m *memory) Result {
 	if err != nil || q.MaxBytes == 0 || result.AtEnd() {
 		return result
 	}
-	result.Batches, err = msg.Walk{Offset: offset, MaxBytes: q.MaxBytes, Isolation: q.Isolation, Memory: m, Consumed: true,
-		Principal: m.principal.Name}.Read(view)
+	w := msg.Walk{Offset: offset, MaxBytes: q.MaxBytes, Isolation: q.Isolation, Memory: m, Consumed: true, Principal: m.principal.Name}
+	if q.Excerpt > 0 {
+		result.Batches, err = r.readExcerpt(view, w, q, m)
+	} else {
+		result.Batches, err = w.Read(view)
+	}
 	if errors.Is(err, msg.ErrNotReadable) && m.denied {
 		err = ErrNoMemory
 	}

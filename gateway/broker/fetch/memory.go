@@ -8,6 +8,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/budget"
+	"github.com/troupe/troupe/wal/record"
 )
 
 // maxTransitBytes bounds the batches of a principal that wait for the link to another node, or for an actor. They don't count towards
@@ -106,6 +107,16 @@ func (m *memory) attach(r *Result) {
 	}
 	if r.Batches.Bytes == 0 {
 		r.Release()
+	}
+}
+
+// TryReserve pays for decoding with a reservation that holds nothing else. It fails with ErrNoMemory instead of waiting.
+func TryReserve(r *budget.Reservation) record.Reserve {
+	return func(total int) error {
+		if more := total - r.Held(); more > 0 && !r.TryGrow(more) {
+			return ErrNoMemory
+		}
+		return nil
 	}
 }
 

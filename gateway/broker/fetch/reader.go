@@ -51,6 +51,7 @@ type Reader struct {
 	// rightsChanges counts the changes of ACLs and users.
 	rightsChanges atomic.Uint64
 	closing       chan struct{}
+	indexes       *indexes
 
 	mu     sync.Mutex
 	closed bool
@@ -66,7 +67,7 @@ type Reader struct {
 func New(o Options) *Reader {
 	r := &Reader{
 		o: o, waiting: budget.New(2 * maxWaitingOnNode), transit: budget.New(2 * maxTransitBytes), closing: make(chan struct{}),
-		watched: map[watchKey]watched{}, queued: map[msg.TopicPartition][]func(){},
+		watched: map[watchKey]watched{}, queued: map[msg.TopicPartition][]func(){}, indexes: newIndexes(o.Clock, o.Memory),
 	}
 	o.Authority.OnChange(r.rightsChanged)
 	if o.Calls != nil {

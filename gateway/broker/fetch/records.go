@@ -17,6 +17,8 @@ type Record struct {
 	record.Record
 	Topic     string
 	Partition int32
+	// InPlace means that the record's bytes are those of its batch, which is not compressed.
+	InPlace bool
 }
 
 // Size returns the bytes of the key, the value and the headers.
@@ -60,16 +62,23 @@ func (bs Batches) Visit(ctx context.Context, from int64, limit int, f func(*Reco
 		held = max(held, total)
 		return nil
 	}
+	wanted := func(offset int64, size int) bool {
+		if offset < from {
+			work.add(size)
+		}
+		return offset >= from || ctx.Err() != nil // the loop below notices the end
+	}
 	next := Record{Topic: bs.Topic, Partition: bs.Partition} // one for all, as there can be millions
 	for rest := bs.Bytes; len(rest) > 0; {
 		var b record.Batch
 		if b, rest, err = record.Next(rest); err != nil {
 			return false, fmt.Errorf("reading partition %d of %s at offset %d: %w", bs.Partition, bs.Topic, from, err)
 		}
-		if b.Compression() != record.None {
+		next.InPlace = b.Compression() == record.None
+		if !next.InPlace {
 			work.add(decoderWork)
 		}
-		for one, err := range b.RecordsWithin(reserve) {
+		for one, err := range b.RecordsIf(reserve, wanted) {
 			select {
 			case <-ctx.Done():
 				err = ctx.Err()
@@ -80,7 +89,7 @@ func (bs Batches) Visit(ctx context.Context, from int64, limit int, f func(*Reco
 			}
 			next.Record = one
 			work.add(recordWork + next.Size())
-			if one.Offset >= from && !f(&next) {
+			if !f(&next) {
 				return false, nil
 			}
 			next.Record = record.Record{} // a large one must not outlive its reservation

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 	"net/netip"
+	"strconv"
 	"strings"
 	"time"
 
@@ -84,6 +85,10 @@ type requestHead struct {
 // groupsSeparator follows the address of a client that has groups, and precedes these.
 const groupsSeparator = "|"
 
+// excerptPrefix and Request.Excerpt take the place of Start.From, which has no meaning beside an offset. A node of an earlier release
+// ignores them, and responds with whole batches.
+const excerptPrefix = "excerpt="
+
 // responseHead is the head of its response. remote.AppendError follows, and the body has the batches.
 type responseHead struct {
 	Offset, Next, LogStart, HighWatermark, LastStable, End, Time int64
@@ -100,6 +105,12 @@ func encodeRequest(c *auth.Client, q *Request) []byte {
 		Replay: q.Replay,
 	}
 	from := strings.ReplaceAll(q.Start.From[:min(len(q.Start.From), 200)], "\x00", "?") // an invalid one is only quoted in the error
+	if h.HasOffset {
+		from = ""
+		if q.Excerpt > 0 {
+			from = excerptPrefix + strconv.Itoa(q.Excerpt)
+		}
+	}
 	texts := []string{q.Topic, from, "", ""}
 	if c != nil {
 		texts[2], texts[3] = c.Address.String(), c.Principal.String()
@@ -124,7 +135,10 @@ func decodeRequest(b []byte) (c *auth.Client, q Request, err error) {
 		Wait: time.Duration(min(h.WaitMillis, model.MaxWaitMillis)) * time.Millisecond, Replay: h.Replay,
 	}
 	if h.HasOffset {
-		q.Start.Offset = &h.Position
+		q.Start = model.Start{Offset: &h.Position}
+		if records, found := strings.CutPrefix(texts[1], excerptPrefix); found {
+			q.Excerpt, _ = strconv.Atoi(records) // without a number, the batches are whole
+		}
 	} else if h.HasTime {
 		q.Start.Time = &h.Position
 	}

@@ -23,6 +23,8 @@ type Request struct {
 	MaxBytes int
 	// MaxRecords makes Read end with the run that reaches it. 0 is model.MaxBatch.
 	MaxRecords int
+	// Excerpt, if it is set, lets the result have only a part of a large batch: that many records from the start on, or all that are left.
+	Excerpt int
 	// Wait is how long Read and Await wait for the first record.
 	Wait time.Duration
 	// Patience is for how long after its beginning Read continues at the next leader, instead of failing when the leader changes.

@@ -146,7 +146,8 @@ func readEvents(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	records, err := r.collect(time.Duration(wait)*time.Second, max(limit, 1), model.MaxWindowBytes)
+	r.pageSize = max(limit, 1)
+	records, err := r.collect(time.Duration(wait)*time.Second, r.pageSize, model.MaxWindowBytes)
 	if err != nil {
 		return nil, err
 	}

@@ -40,6 +40,8 @@ type reader struct {
 	partial bool
 	// turn is the partition with which such a response begins if it has no room for all: the one after the last that was served.
 	turn int
+	// pageSize, if it is set, is the most records that the response has. Its fetches then need only that many of a large batch.
+	pageSize int
 	// waiting, if it is set, is called whenever the reader has found no records, and waits for new ones.
 	waiting func()
 	plan    reading.Plan
@@ -184,7 +186,7 @@ func (r *reader) fetch(index int, from model.Start, wait time.Duration) {
 	at := r.places[index]
 	ask := fetch.NewRequest(at.Topic, at.Partition, &model.FetchRequest{Start: from, TopicID: r.topicIDs[at.Topic], MaxBytes: fetchBytes,
 		WaitMillis: int(wait.Milliseconds()), Isolation: r.isolation})
-	ask.InRack, ask.Unmetered = true, true
+	ask.InRack, ask.Unmetered, ask.Excerpt = true, true, r.pageSize
 	r.fetching.Go(func() {
 		got, err := r.q.reader().FetchRequest(r.ctx, r.q.client, ask)
 		r.results <- &fetched{got, index, blamePartition(r.q.api.o.Broker(), at, err)}

@@ -149,7 +149,7 @@ func (q *queue) time() int64 {
 	return first
 }
 
-// copyFrom copies as many records as a response may need, within room bytes.
+// copyFrom keeps as many records as a response may need, within room bytes.
 func (r *reader) copyFrom(f *fetched, left allowance, room int) *queue {
 	ctx, q := r.q.Context(), &queue{fetched: f}
 	q.complete = f.Peek(ctx, r.next[f.index], mergeBytes, func(one *fetch.Record) bool {
@@ -160,10 +160,14 @@ func (r *reader) copyFrom(f *fetched, left allowance, room int) *queue {
 		if room -= size; room < 0 || !left.open() || guard.Reserve(ctx, size) != nil {
 			return false
 		}
-		kept := *one
-		kept.Record = guard.Detach(one.Record)
+		if q.records == nil {
+			q.records = make([]fetch.Record, 0, max(1, min(left.records, int(f.Status.Next-one.Offset), defaultEvents)))
+		}
 		left.spend(one)
-		q.records = append(q.records, kept)
+		q.records = append(q.records, *one)
+		if !one.InPlace { // the batches are held until the response ends, but not what they expand to
+			q.records[len(q.records)-1].Record = guard.Detach(one.Record)
+		}
 		return true
 	})
 	return q
