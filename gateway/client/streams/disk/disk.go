@@ -140,6 +140,8 @@ func (s *Storage) settings(o options) *pebble.Options {
 		},
 	}
 	settings.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // the other levels inherit it
+	// Flushes and compactions write blocks of rows with less work, and these are read no slower.
+	settings.Experimental.EnableColumnarBlocks = func() bool { return false }
 	return settings
 }
 
