@@ -17,7 +17,7 @@ import (
 	"github.com/troupe/troupe/gateway/clientinternal"
 )
 
-// App is one instance of an application. It uses one goroutine for all its tasks: to use more cores, run several.
+// App is one instance of an application. It runs the steps of all its tasks on one goroutine: to use more cores, run several.
 type App struct {
 	client   client.Client
 	topology *Topology

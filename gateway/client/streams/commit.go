@@ -19,6 +19,9 @@ type output struct {
 	transactions *client.TransactionalPublisher
 	open         *client.Transaction
 	plain        client.Publisher
+	// queue is bypassed if there is a hook for each message, which belongs on the goroutine and in the context of its step.
+	queue   sendQueue
+	hasHook bool
 	// failure is the first error of a message of plain.
 	failure atomic.Pointer[error]
 	// base is the context of Run, and lasting the same without its end, since the last commit comes after that.
@@ -46,6 +49,7 @@ func (o *output) start(s *session, id string) (err error) {
 		o.plain = s.app.client.Publisher(opts...)
 		return nil
 	}
+	o.queue.ctx, o.hasHook = o.lasting, s.hooks.Publish != nil
 	o.transactions = client.NewTransactionalPublisher(s.app.client, id, client.TransactionTimeout(s.txnTimeout),
 		client.PublishWith(opts...))
 	first, err := o.transactions.Begin(s.base)
@@ -58,23 +62,30 @@ func (o *output) start(s *session, id string) (err error) {
 func (o *output) begin() (err error) {
 	if o.open == nil && o.transactions != nil {
 		o.open, err = o.transactions.Begin(o.lasting)
+		o.queue.tx = o.open
 	}
 	return err
 }
 
 // send may return no future unless one is wanted.
-func (o *output) send(ctx context.Context, m client.Message, wantsFuture bool) (*client.Future, error) {
+func (o *output) send(ctx context.Context, m *client.Message, now time.Time, wantsFuture bool) (*client.Future, error) {
+	isFirst := !slices.Contains(o.topics, m.Topic)
+	if o.open != nil && !isFirst && !wantsFuture && !o.hasHook {
+		o.queue.add(m, now)
+		return nil, nil
+	}
 	if ctx == o.base {
 		ctx = o.lasting
 	} else {
 		ctx = context.WithoutCancel(ctx)
 	}
 	if o.plain != nil {
-		f := o.plain.PublishAsync(ctx, m)
+		f := o.plain.PublishAsync(ctx, *m)
 		f.Then(o.note)
 		return f, nil
 	}
-	if !slices.Contains(o.topics, m.Topic) {
+	o.queue.drain()
+	if isFirst {
 		o.topics = append(o.topics, m.Topic)
 		defer func(began time.Time) { o.waited += time.Since(began) }(time.Now())
 	}
@@ -82,9 +93,9 @@ func (o *output) send(ctx context.Context, m client.Message, wantsFuture bool) (
 		return nil, err
 	}
 	if wantsFuture {
-		return o.open.PublishAsync(ctx, m), nil
+		return o.open.PublishAsync(ctx, *m), nil
 	}
-	o.open.Add(ctx, m)
+	o.open.Add(ctx, *m)
 	return nil, nil
 }
 
@@ -96,6 +107,7 @@ func (o *output) note(_ client.Ack, err error) {
 
 func (o *output) commit(member clientinternal.Member, offsets map[client.TopicPartition]clientinternal.Offset) error {
 	if o.plain == nil {
+		o.queue.drain()
 		if err := o.begin(); err != nil {
 			return err
 		}
@@ -168,6 +180,7 @@ func (s *session) commit() error {
 	}
 	offsets, err := s.offsetsOf(tasks)
 	if err == nil {
+		s.output.queue.drain() // so the messages are on their way during the lookups
 		err = s.checkPlacement(tasks)
 	}
 	if err != nil {
@@ -203,8 +216,14 @@ func (t *ownedTask) logChanges() (changes []logged) {
 	for _, c := range t.copies {
 		l := logged{state: t.states[c.spec.index], copy: c}
 		l.entries = l.state.changes()
+		keyBytes := 0
+		for _, e := range l.entries {
+			keyBytes += len(e.Key)
+		}
+		keys := make([]byte, 0, keyBytes)
 		for n, e := range l.entries {
-			m := client.Message{Topic: c.spec.topic, Partition: t.partition, Time: t.now, Key: []byte(e.Key), Value: e.Value}
+			keys = append(keys[len(keys):], e.Key...)
+			m := client.Message{Topic: c.spec.topic, Partition: t.partition, Time: t.now, Key: slices.Clip(keys), Value: e.Value}
 			l.last = t.publish(m, n == len(l.entries)-1)
 		}
 		changes = append(changes, l)

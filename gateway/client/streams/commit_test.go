@@ -50,3 +50,64 @@ func TestSlowStoreDoesNotMakeEachCommitLargerThanTheLast(t *testing.T) {
 		}
 	})
 }
+
+// backlog publishes records with one key, and with their numbers as values and as milliseconds of event time.
+func (w world) backlog(topic string, records int) {
+	w.Helper()
+	p := w.Publisher()
+	for n := range records {
+		m := client.Message{Topic: topic, Key: []byte("k"), Value: fmt.Append(nil, n), Time: time.UnixMilli(int64(n))}
+		p.PublishAsync(w.Context(), m)
+	}
+	w.must(p.Flush(w.Context()))
+}
+
+func TestABacklogIsCommittedWhollyAndInOrder(t *testing.T) {
+	inWorld(t, []string{"keys", "counts"}, func(w world) {
+		const records = 3000
+		w.backlog("keys", records)
+		topology := streams.NewTopology("backlog")
+		keys := streams.From(topology, textTopic("keys"))
+		streams.Count(keys, "count").To(countsTopic)
+		keys.ForEach(func(_ context.Context, r streams.Record[string, string]) error {
+			if r.Value == "2500" { // a commit is due in the middle of the backlog
+				time.Sleep(200 * time.Millisecond)
+			}
+			return nil
+		})
+		_, stop := w.start(topology)
+		w.must(stop())
+		w.wantCounts(map[string]int64{"k": records})
+	})
+}
+
+func TestOutputIsPublishedBeforeItsCommitIsDue(t *testing.T) {
+	for name, step := range map[string]time.Duration{"when the input ends": 0, "while steps are slow": 100 * time.Millisecond} {
+		inWorld(t, []string{"keys", "copies"}, func(w world) {
+			w.backlog("keys", 20)
+			topology := streams.NewTopology("early")
+			keep := func(string, string) bool { time.Sleep(step); return true }
+			streams.From(topology, textTopic("keys")).Filter(keep).To(textTopic("copies"))
+			_, stop := w.start(topology, streams.CommitEvery(4*time.Second))
+			ends, err := w.Admin().Offsets(w.Context(), "copies", client.Latest())
+			w.must(err)
+			if got := ends[0] + ends[1] + ends[2] + ends[3]; got < 5 {
+				w.Errorf("%s: got %d records after a second, want at least 5", name, got)
+			}
+			w.must(stop())
+		})
+	}
+}
+
+func TestASessionThatGrowsWithinACommitLeavesNoTombstones(t *testing.T) {
+	inWorld(t, []string{"keys"}, func(w world) {
+		w.backlog("keys", 300)
+		topology := streams.NewTopology("busy")
+		streams.CountWindows(streams.From(topology, textTopic("keys")), "count", streams.Sessions(time.Hour).Grace(0))
+		_, stop := w.start(topology)
+		w.must(stop())
+		if got := len(w.read("busy-count-changelog")); got == 0 || got > 30 {
+			w.Errorf("got %d records in the changelog, want 1 to 30", got)
+		}
+	})
+}

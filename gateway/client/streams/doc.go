@@ -16,7 +16,8 @@
 // Sources that are merged or joined form a part of the topology. A task runs a part for one partition number. An instance has one
 // goroutine (session.go), which takes records from its tasks in turn (turns.go), and commits all of them in one transaction
 // (commit.go). The consumer group only assigns partitions and fences commits: a client.PartitionReader reads inputs, changelogs and global
-// tables. A second goroutine only leaves the group if a step hangs (watchdog.go).
+// tables. A second goroutine only leaves the group if a step hangs (watchdog.go). During a backlog, a third one passes the output to the
+// publisher (send_queue.go).
 //
 // A topology has watermarks if a repartition topic feeds a step that goes by event time (graph.go), or with the option. Repartitioned
 // records then carry their sender's stream time (watermark.go). A task sorts them into a channel for each sender (channels.go), merges

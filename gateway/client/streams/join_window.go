@@ -144,7 +144,8 @@ func joinReceiver[K, V, W any](own *joinSide[K, V], other *joinSide[K, W], emit 
 			emit(t, r, none, false)
 			return
 		}
-		key, ok := stateKey(t, &own.keys, &r)
+		encoded, ok := stateKey(t, &own.keys, &r)
+		key := string(encoded)
 		var data []byte
 		if ok {
 			data, ok = own.values.encode(t, r.value)

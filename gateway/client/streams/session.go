@@ -147,6 +147,7 @@ func (s *session) end() {
 		s.release(t)
 	}
 	s.leave()
+	s.output.queue.sender.Wait() // the abort has ended its waits
 }
 
 // abortAndLeave aborts what is not committed, and then leaves, so that the next owners find no open transaction.
@@ -166,6 +167,7 @@ func (s *session) await(busy bool) error {
 	if busy && len(s.rebalances) == 0 && s.member.Err() == nil {
 		return nil
 	}
+	s.output.queue.drain()
 	select {
 	case r := <-s.rebalances:
 		if len(r.assigned) > 0 { // a restored group has no members, so nothing is committed before this

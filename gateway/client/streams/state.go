@@ -138,6 +138,22 @@ func (s *state) put(key string, value []byte) {
 	s.task.changed = true
 }
 
+// delete deletes an entry and the one of an index that was written with it. If they were never committed, they leave no tombstones: a busy
+// key would otherwise add two to the changelog with each record, and its scans would pass all of them.
+func (s *state) delete(key, indexed string) {
+	if buffered, _ := s.dirty.get(key); buffered != nil {
+		stored, err := s.store.Get(key)
+		s.check(err)
+		if stored == nil {
+			s.dirty.forget(key)
+			s.dirty.forget(indexed)
+			return
+		}
+	}
+	s.put(key, nil)
+	s.put(indexed, nil)
+}
+
 func (s *state) putIndexed(i index, key string, value []byte) {
 	s.first[i] = min(s.first[i], key)
 	s.put(key, value)

@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -68,6 +69,27 @@ func TestScanSeesTheBufferOverTheStore(t *testing.T) {
 				t.Fatalf("seed %d, step %d, from %q to %q: got %q and %v, want %q", seed, step, from, to, got, s.task.err, want)
 			}
 		}
+	}
+}
+
+func TestChangesAreInTheOrderOfTheirKeys(t *testing.T) {
+	random, s, keys := rand.New(rand.NewPCG(1, 1)), emptyState(t), map[string]bool{tagHeader: true}
+	// Keys are prefixes of each other, end in zeros, and have long prefixes in common.
+	parts := []string{"\x00", "\x00\x00\x00\x00", "\xff", "a", "aaaaa", strings.Repeat("a", 70)}
+	for range 3000 {
+		key := ""
+		for range random.IntN(6) {
+			key += parts[random.IntN(len(parts))]
+		}
+		keys[key] = true
+		s.put(key, present)
+	}
+	var got []string
+	for _, e := range s.changes() {
+		got = append(got, e.Key)
+	}
+	if want := slices.Sorted(maps.Keys(keys)); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -99,7 +99,7 @@ func ToTable[K, V any](s Stream[K, V], name string) Table[K, V] {
 	table := newTable(s, name, tableKind, s.values)
 	s.each(func(t *task, r record[K, V]) {
 		if key, ok := stateKey(t, &table.stored.keys, &r); ok {
-			table.stored.update(t, tagData+key, r, table.changes.next)
+			table.stored.update(t, tagData+string(key), r, table.changes.next)
 		}
 	})
 	return table
@@ -201,7 +201,7 @@ func Aggregate[K, V, A any](s Stream[K, V], name string, a Aggregator[K, V, A]) 
 		if !ok || t.dropsNull(name, isNull(r.value)) {
 			return
 		}
-		entry := tagData + key
+		entry := tagData + string(key)
 		result, time, exists := table.stored.load(t, entry)
 		if result, ok = a.add(t, name, &r, result, exists); ok {
 			r.time = max(r.time, time)

@@ -262,14 +262,14 @@ func (t *task) deadLetter(step string, err error) client.Message {
 }
 
 // stateKey returns the encoded key of a record for a step that goes by keys. It drops records without one.
-func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) (string, bool) {
+func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) ([]byte, bool) {
 	t.streamTime = max(t.streamTime, t.inputTime)
 	if t.dropsNullKey(keys.step, r.noKey) {
-		return "", false
+		return nil, false
 	}
 	key, ok := keys.encode(t, r.key)
 	if ok {
 		t.checkPlace(keys.step, key)
 	}
-	return string(key), ok
+	return key, ok
 }

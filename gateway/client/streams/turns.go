@@ -96,8 +96,14 @@ func (s *session) settle(t *ownedTask) error {
 }
 
 func (s *session) turnIsOver() bool {
-	s.now = time.Now()
+	s.readClock()
 	return s.commitIsDue(true) || s.base.Err() != nil
+}
+
+// readClock follows each record or swept entry. It reads only the monotonic clock, at half the cost, since each round reads both.
+func (s *session) readClock() {
+	s.now = s.now.Add(time.Since(s.now))
+	s.output.queue.handOverIfOld(s.now)
 }
 
 func (s *session) processNext(t *ownedTask) {
@@ -109,7 +115,8 @@ func (s *session) processNext(t *ownedTask) {
 		return
 	}
 	in.process(t)
-	if s.now = time.Now(); !s.atLeastOnce && s.now.Sub(began) > s.txnTimeout/2 {
+	s.readClock()
+	if !s.atLeastOnce && s.now.Sub(began) > s.txnTimeout/2 {
 		s.lossLog.Warn("a record has taken so long that its transaction may be aborted, again and again: raise TransactionTimeout",
 			"partition", in.TopicPartition, "offset", offset, "took", s.now.Sub(began))
 	}

@@ -59,11 +59,11 @@ func (s *session) findAwaited() {
 func (s *session) sendAndFollow(ctx context.Context, m client.Message, wantsFuture bool) (_ *client.Future, err error) {
 	if inputs := s.awaited[m.Topic]; inputs != nil && m.Key != nil {
 		if in := inputs[client.ByKey(&client.Message{Key: m.Key}, len(inputs))]; in != nil {
-			in.sent, err = s.output.send(ctx, m, true)
+			in.sent, err = s.output.send(ctx, &m, s.now, true)
 			return in.sent, err
 		}
 	}
-	return s.output.send(ctx, m, wantsFuture)
+	return s.output.send(ctx, &m, s.now, wantsFuture)
 }
 
 // noteWritten takes over the offsets of the records that a commit has written to awaited inputs.

@@ -8,10 +8,11 @@ import "math"
 var present = []byte{1}
 
 func (w *windowStep[K, V, A]) addToSession(t *task, r record[K, V]) {
-	key, ok := stateKey(t, &w.keys, &r)
+	encoded, ok := stateKey(t, &w.keys, &r)
 	if !ok {
 		return
 	}
+	key := string(encoded)
 	s, prefix := t.states[w.spec.index], keyRange(key)
 	closedBefore := w.closedUpTo(s)
 	s.advance(r.time)
@@ -40,8 +41,7 @@ func (w *windowStep[K, V, A]) addToSession(t *task, r record[K, V]) {
 		return
 	}
 	for _, old := range near {
-		s.put(prefix+number(old.end), nil)
-		s.put(byEventTime.key(old.end, key), nil)
+		s.delete(prefix+number(old.end), byEventTime.key(old.end, key))
 		if !w.final && start != end { // as in Kafka Streams, also if the session keeps its bounds
 			w.out.send(t, record[Windowed[K], A]{key: windowed(r.key, old.start, old.end), time: old.end, headers: r.headers,
 				deleted: true})

@@ -217,7 +217,7 @@ func (w *windowStep[K, V, A]) addToWindows(t *task, r record[K, V]) {
 		if start+w.size <= closed {
 			continue
 		}
-		entry := byEventTime.key(start+w.size, key)
+		entry := byEventTime.key(start+w.size, string(key))
 		result, time, exists := w.load(t, entry)
 		if result, ok = w.aggregator.add(t, w.spec.name, &r, result, exists); !ok {
 			return
