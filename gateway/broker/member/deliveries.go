@@ -176,6 +176,7 @@ func (m *Member) forgetDeliveries(p *partition) {
 func (m *Member) deliver(p *partition, r msg.Run) error {
 	if m.settings.Format == model.FormatBatches {
 		r.Offset = p.position
+		m.recordSize = (m.recordSize + len(r.Bytes)/max(r.Count, 1)) / 2
 		m.send(p, Deliver{Run: r}, r.Next, r.Count, len(r.Bytes))
 		return nil
 	}
