@@ -73,6 +73,7 @@ func (m *member) buffer(got polled) {
 	m.ahead.update(now, len(m.assignments))
 	m.ahead.add(got, m.enqueue)
 	m.ahead.sizer.observePoll(len(got.messages)*m.ahead.messageSize, awaited)
+	m.ahead.sizer.observeHandled(m.pace.handled, now)
 	m.capacity = m.capacityFor(m.ahead.messageSize)
 }
 

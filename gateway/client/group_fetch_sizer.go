@@ -17,6 +17,8 @@ const (
 	minTransactionMemory = 512 << 10
 	// firstExpansion is assumed until the first messages have arrived.
 	firstExpansion = 64
+	// pullTime is for how long a pull may occupy the handlers, if that takes more messages than the member has room for.
+	pullTime = 100 * time.Millisecond
 )
 
 // fetchSizer converts the memory that a member has for a fetch into the compressed bytes in which the protocols state their limits. It
@@ -34,6 +36,9 @@ type fetchSizer struct {
 	// These are sums over the recent batches.
 	batches, messages, compressed, memory float64
 	arrived                               map[TopicPartition]batchSums
+	// handled is how many messages the handlers had finished at the last poll, and quick how many more they are likely to within pullTime.
+	handled, quick int
+	polledAt       time.Time
 }
 
 // batchSums has the bytes of some batches, with and without compression.
@@ -91,6 +96,23 @@ func (s *fetchSizer) observePoll(memory int, awaited bool) {
 	default:
 		s.serial = max(s.serial*3/4, serialFetchMemory)
 	}
+}
+
+// observeHandled takes the number of all finished messages when a poll arrives. A few quick ones prove little, so pulls at most double.
+func (s *fetchSizer) observeHandled(handled int, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	took := max(now.Sub(s.polledAt), pullTime/2)
+	s.quick = int(float64(handled-s.handled) * float64(pullTime) / float64(took))
+	s.handled, s.polledAt = handled, now
+}
+
+// pullSize returns how many messages to request of a protocol that counts them. Quick handlers would otherwise wait for a round trip after
+// each MaxBuffered messages.
+func (s *fetchSizer) pullSize(room int) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(room, s.quick)
 }
 
 // fetchForTransactions limits a fetch to two transactions of so many messages, and each partition to one. A transaction takes several round

@@ -89,3 +89,26 @@ func TestTransactFetchesTwoTransactionsAtATime(t *testing.T) {
 		}
 	}
 }
+
+func TestPullsExceedTheRoomOnlyForQuickHandlers(t *testing.T) {
+	const room = 1000
+	for _, c := range []struct {
+		name    string
+		handled int
+		took    time.Duration
+		want    int
+	}{
+		{"slow handlers", 5000, time.Second, room},
+		{"blocked handlers", 0, 0, room},
+		{"a few quick messages", 10, time.Microsecond, room},
+		{"many quick messages", 3000, time.Millisecond, 6000},
+		{"handlers that keep up", 3000, pullTime, 3000},
+	} {
+		s, now := newFetchSizer(), time.Now()
+		s.observeHandled(50_000, now)
+		s.observeHandled(50_000+c.handled, now.Add(c.took))
+		if got := s.pullSize(room); got != c.want {
+			t.Errorf("%s: got a pull of %d messages, want %d", c.name, got, c.want)
+		}
+	}
+}

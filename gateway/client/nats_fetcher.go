@@ -46,7 +46,7 @@ func fetchCommitted(p *readPartition, requester *natsRequester, offset int64, wa
 	got := fetched{next: status.Next, end: status.End, highWatermark: status.HighWatermark}
 	for _, run := range runs {
 		got.messages.reserve(run.count(), len(run.batches))
-		if err := run.visitMessages(func(m Message) { got.messages.push(&m) }); err != nil {
+		if err := run.visitMessages(got.messages.push); err != nil {
 			return got, fmt.Errorf("%w: %w", errUnreadable, err)
 		}
 	}

@@ -164,7 +164,7 @@ func (s *natsGroupSession) pull(ctx context.Context, maxMessages int) (got polle
 	sent := time.Now()
 	response, status, err := s.sendPull(ctx, model.PullRequest{
 		Membership: s.membership(), Receipt: s.receipt(),
-		Batch: min(maxMessages, model.MaxBatch), MaxBytes: maxBytes, WaitMillis: int(s.cfg.maxWait.Milliseconds()),
+		Batch: min(s.cfg.sizer.pullSize(maxMessages), model.MaxBatch), MaxBytes: maxBytes, WaitMillis: int(s.cfg.maxWait.Milliseconds()),
 	})
 	if err != nil {
 		return got, err
@@ -326,16 +326,19 @@ func (s *natsGroupSession) wanted(tp TopicPartition) bool {
 // acceptMessages returns the wanted messages of a response: not those of paused partitions, and none that were received
 // before. None is from before a seek: those belong to the previous pull, which the seek has ended.
 func (s *natsGroupSession) acceptMessages(runs []batchRun) (polled, error) {
-	decoded := make([][]Message, len(runs))
+	all, decoded := makeMessages(runs), make([][]Message, len(runs))
 	for i, run := range runs { // all first: if one can't be decoded, the whole response is requested again
+		first := len(all)
 		var err error
-		if decoded[i], err = run.decodeMessages(); err != nil {
+		if all, err = run.appendMessages(all); err != nil {
 			return polled{}, err
 		}
+		decoded[i] = all[first:]
 		s.cfg.sizer.observe(len(decoded[i]), len(run.batches), sumOf(decoded[i], (*Message).memory))
 		s.cfg.sizer.observeCompression(run.partition, len(run.batches), sumOf(decoded[i], (*Message).encodedSize))
 	}
 	got := newPolled()
+	got.messages = all[:0] // they only move if some are dropped
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, run := range runs {
@@ -348,10 +351,11 @@ func (s *natsGroupSession) acceptMessages(runs []batchRun) (polled, error) {
 				s.nextOffsets[tp] = run.startOffset // there was no position yet, and sendSeeks needs one to return to
 			}
 		case run.nextOffset > next:
-			got.messages = append(got.messages, slices.DeleteFunc(decoded[i], func(m Message) bool { return m.Offset < next })...)
+			got.messages = append(got.messages, decoded[i][countBefore(decoded[i], next):]...)
 			s.nextOffsets[tp], got.next[tp] = run.nextOffset, run.nextOffset
 		}
 	}
+	clear(all[len(got.messages):])
 	return got, nil
 }
 

@@ -255,17 +255,15 @@ func (f *natsFetcher) followNewTopic(status *model.FetchStatus) error {
 
 // decodeMessages decodes the messages of a response, and sets the offset at which to continue.
 func (f *natsFetcher) decodeMessages(runs []batchRun, next int64) ([]Message, error) {
-	var all []Message
+	all := makeMessages(runs)
 	for _, run := range runs {
-		messages, err := run.decodeMessages()
-		if err != nil {
+		var err error
+		if all, err = run.appendMessages(all); err != nil {
 			return nil, err
 		}
-		for _, m := range messages {
-			if f.endOffset < 0 || m.Offset < f.endOffset {
-				all = append(all, m)
-			}
-		}
+	}
+	if f.endOffset != noEnd {
+		all = all[:countBefore(all, f.endOffset)]
 	}
 	if next > f.nextOffset {
 		f.reader.advances.Add(1)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 	"strconv"
 	"time"
 
@@ -142,16 +143,31 @@ func (r batchRun) count() (n int) {
 	return n
 }
 
-// decodeMessages decodes the messages of a run.
-func (r batchRun) decodeMessages() ([]Message, error) {
-	all := slices.Grow([]Message(nil), r.count())
-	if err := r.visitMessages(func(m Message) { all = append(all, m) }); err != nil {
+// makeMessages returns an empty slice with room for the messages of these runs.
+func makeMessages(runs []batchRun) []Message {
+	n := 0
+	for _, run := range runs {
+		n += run.count()
+	}
+	return make([]Message, 0, n)
+}
+
+// countBefore returns how many of a partition's messages are before an offset.
+func countBefore(messages []Message, offset int64) int {
+	return sort.Search(len(messages), func(i int) bool { return messages[i].Offset >= offset })
+}
+
+// appendMessages appends the messages of a run. With an error it returns nil.
+func (r batchRun) appendMessages(all []Message) ([]Message, error) {
+	if err := r.visitMessages(func(m *Message) { all = append(all, *m) }); err != nil {
 		return nil, err
 	}
 	return all, nil
 }
 
-func (r batchRun) visitMessages(visit func(Message)) error {
+// visitMessages decodes the messages of a run. visit must copy those that it keeps.
+func (r batchRun) visitMessages(visit func(*Message)) error {
+	m := Message{Topic: r.partition.Topic, Partition: r.partition.Partition}
 	for rest := r.batches; len(rest) > 0; {
 		var b record.Batch
 		var err error
@@ -172,12 +188,12 @@ func (r batchRun) visitMessages(visit func(Message)) error {
 			if b.LogAppendTime() {
 				at = b.MaxTimestamp()
 			}
-			m := Message{Topic: r.partition.Topic, Partition: r.partition.Partition, Offset: rec.Offset, Time: time.UnixMilli(at),
-				Key: rec.Key, Value: rec.Value}
+			m.Offset, m.Time, m.Key, m.Value = rec.Offset, time.UnixMilli(at), rec.Key, rec.Value
+			m.Headers = slices.Grow([]Header(nil), len(rec.Headers))
 			for _, h := range rec.Headers {
 				m.Headers = append(m.Headers, Header(h))
 			}
-			visit(m)
+			visit(&m)
 		}
 	}
 	return nil

@@ -110,7 +110,7 @@ func decodePartitionJobs(parts []*nats.Msg) (jobs []*heldJob, _ error) {
 	if err := errors.Join(errRuns, errAcquired, errLock); err != nil {
 		return nil, fmt.Errorf("invalid response: %w", err)
 	}
-	messages, err := runs[0].decodeMessages()
+	messages, err := runs[0].appendMessages(makeMessages(runs[:1]))
 	for _, m := range messages {
 		for len(acquired) > 0 && acquired[0].Last < m.Offset {
 			acquired = acquired[1:]
