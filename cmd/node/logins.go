@@ -78,6 +78,7 @@ func (n *Node) serveLogins(context.Context) error {
 		Dial: n.deps.nats.InProcessConn, Token: bus.RelayToken, Image: n.image.Load, Memory: n.o.Memory,
 		CreatesTopics: validate.NewConfigs(n.o.ID, n.static()).CreatesTopics,
 		Group:         consumers.ReceiveRequest, Fetch: consumers.ReceiveFetch, Admin: operators.Receive,
+		Divert:    consumers.Divert,
 		Leader:    n.leaderOfPartition,
 		Revoked:   n.gateways.broker.Load().Groups().EndRevoked,
 		Discards:  n.gateways.publishers.Load().Discards,

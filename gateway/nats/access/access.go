@@ -69,6 +69,8 @@ type Options struct {
 	Group func(*groups.Caller, *wire.Message)
 	Fetch func(*wire.Message)
 	Admin func(from *auth.Client, listens func(reply string) bool, m *wire.Message)
+	// Divert has the contract of wire.Conn.Divert, for the connection on which this node responds to reads. It may be nil.
+	Divert func(prefix string, handle func(*wire.Message))
 	// Revoked is called when groups.Caller.Revoked has become true as a client left. It must not block.
 	Revoked func(*groups.Caller)
 	// Discards reports whether a plain publish to a partition's subject would reach no node, and then counts it as lost.
@@ -102,8 +104,10 @@ type API struct {
 	// maxQueued is how many bytes may be queued for one account at the moment.
 	maxQueued atomic.Int64
 	fetches   *admission
-	// reads is the last readID.number. Those up to lostReads may have lost messages in a break of the relay's connection. lostReads and
-	// relayBroke belong to its reading goroutine.
+	// passing is held while a message is passed on to accounts, since this node's own responses don't come through the relay.
+	passing sync.Mutex
+	// reads is the last readID.number. Those up to lostReads, which passing guards, may have lost messages in a break of the relay's
+	// connection. relayBroke belongs to its reading goroutine.
 	reads      atomic.Uint64
 	lostReads  uint64
 	relayBroke bool
@@ -147,8 +151,11 @@ func Open(o Options) (*API, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serving NATS clients that authenticate: %w", err)
 	}
-	a.relay.Subscribe(a.inbox+">", "", a.receiveAnswer)
+	a.relay.Subscribe(a.inbox+">", "", a.receiveRelayed)
 	a.relay.Sync()
+	if o.Divert != nil {
+		o.Divert(a.inbox, a.receiveAnswer)
+	}
 	a.server, err = server.StartLoginServer(server.LoginOptions{
 		Node: o.Node, Clients: o.Clients, WebSocket: o.WebSocket, Origins: o.Origins, TLS: o.TLS,
 		AllowPlain: o.Anonymous, Login: a.login, Principal: a.principalOf, Accepts: o.Accepts, Connections: o.Connections,

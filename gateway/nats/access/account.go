@@ -75,7 +75,7 @@ type account struct {
 	turn                   uint64
 	heldBytes, recordBytes int
 
-	// These belong to the reading goroutine of the relay. responses has those whose records have begun to arrive, by their tokens.
+	// API.passing guards these. responses has those whose records have begun to arrive, by their tokens.
 	readable  readable
 	responses map[string]*response
 }

@@ -20,9 +20,16 @@ const (
 	minQueued       = 1 << 20
 )
 
-// receiveAnswer passes a message on to the account that it is for, on the reading goroutine of the relay.
-func (a *API) receiveAnswer(m *wire.Message) {
+// receiveRelayed handles a response that has come through the node's own server, on the reading goroutine of the relay.
+func (a *API) receiveRelayed(m *wire.Message) {
 	a.noteRelay()
+	a.receiveAnswer(m)
+}
+
+// receiveAnswer passes a message on to the account that it is for.
+func (a *API) receiveAnswer(m *wire.Message) {
+	a.passing.Lock()
+	defer a.passing.Unlock()
 	token, subject, _ := bytes.Cut(m.Subject[len(a.inbox):], []byte("."))
 	found, ok := a.byInbox.Load(string(token))
 	if !ok {
@@ -115,7 +122,7 @@ type readable struct {
 	generation uint64
 }
 
-// reads reports whether the account may read a topic now. Only the reading goroutine of the relay may call it.
+// reads reports whether the account may read a topic now. The caller holds API.passing.
 func (acc *account) reads(topic []byte) bool {
 	r := &acc.readable
 	if now := acc.api.generation.Load(); r.topics == nil || r.generation != now || len(r.topics) >= maxGrants {

@@ -21,5 +21,6 @@
 // Requests to groups, fetches and administration go to gateway/nats/consume and operate directly. Published messages go
 // through the node's own NATS server to gateway/nats/publish, on this node or on the leader's, like those of clients that did
 // not have to log in. Answers come back on subjects that begin with the account's inbox, and end with the subject that the
-// client has named. Accounts exist only on the node that a client is connected to.
+// client has named. Those of gateway/nats/consume on this node bypass its server (Options.Divert), and are checked like all others.
+// Accounts exist only on the node that a client is connected to.
 package access

@@ -65,7 +65,7 @@ type response struct {
 	failed error
 }
 
-// passes reports whether to forward a message of a response. It runs on the relay's reading goroutine. Once a message is dropped, so is the
+// passes reports whether to forward a message of a response. The caller holds API.passing. Once a message is dropped, so is the
 // rest of the response, and an error replaces the final status, whose offsets would make the client skip the missing records.
 func (acc *account) passes(token, reply []byte, m *wire.Message, isRecord bool) bool {
 	a, r := acc.api, acc.responses[string(token)]
@@ -107,10 +107,12 @@ func (acc *account) remember(token []byte, r *response) {
 	acc.responses[string(token)] = r
 }
 
-// noteRelay is called for each response. After a break of the relay's connection, the first one shows that its subscription is back.
+// noteRelay is called for each relayed response. After a break of the relay's connection, the first shows that its subscription is back.
 // All reads before that may have lost messages.
 func (a *API) noteRelay() {
 	if a.relayBroke {
+		a.passing.Lock()
+		defer a.passing.Unlock()
 		a.relayBroke, a.lostReads = false, a.reads.Load()
 	}
 }

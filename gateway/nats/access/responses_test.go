@@ -22,23 +22,32 @@ import (
 // serving is an API whose reads the test responds to.
 type serving struct {
 	*tailing
-	leader *wire.Conn
+	// leader responds through the relay, and local as this node does.
+	leader, local *wire.Conn
 	// replies has the reply subjects of the reads that the API has passed on.
 	replies chan string
 }
 
 func newServing(t *testing.T) *serving {
 	w := &serving{replies: make(chan string, 100)}
+	var inbox string
+	var receive func(*wire.Message)
 	w.tailing = newTailing(t, func(o *Options) {
 		o.Fetch = func(m *wire.Message) { w.replies <- string(m.Reply) }
+		o.Divert = func(prefix string, handle func(*wire.Message)) { inbox, receive = prefix, handle }
 		o.Leader = func(_ string, partition int32) msg.NodeID { return partition % 2 }
 		o.Group = func(_ *groups.Caller, m *wire.Message) { o.Fetch(m) }
 	})
-	var err error
-	w.leader, err = wire.Open(wire.Options{Dial: w.node.InProcessConn, Token: bus.GatewayToken, Clock: clock.System(), Log: zerolog.Nop()})
-	w.must(err)
-	t.Cleanup(w.leader.Close)
+	w.leader, w.local = w.connect(), w.connect()
+	w.local.Divert(inbox, receive)
 	return w
+}
+
+func (w *serving) connect() *wire.Conn {
+	conn, err := wire.Open(wire.Options{Dial: w.node.InProcessConn, Token: bus.GatewayToken, Clock: clock.System(), Log: zerolog.Nop()})
+	w.must(err)
+	w.Cleanup(conn.Close)
+	return conn
 }
 
 // read sends a request, and returns when the API has handled it.
@@ -120,6 +129,39 @@ func TestResponseEndsWithAnErrorWhereAMessageIsLost(t *testing.T) {
 				w.wantResponse(sub, "second", "status")
 			})
 		}
+	}
+}
+
+func TestLocalResponseEndsWithAnErrorWhenTheQueueIsFull(t *testing.T) {
+	w := newServing(t)
+	w.leader = w.local
+	sub, reply := w.read(protocol.FetchSubject("t", 0)), <-w.replies
+	w.record(reply, "first")
+	w.api.maxQueued.Store(-1)
+	w.record(reply, "dropped")
+	w.api.maxQueued.Store(maxQueued)
+	w.status(reply)
+	w.wantResponse(sub, "first", "retriable: true")
+}
+
+func TestLocalAndRelayedResponsesArriveWholeSideBySide(t *testing.T) {
+	w := newServing(t)
+	header := func(field, value string) []byte {
+		return wire.EndHeader(wire.AppendField(wire.AppendHeader(nil), field, value))
+	}
+	var subs []*nats.Subscription
+	var replies [][]byte
+	for range 40 {
+		subs = append(subs, w.read(protocol.FetchSubject("t", 0)))
+		replies = append(replies, []byte(<-w.replies))
+	}
+	for i, reply := range replies {
+		from := []*wire.Conn{w.leader, w.local}[i%2]
+		from.Publish(reply, header(protocol.TopicHeader, "t"), []byte("record"))
+		from.Publish(reply, header(protocol.StatusHeader, protocol.StatusEnd), []byte("status"))
+	}
+	for _, sub := range subs {
+		w.wantResponse(sub, "record", "status")
 	}
 }
 

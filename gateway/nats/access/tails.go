@@ -284,7 +284,7 @@ func (t *tail) reportDenial(name tailName, acc *account, may bool) {
 func (t *tail) subscribe(a *API, name tailName, on bool) {
 	switch subject := []byte(name.subject()); {
 	case on && t.subscription == nil:
-		t.subscription = a.relay.Subscribe(string(subject), "", func(m *wire.Message) { t.receive(subject, name.topic, m) })
+		t.subscription = a.relay.Subscribe(string(subject), "", func(m *wire.Message) { t.receive(a, subject, name.topic, m) })
 	case !on && t.subscription != nil:
 		t.subscription.Close()
 		t.subscription = nil
@@ -292,7 +292,9 @@ func (t *tail) subscribe(a *API, name tailName, on bool) {
 }
 
 // receive passes a record on, on the reading goroutine of the relay.
-func (t *tail) receive(subject []byte, topic string, m *wire.Message) {
+func (t *tail) receive(a *API, subject []byte, topic string, m *wire.Message) {
+	a.passing.Lock()
+	defer a.passing.Unlock()
 	for _, acc := range *t.accounts.Load() {
 		if acc.reads([]byte(topic)) && acc.affords(m) {
 			acc.deliver(subject, m)

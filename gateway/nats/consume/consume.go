@@ -136,6 +136,9 @@ func (c *Consumers) connect() (err error) {
 	return err
 }
 
+// Divert has the contract of wire.Conn.Divert, for the responses to fetches and group requests.
+func (c *Consumers) Divert(prefix string, handle func(*wire.Message)) { c.conn.Divert(prefix, handle) }
+
 // Lead subscribes for partitions that this node already leads.
 func (c *Consumers) Lead(all ...msg.TopicPartition) {
 	for _, id := range all {

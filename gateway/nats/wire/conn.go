@@ -50,15 +50,17 @@ type Conn struct {
 	pending atomic.Int64
 	done    sync.WaitGroup
 	subs    sync.Map // sid → *Subscription
+	// diversion is nil without Divert.
+	diversion atomic.Pointer[diversion]
 
 	mu     sync.Mutex
 	closed bool
 	ended  bool // reading has ended, so no PONG will come
 	conn   net.Conn
-	// out is the data to be written. wake signals the writer; it has a capacity of one.
-	out  queue
-	wake chan struct{}
-	sids int
+	// out is the data to be written, and diverted has the messages for the diversion. wake signals the writer; it has a capacity of one.
+	out, diverted queue
+	wake          chan struct{}
+	sids          int
 	// pongs are callbacks for the expected PONGs, in order.
 	pongs []func()
 }
