@@ -54,8 +54,10 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 		switch tokenOf(c) {
 		case GatewayToken:
 			permissions = internalPermissions()
+			gatherWrites(c)
 		case RelayToken:
 			raiseLimits(c)
+			gatherWrites(c)
 		case LocalToken:
 			name = localAccount
 		case busToken:

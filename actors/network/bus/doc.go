@@ -24,7 +24,8 @@
 //   - LOCAL, for the connection that sends tails to the subscribers of this node alone (local.go).
 //
 // The listeners for clients, and what limits clients, are added by gateway/nats/server through Options.Clients. bus.go holds the node's
-// own connection, subscribe.go its subscriptions. The package private lists the server's private fields that Troupe uses.
+// own connection, subscribe.go its subscriptions. gather.go passes the server's small buffers to the gateway's connections together.
+// The package private lists the server's private fields that Troupe uses.
 //
 // # Routes
 //
