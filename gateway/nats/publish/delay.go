@@ -37,7 +37,8 @@ func (api *API) stage(topic string, partition int32, p *parsedMessage) {
 	}
 	r := api.routes[subject]
 	if r == nil {
-		r = &route{topic: staging, named: partition, subjects: map[int32]string{}, sticky: api.o.Node % int32(len(staging.Partitions))}
+		r = &route{topic: staging, named: partition, destinations: map[int32]*destination{},
+			sticky: api.o.Node % int32(len(staging.Partitions))}
 		api.routes[subject] = r
 	}
 	api.send(r, p)

@@ -37,8 +37,8 @@ type peer struct {
 }
 
 // forward forwards a message to the node that leads its partition.
-func (api *API) forward(to msg.NodeID, subject string, m *wire.Message) error {
-	if !wire.Fits([]byte(subject), m.Reply, m.Header, m.Payload) {
+func (api *API) forward(to msg.NodeID, subject []byte, m *wire.Message) error {
+	if !wire.Fits(subject, m.Reply, m.Header, m.Payload) {
 		return msg.Errorf(kerr.InvalidRequest, "publishing: the reply subject is too long to pass on to node %d; use a shorter one", to)
 	}
 	p := api.peer(to)
@@ -53,7 +53,7 @@ func (api *API) forward(to msg.NodeID, subject string, m *wire.Message) error {
 		api.overloaded = &p.load
 	}
 	api.stats.forwarded.Add(1)
-	api.conn.PublishReply([]byte(subject), m.Reply, m.Header, m.Payload)
+	api.conn.PublishReply(subject, m.Reply, m.Header, m.Payload)
 	size := sizeOf(m)
 	p.sent += size
 	p.add(size, api.now)
@@ -73,13 +73,13 @@ func (api *API) peer(to msg.NodeID) *peer {
 }
 
 // requestAck requests an acknowledgement for everything forwarded so far.
-func (api *API) requestAck(to msg.NodeID, p *peer, subject string) {
+func (api *API) requestAck(to msg.NodeID, p *peer, subject []byte) {
 	if api.replies == nil && !api.openReplies() {
 		return
 	}
 	p.requested, p.requestedAt = p.sent, api.now
 	reply := fmt.Appendf(nil, "%s%d.%d", api.inbox, to, p.sent)
-	api.conn.PublishReply([]byte(subject), reply, markHeader("1"), nil)
+	api.conn.PublishReply(subject, reply, markHeader("1"), nil)
 }
 
 func markHeader(value string) []byte {

@@ -63,7 +63,8 @@ type API struct {
 	limited *loglimit.Limiter
 
 	// The fields up to inbox belong to the reading goroutine, on which the connection delivers messages.
-	fresh     bool // image and now are up to date for the current round of messages
+	fresh     bool   // image and now are up to date for the current round of messages
+	round     uint64 // counts the rounds
 	image     *metadata.Image
 	now       time.Time
 	parsed    parsedMessage
@@ -227,6 +228,7 @@ func (api *API) postCollected() {
 // refresh updates the time and the cluster metadata, once per round of messages.
 func (api *API) refresh() {
 	api.fresh = true
+	api.round++
 	api.now = api.o.Clock.Now()
 	if image := api.o.Image(); image != api.image {
 		api.image = image

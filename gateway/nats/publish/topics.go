@@ -18,11 +18,44 @@ type route struct {
 	topic *metadata.Topic
 	// named is the partition in the subject, or -1.
 	named int32
-	// subjects caches the leader subjects of the partitions.
-	subjects map[int32]string
+	// destinations has those of the partitions that were picked.
+	destinations map[int32]*destination
 	// sticky is the partition for messages without a key until used exceeds stickyBytes.
 	sticky int32
 	used   int
+}
+
+// destination is where the messages for a partition go. It is looked up once for each round of messages.
+type destination struct {
+	round uint64
+	// leader is msg.NoNode if there is none. appender is nil unless that is this node.
+	leader   msg.NodeID
+	appender *appender
+	// subject is the leader's, and reachable means that another node subscribes to it.
+	subject   []byte
+	reachable bool
+}
+
+// destination returns that of a partition in this round.
+func (r *route) destination(api *API, partition int32) *destination {
+	d := r.destinations[partition]
+	if d == nil {
+		d = &destination{subject: []byte(protocol.LeaderSubject(r.topic.Name, partition))}
+		r.destinations[partition] = d
+	} else if d.round == api.round {
+		return d
+	}
+	*d = destination{round: api.round, leader: msg.NoNode, subject: d.subject}
+	id := msg.TopicPartition{Topic: r.topic.ID, Partition: partition}
+	if at, known := api.o.Directory.Leadership(id); known {
+		d.leader = at.Leader
+	}
+	if d.leader == api.o.Node {
+		d.appender = api.appender(id, r.topic.Name)
+	} else if d.leader != msg.NoNode {
+		d.reachable = api.o.HasSubscribers(string(d.subject))
+	}
+	return d
 }
 
 // stickyBytes is how much data without keys goes to one partition before the next, like batch.size of a Kafka producer.
@@ -69,7 +102,8 @@ func (api *API) route(p *parsedMessage) (*route, error) {
 		return nil, msg.Errorf(kerr.UnknownTopicOrPartition, "publishing to %s: it has %d partitions, and no %d", at.Topic,
 			len(topic.Partitions), at.Partition)
 	case ok:
-		r := &route{topic: topic, named: at.Partition, subjects: map[int32]string{}, sticky: api.o.Node % int32(len(topic.Partitions))}
+		r := &route{topic: topic, named: at.Partition, destinations: map[int32]*destination{},
+			sticky: api.o.Node % int32(len(topic.Partitions))}
 		api.routes[string(p.message.Subject)] = r
 		return r, nil
 	case at.Partition >= 0:
@@ -94,22 +128,16 @@ func (api *API) send(r *route, p *parsedMessage) {
 		return
 	}
 	partition := r.pick(api, p)
-	id := msg.TopicPartition{Topic: r.topic.ID, Partition: partition}
-	at, known := api.o.Directory.Leadership(id)
-	if known && at.Leader == api.o.Node {
-		api.appender(id, r.topic.Name).accept(p)
-		return
+	var err error
+	switch d := r.destination(api, partition); {
+	case d.appender != nil:
+		d.appender.accept(p)
+	case d.reachable:
+		err = api.forward(d.leader, d.subject, p.message)
+	default:
+		err = api.errUnreachable(r.topic.Name, msg.TopicPartition{Topic: r.topic.ID, Partition: partition})
 	}
-	subject := r.subjects[partition]
-	if subject == "" {
-		subject = protocol.LeaderSubject(r.topic.Name, partition)
-		r.subjects[partition] = subject
-	}
-	if !known || at.Leader == msg.NoNode || !api.o.HasSubscribers(subject) {
-		api.reject(p.message, p.reply, api.errUnreachable(r.topic.Name, id))
-		return
-	}
-	if err := api.forward(at.Leader, subject, p.message); err != nil {
+	if err != nil {
 		api.reject(p.message, p.reply, err)
 	}
 }
@@ -136,8 +164,7 @@ func (r *route) pick(api *API, p *parsedMessage) int32 {
 		r.sticky = (r.sticky + 1) % int32(n)
 	}
 	for range n { // skip partitions without a leader
-		if led, ok := api.o.Directory.Leadership(msg.TopicPartition{Topic: r.topic.ID, Partition: r.sticky}); ok &&
-			led.Leader != msg.NoNode {
+		if r.destination(api, r.sticky).leader != msg.NoNode {
 			break
 		}
 		r.sticky = (r.sticky + 1) % int32(n)
