@@ -3,6 +3,7 @@ package streams_test
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"testing"
 	"time"
 
@@ -68,7 +69,11 @@ func TestABacklogIsCommittedWhollyAndInOrder(t *testing.T) {
 		w.backlog("keys", records)
 		topology := streams.NewTopology("backlog")
 		keys := streams.From(topology, textTopic("keys"))
-		streams.Count(keys, "count").To(countsTopic)
+		// Without state, no message of a changelog follows the output.
+		streams.Map(keys, func(_ context.Context, _, value string) (int64, error) {
+			n, err := strconv.ParseInt(value, 10, 64)
+			return n + 1, err
+		}).To(countsTopic)
 		keys.ForEach(func(_ context.Context, r streams.Record[string, string]) error {
 			if r.Value == "2500" { // a commit is due in the middle of the backlog
 				time.Sleep(200 * time.Millisecond)

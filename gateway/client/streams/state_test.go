@@ -93,6 +93,19 @@ func TestChangesAreInTheOrderOfTheirKeys(t *testing.T) {
 	}
 }
 
+func TestDeletingACommittedEntryThatWasWrittenAgainLeavesTombstones(t *testing.T) {
+	s := emptyState(t)
+	write := func() { s.put("k1", present); s.put("t1", present) }
+	write()
+	s.check(s.apply(s.changes()))
+	write()
+	s.delete("k1", "t1")
+	s.check(s.apply(s.changes()))
+	if got, _ := s.store.Scan(tagData, "\xff", 2); len(got) > 0 {
+		t.Errorf("got %q, want no entries", got)
+	}
+}
+
 func TestSweepStopsAtItsBudgetAndGoesOnThere(t *testing.T) {
 	s := emptyState(t)
 	for at := range int64(6) {
