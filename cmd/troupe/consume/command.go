@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -114,8 +113,9 @@ func (q *consuming) run(ctx context.Context, c *cobra.Command, topic string) err
 	}
 	defer cl.Close()
 	r := reading{topic: topic, limit: q.count, prepare: q.schemas.printer(ctx, c.ErrOrStderr(), format, q.AsJSON),
-		out: newPrompt(c.OutOrStdout())}
+		out: newPrompt(c.OutOrStdout(), bulkWrite)}
 	if q.group != "" {
+		r.out.size = atomicWrite // also, a rebalance waits until a slow reader has taken what is buffered
 		// A member that is killed by a closed pipe keeps its partitions until its session times out.
 		pipe := make(chan os.Signal, 1)
 		signal.Notify(pipe, syscall.SIGPIPE)
@@ -231,7 +231,7 @@ func (q *consuming) runAlone(ctx context.Context, cl client.Client, r *reading, 
 			return r.failure(err)
 		}
 		for _, m := range tails.newest(q.last) {
-			if enough, err := r.print(m); enough || err != nil {
+			if enough, err := r.print(*m); enough || err != nil {
 				return err
 			}
 		}
@@ -246,7 +246,7 @@ func (q *consuming) runAlone(ctx context.Context, cl client.Client, r *reading, 
 		} else if err != nil {
 			return r.failure(err)
 		}
-		if enough, err := r.print(&m); enough || err != nil {
+		if enough, err := r.print(m); enough || err != nil {
 			return err
 		}
 	}
@@ -312,26 +312,28 @@ func (q *consuming) check(ctx context.Context, cl client.Client, topic string, f
 type reading struct {
 	topic string
 	limit int64 // 0 if there is none
-	// prepare returns what prints a record, or nil if it is skipped.
-	prepare func(*client.Message) (func(*bufio.Writer), error)
+	// prepare returns what prints a record, or nil if it is skipped. The result is valid until the next call.
+	prepare func(*client.Message) (recordFormat, error)
 	out     *prompt
 
-	mu      sync.Mutex // held while a record is printed
+	mu      sync.Mutex     // held while a record is printed
+	current client.Message // saves an allocation for each record
 	printed atomic.Int64
 }
 
 // print prints a record, and reports whether it was the last one.
-func (r *reading) print(m *client.Message) (enough bool, err error) {
+func (r *reading) print(m client.Message) (enough bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.hasEnough() {
 		return true, nil
 	}
-	write, err := r.prepare(m)
-	if write == nil {
+	r.current = m
+	format, err := r.prepare(&r.current)
+	if format == nil {
 		return false, err
 	}
-	err = r.out.write(m, write)
+	err = r.out.write(&r.current, format)
 	r.printed.Add(1)
 	return r.hasEnough(), err
 }

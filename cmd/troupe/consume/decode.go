@@ -89,12 +89,15 @@ type decodedMessage struct {
 
 // printer returns the function with which reading prepares a record.
 func (d *schemaDecoding) printer(ctx context.Context, warnings io.Writer, format recordFormat, asJSON bool,
-) func(*client.Message) (func(*bufio.Writer), error) {
-	return func(m *client.Message) (_ func(*bufio.Writer), err error) {
+) func(*client.Message) (recordFormat, error) {
+	out := &decodedMessage{}
+	asLine := func(w *bufio.Writer, _ *client.Message) { decodedLine(w, out) }
+	formatted := func(w *bufio.Writer, _ *client.Message) { format(w, &out.Message) }
+	return func(m *client.Message) (_ recordFormat, err error) {
 		if d.parts == "" {
-			return func(w *bufio.Writer) { format(w, m) }, nil
+			return format, nil
 		}
-		out := &decodedMessage{Message: *m}
+		*out = decodedMessage{Message: *m}
 		if out.Key, out.keySchema, out.keyLoss, err = d.decodePart(ctx, m, "key", m.Key, schemaid.KeyHeader); err == nil {
 			out.Value, out.valueSchema, out.valueLoss, err = d.decodePart(ctx, m, "value", m.Value, schemaid.ValueHeader)
 		}
@@ -108,11 +111,11 @@ func (d *schemaDecoding) printer(ctx context.Context, warnings io.Writer, format
 		if asJSON {
 			d.keepWholeValue(ctx, warnings, m, out)
 			out.storedKey = d.irreproducibleKey(ctx, m, out) // so the key loses nothing
-			return func(w *bufio.Writer) { decodedLine(w, out) }, nil
+			return asLine, nil
 		}
 		d.warnOfLoss(warnings, m, "value", out.valueLoss)
 		d.warnOfLoss(warnings, m, "key", out.keyLoss)
-		return func(w *bufio.Writer) { format(w, &out.Message) }, nil
+		return formatted, nil
 	}
 }
 

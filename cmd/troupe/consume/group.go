@@ -76,7 +76,7 @@ func (q *consuming) printAsMember(ctx context.Context, g client.Group, r *readin
 		if err != nil {
 			return r.failure(err)
 		}
-		enough, err := r.print(&m)
+		enough, err := r.print(m)
 		if err == nil && ctx.Err() != nil { // a member that stops would not wait long for a slow reader
 			err = r.out.Flush()
 		}

@@ -48,8 +48,8 @@ func TestRecordsInABrokenPipeAreNotCommitted(t *testing.T) {
 		defer cl.Close()
 		var q consuming
 		q.Timeout = hangAfter
-		r := &reading{topic: "orders", out: newPrompt(&headPipe{2}), prepare: func(*client.Message) (func(*bufio.Writer), error) {
-			return func(w *bufio.Writer) { w.Write(make([]byte, atomicWrite)) }, nil
+		r := &reading{topic: "orders", out: newPrompt(&headPipe{2}, 1), prepare: func(*client.Message) (recordFormat, error) {
+			return func(w *bufio.Writer, _ *client.Message) { w.WriteString("x") }, nil
 		}}
 		g := cl.Group(group, []string{"orders"}, client.CommitEvery(time.Hour), clientinternal.CommitAfter(r.out))
 		err = q.printAsMember(t.Context(), g, r, &backlog{topic: "orders", owned: map[int32]bool{0: true}})

@@ -17,11 +17,14 @@ const (
 	promptly = 5 * time.Millisecond
 	// atomicWrite is Linux's PIPE_BUF, up to which the writes of processes that share a pipe are not interleaved.
 	atomicWrite = 4096
+	// bulkWrite is the size of the writes of a consumer without a group, which shares its output with no other member.
+	bulkWrite = 64 << 10
 )
 
-// prompt buffers printed records for a short time. Each write has whole records, and only a single record makes it longer than
-// atomicWrite. It is the clientinternal.Output of a group member, which therefore commits no record that is still buffered.
+// prompt buffers printed records for a short time. Each write has whole records, and only a single record makes it longer than size.
+// It is the clientinternal.Output of a group member, which therefore commits no record that is still buffered.
 type prompt struct {
+	size int
 	// failed ends with the error of the first write that fails. Nothing is written after that.
 	failed context.Context
 	fail   context.CancelCauseFunc
@@ -43,27 +46,27 @@ type place struct {
 	offset    int64
 }
 
-func newPrompt(out io.Writer) *prompt {
-	p := &prompt{out: out}
+func newPrompt(out io.Writer, size int) *prompt {
+	p := &prompt{out: out, size: size}
 	p.w = bufio.NewWriter(&p.buffer)
 	p.failed, p.fail = context.WithCancelCause(context.Background())
 	return p
 }
 
-// write calls f to print m. It returns the first error of all writes so far.
-func (p *prompt) write(m *client.Message, f func(*bufio.Writer)) error {
+// write prints m in a format. It returns the first error of all writes so far.
+func (p *prompt) write(m *client.Message, f recordFormat) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	earlier := p.buffer.Len()
-	f(p.w)
+	f(p.w, m)
 	_ = p.w.Flush() // a bytes.Buffer does not fail
-	if p.buffer.Len() > atomicWrite {
+	if p.buffer.Len() > p.size {
 		p.send(earlier)
 	}
 	p.ledger.Lock()
 	p.unwritten = append(p.unwritten, place{m.Partition, m.Offset})
 	p.ledger.Unlock()
-	if p.buffer.Len() >= atomicWrite {
+	if p.buffer.Len() >= p.size {
 		p.send(p.buffer.Len())
 	} else if !p.due {
 		p.due = true

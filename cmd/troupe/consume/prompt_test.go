@@ -21,12 +21,16 @@ type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
+func printing(text string) recordFormat {
+	return func(w *bufio.Writer, _ *client.Message) { w.WriteString(text) }
+}
+
 func TestWritesHaveWholeRecords(t *testing.T) {
 	var writes []string
 	p := newPrompt(writerFunc(func(b []byte) (int, error) {
 		writes = append(writes, string(b))
 		return len(b), nil
-	}))
+	}), atomicWrite)
 	p.due = true // no timer adds writes
 	var want strings.Builder
 	const records = 1000
@@ -36,7 +40,7 @@ func TestWritesHaveWholeRecords(t *testing.T) {
 			line = strings.Repeat("y", 3*atomicWrite) + "\n"
 		}
 		want.WriteString(line)
-		if err := p.write(&client.Message{}, func(w *bufio.Writer) { w.WriteString(line) }); err != nil {
+		if err := p.write(&client.Message{}, printing(line)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -97,7 +101,7 @@ func stopWithBlockedOutput(t *testing.T, address, group string, every time.Durat
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	waits, printed := make(chan struct{}), make(chan struct{})
-	out := watchedOutput{newPrompt(io.Discard), func() {
+	out := watchedOutput{newPrompt(io.Discard, atomicWrite), func() {
 		select {
 		case waits <- struct{}{}:
 		case <-time.After(every): // nobody counts
@@ -108,7 +112,7 @@ func stopWithBlockedOutput(t *testing.T, address, group string, every time.Durat
 	var member sync.WaitGroup
 	member.Go(func() {
 		for m, err := range cl.Group(group, []string{"orders"}, client.CommitEvery(every), clientinternal.CommitAfter(out)).Messages(ctx) {
-			if err != nil || out.write(&m, func(w *bufio.Writer) { w.WriteString("x") }) != nil || m.Offset == 2 {
+			if err != nil || out.write(&m, printing("x")) != nil || m.Offset == 2 {
 				close(printed)
 			}
 		}
