@@ -14,6 +14,8 @@ import (
 // its partition keeps the call. A commit first waits for the calls that are kept, and then stops before the first message whose results are
 // still incomplete, or have failed.
 //
+// The output of clientinternal.CommitAfter is a result, too: it is awaited with the others, and no commit passes its limit.
+//
 // A failure ends the membership. That is decided only at a commit, since until then the program may take the failure from its Future.
 
 // results has the finished calls of a partition whose results may be incomplete, or have failed. The member's mu guards it.
