@@ -133,9 +133,9 @@
 // nats_link.go tell slow connections from dead ones, kafka_live_nodes.go turns away from frozen nodes, and nats_discovery.go finds others.
 // consumer_plan.go decides for all protocols where a consumer begins and ends.
 // group_buffer.go decides when a member reads, group_rounds.go keeps partitions from starving, and group_lease.go decides when a handler
-// may begin. Transact is such a member, too (transact_member.go, transact_room.go). All handlers are called by handler_calls.go, and
-// timed by handler_watch.go. handler_interruption.go tells a shutdown or a rebalance from a failure of the message, and group_revocation.go
-// gives partitions up.
+// may begin. Transact is such a member, too (transact_member.go, transact_room.go), whose calls may share a transaction
+// (transact_shared.go). All handlers are called by handler_calls.go, and timed by handler_watch.go. handler_interruption.go tells a
+// shutdown or a rebalance from a failure of the message, and group_revocation.go gives partitions up.
 //
 // # Rare cases
 //

@@ -80,6 +80,8 @@ type groupConfig struct {
 	maxBytes       int32
 	maxWait        time.Duration
 	limits         handlerLimits
+	// boundsTransactions is set if the program has chosen maxBuffered.
+	boundsTransactions bool
 	// transactionTimeout is 0 except in Transact.
 	transactionTimeout time.Duration
 	// createsTopics makes Transact over Kafka's protocol create the topics that it reads, as it does those to which it publishes.
@@ -165,7 +167,11 @@ func GracePeriod(d time.Duration) GroupOption { return func(c *groupConfig) { c.
 //
 // With Concurrency, it is also how far handlers get ahead of the oldest unfinished message of a partition, which bounds what a clean
 // restart repeats. If Concurrency is greater than n, that counts instead.
-func MaxBuffered(n int) GroupOption { return func(c *groupConfig) { c.maxBuffered = n } }
+//
+// With Transact, it limits the messages of a call. If it is set, it also limits those of a transaction, as each call then has its own.
+func MaxBuffered(n int) GroupOption {
+	return func(c *groupConfig) { c.maxBuffered, c.boundsTransactions = n, n > 0 }
+}
 
 // SessionTimeout is how long the coordinator waits for a sign of life before it removes a member from the group; 45 s
 // by default. A member that has to give up partitions waits at most as long for their handlers. One that has not heard from the

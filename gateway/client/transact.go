@@ -28,6 +28,9 @@ import (
 // returned nil. Other effects than messages of tx must allow for that. The context of handle ends when the transaction has taken too long.
 // Transact then returns ErrAborted, unless messages of tx have had to wait for the cluster.
 //
+// Under a backlog, quick calls share a transaction for up to 100 ms, unless MaxBuffered is set. So a call may begin before the previous one
+// is committed. If it fails or takes long, the calls before it are committed without it.
+//
 // When ctx ends, Transact waits for the current transaction, leaves the group, and returns nil. What handle can't do
 // anything about is repeated: if the cluster can't be reached or the member has lost partitions, the transaction is
 // aborted, and their messages are read again, by this member or their new one.
@@ -54,6 +57,13 @@ type processor struct {
 	failing   *outage
 	// stallAfter is how long a message must wait for the cluster, for a timeout not to be blamed on the handler.
 	stallAfter time.Duration
+	// sender is that of the current session.
+	sender transactionalSender
+	// commitTime is how long the last commit has taken.
+	commitTime time.Duration
+	// lonelyCalls counts down the calls that must not share their transactions. pause is how many followed the last call that has
+	// outlasted its trial.
+	lonelyCalls, pause int
 	// done counts the transactions that were committed.
 	done int
 	// unfinished is set if the last transaction has failed, and so may still be open.
@@ -130,6 +140,7 @@ func (p *processor) runSession(ctx, application context.Context) error {
 		return err
 	}
 	defer sender.close(ctx) // nothing is buffered between transactions
+	p.sender = sender
 	if err := p.abortUnfinished(ctx, sender); err != nil {
 		return err
 	}
@@ -141,13 +152,9 @@ func (p *processor) runSession(ctx, application context.Context) error {
 	t.subscription.missing = p.missing
 	return t.participate(ctx, func(ctx context.Context, _ *member) {
 		for batch := t.take(ctx); batch != nil; batch = t.take(ctx) {
-			err := p.process(ctx, t, sender, batch)
-			t.finish(batch, err)
+			err := p.process(ctx, t, batch)
+			t.finish(err)
 			p.unfinished = err != nil
-			if err == nil {
-				p.failing.note(nil)
-				p.done++
-			}
 		}
 	})
 }
@@ -173,48 +180,89 @@ func (p *processor) abortUnfinished(ctx context.Context, sender transactionalSen
 }
 
 // process handles messages in a transaction. One without messages commits the offsets behind markers.
-func (p *processor) process(ctx context.Context, t *transactor, sender transactionalSender, batch *transactionBatch) error {
-	c, messages := p.group.client, messagesOf(batch.entries)
-	tx, err := c.beginTransaction(ctx, "group "+p.group.name, sender, p.cfg.timeout, true, func(error) {})
+func (p *processor) process(ctx context.Context, t *transactor, batch *transactionBatch) error {
+	tx, err := p.group.client.beginTransaction(ctx, "group "+p.group.name, p.sender, p.cfg.timeout, true, func(error) {})
 	if err != nil {
 		return err
 	}
-	stalled := false
-	if len(messages) > 0 {
-		watch := watchStalls(tx, p.stallAfter)
-		handlerCtx := t.calls.attach(context.WithValue(tx.ctx, transactionKey{}, tx))
-		report := c.cfg.hooks.receiveAll(handlerCtx, messages)
-		err = t.calls.callAndWait(handlerCtx, &messages[0], func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
-		stalled = watch.end()
-		report(err)
+	open := &openTransaction{Transaction: tx, began: time.Now(), next: batch.next}
+	if len(batch.entries) > 0 {
+		if err := p.abortFailed(ctx, tx, p.call(t, tx, batch)); err != nil {
+			return err
+		}
+		t.noteHandled()
 	}
-	late := tx.ctx.Err() != nil
-	commitCtx, cancel := c.cfg.withTimeout(context.WithoutCancel(ctx))
+	if p.mayShare(len(batch.entries)) && time.Since(open.began) < trialTime {
+		return p.share(ctx, t, open)
+	}
+	return p.commit(ctx, t, open)
+}
+
+// callResult is the outcome of a call with so many messages.
+type callResult struct {
+	messages int
+	err      error
+	// late is set if its transaction has run out of time, and stalled if it has had to wait for the cluster.
+	late, stalled bool
+}
+
+func (p *processor) call(t *transactor, tx *Transaction, batch *transactionBatch) callResult {
+	messages, watch := messagesOf(batch.entries), watchStalls(tx, p.stallAfter)
+	ctx := t.calls.attach(context.WithValue(tx.ctx, transactionKey{}, tx))
+	report := p.group.client.cfg.hooks.receiveAll(ctx, messages)
+	err := t.calls.callAndWait(ctx, &messages[0], func(ctx context.Context) error { return p.handle(ctx, tx, messages) })
+	stalled := watch.end()
+	report(err)
+	return callResult{messages: len(messages), err: err, late: tx.ctx.Err() != nil, stalled: stalled}
+}
+
+// abortFailed returns nil if a call has succeeded. Otherwise it aborts the call's transaction, and returns the session's error.
+func (p *processor) abortFailed(ctx context.Context, tx *Transaction, r callResult) error {
+	if r.err == nil && !r.late {
+		return nil
+	}
+	ctx, cancel := p.group.client.cfg.withTimeout(context.WithoutCancel(ctx))
 	defer cancel()
 	failure := tx.firstFailure()
+	_ = tx.abort(ctx) // it is aborted in any case
 	switch {
-	case stalled && (late || errors.Is(err, ErrHandlerTimeout)) && !errors.Is(err, errHandlerStuck):
-		_ = tx.abort(commitCtx)
+	case r.stalled && (r.late || errors.Is(r.err, ErrHandlerTimeout)) && !errors.Is(r.err, errHandlerStuck):
 		return fmt.Errorf("%w: it has run out of time, after the cluster had not acknowledged a message for %v or more", ErrAborted,
 			p.stallAfter)
-	case late && len(messages) > 0:
-		_ = tx.abort(commitCtx) // it is aborted in any case
+	case r.late:
 		return handlerError{fmt.Errorf("%w: the handler of group %s took longer for %d messages than the transaction may take; raise "+
-			"TransactionTimeout (%v), or lower MaxBuffered", ErrAborted, p.group.name, len(messages), p.cfg.timeout)}
-	case err == nil:
-		if session, ok := t.subscription.session.(*kafkaGroupSession); ok && failure == nil {
-			session.addEarly(tx.ctx, sender.(*kafkaTransactions))
-		}
-		return tx.commitAfter(commitCtx, func() error {
-			// No partition is given up during a transaction, and the coordinator rejects those that were lost.
-			return p.group.commitOffsets(commitCtx, t.subscription.session, sender, batch.next, func() error { return nil })
-		})
-	case failure != nil && errors.Is(err, failure):
-		_ = tx.abort(commitCtx)
-		return err
+			"TransactionTimeout (%v), or lower MaxBuffered", ErrAborted, p.group.name, r.messages, p.cfg.timeout)}
+	case failure != nil && errors.Is(r.err, failure):
+		return r.err
 	}
-	_ = tx.abort(commitCtx)
-	return handlerError{err}
+	return handlerError{r.err}
+}
+
+func (p *processor) commit(ctx context.Context, t *transactor, open *openTransaction) error {
+	ctx, cancel := p.group.client.cfg.withTimeout(context.WithoutCancel(ctx))
+	defer cancel()
+	began := time.Now()
+	if session, ok := t.subscription.session.(*kafkaGroupSession); ok && open.firstFailure() == nil {
+		session.addEarly(open.ctx, p.sender.(*kafkaTransactions))
+	}
+	err := open.commitAfter(ctx, func() error {
+		if err := open.joinedFailure(); err != nil {
+			return err
+		}
+		// No partition is given up during a transaction, and the coordinator rejects those that were lost.
+		return p.group.commitOffsets(ctx, t.subscription.session, p.sender, open.next, func() error { return nil })
+	})
+	switch {
+	case err == nil:
+		p.commitTime = time.Since(began)
+		p.done++
+		p.failing.note(nil)
+		t.noteCommitted(open.next)
+	case len(open.joined) > 0:
+		p.lonelyCalls = maxSharingCalls
+		return sharedError{err}
+	}
+	return err
 }
 
 // handlerError is an error that ends Transact, whatever its cause.
@@ -225,10 +273,13 @@ func (e handlerError) Unwrap() error { return e.error }
 // repeatable reports whether a session that ended with err should be followed by another one.
 func repeatable(err error) bool {
 	var fromHandler handlerError
+	var shared sharedError
 	var response *Error
 	switch {
 	case err == nil, errors.As(err, &fromHandler), errors.Is(err, ErrOption), errors.Is(err, ErrClosed):
 		return false
+	case errors.As(err, &shared):
+		return true
 	case errors.As(err, &response):
 		return response.Retriable || response.Code < 0 || endsSession(response.Code)
 	}

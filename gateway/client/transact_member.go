@@ -20,13 +20,15 @@ type transactor struct {
 
 	// The member's mu guards the fields below.
 	transacting bool
+	// running has the messages of the current call.
+	running []*order.Entry[queued]
 	// rebalances counts the callbacks that run or wait. No transaction begins before they have returned.
 	rebalances int
 	// removed is set when a commit has shown that the member's partitions are lost.
 	removed bool
 }
 
-// transactionBatch is what a transaction handles.
+// transactionBatch is what a call handles.
 type transactionBatch struct {
 	entries []*order.Entry[queued]
 	// next has the offsets to commit.
@@ -58,7 +60,7 @@ func (t *transactor) take(ctx context.Context) *transactionBatch {
 			continue
 		}
 		if batch := t.collect(); len(batch.next) > 0 {
-			t.transacting = true
+			t.transacting, t.running = true, batch.entries
 			return batch
 		}
 		t.noteStarved()
@@ -66,7 +68,49 @@ func (t *transactor) take(ctx context.Context) *transactionBatch {
 	return nil
 }
 
-// collect takes the messages of a transaction from the queue, and adds the offsets of partitions that have only got markers. The caller
+// takeMore returns the messages for another call in the current transaction, or nil if none arrive in time, or if the transaction
+// should end.
+func (t *transactor) takeMore(ctx context.Context, patience time.Duration) *transactionBatch {
+	deadline := time.Now().Add(patience)
+	defer time.AfterFunc(patience, t.wakeWaiters).Stop()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for ; patience >= 0 && ctx.Err() == nil && t.err == nil && t.rebalances == 0 && t.checkLease(); t.changed.Wait() {
+		if batch := t.collect(); len(batch.entries) > 0 {
+			t.running = batch.entries
+			return batch
+		}
+		if time.Until(deadline) <= 0 {
+			break
+		}
+		t.noteStarved()
+	}
+	return nil
+}
+
+// noteHandled makes room for the messages after those of a call that has succeeded. Nothing but a transaction commits them, and if that
+// fails, the membership ends.
+func (t *transactor) noteHandled() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range t.running {
+		t.queue.Done(e)
+	}
+	t.pace.handled += len(t.running)
+	t.running = nil
+	t.resumeReading(t.capacity - 1)
+}
+
+func (t *transactor) noteCommitted(next map[TopicPartition]committedOffset) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for tp, o := range next {
+		t.queue.Committed(partitionOf(tp), o.Offset)
+		t.checkGap(tp, t.assignments[tp]) // no partition is given up during a transaction
+	}
+}
+
+// collect takes the messages of a call from the queue, and adds the offsets of partitions that have only got markers. The caller
 // holds mu.
 func (t *transactor) collect() *transactionBatch {
 	batch, counts := &transactionBatch{next: map[TopicPartition]committedOffset{}}, t.divide()
@@ -90,7 +134,7 @@ func (t *transactor) collect() *transactionBatch {
 // backlogsPerTransaction is about how many partitions with a backlog share a transaction. Each costs the coordinator an offset.
 const backlogsPerTransaction = 64
 
-// divide returns how many messages each partition has in the next transaction. The partitions whose turn it is get one message after the
+// divide returns how many messages each partition has in the next call. The partitions whose turn it is get one message after the
 // other, each until its next one does not fit. The caller holds mu.
 func (t *transactor) divide() map[TopicPartition]int {
 	room, counts := t.room(), map[TopicPartition]int{}
@@ -123,7 +167,7 @@ func (t *transactor) chooseParts() (parts []*transactionPart) {
 	return parts
 }
 
-// room returns the limits of a transaction. They are those of one fetch, however much was read ahead, since a handler's time is limited.
+// room returns the limits of a call. They are those of one fetch, however much was read ahead, since a handler's time is limited.
 func (t *transactor) room() transactionRoom {
 	room := transactionRoom{messages: t.group.cfg.maxBuffered, memory: maxPartitionMemory, compressed: int(t.cfg.maxBytes),
 		perPartition: math.MaxInt}
@@ -134,7 +178,7 @@ func (t *transactor) room() transactionRoom {
 }
 
 // finish records the outcome of a transaction. A failure ends the membership.
-func (t *transactor) finish(batch *transactionBatch, err error) {
+func (t *transactor) finish(err error) {
 	if err != nil {
 		t.fail(err)
 	}
@@ -145,20 +189,10 @@ func (t *transactor) finish(batch *transactionBatch, err error) {
 	if err != nil {
 		_, fromHandler := errors.AsType[handlerError](err)
 		t.removed = !fromHandler && errors.Is(err, ErrUnknownMember)
-		for _, e := range batch.entries {
+		for _, e := range t.running {
 			t.queue.Abandon(e)
 		}
-		return
 	}
-	for _, e := range batch.entries {
-		t.queue.Done(e)
-	}
-	for tp, next := range batch.next {
-		t.queue.Committed(partitionOf(tp), next.Offset)
-		t.checkGap(tp, t.assignments[tp]) // no partition is given up during a transaction
-	}
-	t.pace.handled += len(batch.entries)
-	t.resumeReading(t.capacity - 1)
 }
 
 func (t *transactor) partitionsAssigned(partitions []TopicPartition) {

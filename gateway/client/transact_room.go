@@ -2,7 +2,7 @@ package client
 
 import "github.com/troupe/troupe/gateway/client/order"
 
-// transactionRoom is what is left of the limits of a transaction.
+// transactionRoom is what is left of the limits of a call.
 type transactionRoom struct {
 	messages, memory, compressed int
 	// perPartition limits the compressed bytes of each part.

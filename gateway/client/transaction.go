@@ -108,6 +108,12 @@ func (c *client) beginTransaction(ctx context.Context, owner string, s transacti
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
+	return c.newTransaction(ctx, owner, s, timeout, managed, onEnd), nil
+}
+
+// newTransaction starts the timeout of a transaction.
+func (c *client) newTransaction(ctx context.Context, owner string, s transactionalSender, timeout time.Duration, managed bool,
+	onEnd func(error)) *Transaction {
 	t := &Transaction{owner: owner, client: c, sender: s, managed: managed, finished: make(chan struct{}), onEnd: onEnd}
 	t.outcomes.shared, t.outcomes.hook = true, t.recordOutcome
 	t.ctx, t.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
@@ -115,7 +121,7 @@ func (c *client) beginTransaction(ctx context.Context, owner string, s transacti
 	defer t.publishing.Unlock()
 	// The cluster must not be faster, as it would fence the publisher.
 	t.stopTimer = c.cfg.clock.AfterFunc(timeout-min(timeout/8, time.Second), t.expire)
-	return t, nil
+	return t
 }
 
 // Publish publishes a message in the transaction and waits for its acknowledgement, as Publisher.Publish does.
