@@ -35,6 +35,9 @@ const PositionsLevel = 13
 // ImportEndsLevel is the feature level from which on every node knows msg.ImportEndsConfig.
 const ImportEndsLevel = 13
 
+// WorkerTagLevel is the feature level from which on every node serves workers over Kafka's protocol (model.WorkerTag).
+const WorkerTagLevel = 13
+
 // LowestLevel is the lowest feature level of a cluster in which this program registers, to have it raised to ServingLevel.
 const LowestLevel = 1
 

@@ -125,6 +125,7 @@
 // for NATS, kafka_*.go for Kafka's protocol, with franz-go, and memory*.go for the cluster in memory. The package outbox
 // decides what is sent to a partition, and sent again; the package order decides in which order messages are handled
 // and what may be committed. worker.go has the workers of share groups; worker_run.go and worker_acks.go implement them.
+// Over Kafka's protocol they use Troupe's extension (kafka_worker_tagged.go), or else a share session (kafka_worker.go).
 //
 // internals.go has what only Troupe's own packages use, through gateway/clientinternal.
 //

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/propagation"
@@ -27,7 +28,7 @@ const (
 	shortestLock = time.Second
 )
 
-// kafkaWorker implements workerSession with franz-go's share consumer.
+// kafkaWorker implements workerSession with franz-go's share consumer, for clusters that don't know model.WorkerTag.
 type kafkaWorker struct {
 	*workerConfig
 	shareMember
@@ -51,7 +52,8 @@ type shareMember struct {
 }
 
 func (b *kafkaBackend) joinQueue(ctx context.Context, c *workerConfig) (workerSession, error) {
-	if b.lacksShareGroups(ctx) {
+	lacksShareGroups, servesWorkers := b.probeShareGroups(ctx)
+	if lacksShareGroups {
 		return nil, errNoQueues(c.operation())
 	}
 	if b.isConsumerGroup(ctx, c.group) { // franz-go would try to join it for ever, without an error
@@ -59,6 +61,9 @@ func (b *kafkaBackend) joinQueue(ctx context.Context, c *workerConfig) (workerSe
 	}
 	if b.lacksQueue(ctx, c.group) { // joining would create it with Kafka's defaults
 		return nil, c.missingQueue()
+	}
+	if servesWorkers && len(c.topics) <= topicsPerTake && len(c.group) <= workerGroupBytes {
+		return b.newTaggedWorker(c)
 	}
 	s := &kafkaWorker{workerConfig: c, backend: b, failures: map[TopicPartition]error{}}
 	return s, s.join(min(min(c.concurrency, jobsPerRequest)+max(c.prefetch, 0), jobsPerRequest))
@@ -103,16 +108,22 @@ func (s *kafkaWorker) resize(ctx context.Context, wanted int) error {
 	return nil
 }
 
-// lacksShareGroups returns false if it can't find that out.
-func (b *kafkaBackend) lacksShareGroups(ctx context.Context) bool {
+// probeShareGroups reports whether the cluster lacks share groups, and whether it knows model.WorkerTag. Both are false if it can't find
+// that out.
+func (b *kafkaBackend) probeShareGroups(ctx context.Context) (lacks, servesWorkers bool) {
 	ctx, cancel := b.cfg.withTimeout(ctx)
 	defer cancel()
 	q := kmsg.NewPtrApiVersionsRequest()
 	q.ClientSoftwareName, q.ClientSoftwareVersion = "troupe-go", "1"
+	q.UnknownTags.Set(model.WorkerTag, nil)
 	r, err := q.RequestWith(ctx, b.adminClient.franz)
-	return err == nil && r.ErrorCode == 0 && !slices.ContainsFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+	if err != nil || r.ErrorCode != 0 {
+		return false, false
+	}
+	_, servesWorkers = workerTagOf(&r.UnknownTags)
+	return !slices.ContainsFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
 		return k.ApiKey == kmsg.ShareFetch.Int16()
-	})
+	}), servesWorkers
 }
 
 // isConsumerGroup returns false if it can't find that out.

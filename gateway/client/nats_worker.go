@@ -12,7 +12,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/troupe/troupe/gateway/broker/model"
-	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 )
 
@@ -45,7 +44,7 @@ func (s *natsWorker) isKafka() bool { return false }
 
 func (s *natsWorker) take(ctx context.Context, n int) ([]*heldJob, error) {
 	messages, err := s.requestJobs(ctx, n)
-	jobs, errDecoding := decodeJobs(messages)
+	jobs, errDecoding := decodeJobs(messages, s.name)
 	if refused := s.backend.refusal(); err != nil && refused != nil {
 		return jobs, refused
 	}
@@ -92,75 +91,31 @@ func (s *natsWorker) requestJobs(stop context.Context, n int) (messages []*nats.
 }
 
 // decodeJobs returns the jobs of those partitions that have arrived whole. The locks of the others expire.
-func decodeJobs(messages []*nats.Msg) (jobs []*heldJob, failure error) {
+func decodeJobs(messages []*nats.Msg, worker string) (jobs []*heldJob, failure error) {
 	first := 0
 	for i, m := range messages {
 		if m.Header.Get(protocol.ContinuesHeader) == "" {
-			decoded, err := decodePartitionJobs(messages[first : i+1])
+			decoded, err := decodePartitionJobs(messages[first:i+1], worker)
 			jobs, failure, first = append(jobs, decoded...), errors.Join(failure, err), i+1
 		}
 	}
 	return jobs, failure
 }
 
-func decodePartitionJobs(parts []*nats.Msg) (jobs []*heldJob, _ error) {
+func decodePartitionJobs(parts []*nats.Msg, worker string) ([]*heldJob, error) {
 	runs, errRuns := decodeRuns(parts)
 	acquired, errAcquired := protocol.ParseAcquired(parts[0].Header.Get(protocol.AcquiredHeader))
 	lock, errLock := strconv.Atoi(parts[0].Header.Get(protocol.LockHeader))
 	if err := errors.Join(errRuns, errAcquired, errLock); err != nil {
 		return nil, fmt.Errorf("invalid response: %w", err)
 	}
-	messages, err := runs[0].appendMessages(makeMessages(runs[:1]))
-	for _, m := range messages {
-		for len(acquired) > 0 && acquired[0].Last < m.Offset {
-			acquired = acquired[1:]
-		}
-		if len(acquired) > 0 && acquired[0].First <= m.Offset {
-			jobs = append(jobs, &heldJob{Job: Job{m, acquired[0].Deliveries}, lock: time.Duration(lock) * time.Millisecond})
-		}
-	}
-	return jobs, err
-}
-
-var outcomeNames = map[queue.Outcome]string{queue.Accept: model.OutcomeAccept, queue.Release: model.OutcomeRelease,
-	queue.Reject: model.OutcomeReject, queue.Renew: model.OutcomeRenew, queue.Return: model.OutcomeReturn}
-
-// continues reports whether an acknowledgement can share the receipt of the one before it, with which it then succeeds or fails.
-func (a *jobAck) continues(before *jobAck) bool {
-	return a.job.take == before.job.take && a.job.id().TopicPartition == before.job.id().TopicPartition && a.First == before.Last+1 &&
-		a.Outcome == before.Outcome && a.Reason == before.Reason && a.Delay == nil && before.Delay == nil && !a.repeated && !before.repeated
+	return acquiredJobs(runs[0], acquired, time.Duration(lock)*time.Millisecond, worker)
 }
 
 func (s *natsWorker) acknowledge(ctx context.Context, acks []jobAck) []error {
-	var request model.JobAcks
-	var starts []int // where each receipt begins in acks
-	for from, to := 0, 1; from < len(acks); from, to = to, to+1 {
-		for to < len(acks) && acks[to].continues(&acks[to-1]) {
-			to++
-		}
-		a := &acks[from]
-		receipt := model.JobReceipt{Topic: a.job.Topic, Partition: a.job.Partition, First: a.First, Last: acks[to-1].Last, Worker: s.name}
-		one := model.JobAck{Receipt: receipt.String(), Outcome: outcomeNames[a.Outcome], Reason: a.Reason}
-		if a.Delay != nil {
-			one.DelayMillis = new((*a.Delay + time.Millisecond - 1).Milliseconds())
-		}
-		request.Acks, starts = append(request.Acks, one), append(starts, from)
-	}
+	request, starts := receiptsOf(acks)
 	results, err := s.request(ctx, protocol.VerbAck, request)
-	errs := make([]error, len(acks))
-	for i := range errs {
-		errs[i] = err
-	}
-	starts = append(starts, len(acks))
-	for _, f := range results.Failed {
-		if f.Index < 0 || f.Index >= len(request.Acks) {
-			continue
-		}
-		for i := starts[f.Index]; i < starts[f.Index+1]; i++ {
-			errs[i] = fromProtocolError("the node responds", f.Error)
-		}
-	}
-	return errs
+	return receiptErrors(len(acks), starts, results, err)
 }
 
 func (s *natsWorker) leave(ctx context.Context) error {

@@ -41,7 +41,7 @@ var ErrLockLost = newError(kerr.InvalidRecordState)
 
 // RunWorker handles the messages of topics as a worker of a share group, until ctx ends or the cluster rejects the worker. Workers of all
 // protocols can share a group. Delivery is at least once. Call CreateQueue first: for a group that neither exists nor has configs, the
-// error is ErrUnknownGroup. Over Kafka's protocol, that check needs the permission DescribeConfigs on the group.
+// error is ErrUnknownGroup. With other brokers, that check needs the permission DescribeConfigs on the group.
 //
 // The worker renews the locks of its jobs, acknowledges them in batches, and retries while the cluster is unavailable. When ctx ends,
 // it waits for the running handlers, acknowledges their jobs, gives the others back, and leaves the group.
@@ -49,7 +49,7 @@ var ErrLockLost = newError(kerr.InvalidRecordState)
 // It returns nil after such a stop, unless acknowledgements have failed and there is no OnAckFailure. The topics must exist. The error
 // from a cluster without share groups is errors.ErrUnsupported.
 //
-// Kafka's protocol has limits that NATS and Memory do not:
+// Troupe extends Kafka's protocol for workers. With other brokers, or before all nodes have been upgraded, that protocol has limits:
 //
 //   - It can't carry a delay or a reason. The job is released with the group's backoff, or rejected with a standard text, and what
 //     RetryAfter or Reject has lost is reported like a failed acknowledgement, as errors.ErrUnsupported.
@@ -138,8 +138,8 @@ func WorkerGracePeriod(d time.Duration) WorkerOption {
 }
 
 // Prefetch is how many jobs a worker may hold beyond those that it runs. It may be 0. By default the worker holds as many as its handlers
-// finish in 50 ms and four round trips, and gives back those that have waited for a second. Over Kafka's protocol it holds those of
-// 150 ms, at most 15 for each handler, and keeps them.
+// finish in 50 ms and four round trips, and gives back those that have waited for a second. Where Kafka's protocol has the limits
+// that RunWorker lists, it holds those of 150 ms, at most 15 for each handler, and keeps them.
 func Prefetch(n int) WorkerOption { return func(c *workerConfig) { c.prefetch = n } }
 
 // OnAckFailure sets the function that is called for each job whose handler has returned, but whose acknowledgement was not confirmed:

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Over Kafka's protocol a worker takes jobs in rounds, as a poll of franz-go accepts the records of the previous one. So that a slow job
+// With a share session a worker takes jobs in rounds, as a poll of franz-go accepts the records of the previous one. So that a slow job
 // does not keep the other handlers idle, the worker sets that job's membership aside, and continues as another member.
 
 const (

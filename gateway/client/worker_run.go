@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,7 +20,7 @@ const (
 	prefetchTime = 50 * time.Millisecond
 	// prefetchPatience is how long such a job waits for a handler, before it is given back for another worker.
 	prefetchPatience = time.Second
-	// Over Kafka's protocol handlers wait during a take, so it gets more: kafkaPrefetchTime of work, once kafkaSamples jobs are measured.
+	// With a share session handlers wait during a take, so it gets more: kafkaPrefetchTime of work, once kafkaSamples jobs are measured.
 	// Jobs can't be given back for free there, so kafkaPrefetch limits those for each handler.
 	kafkaPrefetchTime           = 150 * time.Millisecond
 	kafkaSamples, kafkaPrefetch = 2, 15
@@ -29,9 +30,12 @@ const (
 	workerBackoff = 50 * time.Millisecond
 )
 
-// worker is a running call of RunWorker. Its fields belong to the goroutine of run. Handlers and requests have goroutines of their own,
-// each of which ends by sending one function to events.
+// worker is a running call of RunWorker. Handlers and requests have goroutines of their own, each of which ends by sending one function
+// to events.
 type worker struct {
+	// mu guards the fields that change. The goroutine of run holds it, except while it waits.
+	mu sync.Mutex
+
 	*workerConfig
 	client *config
 	handle JobHandler
@@ -45,6 +49,8 @@ type worker struct {
 	stop    context.CancelFunc
 	failure error
 	events  chan func()
+	// advanced is signalled when a handler has gone on to its next job, and a request is due.
+	advanced chan struct{}
 
 	// held has the latest delivery of each job that is not acknowledged yet. waiting has those that have not begun, in order.
 	held    map[jobID]*heldJob
@@ -65,7 +71,7 @@ type worker struct {
 
 func newWorker(ctx, application context.Context, client *config, c *workerConfig, session workerSession, handle JobHandler) *worker {
 	w := &worker{workerConfig: c, client: client, session: &membership{workerSession: session}, handle: handle, held: map[jobID]*heldJob{},
-		events: make(chan func(), min(c.concurrency, jobsPerRequest)+2)}
+		events: make(chan func(), min(c.concurrency, jobsPerRequest)+2), advanced: make(chan struct{}, 1)}
 	w.ctx, w.stop = context.WithCancel(ctx)
 	w.calls = startHandlerCalls(w.ctx, application, client, c.group, c.limits.withDefaults(client))
 	w.outage = client.newOutage(groupOutage, c.group)
@@ -77,6 +83,8 @@ func (w *worker) run() error {
 	defer w.stop()
 	stopping, check := w.ctx.Done(), make(chan struct{}, 1)
 	var stopTimer func() bool
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for {
 		w.beginJobs()
 		w.sendAcks()
@@ -88,16 +96,19 @@ func (w *worker) run() error {
 		if stopTimer == nil && len(w.held) > 0 {
 			stopTimer = w.client.clock.AfterFunc(lockCheckInterval, func() { check <- struct{}{} })
 		}
+		w.mu.Unlock()
+		event := func() {}
 		select {
-		case event := <-w.events:
-			for event(); len(w.events) > 0; {
-				(<-w.events)()
-			}
+		case event = <-w.events:
+		case <-w.advanced:
 		case <-check:
-			stopTimer = nil
-			w.checkLocks()
+			stopTimer, event = nil, w.checkLocks
 		case <-stopping:
 			stopping = nil
+		}
+		w.mu.Lock()
+		for event(); len(w.events) > 0; {
+			(<-w.events)()
 		}
 	}
 	if stopTimer != nil {
@@ -123,14 +134,18 @@ func (w *worker) ahead() int {
 	return int(min(int64(work/pace), int64(2*w.measured), jobsPerRequest))
 }
 
-// takeJobs begins a take, if there is room for enough jobs.
-func (w *worker) takeJobs() {
+// wantedJobs returns how many jobs to take now: none unless there is room for enough.
+func (w *worker) wantedJobs() int {
 	ahead := w.ahead()
-	n := min(w.concurrency-w.running+ahead-len(w.waiting), jobsPerRequest)
-	switch {
-	case w.taking || w.ctx.Err() != nil || n <= 0 || len(w.waiting) > ahead/2:
-		return
-	case w.session.isKafka() && !w.beginRound():
+	if w.taking || len(w.waiting) > ahead/2 {
+		return 0
+	}
+	return min(w.concurrency-w.running+ahead-len(w.waiting), jobsPerRequest)
+}
+
+func (w *worker) takeJobs() {
+	n := w.wantedJobs()
+	if n <= 0 || w.ctx.Err() != nil || w.session.isKafka() && !w.beginRound() {
 		return
 	}
 	w.taking = true
@@ -202,23 +217,60 @@ func (w *worker) beginJobs() {
 	}
 }
 
-func (w *worker) begin(j *heldJob) {
+// runningJob is the job that a handler's goroutine is at.
+type runningJob struct {
+	*heldJob
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	began  time.Time
+}
+
+func (w *worker) markRunning(j *heldJob, now time.Time) runningJob {
 	ctx, cancel := context.WithCancelCause(w.calls.ctx)
 	j.cancel, w.idleSince = cancel, time.Time{}
 	w.running++
-	began := w.client.clock.Now()
+	return runningJob{j, ctx, cancel, now}
+}
+
+func (w *worker) begin(j *heldJob) {
+	r := w.markRunning(j, w.client.clock.Now())
 	w.calls.start(func(caller *handlerCaller) error {
-		job := j.Job
-		err := caller.callOnce(ctx, &job.Message, func(ctx context.Context) error { return w.callHandler(ctx, job) })
-		if err != nil && !errors.Is(context.Cause(ctx), ErrLockLost) && w.calls.blamesShutdown(err) {
-			return withReason(errShutdown, err)
+		for {
+			job := r.Job
+			err := caller.callOnce(r.ctx, &job.Message, func(ctx context.Context) error { return w.callHandler(ctx, job) })
+			if err != nil && !errors.Is(context.Cause(r.ctx), ErrLockLost) && w.calls.blamesShutdown(err) {
+				return withReason(errShutdown, err)
+			}
+			if err != nil || !w.advance(&r) {
+				return err
+			}
 		}
-		return err
 	}, func(err error) {
-		cancel(nil)
-		took := w.client.clock.Now().Sub(began)
-		w.events <- func() { w.finish(j, err, took) }
+		r.cancel(nil)
+		took := w.client.clock.Now().Sub(r.began)
+		w.events <- func() { w.finish(r.heldJob, err, took) }
 	})
+}
+
+// advance accepts a job and replaces it with the next one, since a new goroutine would cost more than a quick job. It reports whether it
+// could do so at once: the goroutine of run may be waiting for OnAckFailure.
+func (w *worker) advance(r *runningJob) bool {
+	if !w.mu.TryLock() {
+		return false
+	}
+	defer w.mu.Unlock()
+	if len(w.waiting) == 0 || w.waiting[0].lost || w.ctx.Err() != nil {
+		return false
+	}
+	now, next := w.client.clock.Now(), w.waiting[0]
+	r.cancel(nil)
+	w.finish(r.heldJob, nil, now.Sub(r.began))
+	w.waiting[0], w.waiting = nil, w.waiting[1:]
+	*r = w.markRunning(next, now)
+	if !w.acks.inFlight || w.wantedJobs() > 0 {
+		signal(w.advanced)
+	}
+	return true
 }
 
 func (w *worker) callHandler(ctx context.Context, job Job) (err error) {

@@ -37,7 +37,9 @@ type heldJob struct {
 	// lock is how long a lock lasts. A session may set expires, if the lock began before take returned.
 	lock    time.Duration
 	expires time.Time
-	record  *kgo.Record // over Kafka's protocol
+	// A job has the record of franz-go's share consumer, or else the name under which the worker has taken it.
+	record *kgo.Record
+	worker string
 
 	session *membership
 	// take numbers the take that it came with. The locks of one take end together.

@@ -4,6 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/coordinator/metadata"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -51,6 +53,9 @@ func (s *Server) apiVersions(c *conn.Call, req *kmsg.ApiVersionsRequest) {
 			resp.FinalizedFeatures = append(resp.FinalizedFeatures,
 				kmsg.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
 		}
+	}
+	if _, tagged := findTag(&req.UnknownTags, model.WorkerTag); tagged && image.Level() >= metadata.WorkerTagLevel {
+		resp.UnknownTags.Set(model.WorkerTag, nil)
 	}
 	c.Reply(resp)
 }

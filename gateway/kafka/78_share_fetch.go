@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/budget"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -31,6 +33,10 @@ const (
 )
 
 func (s *Server) shareFetch(c *conn.Call, req *kmsg.ShareFetchRequest) {
+	if tag, tagged := findTag(&req.UnknownTags, model.WorkerTag); tagged {
+		s.takeForWorker(c, req, tag)
+		return
+	}
 	x := s.newShareExchange(c, req.GroupID, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)
 	var named, forgotten []msg.TopicPartition
 	for _, t := range req.Topics {
@@ -62,10 +68,8 @@ func (s *Server) shareFetch(c *conn.Call, req *kmsg.ShareFetchRequest) {
 		q.Partitions = x.permitted(partitions)
 		q.WholeBatches, q.Payer, q.Memory = req.ShareAcquireMode == batchOptimized, c.Client(), &a.memory
 		q.MaxBytes = s.Quotas.AtOnce(c.Client(), quota.Consumed, min(int(req.MaxBytes), s.Limits.FetchMaxBytes))
-		if q.Wait = min(requestTimeout(req.MaxWaitMillis), share.MaxTakeWait); len(x.failures) > 0 {
-			q.Wait = 0
-		} else if expires := stateOf(c.Connection()).login.expires; !expires.IsZero() {
-			q.Wait = min(q.Wait, expires.Sub(s.Clock.Now())) // no later record is for this client
+		if len(x.failures) == 0 {
+			q.Wait = s.shareWait(c, req)
 		}
 	}
 	if req.ShareSessionEpoch == firstSessionEpoch {
@@ -76,6 +80,14 @@ func (s *Server) shareFetch(c *conn.Call, req *kmsg.ShareFetchRequest) {
 	*req = kmsg.ShareFetchRequest{Version: req.Version}
 	c.ReleaseFrame(x.size())
 	x.serve(func(r *share.Response) { a.finish(x, r) })
+}
+
+func (s *Server) shareWait(c *conn.Call, req *kmsg.ShareFetchRequest) time.Duration {
+	wait := min(requestTimeout(req.MaxWaitMillis), share.MaxTakeWait)
+	if expires := stateOf(c.Connection()).login.expires; !expires.IsZero() {
+		return max(0, min(wait, expires.Sub(s.Clock.Now()))) // no later record is for this client
+	}
+	return wait
 }
 
 func checkShareFetch(req *kmsg.ShareFetchRequest, x *shareExchange) error {
@@ -119,6 +131,20 @@ func shareFetchCode(err error) int16 {
 	return msg.Code(err)
 }
 
+// deliver puts the records of a delivery into its partition.
+func (a *shareFetchAnswer) deliver(p *kmsg.ShareFetchResponseTopicPartition, d *share.Delivery) {
+	if p.Records = []byte{}; len(d.Batches) == 1 {
+		p.Records = d.Batches[0]
+	} else if len(d.Batches) > 1 {
+		p.Records = bytes.Join(d.Batches, nil)
+	}
+	for _, taken := range d.Ranges {
+		p.AcquiredRecords = append(p.AcquiredRecords, kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{FirstOffset: taken.First,
+			LastOffset: taken.Last, DeliveryCount: int16(taken.Deliveries)})
+	}
+	a.bytes += len(p.Records)
+}
+
 func (a *shareFetchAnswer) finish(x *shareExchange, r *share.Response) {
 	a.AcquisitionLockTimeoutMillis = x.lockMillis(r)
 	for _, id := range x.sorted() {
@@ -130,21 +156,13 @@ func (a *shareFetchAnswer) finish(x *shareExchange, r *share.Response) {
 		if topic, exists := x.Image().TopicByID(id.Topic); exists && o.Err == nil && o.ackErr == nil {
 			noteServed(x.call, topic, id.Partition)
 		}
-		if p.Records = []byte{}; len(o.Batches) == 1 {
-			p.Records = o.Batches[0]
-		} else if len(o.Batches) > 1 {
-			p.Records = bytes.Join(o.Batches, nil)
-		}
-		for _, taken := range o.Ranges {
-			p.AcquiredRecords = append(p.AcquiredRecords, kmsg.ShareFetchResponseTopicPartitionAcquiredRecord{FirstOffset: taken.First,
-				LastOffset: taken.Last, DeliveryCount: int16(taken.Deliveries)})
-		}
+		a.deliver(&p, &o.Delivery)
 		p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = x.redirect(id, o.Err)
 		if len(a.Topics) == 0 || a.Topics[len(a.Topics)-1].TopicID != id.Topic {
 			a.Topics = append(a.Topics, kmsg.ShareFetchResponseTopic{TopicID: id.Topic})
 		}
 		t := &a.Topics[len(a.Topics)-1]
-		t.Partitions, a.bytes = append(t.Partitions, p), a.bytes+len(p.Records)
+		t.Partitions = append(t.Partitions, p)
 	}
 	for _, n := range x.leaders {
 		a.NodeEndpoints = append(a.NodeEndpoints,

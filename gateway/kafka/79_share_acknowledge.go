@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
@@ -18,6 +19,10 @@ import (
 func init() { register(1, 2, (*Server).shareAcknowledge) }
 
 func (s *Server) shareAcknowledge(c *conn.Call, req *kmsg.ShareAcknowledgeRequest) {
+	if tag, tagged := findTag(&req.UnknownTags, model.WorkerTag); tagged {
+		s.acknowledgeForWorker(c, req, tag)
+		return
+	}
 	x := s.newShareExchange(c, req.GroupID, req.MemberID, req.ShareSessionEpoch, req.IsRenewAck)
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {

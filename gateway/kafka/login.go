@@ -14,6 +14,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/actors/network/unverified"
 	"github.com/troupe/troupe/gateway/auth"
+	"github.com/troupe/troupe/gateway/broker/share"
 	"github.com/troupe/troupe/gateway/kafka/conn"
 )
 
@@ -51,9 +52,11 @@ type connectionState struct {
 	rejected rejectedBatches
 	// shareSessions has those that it has opened. The mutex of Server.shareSessions guards it.
 	shareSessions []*shareSession
-	traits        clientTraits
-	noLeader      noLeaderSeries
-	offsets       offsetsWatch
+	// worker has taken records on it (share_workers.go), or is nil.
+	worker   atomic.Pointer[share.Worker]
+	traits   clientTraits
+	noLeader noLeaderSeries
+	offsets  offsetsWatch
 }
 
 func stateOf(c *conn.Connection) *connectionState { return c.State().(*connectionState) }

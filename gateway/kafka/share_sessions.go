@@ -112,10 +112,13 @@ func (all *shareSessions) remove(s *shareSession) {
 	}
 }
 
-// endShareSessions ends the sessions of a connection that has closed, and releases the records of their members. If the node is
-// stopping, the members have not failed: their locks end with the handover of the partitions, which costs no attempt.
+// endShareSessions ends the sessions of a connection that has closed, and releases the records of their members and of its
+// worker. If the node is stopping, they have not failed: their locks end with the handover of the partitions, which costs no attempt.
 func (s *Server) endShareSessions(c *conn.Connection) {
 	stopping := c.Draining()
+	if w := stateOf(c).worker.Load(); w != nil && !stopping {
+		s.Broker.Shares().Leave(*w, func(error) {}) // otherwise its locks expire
+	}
 	s.shareSessions.mu.Lock()
 	defer s.shareSessions.mu.Unlock() // so that the member's next session comes after its leave
 	for _, ended := range slices.Clone(stateOf(c).shareSessions) {

@@ -98,9 +98,8 @@ func TestTwentyWorkersOnOnePartitionComeCloseToTheIdealRate(t *testing.T) {
 		}
 		time.Sleep(3 * time.Second)
 		c.publish(jobs)
-		if c.awaitDone(jobs); !c.kafka { // franz-go may have fetched ahead when a worker joins again
-			c.wantOneDeliveryEach(t)
-		}
+		c.awaitDone(jobs)
+		c.wantOneDeliveryEach(t)
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		const from, to = jobs * 2 / 10, jobs * 8 / 10 // once the workers know their pace, and while there are jobs for all

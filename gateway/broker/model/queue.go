@@ -9,6 +9,20 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 )
 
+// WorkerTag is a tagged field with which the Go client works for a share group over Kafka's protocol, without a share session. The
+// member id of a request is the worker's name.
+//
+//   - In ApiVersions it has no value. The response has it if all nodes know it.
+//   - In ShareFetch it has the names of the topics as JSON, and in the response the name for each of its topics.
+//   - In ShareAcknowledge it has JobAcks as JSON, or no value for a worker that leaves. In the response it has AckResults.
+const WorkerTag = 10_013
+
+// MovesWorker reports whether a worker with WorkerTag turns to another node after an error. Its jobs are then no longer released when
+// its connection closes.
+func MovesWorker(code int16) bool {
+	return code != kerr.ThrottlingQuotaExceeded.Code && kerr.IsRetriable(kerr.ErrorForCode(code))
+}
+
 // TakeRequest asks a share group for records, which are then locked for the worker.
 type TakeRequest struct {
 	// Worker is a name that no other worker of the principal has. Without one, the node makes one up for this request.
@@ -63,6 +77,18 @@ type JobAcks struct {
 type AckResults struct {
 	Failed []FailedAck `json:"failed"`
 	Error  *Error      `json:"error,omitempty"`
+}
+
+// AckResultsOf returns the response for the error of each acknowledgement, or for that of the whole request.
+func AckResultsOf(errs []error, err error) AckResults {
+	results := AckResults{Failed: []FailedAck{}, Error: ErrorOf(err)}
+	for i, err := range errs {
+		if failure := ErrorOf(err); failure != nil {
+			results.Failed = append(results.Failed, FailedAck{Index: i, Error: failure})
+			results.Error = results.Failed[0].Error
+		}
+	}
+	return results
 }
 
 // FailedAck is the error of one of JobAcks, which count from 0.

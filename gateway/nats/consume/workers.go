@@ -79,13 +79,7 @@ func (c *Consumers) acknowledge(q undecodedRequest) error {
 	c.saving.Add(1)
 	c.o.Broker.Shares().AcknowledgeReceipts(q.From.Client, q.Group, body.Acks, func(errs []error, err error) {
 		defer c.saving.Add(-1)
-		results := model.AckResults{Failed: []model.FailedAck{}, Error: model.ErrorOf(err)}
-		for i, err := range errs {
-			if failure := model.ErrorOf(err); failure != nil {
-				results.Failed = append(results.Failed, model.FailedAck{Index: i, Error: failure})
-				results.Error = results.Failed[0].Error
-			}
-		}
+		results := model.AckResultsOf(errs, err)
 		request.Release()
 		sendStatus(c.conn, request.Reply, protocol.StatusEnd, results, results.Error)
 	})

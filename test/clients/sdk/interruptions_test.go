@@ -114,7 +114,7 @@ func aShutdownCostsAValidJobNoAttempt(t *testing.T, w *world) {
 	stop := w.work(topic, again.note)
 	w.awaitLines(&again, 5)
 	w.must(stop())
-	if !w.isKafka() { // its protocol counts each delivery
+	if !w.hasShareSessions() { // they count each delivery
 		same(t, "the deliveries", again.sorted(), []string{"fails#1", "is cancelled#1", "last#1", "panics#2", "rejects the cancellation#1"})
 	}
 }

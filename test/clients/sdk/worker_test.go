@@ -31,7 +31,7 @@ func (w *world) queue(c client.Client, configs map[string]string) string {
 // work starts a worker for a queue, and returns the function that stops it.
 func (w *world) work(topic string, handle client.JobHandler, opts ...client.WorkerOption) (stop func() error) {
 	c, result := w.connect(client.WithTimeout(patience)), make(chan error, 1)
-	if w.isKafka() { // a worker that follows its pace joins again, which can cost a job an attempt
+	if w.hasShareSessions() { // a worker that follows its pace joins again, which can cost a job an attempt
 		opts = append([]client.WorkerOption{client.Prefetch(3)}, opts...)
 	}
 	ctx, cancel := context.WithCancel(w.ctx())
@@ -141,7 +141,7 @@ func aHandlersResultDecidesAboutItsJob(t *testing.T, w *world) {
 	same(t, "the deliveries", seen.sorted(),
 		[]string{"accept#1", "fail#1", "fail#2", "later#1", "later#2", "panic#1", "panic#2", "reject#1"})
 	wantReasons, wantReported := []string{"fail: no route", "reject: checking: no address"}, []string(nil)
-	if w.isKafka() {
+	if w.hasShareSessions() {
 		wantReasons = []string{"fail: the delivery limit was reached", "reject: rejected by a member of the group"}
 		wantReported = []string{"later true", "reject true"}
 	}
@@ -166,7 +166,7 @@ func aStoppedWorkerFinishesItsJobsAndGivesTheOthersBack(t *testing.T, w *world) 
 	w.awaitLines(&second, 2)
 	w.must(stopSecond())
 	want := []string{"b#1", "c#1"}
-	if w.isKafka() {
+	if w.hasShareSessions() {
 		want = []string{"b#2", "c#2"}
 	}
 	same(t, "the jobs of the second worker", second.all(), want)
