@@ -80,7 +80,7 @@ func callsBeforeAFailedOneAreCommitted(t *testing.T, w *world) {
 	w.subtests([]string{"handler", "message"}, func(w *world, failing string) {
 		c := w.connect(quiet)
 		from, to, succeeded := w.topic(c, 1), w.topic(c, 1), 0
-		w.fill(c, from, 0, nil, backlog)
+		w.fill(c, from, 0, nil, backlog-1) // only the failure ends it
 		err := w.copyBacklog(c, from, to, func(ctx context.Context, tx *client.Transaction, earlier int) error {
 			succeeded = earlier
 			switch {

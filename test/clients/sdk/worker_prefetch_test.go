@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -117,13 +118,16 @@ func TestJobsBehindASlowOneKeepTheirAttemptsOverKafka(t *testing.T) {
 			return nil
 		})
 		var want []string
-		for offset := quick + 1; offset < jobs; offset++ {
-			want = append(want, fmt.Sprint(offset, "#1"))
+		begun := slow.all()
+		for offset := quick; offset < jobs; offset++ {
+			if !slices.Contains(begun, fmt.Sprint(offset)) {
+				want = append(want, fmt.Sprint(offset, "#1"))
+			}
 		}
 		w.awaitLines(&rest, len(want))
 		if end == "kill" {
 			process.kill()
-			want = append([]string{fmt.Sprint(quick, "#2")}, want...)
+			want = slices.Sorted(slices.Values(append(want, begun[0]+"#2")))
 			w.awaitLines(&rest, len(want))
 			_ = first.stop() // it can't acknowledge its job
 		}
