@@ -38,6 +38,9 @@ func (m *member) keepResults(a *assignment, call *handlerCall, err error) {
 		}
 		return
 	}
+	for len(r.calls) > 0 && !r.calls[0].pending() { // results are mostly stored in order, and a call takes more memory than a message
+		r.calls[0], r.calls = nil, r.calls[1:]
+	}
 	if len(r.calls) == cap(r.calls) {
 		r.prune()
 		if len(r.calls) > maxKeptFailures { // a program with ManualCommit may never commit
