@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Future is the outcome of a message that is being published. It is safe for concurrent use.
@@ -20,15 +21,18 @@ type Future struct {
 	adopted bool
 	// waiters counts the calls of Wait that will return the outcome.
 	waiters int32
-	ack     Ack
-	err     error
-	then    func(Ack, error)
-	hook    func(Ack, error) // of Hooks.Publish
+	// offset, millis and partition are the Ack, in half of its memory.
+	offset, millis int64
+	partition      int32
+	// handed is set when the program has got the outcome.
+	handed atomic.Bool
+	err    error
+	then   func(Ack, error)
+	hook   func(Ack, error) // of Hooks.Publish
 
 	// The fields below are for messages of Publisher.PublishAsync.
 	publisher *publisher
 	scope     *publishScope // or nil
-	handed    atomic.Bool
 	// stored is set before hook and then are called, so that a Commit there does not wait for itself.
 	stored atomic.Bool
 	// settled is set when hook and then have returned, and onSettled is closed then, unless it is nil.
@@ -73,7 +77,7 @@ func (f *Future) Wait(ctx context.Context) (Ack, error) {
 		return Ack{}, ctx.Err()
 	}
 	f.handed.Store(true)
-	return f.ack, f.err
+	return f.ack(), f.err
 }
 
 // Result returns the outcome without waiting for it. decided is false while the message is neither acknowledged nor
@@ -84,7 +88,7 @@ func (f *Future) Result() (ack Ack, err error, decided bool) {
 	if f.completed {
 		f.handed.Store(true)
 	}
-	return f.ack, f.err, f.completed
+	return f.ack(), f.err, f.completed
 }
 
 // Then sets a function that is called with the outcome, at once if it is already known. The function must not block,
@@ -99,8 +103,15 @@ func (f *Future) Then(call func(Ack, error)) {
 	}
 	f.mu.Unlock()
 	if completed {
-		call(f.ack, f.err)
+		call(f.ack(), f.err)
 	}
+}
+
+func (f *Future) ack() Ack {
+	if !f.completed || f.err != nil {
+		return Ack{}
+	}
+	return Ack{Partition: f.partition, Offset: f.offset, Time: time.UnixMilli(f.millis)}
 }
 
 func (f *Future) resolve(ack Ack, err error) {
@@ -113,7 +124,7 @@ func (f *Future) resolve(ack Ack, err error) {
 		f.mu.Unlock()
 		return
 	}
-	f.ack, f.err, f.completed = ack, err, true
+	f.partition, f.offset, f.millis, f.err, f.completed = ack.Partition, ack.Offset, ack.Time.UnixMilli(), err, true
 	then, hook := f.then, f.hook
 	if err == nil {
 		f.stored.Store(true)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,8 +15,8 @@ const maxKeptFailures = 100_000
 // has not been handed to the program. It drops the others whenever it would have to grow.
 type futureList struct {
 	futures []*Future
-	// beyond counts the failures beyond maxKeptFailures.
-	beyond failureCount
+	// beyond counts the failures beyond maxKeptFailures, or is nil.
+	beyond *failureCount
 	// one spares most calls of a handler an allocation.
 	one [1]*Future
 }
@@ -39,6 +40,7 @@ func (l *futureList) prune() {
 		}
 		failures++
 		if failures > maxKeptFailures {
+			l.beyond = cmp.Or(l.beyond, new(failureCount))
 			l.beyond.add(failureCount{1, f.err})
 		}
 		return failures > maxKeptFailures
@@ -46,7 +48,7 @@ func (l *futureList) prune() {
 }
 
 func (l *futureList) pending() bool {
-	return l.beyond.messages > 0 || slices.ContainsFunc(l.futures, (*Future).isPending)
+	return l.beyond != nil || slices.ContainsFunc(l.futures, (*Future).isPending)
 }
 
 func (l *futureList) failures() (failed failureCount) {
@@ -55,7 +57,9 @@ func (l *futureList) failures() (failed failureCount) {
 			failed.add(failureCount{1, f.err})
 		}
 	}
-	failed.add(l.beyond)
+	if l.beyond != nil {
+		failed.add(*l.beyond)
+	}
 	return failed
 }
 
@@ -68,8 +72,10 @@ func (l *futureList) takeFailures(take func(*Future) bool) (failed failureCount)
 		}
 		return !f.isPending()
 	})
-	failed.add(l.beyond)
-	l.beyond = failureCount{}
+	if l.beyond != nil {
+		failed.add(*l.beyond)
+		l.beyond = nil
+	}
 	return failed
 }
 

@@ -33,11 +33,13 @@ type publishScope struct {
 	failed atomic.Bool
 	// forsaken is set if it, or the last attempt within it, has failed with messages that were not stored.
 	forsaken atomic.Bool
-	// used is set by its first message, so that handlers which publish nothing take no lock.
-	used atomic.Bool
+	// messages is set by its first message, so that handlers which publish nothing take neither a lock nor its memory.
+	messages atomic.Pointer[scopeMessages]
+}
 
-	mu       sync.Mutex
-	messages futureList
+type scopeMessages struct {
+	mu sync.Mutex
+	futureList
 }
 
 func newPublishScope(ctx context.Context) *publishScope {
@@ -83,61 +85,66 @@ func (s *publishScope) isWithin(outer *publishScope) bool {
 // add adds a message to the scope, and to those around it.
 func (s *publishScope) add(f *Future) {
 	for ; s != nil; s = s.parent {
-		s.used.Store(true)
-		s.mu.Lock()
-		s.messages.add(f)
-		s.mu.Unlock()
+		if s.messages.Load() == nil {
+			s.messages.CompareAndSwap(nil, new(scopeMessages))
+		}
+		s.withMessages(func(l *futureList) { l.add(f) })
+	}
+}
+
+// withMessages calls use with the scope's messages, if it has ever had any.
+func (s *publishScope) withMessages(use func(*futureList)) {
+	if m := s.messages.Load(); m != nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		use(&m.futureList)
 	}
 }
 
 // pending reports whether a message is incomplete, or has a failure that nobody has got.
-func (s *publishScope) pending() bool {
-	if !s.used.Load() {
-		return false
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.messages.pending()
+func (s *publishScope) pending() (pending bool) {
+	s.withMessages(func(l *futureList) { pending = l.pending() })
+	return pending
 }
 
 // appendIncomplete appends the messages that are neither stored nor have failed, as far as they match.
 func (s *publishScope) appendIncomplete(to []*Future, matches func(*Future) bool) []*Future {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, f := range s.messages.futures {
-		if !f.settled.Load() && !f.isGivenUp() && matches(f) {
-			to = append(to, f)
+	s.withMessages(func(l *futureList) {
+		for _, f := range l.futures {
+			if !f.settled.Load() && !f.isGivenUp() && matches(f) {
+				to = append(to, f)
+			}
 		}
-	}
+	})
 	return to
 }
 
 // failures counts the failures that nobody has got, and leaves them in the scope.
-func (s *publishScope) failures() failureCount {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.messages.failures()
+func (s *publishScope) failures() (failed failureCount) {
+	s.withMessages(func(l *futureList) { failed = l.failures() })
+	return failed
 }
 
 // takeFailures removes and counts the failures that match. If the program gets them, no Flush returns them again, except those that the
 // scope has adopted from another scope or goroutine.
-func (s *publishScope) takeFailures(matches func(*Future) bool, programGetsThem bool) failureCount {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.messages.takeFailures(func(f *Future) bool {
-		taken := matches(f)
-		if taken && programGetsThem && f.scope.isWithin(s) {
-			f.handed.Store(true)
-		}
-		return taken
+func (s *publishScope) takeFailures(matches func(*Future) bool, programGetsThem bool) (failed failureCount) {
+	s.withMessages(func(l *futureList) {
+		failed = l.takeFailures(func(f *Future) bool {
+			taken := matches(f)
+			if taken && programGetsThem && f.scope.isWithin(s) {
+				f.handed.Store(true)
+			}
+			return taken
+		})
 	})
+	return failed
 }
 
 func anyMessage(*Future) bool { return true }
 
 // settle returns the outcome of the scope's handler, which has returned err. It succeeds only if the messages that match are stored.
 func (s *publishScope) settle(err error, matches func(*Future) bool) error {
-	if err == nil && s.used.Load() {
+	if err == nil && s.messages.Load() != nil {
 		if err = awaitMessages(s, s.appendIncomplete(nil, matches)); s.failures().messages > 0 {
 			s.forsake() // first, so that a Commit on another goroutine sees either this or the failures
 		}
