@@ -27,6 +27,11 @@ func (w *world) hasShareSessions() bool { return w.is("apache") || w.is("kafka-s
 // untagged turns the question for model.WorkerTag into a tag that nobody knows.
 type untagged struct{ net.Conn }
 
+func dialUntagged(ctx context.Context, network, address string) (net.Conn, error) {
+	c, err := new(net.Dialer).DialContext(ctx, network, address)
+	return untagged{c}, err
+}
+
 func (c untagged) Write(request []byte) (int, error) {
 	question := append(binary.AppendUvarint([]byte{1}, model.WorkerTag), 0)
 	if bytes.HasSuffix(request, question) && int16(binary.BigEndian.Uint16(request[4:])) == kmsg.ApiVersions.Int16() {
@@ -40,10 +45,7 @@ func TestWorkersUseShareSessionsWhereTheClusterOffersNoMore(t *testing.T) {
 	t.Parallel()
 	url, number := "kafka://"+oneNode(t).Bootstrap()[0], new(atomic.Int64)
 	dial := func(ctx context.Context, opts ...client.Option) (client.Client, error) {
-		return client.Connect(ctx, url, append(opts, client.WithDialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-			c, err := new(net.Dialer).DialContext(ctx, network, address)
-			return untagged{c}, err
-		}))...)
+		return client.Connect(ctx, url, append(opts, client.WithDialer(dialUntagged))...)
 	}
 	aboutWorkers := regexp.MustCompile(`^(workers |a handler's result|a stopped worker|a slow job|large jobs)`)
 	for _, b := range behaviour {
