@@ -10,6 +10,8 @@ type Shape struct {
 	// Exponents is the sum of the numbers' exponents, without their signs.
 	Exponents int
 	Depth     int
+	// Spaces counts the bytes of white space outside of strings.
+	Spaces int
 }
 
 // ShapeOf measures a text without allocating. If the text is not JSON, the result covers the part before the error.
@@ -34,6 +36,8 @@ func ShapeOf[T ~string | ~[]byte](text T) Shape {
 			depth--
 		case ',':
 			s.Values++
+		case ' ', '\t', '\r', '\n':
+			s.Spaces++
 		case ':':
 			s.Members++
 		case 'e', 'E':

@@ -33,11 +33,14 @@ func (*codec) Decode(data []byte, limit int, m *schema.Meter) ([]byte, error) {
 
 // Encode implements schema.Codec.
 func (c *codec) Encode(text []byte, m *schema.Meter) ([]byte, error) {
-	if err := m.Charge(schema.ShapeOf(text).Decoded()); err != nil {
+	shape := schema.ShapeOf(text)
+	if err := m.Charge(shape.Decoded()); err != nil {
 		return nil, err
 	}
 	var compact bytes.Buffer
-	if err := json.Compact(&compact, text); err != nil {
+	if shape.Spaces == 0 && schema.IsJSON(text) { // as programs write it
+		compact.Write(text)
+	} else if err := json.Compact(&compact, text); err != nil {
 		return nil, fmt.Errorf("the value is not JSON: %w", err)
 	}
 	v, err := readValue(new(schema.Cursor(text)), 0)

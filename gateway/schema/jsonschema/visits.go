@@ -44,6 +44,9 @@ func appendApplied(all []*jsonschema.Schema, s *jsonschema.Schema) []*jsonschema
 // appendConditional appends the schemas that only some values of a schema match. Some may be nil.
 func appendConditional(all []*jsonschema.Schema, s *jsonschema.Schema) []*jsonschema.Schema {
 	all = append(append(append(all, s.If, s.Then, s.Else), s.AnyOf...), s.OneOf...)
+	if len(s.DependentSchemas)+len(s.Dependencies) == 0 { // even an empty map takes its time
+		return all
+	}
 	for _, d := range s.DependentSchemas {
 		all = append(all, d)
 	}
@@ -198,7 +201,12 @@ func (v *survey) countSelf(s *jsonschema.Schema, value any, at *surveyed) usage 
 			return u
 		}
 	}
-	u = u.plus(v.countDynamic(s, value, at)).plus(v.countComparisons(s, value))
+	if s.RecursiveRef != nil || s.DynamicRef != nil {
+		u = u.plus(v.countDynamic(s, value, at))
+	}
+	if value != nil {
+		u = u.plus(v.countComparisons(s, value))
+	}
 	u.work += u.visits // to find cycles, each visit looks at all schemas that have led to it
 	return u
 }
@@ -222,10 +230,10 @@ func (v *survey) countDynamic(s *jsonschema.Schema, value any, at *surveyed) (u 
 // countComparisons returns the usage for const, enum and uniqueItems if they compare values with parts.
 func (v *survey) countComparisons(s *jsonschema.Schema, value any) usage {
 	size, rounds := 0, 1
-	if value != nil && s.Const != nil {
+	if s.Const != nil {
 		size += sizeOf(*s.Const)
 	}
-	if value != nil && s.Enum != nil {
+	if s.Enum != nil {
 		size += sizeOf(s.Enum.Values) - len(s.Enum.Values) // visits has those
 	}
 	if list, ok := value.([]any); ok && s.UniqueItems {
@@ -257,6 +265,10 @@ func sizeOf(v any) int {
 
 // addParts completes the usage of a schema with that for the properties or items of a value.
 func (v *survey) addParts(self usage, s *jsonschema.Schema, value any, at *surveyed) usage {
+	if value == nil {
+		self.levels++
+		return self
+	}
 	var u usage
 	add := func(key member, one any, schemas []*jsonschema.Schema) bool {
 		v.work, u.work = v.work+partWork, u.work+partWork
