@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/test/cluster"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/poll"
 )
 
@@ -24,7 +25,7 @@ func TestPartsOfLargeBatchesAreWhatTheLogHas(t *testing.T) {
 	const topic, records, deleted = "large", 6000, 1234
 	for round, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.ZstdCompression()} {
 		w.create(topic, "conditional.writes=key")
-		cl, err := kgo.NewClient(kgo.SeedBrokers(w.Node(1).Kafka), kgo.ProducerBatchCompression(codec), kgo.ManualFlushing(),
+		cl, err := franz.NewClient(kgo.SeedBrokers(w.Node(1).Kafka), kgo.ProducerBatchCompression(codec), kgo.ManualFlushing(),
 			kgo.DefaultProduceTopic(topic))
 		w.must(err)
 		t.Cleanup(cl.Close)

@@ -12,7 +12,8 @@ import (
 func mixedRecords() Batch {
 	random, records := rand.NewChaCha8([32]byte{}), make([]Record, 600)
 	for i := range records {
-		records[i] = Record{Timestamp: int64(5000 - i), Value: make([]byte, i*i%97+i%100/99*5000), Headers: []Header{{"h", []byte{byte(i)}}}}
+		records[i] = Record{Timestamp: int64(5000 - i), Value: make([]byte, i*i%97+i%100/99*5000),
+			Headers: []Header{{"h", []byte{byte(i)}}}}
 		_, _ = random.Read(records[i].Value) // it never fails
 	}
 	b := Build(records, testTime)

@@ -15,7 +15,7 @@ import (
 // So retention, compaction, truncation and transactions need not know of indexes: a batch that was rewritten has another header.
 
 // minIndexedBytes is the size below which a batch is read about as quickly as an excerpt of it.
-const minIndexedBytes = 8 << 10
+const minIndexedBytes = 16 << 10
 
 // readExcerpt is w.Read for a request with Excerpt.
 func (r *Reader) readExcerpt(view msg.View, w msg.Walk, q *Request, m *memory) (msg.ReadResult, error) {

@@ -15,7 +15,7 @@ const (
 	maxValueDepth = 500
 )
 
-// readValue decodes valid JSON as the validator wants it, and rejects what that can't handle. A json.Decoder would scan the text twice more.
+// readValue decodes valid JSON as the validator wants it, and rejects what that can't handle. A json.Decoder would scan the text twice.
 func readValue(c *schema.Cursor, depth int) (any, error) {
 	if depth > maxValueDepth {
 		return nil, fmt.Errorf("the value nests more than %d levels", maxValueDepth)
