@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	garbageBytes = 32 << 20
+	garbageBytes = 16 << 20
 	// smallestHeap is the size below which the runtime does not collect with the default percentage.
 	smallestHeap   = 4 << 20
 	defaultPercent = 100
