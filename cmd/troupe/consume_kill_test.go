@@ -41,7 +41,7 @@ func TestKilledMemberHasCommittedOnlyWhatItsPipeTook(t *testing.T) {
 	text, err := io.ReadAll(r)
 	written := int64(bytes.Count(text, []byte("\n")))
 	if got := committed(); err != nil || got > written || written == records || !bytes.HasSuffix(text, []byte("\n")) {
-		t.Errorf("got the offset %d, and %d lines in the pipe (%v); want a full pipe of whole lines, and no offset beyond them", got, written,
+		t.Errorf("got the offset %d, and %d lines in the pipe (%v); want whole lines, and no offset beyond them", got, written,
 			err)
 	}
 }
