@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/troupe/troupe/actors/network/bus/private"
 )
 
@@ -65,12 +67,17 @@ func TestGatheringConnIsClosedOnlyIfItsReaderTakesNothing(t *testing.T) {
 	}
 }
 
-func TestConnectionIsWrappedOnce(t *testing.T) {
-	c := newcomer()
-	pipe := *private.Conn.Of(c)
-	gatherWrites(c)
-	gatherWrites(c)
-	if got, _ := (*private.Conn.Of(c)).(*gatheringConn); got == nil || got.Conn != pipe {
-		t.Errorf("got the connection %v, want a gatheringConn around the pipe", got)
+// The server checks all connections again when routes change.
+func TestConnectionsOfTheGatewayAreWrappedOnce(t *testing.T) {
+	d := &authenticator{accounts: func(string) (*server.Account, error) { return nil, errors.New("the client has no server") }}
+	for _, token := range []string{GatewayToken, RelayToken} {
+		c := newcomer()
+		pipe := *private.Conn.Of(c)
+		c.GetOpts().Token = token
+		d.Check(c)
+		d.Check(c)
+		if got, _ := (*private.Conn.Of(c)).(*gatheringConn); got == nil || got.Conn != pipe {
+			t.Errorf("%s: got the connection %v, want a gatheringConn around the pipe", token, got)
+		}
 	}
 }
