@@ -49,7 +49,8 @@ func flushLikeTheServer(to net.Conn, data []byte) error {
 func TestSmallBuffersReachThePipeTogether(t *testing.T) {
 	for size, want := range map[int]int{7: 1, gatherBytes: 1, 2*gatherBytes + 7: 3} {
 		pipe, data := new(scriptedConn), bytes.Repeat([]byte("abcdefg"), size)[:size]
-		if err := flushLikeTheServer(pipe, data); err != nil || len(pipe.writes) != want || !bytes.Equal(bytes.Join(pipe.writes, nil), data) {
+		err := flushLikeTheServer(pipe, data)
+		if err != nil || len(pipe.writes) != want || !bytes.Equal(bytes.Join(pipe.writes, nil), data) {
 			t.Errorf("%d bytes: got %d writes, error %v; want %d with the same bytes", size, len(pipe.writes), err, want)
 		}
 	}
