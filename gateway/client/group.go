@@ -159,7 +159,7 @@ func HandlerTimeout(d time.Duration) GroupOption {
 func GracePeriod(d time.Duration) GroupOption { return func(c *groupConfig) { c.limits.grace = d } }
 
 // MaxBuffered is how many messages may be read ahead of the handlers; 1000 by default. Of large messages, a member reads about 32 MiB
-// ahead, after decompression, or as many as it needs to keep its handlers busy and to fill its batches. The last fetch may exceed the limit.
+// ahead, after decompression, or as many as it needs to keep its handlers busy and to fill its batches. The last fetch may exceed that.
 //
 // So that no partition waits for the backlog of another, the limit applies to each partition while a handler is idle, or while the handlers
 // are busy and the member holds no message of some partition. Once it holds 32 MiB, each partition is read only up to its share of another
