@@ -62,7 +62,8 @@ func (s *Store) markPossibleLosses() error {
 	marked, err := s.updateCachedOwners(func(o *Owner) { o.Forgot = true })
 	if marked > 0 {
 		s.log.Warn().Int("logs", marked).
-			Msg("the machine went down while this node ran, or a sync failed: logs of topics with write.caching may lack acknowledged records")
+			Msg("the machine went down while this node ran, or a sync failed: logs of topics with write.caching may lack " +
+				"acknowledged records")
 	}
 	return err
 }

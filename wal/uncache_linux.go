@@ -76,7 +76,8 @@ func punchUnstored(f *os.File, from int64) {
 			return
 		}
 		if m.extent.flags&extentDelayed != 0 {
-			_ = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, int64(m.extent.logical), int64(m.extent.length))
+			_ = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, int64(m.extent.logical),
+				int64(m.extent.length))
 		}
 		at = end
 	}

@@ -57,7 +57,8 @@ func farLoads() (loads []mixedLoad) {
 		{"UntilEnd", "nats", short, 100, 100_000},
 	} {
 		name := fmt.Sprintf("%d ms, %s, %s://, %s, %d partitions", farRoundTrip.Milliseconds(), f.way, f.scheme, f.name, f.partitions)
-		loads = append(loads, mixedLoad{name: name, nodes: 1, partitions: f.partitions, program: "handler", sdk: true, far: true, run: f.run})
+		loads = append(loads, mixedLoad{name: name, nodes: 1, partitions: f.partitions, program: "handler", sdk: true, far: true,
+			run: f.run})
 	}
 	return loads
 }

@@ -83,7 +83,9 @@ func (t trial) fillViews(ctx context.Context, records int) error {
 		return err
 	}
 	defer cl.Close()
-	return trio.ProduceAll(ctx, cl, records, func(i int) *kgo.Record { return &kgo.Record{Key: fmt.Append(nil, i%viewKeys), Value: view(i)} })
+	return trio.ProduceAll(ctx, cl, records, func(i int) *kgo.Record {
+		return &kgo.Record{Key: fmt.Append(nil, i%viewKeys), Value: view(i)}
+	})
 }
 
 // fillInput is fillViews with a topic for results.

@@ -64,7 +64,8 @@ func (j job) run(ctx context.Context, way, dir string) error {
 	case "Consumer":
 		return j.read(ctx)
 	case "RunWorker":
-		return client.RunWorker(ctx, j.client, j.topic, []string{j.topic}, func(context.Context, client.Job) error { j.handled(); return nil })
+		return client.RunWorker(ctx, j.client, j.topic, []string{j.topic},
+			func(context.Context, client.Job) error { j.handled(); return nil })
 	case "Transact":
 		return j.copy(ctx)
 	case "count in memory":
