@@ -3,6 +3,7 @@ package schema
 import (
 	"bytes"
 	"encoding/json"
+	"unicode/utf8"
 )
 
 // Cursor is the unread part of a valid JSON text. It shows how values were written, which decoding hides, and reads each byte once,
@@ -40,10 +41,10 @@ func (c *Cursor) Read(part func(name string) error) ([]byte, error) {
 	return from[:len(from)-len(*c)], nil
 }
 
-// Name reads the name of a member.
+// Name reads the name of a member. Like encoding/json, it replaces bytes that are not UTF-8.
 func (c *Cursor) Name() string {
 	quoted := c.token()
-	if bytes.IndexByte(quoted, '\\') < 0 {
+	if bytes.IndexByte(quoted, '\\') < 0 && utf8.Valid(quoted) {
 		return string(bytes.Trim(quoted, `"`))
 	}
 	var name string

@@ -10,7 +10,7 @@ import (
 
 func TestValueIsDecodedAsByTheLibrary(t *testing.T) {
 	for _, text := range []string{`null`, ` -1.50E+3 `, `""`, `[[],{},true , false]`, `{"a":1,"":{"a" :"\"\\"},"a":[null]}`,
-		`{"\u00e4\ud83d":"ä\n:,"}`} {
+		`{"\u00e4\ud83d":"ä\n:,"}`, "{\"\xe4\":[\"\xf6\xfc\"]}"} {
 		if got, err := readValue(new(schema.Cursor(text)), 0); err != nil || !reflect.DeepEqual(got, decodeValue(t, text)) {
 			t.Errorf("%s: got %#v and %v, want %#v", text, got, err, decodeValue(t, text))
 		}
