@@ -24,7 +24,7 @@ type Backlog struct {
 	// Share is set for a share group. Waiting and Locked are parts of its Records, and Dead counts those that it has ever given up.
 	Share                 bool
 	Waiting, Locked, Dead int64
-	// Members and Epoch are those of the whole group. Each rebalance raises the epoch, which a classic group calls its generation.
+	// Members, with workers, and Epoch are those of the whole group. Each rebalance raises the epoch, a classic group's generation.
 	Members, Epoch int64
 	// Used is when the group last committed for the topic, or when this coordinator last saw it with members or workers.
 	Used time.Time
@@ -102,7 +102,7 @@ func (c *core) measureBacklog(g *group, t *metadata.Topic, logs topicLogs) {
 	}
 	k, isShare := kindAs[*shared](g)
 	if isShare {
-		b.Share, b.Waiting = true, b.Records
+		b.Share, b.Waiting, b.Members = true, b.Records, b.Members+int64(k.workerCount())
 	}
 	for _, n := range slices.Sorted(maps.Keys(positions)) {
 		if n < 0 || int(n) >= len(logs.ends) {

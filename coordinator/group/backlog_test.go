@@ -148,3 +148,15 @@ func TestGroupIsAbandonedADayAfterItsLastCommitOrWorker(t *testing.T) {
 		s.now = s.now.Add(time.Hour)
 	}
 }
+
+func TestWorkersCountAsMembersOfABacklog(t *testing.T) {
+	s := newBacklogTest(t, 1)
+	s.ends[0] = 7
+	shareTest{s.coreTest}.load(0)
+	shareTest{s.coreTest}.must(&msg.SaveShares{Group: "g", Workers: msg.ShareWorkers{Node: 1, Count: 2}})
+	s.core.lags.due = s.now
+	s.round(0, "g 0 0s")
+	if got := (*s.core.lags.backlogs.report)[0].Members; got != 2 {
+		t.Errorf("got %d members, want the 2 workers", got)
+	}
+}

@@ -177,6 +177,13 @@ func (k *shared) deadline() (first time.Time) {
 	return first
 }
 
+func (k *shared) workerCount() (n int) {
+	for _, r := range k.workers {
+		n = max(n, r.count) // a worker asks all leaders
+	}
+	return n
+}
+
 func (k *shared) expire(c *core, g *group) {
 	for _, m := range slices.Clone(k.members.list) {
 		if !c.now.Before(m.deadline) {

@@ -22,10 +22,7 @@ func (c *core) describeShares(q *msg.DescribeShares) {
 		c.answer(q, err)
 		return
 	}
-	q.Members = k.size()
-	for _, r := range k.workers {
-		q.Workers = max(q.Workers, r.count) // a worker asks all leaders
-	}
+	q.Members, q.Workers = k.size(), k.workerCount()
 	question := shareQuestion{request: q, logs: &msg.ReadLogs{}}
 	for _, at := range k.progress.partitions(nil) {
 		s, topic := k.states[at], k.progress[at.topic][at.partition].topic

@@ -103,6 +103,10 @@ func (s *taggedWorker) take(stop context.Context, n int) (jobs []*heldJob, _ err
 	err := s.takes.use(stop, func(node *kgo.Broker, name string) error {
 		q := kmsg.NewPtrShareFetchRequest()
 		q.GroupID, q.MemberID, q.MaxRecords, q.MaxWaitMillis = &s.group, &name, int32(n), int32(taggedTakeWait.Milliseconds())
+		q.BatchSize = int32(min(s.concurrency, jobsPerRequest) * (1 + kafkaPrefetch))
+		if s.prefetch >= 0 {
+			q.BatchSize = q.MaxRecords
+		}
 		topics, _ := json.Marshal(s.topics) // it has nothing that could fail
 		q.UnknownTags.Set(model.WorkerTag, topics)
 		r, err := q.RequestWith(ctx, node)
@@ -114,6 +118,9 @@ func (s *taggedWorker) take(stop context.Context, n int) (jobs []*heldJob, _ err
 		}
 		return err
 	})
+	for _, j := range jobs {
+		j.suspect = j.DeliveryCount > 1
+	}
 	return jobs, wrapError(s.operation(), err)
 }
 

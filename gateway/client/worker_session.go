@@ -41,6 +41,9 @@ type heldJob struct {
 	record *kgo.Record
 	worker string
 
+	// suspect is set for a job that may have crashed an earlier worker, or have lost an attempt beside one that did.
+	suspect bool
+
 	session *membership
 	// take numbers the take that it came with. The locks of one take end together.
 	take  int64

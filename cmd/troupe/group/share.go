@@ -60,7 +60,7 @@ func (v *View) AddQueue(ctx context.Context, api adminapi.Client, warnings io.Wr
 func (v *View) printShares(out io.Writer) error {
 	members, lag := wording.Counted(len(v.Members), "member"), v.totalLag()
 	if q := v.Queue; q != nil && q.Workers > 0 {
-		members += " and " + wording.Counted(q.Workers, "worker") + " over NATS or HTTP"
+		members += " and " + wording.Counted(q.Workers, "worker") + " over NATS, HTTP or the Go SDK"
 	}
 	if q := v.Queue; q != nil && q.Verdict.Unknown == 0 {
 		lag = q.Total.Lag // of the same moment as the table
@@ -112,7 +112,7 @@ func noteGivenUp(out io.Writer, q *explain.Queue) {
 	}
 }
 
-// isUsed reports whether a group has members, or workers over NATS or HTTP, which only its state shows.
+// isUsed reports whether a group has members, or workers without a share session, which only its state shows.
 func (v *View) isUsed() bool {
 	return len(v.Members) > 0 || v.Type == overview.ShareType && v.State == "Stable"
 }

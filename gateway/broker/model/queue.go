@@ -13,7 +13,8 @@ import (
 // member id of a request is the worker's name.
 //
 //   - In ApiVersions it has no value. The response has it if all nodes know it.
-//   - In ShareFetch it has the names of the topics as JSON, and in the response the name for each of its topics.
+//   - In ShareFetch it has the names of the topics as JSON, and in the response the name for each of its topics. BatchSize limits a
+//     response that has records which were delivered before. As for a member, the group is created if it is missing.
 //   - In ShareAcknowledge it has JobAcks as JSON, or no value for a worker that leaves. In the response it has AckResults.
 const WorkerTag = 10_013
 

@@ -14,6 +14,8 @@ type Demand struct {
 	// the locks.
 	Max          int
 	WholeBatches bool
+	// Fresh is the part of Max that only first deliveries may fill.
+	Fresh int
 	// New is set until the member has acknowledged something.
 	New bool
 	// Waiting is the number of requests that wait for this queue, this one included.
@@ -80,7 +82,7 @@ func (q *Queue) Acquire(d Demand, now time.Time, check func(offset int64) Verdic
 		if n >= d.Max && !(d.WholeBatches && n > 0 && e.batch == batch) {
 			break
 		}
-		if limit = min(limit, q.company(e, d.Max)); n >= limit {
+		if limit = min(limit, q.company(e, d)); n >= limit {
 			break
 		}
 		verdict := check(e.offset)
@@ -102,13 +104,15 @@ func (q *Queue) Acquire(d Demand, now time.Time, check func(offset int64) Verdic
 
 // company returns with how many records one may be delivered. A record that crashes its worker uses up the attempts of those beside it.
 // So from half the delivery limit on deliveries shrink, as in Kafka, and the last attempt comes alone.
-func (q *Queue) company(e *entry, wanted int) int {
-	limit := q.settings.DeliveryLimit
+func (q *Queue) company(e *entry, d Demand) int {
+	limit, wanted := q.settings.DeliveryLimit, d.Max-d.Fresh
 	switch made, half := int(e.deliveries), max(2, (limit+1)/2); {
-	case made > 0 && made >= limit-1:
-		return 1
-	case made < half:
+	case made == 0, made < min(half, limit-1) && d.Fresh == 0:
 		return math.MaxInt
+	case made < min(half, limit-1), wanted <= 0:
+		return wanted
+	case made >= limit-1:
+		return 1
 	default:
 		return max(1, wanted>>(made-half+1))
 	}

@@ -137,7 +137,7 @@ func (a *actor) acquire(p *partition, c *call, waiting int) (more bool) {
 		return false
 	}
 	d := queue.Demand{Member: c.Member, Max: c.MaxRecords - c.records, WholeBatches: c.WholeBatches, Waiting: waiting,
-		New: !c.member.acknowledges}
+		Fresh: c.Fresh, New: !c.member.acknowledges}
 	err := a.readAhead(p, view, d, c.MaxBytes-c.bytes)
 	out := gatherer{actor: a, partition: p, view: view, call: c}
 	d.Unread = max(0, p.seen-p.queue.Next())

@@ -20,7 +20,7 @@ import (
 type Queue struct {
 	Group string `json:"group"`
 	State string `json:"state"`
-	// Members are Kafka clients, and Workers those of NATS and HTTP.
+	// Members are Kafka clients, and Workers those of NATS, HTTP and the Go client.
 	Members int `json:"members"`
 	Workers int `json:"workers"`
 	// DeadLetterTopic is "" if the group has none, or if the client may not describe it. Drops means the former.

@@ -57,7 +57,7 @@ export default class Group extends Page {
       ${story ? this.progress(story, lag) : this.failure ? html`<div class="notice warn" role="alert">The lag is not known: ${this.failure.message}</div>` : html`<div class="empty" aria-busy="true">Measuring the lag…</div>`}
       <h2>Members</h2>
       ${table(this, g.members, g.type === 'streams' ? threadColumns : memberColumns, { empty: g.members_hidden ? 'The members are shown only with permission to describe all topics of the group.'
-        : g.type === 'share' ? 'No Kafka clients. Workers that use NATS or HTTP are only counted.'
+        : g.type === 'share' ? 'No Kafka clients. Workers that use NATS, HTTP or the Go SDK are only counted.'
         : 'No members. Consumers that join the group continue at the committed offsets.' })}
       ${story && !story.partial
         ? html`<h2>What happened</h2>

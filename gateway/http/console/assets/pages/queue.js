@@ -34,7 +34,7 @@ export function queueFigures(page, q) {
       ${t.dropped ? figure(count(t.dropped), 'dropped in all', { kind: 'warn' }) : nothing}
       ${t.expiring ? figure(count(t.expiring), 'close to their retention', { kind: 'warn' }) : nothing}
       ${t.lost ? figure(count(t.lost), 'deleted unfinished', { kind: 'warn' }) : nothing}
-      ${figure(count(workers), `${workers === 1 ? 'worker' : 'workers'}${q.workers ? `, ${count(q.workers)} over NATS or HTTP` : ''}`)}
+      ${figure(count(workers), `${workers === 1 ? 'worker' : 'workers'}${q.workers ? `, ${count(q.workers)} over NATS, HTTP or Go` : ''}`)}
     </div>
     ${q.drops
       ? html`<div class="notice ${t.dropped ? 'warn' : ''}">The group has no dead-letter topic, so it drops the records that are rejected or fail too

@@ -1,0 +1,87 @@
+package sdk
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/broker/model"
+	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/poll"
+)
+
+// A quick worker meets many jobs that were delivered before, and is killed at the first. Each that it holds by then loses an attempt.
+func TestAKilledWorkerHoldsFewJobsThatWereDeliveredBefore(t *testing.T) {
+	t.Parallel()
+	const quick, jobs, most = 1000, 2000, 16
+	w := &world{T: t, dial: dialer("kafka://" + oneNode(t).Bootstrap()[0]), number: new(atomic.Int64)}
+	c := w.connect()
+	topic := w.queue(c, nil)
+	w.fill(c, topic, 0, nil, jobs)
+	var process mortal
+	var met, rest, third journal
+	doomed, err := w.dial(w.ctx(), client.WithDialer(process.dial), quiet)
+	w.must(err)
+	defer doomed.Close() // it fails after the kill
+	first := w.start(func(program context.Context) error {
+		return client.RunWorker(program, doomed, topic, []string{topic}, func(_ context.Context, job client.Job) error {
+			switch {
+			case job.Offset < quick:
+			case job.DeliveryCount == 1:
+				return client.RetryAfter(0, errHandler)
+			default:
+				time.Sleep(200 * time.Millisecond) // for the takes that must not happen
+				process.kill()
+				met.add("%d", job.Offset)
+				<-program.Done()
+			}
+			return nil
+		})
+	})
+	w.awaitLines(&met, 1)
+	stop := w.work(topic, func(_ context.Context, job client.Job) error {
+		if job.DeliveryCount > 2 {
+			third.add("%d", job.Offset)
+		}
+		if job.Offset >= quick {
+			rest.add("%d", job.Offset)
+		}
+		return nil
+	})
+	w.awaitLines(&rest, jobs-quick)
+	w.must(stop())
+	_ = first.stop() // it can't acknowledge its job
+	if got := len(third.all()); got > most {
+		t.Errorf("got %d jobs that lost their second attempt, want at most %d", got, most)
+	}
+}
+
+// A worker that may not describe configs can't tell that its queue is missing, and then creates the group, as Kafka's members do.
+func TestATakeOverKafkaCreatesAMissingGroup(t *testing.T) {
+	t.Parallel()
+	address := oneNode(t).Bootstrap()[0]
+	w := &world{T: t, dial: dialer("kafka://" + address), number: new(atomic.Int64)}
+	topic := w.topic(w.connect(), 1)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(address))
+	w.must(err)
+	defer cl.Close()
+	poll.NoError(t, func() error {
+		q := kmsg.NewPtrShareFetchRequest()
+		q.GroupID, q.MemberID, q.MaxRecords = &topic, new("w"), 1
+		q.UnknownTags.Set(model.WorkerTag, []byte(`["`+topic+`"]`))
+		r, err := q.RequestWith(w.ctx(), cl.SeedBrokers()[0])
+		if err == nil {
+			err = kerr.ErrorForCode(r.ErrorCode)
+		}
+		if errors.Is(err, kerr.GroupIDNotFound) {
+			t.Fatalf("got %v, want no error", err)
+		}
+		return err
+	})
+}
