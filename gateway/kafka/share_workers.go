@@ -39,7 +39,7 @@ func (s *Server) takeForWorker(c *conn.Call, req *kmsg.ShareFetchRequest, tag []
 			a.fail(c, err)
 			return
 		}
-		if c.Abandoned() {
+		if len(taken.Deliveries) > 0 && c.Connection().HungUp() { // as when this node was frozen
 			taken.Return()
 		}
 		a.fill(taken)

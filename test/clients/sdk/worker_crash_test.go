@@ -3,6 +3,8 @@ package sdk
 import (
 	"context"
 	"errors"
+	"net"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -56,6 +58,7 @@ func TestAKilledWorkerHoldsFewJobsThatWereDeliveredBefore(t *testing.T) {
 	})
 	w.awaitLines(&rest, jobs-quick)
 	w.must(stop())
+	process.revive()
 	_ = first.stop() // it can't acknowledge its job
 	if got := len(third.all()); got > most {
 		t.Errorf("got %d jobs that lost their second attempt, want at most %d", got, most)
@@ -72,10 +75,7 @@ func TestATakeOverKafkaCreatesAMissingGroup(t *testing.T) {
 	w.must(err)
 	defer cl.Close()
 	poll.NoError(t, func() error {
-		q := kmsg.NewPtrShareFetchRequest()
-		q.GroupID, q.MemberID, q.MaxRecords = &topic, new("w"), 1
-		q.UnknownTags.Set(model.WorkerTag, []byte(`["`+topic+`"]`))
-		r, err := q.RequestWith(w.ctx(), cl.SeedBrokers()[0])
+		r, err := takeRequest(topic).RequestWith(w.ctx(), cl.SeedBrokers()[0])
 		if err == nil {
 			err = kerr.ErrorForCode(r.ErrorCode)
 		}
@@ -84,4 +84,38 @@ func TestATakeOverKafkaCreatesAMissingGroup(t *testing.T) {
 		}
 		return err
 	})
+}
+
+func takeRequest(queue string) *kmsg.ShareFetchRequest {
+	q := kmsg.NewPtrShareFetchRequest()
+	q.Version, q.GroupID, q.MemberID, q.MaxRecords = 1, &queue, new("w"), 1
+	q.UnknownTags.Set(model.WorkerTag, []byte(`["`+queue+`"]`))
+	return q
+}
+
+func TestATakeOfAWorkerThatHasHungUpCostsNoAttempt(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("a node notices that only on Linux")
+	}
+	t.Parallel()
+	address := oneNode(t).Bootstrap()[0]
+	w := &world{T: t, dial: dialer("kafka://" + address), number: new(atomic.Int64)}
+	c := w.connect()
+	topic := w.queue(c, nil)
+	q := takeRequest(topic)
+	q.MaxWaitMillis = 60_000
+	conn, err := new(net.Dialer).DialContext(w.ctx(), "tcp", address)
+	w.must(err)
+	defer conn.Close()
+	_, err = conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1))
+	w.must(err)
+	w.must(conn.(*net.TCPConn).CloseWrite())
+	w.publish(c, topic, "a")
+	_, err = conn.Read(make([]byte, 1)) // the take has ended
+	w.must(err)
+	var seen journal
+	stop := w.work(topic, seen.note)
+	w.awaitLines(&seen, 1)
+	w.must(stop())
+	same(t, "the deliveries", seen.all(), []string{"a#1"})
 }

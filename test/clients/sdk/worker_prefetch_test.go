@@ -84,6 +84,13 @@ func (m *mortal) kill() {
 	}
 }
 
+// revive lets the client connect again, so that it stops without waiting for its timeout.
+func (m *mortal) revive() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.dead = false
+}
+
 // The locks last longer than the test, so only the end of its connection can release the job of the killed worker.
 func TestJobsBehindASlowOneKeepTheirAttemptsOverKafka(t *testing.T) {
 	t.Parallel()
@@ -131,6 +138,7 @@ func TestJobsBehindASlowOneKeepTheirAttemptsOverKafka(t *testing.T) {
 			process.kill()
 			want = slices.Sorted(slices.Values(append(want, begun[0]+"#2")))
 			w.awaitLines(&rest, len(want))
+			process.revive()
 			_ = first.stop() // it can't acknowledge its job
 		}
 		w.must(stop())
