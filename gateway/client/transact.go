@@ -61,8 +61,8 @@ type processor struct {
 	sender transactionalSender
 	// commitTime is how long the last commit has taken.
 	commitTime time.Duration
-	// lonelyCalls counts down the calls that must not share their transactions. pause is how many followed the last call that has
-	// outlasted its trial.
+	// lonelyCalls counts down the calls that must not share their transactions. pause is how many follow a call that outlasts its trial:
+	// each such call doubles it, and each shared transaction without one halves it.
 	lonelyCalls, pause int
 	// done counts the transactions that were committed.
 	done int

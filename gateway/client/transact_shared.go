@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"maps"
+	"math"
 	"sync"
 	"time"
 )
@@ -15,6 +16,7 @@ import (
 //   - If it fails within that time, they are dropped, and the earlier calls are committed.
 //   - If it takes longer, perhaps because it waits for its messages or for the earlier ones, the earlier calls are committed meanwhile, and
 //     it continues in a transaction of its own, with the whole timeout.
+//   - The same happens at once if it publishes so much that its messages need the back pressure of the publisher's buffer.
 //
 // If a shared transaction fails, the next calls get one each, so that the failure is blamed on the call that causes it.
 
@@ -25,6 +27,8 @@ const (
 	trialTime       = 20 * time.Millisecond
 	// leastSharedTimeout is the lowest timeout beside which these times don't matter.
 	leastSharedTimeout = 20 * sharingTime
+	// heldDivisor says which part of the size of the publisher's buffer a trial may hold beside it.
+	heldDivisor = 8
 )
 
 // openTransaction is a transaction whose calls have succeeded.
@@ -70,10 +74,14 @@ func (p *processor) share(ctx context.Context, t *transactor, open *openTransact
 		if batch == nil {
 			break
 		}
-		trial = &trialSender{transactionalSender: open.sender, held: trial.held[:0], ended: make(chan struct{})}
+		trial = &trialSender{transactionalSender: open.sender, held: trial.held[:0], ended: make(chan struct{}),
+			room: p.publisher.bufferBytes / heldDivisor}
 		if joined, err := p.try(ctx, t, open, trial, batch); !joined {
 			return err
 		}
+	}
+	if len(open.joined) > 0 {
+		p.pause /= 2
 	}
 	return p.commit(ctx, t, open)
 }
@@ -83,18 +91,19 @@ func (p *processor) try(ctx context.Context, t *transactor, open *openTransactio
 	batch *transactionBatch) (joined bool, _ error) {
 	tx := p.group.client.newTransaction(ctx, open.owner, trial, p.cfg.timeout, true, func(error) {})
 	trial.expired = tx.ctx
-	timer := time.AfterFunc(trialTime, func() {
+	trial.separate = func() {
 		err := p.commit(ctx, t, open)
 		if err == nil {
 			err = trial.begin(tx.ctx)
 		}
 		trial.end(tx.ctx, err)
-	})
-	defer timer.Stop() // if the handler panics
+	}
+	trial.timer = time.AfterFunc(trialTime, trial.separate)
+	defer trial.stop() // if the handler panics
 	result := p.call(t, tx, batch)
-	if !timer.Stop() {
+	if !trial.stop() {
 		<-trial.ended
-		p.pause = min(2*p.pause+1, maxSharingCalls) // a handler that always waits for its messages must seldom wait for a trial, too
+		p.pause = min(2*p.pause+1, maxSharingCalls) // a handler that often waits for its messages must seldom wait for a trial, too
 		p.lonelyCalls = p.pause
 		return false, p.finishAlone(ctx, t, tx, trial, batch, result)
 	}
@@ -110,7 +119,7 @@ func (p *processor) try(ctx context.Context, t *transactor, open *openTransactio
 	}
 	trial.end(open.ctx, nil)
 	tx.finish(nil)
-	open.joined, p.pause = append(open.joined, tx), 0
+	open.joined = append(open.joined, tx)
 	maps.Copy(open.next, batch.next)
 	t.noteHandled()
 	return true, nil
@@ -139,9 +148,14 @@ type trialSender struct {
 	// ended is closed when the held messages have been passed on, or have got failure.
 	ended   chan struct{}
 	failure error
+	// separate gives the call a transaction of its own. It is called by timer, or by whoever stops that for lack of room.
+	separate func()
+	timer    *time.Timer
 
-	mu     sync.Mutex
-	held   []heldMessage
+	mu   sync.Mutex
+	held []heldMessage
+	// room is the memory for further held messages.
+	room   int
 	ending bool
 }
 
@@ -155,6 +169,11 @@ func (s *trialSender) send(ctx context.Context, m Message, f *Future) {
 	holds := !s.ending
 	if holds {
 		s.held = append(s.held, heldMessage{m, f})
+		s.room -= m.memory()
+		s.ending = s.room < 0
+		if s.ending && s.timer.Stop() {
+			go s.separate()
+		}
 	}
 	s.mu.Unlock()
 	if holds {
@@ -166,6 +185,14 @@ func (s *trialSender) send(ctx context.Context, m Message, f *Future) {
 	case <-s.expired.Done():
 		f.resolve(Ack{}, context.Cause(s.expired))
 	}
+}
+
+// stop reports whether it has prevented separate. No call of send waits then.
+func (s *trialSender) stop() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.room = math.MaxInt
+	return s.timer.Stop()
 }
 
 func (s *trialSender) pass(ctx context.Context, m Message, f *Future) {

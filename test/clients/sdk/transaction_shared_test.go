@@ -75,6 +75,56 @@ func TestSlowCallsAfterAQuickOneHaveTheWholeTimeout(t *testing.T) {
 	})
 }
 
+func TestACallThatPublishesMuchIsNotHeldInTheClient(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		c := w.connect()
+		from, to, other := w.topic(c, 1), w.topic(c, 1), w.topic(c, 1)
+		w.fill(c, from, 0, nil, backlog)
+		w.must(w.copyBacklog(c, from, to, func(ctx context.Context, tx *client.Transaction, earlier int) error {
+			if earlier != 1000 {
+				return nil
+			}
+			for range 20 {
+				tx.Add(ctx, client.Message{Topic: other, Value: make([]byte, 256<<10)})
+			}
+			same(w.T, "the offset after 5 MiB of the second call", int(w.offsetsOf(c, from)[0]), 1000)
+			return nil
+		}))
+		w.wantCopies(c, from, to, backlog)
+		same(w.T, "the number of large messages", len(w.awaitCommitted(c, other, 20)), 20)
+	})
+}
+
+func TestCallsThatOftenWaitForTheirMessagesAreSeldomOnTrial(t *testing.T) {
+	inVirtualTime(t, func(w *world) {
+		const calls = 100
+		c := w.connect()
+		from, to, called, delayed := w.topic(c, 1), w.topic(c, 1), 0, 0
+		w.fill(c, from, 0, nil, calls*1000)
+		ctx, stop := context.WithCancel(w.ctx())
+		defer stop()
+		g := c.Group(from, []string{from})
+		w.must(client.Transact(ctx, g, func(ctx context.Context, tx *client.Transaction, _ []client.Message) error {
+			if called++; called == calls {
+				stop()
+			}
+			if called%4 != 0 {
+				time.Sleep(time.Millisecond) // in which the member reads ahead
+				return nil
+			}
+			began := time.Now()
+			_, err := tx.Publish(ctx, client.Message{Topic: to})
+			if time.Since(began) >= 20*time.Millisecond {
+				delayed++
+			}
+			return err
+		}))
+		if delayed > 12 {
+			w.Errorf("got %d of %d waits delayed by a trial, want at most 12", delayed, calls/4)
+		}
+	})
+}
+
 func callsBeforeAFailedOneAreCommitted(t *testing.T, w *world) {
 	t.Parallel()
 	w.subtests([]string{"handler", "message"}, func(w *world, failing string) {
