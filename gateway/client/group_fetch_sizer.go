@@ -17,8 +17,9 @@ const (
 	minTransactionMemory = 512 << 10
 	// firstExpansion is assumed until the first messages have arrived.
 	firstExpansion = 64
-	// pullTime is for how long a pull may occupy the handlers, if that takes more messages than the member has room for.
-	pullTime = 100 * time.Millisecond
+	// pullTime is for how long a pull may occupy the handlers, if that takes more messages than the member has room for. pullMemory
+	// limits such a pull, as longer messages gain little by it.
+	pullTime, pullMemory = 100 * time.Millisecond, 2 << 20
 )
 
 // fetchSizer converts the memory that a member has for a fetch into the compressed bytes in which the protocols state their limits. It
@@ -112,7 +113,7 @@ func (s *fetchSizer) observeHandled(handled int, now time.Time) {
 func (s *fetchSizer) pullSize(room int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return max(room, s.quick)
+	return max(room, min(s.quick, int(pullMemory*s.messages/max(s.memory, 1))))
 }
 
 // fetchForTransactions limits a fetch to two transactions of so many messages, and each partition to one. A transaction takes several round

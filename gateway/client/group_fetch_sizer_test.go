@@ -105,10 +105,23 @@ func TestPullsExceedTheRoomOnlyForQuickHandlers(t *testing.T) {
 		{"handlers that keep up", 3000, pullTime, 3000},
 	} {
 		s, now := newFetchSizer(), time.Now()
+		s.observe(1000, 1, 1000*messageOverhead)
 		s.observeHandled(50_000, now)
 		s.observeHandled(50_000+c.handled, now.Add(c.took))
 		if got := s.pullSize(room); got != c.want {
 			t.Errorf("%s: got a pull of %d messages, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestPullsExceedTheRoomOnlyWithShortMessages(t *testing.T) {
+	const room = 1000
+	for size, want := range map[int]int{256: 8192, 1 << 10: 2048, 10 << 10: room} {
+		s := newFetchSizer()
+		s.observe(100, 1, 100*size)
+		s.quick = 10_000
+		if got := s.pullSize(room); got != want {
+			t.Errorf("messages of %d bytes: got a pull of %d, want %d", size, got, want)
 		}
 	}
 }
