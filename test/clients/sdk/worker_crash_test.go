@@ -15,6 +15,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/poll"
 )
 
@@ -71,7 +72,7 @@ func TestATakeOverKafkaCreatesAMissingGroup(t *testing.T) {
 	address := oneNode(t).Bootstrap()[0]
 	w := &world{T: t, dial: dialer("kafka://" + address), number: new(atomic.Int64)}
 	topic := w.topic(w.connect(), 1)
-	cl, err := kgo.NewClient(kgo.SeedBrokers(address))
+	cl, err := franz.NewClient(kgo.SeedBrokers(address))
 	w.must(err)
 	defer cl.Close()
 	poll.NoError(t, func() error {
