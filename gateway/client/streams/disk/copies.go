@@ -13,7 +13,8 @@ import (
 // neither, and would be a mere cost for large state.
 //
 // The copies take their memory from Pebble's cache. If they outgrow their share, the state is large and needs its blocks cached. The share
-// then shrinks for good, and the largest copies are dropped.
+// then shrinks for good, and the largest copies are dropped. The share is half of what the write buffers leave, as the garbage
+// collector doubles it.
 
 // memoryCopy is a store of streams.InMemory.
 type memoryCopy interface {
@@ -33,7 +34,7 @@ type copies struct {
 }
 
 func newCopies(cacheBytes int64) *copies {
-	return &copies{cache: pebble.NewCache(cacheBytes), stores: map[string]*store{}, limit: int(cacheBytes / 8 * 3), release: func() {}}
+	return &copies{cache: pebble.NewCache(cacheBytes), stores: map[string]*store{}, limit: int(cacheBytes / 4), release: func() {}}
 }
 
 // reset gives a store an empty copy.

@@ -77,7 +77,7 @@ func TestCopiesStayWithinTheirShareOfTheCache(t *testing.T) {
 					got += c.entries * c.valueBytes
 				}
 			}
-			if want := leastCacheBytes * 3 / 8; got > want {
+			if want := leastCacheBytes / 4; got > want {
 				t.Fatalf("%s, after store %d: got values of %d bytes in copies, want at most %d", name, n, got, want)
 			}
 		}
