@@ -148,7 +148,7 @@ type trialSender struct {
 	// ended is closed when the held messages have been passed on, or have got failure.
 	ended   chan struct{}
 	failure error
-	// separate gives the call a transaction of its own. It is called by timer, or by whoever stops that for lack of room.
+	// separate gives the call a transaction of its own. It is called by timer, or by the send that stops that for lack of room.
 	separate func()
 	timer    *time.Timer
 
