@@ -170,7 +170,7 @@ func (m *member) awaitResultsFor(ctx context.Context, patience time.Duration) bo
 }
 
 // unstoredResults is the warning of a member that gives up partitions without waiting any longer.
-const unstoredResults = "what handlers have published is not stored yet; their messages will be read again"
+const unstoredResults = "what handlers have published or printed is not stored yet; their messages will be read again"
 
 // stopPatience is how long a member that stops waits for results. It leaves the commit a part of the time for which Client.Close waits.
 func (m *member) stopPatience() time.Duration { return m.group.client.cfg.timeout * 2 / 3 }

@@ -49,12 +49,14 @@ var dayMutants = []mutation.Mutant{
 		mutation.Replace("cmd/node/stop_nats.go", "if g.consumers.Load() != nil &&", "if !GONE && g.consumers.Load() != nil &&")),
 }
 
-const beforeCommit = "if session, ok := t.subscription.session.(*kafkaGroupSession); ok && failure == nil {"
+const beforeCommit = "if session, ok := t.subscription.session.(*kafkaGroupSession); ok && open.firstFailure() == nil {"
 
 // commitOutputFirst leaves the offsets to a second transaction.
 const commitOutputFirst = `if GONE {
-	if err := tx.commitAfter(commitCtx, func() error { return nil }); err != nil { return err }
-	if tx, err = c.beginTransaction(context.WithoutCancel(ctx), "", sender, p.cfg.timeout, true, func(error) {}); err != nil { return err }
+	if err := open.commitAfter(ctx, func() error { return nil }); err != nil { return err }
+	second, err := p.group.client.beginTransaction(context.WithoutCancel(ctx), "", p.sender, p.cfg.timeout, true, func(error) {})
+	if err != nil { return err }
+	open.Transaction = second
 }
 `
 

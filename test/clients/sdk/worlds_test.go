@@ -39,6 +39,7 @@ var behaviour = []struct {
 	{"a loop that stops stores its last result", aLoopThatStopsStoresItsLastResult},
 	{"a function of Then can commit", aFunctionOfThenCanCommit},
 	{"a message whose result has failed is not committed", aMessageWhoseResultHasFailedIsNotCommitted},
+	{"no commit passes output that is not written", noCommitPassesOutputThatIsNotWritten},
 	{"commits wait for results, and handlers do not", commitsWaitForResultsAndHandlersDoNot},
 	{"failures of other goroutines do not end a member", failuresOfOtherGoroutinesDoNotEndAMember},
 	{"readers get committed messages unless the client says otherwise", readersGetCommittedMessagesUnlessTheClientSaysOtherwise},
