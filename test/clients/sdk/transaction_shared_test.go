@@ -65,7 +65,8 @@ func TestSlowCallsAfterAQuickOneHaveTheWholeTimeout(t *testing.T) {
 		from, to, calls := w.topic(c, 1), w.topic(c, 1), 0
 		w.fill(c, from, 0, nil, backlog)
 		w.must(w.copyBacklog(c, from, to, func(_ context.Context, _ *client.Transaction, earlier int) error {
-			if calls++; earlier > 0 {
+			calls++
+			if earlier > 0 {
 				time.Sleep(28 * time.Second)
 			}
 			return nil
@@ -105,7 +106,8 @@ func TestCallsThatOftenWaitForTheirMessagesAreSeldomOnTrial(t *testing.T) {
 		defer stop()
 		g := c.Group(from, []string{from})
 		w.must(client.Transact(ctx, g, func(ctx context.Context, tx *client.Transaction, _ []client.Message) error {
-			if called++; called == calls {
+			called++
+			if called == calls {
 				stop()
 			}
 			if called%4 != 0 {

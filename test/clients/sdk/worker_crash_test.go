@@ -87,6 +87,26 @@ func TestATakeOverKafkaCreatesAMissingGroup(t *testing.T) {
 	})
 }
 
+func TestATakeWithAnInvalidTagIsRejected(t *testing.T) {
+	t.Parallel()
+	cl, err := franz.NewClient(kgo.SeedBrokers(oneNode(t).Bootstrap()[0]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	for _, tag := range []string{"", `["jobs"`, `{"topic":"jobs"}`, "[1]", "[]", "null"} {
+		q := takeRequest("jobs")
+		q.UnknownTags.Set(model.WorkerTag, []byte(tag))
+		r, err := q.RequestWith(t.Context(), cl.SeedBrokers()[0])
+		if err == nil {
+			err = kerr.ErrorForCode(r.ErrorCode)
+		}
+		if !errors.Is(err, kerr.InvalidRequest) {
+			t.Errorf("tag %q: got %v, want INVALID_REQUEST", tag, err)
+		}
+	}
+}
+
 func takeRequest(queue string) *kmsg.ShareFetchRequest {
 	q := kmsg.NewPtrShareFetchRequest()
 	q.Version, q.GroupID, q.MemberID, q.MaxRecords = 1, &queue, new("w"), 1

@@ -31,7 +31,8 @@ func readsBlocks(t *testing.T, storage *Storage, name string, want int) bool {
 	}
 	used := lookups() - before
 	got, err := store.Scan("", "\xff", math.MaxInt)
-	if must(t, err); len(got) != want {
+	must(t, err)
+	if len(got) != want {
 		t.Fatalf("store %s: got %d entries, want %d", name, len(got), want)
 	}
 	return used >= reads
