@@ -100,7 +100,33 @@ func TestWithdrawingAccessNamesTheQueuesAndDelaysThatDependOnIt(t *testing.T) {
 	s.want("admin", "acl add ann"+everything, "-exit")
 	s.want("admin", "group alter shop.pay --set troupe.deadletterqueue.principal=User:ann", "-exit")
 	s.want("admin", "cluster doctor", "-the dead letters of queue")
-	s.want("admin", "acl add ann write --deny --topic shop.pay", "can still write to shop.pay through its staging topic")
+	s.want("admin", "acl add ann write --deny --topic shop.pay", "can't send delayed records to shop.pay", "-can still write")
+	s.want("admin", "acl add joe write --topic shop.pay,shop.pay.delayed", "-exit")
+	s.want("admin", "acl add joe write --deny --topic shop.pay", "can still write to shop.pay through its staging topic")
+}
+
+func TestDenyOnAQueuesTopicCoversItsDeadLettersAndDelayedJobs(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	s.want("admin", "acl add ann all --topic *", "-exit")
+	s.want("admin", "acl add ann read --deny --topic payroll", "-exit")
+	s.want("admin", "queue create payers --topic payroll", "-exit")
+	for _, topic := range []string{"dlq.payers", "payroll.delayed"} {
+		s.want("ann", "topic fork "+topic+" replay", "READ on TOPIC "+topic, "exit 1")
+		s.want("admin", "acl test ann read --topic "+topic, "refused: the rule `deny User:ann read on topic payroll", "on the original")
+		s.want("admin", "topic fork "+topic+" replay", "troupe acl add User:ann read --topic replay --deny", "exit 1")
+		s.want("admin", "acl add ann read --topic "+topic, "-exit")
+		s.want("admin", "acl test ann read --topic "+topic, "allowed", "-exit")
+	}
+}
+
+func TestQuotaThatWouldLimitNobodyIsRejected(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	s.want("admin", "quota set user:Group:shop producer_byte_rate=1MiB", "set it for each member", "exit 2")
+	s.want("admin", "quota set user:User:ann producer_byte_rate=1MiB", "write user:ann", "exit 2")
+	s.want("admin", "quota set user:urn:ann producer_byte_rate=1MiB", "-exit")
+	s.want("admin", "quota remove user:Group:shop producer_byte_rate", "-exit")
 }
 
 // An unset variable in a script must not select everything.

@@ -39,6 +39,8 @@ type Authority struct {
 	refused   *refusals
 	staleness *staleness
 	scrapers  map[Principal]bool
+	// applied is the image of the last Apply, which alone uses it.
+	applied *metadata.Image
 
 	mu       sync.Mutex
 	onChange []func()
@@ -47,9 +49,10 @@ type Authority struct {
 
 // policy is what decides about requests: a mode and rules. It never changes.
 type policy struct {
-	mode     Mode
-	rules    *Rules
-	security *metadata.Security // what the rules were made from
+	mode      Mode
+	rules     *Rules
+	security  *metadata.Security // what the rules were made from
+	originals originalsIndex
 }
 
 // New creates an authority. An error means that the static configs contradict each other.
@@ -57,11 +60,6 @@ func New(o Options) (*Authority, error) {
 	super, err := parseSuperUsers(o.Static["super.users"])
 	if err != nil {
 		return nil, fmt.Errorf("super.users: %w", err)
-	}
-	for p := range super {
-		if p.Type == GroupType {
-			o.Log.Warn().Stringer("principal", p).Msg("super.users does not apply to the members of a group: give the group ACLs instead")
-		}
 	}
 	logins, err := newLogins(o)
 	if err != nil {
@@ -71,14 +69,20 @@ func New(o Options) (*Authority, error) {
 	if a.scrapers, err = parseScrapers(o.Static); err != nil {
 		return nil, err
 	}
-	a.Apply(metadata.Empty())
+	a.applied = metadata.Empty()
+	a.Apply(a.applied)
 	return a, nil
 }
 
 // Apply brings a new version of the cluster's metadata into force. It is called by one goroutine at a time.
 func (a *Authority) Apply(image *metadata.Image) {
 	old, next := a.policy.Load(), &policy{mode: a.modeOf(image), security: image.Security()}
-	if old != nil && old.mode == next.mode && old.security == next.security {
+	if old != nil {
+		next.originals = updateOriginals(old.originals, image, a.applied)
+	}
+	a.applied = image
+	sameSecurity := old != nil && old.mode == next.mode && old.security == next.security
+	if sameSecurity && next.originals.Same(old.originals) {
 		return
 	}
 	switch {
@@ -96,7 +100,9 @@ func (a *Authority) Apply(image *metadata.Image) {
 		a.modeChanged()
 		a.o.Log.Info().Str("from", string(old.mode)).Str("to", string(next.mode)).Msg("authorizer.mode has changed")
 	}
-	a.reportChange()
+	if !sameSecurity || next.rules.denials > 0 { // originals decide nothing without a DENY
+		a.reportChange()
+	}
 }
 
 // reportChange sets the timer first, so that a token that expires while the listeners run is reported, too.
@@ -220,7 +226,8 @@ func (a *Authority) may(p *policy, c *Client, t msg.ACLResource, name string) op
 		return everyOperation
 	}
 	c = a.current(c)
-	return a.withRestores(p, c, t, name) &^ p.rules.reservedForLinks(c, t, name)
+	allowed := a.withRestores(p, c, t, name) &^ p.rules.reservedForLinks(c, t, name)
+	return allowed &^ p.rules.withheld(c, name, p.originalsOf(t, name), allowed)
 }
 
 // refuse remembers and logs that the rules forbid something. Clients can cause that at will, so not every refusal is logged, unless
@@ -235,7 +242,7 @@ func (a *Authority) refuse(p *policy, c *Client, op msg.ACLOperation, t msg.ACLR
 	}
 	c = a.current(c)
 	text := "a request is denied: no ACL allows it"
-	switch d := p.rules.Explain(c, op, t, name); {
+	switch d := p.rules.ExplainWith(p.originalsOf(t, name), c, op, t, name); {
 	case p.mode == Record:
 		text = "a request would be denied if authorizer.mode were on"
 	case d.ACL != nil && !d.Allowed:

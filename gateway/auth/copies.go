@@ -38,7 +38,7 @@ func originalOfFork(t msg.ACLResource, name string) (original string, isFork boo
 func (r *Rules) limitOfCopy(c *Client, name, original string) operations {
 	const topic = msg.TopicACLResource
 	rules := r.applicableTo(c, topic)
-	byName := rules.own.named(c, name).with(asEverybody(c, rules.all.named(c, name))).with(rules.groups.named(c, name)).allowed
+	byName := rules.allowedByName(c, name)
 	if original == "" {
 		return byName
 	}

@@ -9,6 +9,8 @@
 // apply. They travel with the principal: to other nodes, and into sessions, delegation tokens and the principal of dead letters.
 // Quotas and shares of memory belong to the principal alone.
 //
+// Topics that hold the records of another one are restricted by that one's ACLs: see copies.go and originals.go.
+//
 // Every check of a password, in any protocol, passes one throttle (throttle.go), which slows down guessing.
 //
 // A node that is cut off from the metadata log keeps its users and ACLs, by default for a minute (staleness.go).

@@ -43,6 +43,14 @@ func (p *Preview) Operations(c *Client, t msg.ACLResource, name string) []msg.AC
 	return all
 }
 
+// Stages reports whether a client could write to the staging topic of a target.
+func (p *Preview) Stages(c *Client, staging, target string) bool {
+	c = p.authority.current(c)
+	allowed := p.rules.operations(c, msg.TopicACLResource, staging)
+	allowed &^= p.rules.withheld(c, staging, Originals{topics: []string{target}, staged: true}, allowed)
+	return p.authority.isSuper(c) || allowed.has(msg.WriteOperation)
+}
+
 // Administers reports whether a client could change users and ACLs.
 func (p *Preview) Administers(c *Client) bool {
 	return p.authority.isSuper(c) ||

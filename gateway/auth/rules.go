@@ -18,6 +18,8 @@ type Rules struct {
 	// acls lists them for explanations, and count is their number.
 	acls  func() []msg.ACL
 	count int
+	// denials is how many of them are DENYs.
+	denials int
 	// everyone allows everything to a resource that no ACL covers.
 	everyone bool
 	subjects immutable.Map[subject, *patterns]
@@ -50,6 +52,7 @@ func (r *Rules) changed(added, removed []msg.ACL, list func() []msg.ACL) *Rules 
 		pattern   pattern
 	}
 	places, ofGroups, anonymous := map[place]aclChanges{}, map[place]aclChanges{}, aclChanges{}
+	denials := r.denials
 	for i, acl := range slices.Concat(added, removed) {
 		at := place{acl.Principal, acl.Resource, pattern{acl.Name, acl.Pattern == msg.PrefixedACLPattern}}
 		note := func(in map[place]aclChanges) {
@@ -59,13 +62,18 @@ func (r *Rules) changed(added, removed []msg.ACL, list func() []msg.ACL) *Rules 
 			in[at][acl] = i < len(added)
 		}
 		note(places)
+		if acl.Permission == msg.DenyPermission && i < len(added) {
+			denials++
+		} else if acl.Permission == msg.DenyPermission {
+			denials--
+		}
 		if strings.HasPrefix(acl.Principal, GroupType+":") {
 			at.principal = ""
 			note(ofGroups)
 		}
 	}
 	next := *r
-	next.acls, next.count = sync.OnceValue(list), r.count+len(added)-len(removed)
+	next.acls, next.count, next.denials = sync.OnceValue(list), r.count+len(added)-len(removed), denials
 	for at, changes := range places {
 		if r.everyone {
 			change := func(g *grants) *grants { return g.changed(changes) }
@@ -124,6 +132,11 @@ func (a applicable) grant(c *Client, name string) grant {
 		g = g.with(a.groups.named(c, name)).with(a.groups.shared(c, name))
 	}
 	return g
+}
+
+// allowedByName returns what the rules with a whole name allow, without wildcards and prefixes.
+func (a applicable) allowedByName(c *Client, name string) operations {
+	return a.own.named(c, name).with(asEverybody(c, a.all.named(c, name))).with(a.groups.named(c, name)).allowed
 }
 
 // asEverybody returns what applies to a client of a grant to everybody.

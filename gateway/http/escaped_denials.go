@@ -19,7 +19,13 @@ const shownDenials = 10
 // checkEscapedDenials rejects a new topic with the records of an original, if a DENY of reading the original would not apply to it. That
 // holds in every mode, since the stored ACLs may be enforced again.
 func (a *administration) checkEscapedDenials(image *metadata.Image, q *http.Request, original, copied string) error {
-	escaped := auth.EscapedDenials(image.Security().ACLs(), original, copied)
+	acls := image.Security().ACLs()
+	escaped := auth.EscapedDenials(acls, original, copied)
+	for _, held := range auth.OriginalsOf(original, image.Overrides).Topics() {
+		if copied != original { // a restore under the same name has the same originals
+			escaped = append(escaped, auth.EscapedDenials(acls, held, copied)...)
+		}
+	}
 	if len(escaped) == 0 {
 		return nil
 	}

@@ -134,7 +134,10 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 	}
 	everyone := configs["allow.everyone.if.no.acl.found"] == "true"
 	rules := auth.NewRules(acls, everyone)
-	explain := func(op msg.ACLOperation) auth.Decision { return rules.Explain(who, op, asked.Resource, asked.Name) }
+	originals, unknownOriginals := findOriginals(ctx, cl, asked, acls)
+	explain := func(op msg.ACLOperation) auth.Decision {
+		return rules.ExplainWith(originals, who, op, asked.Resource, asked.Name)
+	}
 	if asked.Resource == msg.TopicACLResource && strings.HasSuffix(asked.Name, auth.RestoringSuffix) {
 		configs, err := kafkaclient.ConfigsOfTopic(ctx, kadm.NewClient(cl), asked.Name)
 		exists := auth.TakesBackup(func(name string) string { return new(configs[name]).MaybeValue() })
@@ -162,6 +165,10 @@ func judge(ctx context.Context, cl *kgo.Client, who *auth.Client, asked msg.ACL)
 		v.Note = "no client has groups, since " + auth.GroupsClaimConfig + " is not set"
 	} else if !hasGroups && who.Principal.Type != auth.GroupType && rules.CoversGroups(asked.Resource, asked.Name) {
 		v.Note = "there are ACLs for groups on this resource: name the user's groups with --member-of"
+	}
+	if unknownOriginals != nil && v.Allowed {
+		v.Note = strings.TrimSpace(v.Note + "\nif this is a staging topic or a dead-letter topic, a DENY on its original may apply: " +
+			unknownOriginals.Error())
 	}
 	if unknown != nil && !v.Allowed {
 		v.Note = strings.TrimSpace(v.Note + "\nthe super.users of some nodes are unknown: " + unknown.Error())

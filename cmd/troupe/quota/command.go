@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe/troupe/actors/wording"
 	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/gateway/auth"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/propagation"
 	"github.com/troupe/troupe/gateway/ops/units"
@@ -51,6 +52,22 @@ func limitedEntity(text string) (kadm.ClientQuotaEntity, error) {
 		entity = append(entity, one)
 	}
 	return entity, nil
+}
+
+// checkUserName rejects a principal in the place of a user's name, since its quota would limit nobody.
+func checkUserName(entity kadm.ClientQuotaEntity) error {
+	for _, one := range entity {
+		if one.Type != "user" || one.Name == nil {
+			continue
+		}
+		switch kind, name, _ := strings.Cut(*one.Name, ":"); {
+		case name != "" && kind == auth.GroupType:
+			return cli.Misusef("user:%s: a quota can't apply to a group; set it for each member, or for user:*", *one.Name)
+		case name != "" && kind == "User":
+			return cli.Misusef("user:%s: a quota names a user without its type; write user:%s", *one.Name, name)
+		}
+	}
+	return nil
 }
 
 func entityText(entity kadm.ClientQuotaEntity) string {
@@ -148,6 +165,9 @@ func changeCommand(s cli.Shell, c *cobra.Command, done string, parse func(string
 		entry := kadm.AlterClientQuotaEntry{Entity: entity}
 		for _, text := range args[1:] {
 			op, err := parse(text)
+			if err == nil && !op.Remove {
+				err = checkUserName(entity)
+			}
 			if err != nil {
 				return err
 			}

@@ -132,8 +132,8 @@ func clientsOf(acls []msg.ACL) (all []*auth.Client) {
 func (d Delay) change(who *auth.Client, before, after policy) string {
 	writes := func(p policy, topic string) bool { return p.allows(who, msg.WriteOperation, topic) }
 	switch {
-	case !writes(before, d.Staging):
-	case !writes(after, d.Staging):
+	case !before.Stages(who, d.Staging, d.Target):
+	case !after.Stages(who, d.Staging, d.Target):
 		return fmt.Sprintf("with this change, %.255q can't send delayed records to %s any more; %s", who.Principal, d.Target, d.pending())
 	case writes(before, d.Target) && !writes(after, d.Target):
 		return fmt.Sprintf("%.255q can still write to %s through its staging topic %s: withdraw Write on that, too", who.Principal,
@@ -159,7 +159,7 @@ func (c *Cluster) RemovingUser(name string) []string {
 	// Only the user's own ACLs count: what everybody or a super user may do says nothing about who uses a delay.
 	own := clientsOf(slices.DeleteFunc(slices.Clone(c.ACLs), func(acl msg.ACL) bool { return acl.Principal != user.String() }))
 	for _, d := range c.Delays {
-		if slices.ContainsFunc(own, func(who *auth.Client) bool { return p.allows(who, msg.WriteOperation, d.Staging) }) {
+		if slices.ContainsFunc(own, func(who *auth.Client) bool { return p.Stages(who, d.Staging, d.Target) }) {
 			delays = append(delays, fmt.Sprintf("%.255q may have sent delayed records to %s; %s", user, d.Target, d.pending()))
 		}
 	}
