@@ -18,6 +18,7 @@ type TopicRestorer interface {
 	Status(topic string) (adminapi.Restoring, error)
 }
 
+// maxRestoreBody is far more than the names and configs of one restore take.
 const maxRestoreBody = 64 << 10
 
 func (a *administration) beginRestore(w http.ResponseWriter, q *http.Request) {
