@@ -6,18 +6,14 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
-	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/due"
 	"github.com/troupe/troupe/gateway/nats/protocol"
 	"github.com/troupe/troupe/gateway/nats/wire"
 )
 
-// checkStaging returns why the account may not publish delayed messages to a topic. They are appended to its staging topic.
-func (acc *account) checkStaging(topic string) error {
-	if staging := configs.DelaySource(acc.image.Overrides(msg.TopicResource, topic)); staging != "" {
-		return acc.check(rights.Produce, staging)
-	}
-	return nil
+// stagingOf returns the topic to which a topic's delayed messages are appended, or "".
+func (acc *account) stagingOf(topic string) string {
+	return configs.DelaySource(acc.image.Overrides(msg.TopicResource, topic))
 }
 
 // isDelayed reports whether a message has a due time.

@@ -31,8 +31,8 @@ type grant struct {
 	pass func(acc *account, m *wire.Message)
 	// err is why the account may not publish on the subject, or nil.
 	err error
-	// staging is why it may not publish delayed messages there, or nil.
-	staging error
+	// staging is the topic for delayed messages, or "". It is checked only for these, since a denial is logged and listed.
+	staging string
 	// fetch means that an error is answered as for a fetch. records means that the message can name a transaction.
 	fetch, records bool
 	// partition is that of a fetch.
@@ -63,8 +63,8 @@ func (acc *account) receive(m *wire.Message) {
 	if err == nil && g.records {
 		err = acc.checkTransaction(m.Header)
 	}
-	if err == nil && g.staging != nil && isDelayed(m.Header) {
-		err = g.staging
+	if err == nil && g.staging != "" && isDelayed(m.Header) {
+		err = acc.check(rights.Produce, g.staging)
 	}
 	if err != nil {
 		acc.refuse(m, g, err)
@@ -153,7 +153,7 @@ func (acc *account) decide(subject string) *grant {
 		if err == nil && at.Kind == protocol.Publish && at.Partition < 0 {
 			err = acc.checkCreation(at.Topic)
 		}
-		return &grant{pass: (*account).publish, err: err, staging: acc.checkStaging(at.Topic), records: true,
+		return &grant{pass: (*account).publish, err: err, staging: acc.stagingOf(at.Topic), records: true,
 			toPartition: at.Partition >= 0}
 	case protocol.Fetch:
 		return &grant{pass: func(acc *account, m *wire.Message) { acc.api.o.Fetch(m) }, err: acc.check(rights.Consume, at.Topic),
