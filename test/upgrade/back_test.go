@@ -30,15 +30,16 @@ func TestClusterGoesBackToTheEarlierRelease(t *testing.T) {
 	w.start(map[string]worker{"Kafka member": w.joinKafka})
 	w.awaitProgress("before the upgrade", noNode)
 
-	w.restartAll(nodes, "upgraded", func(n *process.Node) { current(n); process.OnlyEnv(held)(n) })
+	report(t, w.command(earlier, "cluster", "config", "-b", w.bootstrap[0], "--set", "auto.feature.upgrade.enable=false"))
+	w.restartAll(nodes, "upgraded", current)
 	w.restartAll(nodes, "back", func(n *process.Node) {
 		process.Binary(earlier)(n)
-		process.OnlyEnv()(n)
 		if n == nodes[1] { // the others keep their directories
 			report(t, os.RemoveAll(n.Dir))
 		}
 	})
 	w.restartAll(nodes, "upgraded for good", current)
+	report(t, w.command(program.Troupe(t), "cluster", "config", "-b", w.bootstrap[0], "--unset", "auto.feature.upgrade.enable"))
 	w.awaitFeatureLevel(nodes, metadata.FeatureLevel)
 	w.checkRecords()
 }

@@ -54,6 +54,10 @@ func TestSingleNodeGoesBackAfterACleanStop(t *testing.T) {
 	n.run(earlier, "back again")
 	n.Kill()
 	n.run(current, "upgraded again")
+	if hasCommitLog {
+		n.Kill()
+		n.run(earlier, "back after a crash")
+	}
 }
 
 const singlePartitions = 3

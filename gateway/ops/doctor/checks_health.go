@@ -82,8 +82,8 @@ func (all *findings) checkMaintenance(e *Examination) {
 		}
 		if n.config("auto.feature.upgrade.enable") == "false" {
 			all.add(Warning, "configs", "the feature level is held, so the features of a new release stay off",
-				"when you no longer need to roll back, restart the nodes without auto.feature.upgrade.enable=false, or run "+
-					"`troupe cluster config --set auto.feature.upgrade.enable=true`, and unset it before the next upgrade", n.id)
+				"when you no longer need to roll back, run `troupe cluster config --set auto.feature.upgrade.enable=true`, "+
+					"and unset it before the next upgrade", n.id)
 		}
 	}
 }
