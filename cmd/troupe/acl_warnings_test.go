@@ -108,9 +108,10 @@ func TestWithdrawingAccessNamesTheQueuesAndDelaysThatDependOnIt(t *testing.T) {
 func TestDenyOnAQueuesTopicCoversItsDeadLettersAndDelayedJobs(t *testing.T) {
 	t.Parallel()
 	s := newACLShell(t)
-	s.want("admin", "acl add ann all --topic *", "-exit")
+	s.want("admin", "acl add ann all --topic * --group *", "-exit")
 	s.want("admin", "acl add ann read --deny --topic payroll", "-exit")
 	s.want("admin", "queue create payers --topic payroll", "-exit")
+	s.want("ann", "group alter payers --unset troupe.queue.topic", "needs READ on TOPIC payroll", "exit 1")
 	for _, topic := range []string{"dlq.payers", "payroll.delayed"} {
 		s.want("ann", "topic fork "+topic+" replay", "READ on TOPIC "+topic, "exit 1")
 		s.want("admin", "acl test ann read --topic "+topic, "refused: the rule `deny User:ann read on topic payroll", "on the original")
@@ -118,6 +119,7 @@ func TestDenyOnAQueuesTopicCoversItsDeadLettersAndDelayedJobs(t *testing.T) {
 		s.want("admin", "acl add ann read --topic "+topic, "-exit")
 		s.want("admin", "acl test ann read --topic "+topic, "allowed", "-exit")
 	}
+	s.want("ann", "group alter payers --set share.retry.backoff.ms=1", "-exit")
 }
 
 func TestQuotaThatWouldLimitNobodyIsRejected(t *testing.T) {

@@ -101,6 +101,16 @@ func (r *Rules) withheld(c *Client, name string, o Originals, allowed operations
 	return taken
 }
 
+// WithholdsLetters reports whether only a DENY on a queue's topic keeps a client from reading its dead letters.
+func (a *Authority) WithholdsLetters(c *Client, queue string) bool {
+	if c == nil || a.Mode() != On || a.isSuper(c) || c.IsLink() {
+		return false
+	}
+	const topic = msg.TopicACLResource
+	p, c, letters := a.policy.Load(), a.current(c), lettersPrefix+queue
+	return p.rules.withheld(c, letters, p.originalsOf(topic, letters), p.rules.operations(c, topic, letters)) != 0
+}
+
 // ExplainWith is Explain for a resource that may have originals.
 func (r *Rules) ExplainWith(o Originals, c *Client, op msg.ACLOperation, t msg.ACLResource, name string) Decision {
 	taken := r.withheld(c, name, o, r.operations(c, t, name))

@@ -28,6 +28,9 @@ func (b *Broker) DescribeGroupConfigs(client *auth.Client, q model.NamedGroup, d
 func (b *Broker) AlterGroupConfigs(client *auth.Client, from auth.Connection, q model.AlteredGroup, done func(struct{}, error)) {
 	err := rights.AlterGroupConfigs.Check(b.o.Authority, client, q.Group)
 	if err == nil {
+		err = rights.CheckQueueChange(b.o.Authority, client, b.o.Admin.Image(), msg.GroupResource, q.Group)
+	}
+	if err == nil {
 		err = rights.CheckConfigs(b.o.Authority, client, b.o.Admin.Image(), msg.GroupResource, q.Group, q.Set)
 	}
 	if err == nil && (q.Group == "" || len(q.Set)+len(q.Delete) == 0) {

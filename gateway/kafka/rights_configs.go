@@ -72,6 +72,9 @@ func (a *asker) checkAlter(t kmsg.ConfigResourceType, resource string) *denial {
 	if rule := rights.AlterConfigs(msg.ResourceType(t)); !a.may(rule, resource) {
 		return &denial{rule.Code().Code, missing(rule, "the resource")}
 	}
+	if err := rights.CheckQueueChange(a.Authority, a.client, a.Image(), msg.ResourceType(t), resource); err != nil {
+		return &denial{msg.Code(err), errorText(err)}
+	}
 	return nil
 }
 

@@ -45,6 +45,20 @@ func CheckConfig(a *auth.Authority, c *auth.Client, image *metadata.Image, t msg
 	return nil
 }
 
+// CheckQueueChange returns an error if a client could get at a queue's dead letters by changing its configs, which name the topic whose
+// DENYs protect them. It is about all configs, since a request that replaces them need not name the one that it removes.
+func CheckQueueChange(a *auth.Authority, c *auth.Client, image *metadata.Image, t msg.ResourceType, group string) error {
+	if t != msg.GroupResource {
+		return nil
+	}
+	topic := configs.TopicOfQueue(group, image.Overrides(t, group))
+	if topic == group || !a.WithholdsLetters(c, group) {
+		return nil
+	}
+	return msg.Errorf(AlterGroupConfigs.code, "not authorized: the configs of queue %.255s protect its dead letters, so changing them "+
+		"needs %.300s, which %s lacks", group, Consume.Needs(topic), c.Principal)
+}
+
 // checkOwnGrants returns an error if a config of a group would make a client the principal of its dead letters, and these would need an
 // ALLOW of the client's groups, which they don't get. The topics that the group will read are not known yet. A queue reads the
 // one with the group's name, which is created after these configs are set.
