@@ -128,7 +128,7 @@ func (r *replicaActor) dispatchTiering(c *actors.Context, m msg.Message) {
 		r.core.Suspect(m.Ranges)
 		m.Answer(nil)
 	case *msg.ReportLocalStart:
-		r.core.NoteLocalStart(m)
+		r.core.NoteLocalStart(m, c.Now())
 		m.Answer(nil)
 	case spaceLow:
 		r.core.FreeSpace()

@@ -43,13 +43,16 @@ func (h *hosted) suspect(ranges ...msg.OffsetRange) {
 	_ = h.Post(q) // the next reader finds the loss again
 }
 
-// advanceCheck starts the check that is due.
+// advanceCheck starts the check that is due, and reports its results.
 func (r *replicaActor) advanceCheck(c *actors.Context) {
 	if r.check != nil && !r.core.AwaitsCheck(r.check.ObjectCheck) {
 		r.cancelCheck()
 	}
 	if k := r.core.NextCheck(); k != nil {
 		r.check = r.host.uploader.StartCheck(k, r.log.Reader().Files(), c.Self())
+	}
+	if q, leader := r.core.DepartureReport(c.Now()); q != nil {
+		r.hintMember(leader, q)
 	}
 	r.publishLoss(c)
 }

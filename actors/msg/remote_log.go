@@ -95,7 +95,7 @@ type CheckObjects struct {
 }
 
 // ReportLocalStart tells the leader of Term where a member's files begin, after tiering was turned off. The member has saved the
-// detached manifest of the entry at Index, so it drops no more files.
+// detached manifest of the entry at Index, so it drops no more files. With Index 0, it leaves, and needs no file before LocalStart.
 type ReportLocalStart struct {
 	Completion
 	Member     uint64 `json:"member"`

@@ -114,6 +114,7 @@
 //	upload.go            what a leader uploads and when, and which result it may commit
 //	remote_retention.go  retention of objects, and disabling
 //	local_retention.go   which uploaded files a replica drops, and which it offers to a new one
+//	remote_move.go       keeps a replica in its group until the objects of its files are checked
 //	remote_idle.go       when a closed log has to be opened for any of this
 //	remote_fork.go       the objects that a fork inherits
 //	remote_compacted.go  keeps deleted keys deleted in a log that was compacted before

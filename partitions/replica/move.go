@@ -53,6 +53,7 @@ func (c *Core) Assign(a *msg.Assign, now time.Time) {
 	}
 	if !slices.Equal(c.move.wanted, a.Members) {
 		c.move.checkStarted = time.Time{}
+		c.forgetDepartures()
 	}
 	c.move.wanted, c.move.number, c.move.done = a.Members, a.Move, false
 	if c.advanceMove(now); !c.move.done && c.role == msg.Leader {
@@ -104,6 +105,7 @@ func (c *Core) advanceMove(now time.Time) {
 		}
 	case c.isJoining(next.leader):
 		// It would not campaign before it knows of its vote, and the partition would be unavailable until the transfer times out.
+	case c.awaitsDeparture(next, now):
 	case next.leader != 0:
 		c.transferLeadership(next.leader, now)
 	case next.steps != nil:

@@ -23,6 +23,8 @@ type peer struct {
 	joining bool
 	// localStart is zero unless tiering was turned off (remote_release.go).
 	localStart localStartReport
+	// departure is zero unless a move removes the member (remote_move.go).
+	departure departure
 }
 
 // peers are the other members of the group. Only a leader keeps them.

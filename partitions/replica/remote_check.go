@@ -31,6 +31,8 @@ type ObjectCheck struct {
 	Suspects []msg.OffsetRange
 	// IntactFrom is the offset from which on the replica's files have every frame as it was committed.
 	IntactFrom int64
+	// toLeave means that Drop has all uploaded files, since the replica leaves its group.
+	toLeave bool
 }
 
 // Losses are what the store lacks, or has corrupted.
@@ -73,6 +75,9 @@ type checking struct {
 	suspects   []msg.OffsetRange
 	// unavailable is set from a failed check until the next round of retention.
 	unavailable bool
+	// checkedToLeave and lastReport belong to a replica that leaves (remote_move.go).
+	checkedToLeave bool
+	lastReport     departure
 
 	lost Losses
 	// The losses are checked again after recheckIn rounds of retention, or if the log start is no longer lostAtStart.
@@ -100,12 +105,19 @@ func (c *Core) Suspect(ranges []msg.OffsetRange) {
 // NextCheck returns the check that is due, or nil. Call it when there is no Ready. A check ends with CheckDone or CheckFailed.
 func (c *Core) NextCheck() *ObjectCheck {
 	t := c.tier
-	if !c.HasObjects() || c.damage != nil || t.check != nil || t.unavailable || t.dropTo == 0 && !t.suspicious {
+	if !c.HasObjects() || c.damage != nil || t.check != nil || t.unavailable {
+		return nil
+	}
+	toLeave := c.mustCheckToLeave()
+	if toLeave {
+		t.dropTo = t.remote.End
+	}
+	if t.dropTo == 0 && !t.suspicious {
 		return nil
 	}
 	base := c.Log.FirstSegments(1)[0].BaseOffset
 	t.check = &ObjectCheck{ID: c.ID, Remote: t.remote, LogStart: c.logStart, IntactFrom: max(base, c.CompactedTo()),
-		Drop: msg.OffsetRange{From: max(base, c.logStart), To: t.dropTo}, Thorough: t.suspicious}
+		Drop: msg.OffsetRange{From: max(base, c.logStart), To: t.dropTo}, Thorough: t.suspicious, toLeave: toLeave}
 	if t.suspicious {
 		t.check.Suspects = slices.Concat(t.lost.Ranges(), t.suspects)
 	}
@@ -122,6 +134,7 @@ func (c *Core) CheckDone(found Losses) (tell bool) {
 	t := c.tier
 	k, persists := t.check, t.check.Thorough && t.recheckIn == 0 && t.lost.Count() > 0
 	t.check, t.checkedTo, c.maintenance.checkLocal = nil, k.Drop.To, true
+	t.checkedToLeave = t.checkedToLeave || k.toLeave && found.Manifest == nil
 	if !k.Thorough && found.Count() == 0 {
 		return false
 	}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"slices"
+	"time"
 
 	"github.com/troupe/troupe/actors/msg"
 )
@@ -30,9 +31,13 @@ func (c *Core) LocalStartReport() (*msg.ReportLocalStart, msg.NodeID) {
 	return &msg.ReportLocalStart{Member: c.Self, Term: c.term, Index: c.tier.index, LocalStart: c.tierState().LocalStart}, leader
 }
 
-// NoteLocalStart takes a member's report.
-func (c *Core) NoteLocalStart(q *msg.ReportLocalStart) {
+// NoteLocalStart takes a member's report, which may be a DepartureReport.
+func (c *Core) NoteLocalStart(q *msg.ReportLocalStart, now time.Time) {
 	p := c.peers.find(q.Member)
+	if p != nil && q.Index == 0 {
+		p.departure = departure{now, true, q.LocalStart}
+		return
+	}
 	if p == nil || q.Term != c.term || !c.isDetached() {
 		return
 	}

@@ -1,6 +1,7 @@
 package brokersim
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -58,4 +59,32 @@ func TestObjectsAreReleasedOnceEveryReplicaHasAllFiles(t *testing.T) {
 	e.Move(erasureTopic, 0, 1, 2, 4)
 	e.await("an empty bucket", func() bool { return len(e.bucket.objectsOf(e.id)) == 0 && e.bucket.check.remains() == "" })
 	e.wantDeleted(1, 2, 4)
+}
+
+func TestMoveKeepsTheLastCopyOfALostObject(t *testing.T) {
+	for name, c := range map[string]struct{ withoutFiles, to []int }{
+		"at all replicas": {nil, []int{4}},
+		"at the leader":   {[]int{2, 3}, []int{2, 3, 4}},
+		"at a follower":   {[]int{1, 2}, []int{1, 2, 4}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := withObjects(t)
+			e.dropFiles(c.withoutFiles...)
+			o, listed := e.bucket.objectsOf(e.id)[1], e.bucket.listed
+			// The collector would find the loss, so its round has to be just over.
+			justListed := false
+			e.bucket.listed = func() { listed(); justListed = true }
+			e.await("the collector's round", func() bool { return justListed })
+			e.bucket.lose(o.Key, o.Start)
+			e.Move(erasureTopic, 0, c.to...)
+			e.await("the move", func() bool {
+				s := e.state(e.node(4), erasureTopic, 0)
+				return s != nil && len(s.Replicas) == len(c.to) && slices.Contains(s.Replicas, 4)
+			})
+			if err := o.Check(e.bucket.check.get, o.Start, o.End); err != nil {
+				t.Fatalf("after the move: got %v, want the object uploaded again", err)
+			}
+			e.wantDeleted(c.to...)
+		})
+	}
 }
