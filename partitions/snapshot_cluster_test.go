@@ -200,6 +200,7 @@ func (c *cluster) open(id msg.NodeID, dir string) {
 		Farthest:     func() time.Duration { return c.farthest },
 		TickInterval: c.tick, TransferRate: c.rate, IdleAfter: c.idleAfter, RetentionInterval: c.retentionInterval}, h.logs)
 	h.host.EnableFortification()
+	sys.UseMessenger(reportMessenger{h})
 	c.mu.Lock()
 	c.nodes[id] = h
 	c.mu.Unlock()

@@ -68,6 +68,23 @@ func withBucket(t *testing.T, voters msg.NodeID, test func(t *testing.T, c *clus
 	})
 }
 
+// reportMessenger delivers a node's reports to the leader, while they have a link.
+type reportMessenger struct{ from *clusterNode }
+
+func (r reportMessenger) Send(node msg.NodeID, _ string, m msg.Message) error {
+	c := r.from.cluster
+	c.mu.Lock()
+	to := c.nodes[node]
+	c.mu.Unlock()
+	_, isReport := m.(*msg.ReportLocalStart)
+	if _, linked := r.from.sessions.Load(node); isReport && linked && to != nil {
+		if p, runs := to.host.Partition(clusterPartition); runs {
+			return p.Post(m)
+		}
+	}
+	return msg.ErrStopped
+}
+
 func (c *cluster) partition(id msg.NodeID) msg.Partition {
 	p, _ := c.nodes[id].host.Partition(clusterPartition)
 	return p
