@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -137,19 +138,22 @@ func (o *Operator) findListener(ctx context.Context) error {
 	_, port, _ := net.SplitHostPort(HTTPListenerOf(o.Bootstrap, false))
 	presumed := local && net.JoinHostPort("localhost", port) == o.HTTP
 	want, err := o.ClusterID(ctx)
-	if err != nil && presumed {
+	if err != nil && presumed && !o.IsOtherProgram(ctx, o.HTTP) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("%w; to use an HTTP listener without comparing its cluster, give --operator", err)
 	}
-	got, err := o.clusterAt(ctx, o.HTTP, o.Timeout, local)
-	if got == want || got == "" && err == nil && presumed {
+	trusted := local && !o.IsOtherProgram(ctx, o.HTTP)
+	got, err := o.clusterAt(ctx, o.HTTP, o.Timeout, trusted)
+	if got == want || got == "" && err == nil && presumed && trusted {
 		return nil
 	}
 	derived := HTTPListenerOf(o.Bootstrap, o.Resolved.User != "" || o.Resolved.TokenFile != "")
 	if derived != "" && !o.Listener.Exact {
-		if id, _ := o.clusterAt(ctx, derived, min(o.Timeout, derivedTimeout), true); id == want {
+		ctx, cancel := context.WithTimeout(ctx, derivedTimeout)
+		defer cancel()
+		if id, _ := o.clusterAt(ctx, derived, o.Timeout, !o.IsOtherProgram(ctx, derived)); id == want {
 			o.HTTP = derived
 			return nil
 		}
@@ -163,6 +167,29 @@ func (o *Operator) findListener(ctx context.Context) error {
 	}
 	return fmt.Errorf("this command needs an HTTP listener of the cluster at %s, and %s %s; name one with --operator (only Troupe's "+
 		"nodes have one)", o.Bootstrap, o.HTTP, verdict)
+}
+
+// IsOtherProgram reports whether the user's credentials must not go to an address that nobody has named, since it responds to a probe as
+// no node does. Many programs use port 8080. One that can't be reached is left to the next request, whose error has the advice.
+func (r *Remote) IsOtherProgram(ctx context.Context, address string) bool {
+	who := r.Resolved
+	if who.User == "" && who.TokenFile == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
+	defer cancel()
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, who.URL(address)+"/healthz", nil)
+	if err != nil {
+		return false
+	}
+	a, err := who.HTTPClient().Do(q)
+	if err != nil {
+		return false
+	}
+	defer a.Body.Close()
+	const healthy = "ok\n"
+	body, _ := io.ReadAll(io.LimitReader(a.Body, int64(len(healthy))+1))
+	return a.StatusCode != http.StatusOK || string(body) != healthy
 }
 
 // clusterAt returns the id of the cluster that an HTTP listener belongs to, or "" if it does not say. The error is for one that does not

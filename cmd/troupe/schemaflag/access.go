@@ -58,6 +58,10 @@ func (a *Registry) Connect(ctx context.Context) (*schemaclient.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.source == registryDerived && a.remote.IsOtherProgram(ctx, p.config.URLs) {
+		return nil, fmt.Errorf("%s is not the HTTP listener of a node, so it gets no credentials; name the schema registry with --registry",
+			p.config.URLs)
+	}
 	registry, err := schemaclient.New(p.config)
 	if err != nil {
 		return nil, cli.Misuse(err)
