@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/lazyregexp"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/shellword"
 )
 
@@ -51,6 +53,35 @@ func (all *findings) checkReplication(e *Examination) {
 	add(Problem, "a replication factor below 3 in ", few)
 	add(Warning, "acks=all fails while any replica is down in ", strict)
 	add(Warning, "min.insync.replicas exceeds the replication factor, and is capped at it, in ", capped)
+	all.checkRacksOfISR(e.cluster, minISR)
+}
+
+// checkRacksOfISR finds the topics whose min.insync.replicas allows for the loss of a node, but not of a rack. Those that would lose their
+// majority, too, are rack risks.
+func (all *findings) checkRacksOfISR(c *overview.Cluster, minISR func(topic string) int) {
+	racks, topics := map[int32]string{}, map[string][]string{}
+	for _, n := range c.Nodes {
+		racks[n.ID] = n.Rack
+	}
+	for _, t := range c.Topics {
+		needed := minISR(*t.Topic)
+		for _, p := range t.Partitions {
+			inRack := map[string]int{}
+			for _, id := range p.Replicas {
+				inRack[racks[id]]++
+			}
+			for rack, n := range inRack {
+				left := len(p.Replicas) - n
+				if rack != "" && n < left && left < needed && needed < len(p.Replicas) && !slices.Contains(topics[rack], *t.Topic) {
+					topics[rack] = append(topics[rack], *t.Topic)
+				}
+			}
+		}
+	}
+	for _, rack := range slices.Sorted(maps.Keys(topics)) {
+		all.add(Warning, "racks", fmt.Sprintf("acks=all fails while rack %q is down in %s", rack, listed(topics[rack])),
+			"lower min.insync.replicas to the number of replicas in the other racks, or add a rack")
+	}
 }
 
 // replicationSteps returns the commands after which a topic survives the loss of a replica. The cap on min.insync.replicas rises as soon

@@ -138,6 +138,23 @@ func TestEachDeviationFromTheChecklistIsOneFinding(t *testing.T) {
 	}
 }
 
+func TestMinISRThatNeedsARackIsFound(t *testing.T) {
+	for minISR, want := range map[string]string{"3": "", "4": `acks=all fails while rack "n0" is down in orders`} {
+		e := soundCluster()
+		e.cluster.Nodes = append(e.cluster.Nodes, overview.Node{ID: 4, Rack: "n0"})
+		e.cluster.Topics[0].Partitions[0].Replicas, e.topics["orders"]["min.insync.replicas"] = []int32{0, 1, 2, 3, 4}, minISR
+		var all findings
+		all.checkReplication(e)
+		got := ""
+		for _, f := range all {
+			got += f.Text
+		}
+		if got != want {
+			t.Errorf("min.insync.replicas=%s: got %q, want %q", minISR, got, want)
+		}
+	}
+}
+
 func TestMinISRIsLoweredWhileReplicasAreAdded(t *testing.T) {
 	short := strings.NewReplacer("`", "", "troupe topic alter t ", "", "--set min.insync.replicas", "min", "--replication-factor 3", "grow")
 	for given, want := range map[[2]int]string{
