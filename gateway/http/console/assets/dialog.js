@@ -25,11 +25,12 @@ export const inform = (title, text) => withDialog((host, draw) => new Promise((c
   host.addEventListener('close', () => closed());
 }));
 
-/** What act throws in place of a change that deletes records. If the user agrees, act is called again with the plan. */
+/** What act throws in place of a change that loses something. If the user ticks the consent, act is called again with the plan. */
 export class Loss extends Error {
-  constructor(message, plan = true) {
+  constructor(message, plan = true, consent = 'Delete these records') {
     super(message);
     this.plan = plan;
+    this.consent = consent;
   }
 }
 
@@ -53,7 +54,7 @@ export const confirm = (change) => withDialog((host, draw) => new Promise((resol
     <h2>${title}</h2>
     <fieldset class="text" ?disabled=${busy} @input=${withdrawLoss}>${text}</fieldset>
     ${failure ? html`<div class="notice bad" role="alert">${failure.message}</div>` : nothing}
-    ${failure instanceof Loss ? html`<label class="check"><input type="checkbox" required> Delete these records</label>` : nothing}
+    ${failure instanceof Loss ? html`<label class="check"><input type="checkbox" required> ${failure.consent}</label>` : nothing}
     <div class="actions">
       <button type="button" ?disabled=${busy} @click=${() => host.close()}>Cancel</button>
       <button class=${danger || failure instanceof Loss ? 'danger' : 'main'} ?disabled=${busy}>${busy ? 'Working…' : button}</button>

@@ -136,8 +136,10 @@ test('a partition is reassigned, and a move that has ended cannot be cancelled',
   const page = await open(t, '/topics/moved/partitions');
   const dialog = page.getByRole('dialog');
   await page.getByRole('button', { name: 'Reassign partition 0' }).click();
-  for (const [nodes, outcome] of [['9', dialog.getByRole('alert')], ['3, 1', page.getByText(/^\d+ × 2$/)]]) {
+  for (const [nodes, outcome] of [['9', dialog.getByRole('alert').getByText('reassigning partition 0')], ['3, 1', page.getByText(/^\d+ × 2$/)]]) {
     await dialog.getByLabel('Nodes').fill(nodes);
+    await dialog.getByRole('button', { name: 'Reassign' }).click();
+    await dialog.getByRole('checkbox', { name: 'Lower the replication factor' }).check();
     await dialog.getByRole('button', { name: 'Reassign' }).click();
     await outcome.waitFor();
   }

@@ -83,6 +83,18 @@ test('a group without members can be deleted', async (t) => {
   await page.getByText('Nothing contains “reports”.').waitFor();
 });
 
+test('deleting the progress of a redrive needs a tick', async (t) => {
+  await ask('DELETE', await consume('__redrive.mailer', 'returned', { published: 1, read: 1 }));
+  const page = await open(t, '/groups/__redrive.mailer');
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: 'Delete', exact: true }).click();
+  await dialog.getByRole('button', { name: 'Delete group' }).click();
+  await dialog.getByRole('alert').getByText('sends all letters again').waitFor();
+  await dialog.getByRole('checkbox').check();
+  await dialog.getByRole('button', { name: 'Delete group' }).click();
+  await page.getByText('The group __redrive.mailer was deleted.').waitFor();
+});
+
 test('the list names groups that nobody reads for', async (t) => {
   await ask('DELETE', await consume('forgotten', 'letters', { published: 9, read: 1 }));
   const page = await open(t, '/groups');

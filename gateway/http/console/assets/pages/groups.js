@@ -2,7 +2,7 @@ import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { attention } from '../attention.js';
 import { Page } from '../page.js';
-import { confirm } from '../dialog.js';
+import { confirm, Loss } from '../dialog.js';
 import { badge, count, plural, table } from '../ui.js';
 
 /** All groups, first those that need attention. */
@@ -59,7 +59,8 @@ const link = (g) => `/console/groups/${part(g.name)}`;
 // A share group is stable without members if it has workers that use NATS or HTTP.
 const isUsed = (g) => g.members || g.state === 'Stable';
 // A group with this prefix only remembers which dead letters were sent back.
-const isUnread = (g) => !isUsed(g) && g.lag > 0 && !g.name.startsWith('__redrive.');
+const redrivePrefix = '__redrive.';
+const isUnread = (g) => !isUsed(g) && g.lag > 0 && !g.name.startsWith(redrivePrefix);
 const urgency = (g) => (isUnread(g) ? 3 : g.state !== 'Stable' && g.state !== 'Empty' ? 2 : g.lag > 0 ? 1 : 0);
 
 function topics(names) {
@@ -83,7 +84,11 @@ export async function remove(page, name, type) {
       : html`<p>Its committed offsets are deleted. Consumers that join it again begin where their <code>auto.offset.reset</code> says. The records stay.</p>`,
     button: 'Delete group',
     danger: true,
-    act: async () => {
+    act: async (_, accepted) => {
+      if (name.startsWith(redrivePrefix) && !accepted) {
+        throw new Loss(`Its offsets say which dead letters were sent back to ${name.slice(redrivePrefix.length)}. Without them, the next `
+          + 'redrive sends all letters again.', true, 'Forget which letters were sent back');
+      }
       await api(`groups/${part(name)}`, { method: 'DELETE' });
       return `The group ${name} was deleted.`;
     },

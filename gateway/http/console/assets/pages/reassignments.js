@@ -1,7 +1,7 @@
 import { html, nothing } from '../vendor/lit-html.js';
 import { api, part } from '../api.js';
 import { Page } from '../page.js';
-import { confirm } from '../dialog.js';
+import { confirm, Loss } from '../dialog.js';
 import { bytes, table } from '../ui.js';
 import { balance } from './cluster-changes.js';
 
@@ -57,8 +57,12 @@ export const reassign = (topic, p) => confirm({
       <input name="replicas" required autocomplete="off" pattern=" *\\d+( *, *\\d+)* *" title="Node ids, separated by commas" value=${p.replicas.join(', ')}>
       <small>The first is the preferred leader. Their number is the replication factor.</small></label>`,
   button: 'Reassign',
-  act: async (given) => {
+  act: async (given, accepted) => {
     const replicas = given.get('replicas').split(',').map(Number);
+    if (replicas.length < p.replicas.length && !accepted) {
+      throw new Loss(`This lowers the number of replicas from ${p.replicas.length} to ${replicas.length}. With fewer than three, `
+        + 'the loss of one node takes the partition offline, and can lose its records.', true, 'Lower the replication factor');
+    }
     await api(`reassignments/${part(topic)}/${p.partition}`, { body: { replicas } });
     return `${topic}-${p.partition} is being reassigned to ${replicas.join(', ')}.`;
   },
