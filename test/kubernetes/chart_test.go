@@ -245,6 +245,9 @@ func TestStartupProbeOutlastsItsWaitForLinks(t *testing.T) {
 		t.Errorf("got the probe %s, which gives up after %s, want a max-link-wait that ends at least a day earlier", probe.HTTPGet.Path,
 			killedAfter)
 	}
+	if wait < 7*24*time.Hour {
+		t.Errorf("got a max-link-wait of %s, want a rollout that waits at least a week for the repair of a link", wait)
+	}
 }
 
 func TestUpgradesAndRollbacksAreChecked(t *testing.T) {

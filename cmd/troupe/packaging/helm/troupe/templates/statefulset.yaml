@@ -165,10 +165,11 @@ spec:
             - {name: routes, containerPort: 6222}
           # The next pod is updated once this one is ready, so that must mean that its replicas are in sync. A node that waits for
           # others, or copies a lost disk for hours, must not be restarted for that.
-          # The probe also waits for a link that another node has to relay, since that node may be the next to stop.
+          # The probe also waits for a link that another node has to relay, since that node may be the next to stop. That wait
+          # ends only shortly before the probe's failures would restart the pod.
           startupProbe:
             httpGet:
-              path: /readyz?scope=node&replicas=in-sync&max-link-wait=5m
+              path: /readyz?scope=node&replicas=in-sync&max-link-wait=480h
               port: http
             periodSeconds: 2
             timeoutSeconds: 5
