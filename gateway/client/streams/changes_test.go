@@ -176,7 +176,7 @@ func TestGlobalTableWithMovedKeysIsReported(t *testing.T) {
 		topology := topologyOf("app", func(textStream) {})
 		streams.Global(topology, "items", textTopic("items"))
 		w.publish("items", "a=1", "b=2", "c=3", "d=4")
-		const warning = "lookups may return old values"
+		const warning = "a deleted row may return"
 		w.run(topology)
 		w.wantLogged(warning, 0)
 		w.must(w.Admin().AddPartitions(w.Context(), "items", 7))

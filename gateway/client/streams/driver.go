@@ -48,6 +48,7 @@ func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 	if err := errors.Join(err, c.checkDeadLetters(t), c.checkWatermarks(parts)); err != nil {
 		return nil, err
 	}
+	c.maxLead = 0 // its clock begins in 1970
 	d := &Driver{decoders: map[string]driverInput{}, written: map[string][]client.Message{}, offsets: map[string]int64{},
 		heard: map[*task]time.Time{}, silent: map[*task]bool{}, stamped: map[string][]queued{}, marked: map[*task]int64{}}
 	discard := slog.New(slog.DiscardHandler)

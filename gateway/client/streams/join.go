@@ -155,7 +155,8 @@ type GlobalTable[K, V any] struct {
 	stored   *keyValues[K, V]
 }
 
-// Global reads a topic, which should be compacted, as a GlobalTable. Keys are compared by their bytes.
+// Global reads a topic, which should be compacted, as a GlobalTable. Keys are compared by their bytes. If a key is in several partitions,
+// as after partitions were added, its record with the latest timestamp counts.
 func Global[K, V any](t *Topology, name string, topic serde.Topic[K, V]) GlobalTable[K, V] {
 	if topic.Key == nil || topic.Value == nil {
 		t.reject("topic %s needs Serdes for its keys and values", topic.Name)
@@ -223,8 +224,7 @@ func (g GlobalTable[K, V]) get(t *task, key K) (value V, found bool, err error) 
 		return value, false, unavailable{fmt.Errorf("reading the global table: %w", err)}
 	}
 	if data == nil {
-		t.checkGlobalKeys(g.stored.spec)
-		return value, false, nil
+		return value, false, t.checkGlobalKeys(g.stored.spec)
 	}
 	_, data = splitTimed(data)
 	value, err = g.stored.values.serde.Decode(t.ctx, g.stored.values.field, data)

@@ -134,6 +134,9 @@ func joinReceiver[K, V, W any](own *joinSide[K, V], other *joinSide[K, W], emit 
 	endWaits func(*task, *state)) func(*task, record[K, V]) {
 	isNull := nullTest[V]()
 	return func(t *task, r record[K, V]) {
+		if t.rejectsTime(own.spec.name) {
+			return
+		}
 		var none W
 		s := t.states[own.spec.index]
 		now := s.advance(r.time) // also for a record that is dropped

@@ -160,20 +160,30 @@ func (s *session) checkKeys(t *ownedTask, state *state) error {
 	return t.err
 }
 
-// checkGlobalKeys is called for a lookup without a result, and looks at the table's first row once. Its producers choose the bytes.
-func (t *task) checkGlobalKeys(spec *storeSpec) {
+// checkGlobalKeys is called for a lookup without a result, and looks at the table's first rows once. Its producers choose the bytes, so a
+// few foreign keys are no reason to stop.
+func (t *task) checkGlobalKeys(spec *storeSpec) error {
+	const sample = 100
+	const remedy = "use the Serde and schema of its producers"
 	checked := Event{"keys", spec.name}
 	if t.warned[checked] {
-		return
+		return nil
 	}
-	rows, _ := t.globals[spec.index].Scan(tagData, string(tagData[0]+1), 1) // lookups report errors of the store
+	rows, _ := t.globals[spec.index].Scan(tagData, string(tagData[0]+1), sample) // lookups report errors of the store
+	foreign := 0
 	for _, row := range rows {
-		t.warned[checked] = true
 		now, err := spec.keys.recode(t.ctx, row.Key[len(tagData):])
 		if errors.Is(err, serde.ErrInvalid) || err == nil && tagData+now != row.Key {
-			t.count(EventMisplaced, spec.name, 1)
-			t.lossLog.Warn("lookups miss rows of a global table, as its keys are encoded otherwise: use the Serde and schema of its "+
-				"producers", "step", spec.name)
+			foreign++
 		}
 	}
+	if foreign > 0 && foreign == len(rows) {
+		return unavailable{fmt.Errorf("the keys of topic %s are encoded otherwise, so lookups would miss its rows: %s", spec.topic, remedy)}
+	}
+	t.warned[checked] = len(rows) > 0
+	if foreign > 0 {
+		t.count(EventMisplaced, spec.name, 1)
+		t.lossLog.Warn("lookups miss rows of a global table, as some of its keys are encoded otherwise: "+remedy, "step", spec.name)
+	}
+	return nil
 }

@@ -159,6 +159,8 @@ func TestLookupReportsKeysOfAnotherSchema(t *testing.T) {
 		streams.Lookup(textsOf(topology, "lines"), table, func(k, _ string) string { return k }, joinTexts)
 		w.publish("items", "1k=v")
 		w.publish("lines", "k=v", "k=v")
+		w.wantFailure(topology, "lookups would miss its rows", streams.SkipFailed())
+		w.publish("items", "2other=v")
 		w.run(topology)
 		w.wantLogged("lookups miss rows", 1)
 	})

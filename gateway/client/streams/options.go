@@ -17,7 +17,7 @@ type config struct {
 	commitEvery                time.Duration
 	sessionTimeout, txnTimeout time.Duration
 	maxIdle, silence           time.Duration
-	idleTimeout                time.Duration
+	idleTimeout, maxLead       time.Duration
 	processingTimeout          time.Duration
 	watermarks                 bool
 	atLeastOnce, skipFailed    bool
@@ -37,7 +37,7 @@ func configure(opts []Option) config {
 	}
 	for d, usual := range map[*time.Duration]time.Duration{
 		&c.commitEvery: 100 * time.Millisecond, &c.sessionTimeout: 10 * time.Second, &c.txnTimeout: 10 * time.Second,
-		&c.idleTimeout: 5 * time.Second,
+		&c.idleTimeout: 5 * time.Second, &c.maxLead: time.Hour,
 	} {
 		if *d <= 0 {
 			*d = usual
@@ -121,6 +121,11 @@ func AtLeastOnce() Option { return func(c *config) { c.atLeastOnce = true } }
 // max.task.idle.ms). By default it waits only for records that the cluster is known to have, and those that this instance has yet to
 // repartition. In a topology that always has watermarks, it can only raise their idle timeout.
 func MaxIdle(d time.Duration) Option { return func(c *config) { c.maxIdle = d } }
+
+// MaxLead sets how far an event time may be ahead of the machine's clock in a topology with windows or timers; an hour by default, as for a
+// topic's timestamps. A later one would close all windows before it, so its record fails when it reaches state or a repartition topic.
+// A Driver, whose clock begins in 1970, accepts any time.
+func MaxLead(d time.Duration) Option { return func(c *config) { c.maxLead = d } }
 
 // CloseAfterSilence lets the stream time of a task advance with the machine's clock once it has had no records for this long, and no lag.
 // That closes its last windows, which otherwise wait for a later record. Records that arrive afterwards may be late.

@@ -27,6 +27,9 @@ type cursor struct {
 	// asOf is a time before which compaction has removed no tombstone that the store needs: that of a moment when the store was complete,
 	// or empty.
 	asOf time.Time
+	// For a global table, held has the records that wait for other partitions, and rowTime the latest timestamp before them (global.go).
+	held    clientinternal.Fetched
+	rowTime int64
 }
 
 // usualTombstoneLife is Kafka's default of delete.retention.ms.
@@ -156,52 +159,65 @@ func (c *logCopy) remaining() (offsets int64) {
 
 // advance writes what has arrived to the store, and reports whether there was anything.
 func (c *logCopy) advance() (progressed bool, _ error) {
+	if c.spec.source == nil {
+		return c.advanceGlobal()
+	}
 	for _, at := range c.cursors {
-		if at.next >= at.end && c.spec.source != nil {
+		if at.next >= at.end {
 			continue
 		}
-		got, err := c.session.reader.Take(c.partitionOf(at))
-		switch {
-		case err != nil:
-			return false, sendError{err}
-		case got.Reset && at.next > 0: // the next session finds no checkpoint
-			if err := c.store.Clear(); err != nil {
-				return false, fmt.Errorf("clearing the state of step %s: %w", c.spec.name, err)
-			}
-			return false, sendError{fmt.Errorf("%v does not have offset %d, so its local state is discarded", c.partitionOf(at), at.next)}
-		case got.Reset && c.spec.source != nil:
-			return false, errLostState(c.spec, at.partition)
+		got, err := c.take(at)
+		if err != nil {
+			return false, err
 		}
-		isFresh := c.spec.source == nil && got.Next == got.End && got.At.Sub(at.asOf) >= refreshEvery
-		if got.Next == at.next && !isFresh {
+		if got.Next == at.next {
 			continue
 		}
-		if at.next = got.Next; isFresh {
-			at.asOf = got.At
-		}
-		entries, err := c.entriesOf(got.Messages)
+		at.next = got.Next
+		entries, err := entriesOf(got.Messages)
 		if err == nil {
-			err = c.write(append(entries, c.checkpoint(at)))
+			err = c.restore(entries, c.checkpoint(at))
 		}
 		if err != nil {
 			return false, err
 		}
-		c.session.app.report(c.session.hooks, map[Event]int64{{EventRestored, c.spec.name}: int64(len(entries))})
 		progressed = true
 	}
 	return progressed, nil
 }
 
+// take returns the records after a cursor that have arrived.
+func (c *logCopy) take(at *cursor) (clientinternal.Fetched, error) {
+	got, err := c.session.reader.Take(c.partitionOf(at))
+	switch {
+	case err != nil:
+		return got, sendError{err}
+	case got.Reset && at.next > 0: // the next session finds no checkpoint
+		if err := c.store.Clear(); err != nil {
+			return got, fmt.Errorf("clearing the state of step %s: %w", c.spec.name, err)
+		}
+		return got, sendError{fmt.Errorf("%v does not have offset %d, so its local state is discarded", c.partitionOf(at), at.next)}
+	case got.Reset && c.spec.source != nil:
+		return got, errLostState(c.spec, at.partition)
+	}
+	return got, nil
+}
+
+func (c *logCopy) restore(entries []Entry, checkpoints ...Entry) error {
+	if err := c.write(append(entries, checkpoints...)); err != nil {
+		return err
+	}
+	c.session.app.report(c.session.hooks, map[Event]int64{{EventRestored, c.spec.name}: int64(len(entries))})
+	return nil
+}
+
 var errForeignRecord = errors.New("it is no record of a changelog; rename the step, or reset the application")
 
 // entriesOf copies the values, which share the memory of their batches.
-func (c *logCopy) entriesOf(messages []client.Message) ([]Entry, error) {
+func entriesOf(messages []client.Message) ([]Entry, error) {
 	entries := make([]Entry, 0, len(messages)+1)
 	for n := range messages {
 		switch m := &messages[n]; {
-		case c.spec.source == nil:
-			c.checkPlace(m)
-			entries = appendRow(entries, m)
 		case !isStateEntry(m.Key, m.Value):
 			return nil, fmt.Errorf("restoring offset %d of %s[%d]: %w", m.Offset, m.Topic, m.Partition, errForeignRecord)
 		case m.Value == nil:
@@ -211,29 +227,6 @@ func (c *logCopy) entriesOf(messages []client.Message) ([]Entry, error) {
 		}
 	}
 	return entries, nil
-}
-
-// checkPlace reports a record of a global table whose key may be in another partition, too. Nothing tells which of them is newer.
-func (c *logCopy) checkPlace(m *client.Message) {
-	if m.Key == nil || client.ByKey(m, len(c.topic.Partitions)) == m.Partition {
-		return
-	}
-	if c.session.count(EventMisplaced, c.spec.name, 1); c.session.isFirst(Event{EventMisplaced, c.spec.name}) {
-		c.session.lossLog.Warn("a record of a global table is not in the partition that murmur2 chooses for its key: if the topic has got "+
-			"more partitions, lookups may return old values, so write the table to a new topic; further ones are only counted",
-			"step", c.spec.name, "topic", m.Topic, "partition", m.Partition, "offset", m.Offset)
-	}
-}
-
-// appendRow appends the entry for a record of a global table.
-func appendRow(entries []Entry, m *client.Message) []Entry {
-	switch {
-	case m.Key == nil:
-		return entries
-	case m.Value == nil:
-		return append(entries, Entry{Key: tagData + string(m.Key)})
-	}
-	return append(entries, Entry{tagData + string(m.Key), timed(m.Time.UnixMilli(), m.Value)})
 }
 
 // isStateEntry keeps the records of a topic that merely has a changelog's name from being taken for state.

@@ -216,7 +216,7 @@ func (s Stream[K, V]) repartition(name string) Stream[K, V] {
 	out, write := read(s.topology, topic, &source{feeder: s.source, step: name}, nil, s.node), writer(topic)
 	out.hold = s.hold
 	s.each(func(t *task, r record[K, V]) {
-		if !t.dropsNullKey(name, r.noKey && !s.topology.nodes[out.node].keepsNullKeys) {
+		if !t.dropsNullKey(name, r.noKey && !s.topology.nodes[out.node].keepsNullKeys) && !t.rejectsTime(name) {
 			r.headers = t.stamped(hideDueTimes(r.headers))
 			write(t, r)
 		}

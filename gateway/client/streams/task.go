@@ -261,8 +261,23 @@ func (t *task) deadLetter(step string, err error) client.Message {
 	return m
 }
 
+// rejectsTime fails the current record if it is so far ahead of the clock that it would make all later ones late, for good. Steps call it
+// before they advance stream time, so a record that is filtered out earlier does not fail.
+func (t *task) rejectsTime(step string) bool {
+	if !t.topology.closesByTime || t.maxLead == 0 || t.inputTime-t.now.UnixMilli() <= t.maxLead.Milliseconds() {
+		return false
+	}
+	t.fail(step, fmt.Errorf("invalid event time: got %s, want one that is at most %s ahead of the clock, since it would close all windows "+
+		"before it: filter such records out, correct their times with FromAt, or allow them with MaxLead",
+		time.UnixMilli(t.inputTime).UTC().Format(time.RFC3339), t.maxLead))
+	return true
+}
+
 // stateKey returns the encoded key of a record for a step that goes by keys. It drops records without one.
 func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) ([]byte, bool) {
+	if t.rejectsTime(keys.step) {
+		return nil, false
+	}
 	t.streamTime = max(t.streamTime, t.inputTime)
 	if t.dropsNullKey(keys.step, r.noKey) {
 		return nil, false
