@@ -53,13 +53,28 @@ func TestChangesOfGroupsThatFailInPartSayWhatTheyHaveChanged(t *testing.T) {
 		s.want("admin", "acl add ann "+acl, "-exit")
 	}
 	s.want("ann", "group reset billing --to end --execute", "orders  0          1     3\n", "-refunds  0", "failed in part",
-		"if group billing has offsets in hidden ones", "exit 1")
+		"exit 1")
 	s.want("ann", "group describe billing secret other", "billing: classic", "other: classic", "describing group secret", "exit 1")
 	s.want("ann", "group describe", "billing: classic", "other: classic", "jobs: share", "-secret", "-exit")
 	s.want("ann", "group delete-offsets billing --topic orders,refunds", "orders,0,3\n", "-refunds,0", "exit 1")
 	s.want("ann", "group delete other secret", "deleted other\n", "orders,0,1\n", "refunds,0,1\n", "-may still exist",
 		"group secret: GROUP_AUTHORIZATION_FAILED", "exit 1")
 	s.want("ann", "queue delete jobs --delete-topics --force", "deleted group jobs, topic jobs.delayed\n", "jobs,0,0\n", "exit 1")
+}
+
+func TestResetOfAllTopicsFailsOnlyIfTheGroupHasOffsetsInAHiddenOne(t *testing.T) {
+	t.Parallel()
+	s := newACLShell(t)
+	s.want("admin", "topic create orders hidden", "-exit")
+	s.want("admin", "produce orders "+savedAs(t, "lines", "a\nb\nc\n"), "-exit")
+	s.want("admin", "acl add ann all --group * --topic orders", "-exit")
+	for kind, flag := range map[string]string{"consumers": "", "workers": " --share"} {
+		s.want("admin", "group reset open-"+kind+" --topic orders --to start --execute"+flag, "-exit")
+		s.want("admin", "group reset mixed-"+kind+" --topic orders,hidden --to start --execute"+flag, "-exit")
+		s.want("ann", "group reset open-"+kind+" --to end --execute", "orders  0          0     3\n", "-warning", "-exit")
+		s.want("ann", "group reset mixed-"+kind+" --to end --execute", "topics that you may not describe", "with --topic", "exit 1")
+		s.want("ann", "group reset mixed-"+kind+" --topic orders --to end --execute", "orders  0          0     3\n", "-exit")
+	}
 }
 
 func TestRemovingWhatAGroupLacksSaysSo(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 	"github.com/troupe/troupe/gateway/broker/route"
 	"github.com/troupe/troupe/gateway/kafka/conn"
@@ -49,6 +50,9 @@ func (s *Server) describeShareGroupOffsets(c *conn.Call, req *kmsg.DescribeShare
 			deliver(func() {
 				if out.ErrorCode, out.ErrorMessage = msg.Code(err), errorText(err); err == nil && wanted.Topics == nil {
 					out.Topics = a.allShareOffsets(q, wantsShareStates(wanted), &room)
+					if _, tagged := findTag(&wanted.UnknownTags, model.HiddenTag); tagged {
+						reportHidden(&out.UnknownTags, slices.ContainsFunc(q.Partitions, a.hidesShare))
+					}
 				} else if err == nil {
 					out.Topics = a.namedShareOffsets(q, wanted.Topics)
 				}
@@ -58,6 +62,8 @@ func (s *Server) describeShareGroupOffsets(c *conn.Call, req *kmsg.DescribeShare
 	}
 	g.Seal()
 }
+
+func (a *asker) hidesShare(p msg.DescribedShare) bool { return !a.sees(rights.ListedTopic, p.Topic) }
 
 func shareOffsetOf(p *msg.DescribedShare) kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition {
 	return kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: p.Partition, StartOffset: p.Start, Lag: p.Lag}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/broker/rights"
 )
 
@@ -94,8 +95,12 @@ func checkOffsetFetch(a *asker, req *kmsg.OffsetFetchRequest) bool {
 	}
 	noGroup := withhold(&req.Groups, func(g *kmsg.OffsetFetchRequestGroup) bool { return a.may(rights.DescribeGroup, g.Group) })
 	refused := map[string][]kmsg.OffsetFetchRequestGroupTopic{} // by group
+	reportsHidden := map[string]bool{}
 	for i := range req.Groups {
 		g := &req.Groups[i]
+		if _, tagged := findTag(&g.UnknownTags, model.HiddenTag); tagged {
+			reportsHidden[g.Group] = true
+		}
 		refused[g.Group] = withhold(&g.Topics, func(t *kmsg.OffsetFetchRequestGroupTopic) bool {
 			if req.Version >= 10 {
 				return a.mayTopicByID(rights.SeeOffsets, t.TopicID)
@@ -106,7 +111,12 @@ func checkOffsetFetch(a *asker, req *kmsg.OffsetFetchRequest) bool {
 	return amend(a, len(req.Groups) > 0 || len(noGroup) == 0, func(resp *kmsg.OffsetFetchResponse) {
 		for i := range resp.Groups {
 			if g := &resp.Groups[i]; g.ErrorCode == 0 {
-				g.Topics = append(a.describable(g.Topics), failedOffsets(refused[g.Group], noTopicRight)...)
+				stored := len(g.Topics)
+				g.Topics = a.describable(g.Topics)
+				if reportsHidden[g.Group] {
+					reportHidden(&g.UnknownTags, len(g.Topics) < stored)
+				}
+				g.Topics = append(g.Topics, failedOffsets(refused[g.Group], noTopicRight)...)
 			}
 		}
 		for _, g := range noGroup {
@@ -115,6 +125,15 @@ func checkOffsetFetch(a *asker, req *kmsg.OffsetFetchRequest) bool {
 			resp.Groups = append(resp.Groups, out)
 		}
 	})
+}
+
+// reportHidden responds to model.HiddenTag.
+func reportHidden(tags *kmsg.Tags, isOmitted bool) {
+	value := []byte{0}
+	if isOmitted {
+		value[0] = 1
+	}
+	tags.Set(model.HiddenTag, value)
 }
 
 // describable leaves out the topics that the client may not describe. They are there if it asked for all.

@@ -112,7 +112,7 @@ func checkListTransactions(a *asker, req *kmsg.ListTransactionsRequest) bool {
 			return !a.sees(rights.ListedTransaction, t.TransactionalID)
 		})
 		if reportsHidden {
-			resp.UnknownTags.Set(model.HiddenTag, []byte{byte(min(1, matching-len(resp.TransactionStates)))})
+			reportHidden(&resp.UnknownTags, len(resp.TransactionStates) < matching)
 		}
 	})
 }

@@ -100,9 +100,8 @@ func (q *resetting) run(ctx context.Context, cl *kgo.Client, out, warnings io.Wr
 	case q.file != "":
 		moves, err = q.fromFile(ctx, admin, group, committed, warnings)
 	default:
-		if len(q.topics.items) == 0 && kafkaclient.MayHideTopics(ctx, cl) {
-			fmt.Fprintf(warnings, "warning: you may not describe all topics; if group %s has offsets in hidden ones, those are not reset\n",
-				cli.Printable(group, ""))
+		if err := q.checkSeesAll(ctx, cl, group, share); err != nil {
+			return err
 		}
 		moves, err = q.plan(ctx, admin, group, committed, by, warnings)
 	}
@@ -136,6 +135,18 @@ func (q *resetting) run(ctx context.Context, cl *kgo.Client, out, warnings io.Wr
 	_, isNew := errors.AsType[Missing](undescribed)
 	q.summarize(warnings, group, isNew, moves)
 	return nil
+}
+
+// checkSeesAll fails if a reset of all topics would miss some.
+func (q *resetting) checkSeesAll(ctx context.Context, cl *kgo.Client, group string, share bool) error {
+	if len(q.topics.items) > 0 {
+		return nil
+	}
+	err := kafkaclient.CheckSeesOffsets(ctx, cl, group, share)
+	if errors.Is(err, kafkaclient.ErrHiddenOffsets) {
+		return fmt.Errorf("resetting group %s: %w; nothing was changed: name the topics to reset with --topic", group, err)
+	}
+	return err
 }
 
 // plan determines the new offset of each partition from --to or --by.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/rights"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/gateway/ops/reset"
 )
@@ -79,8 +80,14 @@ func previewOffsets(q *request) (any, error) {
 		return nil, err
 	}
 	name := q.PathValue("group")
-	committed, _, err := overview.Positions(q.Context(), admin, name)
-	if err != nil {
+	committed, share, err := overview.Positions(q.Context(), admin, name)
+	if err == nil && t.topic == "" {
+		cl, _ := q.kafka() // admin has connected it
+		err = kafkaclient.CheckSeesOffsets(q.Context(), cl, name, share)
+	}
+	if errors.Is(err, kafkaclient.ErrHiddenOffsets) {
+		return nil, fail(http.StatusForbidden, "The group has offsets in topics that you may not describe. Choose one topic to reset.")
+	} else if err != nil {
 		return nil, adminErr("reading the committed offsets of group "+name, err, "")
 	}
 	topics, chosen := committed.Partitions().Topics(), map[string][]int32{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -24,9 +25,51 @@ func HidesTopic(ctx context.Context, admin *kadm.Client, name string) bool {
 	return errors.Is(err, kerr.TopicAuthorizationFailed)
 }
 
-// MayHideTopics reports whether the user is known to lack Describe on some topics. Only a user with Describe on the cluster learns of
+// ErrHiddenOffsets is the error of CheckSeesOffsets.
+var ErrHiddenOffsets = errors.New("the group may have offsets in topics that you may not describe, which a reset would leave out")
+
+// CheckSeesOffsets fails if ACLs hide some of the offsets of a consumer group or a share group. If its coordinator does not tell, any
+// hidden topic counts.
+func CheckSeesOffsets(ctx context.Context, client *kgo.Client, group string, share bool) error {
+	tags, err := requestHiddenOffsets(ctx, client, group, share)
+	if err != nil {
+		return fmt.Errorf("requesting the offsets of group %s: %w", group, err)
+	}
+	var hidden []byte
+	tags.Each(func(tag uint32, value []byte) {
+		if tag == model.HiddenTag {
+			hidden = value
+		}
+	})
+	if slices.Contains(hidden, 1) || hidden == nil && mayHideTopics(ctx, client) {
+		return ErrHiddenOffsets
+	}
+	return nil
+}
+
+// requestHiddenOffsets returns the tags of a group's response to model.HiddenTag.
+func requestHiddenOffsets(ctx context.Context, client *kgo.Client, group string, share bool) (tags kmsg.Tags, _ error) {
+	if share {
+		q := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
+		q.Groups[0].UnknownTags.Set(model.HiddenTag, nil)
+		r, err := q.RequestWith(ctx, client)
+		if err != nil || len(r.Groups) == 0 {
+			return tags, err
+		}
+		return r.Groups[0].UnknownTags, kerr.ErrorForCode(r.Groups[0].ErrorCode)
+	}
+	q := &kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Group: group, MemberEpoch: -1}}}
+	q.Groups[0].UnknownTags.Set(model.HiddenTag, nil)
+	r, err := q.RequestWith(ctx, client)
+	if err != nil || len(r.Groups) == 0 {
+		return tags, err
+	}
+	return r.Groups[0].UnknownTags, kerr.ErrorForCode(r.Groups[0].ErrorCode)
+}
+
+// mayHideTopics reports whether the user is known to lack Describe on some topics. Only a user with Describe on the cluster learns of
 // single ones.
-func MayHideTopics(ctx context.Context, client *kgo.Client) bool {
+func mayHideTopics(ctx context.Context, client *kgo.Client) bool {
 	if limited, err := MayHideGroups(ctx, client); limited || err != nil {
 		return HidesTopic(ctx, kadm.NewClient(client), rand.Text())
 	}
