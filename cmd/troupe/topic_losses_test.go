@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/test/long"
 )
@@ -42,6 +43,8 @@ func TestOnlyChangesOfConfigsThatDeleteRecordsNeedAConfirmation(t *testing.T) {
 	test.want("", "topic create archive --set retention.ms=-1", "created")
 	test.want("", "topic create table --set cleanup.policy=compact", "created")
 	test.want("", "topic create empty", "created")
+	test.want("", "topic create history --set cleanup.policy=compact --set min.compaction.lag.ms=60d", "created")
+	test.produceAged("history", 0, 30, 20, 0)
 	test.produceAged("orders", 0, 5, 3, 0)
 	test.produceAged("archive", 0, 30, 20, 0, 40)
 	test.produceAged("table", 0, 30, 0)
@@ -64,6 +67,13 @@ func TestOnlyChangesOfConfigsThatDeleteRecordsNeedAConfirmation(t *testing.T) {
 		"cluster config --node 1 --set log.retention.ms=1d":         "2 records of orders by age",
 		"cluster config --set log.retention.bytes=1":                "about 4 records of archive by size, about 3 records of orders",
 		"cluster config --set log.cleanup.policy=compact":           "up to 4 records of archive by compaction, up to 3 records",
+		"topic alter history --set min.compaction.lag.ms=25d":       "up to 1 record of history by compaction",
+		"topic alter history --unset min.compaction.lag.ms":         "up to 3 records of history by compaction",
+		"topic alter table --set delete.retention.ms=1h":            "up to 1 record of table by compaction",
+		"cluster config --set log.cleaner.delete.retention.ms=1h":   "up to 2 records of history by compaction, up to 1 record of table",
+		"topic alter history --set min.compaction.lag.ms=40d":       "",
+		"topic alter table --set delete.retention.ms=2d":            "",
+		"topic alter orders --set delete.retention.ms=1":            "",
 		"topic alter orders --set retention.ms=6d":                  "",
 		"topic alter orders --set retention.bytes=1GiB":             "",
 		"topic alter orders --set cleanup.policy=":                  "",
@@ -88,8 +98,8 @@ func TestOnlyChangesOfConfigsThatDeleteRecordsNeedAConfirmation(t *testing.T) {
 	test.wantHTTP("POST /console/api/settings", `{"log.retention.ms":"7"}`, "409", "This change deletes 3 records of orders by age")
 	test.wantHTTP(settings, `{"retention.ms":"7","segment.ms":"soon"}`, "422", "segment.ms")
 	test.wantHTTP(settings, `{"retention_ms":null}`, "422", "there is no config")
-	if got := state(); got != before || strings.Count(got, "PARTITION") != 4 {
-		t.Errorf("after dry runs and unconfirmed changes: got\n%s\nwant the 4 topics as before:\n%s", got, before)
+	if got := state(); got != before || strings.Count(got, "PARTITION") != 5 {
+		t.Errorf("after dry runs and unconfirmed changes: got\n%s\nwant the 5 topics as before:\n%s", got, before)
 	}
 
 	test.want("", "topic alter orders --set retention.ms=6d", "altered orders")
@@ -212,4 +222,27 @@ func TestCommandsMissNoStoppedNodeOrHiddenTopic(t *testing.T) {
 	s.want("admin", "cluster config --node 3 --unset log.retention.ms --accept-loss", "-exit")
 	s.await("admin", "topic alter pay --set retention.ms=40d", "altered pay")
 	s.want("admin", "topic delete-records pay --before end --accept-loss", "deleted 2 records", "pay:1: it has no leader", "exit 1")
+}
+
+func TestStoppedNodeMayHaveALongerStaticRetention(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	s, nodes := startACLClusterWith(t, func(o *node.Options) {
+		if o.ID == 3 {
+			o.Static["log.retention.ms"] = "-1"
+		}
+	})
+	s.want("admin", "topic create archive -r 1", "-exit")
+	s.want("admin", "cluster move archive:0 --to 3", "-exit")
+	s.want("admin", "topic create orders -r 3", "-exit")
+	if err := nodes[2].Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	nodes[2] = nil
+	s.await("admin", "cluster status", " 1 without a leader")
+	for _, change := range []string{"topic alter archive --set retention.ms=30d", "cluster config --set log.retention.ms=30d"} {
+		s.want("admin", change, "may delete records of archive:0", "nothing was changed", "exit 1")
+	}
+	s.await("admin", "topic alter orders --set retention.ms=30d", "altered orders")
+	s.await("admin", "topic alter archive --set retention.ms=-1", "altered archive")
 }

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,13 +26,39 @@ type nodeLayers struct {
 
 // fallsBackToGuess reports whether a change lets a value come from a layer that is not known.
 func (n nodeLayers) fallsBackToGuess(before, after configs.Layers) bool {
-	if _, own := after.Own["cleanup.policy"]; own && !configs.Topic(after).Delete { // no retention applies
+	if n.silence == nil {
 		return false
 	}
-	return n.silence != nil && slices.ContainsFunc(inherited, func(key string) bool {
+	_, ownPolicy := after.Own["cleanup.policy"]
+	was, is := configs.Topic(before), configs.Topic(after)
+	return slices.ContainsFunc(inherited, func(key string) bool {
+		applied, applies := was.Compact, is.Compact
+		if strings.HasPrefix(key, "retention.") {
+			applied, applies = was.Delete, is.Delete
+		}
+		if ownPolicy && !applies {
+			return false
+		}
 		old, next := configs.Resolve(msg.TopicResource, key, before), configs.Resolve(msg.TopicResource, key, after)
-		return next.Source > old.Source && next.Source >= n.guessed
+		return next.Source >= n.guessed && (next.Source > old.Source || applies && !applied)
 	})
+}
+
+// mostLenient returns the layers before a change, in which each guess that the change overrides deletes as little as possible.
+func (n nodeLayers) mostLenient(before, after configs.Layers) configs.Layers {
+	if n.silence == nil {
+		return before
+	}
+	own := map[string]string{}
+	maps.Copy(own, before.Own)
+	for _, key := range inherited {
+		old, next := configs.Resolve(msg.TopicResource, key, before), configs.Resolve(msg.TopicResource, key, after)
+		if old.Source >= n.guessed && next.Source < old.Source {
+			own[key] = lenient[key]
+		}
+	}
+	before.Own = own
+	return before
 }
 
 // Estimate returns what a change would delete of the records that exist now. Any replica may become the leader, which applies its own
@@ -120,8 +148,9 @@ func (e *estimate) readNodes(ctx context.Context, members *kafkaclient.Members) 
 func (e *estimate) mayTighten() bool {
 	for id, n := range e.nodes {
 		after := e.change.applied(id, n.Layers)
-		if n.fallsBackToGuess(n.Layers, after) || tightened(n.Layers, after) != noLimits ||
-			e.change.Topic == "" && tightensDefaults(n.Layers, after) {
+		before := n.mostLenient(n.Layers, after)
+		if n.fallsBackToGuess(n.Layers, after) || tightened(before, after) != noLimits ||
+			e.change.Topic == "" && tightensDefaults(before, after) {
 			return true
 		}
 	}
@@ -139,7 +168,7 @@ func (e *estimate) findLimits(p kafkaclient.Partition, replicas []int32, topic k
 		before := n.Layers
 		before.Own = own
 		after := e.change.applied(id, before)
-		l = l.and(tightened(before, after))
+		l = l.and(tightened(n.mostLenient(before, after), after))
 		if n.fallsBackToGuess(before, after) {
 			e.doubts[p] = fmt.Errorf("%w, and may have a default of its own", n.silence)
 		}

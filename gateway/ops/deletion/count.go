@@ -20,8 +20,8 @@ var errNoSize = errors.New("no node reports its size, for which you need Describ
 
 // logs is what the nodes report about the partitions with limits.
 type logs struct {
-	starts, ends, kept, local map[kafkaclient.Partition]kafkaclient.Offset
-	sizes                     map[kafkaclient.Partition]kafkaclient.Size
+	starts, ends, kept, local, uncompacted map[kafkaclient.Partition]kafkaclient.Offset
+	sizes                                  map[kafkaclient.Partition]kafkaclient.Size
 }
 
 // count adds the records that are beyond the limits to the loss.
@@ -49,13 +49,17 @@ func (e *estimate) readLogs(ctx context.Context, m *kafkaclient.Metadata, partit
 	requests.Go(func() { l.ends = e.cluster.OffsetsAt(ctx, m, partitions, kafkaclient.LogEnd) })
 	requests.Wait()
 	var sized, untiered []kafkaclient.Partition
-	oldestKept := map[kafkaclient.Partition]int64{}
+	oldestKept, oldestUncompacted := map[kafkaclient.Partition]int64{}, map[kafkaclient.Partition]int64{}
+	since := func(age time.Duration) int64 { return max(0, now.Add(nextCheck).UnixMilli()-age.Milliseconds()) }
 	for p, limit := range e.limits {
 		if l.starts[p].Err != nil || l.ends[p].At <= l.starts[p].At {
 			continue
 		}
 		if limit.age >= 0 {
-			oldestKept[p] = max(0, now.Add(nextCheck).UnixMilli()-limit.age.Milliseconds())
+			oldestKept[p] = since(limit.age)
+		}
+		if limit.compactAge > 0 {
+			oldestUncompacted[p] = since(limit.compactAge)
 		}
 		if limit.bytes >= 0 {
 			sized = append(sized, p)
@@ -65,6 +69,7 @@ func (e *estimate) readLogs(ctx context.Context, m *kafkaclient.Metadata, partit
 		}
 	}
 	requests.Go(func() { l.kept = e.cluster.Offsets(ctx, m, oldestKept) })
+	requests.Go(func() { l.uncompacted = e.cluster.Offsets(ctx, m, oldestUncompacted) })
 	requests.Go(func() { l.local = e.cluster.OffsetsAt(ctx, m, untiered, kafkaclient.LocalStart) })
 	requests.Go(func() { l.sizes = e.cluster.Sizes(ctx, m, sized) })
 	requests.Wait()
@@ -73,7 +78,7 @@ func (e *estimate) readLogs(ctx context.Context, m *kafkaclient.Metadata, partit
 
 // beyond returns the most records that any one limit takes from a partition. With an error, there may be more.
 func (l logs) beyond(p kafkaclient.Partition, limit limits) (records int64, cause Cause, err error) {
-	if err := cmp.Or(l.starts[p].Err, l.ends[p].Err, l.kept[p].Err, l.local[p].Err); err != nil {
+	if err := cmp.Or(l.starts[p].Err, l.ends[p].Err, l.kept[p].Err, l.local[p].Err, l.uncompacted[p].Err); err != nil {
 		return 0, "", err
 	}
 	start, end := l.starts[p].At, l.ends[p].At
@@ -88,8 +93,10 @@ func (l logs) beyond(p kafkaclient.Partition, limit limits) (records int64, caus
 	if limit.untiered {
 		consider(l.local[p].At-start, ByUntiering)
 	}
-	if limit.compact {
+	if limit.compactAge == 0 {
 		consider(end-start, ByCompaction)
+	} else if limit.compactAge > 0 {
+		consider(firstKept(l.uncompacted[p].At, end)-start, ByCompaction)
 	}
 	if limit.bytes < 0 {
 		return records, cause, nil
