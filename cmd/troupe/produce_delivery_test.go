@@ -1,12 +1,17 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/actors/wording"
+	"github.com/troupe/troupe/cmd/troupe/cli"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
+	"github.com/troupe/troupe/test/program"
 )
 
 func TestARejectedRecordIsReportedWithItsLineAndReason(t *testing.T) {
@@ -40,4 +45,24 @@ func TestARejectedRecordIsReportedWithItsLineAndReason(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestInterruptedProduceSaysWhatIsStored(t *testing.T) {
+	t.Parallel()
+	test := newTxnTest(t)
+	var said strings.Builder
+	cmd := exec.CommandContext(test.ctx, program.Troupe(t), "produce", "orders", "-b", test.env["TROUPE_BOOTSTRAP"])
+	cmd.Stderr = &said
+	typed, err := cmd.StdinPipe()
+	if err = errors.Join(err, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	fmt.Fprint(typed, "a\nb\nunfinish")
+	test.wantExactly("consume orders --count 2", "a\nb\n")
+	err = errors.Join(cmd.Process.Signal(os.Interrupt), cmd.Wait())
+	const want = "2 records acknowledged: interrupted; the last record sent was standard input, line 2"
+	if cmd.ProcessState.ExitCode() != cli.ExitFailed || !strings.Contains(said.String(), want) {
+		t.Errorf("got %v and %q, want exit code 1 and %q", err, said.String(), want)
+	}
+	test.wantExactly("consume orders --until-end", "a\nb\n")
 }

@@ -1,10 +1,15 @@
 package produce
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"os/signal"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -41,7 +46,8 @@ func Command(s cli.Shell) *cobra.Command {
 			"With --input-format json, each line is a record as `consume --json` prints it, with its key, headers, timestamp and " +
 			"schemas.\n" +
 			"With --schema, values are JSON, and are encoded with a schema of the registry, as Confluent's serializers do it.\n" +
-			"A topic that does not exist is created with the first record, if auto.create.topics.enable and the ACLs allow it.",
+			"A topic that does not exist is created with the first record, if auto.create.topics.enable and the ACLs allow it.\n" +
+			"If it is interrupted, it waits for the records that it has sent, names the last one, and exits with 1.",
 		Example: "  echo hello | troupe produce orders\n" +
 			"  troupe produce orders --key-separator : --header source=shell lines.txt\n" +
 			"  troupe produce orders --schema latest orders.jsonl\n" +
@@ -121,7 +127,10 @@ func (p *producing) run(c *cobra.Command, topic string, files []string) error {
 // produceAll appends the input record by record, and reports what is stored.
 func (p *producing) produceAll(c *cobra.Command, cl client.Client, opts []client.PublisherOption, topic string, exists bool,
 	files []string) error {
-	d := newDelivery(c.Context(), cl.Publisher(opts...), topic)
+	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	defer context.AfterFunc(ctx, stop)() // a second signal does not wait for the records in flight
+	d := newDelivery(ctx, cl.Publisher(opts...), topic)
 	defer d.cancel()
 	in := c.InOrStdin()
 	if len(files) == 0 { // a failure is reported without waiting for the next line
@@ -147,6 +156,9 @@ func (p *producing) produceAll(c *cobra.Command, cl client.Client, opts []client
 	})
 	if notCreated != nil {
 		return notCreated
+	}
+	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) { // the same signal may have ended the input
+		err = d.interruption()
 	}
 	if !exists && err == nil { // there was no record to create it with
 		return kafkaclient.NoTopic(topic)

@@ -162,6 +162,14 @@ func (d *delivery) finish(unread error) error {
 	return fmt.Errorf("producing to %s, %s acknowledged: %w", d.topic, wording.Counted(d.records, "record"), err)
 }
 
+// interruption returns the error for an input that a signal has ended.
+func (d *delivery) interruption() error {
+	if d.last == (inputLine{}) {
+		return errors.New("interrupted")
+	}
+	return fmt.Errorf("interrupted; the last record sent was %s", d.last)
+}
+
 func explainRejection(topic string, err error) error {
 	if errors.Is(err, client.ErrTooLarge) {
 		return fmt.Errorf("%w; the limits are the topic's max.message.bytes, and --max-batch-bytes", err)
