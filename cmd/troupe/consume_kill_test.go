@@ -35,10 +35,15 @@ func TestKilledMemberHasCommittedOnlyWhatItsPipeTook(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Close()
+	read := make([]byte, 10_000)
+	if _, err := io.ReadFull(r, read); err != nil {
+		t.Fatal(err)
+	}
 	poll.Until(t, "an automatic commit", func() bool { return committed() > 0 })
 	_ = member.Process.Kill()
 	_ = member.Wait()
-	text, err := io.ReadAll(r)
+	rest, err := io.ReadAll(r)
+	text := append(read, rest...)
 	written := int64(bytes.Count(text, []byte("\n")))
 	if got := committed(); err != nil || got > written || written == records || !bytes.HasSuffix(text, []byte("\n")) {
 		t.Errorf("got the offset %d, and %d lines in the pipe (%v); want whole lines, and no offset beyond them", got, written,

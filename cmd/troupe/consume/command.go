@@ -49,7 +49,8 @@ func Command(s cli.Shell) *cobra.Command {
 		Short: "Print records",
 		Long: "consume prints the records of a topic, starting at --from, and then waits for new ones until it is interrupted.\n" +
 			"With --until-end, --last or --count it exits earlier. With --group it reads as a member of that consumer group, from the\n" +
-			"group's committed offsets, and commits what it has printed. Without --group it commits nothing.\n\n" +
+			"group's committed offsets, and commits what it has printed. Without --group it commits nothing. On Linux, it commits a\n" +
+			"record in a pipe only when the reader has taken it.\n\n" +
 			"It prints only committed records, and waits for open transactions. It exits with 1 if it is interrupted before the end\n" +
 			"that --until-end, --last or --count has set, and if records were deleted before it or its group had read them.\n\n" +
 			FormatHelp,
@@ -116,6 +117,7 @@ func (q *consuming) run(ctx context.Context, c *cobra.Command, topic string) err
 		out: newPrompt(c.OutOrStdout(), bulkWrite)}
 	if q.group != "" {
 		r.out.size = atomicWrite // also, a rebalance waits until a slow reader has taken what is buffered
+		r.out.pipe, r.out.count = watchPipe(c.OutOrStdout()), q.count
 		// A member that is killed by a closed pipe keeps its partitions until its session times out.
 		pipe := make(chan os.Signal, 1)
 		signal.Notify(pipe, syscall.SIGPIPE)

@@ -3,6 +3,7 @@ package consume
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -16,7 +17,7 @@ import (
 // longJoin is how long a member waits for partitions before it says so. It exceeds the default delay of a first rebalance.
 const longJoin = 5 * time.Second
 
-// runInGroup prints records as a member of a group. Records that were written to the output are committed every second, and at the end.
+// runInGroup prints records as a member of a group. Records that the reader of the output has taken are committed every second, and at the end.
 func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading, from consumeStart, notes io.Writer) error {
 	if _, err := cli.FindTopic(ctx, cl, r.topic); err != nil {
 		return err
@@ -91,16 +92,28 @@ func (q *consuming) printAsMember(ctx context.Context, g client.Group, r *readin
 		if complete {
 			handled = append(handled, b.before(m.Partition, end))
 		}
-		if err := r.out.Flush(); err != nil {
-			return err
-		}
 		// The message at which a loop is left is committed only by Commit, and only Commit reports a failure.
-		commitCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.Timeout)
-		err = g.Commit(commitCtx, handled...)
-		cancel()
+		err = q.commitPrinted(ctx, g, r.out, handled)
 		if err != nil || enough || b.finish(m.Partition) {
 			return err
 		}
 	}
 	return r.out.Flush()
+}
+
+// commitPrinted commits records once the reader has taken them. After ctx has ended, it still waits for --timeout.
+func (q *consuming) commitPrinted(ctx context.Context, g client.Group, out *prompt, handled []client.Message) error {
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	_ = out.Await(ctx) // it is repeated below
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.Timeout)
+	defer cancel()
+	if out.Await(ctx) != nil {
+		return errors.New("interrupted before the last records were read from the output, so they are not committed")
+	}
+	if err := context.Cause(out.failed); err != nil {
+		return err
+	}
+	return g.Commit(ctx, handled...)
 }
