@@ -10,6 +10,11 @@
 // franz-go, and kills, pauses or disconnects them. rebalance_test.go is an example to copy, and docs/build/testing-applications.md the
 // manual. An application's goroutines are not deterministic: a seed reproduces the faults, and not their interleaving.
 //
+// An application that connects the Go client itself passes Endpoint.NATS, client.WithDialer(Endpoint.Dial) and
+// client.WithName(Endpoint.Name). The context of franz-go's rebalance callbacks belongs to no instance, so Process needs the application's
+// own there. Members with the consumer protocol (KIP-848) over Kafka's protocol have a session timeout of 6 s. A process runs one
+// simulation at a time, and crypto/rand draws from the seed meanwhile.
+//
 // # What a search checks and excuses
 //
 // For an application that never reports a record twice, the search does not check the order of the records that an instance had when it was

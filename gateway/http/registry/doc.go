@@ -21,6 +21,16 @@
 //
 // # Rare cases of schemas
 //
+// A registration or lookup compares the schema as it is written, with its references, metadata and rules. Whitespace and the order of JSON
+// keys don't count, and with normalize neither does any other order without a meaning. The order of Protobuf's messages always counts,
+// since records name their message by position.
+//
+// A reference with the version -1 is stored with the latest version. A new schema can't refer to a soft-deleted version, not even
+// indirectly, unless the subject has the mode IMPORT or validateNewSchemas is off.
+//
+// Aliases are rejected because permissions follow the name of a subject. Settings are inherited one by one, so that a subject's own level
+// does not turn off the rules for all subjects. A lookup stays in one context, since ids of different contexts can be equal.
+//
 // Among a schema's direct and indirect references, each name stands for one schema. As in Confluent's serializers, the first occurrence
 // wins, depth first.
 //
