@@ -63,7 +63,11 @@ func TestTeamBacksUpWithOnlyTheACLsOfItsSubjects(t *testing.T) {
 	}
 	var said strings.Builder
 	eve := client(t, s.node, kgo.SASL(plain.Auth{User: "eve", Pass: "secret"}.AsMechanism()))
-	b, err := backup.Create(t.Context(), "shop.orders", backup.Options{Client: eve, Dir: t.TempDir(), Says: &said})
+	_, err := backup.Create(t.Context(), "shop.orders", backup.Options{Client: eve, Dir: t.TempDir(), Says: &said})
+	if err == nil || !strings.Contains(err.Error(), "you lack Read") || strings.Contains(err.Error(), "has no") {
+		t.Errorf("got %v, want an error for only the hidden schema", err)
+	}
+	b, err := backup.Create(t.Context(), "shop.orders", backup.Options{Client: eve, Dir: t.TempDir(), Says: &said, AcceptLoss: true})
 	s.must(nil, err)
 	got := fmt.Sprint(b.Schemas.IDs, b.Schemas.Missing)
 	for _, v := range b.Schemas.Versions {

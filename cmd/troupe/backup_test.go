@@ -237,7 +237,7 @@ func flipByte(path string) error {
 	return os.WriteFile(path, text, 0o640)
 }
 
-// A backup and a fork need Read on the source, a fork and a restore Create on the target. No other rights are necessary.
+// A backup and a fork need Read on the source, a fork and a restore Create on the target. A backup then lacks configs and offsets.
 func TestBackupForkAndRestoreNeedFewRights(t *testing.T) {
 	kafka, http, _ := nodetest.Serve(t, func(o *node.Options) {
 		o.Kafka = []node.Listener{{Name: "SASL_PLAINTEXT", Bind: "127.0.0.1:0"}}
@@ -263,7 +263,9 @@ func TestBackupForkAndRestoreNeedFewRights(t *testing.T) {
 		{"admin", "produce orders", ""},
 		{"reader", "topic backup orders --to " + backup, "TOPIC_AUTHORIZATION_FAILED"},
 		{"admin", "acl add reader read --topic orders", ""},
-		{"reader", "topic backup orders --to " + backup, ""},
+		{"reader", "topic backup orders --to " + backup, "the backup has no configs"},
+		{"reader", "topic backup orders --to " + backup, "the backup has no offsets"},
+		{"reader", "topic backup orders --accept-loss --to " + backup, ""},
 		{"reader", "topic fork orders copy", "needs CREATE on TOPIC copy, which"},
 		{"creator", "topic restore " + backup + " --as copy", "TOPIC_AUTHORIZATION_FAILED"},
 		{"admin", "acl add creator create --topic copy", ""},

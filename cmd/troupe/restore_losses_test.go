@@ -163,6 +163,16 @@ func TestForkOfARestoredTopicsPastNeedsAConfirmation(t *testing.T) {
 	c.expect("topic fork orders original-then --at 7")
 }
 
+func TestForkAndBackupOfAnUnfinishedCopyNeedAConfirmation(t *testing.T) {
+	t.Parallel()
+	c := startedWith(t, nil)
+	c.expect("topic create copy -p 1 --set accept.stored.batches=true --set import.source=other")
+	for _, command := range []string{"topic fork copy forked", "topic backup copy --to " + scratch.Dir(t)} {
+		c.expect(command, "still copies", "--accept-loss", "exit 1")
+		c.expect(command + " --accept-loss")
+	}
+}
+
 func TestRestoreNeverLetsRecordsDecodeWithOtherSchemasUnconfirmed(t *testing.T) {
 	t.Parallel()
 	shop, hr := startedWith(t, nil), startedWith(t, nil)
@@ -177,6 +187,9 @@ func TestRestoreNeverLetsRecordsDecodeWithOtherSchemasUnconfirmed(t *testing.T) 
 	hr.expect("topic restore "+orders, "lacks the schemas", "--accept-loss", "exit 1")
 	hr.expect("topic restore "+orders+" --accept-loss", "restored orders")
 	shop.expect("topic restore "+orders+" --as same", "restored same")
+	empty := startedWith(t, nil)
+	empty.expect("topic restore "+orders, "gives such an id to another schema", "--skip-schemas", "exit 1")
+	empty.expect("topic restore "+orders+" --skip-schemas", "restored orders")
 
 	deleteRegistry := func() {
 		shop.expect("topic alter _schemas --set deletion.protection=false")

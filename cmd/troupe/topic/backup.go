@@ -3,7 +3,6 @@ package topic
 import (
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +13,7 @@ import (
 
 func backupCommand(s cli.Shell) *cobra.Command {
 	var r cli.Remote
-	var dir string
+	var o backup.Options
 	c := &cobra.Command{
 		Use:   "backup TOPIC --to DIR",
 		Short: "Copy the records and configs of a topic into a directory",
@@ -27,10 +26,11 @@ func backupCommand(s cli.Shell) *cobra.Command {
 	}
 	c.ValidArgsFunction = cli.CompleteTopics(&r)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if dir == "" {
+		if o.Dir == "" {
 			return cli.Misusef("--to DIR is required: the directory for the backup")
 		}
-		b, err := backUp(c.Context(), &r, args[0], dir, c.ErrOrStderr())
+		o.Says, o.Quiet = c.ErrOrStderr(), r.AsJSON
+		b, err := backUp(c.Context(), &r, args[0], o)
 		if err != nil {
 			return fmt.Errorf("backing up %s: %w", args[0], err)
 		}
@@ -42,20 +42,23 @@ func backupCommand(s cli.Shell) *cobra.Command {
 			records += p.Records
 		}
 		_, err = fmt.Fprintf(c.OutOrStdout(), "backed up %s: %s in %s, %d bytes in %s\n", args[0], wording.Counted(records, "record"),
-			wording.Counted(len(b.Partitions), "partition"), b.Bytes(), dir)
+			wording.Counted(len(b.Partitions), "partition"), b.Bytes(), o.Dir)
 		return err
 	}
 	s.RemoteFlags(c, &r)
-	c.Flags().StringVar(&dir, "to", "", "the `DIR` for the backup; it must be empty, or not exist")
+	c.Flags().StringVar(&o.Dir, "to", "", "the `DIR` for the backup; it must be empty, or not exist")
+	c.Flags().BoolVar(&o.AcceptLoss, "accept-loss", false,
+		"continue although the backup lacks configs, offsets or schemas, or may split a transaction; without it, the error names each case")
 	return c
 }
 
 // backUp connects, and makes a backup.
-func backUp(ctx context.Context, r *cli.Remote, topic, dir string, says io.Writer) (backup.Backup, error) {
+func backUp(ctx context.Context, r *cli.Remote, topic string, o backup.Options) (backup.Backup, error) {
 	cl, err := r.Connect(ctx, cli.FindsLeadersSoon)
 	if err != nil {
 		return backup.Backup{}, err
 	}
 	defer cl.Close()
-	return backup.Create(ctx, topic, backup.Options{Client: cl, Dir: dir, Says: says, Quiet: r.AsJSON})
+	o.Client = cl
+	return backup.Create(ctx, topic, o)
 }

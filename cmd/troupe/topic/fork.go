@@ -63,7 +63,7 @@ func forkCommand(s cli.Shell) *cobra.Command {
 		"a topic config that replaces that of the source, `KEY=VALUE`"+configflag.UnitsHelp)
 	cli.SkipACLsFlag(c, &f.skipACLs, cli.EscapeDenialsUsage)
 	c.Flags().BoolVar(&f.accepted, "accept-loss", false,
-		"fork a restored or imported topic at an earlier point, although that may split a transaction or lack keys")
+		"fork a copy that still follows its original, or the past of a restored or imported topic, which may split a transaction")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show which records the new topic would get; create nothing")
 	return c
 }

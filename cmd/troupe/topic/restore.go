@@ -136,9 +136,9 @@ func (r *restoring) create(ctx context.Context) error {
 	}
 	defer cl.Close()
 	err = r.backup.Restore(ctx, backup.RestoreOptions{
-		Options: backup.Options{Client: cl, Dir: r.dir, Says: r.says, Quiet: r.AsJSON},
+		Options: backup.Options{Client: cl, Dir: r.dir, Says: r.says, Quiet: r.AsJSON, AcceptLoss: r.acceptLoss},
 		Name:    r.name, ReplicationFactor: r.replicas, Configs: r.configs, Groups: r.groups, Timeout: r.Timeout, Fork: r.fork,
-		SkipSchemas: r.skipSchemas, SchemaContext: r.schemaContext, AcceptLoss: r.acceptLoss,
+		SkipSchemas: r.skipSchemas, SchemaContext: r.schemaContext,
 	})
 	if err != nil {
 		return err

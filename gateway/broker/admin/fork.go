@@ -29,7 +29,7 @@ type ForkTopic struct {
 	// Configs replace those of the source with the same names, or all if OnlyConfigs is set.
 	Configs     map[string]string
 	OnlyConfigs bool
-	// AcceptLoss allows a point before the start of the source's history (kinds.HistoryStarts).
+	// AcceptLoss allows a point before the start of the source's history (kinds.HistoryStarts), and a source that is still being copied.
 	AcceptLoss bool
 	// ValidateOnly only checks the request.
 	ValidateOnly bool

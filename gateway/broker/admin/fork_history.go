@@ -30,10 +30,13 @@ func (h sourceHistory) isStaging() bool {
 	return h.overrides[msg.ImportSourceConfig] == msg.BackupSource
 }
 
-// check rejects a point before the start of the history, unless the loss is accepted.
+// check rejects a point before the start of the history, and a copy that has none yet, unless the loss is accepted.
 func (h sourceHistory) check(q *ForkTopic) (warnings []string, _ error) {
 	if q.BetweenTransactions { // a prefix, to which a link copies the rest again
 		return nil, nil
+	}
+	if kinds.IsUnfinishedCopy(h.overrides) {
+		return confirmLoss(q, kinds.DescribeUnfinishedCopy(q.Source, "fork"), "fork the original")
 	}
 	for p, end := range q.Ends {
 		if end == -1 || end >= h.starts[p] {
@@ -45,16 +48,16 @@ func (h sourceHistory) check(q *ForkTopic) (warnings []string, _ error) {
 		}
 		loss := fmt.Sprintf("%s, so a fork at offset %d may have part of a transaction, or lack keys that were compacted in the original",
 			copied, end)
-		if q.AcceptLoss {
-			return []string{loss}, nil
-		}
-		return nil, msg.Errorf(kerr.PolicyViolation, "%s; nothing was created: %s, or confirm the loss with --accept-loss", loss, remedy)
-	}
-	if h.overrides[msg.StoredBatchesConfig] == "true" && h.overrides[msg.ImportSourceConfig] != "" && !h.isStaging() {
-		return []string{fmt.Sprintf("a link or an import still copies to %s, so like that topic, the fork may have part of a transaction, "+
-			"and may lack keys if the original is compacted", q.Source)}, nil
+		return confirmLoss(q, loss, remedy)
 	}
 	return nil, nil
+}
+
+func confirmLoss(q *ForkTopic, loss, remedy string) (warnings []string, _ error) {
+	if q.AcceptLoss {
+		return []string{loss}, nil
+	}
+	return nil, msg.Errorf(kerr.PolicyViolation, "%s; nothing was created: %s, or confirm the loss with --accept-loss", loss, remedy)
 }
 
 // passOn notes in a fork where its history starts. A restore does that itself, and the copy of a link has none.

@@ -142,8 +142,8 @@ func TestForkBeforeTheEndOfACopyNeedsAConfirmation(t *testing.T) {
 		{[]metadata.Record{imported}, 99, true, "whose end is unknown"},
 		{[]metadata.Record{set("import.ends", "-1")}, 99, true, "whose end is unknown"},
 		{[]metadata.Record{imported, compacted}, -1, false, ""},
-		{[]metadata.Record{imported, noted, unfinished}, 99, true, "whose end is unknown"},
-		{[]metadata.Record{imported, unfinished}, -1, false, "still copies"},
+		{[]metadata.Record{imported, noted, unfinished}, 99, true, "still copies"},
+		{[]metadata.Record{imported, unfinished}, -1, true, "still copies"},
 		{[]metadata.Record{set("import.source", "backup"), unfinished}, -1, false, ""},
 	} {
 		image := imageWithOrders(t, c.records...)

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ type Options struct {
 	// Says gets warnings and, unless Quiet is set, a line of progress for each partition.
 	Says  io.Writer
 	Quiet bool
+	// AcceptLoss lets a backup lack what it should have, and lets a restore create records that may decode with other schemas.
+	AcceptLoss bool
 }
 
 // backingUp is a backup in progress.
@@ -35,6 +38,8 @@ type backingUp struct {
 	backup Backup
 	// deleteRetention is delete.retention.ms, or 0 if the client may not see it.
 	deleteRetention time.Duration
+	// losses are what the backup would lack, with the remedies, since the last checkLosses.
+	losses []string
 }
 
 // Create backs up a topic. The directory must be empty, or not exist.
@@ -53,13 +58,16 @@ func (b *backingUp) run(ctx context.Context, topic string) (err error) {
 		return err
 	}
 	if err := b.readConfigs(ctx); errors.Is(err, kerr.TopicAuthorizationFailed) {
-		fmt.Fprintf(b.Says, "the backup has no configs: to see those of %s, you need describe-configs on it\n", topic)
+		b.lacks("the backup has no configs: to see those of %s, you need describe-configs on it", topic)
 	} else if err != nil {
 		return err
 	}
 	// Offsets that are committed later could be ahead of the records.
 	if err := b.readGroups(ctx); err != nil {
 		return err
+	}
+	if err := b.checkLosses(); err != nil {
+		return fmt.Errorf("%w; nothing was written", err)
 	}
 	starts, err := b.listOffsets(ctx, b.admin.ListStartOffsets)
 	if err != nil {
@@ -72,7 +80,7 @@ func (b *backingUp) run(ctx context.Context, topic string) (err error) {
 		return err
 	}
 	if err = b.copyRecords(ctx); err == nil {
-		err = b.readSchemas(ctx)
+		err = cmp.Or(b.readSchemas(ctx), b.checkLosses())
 	}
 	if err != nil {
 		return fmt.Errorf("%w; the backup in %s is incomplete, delete it", err, b.Dir)
@@ -108,7 +116,9 @@ func (b *backingUp) readConfigs(ctx context.Context) error {
 		return err
 	}
 	b.backup.Configs, b.backup.Inherited = map[string]string{}, map[string]string{}
+	values := map[string]string{}
 	for _, c := range all {
+		values[c.Key] = c.MaybeValue()
 		switch kind := kinds.OfConfig(c.Key); {
 		case c.Value == nil:
 		case c.Source != kmsg.ConfigSourceDynamicTopicConfig:
@@ -121,7 +131,9 @@ func (b *backingUp) readConfigs(ctx context.Context) error {
 			fmt.Fprintf(b.Says, "the backup is without %s=%q: %s\n", c.Key, *c.Value, kind.In(kinds.Backup).Note)
 		}
 	}
-	retention := all["delete.retention.ms"]
-	b.deleteRetention, _ = time.ParseDuration(retention.MaybeValue() + "ms") // 0 only makes the backup verify more
+	if kinds.IsUnfinishedCopy(values) {
+		b.lacks("%s: back up the original", kinds.DescribeUnfinishedCopy(b.backup.Topic, "backup"))
+	}
+	b.deleteRetention, _ = time.ParseDuration(values["delete.retention.ms"] + "ms") // 0 only makes the backup verify more
 	return nil
 }

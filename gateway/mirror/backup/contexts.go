@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe/troupe/gateway/mirror/schemas"
+	"github.com/troupe/troupe/gateway/schema"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
@@ -83,6 +84,15 @@ func asDefault(registry *catalog.Catalog, context string) *catalog.Catalog {
 		}
 	}
 	return catalog.Of(versions)
+}
+
+// refersToDefault reports whether schemas from a context refer to the default one, which asDefault has replaced.
+func (s *Schemas) refersToDefault() bool {
+	return s.Context != "" && slices.ContainsFunc(s.Versions, func(v *catalog.Version) bool {
+		return slices.ContainsFunc(v.References, func(r schema.Reference) bool {
+			return catalog.ContextOf(catalog.InContext("."+s.Context, r.Subject)) == catalog.DefaultContext
+		})
+	})
 }
 
 func describeDoubt(ids []int) string {

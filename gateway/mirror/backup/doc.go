@@ -23,6 +23,8 @@
 // Schemas: the files are read once more for the ids that their records name (schemas.go). Of the subjects with such an id, only the
 // topic's own are taken (subjects.go).
 //
+// A backup that would lack configs, offsets or schemas fails, unless the operator has confirmed that (losses.go).
+//
 // # Restoring
 //
 // The records are first written to a topic of their own, the staging topic. The restored topic is a fork of that one, so it appears at

@@ -14,7 +14,7 @@ import (
 func (b *backingUp) readGroupConfigs(ctx context.Context, kind, group string) (map[string]string, error) {
 	own, err := kafkaclient.OwnConfigsOfGroup(ctx, b.Client, group)
 	if errors.Is(err, kerr.GroupAuthorizationFailed) {
-		fmt.Fprintf(b.Says, "the backup has no configs of %s %q: to see them, you need describe-configs on it\n", kind, group)
+		b.lacks("the backup has no configs of %s %q: to see them, you need describe-configs on it", kind, group)
 	} else if err != nil {
 		return nil, fmt.Errorf("requesting the configs of group %s: %w", group, err)
 	}

@@ -2,12 +2,14 @@ package backup
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
 	"sort"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
@@ -34,6 +36,9 @@ func (b *backingUp) readGroups(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("listing the groups: %w", err)
 	}
+	if len(listed) == 0 && b.hidesAllGroups(ctx) {
+		b.lacks("the backup has no offsets: to see the topic's groups, you need describe on them")
+	}
 	if err := b.readShareGroups(ctx, listed); err != nil {
 		return err
 	}
@@ -47,6 +52,15 @@ func (b *backingUp) readGroups(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// hidesAllGroups is for an empty list of groups. It reports whether the client may describe neither the cluster nor every group.
+func (b *backingUp) hidesAllGroups(ctx context.Context) bool {
+	if limited, _ := kafkaclient.MayHideGroups(ctx, b.Client); !limited { // Kafka before 2.8 does not tell
+		return false
+	}
+	_, err := b.admin.FetchOffsets(ctx, rand.Text())
+	return errors.Is(err, kerr.GroupAuthorizationFailed)
 }
 
 // groupsOf returns the committed offsets of consumer groups in a topic.

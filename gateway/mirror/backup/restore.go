@@ -33,8 +33,6 @@ type RestoreOptions struct {
 	// SkipSchemas leaves the registry alone. SchemaContext is the context that gets the schemas, without its dot.
 	SkipSchemas   bool
 	SchemaContext string
-	// AcceptLoss confirms that records may be decoded with other schemas than their own.
-	AcceptLoss bool
 	// Timeout is how long to wait for a response.
 	Timeout time.Duration
 	// Fork creates the new topic as a fork of the staging topic, with exactly these configs, or checks that this is possible.

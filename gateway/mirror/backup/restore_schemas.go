@@ -88,12 +88,13 @@ func conflictError(ids []int) error {
 		"backup's schemas a context of their own with --schema-context NAME, or leave them out with --accept-loss", schemas.ListIDs(ids))
 }
 
-// checkMissingSchemas fails if this cluster has schemas under the ids whose schemas the backup lacks, since they can't be compared.
+// checkMissingSchemas fails if this cluster has schemas under the ids whose schemas the backup lacks, since they can't be compared, or if
+// it would give these ids to later schemas.
 func (r *restoring) checkMissingSchemas(here *catalog.Catalog, missing []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	if !r.sameCluster && !r.AcceptLoss && r.SchemaContext == "" && here.LastID() > 0 {
+	if !r.sameCluster && !r.AcceptLoss && r.SchemaContext == "" {
 		named, err := r.backup.findSchemas(r.Dir, here)
 		if err != nil {
 			return err
@@ -103,6 +104,12 @@ func (r *restoring) checkMissingSchemas(here *catalog.Catalog, missing []string)
 			return fmt.Errorf("the backup lacks the schemas that its records name by %s, and this cluster may have other ones there, so "+
 				"the records may decode wrongly; nothing was created: back up the topic with Read on its subjects, or confirm that with "+
 				"--accept-loss", schemas.ListIDs(taken))
+		}
+		free := slices.DeleteFunc(named.needed, func(id string) bool { return !slices.Contains(missing, id) })
+		if len(free) > 0 && !r.SkipSchemas {
+			return fmt.Errorf("the backup lacks the schemas that its records name by %s, so they would decode wrongly once this cluster "+
+				"gives such an id to another schema; nothing was created: back up the topic with Read on its subjects, or add "+
+				"--skip-schemas if consumers use a registry outside this cluster", schemas.ListIDs(free))
 		}
 	}
 	fmt.Fprintf(r.Says, "warning: records seem to name schemas by %s, and the backup lacks these: %s\n", schemas.ListIDs(missing),

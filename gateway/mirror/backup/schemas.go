@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/troupe/troupe/actors/clock"
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/schemas"
 	"github.com/troupe/troupe/gateway/schema/catalog"
 	"github.com/troupe/troupe/gateway/schema/schemaid"
@@ -30,6 +31,8 @@ type Schemas struct {
 
 	// named has all ids of the records. It is not stored.
 	named []schemaid.ID
+	// needed are those of Missing that are no coincidence, since most keys or most values name a schema. They are not stored.
+	needed []string
 }
 
 // found returns IDs and GUIDs.
@@ -46,21 +49,28 @@ func (s *Schemas) found() (ids []schemaid.ID) {
 
 // readSchemas adds the schemas. It follows the records, as each schema is registered before its first record is written.
 func (b *backingUp) readSchemas(ctx context.Context) (err error) {
-	registry, whole, err := (&schemas.Registry{Client: b.Client, Clock: clock.System()}).ReadPermitted(ctx)
+	registry, whole, unread := (&schemas.Registry{Client: b.Client, Clock: clock.System()}).ReadPermitted(ctx)
 	why := "this cluster's registry has none for them"
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case err != nil:
-		registry, why = catalog.New(), err.Error()
+	case unread != nil:
+		registry, why = catalog.New(), unread.Error()
 	case !whole:
 		why += ", or you lack Read on their subjects or on those that they refer to"
 	}
 	if b.backup.Schemas, err = b.backup.findSchemasInContexts(b.Dir, registry); err != nil {
 		return err
 	}
-	if missing := b.backup.Schemas.Missing; len(missing) > 0 {
-		fmt.Fprintf(b.Says, "warning: records seem to name schemas by %s, and the backup lacks these: %s\n", schemas.ListIDs(missing), why)
+	const lacking = "records seem to name schemas by %s, and the backup lacks these: %s"
+	switch s := b.backup.Schemas; {
+	case len(s.needed) > 0 && (unread != nil || !whole): // otherwise they are in a registry outside the cluster
+		b.lacks(lacking, schemas.ListIDs(s.Missing), why)
+	case len(s.Missing) > 0:
+		fmt.Fprintf(b.Says, "warning: "+lacking+"\n", schemas.ListIDs(s.Missing), why)
+	}
+	if b.backup.Schemas.refersToDefault() {
+		b.lacks("the topic's schemas refer to some in the default context, which the backup lacks: back up %s, too", msg.SchemasTopic)
 	}
 	if doubtful := b.backup.Schemas.Doubtful; len(doubtful) > 0 {
 		fmt.Fprintf(b.Says, "warning: %s, so a restore in another cluster needs --accept-loss\n", describeDoubt(doubtful))
@@ -88,6 +98,9 @@ func (b *Backup) findSchemas(dir string, registry *catalog.Catalog) (*Schemas, e
 		switch {
 		case len(named) == 0:
 			s.Missing = append(s.Missing, id.String())
+			if keys.needs(id) || values.needs(id) {
+				s.needed = append(s.needed, id.String())
+			}
 		case id.Number == 0:
 			s.GUIDs = append(s.GUIDs, id.String())
 		default:
@@ -127,6 +140,8 @@ type namedIDs struct {
 	// numbers is set while all may be 64-bit integers, most of which begin with a zero. Their ids count as missing, so that a
 	// coincidence causes a warning, and fails no restore.
 	numbers bool
+	// lead is by how many the keys or values with an id outnumber those without one.
+	lead int64
 }
 
 // idsListed is the number of ids from which on those without a schema are not collected.
@@ -136,11 +151,15 @@ func newNamedIDs(registry *catalog.Catalog, subject string) *namedIDs {
 	return &namedIDs{registry: registry, ids: map[schemaid.ID]bool{}, numbers: registry.CountOf(subject) == 0}
 }
 
+func (n *namedIDs) needs(id schemaid.ID) bool { return n.ids[id] && !n.numbers && n.lead > 0 }
+
 func (n *namedIDs) add(p schemaid.Part) {
 	id, _, named := p.Schema()
 	if !named || id == (schemaid.ID{}) {
+		n.lead -= int64(min(len(p.Data), 1))
 		return
 	}
+	n.lead++
 	n.numbers = n.numbers && len(p.Data) == 8 && p.Header == nil
 	if !n.ids[id] && (len(n.ids) < idsListed || len(n.registry.Named(id)) > 0) {
 		n.ids[id] = true

@@ -43,7 +43,7 @@ func TestRestoreOfAnEarlierReleasesBackupWarnsOnlyIfRecordsNameSchemas(t *testin
 		var said strings.Builder
 		r := &restoring{}
 		r.backup, r.Dir = backupOf(t, record.Record{Value: []byte(value)})
-		r.Says = &said
+		r.Says, r.SkipSchemas = &said, true
 		s, err := r.backup.findSchemas(r.Dir, catalog.New())
 		err = errors.Join(err, r.checkMissingSchemas(catalog.New(), s.Missing))
 		if err != nil || strings.Contains(said.String(), "warning") != want {

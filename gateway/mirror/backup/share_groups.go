@@ -31,7 +31,7 @@ func (b *backingUp) readShareGroups(ctx context.Context, listed kadm.ListedGroup
 	for _, name := range names {
 		err := overview.ExplainAge(ctx, b.admin, kmsg.DescribeShareGroupOffsets, states[name].Err)
 		if errors.Is(err, overview.ErrNoShareAPI) {
-			fmt.Fprintf(b.Says, "the backup lacks the offsets of share group %q: %v\n", name, err)
+			b.lacks("the backup lacks the offsets of share group %q: %v", name, err)
 			continue
 		} else if err != nil {
 			return fmt.Errorf("requesting the start offsets of group %s: %w", name, err)

@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -29,6 +30,18 @@ func HistoryStarts(t *metadata.Topic, overrides map[string]string, compacted boo
 		}
 	}
 	return starts
+}
+
+// IsUnfinishedCopy reports whether a link or an import writes to a topic. Its partitions advance independently, and batch by batch.
+func IsUnfinishedCopy(overrides map[string]string) bool {
+	source := overrides[msg.ImportSourceConfig]
+	return overrides[msg.StoredBatchesConfig] == "true" && source != "" && source != msg.BackupSource
+}
+
+// DescribeUnfinishedCopy names what a fork or a backup of such a topic may lack.
+func DescribeUnfinishedCopy(topic, what string) string {
+	return fmt.Sprintf("a link or an import still copies to %s, so like that topic, the %s may have part of a transaction, and may lack "+
+		"keys if the original is compacted", topic, what)
 }
 
 // NoteHistoryStarts adds the config that HistoryStarts reads, if the cluster knows it.

@@ -68,7 +68,8 @@ func (m *Manager) rewind(ctx context.Context, link *msg.ClusterLink, name string
 	}
 	if original, exists := m.image().TopicByID(t.ID); exists {
 		if !m.has(t.Fork) {
-			if _, err := m.o.Admin.Fork(ctx, admin.ForkTopic{Source: name, Name: t.Fork, Configs: keptForEver}); err != nil {
+			closed := admin.ForkTopic{Source: name, Name: t.Fork, Configs: keptForEver, AcceptLoss: true} // it looks like a copy
+			if _, err := m.o.Admin.Fork(ctx, closed); err != nil {
 				return err
 			}
 		}
