@@ -13,10 +13,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
@@ -98,10 +100,15 @@ func testFailoverAfterATest(t *testing.T, east, west *site) {
 	poll.NoError(t, func() error { return west.hasCommitted(barrier, name, 2) })
 
 	west.link("pause", name)
-	planned := west.link("failover", name, "--dry-run")
+	poll.NoError(t, func() error { // a failover does not wait for slow coordinators
+		said, _ := west.try("failover", name, "--dry-run")
+		return equal("whether the test is rejected in "+said, strings.Contains(said, `group "probed" has members here`), true)
+	})
+	west.rejectsProducers(name)
+	planned := west.link("failover", name, "--dry-run", "--accept-loss")
 	contains(t, planned, "would set back to the offsets of the source: group probed\n", `group "probed" HAS MEMBERS HERE`, "kgo")
 	check(t, west.hasOffsets(name, "0:2:", "1:2:"))
-	said := west.link("failover", name, "--yes")
+	said := west.link("failover", name, "--yes", "--accept-loss")
 	poll.NoError(t, func() error { return west.hasOffsets(name, "0:0:in the source") })
 	for _, group := range []string{own, moved, gone} {
 		check(t, west.hasOffsets(group, "0:2:", "1:2:"))
@@ -234,6 +241,28 @@ func testFailbackWithoutTheCheck(t *testing.T, east, west *site) {
 	earlier.http = proxy.Listener.Addr().String()
 	contains(t, earlier.linkFails(reversing("failback", name, east)...), "has not checked", "upgrade the nodes", "nothing was changed")
 	contains(t, earlier.link(reversing("failback", name, east, "--accept-loss")...), "has not checked")
+	east.rejectsProducers(name)
+}
+
+func TestFailbackNeedsAConfirmationIfItCannotSeeTheSourcesClients(t *testing.T) {
+	p := startPair(t, 1)
+	east, west := visit(t, p.East), visit(t, p.West)
+	const name = "unseen"
+	east.create(name, 1)
+	var isCut atomic.Bool
+	front := startFront(t, east.kafka, func(kmsg.Request) kmsg.Response {
+		if isCut.Load() {
+			return &kmsg.MetadataResponse{} // without nodes
+		}
+		return nil
+	})
+	west.link("create", name, "--from", front.address)
+	west.awaitFollowing(name, name)
+	west.link("failover", name, "--yes")
+	isCut.Store(true)
+	contains(t, west.linkFails(reversing("failback", name, east)...), "whether the source is still in use is unknown", "nothing was changed")
+	east.produce(name, "still open")
+	contains(t, west.link(reversing("failback", name, east, "--accept-loss")...), "whether the source is still in use is unknown")
 	east.rejectsProducers(name)
 }
 

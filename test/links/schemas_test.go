@@ -75,7 +75,9 @@ func TestCopiesBetweenSeparateRegistriesBringSchemasOrWarn(t *testing.T) {
 	west.awaitResponse("GET", "/contexts/.east/schemas/ids/3/schema", "", `"int"`)
 	west.awaitSchema(3, "float")
 	east.createWithSchema("foreign", 77)
-	contains(t, west.restore(east.backUp("foreign", "the id 77")), "warning", "the id 77", "restored foreign")
+	foreign := east.backUp("foreign", "the id 77")
+	contains(t, west.restore(foreign), "the id 77", "--skip-schemas", "exit status 1")
+	contains(t, west.restore(foreign, "--skip-schemas"), "warning", "the id 77", "restored foreign")
 
 	east.register("late-value", "bytes")
 	warnings := []string{"other schemas than the source under the id 3", "lacks the id 4"}
@@ -91,6 +93,16 @@ func TestCopiesBetweenSeparateRegistriesBringSchemasOrWarn(t *testing.T) {
 		return equal("a warning", strings.Contains(west.link("status", "in"), warnings[0]), true)
 	})
 	checkOvertakenChangeDecidesAgain(west)
+
+	p.East.KillAll()
+	p.West.KillAll() // so that only the ledger knows of the conflict
+	p.West.StartAll()
+	poll.NoError(t, func() error { // a failover does not wait for a ledger without a leader
+		said, _ := west.try("failover", "in", "--dry-run")
+		return equal("whether the conflict is rejected in "+said, strings.Contains(said, "--accept-loss"), true)
+	})
+	west.link("failover", "in", "--yes", "--accept-loss")
+	west.link("failover", "innocent", "--yes")
 }
 
 func checkOvertakenChangeDecidesAgain(s *site) {

@@ -400,8 +400,10 @@ func (q *sequence) switchOver() {
 // failOverAndBack may leave a record in the source that the application never sees.
 func (q *sequence) failOverAndBack() {
 	q.giveUp(q.uncopied())
-	q.here.link("failover", "dr", "--yes")
-	if q.endTest != nil {
+	if q.endTest == nil {
+		q.here.link("failover", "dr", "--yes")
+	} else {
+		q.here.link("failover", "dr", "--yes", "--accept-loss")
 		q.endTest()
 	}
 	if q.waits { // the application starts late, but within the retention of its last commit

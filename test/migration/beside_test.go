@@ -102,6 +102,36 @@ func TestGroupsFollowTheSourceAlsoBack(t *testing.T) {
 	}
 }
 
+// The test of billing reads further than the source's group, and that of shipping a partition which the source's group has not begun.
+func TestImportDoesNotFinishWithAGroupThatATestHasAdvanced(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	source, target := process.Start(t).Bootstrap, process.Start(t).Bootstrap
+	troupe(t, source, "topic create orders --partitions 2")
+	cl := client(t, source, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	produce(t, cl, &kgo.Record{Topic: "orders"}, &kgo.Record{Topic: "orders", Partition: 1})
+	command := startImport(t, source, target)
+	poll.Until(t, "the records are copied", func() bool { return strings.Contains(command.said(), "nothing to go") })
+	command.kill()
+	for _, group := range []string{"billing", "shipping"} {
+		member := client(t, target, kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+		read := append(franz.Poll(t, member, 1).Records(), franz.Poll(t, member, 1).Records()...)
+		if err := member.CommitRecords(t.Context(), read...); err != nil {
+			t.Fatal(err)
+		}
+		member.Close()
+	}
+	troupe(t, source, "group reset billing --topic orders --to 0 --execute")
+	troupe(t, source, "group reset shipping --topic orders:0 --to 1 --execute")
+
+	contains(t, fails(t, source, target, "--finish"), "group billing, shipping has read further here", "not finished")
+	troupe(t, target, "group delete billing")
+	run(t, source, target, "--finish", "--exclude-group", "shipping")
+	if got, want := committed(t, target), committed(t, source); got != want {
+		t.Errorf("got the offsets %s, want %s", got, want)
+	}
+}
+
 // TestImportLeavesGroupsInUseAlone has a consumer on the copy that is behind that of the source.
 func TestImportLeavesGroupsInUseAlone(t *testing.T) {
 	long.Test(t) // the importer copies offsets every 15 s

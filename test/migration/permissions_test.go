@@ -66,7 +66,12 @@ func TestImportNamesWhatTheSourceDenies(t *testing.T) {
 	contains(t, run(t, source, target, login, "--dry-run"), "importing", "not compared: group other/team")
 	contains(t, run(t, source, target, login, "--finish", "--topic", "orders", "--exclude-group", "other*"), "finished")
 	administer("acl add mover describe --topic ord --prefix")
-	contains(t, run(t, source, target, login, "--finish", "--topic", "ord*", "--exclude-group", "other*"), "finished")
+	administer("acl add mover describe --deny --topic ordinals")
+	administer("acl add mover all --deny --topic ordeal --prefix")
+	administer("acl add others all --deny --topic orders")
+	finish := []string{login, "--finish", "--topic", "ord*", "--exclude-group", "other*"}
+	contains(t, fails(t, source, target, finish...), "without the topics ordeal*, ordinals, if they exist", "nothing was changed")
+	contains(t, run(t, source, target, append(finish, "--exclude", "ordinals", "--exclude", "ordeal*")...), "finished")
 }
 
 // TestImportDeletesOnlyTheRulesThatItHasCreated revokes ACLs and quotas between two processes, and after the import is finished.

@@ -36,12 +36,16 @@ func failoverCommand(s cli.Shell) *cobra.Command {
 	c.Flags().StringArrayVar(&l.topics, "topic", nil,
 		"fail over only the copy with this `NAME`, and keep copying the others; repeat for more")
 	c.Flags().BoolVar(&l.yes, "yes", false, "do not prompt for confirmation")
+	c.Flags().BoolVar(&l.AcceptLoss, "accept-loss", false,
+		"fail over although a group of the source has members here, or schema ids stand for other schemas here")
 	return c
 }
 
 func (l *linkFailover) run(c *cobra.Command, name string) error {
 	ctx, out := c.Context(), c.OutOrStdout()
-	planned, err := l.API().ChangeLink(ctx, name, linkapi.Failover, linkapi.Change{DryRun: true, Topics: l.topics})
+	r := reversal.Reversal{Link: name, Target: l.API(), DryRun: true, AcceptLoss: l.AcceptLoss, Clock: clock.System(),
+		Waiting: SayWaiting(c.ErrOrStderr())}
+	planned, err := r.Failover(ctx, l.topics)
 	if err != nil {
 		return err
 	}
@@ -65,7 +69,7 @@ func (l *linkFailover) run(c *cobra.Command, name string) error {
 			return err
 		}
 	}
-	r := reversal.Reversal{Link: name, Target: l.API(), Clock: clock.System(), Waiting: SayWaiting(c.ErrOrStderr())}
+	r.DryRun = false
 	outcome, err := r.Failover(ctx, l.topics)
 	if err != nil {
 		return err

@@ -202,11 +202,14 @@ func (p *linkedPair) rehearsal() [][]string {
 	if a.demo { // its orders have a schema
 		watch = []string{"Watch the link", link("status", b)}
 	}
+	failover := link("failover", a) + " --yes"
+	if a.demo { // its consumers have stayed there
+		failover += " --accept-loss"
+	}
 	return [][]string{
 		watch,
 		{fmt.Sprintf("Switch over to %s, so that %s follows it", b.name, a.name), reverse("switchover", b, a)},
-		{fmt.Sprintf("Freeze %s, and fail over to %s", b.name, a.name), "kill -STOP " + strings.Join(pids, " "),
-			link("failover", a) + " --yes"},
+		{fmt.Sprintf("Freeze %s, and fail over to %s", b.name, a.name), "kill -STOP " + strings.Join(pids, " "), failover},
 		{fmt.Sprintf("Let %s return, and take a record that %s lacks", b.name, a.name), "kill -CONT " + strings.Join(pids, " "),
 			produce("stray", b)},
 		{fmt.Sprintf("Fail back, so that %s follows %s again, and keeps that record in a fork", b.name, a.name),

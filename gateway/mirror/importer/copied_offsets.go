@@ -112,17 +112,22 @@ func (i *Importer) restoreOffsets(ctx context.Context, s *snapshot, all []Commit
 
 // warnOfAhead names the groups whose own offsets keep the link from copying lower ones.
 func (i *Importer) warnOfAhead(all []Committed) {
-	var groups, lines []string
+	var lines []string
+	if groups := groupsAhead(all); groups != nil && i.Link != nil {
+		lines = append(lines, fmt.Sprintf("group %s has read further here than in the source, and a switchover or a failover sets it "+
+			"back; if it has moved here, delete it in the source, or leave it out with --exclude-group", SomeOf(groups)))
+	}
+	i.warn("groups that are ahead", lines...)
+}
+
+// groupsAhead returns the groups whose members have committed more here than in the source.
+func groupsAhead(all []Committed) (groups []string) {
 	for _, c := range all {
 		if c.used && c.Here > c.Source {
 			groups = append(groups, c.Group)
 		}
 	}
-	if groups != nil && i.Link != nil {
-		lines = append(lines, fmt.Sprintf("group %s has read further here than in the source, and a switchover or a failover sets it "+
-			"back; if it has moved here, delete it in the source, or leave it out with --exclude-group", SomeOf(groups)))
-	}
-	i.warn("groups that are ahead", lines...)
+	return groups
 }
 
 // recordOffsets notes offsets as copied, and forgets those of groups that no longer exist here.

@@ -87,7 +87,7 @@ func (i *Importer) checkFinish(ctx context.Context) error {
 	if i.FinalEnds != nil {
 		return nil
 	}
-	losses := i.losses(ctx, sortedKeys(byName(i.copied())), i.checkGaps, i.checkDelays)
+	losses := i.losses(ctx, sortedKeys(byName(i.copied())), i.checkGaps, i.checkDelays, i.checkAdvanced)
 	if !i.AcceptLoss {
 		return Refusal(losses)
 	}
@@ -128,6 +128,40 @@ func (i *Importer) ConflictingSchemas(ctx context.Context, topics func(string) b
 		return []string{schemas.DescribeConflicts(ids)}
 	}
 	return nil
+}
+
+// checkAdvanced names the source's groups that have read further here. An import never lowers such offsets, and only their owner knows
+// whether that was a test or real work.
+func (i *Importer) checkAdvanced(ctx context.Context, copies []plan) ([]string, error) {
+	if !i.Offsets {
+		return nil, nil
+	}
+	topics := map[string]bool{}
+	for _, p := range copies {
+		topics[p.name] = true
+	}
+	found, _ := i.sourceOffsets(ctx, func(topic string) bool { return topics[topic] }) // copying the offsets fails for that
+	all, uncompared := i.compareOffsets(ctx, found)
+	ahead, used, inSource := groupsAhead(all), map[string]bool{}, found.places()
+	for _, c := range all {
+		if c.used {
+			used[c.Group] = true
+		}
+	}
+	here, unread := i.offsetsHere(ctx, sortedKeys(used), func(group string) bool { return found.isShare[group] })
+	for group, offsets := range here { // a test may also have read a partition that the group has not begun
+		offsets.Each(func(o kadm.OffsetResponse) {
+			if topics[o.Topic] && o.At > 0 && !inSource[sharePlace{group, place{o.Topic, o.Partition}}] {
+				ahead = append(ahead, group)
+			}
+		})
+	}
+	err := errors.Join(uncompared, unread)
+	if ahead != nil {
+		return []string{fmt.Sprintf("group %s has read further here than in the source, and would skip these records: if that was a "+
+			"test, delete the group here; if it has moved here, leave it out with --exclude-group", SomeOf(ahead))}, err
+	}
+	return nil, err
 }
 
 // checkDelays names the staging topics with pending records that this cluster would not deliver in the source's place.

@@ -10,6 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
 // A cluster lists only the topics and groups that the user may describe, and does not say that there are others. It does deny a
@@ -105,6 +108,10 @@ func (i *Importer) hidden(ctx context.Context) (notes []string) {
 		notes = append(notes, "topics on which the import's user lacks Describe, if there are any: the source hides them; grant "+
 			"Describe on the topic *, or name each topic with --topic")
 	}
+	if denied := i.deniedTopics(ctx); denied != nil {
+		notes = append(notes, fmt.Sprintf("the topics %s, if they exist: a DENY in the source hides them from the import's user; remove "+
+			"it, or leave them out with --exclude", SomeOf(denied)))
+	}
 	if i.Offsets && i.hidesGroups(ctx) {
 		notes = append(notes, "groups on which the import's user lacks Describe, if there are any: the source hides them; grant Describe "+
 			"on the cluster")
@@ -125,6 +132,43 @@ func (i *Importer) hidesTopics(ctx context.Context) bool {
 		_, err := i.sourceLacks(ctx, pattern[:strings.IndexAny(pattern, wildcards)]+probeName)
 		return isDenial(err)
 	})
+}
+
+// deniedTopics returns the names, and the prefixes as patterns, of the selected topics that a DENY hides. It lets the source decide whether
+// a DENY applies to the user, whose principal and groups are not known here.
+func (i *Importer) deniedTopics(ctx context.Context) (denied []string) {
+	acls, _ := describeACLs(ctx, i.sourceClient) // copying the ACLs reports the error
+	probes := map[string]string{}
+	for _, a := range acls {
+		hides := a.operation == kmsg.ACLOperationDescribe || a.operation == kmsg.ACLOperationAll
+		switch {
+		case !a.denies() || !hides || a.resource != kmsg.ACLResourceTypeTopic:
+		case a.pattern == kmsg.ACLResourcePatternTypePrefixed:
+			probes[a.name+"*"] = i.selectedBelow(a.name)
+		case a.name != "*" && i.Selected(a.name):
+			probes[a.name] = a.name
+		}
+	}
+	for _, name := range sortedKeys(probes) {
+		if probes[name] != "" && kafkaclient.HidesTopic(ctx, i.source, probes[name]) {
+			denied = append(denied, name)
+		}
+	}
+	return denied
+}
+
+// selectedBelow returns a name with a prefix that the import would copy, or "".
+func (i *Importer) selectedBelow(prefix string) string {
+	for _, pattern := range append([]string{"*"}, i.Requested...) {
+		below := prefix + probeName
+		if _, suffix, found := strings.Cut(pattern, "*"); found && !isPattern(suffix) {
+			below += suffix
+		}
+		if i.Selected(below) {
+			return below
+		}
+	}
+	return ""
 }
 
 // hidesGroups reports whether the user has Describe neither on all groups nor on the cluster, which DescribeAcls needs too.

@@ -47,7 +47,7 @@ var actions = map[linkapi.Action]action{
 	linkapi.Create:   {(*change).create, []string{"settings", "credentials", "replace", "confirmed", "accept_loss"}, false},
 	linkapi.Pause:    {(*change).pause, nil, true},
 	linkapi.Resume:   {(*change).resume, []string{"topics", "confirmed"}, true},
-	linkapi.Failover: {(*change).failover, []string{"topics"}, true},
+	linkapi.Failover: {(*change).failover, []string{"topics", "accept_loss"}, true},
 	linkapi.Delete:   {(*change).delete, []string{"accept_loss"}, false},
 	linkapi.Demote:   {(*change).demote, []string{"settings", "credentials", "handover", "accept_loss"}, false},
 	linkapi.Promote:  {(*change).promote, []string{"handover", "accept_loss"}, true},

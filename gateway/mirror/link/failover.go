@@ -28,6 +28,9 @@ func (c *change) failover(ctx context.Context) error {
 	if len(chosen) == 0 && !whole {
 		return nil
 	}
+	if err := c.checkFailover(ctx, chosen); err != nil {
+		return err
+	}
 	if whole {
 		c.link.FailedOver = true
 		c.say("stop link %s", c.link.Name)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -18,8 +19,8 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
-// A step that is known to lose or misread records fails before it changes anything, unless the request accepts that. A failover is the
-// exception: it must always be possible, so it repairs what it can (offsets.go), and reports the rest.
+// A step that is known to lose or misread records fails before it changes anything, unless the request accepts that. A failover must
+// always be possible, so it fails only for a loss that the operator can avoid without the source, and never because a check has failed.
 
 // checkTimeout leaves a slow source as much time as it can: by default a command waits 15 s for the response.
 const checkTimeout = 12 * time.Second
@@ -36,6 +37,32 @@ func (c *change) checkLosses(losses []string) error {
 
 // isMove reports whether the request is a step of `troupe migrate`, which has checks of its own.
 func (c *change) isMove() bool { return c.Application != "" }
+
+// checkFailover fails if the applications would skip or misread the records of the chosen copies. The failover has warnings of its own
+// for what is accepted.
+func (c *change) checkFailover(ctx context.Context, chosen []linkapi.TopicStatus) error {
+	if c.AcceptLoss {
+		return nil
+	}
+	var copies []*metadata.Topic
+	for _, s := range chosen {
+		if s.State != linkapi.Closed { // its clients have not moved
+			t, _ := c.image.Topic(s.Topic)
+			copies = append(copies, t)
+		}
+	}
+	if copies == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var tests, conflicts []string
+	var checks sync.WaitGroup
+	checks.Go(func() { tests = c.runningTests(ctx, copies) })
+	conflicts = c.schemaConflicts(ctx)
+	checks.Wait()
+	return c.checkLosses(append(tests, conflicts...))
+}
 
 // checkSwitchover stays pending while restored copies are being searched for gaps.
 func (c *change) checkSwitchover(ctx context.Context, points []linkapi.Point) error {
@@ -135,9 +162,27 @@ func (m *Manager) gapWarnings(ctx context.Context, image *metadata.Image, link *
 // clockError is how far the timestamp of a new record may lie in the future. A later one says nothing about when it was written.
 const clockError = time.Minute
 
-// sourceInUse names the clients that a failback would shut out of the source. A failback needs no connection in this direction, so
-// a source that can't be asked only causes a warning.
+// sourceInUse names the clients that a failback would shut out of the source. A source that has just returned gets the time to elect its
+// leaders and coordinators.
 func (c *change) sourceInUse(ctx context.Context) []string {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	uses, err := c.findUses(ctx)
+	for uses == nil && err != nil && !c.AcceptLoss && clock.Sleep(ctx, c.m.clock, retryPause) {
+		var again error
+		if uses, again = c.findUses(ctx); again == nil || ctx.Err() == nil { // the deadline would hide the cause
+			err = again
+		}
+	}
+	if err != nil {
+		uses = append(uses, fmt.Sprintf("whether the source is still in use is unknown, and a failback closes it: try again when this "+
+			"cluster can read the source, or make sure that no client uses it: %v", err))
+	}
+	return uses
+}
+
+// findUses returns what it has found, also with an error.
+func (c *change) findUses(ctx context.Context) ([]string, error) {
 	written, originals := map[string]bool{}, map[string]bool{}
 	for _, t := range c.m.statusOf(c.image, &c.link).Topics {
 		originals[t.Topic] = t.State == linkapi.FailedOver
@@ -145,8 +190,6 @@ func (c *change) sourceInUse(ctx context.Context) []string {
 			written[t.Topic] = true
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
 	opened := openedByFailover(c.image, &c.link)
 	var first map[string][]int64
 	unread := c.m.withStandby(&c.link, func(s *importer.Standby) (err error) {
@@ -155,9 +198,7 @@ func (c *change) sourceInUse(ctx context.Context) []string {
 	})
 	groups := readers{topics: originals}
 	err := groups.connectAndFind(ctx, func() (*kgo.Client, error) { return c.m.connector(&c.link)(ctx) })
-	if err = errors.Join(err, c.addGrown(ctx, first, written), c.addNewer(ctx, opened, written)); err != nil {
-		c.out.Warnings = append(c.out.Warnings, fmt.Sprintf("not all clients of the source may be known: %v", err))
-	}
+	err = errors.Join(unread, err, c.addGrown(ctx, first, written), c.addNewer(ctx, opened, written))
 	const remedy = "if the clients are to stay there, as after a drill, run `troupe link resume` instead"
 	members := "group " + someOf(slices.Sorted(maps.Keys(groups.groups))) + " has members"
 	switch {
@@ -167,14 +208,12 @@ func (c *change) sourceInUse(ctx context.Context) []string {
 			uses += "; " + members
 		}
 		return []string{fmt.Sprintf("THE SOURCE IS IN USE (%s), and a failback closes it and moves its newer records to forks: %s", uses,
-			remedy)}
-	case unread != nil:
-		return []string{importer.Unchecked(unread)}
+			remedy)}, err
 	case len(groups.groups) > 0:
 		return []string{members + " in the source, which a failback closes: if they have crashed, wait for their session timeout, " +
-			"usually 45 s, and try again; if they run, stop them; " + remedy}
+			"usually 45 s, and try again; if they run, stop them; " + remedy}, err
 	}
-	return nil
+	return nil, err
 }
 
 // addGrown adds the originals with records beyond their first ends, which a coordinator that has just started does not report yet.

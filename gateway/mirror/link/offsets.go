@@ -76,18 +76,48 @@ func openedByFailover(image *metadata.Image, link *msg.ClusterLink) map[string]m
 	return opened
 }
 
+// planFailover returns those of some topics in which a failover would set groups back.
+func (c *change) planFailover(topics []*metadata.Topic) map[string]msg.LinkTopic {
+	planned, now := map[string]msg.LinkTopic{}, c.m.clock.Now().UnixMilli()
+	for _, t := range topics {
+		if stateOf(c.image, &c.link, t.Name) == "" && c.image.Level() >= metadata.SetBackLevel {
+			planned[t.Name] = msg.LinkTopic{ID: t.ID, FailoverTime: now}
+		}
+	}
+	return planned
+}
+
+// runningTests names the groups whose members would undo the set-back in some topics. What it can't find out, the failover warns of.
+func (c *change) runningTests(ctx context.Context, topics []*metadata.Topic) (losses []string) {
+	planned := c.planFailover(topics)
+	if len(planned) == 0 {
+		return nil
+	}
+	r := readers{topics: map[string]bool{}}
+	for name := range planned {
+		r.topics[name] = true
+	}
+	_ = r.connectAndFind(ctx, c.m.o.Connect)
+	if len(r.groups) == 0 {
+		return nil
+	}
+	groups, _ := c.m.setBack(ctx, &c.link, planned)
+	for _, running := range r.sorted() {
+		if slices.ContainsFunc(groups, func(g importer.GroupSetBack) bool { return g.Name == running.Group && !g.Share }) {
+			losses = append(losses, fmt.Sprintf("group %q has members here, which keep their position and commit it: %s; if they are a "+
+				"test, the application would skip what they read: stop them; if they have crashed or are the application, confirm that",
+				running.Group, someOf(running.Clients)))
+		}
+	}
+	return losses
+}
+
 // setGroupsBack is the first attempt, which a failover of some topics makes before it responds. The warnings of a dry run have the same
 // words, so that the command prints each once.
 func (c *change) setGroupsBack(ctx context.Context, topics []*metadata.Topic) {
 	var planned map[string]msg.LinkTopic
 	if c.DryRun {
-		planned = map[string]msg.LinkTopic{}
-		now := c.m.clock.Now().UnixMilli()
-		for _, t := range topics {
-			if stateOf(c.image, &c.link, t.Name) == "" && c.image.Level() >= metadata.SetBackLevel {
-				planned[t.Name] = msg.LinkTopic{ID: t.ID, FailoverTime: now}
-			}
-		}
+		planned = c.planFailover(topics)
 	}
 	attempt, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -12,7 +12,9 @@ import (
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 	"github.com/troupe/troupe/gateway/broker/admin"
+	"github.com/troupe/troupe/gateway/mirror/importer"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 	"github.com/troupe/troupe/gateway/mirror/schemas"
 	"github.com/troupe/troupe/gateway/schema/catalog"
@@ -22,6 +24,12 @@ import (
 // selectsSchemas reports whether a link makes the source's registry that of this cluster.
 func selectsSchemas(link *msg.ClusterLink) bool {
 	return link.Settings.Prefix == "" && filterOf(&link.Settings).Selects(msg.SchemasTopic)
+}
+
+// sharesRegistry reports whether this cluster's registry is, or is going to be, the copy of the source's.
+func sharesRegistry(image *metadata.Image, link *msg.ClusterLink) bool {
+	_, exists := image.Topic(msg.SchemasTopic)
+	return selectsSchemas(link) && (!exists || linkOf(image, msg.SchemasTopic) == link.Name || stateOf(image, link, msg.SchemasTopic) != "")
 }
 
 // withRegistries connects to the registries of both clusters for the time of use.
@@ -59,20 +67,25 @@ func (m *Manager) compareSchemas(ctx context.Context, link *msg.ClusterLink, sou
 // compareSchemasEvery is how often the coordinator compares separate registries.
 const compareSchemasEvery = 30 * time.Second
 
-// watchSchemas keeps the warnings about schemas up to date.
+// watchSchemas keeps the warnings about schemas up to date, and the conflicts that a failover needs to know without the source.
 func (r *runner) watchSchemas(ctx context.Context, link *msg.ClusterLink) {
 	var source, here schemas.Registry
-	pause := retryPause
+	pause, noted := retryPause, false
+	var conflicts []int
 	for ok := true; ok; ok = clock.Sleep(ctx, r.manager.clock, pause) {
-		image := r.manager.image()
-		_, exists := image.Topic(msg.SchemasTopic)
-		shared := !exists || linkOf(image, msg.SchemasTopic) == link.Name || stateOf(image, link, msg.SchemasTopic) != ""
-		if !r.manager.coordinates() || selectsSchemas(link) && shared {
-			source, here, pause = schemas.Registry{}, schemas.Registry{}, retryPause
+		if !r.manager.coordinates() || sharesRegistry(r.manager.image(), link) {
+			source, here, pause, noted = schemas.Registry{}, schemas.Registry{}, retryPause, false
 			r.schemaWarnings.Store(nil)
 			continue
 		}
 		warnings, err := r.manager.compareSchemas(ctx, link, &source, &here)
+		if err == nil {
+			found := schemas.Conflicts(source.Catalog, here.Catalog, filterOf(&link.Settings).Selects)
+			if !noted || !slices.Equal(found, conflicts) {
+				conflicts = found
+				noted = r.manager.withStandby(link, func(s *importer.Standby) error { return s.NoteSchemaConflicts(ctx, found) }) == nil
+			}
+		}
 		if ctx.Err() == nil && (err == nil || r.schemaWarnings.Load() == nil) { // a conflict outlasts the source
 			r.schemaWarnings.Store(&warnings)
 		}
@@ -81,6 +94,21 @@ func (r *runner) watchSchemas(ctx context.Context, link *msg.ClusterLink) {
 			pause = time.Hour
 		}
 	}
+}
+
+// schemaConflicts names the ids that stood for other schemas here when the registries were last compared.
+func (c *change) schemaConflicts(ctx context.Context) (losses []string) {
+	if sharesRegistry(c.image, &c.link) {
+		return nil
+	}
+	_ = c.m.withStandby(&c.link, func(s *importer.Standby) error { // nothing that fails may hold up a failover
+		ids, err := s.SchemaConflicts(ctx)
+		if len(ids) > 0 {
+			losses = []string{schemas.DescribeConflicts(ids)}
+		}
+		return err
+	})
+	return losses
 }
 
 const (

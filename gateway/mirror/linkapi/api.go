@@ -76,7 +76,7 @@ type Change struct {
 	Topics []string `json:"topics,omitempty"`
 	// Confirmed lets Resume move the records that only this cluster has to forks, and Create drop what limited an existing link.
 	Confirmed bool `json:"confirmed,omitempty"`
-	// AcceptLoss lets Create, Delete, Demote and Promote continue although records would be lost or misread. They warn of that instead.
+	// AcceptLoss lets Create, Delete, Failover, Demote and Promote continue although records would be lost or misread, with a warning.
 	AcceptLoss bool `json:"accept_loss,omitempty"`
 	// Handover is for the steps of a switchover or a failback.
 	Handover *Handover `json:"handover,omitempty"`

@@ -5,14 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
-// Failover opens the copies of some topics, or all. Of the Reversal it uses only Link, Target, Clock and Waiting.
+// Failover opens the copies of some topics, or all. It does not use Source, Reverse and MaxPause. The first request accepts no loss, since
+// an older node would reject that member.
 func (r Reversal) Failover(ctx context.Context, topics []string) (linkapi.Outcome, error) {
-	return r.finish(ctx, r.Target, linkapi.Failover, linkapi.Change{Topics: topics})
+	change := linkapi.Change{DryRun: r.DryRun, Topics: topics}
+	outcome, err := r.finish(ctx, r.Target, linkapi.Failover, change)
+	if err != nil && r.AcceptLoss && strings.Contains(err.Error(), "--accept-loss") {
+		change.AcceptLoss = true
+		return r.finish(ctx, r.Target, linkapi.Failover, change)
+	}
+	return outcome, err
 }
 
 // Resume continues a paused link, and undoes the failover of the whole link or of some topics. Unless confirmed is set, it fails if they

@@ -24,7 +24,7 @@ type Reversal struct {
 	// MaxPause is how long no cluster may take producers in a switchover.
 	MaxPause time.Duration
 	DryRun   bool
-	// AcceptLoss lets a switchover or a failback continue although it loses records or offsets, or closes a source that is in use.
+	// AcceptLoss lets a step continue although it loses records or offsets, or closes a source that is in use.
 	AcceptLoss bool
 	// AllowEmpty lets a link fail back that has failed over before it had a topic.
 	AllowEmpty bool

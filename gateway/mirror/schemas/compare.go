@@ -35,8 +35,7 @@ func Uncopied(ctx context.Context, source, here *Registry) (warnings []string, _
 	return warnings, nil
 }
 
-// Conflicting returns the ids that stand for other schemas here, and that the records of some topics may have. It leaves out the subjects
-// that are named after other topics. Without schemas here, it does not read the source.
+// Conflicting reads both registries for Conflicts. Without schemas here, it does not read the source.
 func Conflicting(ctx context.Context, source, here *Registry, topics func(string) bool) (ids []int, _ error) {
 	if err := here.Read(ctx); err != nil {
 		return nil, fmt.Errorf("this cluster: %w", err)
@@ -47,12 +46,21 @@ func Conflicting(ctx context.Context, source, here *Registry, topics func(string
 	if err := source.Read(ctx); err != nil {
 		return nil, fmt.Errorf("the source: %w", err)
 	}
-	used := slices.DeleteFunc(source.Catalog.All(), func(v *catalog.Version) bool {
+	return Conflicts(source.Catalog, here.Catalog, topics), nil
+}
+
+// Conflicts returns the ids that stand for other schemas here, and that the records of some topics may have. It leaves out the subjects
+// that are named after other topics. If the source has no such schemas, here may be nil.
+func Conflicts(source, here *catalog.Catalog, topics func(string) bool) []int {
+	used := slices.DeleteFunc(source.All(), func(v *catalog.Version) bool {
 		named := subjectOfTopic.FindStringSubmatch(v.Subject)
 		return named != nil && !topics(named[1])
 	})
-	_, ids = here.Catalog.Compare(source.Catalog, used)
-	return ids, nil
+	if len(used) == 0 {
+		return nil
+	}
+	_, ids := here.Compare(source, used)
+	return ids
 }
 
 // subjectOfTopic matches the subject of a topic's keys or values, in any context.
