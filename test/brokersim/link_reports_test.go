@@ -39,7 +39,7 @@ func denial(topic string) *kadm.ACLBuilder {
 }
 
 // The target can't store ACLs, as their mode is off there.
-func TestErrorOfTheACLsIsNamedAtOnceAndHoldsUpNoRecord(t *testing.T) {
+func TestErrorOfTheACLsIsNamedAtOnceAndHoldsUpOnlyTopicsWithADeny(t *testing.T) {
 	recordInEast := func(o *options) {
 		if o.id == "east" {
 			o.configs = map[string]string{"authorizer.mode": "record"}
@@ -51,20 +51,29 @@ func TestErrorOfTheACLsIsNamedAtOnceAndHoldsUpNoRecord(t *testing.T) {
 		}
 		source := kadm.NewClient(s.clients[s.active])
 		_, denyErr := source.CreateACLs(ctx, denial("secrets"))
-		_, err := source.CreateTopic(ctx, 1, 3, nil, "secrets")
-		if err := errors.Join(denyErr, err, s.awaitPartitions(ctx, 2)); err != nil {
+		_, secretErr := source.CreateTopic(ctx, 1, 3, nil, "secrets")
+		_, err := source.CreateTopic(ctx, 1, 3, nil, "timetable") // a link creates topics in the order of their names
+		target := kadm.NewClient(s.clients[s.active.other])
+		err = errors.Join(denyErr, secretErr, err, persist(func() error {
+			copies, err := target.ListTopics(ctx, "timetable")
+			return errors.Join(err, copies.Error())
+		}))
+		if err != nil {
 			return err
+		}
+		if copies, err := target.ListTopics(ctx, "secrets"); err != nil || copies.Has("secrets") {
+			return fmt.Errorf("got the topics %v and the error %v, want no copy without its DENY", copies.Names(), err)
 		}
 		status, err := s.reversal().Target.Link(ctx, "dr")
 		if got, want := strings.Join(status.Problems, "; "), "ACLs: the ACLs are not copied"; !strings.Contains(got, want) {
 			return fmt.Errorf("got the problems %q and the error %v, want %q", got, err, want)
 		}
-		if err := s.clients[s.active].ProduceSync(ctx, &kgo.Record{Topic: "secrets"}).FirstErr(); err != nil {
+		if err := s.clients[s.active].ProduceSync(ctx, &kgo.Record{Topic: "timetable"}).FirstErr(); err != nil {
 			return err
 		}
 		return persist(func() error {
-			ends, err := kadm.NewClient(s.clients[s.active.other]).ListEndOffsets(ctx, "secrets")
-			if got := ends["secrets"][0].Offset; got != 1 {
+			ends, err := target.ListEndOffsets(ctx, "timetable")
+			if got := ends["timetable"][0].Offset; got != 1 {
 				return fmt.Errorf("the end of the copy: got %d, %v, want 1", got, err)
 			}
 			return nil

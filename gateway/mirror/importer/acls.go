@@ -32,6 +32,10 @@ func (a acl) String() string {
 
 func (a acl) denies() bool { return a.permission == kmsg.ACLPermissionTypeDeny }
 
+func (a acl) matchesTopic(name string) bool {
+	return a.resource == kmsg.ACLResourceTypeTopic && a.matches(name)
+}
+
 // errACLsOff means that this cluster can't store the ACLs of the source.
 var errACLsOff = errors.New("the ACLs are not copied, as this cluster has none while their mode is off; `troupe acl mode record` turns " +
 	"them on without enforcing them")
@@ -108,20 +112,44 @@ func (i *Importer) acls() ruleKind[acl] {
 func (i *Importer) copyACLs(ctx context.Context) error { return i.acls().follow(ctx, i) }
 
 // aclsFirst returns a function that copies the ACLs once, before the first topic that can be created. An ACL for a prefix, or for all
-// topics, would otherwise open the records until their DENYs arrive. An error does not hold up the records, so it is a problem at once.
+// topics, would otherwise open the records until their DENYs arrive. An error is a problem at once, and holds up only the topics
+// whose DENY is missing.
 func (i *Importer) aclsFirst() func(context.Context, *plan) error {
 	due := i.ACLs
+	var missing []acl
+	var unknown error
 	return func(ctx context.Context, p *plan) error {
-		if !due {
-			return nil
+		if due {
+			if err := i.create(ctx, p, true); err != nil {
+				return err
+			}
+			due = false
+			err := i.copyACLs(ctx)
+			i.urgentProblem(aclKind, err)
+			if err != nil {
+				missing, unknown = i.missingDenials(ctx)
+			}
 		}
-		if err := i.create(ctx, p, true); err != nil {
-			return err
+		if n := slices.IndexFunc(missing, func(a acl) bool { return a.matchesTopic(p.name) }); n >= 0 {
+			return fmt.Errorf("it is copied once this cluster has the ACL %s: repair the copying of ACLs, or add --skip acls", missing[n])
 		}
-		due = false
-		i.urgentProblem(aclKind, i.copyACLs(ctx))
-		return nil
+		return unknown
 	}
+}
+
+// missingDenials returns the source's DENYs that this cluster lacks. A user who may not list ACLs would never learn of them, so that is
+// no error.
+func (i *Importer) missingDenials(ctx context.Context) (missing []acl, _ error) {
+	r, err := i.listACLs(ctx)
+	if err != nil && !errors.Is(err, errACLsOff) && !isDenial(err) {
+		return nil, fmt.Errorf("it is copied once its ACLs are known: %w", err)
+	}
+	for _, key := range sortedKeys(r.source) {
+		if _, here := r.here[key]; !here && r.source[key].denies() {
+			missing = append(missing, r.source[key])
+		}
+	}
+	return missing, nil
 }
 
 func (i *Importer) addACLs(ctx context.Context, acls []acl) (int, error) {
