@@ -73,7 +73,7 @@ func (m *member) buffer(got polled) {
 	m.ahead.update(now, len(m.assignments))
 	m.ahead.add(got, m.enqueue)
 	m.ahead.sizer.observePoll(len(got.messages)*m.ahead.messageSize, awaited)
-	m.ahead.sizer.observeHandled(m.pace.handled, now)
+	m.ahead.sizer.observeHandled(m.pace.handled-m.pace.unstored, now) // larger pulls would only fill the buffer of a publisher
 	m.capacity = m.capacityFor(m.ahead.messageSize)
 }
 

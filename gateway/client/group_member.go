@@ -199,6 +199,7 @@ func (m *member) finishMessages(a *assignment, call *handlerCall, err error, ent
 	defer m.mu.Unlock()
 	if unstored && m.assignments[tp] == a {
 		m.keepResults(a, call, err)
+		m.pace.unstored += len(entries)
 	}
 	for _, e := range entries {
 		switch {

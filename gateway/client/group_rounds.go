@@ -25,6 +25,8 @@ type pace struct {
 	// handled counts all messages. handledAtAssignment and handledAtStart are its values at the last assignment, and when the measurement
 	// began.
 	handled, handledAtAssignment, handledAtStart int
+	// unstored counts the messages whose results were incomplete when their handler returned.
+	unstored int
 	// paused is how long all handlers have been without work in this measurement. pausedSince is zero unless they are now.
 	paused      time.Duration
 	pausedSince time.Time
