@@ -122,9 +122,20 @@ func (c *comparison) buildProgram(ctx context.Context, name, dir string) error {
 	if out, err := exec.CommandContext(ctx, "go", "build", "-o", binary, source).CombinedOutput(); err != nil {
 		return fmt.Errorf("building the SDK program %s: %w\n%s", name, err, out)
 	}
-	c.builds[checkout].programs[name] = binary
-	c.builds[base].programs[name], err = program.BuildAt(c.builds[base].name, source)
-	return err
+	theirs, err := program.BuildAt(c.builds[base].name, source)
+	if err != nil {
+		return err
+	}
+	// How many of a binary's pages count as resident depends on how its file was written, by several MiB. So both sides run a copy.
+	for side, built := range [2]string{base: theirs, checkout: binary} {
+		copied := fmt.Sprint(binary, "-", side)
+		code, err := os.ReadFile(built)
+		if err := errors.Join(err, os.WriteFile(copied, code, 0o700)); err != nil {
+			return err
+		}
+		c.builds[side].programs[name] = copied
+	}
+	return nil
 }
 
 // turn runs a load once, on new nodes. With the same nodes in all rounds, a lucky placement of leaders would look like a better build.

@@ -12,6 +12,8 @@ import (
 	"github.com/troupe/troupe/test/bench/trio"
 )
 
+const featurePartitions = 3
+
 // The records of a featureLoad are page views of about 80 bytes of JSON, with at most viewKeys keys.
 const (
 	viewKeys   = 40_000
@@ -55,7 +57,14 @@ func featureLoads() (loads []mixedLoad) {
 		{"streams, count on disk", 200_000, trial.fillInput, runFeature("count on disk", "kafka")},
 		{"streams, sessions on disk", 100_000, trial.fillInput, runFeature("sessions on disk", "kafka")},
 	} {
-		loads = append(loads, mixedLoad{name: "feature, " + f.name, nodes: 1, partitions: 3, program: "features", run: f.run})
+		loads = append(loads, mixedLoad{name: "feature, " + f.name, nodes: 1, partitions: featurePartitions, program: "features", run: f.run})
+	}
+	for _, f := range []featureLoad{
+		{"publish", 100_000, nothing, trial.publishOverNATS},
+		{"fetch", 100_000, trial.fillViews, trial.fetchOverNATS},
+	} {
+		loads = append(loads, mixedLoad{name: "feature, NATS with authentication, " + f.name, nodes: 1, partitions: featurePartitions,
+			flags: natsAuthentication, run: f.run})
 	}
 	return loads
 }

@@ -25,6 +25,8 @@ type mixedLoad struct {
 	sdk                           bool   // both sides use the checkout's broker, so that only the SDK differs
 	onSlowVolume                  bool
 	far                           bool // its one node can be reached across farRoundTrip
+	// flags, unless it is nil, returns further flags of the nodes, and writes the files that they name into dir.
+	flags func(dir string) ([]string, error)
 	// run returns the same figures each time. More is better if a figure's name ends in "/s", and otherwise less.
 	run func(trial, context.Context) ([]figure, error)
 }
@@ -36,7 +38,14 @@ func (l mixedLoad) launch(dir, troupe string) (*trio.Cluster, error) {
 	if l.far {
 		return trio.LaunchFar(dir, troupe, farRoundTrip, noDelay)
 	}
-	return trio.Launch(dir, troupe, l.nodes, noDelay)
+	var flags []string
+	if l.flags != nil {
+		var err error
+		if flags, err = l.flags(dir); err != nil {
+			return new(trio.Cluster), err
+		}
+	}
+	return trio.LaunchWith(dir, troupe, l.nodes, flags, noDelay)
 }
 
 func mixedLoads() []mixedLoad {

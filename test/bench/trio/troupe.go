@@ -42,11 +42,16 @@ const nodeAddresses = 5
 
 // Launch starts a cluster of n nodes of a binary, with these settings, each of the form name=value.
 func Launch(dir, binary string, n int, sets ...string) (*Cluster, error) {
+	return LaunchWith(dir, binary, n, nil, sets...)
+}
+
+// LaunchWith is Launch with further flags of `troupe serve`.
+func LaunchWith(dir, binary string, n int, flags []string, sets ...string) (*Cluster, error) {
 	at, err := FreeAddresses(nodeAddresses * n)
 	if err != nil {
 		return &Cluster{Name: "troupe"}, err
 	}
-	return launch(dir, binary, at, nil, sets)
+	return launch(dir, binary, at, flags, sets)
 }
 
 // LaunchFar is Launch for one node that clients can also reach with a round trip of rtt.
