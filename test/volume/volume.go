@@ -5,7 +5,6 @@ package volume
 import (
 	"fmt"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -51,9 +50,9 @@ func (fs FileSystem) Format(t *testing.T, image string) {
 // Mount mounts a new volume until the test ends, and returns its directory.
 func (fs FileSystem) Mount(t *testing.T) string {
 	t.Helper()
-	image, dir := filepath.Join(t.TempDir(), "disk.img"), t.TempDir()
-	fs.Format(t, image)
-	need(t, "mount", "-o", "loop", image, dir)
+	dir := t.TempDir()
+	fs.Format(t, imageOf(dir))
+	need(t, "mount", "-o", "loop", imageOf(dir), dir)
 	t.Cleanup(func() {
 		err := run("umount", dir)
 		if err != nil {
@@ -71,6 +70,15 @@ func (fs FileSystem) Abort(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 }
+
+// Remount mounts a volume of Mount again. After Abort, it has then lost what was not synced, as after a power failure.
+func Remount(t *testing.T, dir string) {
+	t.Helper()
+	need(t, "umount", dir)
+	need(t, "mount", "-o", "loop", imageOf(dir), dir)
+}
+
+func imageOf(dir string) string { return dir + ".img" }
 
 func need(t *testing.T, command ...string) {
 	t.Helper()
