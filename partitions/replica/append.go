@@ -75,7 +75,7 @@ func (c *Core) Queued() int { return c.queue.bytes }
 // be loaded first.
 func (c *Core) CanPropose() bool {
 	moves := c.transfer.waits || c.leadership.Moves()
-	return len(c.queue.waiting()) > 0 && c.proposals.bytes < inflightLimit && !moves && !c.awaitsKeys()
+	return len(c.queue.waiting()) > 0 && c.proposals.bytes < inflightLimit && !moves && !c.awaitsKeys() && !c.keepsLagDown()
 }
 
 // Propose proposes the waiting requests, or as many of them as one frame takes. Call it when no more requests are at
@@ -83,6 +83,9 @@ func (c *Core) CanPropose() bool {
 func (c *Core) Propose(now time.Time) {
 	if !c.CanPropose() {
 		return
+	}
+	if c.drainLimit > 0 && !c.Drain.Active() {
+		c.drainLimit = 0
 	}
 	n, size := gather(c.queue.waiting(), c.TopicConfig.SegmentTime)
 	c.proposeGroup(c.queue.waiting()[:n], size, now)

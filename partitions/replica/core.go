@@ -120,6 +120,7 @@ type Core struct {
 	transfer       transfer
 	closeDeadline  time.Time // of the wait for the tail (tail.go)
 	holdsFrom      time.Time // no transfer holds the proposals before (drain.go)
+	drainLimit     int       // replaces inflightLimit after a hold in vain, unless it is 0 (drain.go)
 	leadership     leadership.Core
 
 	queue             queue

@@ -11,7 +11,8 @@ import (
 // leave a draining node while its producers run. So there, a transfer first holds the proposals until the successor has caught up:
 //
 //   - It gives up when the successor stops advancing, and in any case before producers have waited for msg.DrainHold.
-//   - After a long hold in vain, the producers get msg.DrainPause, in which transfers keep their usual limit.
+//   - After a long hold in vain, the producers get msg.DrainPause, in which transfers keep their usual limit. Meanwhile no more
+//     is in flight than the hold has left. So the lag does not return, and each hold begins where the last one has ended.
 //   - The held requests then leave in one burst, behind which the node's links may bring no acknowledgement for seconds. A resignation
 //     would lose records with acks=0 or 1, so for that pause no leader on the node resigns for such a silence.
 //   - Held requests are rejected once the successor leads, and nobody would repeat those with acks=0, or plain NATS publishes with
@@ -88,9 +89,18 @@ func (c *Core) endHold(now time.Time) {
 		return
 	}
 	c.pauseHolds(now)
-	if c.queue.bytes > 0 && h.advanced.Sub(h.began) > transferTime { // otherwise a stall is not the hold's doing
+	if h.advanced.Sub(h.began) <= transferTime { // the successor is stalled, and not merely behind
+		return
+	}
+	c.drainLimit = c.proposals.bytes
+	if c.queue.bytes > 0 {
 		c.Drain.NoteRelease(now)
 	}
+}
+
+// keepsLagDown reports whether requests have to wait, so that the next hold has no more to catch up than the last one has left.
+func (c *Core) keepsLagDown() bool {
+	return c.drainLimit > 0 && c.proposals.bytes >= c.drainLimit && c.mayHold()
 }
 
 // followsBurst reports whether the node's links may still be carrying the requests that a hold has released.

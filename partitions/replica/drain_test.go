@@ -145,6 +145,42 @@ func TestDrainThatHasHeldInVainPausesForAMinute(t *testing.T) {
 	}
 }
 
+func TestDrainEndsAlthoughProducersOutrunTheLinks(t *testing.T) {
+	g := newNarrowGroup(t, 15*time.Second)
+	g.wantFailure(g.transfer(1, 2), transferTime, msg.DrainHold)
+	var written []*request
+	for range msg.DrainPause / (2 * tickTime) {
+		written = append(written, g.write(1))
+		g.step()
+		g.step()
+	}
+	if r := written[len(written)*9/10]; !r.answered || r.Err != nil {
+		t.Errorf("a record late in the pause: got answered: %t, and %v, want it acknowledged", r.answered, r.Err)
+	}
+	h := g.transfer(1, 2)
+	if g.await(h); h.err != nil {
+		t.Errorf("after the pause: got %v, want a transfer", h.err)
+	}
+}
+
+func TestFailedHoldSlowsOnlyRepeatableRequestsOfADrain(t *testing.T) {
+	for name, release := range map[string]func(*narrowGroup){
+		"undrain": func(g *narrowGroup) { g.inService = true; g.drive(1) },
+		"stop":    func(g *narrowGroup) { g.stopping = true; g.drive(1) },
+		"acks=0":  func(g *narrowGroup) { g.write(0) },
+	} {
+		g := newNarrowGroup(t, 15*time.Second)
+		g.wantFailure(g.transfer(1, 2), transferTime, msg.DrainHold)
+		r, leader := g.write(1), g.members[1].core
+		if leader.Queued() == 0 {
+			t.Fatalf("%s: got the request proposed at once, want it to wait for room", name)
+		}
+		if release(g); leader.Queued() > 0 || r.Err != nil {
+			t.Errorf("%s: got %d bytes that wait, and %v, want the request proposed", name, leader.Queued(), r.Err)
+		}
+	}
+}
+
 // soundNodes is the Health of nodes among which a stalled leader resigns.
 type soundNodes struct{ leadership.Unmonitored }
 
