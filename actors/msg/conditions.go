@@ -39,7 +39,7 @@ const (
 	IfKeyOffsetHeader = conditionPrefix + "Key-Offset" // the offset of the key's latest record, or Absent
 	IfKeyAbsentHeader = conditionPrefix + "Key-Absent" // true
 
-	conditionPrefix = "Troupe-If-"
+	conditionPrefix = record.ConditionPrefix
 )
 
 // Absent is the offset of a key that has no record, or whose latest record is a tombstone.

@@ -281,7 +281,7 @@ func (p *produceRequest) validateStored(partition msg.TopicPartition, target msg
 // validateBatch does the checks of a partition's records that don't depend on the partition's state, and returns the
 // batch as it is to be stored.
 func (p *produceRequest) validateBatch(records []byte, config *msg.TopicConfig, now time.Time) (record.Batch, *validate.Refusal) {
-	b, refusal := validate.Read(records)
+	b, refusal := validate.ReadFor(records, config)
 	if refusal != nil {
 		return nil, refusal
 	}

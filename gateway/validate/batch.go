@@ -52,6 +52,19 @@ func Read(p []byte) (record.Batch, *Refusal) {
 	return b, nil
 }
 
+// ReadFor is Read for a batch that a client has built. It rejects conditions that the topic would ignore, unless the batch is compressed:
+// Admit does that when it decompresses the records.
+func ReadFor(p []byte, config *msg.TopicConfig) (record.Batch, *Refusal) {
+	b, conditional, err := record.ValidateAndFindConditions(p)
+	if err != nil {
+		return nil, RefuseError(err)
+	}
+	if conditional && ignoresConditions(config) {
+		return nil, noConditions()
+	}
+	return b, nil
+}
+
 // Admit checks a batch against its topic's configs, as far as that is possible without the partition's state. It
 // returns the batch as it is to be stored.
 func (q *Request) Admit(b record.Batch, config *msg.TopicConfig, now time.Time) (record.Batch, *Refusal) {

@@ -39,6 +39,9 @@ func (q *Request) admitCompressed(b record.Batch, config *msg.TopicConfig, now t
 	if bad != nil {
 		return nil, bad
 	}
+	if found.Conditional && ignoresConditions(config) {
+		return nil, noConditions()
+	}
 	b.PutMaxTimestamp(found.MaxTimestamp)
 	if config.Compact && found.Keyless {
 		if bad := q.checkKeys(b); bad != nil {

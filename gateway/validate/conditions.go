@@ -27,7 +27,7 @@ func (q *Request) ReadConditions(b record.Batch, config *msg.TopicConfig, declar
 	switch {
 	case config.Conditions != msg.NoConditions:
 	case declared:
-		return nil, Refuse(kerr.InvalidRecord, "the topic takes no conditions: set its config "+msg.ConditionsConfig+" to partition or key")
+		return nil, noConditions()
 	default:
 		return b, nil
 	}
@@ -50,6 +50,16 @@ func (q *Request) ReadConditions(b record.Batch, config *msg.TopicConfig, declar
 		return nil, bad
 	}
 	return q.removeConditions(b, size, config)
+}
+
+// ignoresConditions reports whether a topic would store a record without evaluating its conditions. Admit has more precise errors for a
+// copy, and for a staging topic whose target takes conditions.
+func ignoresConditions(config *msg.TopicConfig) bool {
+	return config.Conditions == msg.NoConditions && !config.StoredBatches && !config.Delay.RejectsConditions
+}
+
+func noConditions() *Refusal {
+	return Refuse(kerr.InvalidRecord, "the topic takes no conditions: set its config "+msg.ConditionsConfig+" to partition or key")
 }
 
 func (q *Request) makeRoomForKeys(b record.Batch, all *msg.Conditions) *Refusal {

@@ -109,3 +109,38 @@ func TestOtherTopicsPayNothingForConditions(t *testing.T) {
 		t.Errorf("got %v allocations, want 0", allocations)
 	}
 }
+
+func TestATopicWithoutConditionalWritesRejectsUndeclaredConditions(t *testing.T) {
+	padded := func(size int, headers ...string) record.Record {
+		r := withHeaders(nil, headers...)
+		r.Value = make([]byte, size)
+		return r
+	}
+	const large = 900_000 // such a record is not in memory as a whole while it is checked
+	for name, c := range map[string]struct {
+		record   record.Record
+		rejected bool
+	}{
+		"the only header":             {padded(1, "Troupe-If-Key-Absent=true"), true},
+		"in lower case, among others": {padded(1, "a=1", "troupe-if-end-offset=0", "z="), true},
+		"a large record's first":      {padded(large, "Troupe-If-End-Offset=0", "z=1"), true},
+		"a large record's last":       {padded(large, "a=1", "Troupe-If-End-Offset=0"), true},
+		"similar headers":             {padded(1, "Troupe-If=1", "Troupe-Id-A=1", "a=Troupe-If-Key-Absent"), false},
+		"similar ones, large":         {padded(large, "Troupe-If=1", "a=Troupe-If-Key-Absent", "Troupe-Id-A=1"), false},
+	} {
+		for _, codec := range []record.Compression{record.None, record.Gzip, record.Zstd} {
+			sent, err := record.BuildTimed([]record.Record{padded(1), c.record, padded(1, "a=1")}).Recompress(codec, -1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			config := conditionsConfig(msg.NoConditions)
+			b, bad := ReadFor(sent, config)
+			if bad == nil {
+				_, bad = new(Request).Admit(b, config, time.UnixMilli(5))
+			}
+			if got := bad != nil && strings.Contains(bad.Message, "takes no conditions"); got != c.rejected || !got && bad != nil {
+				t.Errorf("%s, %v: got %+v, want a rejection of the condition: %v", name, codec, bad, c.rejected)
+			}
+		}
+	}
+}

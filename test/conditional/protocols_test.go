@@ -135,7 +135,7 @@ func overKafka(w *world) {
 		{"kafka", "Troupe-If-End-Offset=1", kerr.OffsetOutOfRange},
 		{"kafka", "Troupe-If-End-Offset=two", kerr.InvalidRecord},
 		{"kafka", "Troupe-If-End-Offset=2", nil},
-		{"kafka-plain", "Troupe-If-End-Offset=2", nil},
+		{"kafka-plain", "Troupe-If-End-Offset=2", kerr.InvalidRecord},
 	} {
 		name, text, _ := strings.Cut(step.header, "=")
 		r := &kgo.Record{Topic: step.topic, Key: []byte("a"), Value: []byte(value),

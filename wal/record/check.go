@@ -27,6 +27,8 @@ type Contents struct {
 	Keyless bool
 	// Misnumbered is set if the offset delta of a record differs from its index. Renumber corrects that.
 	Misnumbered bool
+	// Conditional is set if a record has a header with the ConditionPrefix.
+	Conditional bool
 	// Size is the uncompressed size of the records.
 	Size int
 }
@@ -80,6 +82,7 @@ func (b Batch) contents(p *payload) (Contents, error) {
 			}
 			delta, keyless, size = f.timestampDelta, f.keyless, length
 			found.Misnumbered = found.Misnumbered || f.offsetDelta != int(i)
+			found.Conditional = found.Conditional || f.conditional
 		}
 		deltas = deltas.with(delta)
 		found.Keyless = found.Keyless || keyless
@@ -152,7 +155,7 @@ func (p *payload) checkLarge(length int, index int32, to io.Writer) (f fields, f
 	if headers > MaxHeaders {
 		return fields{}, flawHeaderCount, nil
 	}
-	r.skipHeaders(headers)
+	f.conditional = r.skipHeaders(headers)
 	switch {
 	case r.flawed:
 		return fields{}, flawHeaders, r.err
@@ -175,32 +178,45 @@ type largeRecord struct {
 
 // skipHeaders skips those headers that are whole in the window in one step, since a batch can have a hundred million. The
 // header after them is read field by field, which fills the window or finds the flaw.
-func (r *largeRecord) skipHeaders(count int) {
+func (r *largeRecord) skipHeaders(count int) (conditional bool) {
 	for count > 0 && !r.flawed {
-		whole, size := wholeHeaders(r.buf[:min(len(r.buf), r.left)], count-1)
+		whole, size, found := wholeHeaders(r.buf[:min(len(r.buf), r.left)], count-1)
 		r.skip(size)
 		name := r.integer()
 		r.flawed = r.flawed || name < 0
+		conditional = conditional || found || r.isAtCondition(name)
 		r.skipField(name)
 		r.skipField(r.integer())
 		count -= whole + 1
 	}
+	return conditional
+}
+
+// isAtCondition reports whether the header name of that length, which comes next, is that of a condition.
+func (r *largeRecord) isAtCondition(length int) bool {
+	const n = len(ConditionPrefix)
+	if r.flawed || length < n || length > r.left {
+		return false
+	}
+	r.err = r.fill(n)
+	r.flawed = r.err != nil
+	return !r.flawed && isCondition(r.buf[:n])
 }
 
 // wholeHeaders counts at most limit valid headers at the start of p, and returns their size.
-func wholeHeaders(p []byte, limit int) (count, size int) {
+func wholeHeaders(p []byte, limit int) (count, size int, conditional bool) {
 	for ; count < limit; count++ {
-		name, at := varint(p, size)
-		if at == broken || name < 0 || name > len(p)-at {
+		name, nameAt := varint(p, size)
+		if nameAt == broken || name < 0 || name > len(p)-nameAt {
 			break
 		}
-		value, at := varint(p, at+name)
+		value, at := varint(p, nameAt+name)
 		if at == broken || value < -1 || value > len(p)-at {
 			break
 		}
-		size = at + max(value, 0)
+		size, conditional = at+max(value, 0), conditional || isCondition(p[nameAt:nameAt+name])
 	}
-	return count, size
+	return count, size, conditional
 }
 
 func (r *largeRecord) integer() int {

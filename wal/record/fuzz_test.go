@@ -115,10 +115,10 @@ func FuzzWalk(f *testing.F) {
 			return
 		}
 		fuzzing.CheckMemory(t, 256, func() { walk(p, count) })
-		deltas, misnumbered, index, flaw := walk(p, count)
+		deltas, odd, index, flaw := walk(p, count)
 		slowDeltas, slowMisnumbered, slowIndex, ok := slowWalk(p, count)
-		if ok != (flaw == "") || !ok && index != slowIndex || ok && (deltas != slowDeltas || misnumbered != slowMisnumbered) {
-			t.Fatalf("walk: %v, %v, record %d, %q; slow walk: %v, %v, record %d, %v", deltas, misnumbered, index, flaw, slowDeltas,
+		if ok != (flaw == "") || !ok && index != slowIndex || ok && (deltas != slowDeltas || odd.misnumbered != slowMisnumbered) {
+			t.Fatalf("walk: %v, %v, record %d, %q; slow walk: %v, %v, record %d, %v", deltas, odd, index, flaw, slowDeltas,
 				slowMisnumbered, slowIndex, ok)
 		}
 	})

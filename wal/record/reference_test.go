@@ -137,11 +137,11 @@ func TestReadersAgreeOnCorruptRecords(t *testing.T) {
 }
 
 func checkWalks(t *testing.T, b Batch) {
-	deltas, misnumbered, index, flaw := walk(b.payload(), b.Count())
+	deltas, odd, index, flaw := walk(b.payload(), b.Count())
 	slowDeltas, slowMisnumbered, slowIndex, ok := slowWalk(b.payload(), b.Count())
-	if ok != (flaw == "") || !ok && index != slowIndex || ok && (deltas != slowDeltas || misnumbered != slowMisnumbered) {
+	if ok != (flaw == "") || !ok && index != slowIndex || ok && (deltas != slowDeltas || odd.misnumbered != slowMisnumbered) {
 		t.Fatalf("%x: walk %v, misnumbered %v, record %d, %q; slow walk %v, %v, record %d, %v",
-			b.payload(), deltas, misnumbered, index, flaw, slowDeltas, slowMisnumbered, slowIndex, ok)
+			b.payload(), deltas, odd, index, flaw, slowDeltas, slowMisnumbered, slowIndex, ok)
 	}
 	var err error
 	for _, err = range b.Records() {

@@ -31,18 +31,24 @@ const minLength = 14
 // differ from the records' indexes. LogAppendTime is kept, because Kafka decides about it by the topic's own timestamp
 // type.
 func Validate(p []byte) (Batch, error) {
+	b, _, err := ValidateAndFindConditions(p)
+	return b, err
+}
+
+// ValidateAndFindConditions is Validate, and also returns Contents.Conditional of an uncompressed batch, which costs no second pass.
+func ValidateAndFindConditions(p []byte) (_ Batch, conditional bool, _ error) {
 	b, err := parseSingle(p)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if b.BaseOffset() != 0 {
-		return nil, errorf(kerr.InvalidRecord, "base offset of a producer's batch is %d, want 0", b.BaseOffset())
+		return nil, false, errorf(kerr.InvalidRecord, "base offset of a producer's batch is %d, want 0", b.BaseOffset())
 	}
 	if stored, computed := b.storedCRC(), b.crc(); stored != computed {
-		return nil, errorf(kerr.CorruptMessage, "record batch has CRC %#08x, its bytes have %#08x", stored, computed)
+		return nil, false, errorf(kerr.CorruptMessage, "record batch has CRC %#08x, its bytes have %#08x", stored, computed)
 	}
 	if err := b.checkHeader(); err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if own := b.attributes() & producerBits; own != b.attributes() {
 		b.putAttributes(own)
@@ -52,7 +58,7 @@ func Validate(p []byte) (Batch, error) {
 		return b.checkRecords()
 	}
 	b.PutMaxTimestamp(b.MaxTimestamp()) // if all records are from before 1970, the header may have less than NoTimestamp
-	return b, nil
+	return b, false, nil
 }
 
 // parseSingle checks that p is exactly one batch of magic 2.
@@ -122,18 +128,18 @@ func (b Batch) checkProducer() error {
 }
 
 // checkRecords checks the uncompressed records, and corrects the errors that Kafka accepts from producers.
-func (b Batch) checkRecords() (Batch, error) {
-	deltas, misnumbered, index, flaw := walk(b.payload(), b.Count())
+func (b Batch) checkRecords() (_ Batch, conditional bool, _ error) {
+	deltas, odd, index, flaw := walk(b.payload(), b.Count())
 	if flaw != "" {
-		return nil, &InvalidRecord{Index: index, Detail: flaw}
+		return nil, false, &InvalidRecord{Index: index, Detail: flaw}
 	}
 	found, err := b.timestamps(deltas)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	b.PutMaxTimestamp(found.max)
-	if misnumbered {
-		return new(Packer).Renumber(b)
+	if odd.misnumbered {
+		b, err = new(Packer).Renumber(b)
 	}
-	return b, nil
+	return b, odd.conditional, err
 }

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,9 +32,8 @@ func (b Batch) timestamps(deltas span) (span, error) {
 }
 
 // walk checks the fields and lengths of the records in p, and that p contains exactly count records. It returns the
-// range of their timestamp deltas, and whether the offset delta of a record differs from its index. flaw is empty, or
-// describes what is wrong with the record at index.
-func walk(p []byte, count int32) (deltas span, misnumbered bool, index int32, flaw string) {
+// range of their timestamp deltas, and what is odd about them. flaw is empty, or describes what is wrong with the record at index.
+func walk(p []byte, count int32) (deltas span, odd oddities, index int32, flaw string) {
 	deltas = noSpan
 	at := 0
 	for i := range count {
@@ -41,22 +41,29 @@ func walk(p []byte, count int32) (deltas span, misnumbered bool, index int32, fl
 		if end == broken {
 			length, body := varint(p, at)
 			if body == broken || length < 0 || length > len(p)-body {
-				return span{}, false, i, "its length is not within the batch"
+				return span{}, oddities{}, i, "its length is not within the batch"
 			}
 			end = body + length
 			var f fields
 			if f, flaw = checkRecord(p[body:end]); flaw != "" {
-				return span{}, false, i, flaw
+				return span{}, oddities{}, i, flaw
 			}
 			delta = f.timestampDelta
-			misnumbered = misnumbered || f.offsetDelta != int(i)
+			odd = odd.with(f, i)
 		}
 		at, deltas = end, deltas.with(delta)
 	}
 	if at != len(p) {
-		return span{}, false, count - 1, "there are bytes after the last record that the batch counts"
+		return span{}, oddities{}, count - 1, "there are bytes after the last record that the batch counts"
 	}
-	return deltas, misnumbered, 0, ""
+	return deltas, odd, 0, ""
+}
+
+// oddities has the fields of Contents that only records outside the fast path can set.
+type oddities struct{ misnumbered, conditional bool }
+
+func (o oddities) with(f fields, index int32) oddities {
+	return oddities{o.misnumbered || f.offsetDelta != int(index), o.conditional || f.conditional}
 }
 
 // plainRecord is the fast path for nearly all records: those without headers, with short numbers only, and with their
@@ -87,6 +94,7 @@ type fields struct {
 	timestampDelta int64
 	offsetDelta    int
 	keyless        bool
+	conditional    bool
 }
 
 // The possible errors in a record's fields.
@@ -113,7 +121,7 @@ func checkRecord(p []byte) (f fields, flaw string) {
 		return fields{}, flawHeaderCount
 	}
 	if headers != 0 {
-		at = skipHeaders(p, at, headers)
+		at, f.conditional = skipHeaders(p, at, headers)
 	}
 	if at == broken {
 		return fields{}, flawHeaders
@@ -122,7 +130,7 @@ func checkRecord(p []byte) (f fields, flaw string) {
 		return fields{}, flawLength
 	}
 	keyLength, _ := varint(p, key)
-	return fields{timestampDelta, offsetDelta, keyLength < 0}, ""
+	return fields{timestampDelta, offsetDelta, keyLength < 0, f.conditional}, ""
 }
 
 // skipBytes returns the position after a nullable field, which consists of its length (-1 for null) and its content.
@@ -137,16 +145,25 @@ func skipBytes(p []byte, at int) int {
 
 // skipHeaders returns the position after count headers. Each consists of a key, which may not be null, and a nullable
 // value. Like that of skipBytes, the position may be outside p.
-func skipHeaders(p []byte, at, count int) int {
+func skipHeaders(p []byte, at, count int) (end int, conditional bool) {
 	if count < 0 {
-		return broken
+		return broken, false
 	}
 	for ; count > 0 && at != broken; count-- {
 		n, key := varint(p, at)
 		if n < 0 {
-			return broken
+			return broken, false
 		}
 		at = skipBytes(p, key+n)
+		conditional = conditional || at != broken && isCondition(p[key:key+n])
 	}
-	return at
+	return at, conditional
+}
+
+// ConditionPrefix begins the names of the headers that make an append conditional. Their case does not matter.
+const ConditionPrefix = "Troupe-If-"
+
+func isCondition(name []byte) bool {
+	const n = len(ConditionPrefix)
+	return len(name) >= n && name[n-1] == '-' && bytes.EqualFold(name[:n], []byte(ConditionPrefix))
 }

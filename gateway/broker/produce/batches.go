@@ -124,7 +124,7 @@ func (q *Queue) admit(e *Entry, batches []byte, admit func(record.Batch) (record
 		if err != nil {
 			return q.rejection(validate.RefuseError(err))
 		}
-		b, bad := validate.Read(b)
+		b, bad := validate.ReadFor(b, e.config)
 		switch {
 		case bad != nil:
 		case e.Transaction == nil:
