@@ -1,6 +1,10 @@
 package configs
 
-import "github.com/troupe/troupe/actors/msg"
+import (
+	"fmt"
+
+	"github.com/troupe/troupe/actors/msg"
+)
 
 // The limits of key indexes: a topic config and a broker config.
 const (
@@ -79,4 +83,17 @@ func AddKeyIndexDefaults(before, after map[string]string, keepsPlacement bool) {
 	isCopy := before[msg.StoredBatchesConfig] == "true" || after[msg.StoredBatchesConfig] == "true"
 	add(msg.MisplacedKeysConfig, "reject", !HasKeyIndex(before) && !isCopy && !keepsPlacement)
 	add("retention.ms", "-1", !HasKeyIndex(before) || msg.LinkOf(before) != "")
+}
+
+// CheckNewKeyIndex rejects a key index for an existing topic whose keys may lie in other partitions than the index looks in. The metadata
+// can't tell, so a change vouches for the keys by naming misplaced.keys. Copies follow their originals.
+func CheckNewKeyIndex(topic string, partitions int, before, after map[string]string, namesPlacement bool) error {
+	_, rejected := MisplacedKeys(before)
+	isCopy := before[msg.StoredBatchesConfig] == "true" || msg.LinkOf(before) != ""
+	if !HasKeyIndex(after) || HasKeyIndex(before) || partitions == 1 || rejected || namesPlacement || isCopy {
+		return nil
+	}
+	return fmt.Errorf("topic %s can't get a key index yet: if it has grown since its first record, or a producer has used another "+
+		"partitioner than Java's, its keys would pass as absent. Produce its records to a new topic with %s=key. If it is empty, or "+
+		"neither has happened, set %s=reject in the same change", topic, msg.ConditionsConfig, msg.MisplacedKeysConfig)
 }

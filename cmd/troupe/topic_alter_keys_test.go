@@ -7,7 +7,7 @@ import (
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
 )
 
-func TestKeyIndexForATopicWithRecordsWarns(t *testing.T) {
+func TestKeyIndexIsRejectedWhereKeysCouldPassAsAbsent(t *testing.T) {
 	t.Parallel()
 	kafka, _, _ := nodetest.Serve(t)
 	run := func(in, line string) string {
@@ -19,22 +19,19 @@ func TestKeyIndexForATopicWithRecordsWarns(t *testing.T) {
 			t.Fatalf("troupe %s: got %q, want success", line, got)
 		}
 	}
-	const warning = "existing keys can pass as absent"
-	if got := run("", "topic alter grown --set conditional.writes=key --set retension.ms=1"); strings.Contains(got, warning) {
-		t.Errorf("a rejected change: got %q, want no warning", got)
-	}
-	for _, step := range []struct {
-		change string
-		warns  bool
-	}{
-		{"empty --set conditional.writes=key", false},
-		{"single --set conditional.writes=key", false},
-		{"grown --set conditional.writes=partition", false},
-		{"grown --set conditional.writes=key", true},
-		{"grown --set conditional.writes=key", false},
+	for _, step := range []struct{ line, want string }{
+		{"topic alter empty --set conditional.writes=key", "altered"},
+		{"topic alter single --set conditional.writes=key", "altered"},
+		{"topic alter grown --set conditional.writes=partition", "altered"},
+		{"topic alter grown --set conditional.writes=key", "would pass as absent"},
+		{"topic alter grown --set misplaced.keys=warn", "altered"},
+		{"topic alter grown --set conditional.writes=key", "would pass as absent"},
+		{"lookup grown a", "no key index"},
+		{"topic alter grown --set conditional.writes=key --set misplaced.keys=reject", "altered"},
+		{"topic alter grown --set conditional.writes=key", "altered"},
 	} {
-		if got := run("", "topic alter "+step.change); !strings.Contains(got, "altered") || strings.Contains(got, warning) != step.warns {
-			t.Errorf("troupe topic alter %s: got %q, want success, and a warning: %v", step.change, got, step.warns)
+		if got := run("", step.line); !strings.Contains(got, step.want) {
+			t.Errorf("troupe %s: got %q, want %q", step.line, got, step.want)
 		}
 	}
 }

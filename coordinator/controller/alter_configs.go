@@ -77,6 +77,9 @@ func (r *round) alterResource(a *msg.AlteredResource, by string, validateOnly bo
 		if err := r.checkConfigBounds(a.Name, before, after); err != nil {
 			return err
 		}
+		if err := r.checkKeysArePlaced(a, before, after); err != nil {
+			return err
+		}
 	}
 	if a.Type == msg.BrokerResource {
 		r.broker, r.bounded = nil, nil

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -15,6 +16,16 @@ func checkConditions(t msg.ResourceType, name string, changed map[string]string)
 	turnsOn := t == msg.TopicResource && msg.ParseConditionMode(changed[msg.ConditionsConfig]) != msg.NoConditions
 	if turnsOn && (msg.InternalTopic(name) || name == msg.SchemasTopic) {
 		return msg.Errorf(kerr.InvalidConfig, "%s can't be set for topic %s, which the nodes write themselves", msg.ConditionsConfig, name)
+	}
+	return nil
+}
+
+// checkKeysArePlaced applies configs.CheckNewKeyIndex to a change of a topic that exists.
+func (r *round) checkKeysArePlaced(a *msg.AlteredResource, before, after map[string]string) error {
+	topic, _ := r.image().Topic(a.Name)
+	named := slices.ContainsFunc(a.Ops, func(op msg.ConfigOp) bool { return op.Name == msg.MisplacedKeysConfig && op.Kind == msg.ConfigSet })
+	if err := configs.CheckNewKeyIndex(a.Name, len(topic.Partitions), before, after, named); err != nil {
+		return msg.Errorf(kerr.PolicyViolation, "%v", err)
 	}
 	return nil
 }

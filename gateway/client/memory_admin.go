@@ -114,6 +114,9 @@ func (a memoryAdmin) SetTopicConfigs(_ context.Context, topic string, changes ma
 	if err := checkTopicConfigs("setting configs of topic "+topic, topic, t.configs, after); err != nil {
 		return err
 	}
+	if err := configs.CheckNewKeyIndex(topic, len(t.partitions), t.configs, after, changes[misplacedKeys] != ""); err != nil {
+		return errorf(kerr.PolicyViolation, "setting configs: %v", err)
+	}
 	t.configure(after)
 	a.notifyChange()
 	return nil

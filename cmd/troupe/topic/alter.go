@@ -150,12 +150,11 @@ func (o *topicAlteration) alterConfigs(c *cobra.Command, cl *kgo.Client, m *kafk
 			return cli.Misusef("%q is not a topic config; %s", key, topicConfigAdvice(key))
 		}
 	}
-	warning := keyIndexWarning(ctx, kadm.NewClient(cl), m.Topics[name], o.set)
-	done.Loss, err = o.ChangeConfigs(ctx, c.ErrOrStderr(), cluster, m.Responder, deletion.Change{Topic: name, Set: o.set, Unset: o.unset})
+	set := vouchForKeys(ctx, kadm.NewClient(cl), m.Topics[name], own, o.set)
+	done.Loss, err = o.ChangeConfigs(ctx, c.ErrOrStderr(), cluster, m.Responder, deletion.Change{Topic: name, Set: set, Unset: o.unset})
 	if err != nil {
 		return err
 	}
-	fmt.Fprint(c.ErrOrStderr(), warning)
 	old, next := kafkaclient.Pointers(own), kafkaclient.Pointers(o.set)
 	for _, key := range slices.Concat(cli.SortedKeys(o.set), o.unset) {
 		if old[key] == nil && next[key] == nil {

@@ -1,34 +1,33 @@
 package topic
 
 import (
+	"cmp"
 	"context"
-	"fmt"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
 
-// keyIndexWarning returns the warning for configs that give a key index to a topic whose keys may be misplaced, or "". It must be called
-// before the change. The metadata does not record whether a topic has grown, but one with a single partition has not.
-func keyIndexWarning(ctx context.Context, admin *kadm.Client, topic kadm.TopicDetail, set map[string]string) string {
-	if msg.ParseConditionMode(set[msg.ConditionsConfig]) != msg.KeyConditions || len(topic.Partitions) == 1 {
-		return ""
+// vouchForKeys returns the configs to set, with misplaced.keys if they give a key index to an empty topic. The cluster rejects the
+// change without that, since it does not look at the records. own are the topic's overrides.
+func vouchForKeys(ctx context.Context, admin *kadm.Client, topic kadm.TopicDetail, own, set map[string]string) map[string]string {
+	_, named := set[msg.MisplacedKeysConfig]
+	if configs.CheckNewKeyIndex(topic.Topic, len(topic.Partitions), own, set, named) == nil {
+		return set
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the change must not wait for a partition that is offline
 	defer cancel()
-	before, _ := kafkaclient.ConfigsOfTopic(ctx, admin, topic.Topic) // if they are unknown, the index may be new
-	if mode := before[msg.ConditionsConfig]; msg.ParseConditionMode(mode.MaybeValue()) == msg.KeyConditions {
-		return ""
+	if !isKnownEmpty(ctx, admin, topic.Topic) {
+		return set
 	}
-	if isKnownEmpty(ctx, admin, topic.Topic) {
-		return ""
-	}
-	return fmt.Sprintf("warning: a key index looks for each key in one partition. If %s got more partitions after its first records, or "+
-		"a producer used another partitioner, existing keys can pass as absent in lookups and conditions; in that case, produce its "+
-		"records to a new topic with %s=key\n", topic.Topic, msg.ConditionsConfig)
+	set = maps.Clone(set)
+	set[msg.MisplacedKeysConfig] = cmp.Or(own[msg.MisplacedKeysConfig], "reject")
+	return set
 }
 
 // isKnownEmpty reports whether all partitions of a topic have responded, and have no records.

@@ -109,8 +109,9 @@ var inputs = []struct {
 		return a.create(placed, keyIndex).publishIf(client.KeyAbsent().In(1), ann())
 	}},
 	{"a misplaced key in an index", kerr.InvalidRecord, func(a attempt) error { return a.create(keyIndex).publish(ann(), inPartition1) }},
+	{"a later key index", kerr.PolicyViolation, func(a attempt) error { return a.create().alter(keyIndex) }},
 	{"a misplaced key in a later key index", kerr.InvalidRecord, func(a attempt) error {
-		a.must(a.create().alter(keyIndex))
+		a.must(a.create().alter(keyIndex, placed))
 		return a.publish(ann(), inPartition1)
 	}},
 	{"a misplaced key that is only logged", nil, func(a attempt) error { return a.create(keyIndex, logged).publish(ann(), inPartition1) }},
