@@ -57,10 +57,10 @@ func (s *shutdown) run(ctx context.Context) {
 		s.closeClusterLinks,
 		s.transferLeaderships,
 		s.lingerForLegacyClients,
+		n.closeHTTPConsumers, // not later: the groups remove the consumers of a fenced node
 		s.fenceSelf,
 		s.closeAdmin, // not earlier: its requests outlast the handover of the metadata log
 		s.closeKafka,
-		n.closeHTTPConsumers,
 		s.finishNATSRequests,
 		s.endWaits,
 		s.disconnectNATSClients,

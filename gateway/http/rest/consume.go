@@ -210,6 +210,9 @@ func readRecords(q *request) (any, error) {
 		return nil, err
 	}
 	defer done()
+	if q.api.consumers.isClosed() { // only now, since the request acknowledges the last response
+		return nil, fail(codeNoConsumer, "the node is stopping, and its consumers are gone: create a new consumer at another node")
+	}
 	if !acceptsFormat(q.Header.Values("Accept"), c.format) {
 		return nil, fail(codeWrongFormat, "the consumer reads records as %s: accept %s", c.format, typeOf(c.format))
 	}

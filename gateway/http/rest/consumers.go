@@ -210,27 +210,3 @@ func (*API) touch(c *consumer, m *membership) {
 	_ = m.Touch(ctx, c.acting()) // if it fails, the next request has the reason
 	m.noteReadable()
 }
-
-// closeAll lets all consumers leave their groups.
-func (all *consumers) closeAll(ctx context.Context) {
-	all.mu.Lock()
-	all.closed = true
-	left := all.byName
-	all.byName = nil
-	all.mu.Unlock()
-	var closing sync.WaitGroup
-	for _, c := range left {
-		closing.Go(func() {
-			select {
-			case c.busy <- struct{}{}:
-				_ = c.evict(ctx) // if it fails, the group removes the member later
-				<-c.busy
-			default: // a request waits for records, and ends when the member leaves
-				if m := c.member(); m != nil {
-					_ = m.Leave(ctx, c.acting())
-				}
-			}
-		})
-	}
-	closing.Wait()
-}

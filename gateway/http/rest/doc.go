@@ -15,6 +15,7 @@
 //	dropped.go                      withholds the records of topics that a new subscription has dropped
 //	membership.go                   a consumer's place in its group, which ends when its client loses access
 //	misrouted.go                    frees the partitions of a consumer whose client a load balancer has moved to another node
+//	stop.go                         lets consumers finish their records when the node stops
 //	deleted.go                      keeps a consumer's offsets in a deleted topic from applying to a new one
 //	events.go, reader.go, stream.go plain JSON, and Server-Sent Events; gateway/broker/reading decides what to fetch
 //	position.go                     where a reader of events continues, and what it has missed

@@ -67,3 +67,6 @@ func (r *receipts) sent(accept func()) {
 
 // void keeps the last response from being acknowledged, as the consumer's positions change.
 func (r *receipts) void() { r.accept = nil }
+
+// isAwaited reports whether the last response has records, and the client has yet to show that it has finished them.
+func (r *receipts) isAwaited() bool { return r.accept != nil }

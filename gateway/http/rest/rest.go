@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -130,9 +129,6 @@ func (a *API) handle(r route) http.HandlerFunc {
 
 // streamed is the result of a handler that has sent its answer itself.
 type streamed struct{}
-
-// Close lets the consumers leave their groups, until ctx ends.
-func (a *API) Close(ctx context.Context) { a.consumers.closeAll(ctx) }
 
 // route is a request that the API answers. The table of rights in the package's documentation is made from all of them.
 type route struct {
