@@ -20,6 +20,8 @@ type Request struct {
 	// Out gets the response, at the address Reply.
 	Out   Output
 	Reply string
+	// Inbox is the client's own name for Reply, which its later requests may have, too. It is empty for a caller inside the node.
+	Inbox string
 	// Lent is the memory for the large frames that a pull reads on this node, or nil for the principal's share.
 	Lent msg.FrameMemory
 	// EndsPull makes a credit request end the member's pull, for a caller inside the node whose client no longer waits.

@@ -35,8 +35,9 @@ type session struct {
 	latest *Caller
 	// latestReply is the last address for a response, which tells NATS clients apart.
 	latestReply string
-	// lent is Request.Lent of the last pull.
-	lent msg.FrameMemory
+	// lent and inbox are those of the last pull.
+	lent  msg.FrameMemory
+	inbox string
 	// slot counts the member, and kept what it keeps of large requests, which is keptBytes.
 	slot, kept budget.Reservation
 	keptBytes  int
@@ -225,7 +226,10 @@ func (s *session) request(now time.Time, r *Request) {
 	switch q := r.Body.(type) {
 	case *model.PullRequest:
 		if err = s.g.checkTopics(r.From, q.Topics); err == nil && r.Reply != "" { // without it, there is nowhere to send records
-			s.lent = r.Lent
+			if r.Inbox != "" && r.Inbox == s.inbox {
+				s.member.ForgetPull(now)
+			}
+			s.lent, s.inbox = r.Lent, r.Inbox
 			s.member.Pull(now, q, r.Reply)
 		}
 	case *model.PushRequest:

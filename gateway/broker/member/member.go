@@ -190,6 +190,15 @@ func (m *Member) Pull(now time.Time, q *model.PullRequest, reply string) {
 	m.settle()
 }
 
+// ForgetPull ends a pull that has delivered nothing, without a status. It precedes a Pull with the same reply subject: that client would
+// take the status for the response to its new pull, stay one response behind, and so get each batch twice.
+func (m *Member) ForgetPull(now time.Time) {
+	m.now = now
+	if d := m.demand; d != nil && !d.push && d.messages == 0 {
+		m.demand = nil
+	}
+}
+
 // Push requests records on a subject, for as long as there is credit. The answer goes to reply.
 func (m *Member) Push(now time.Time, q *model.PushRequest, reply string) {
 	m.now = now

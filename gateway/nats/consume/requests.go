@@ -2,6 +2,7 @@ package consume
 
 import (
 	"bytes"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -76,7 +77,7 @@ func (c *Consumers) ReceiveRequest(from *groups.Caller, m *wire.Message) {
 		refuse(c.conn, reply, err)
 		return
 	}
-	q := &groups.Request{From: from, Group: at.Group, Verb: at.Verb, Out: output{c}, Reply: reply}
+	q := &groups.Request{From: from, Group: at.Group, Verb: at.Verb, Out: output{c}, Reply: reply, Inbox: inboxOf(reply)}
 	if err := c.admit(q, m.Payload); err != nil {
 		q.Reject(err)
 		return
@@ -85,6 +86,9 @@ func (c *Consumers) ReceiveRequest(from *groups.Caller, m *wire.Message) {
 		q.Refuse(err)
 	}
 }
+
+// inboxOf returns a reply subject without what the node has put in front for a client that authenticates.
+func inboxOf(reply string) string { return reply[max(0, strings.LastIndex(reply, "_INBOX.")):] }
 
 // admit reserves what a request needs until it is handled.
 func (c *Consumers) admit(q *groups.Request, text []byte) error {

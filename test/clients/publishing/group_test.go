@@ -185,3 +185,38 @@ func TestPatternLeavesOutStagingTopicsUnlessTheyAreNamed(t *testing.T) {
 		})
 	}
 }
+
+// A client repeats its pull after a reconnect or a timeout, and takes the next status for the response to that.
+func TestRepeatedPullWithTheSameInboxGetsOneResponse(t *testing.T) {
+	t.Parallel()
+	h := newTestNode(t)
+	h.topic("t", 1, nil)
+	h.publish(message("troupe.t", "first"))
+	inbox, err := h.nats.SubscribeSync(h.nats.NewInbox())
+	succeed(t, err)
+	pull := func() {
+		succeed(t, h.nats.PublishRequest(protocol.GroupSubject("g", protocol.VerbPull), inbox.Subject,
+			[]byte(`{"member":"m","topics":["t"],"wait_ms":300000}`)))
+	}
+	response := func() (values []string) {
+		for {
+			m, err := inbox.NextMsg(patience)
+			succeed(t, err)
+			if m.Header.Get(protocol.StatusHeader) != "" {
+				return values
+			}
+			values = append(values, string(m.Data))
+		}
+	}
+	poll.Until(t, "the member has the partition", func() bool { pull(); return len(response()) > 0 })
+	commit := model.CommitRequest{Member: "m", Offsets: []model.Position{{Topic: "t", Offset: 1}}}
+	poll.Until(t, "the commit succeeds", func() bool { return askGroup[model.OffsetsAnswer](h, protocol.VerbCommit, commit).Error == nil })
+
+	pull()
+	pull()
+	askGroup[model.Status](h, protocol.VerbCredit, model.CreditRequest{Member: "m"}) // its response shows that both pulls have arrived
+	h.publish(message("troupe.t", "second"))
+	if got := response(); !slices.Equal(got, []string{"second"}) {
+		t.Errorf("got a response with %q, want the one with the second record", got)
+	}
+}
