@@ -248,13 +248,14 @@ func isUnreadable(err error) bool {
 	return (errors.Is(err, kerr.CorruptMessage) || errors.Is(err, kerr.KafkaStorageError)) && !errors.Is(err, msg.ErrNotReadable)
 }
 
-// skip continues at a later offset.
+// skip continues at a later offset. The next record tells the subscribers.
 func (f *feed) skip(c *actors.Context, r *feedRead, next int64, cause error) {
 	if _, exists := f.c.o.Image().TopicByID(r.of.id.Topic); exists {
 		c.Log().Warn().Err(cause).Str("topic", f.topic).Int32("partition", r.of.id.Partition).Int64("from", r.next).Int64("next", next).
 			Msg("a tail skips records that can't be read")
 	}
 	r.of.failures = 0
+	r.of.gap.open(r.next)
 	r.of.advance(next)
 	f.endRead(r)
 }

@@ -20,6 +20,7 @@ type position struct {
 	busy bool
 	// failures counts the reads since the last one that found records.
 	failures int
+	gap      gap
 }
 
 func newPosition(news tailNews) *position {

@@ -70,7 +70,7 @@ func (f *feed) sendPortion(c *actors.Context, r *feedRead) {
 		f.pace(audience)
 		return
 	}
-	o := f.c.tailMessage(member.Place{Topic: f.topic, Partition: r.of.id.Partition}, f.c.o.Bus.HasLocalSubscribers)
+	o := f.c.tailMessage(member.Place{Topic: f.topic, Partition: r.of.id.Partition}, &r.of.gap, f.c.o.Bus.HasLocalSubscribers)
 	o.end = r.of.owed[0].end
 	err := f.sendRuns(r, o)
 	r.of.advance(r.next)

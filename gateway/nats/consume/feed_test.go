@@ -174,3 +174,30 @@ func TestRecordsThatALeaderSendsItselfLetAnnouncedOnesArriveFirst(t *testing.T) 
 		t.Errorf("got a head start of %v for the feeds, want %v", got, feedsHeadStart)
 	}
 }
+
+func TestTailReportsDeletedRecordsWithItsNextRecord(t *testing.T) {
+	for _, leaderSends := range []bool{false, true} {
+		t.Run(fmt.Sprint("the leader sends: ", leaderSends), func(t *testing.T) {
+			w := newTestNode(t)
+			w.splitsQueueGroup.Store(leaderSends)
+			tail := w.subscribeCrowd(1)[0]
+			w.api.TailPosition(msg.TopicPartition{Topic: testTopic})
+			for _, step := range []struct {
+				deleted         int
+				offset, missing string
+			}{{0, "0", ""}, {3, "4", "1"}, {0, "5", ""}, {1, "7", "6"}} {
+				w.partition.putDeleted(step.deleted)
+				w.partition.put("kept")
+				poll.Until(t, "the record arrives", func() bool {
+					w.clock.Advance(tailCheckInterval)
+					queued, _, _ := tail.Pending() // an error means that the subscription is closed
+					return queued > 0
+				})
+				m, err := tail.NextMsg(patience)
+				if err != nil || m.Header.Get(protocol.OffsetHeader) != step.offset || m.Header.Get("Troupe-Missing") != step.missing {
+					t.Fatalf("got %+v and %v, want offset %s with Troupe-Missing %q", m, err, step.offset, step.missing)
+				}
+			}
+		})
+	}
+}

@@ -29,6 +29,8 @@ type outgoing struct {
 	end int64
 	// asciiCopyTo is a second subject for the records of a tail, or "".
 	asciiCopyTo string
+	// gap is that of a tail, or nil.
+	gap *gap
 }
 
 // appendHeader appends the message's header without its end, so that more fields can follow. If the record's key and

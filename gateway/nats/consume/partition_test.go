@@ -19,6 +19,7 @@ var testTopic = msg.TopicID{2}
 type fakePartition struct {
 	mu      sync.Mutex
 	log     []record.Batch
+	start   int64 // the log start
 	waiting []msg.Waiter
 	broken  bool         // reads panic
 	frame   int          // the memory that a read reserves
@@ -34,6 +35,7 @@ type fakePartition struct {
 type fakeView struct {
 	msg.View
 	log    []record.Batch
+	start  int64
 	broken bool
 	frame  int
 	moved  bool
@@ -58,7 +60,8 @@ func (s *fakePartition) Leadership(id msg.TopicPartition) (msg.Leadership, bool)
 func (s *fakePartition) View() msg.View {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return fakeView{log: s.log, broken: s.broken, frame: s.frame, moved: s.moved, misses: &s.misses, lapses: &s.lapses, load: s.load}
+	return fakeView{log: s.log, start: s.start, broken: s.broken, frame: s.frame, moved: s.moved, misses: &s.misses, lapses: &s.lapses,
+		load: s.load}
 }
 
 // Post handles msg.Wait.
@@ -98,6 +101,14 @@ func (s *fakePartition) append(b record.Batch) {
 	s.waiting = nil
 }
 
+// putDeleted appends records that retention deletes, with all earlier ones, before anybody can read them.
+func (s *fakePartition) putDeleted(count int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.log = append(s.log, make([]record.Batch, count)...)
+	s.start = int64(len(s.log))
+}
+
 func (s *fakePartition) setBroken(broken bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -115,7 +126,7 @@ func (v fakeView) State() *msg.State {
 	if v.moved {
 		return &msg.State{Role: msg.Follower, Leader: 2, Epoch: 1, HighWatermark: end, LastStable: end, LogEnd: end}
 	}
-	return &msg.State{Role: msg.Leader, Leader: 1, Epoch: 1, HighWatermark: end, LastStable: end, LogEnd: end}
+	return &msg.State{Role: msg.Leader, Leader: 1, Epoch: 1, LogStart: v.start, HighWatermark: end, LastStable: end, LogEnd: end}
 }
 
 func (v fakeView) Read(q msg.ReadRequest) (msg.ReadResult, error) {

@@ -321,7 +321,7 @@ func ReadFetch(text []byte, q *model.FetchRequest) error {
 // then continues at the end of the log.
 func (r *reader) reset() actors.Actor {
 	r.out, r.tailOut = sender{conn: r.c.conn}, sender{conn: r.c.tails}
-	r.waiting, r.alarm, r.tail = nil, nil, tail{on: r.tail.on, atEnd: true}
+	r.waiting, r.alarm, r.tail = nil, nil, tail{on: r.tail.on, atEnd: true, gap: new(gap)}
 	r.tailRetries, r.reminds = false, false
 	return r
 }

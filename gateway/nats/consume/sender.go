@@ -135,6 +135,9 @@ func (s *sender) sendBatch(b record.Batch, reserve record.Reserve, decoded func(
 		}
 		from = s.record.Offset + 1
 		o.run = msg.Run{Offset: s.record.Offset, Next: from, Epoch: b.LeaderEpoch()}
+		if o.gap != nil {
+			o.more = o.gap.report()
+		}
 		s.send(subject, &o)
 		if o.asciiCopyTo != "" {
 			second := o

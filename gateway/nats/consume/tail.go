@@ -63,6 +63,8 @@ type tail struct {
 	// begun means that the feeds were told where the tail is, and announced is when they were last told of records.
 	begun     bool
 	announced time.Time
+	// gap is used only while the leader sendsItself.
+	gap *gap
 }
 
 // catchUp notes the state of the log, and reports whether that has records for the tail.
@@ -200,7 +202,7 @@ func (c *Consumers) forgetDeletedEnds() {
 // switchTail starts or stops sending.
 func (r *reader) switchTail(t switchTail) {
 	r.endLargeTail()
-	r.tail = tail{on: t.on, next: t.from, more: t.on}
+	r.tail = tail{on: t.on, next: t.from, more: t.on, gap: new(gap)}
 }
 
 // sendTails announces the new records. Or it sends some, and schedules itself if there are more.
@@ -242,6 +244,9 @@ func (r *reader) retryTail(c *actors.Context, delay time.Duration) {
 // sendTail sends some records of the tail, and reports whether there are more.
 func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	state := view.State()
+	if !r.tail.atEnd && r.tail.next < state.LogStart {
+		r.tail.gap.open(r.tail.next)
+	}
 	if !r.tail.catchUp(state) {
 		return false
 	}
@@ -256,14 +261,13 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 		return false
 	}
 	if read.Err != nil {
-		c.Log().Warn().Err(read.Err).Msg("a tail can't be read, and continues at its end")
-		r.tail.next = state.LastStable
+		r.skipTail(c, state, read.Err)
 		return false
 	}
 	defer read.Release()
 	decoding := r.beginStep(tailsClient.Principal)
 	defer r.step.Release()
-	o, subject := r.c.tailMessage(r.at, r.c.o.HasSubscribers), protocol.TailSubject(r.at.Topic)
+	o, subject := r.c.tailMessage(r.at, r.tail.gap, r.c.o.HasSubscribers), protocol.TailSubject(r.at.Topic)
 	for run, err := range read.Runs() {
 		if err == nil && len(run.Bytes) > 0 {
 			_, r.tail.next, err = r.tailOut.sendRecords(&run, &decoding, r.tail.next, math.MaxInt, o, subject)
@@ -272,8 +276,7 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 			if large := asLarge(err); large != nil {
 				return r.sendLargeTail(c, large, o)
 			}
-			c.Log().Warn().Err(err).Msg("a tail can't be read, and continues at its end")
-			r.tail.next = state.LastStable
+			r.skipTail(c, state, err)
 			return false
 		}
 		r.tail.next = run.Next
@@ -281,8 +284,14 @@ func (r *reader) sendTail(c *actors.Context, view msg.View) (more bool) {
 	return r.tail.next < state.LastStable
 }
 
-func (c *Consumers) tailMessage(at member.Place, hasSubscribers func(subject string) bool) outgoing {
-	o := outgoing{place: at, tail: true, ascii: c.wantsASCII("")}
+func (r *reader) skipTail(c *actors.Context, state *msg.State, cause error) {
+	c.Log().Warn().Err(cause).Msg("a tail can't be read, and continues at its end")
+	r.tail.gap.open(r.tail.next)
+	r.tail.next = state.LastStable
+}
+
+func (c *Consumers) tailMessage(at member.Place, skipped *gap, hasSubscribers func(subject string) bool) outgoing {
+	o := outgoing{place: at, tail: true, gap: skipped, ascii: c.wantsASCII("")}
 	if subject := protocol.ASCIITailSubject(at.Topic); hasSubscribers(subject) {
 		o.asciiCopyTo = subject
 	}
@@ -305,10 +314,13 @@ func (r *reader) sendLargeTail(c *actors.Context, b record.Batch, o outgoing) (s
 // sendLargeTail sends the rest of a batch, and returns the offset to continue at.
 func sendLargeTail(l *expand.Large, out *sender, from int64, o outgoing) (next int64, err error) {
 	_, next, err = sendLarge(l, out, from, maxTailRecords, o, protocol.TailSubject(o.place.Topic))
-	if !errors.Is(err, fetch.ErrNoMemory) {
-		next = l.Batch.LastOffset() + 1
+	if errors.Is(err, fetch.ErrNoMemory) {
+		return next, err
 	}
-	return next, err
+	if next <= l.Batch.LastOffset() && (o.end == 0 || next < o.end) {
+		o.gap.open(next)
+	}
+	return l.Batch.LastOffset() + 1, err
 }
 
 // tailDecoded continues the tail after a large batch.

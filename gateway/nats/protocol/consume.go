@@ -48,6 +48,8 @@ const (
 	// size or, on a tail, that the value was left out because it exceeds the maximum message size. The header's value
 	// is their size in bytes. FormatBatches always has everything.
 	OmittedHeader = "Troupe-Omitted"
+	// MissingHeader is on the first record of a partition that a tail sends after it has skipped some. It has the first skipped offset.
+	MissingHeader = "Troupe-Missing"
 	// StatusHeader marks a message that is not a record. Its value is StatusEnd or StatusIdle.
 	StatusHeader = "Troupe-Status"
 )
@@ -66,7 +68,7 @@ const (
 func Informational(name string) bool {
 	switch name {
 	case TopicHeader, PartitionHeader, OffsetHeader, NextHeader, CountHeader, LeaderEpochHeader, DeliveryHeader, ContinuesHeader,
-		OmittedHeader, StatusHeader, ErrorName, LockHeader, ReceiptHeader, DeliveryCountHeader, AcquiredHeader:
+		OmittedHeader, MissingHeader, StatusHeader, ErrorName, LockHeader, ReceiptHeader, DeliveryCountHeader, AcquiredHeader:
 		return true
 	}
 	return false
