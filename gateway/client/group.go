@@ -122,6 +122,7 @@ func (c *groupConfig) rebalanceTimeout() time.Duration {
 
 // StartAt sets where to start in a topic in which the group has no committed offset: at Earliest, the default, or at Latest. The ends that
 // Latest finds are committed, so that a restart skips nothing, and partitions that are added later are read from their first message.
+// The end of an offline partition is committed when it returns. If the member stops before that, the partition counts as added.
 func StartAt(s Start) GroupOption { return func(c *groupConfig) { c.start = s } }
 
 // EarliestInNewPartitions limits StartAt(Latest()) to the group's first start, at which the ends of all its partitions are committed,

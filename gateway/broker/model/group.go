@@ -121,7 +121,8 @@ type Membership struct {
 	AutoCommit bool `json:"auto_commit,omitempty"`
 	// Managed is for clients that react to assignment changes. A change ends a pull at once, no record of a new
 	// partition is delivered before a status has named the partition, and partitions are given up only when Revoked
-	// names them.
+	// names them. If its pulls have MemberEpoch and Owned, a status lists the partitions that it has lost since that epoch, even if it has
+	// them again. The node stores no start for such a member, which commits that itself.
 	Managed bool `json:"managed,omitempty"`
 	// ReportGaps makes statuses have Gaps. OutOfRange then has no effect.
 	ReportGaps bool `json:"report_gaps,omitempty"`
