@@ -23,7 +23,9 @@ func checkConditions(t msg.ResourceType, name string, changed map[string]string)
 // checkKeysArePlaced applies configs.CheckNewKeyIndex to a change of a topic that exists.
 func (r *round) checkKeysArePlaced(a *msg.AlteredResource, before, after map[string]string) error {
 	topic, _ := r.image().Topic(a.Name)
-	named := slices.ContainsFunc(a.Ops, func(op msg.ConfigOp) bool { return op.Name == msg.MisplacedKeysConfig && op.Kind == msg.ConfigSet })
+	named := slices.ContainsFunc(a.Ops, func(op msg.ConfigOp) bool {
+		return op.Name == msg.MisplacedKeysConfig && op.Kind == msg.ConfigSet
+	})
 	if err := configs.CheckNewKeyIndex(a.Name, len(topic.Partitions), before, after, named); err != nil {
 		return msg.Errorf(kerr.PolicyViolation, "%v", err)
 	}

@@ -55,7 +55,7 @@ var statedLimits = []*exception{
 	{ways: []string{"NATS pull"}, symptoms: []symptom{repeatsHandled, repeatsCommitted, repeatsForEver},
 		after:  []string{opLate, opRetention, opFreeze, opSeveral, opSlowLink, opRefuse},
 		only:   func(p dayPlan) bool { return keepsInbox(p) && (p.impatient || p.does(opSeveral)) },
-		reason: "a client that keeps its inbox after a late response stays one response behind, and gets each batch twice until a pull waits"},
+		reason: "a client that keeps its inbox after a late response gets each batch twice until one of its pulls has to wait"},
 	{ways: []string{"NATS fetch"}, symptoms: []symptom{skipsAdded, claimsTooMuch}, after: []string{opRecreate}, only: having(noTopicID),
 		reason: "a fetch without the topic id can't notice that its topic was created again"},
 	{ways: []string{"NATS tail"}, symptoms: []symptom{skipsWhileAway},
