@@ -30,6 +30,7 @@ var faultTime = flag.Duration("queues.for", 8*time.Second, "how long real nodes 
 
 const (
 	partitions = 3
+	keys       = 30
 	// patience is a time that only a hang reaches.
 	patience = 3 * time.Minute
 )
@@ -102,24 +103,27 @@ func alter(c connection, q kmsg.Request) error {
 // atAnyNode repeats a request at all nodes until one responds without an error.
 func (f *factory) atAnyNode(do func(connection) (int16, error)) {
 	f.t.Helper()
-	poll.NoError(f.t, func() (all error) {
-		for _, address := range f.brokers {
-			err := f.at(address, func(c connection) error {
-				_, err := call[*kmsg.FindCoordinatorResponse](c, 3, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
-				code, failure := do(c)
-				return errors.Join(err, failure, kerr.ErrorForCode(code))
-			})
-			if all = errors.Join(all, err); err == nil {
-				return nil
-			}
+	poll.NoError(f.t, func() error { return f.tryNodes(do) })
+}
+
+// tryNodes sends a request to one node after the other, until one responds without an error.
+func (f *factory) tryNodes(do func(connection) (int16, error)) (all error) {
+	for _, address := range f.brokers {
+		err := f.at(address, func(c connection) error {
+			_, err := call[*kmsg.FindCoordinatorResponse](c, 3, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+			code, failure := do(c)
+			return errors.Join(err, failure, kerr.ErrorForCode(code))
+		})
+		if all = errors.Join(all, err); err == nil {
+			return nil
 		}
-		return all
-	})
+	}
+	return all
 }
 
 func (f *factory) publish(r *rand.Rand, n int) {
 	for range n {
-		f.publishKey(fmt.Sprint(r.IntN(30)))
+		f.publishKey(fmt.Sprint(r.IntN(keys)))
 	}
 }
 
@@ -203,9 +207,8 @@ func outcomeOf(j job, r *rand.Rand) int8 {
 	return accept
 }
 
-// verify waits until all records are finished, and checks the history.
-func (f *factory) verify() {
-	var places []place
+// awaitFinished returns the places of all published records, and an error if the group's start offsets never pass them.
+func (f *factory) awaitFinished() (places []place, stuck error) {
 	var ends [partitions]int64
 	for _, p := range f.published {
 		ack, err := p.Wait(f.t.Context())
@@ -213,7 +216,7 @@ func (f *factory) verify() {
 		places, ends[ack.Partition] = append(places, place{ack.Partition, ack.Offset}), ack.Offset+1
 	}
 	slices.SortFunc(places, func(a, b place) int { return int(a.offset - b.offset) })
-	f.atAnyNode(func(c connection) (int16, error) {
+	checkStarts := func(c connection) (int16, error) {
 		resp, err := call[*kmsg.DescribeShareGroupOffsetsResponse](c, 1,
 			&kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "g"}}})
 		if err != nil {
@@ -227,7 +230,29 @@ func (f *factory) verify() {
 			err = fmt.Errorf("stuck: got %+v, want the start offsets %v", got.Topics, ends)
 		}
 		return got.ErrorCode, err
+	}
+	deadline := time.Now().Add(poll.HangAfter)
+	poll.Within(f.t, 2*poll.HangAfter, func() error {
+		if stuck = f.tryNodes(checkStarts); time.Now().After(deadline) {
+			return nil
+		}
+		return stuck
 	})
+	return places, stuck
+}
+
+// verify waits until all records are finished, and checks the history.
+func (f *factory) verify() {
+	places, stuck := f.awaitFinished()
+	if stuck != nil {
+		f.t.Error(stuck)
+		// A leader that has skipped a partition's last jobs has nothing to save. Further jobs tell that loss from a stall.
+		for key := range keys {
+			f.publishKey(fmt.Sprint(key))
+		}
+		places, stuck = f.awaitFinished()
+		must(f.t, stuck)
+	}
 	f.findStarts()
 	f.dead = map[place]int{}
 	for _, letter := range readAll(f.t, f.client, "dlq.jobs") {
