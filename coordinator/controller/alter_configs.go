@@ -64,7 +64,11 @@ func (r *round) alterResource(a *msg.AlteredResource, by string, validateOnly bo
 	}
 	changed := maps.Clone(after)
 	maps.DeleteFunc(changed, func(key, value string) bool { old, ok := before[key]; return ok && old == value })
-	if err := r.checkOverrides(a.Type, a.Name, changed, after); err != nil {
+	checked := maps.Clone(changed)
+	if copiesDeadLetterTopic(a) {
+		delete(checked, configs.DeadLetterTopic)
+	}
+	if err := r.checkOverrides(a.Type, a.Name, checked, after); err != nil {
 		return err
 	}
 	if err := r.checkResourceExists(a.Type, a.Name); err != nil {

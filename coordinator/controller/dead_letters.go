@@ -23,6 +23,15 @@ func (r *round) checkDeadLetters(t msg.ResourceType, key, value string) error {
 	return nil
 }
 
+// copiesDeadLetterTopic reports whether a request copies a group's dead-letter topic from elsewhere, which it shows by sending the
+// principal along. That topic need not be usable yet: without the config the group would drop its failed jobs, and with it they wait.
+func copiesDeadLetterTopic(a *msg.AlteredResource) bool {
+	sets := func(name string) bool {
+		return slices.ContainsFunc(a.Ops, func(op msg.ConfigOp) bool { return op.Kind == msg.ConfigSet && op.Name == name })
+	}
+	return a.Type == msg.GroupResource && sets(configs.DeadLetterTopic) && sets(configs.DeadLetterPrincipal)
+}
+
 // setDeadLetterPrincipal records in a group's new overrides who directs its dead letters. by is msg.AlterConfigs.By.
 func setDeadLetterPrincipal(a *msg.AlteredResource, by string, before, after map[string]string) error {
 	const topic, copies, key = configs.DeadLetterTopic, configs.DeadLetterCopies, configs.DeadLetterPrincipal

@@ -21,6 +21,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/poll"
@@ -176,6 +177,7 @@ func TestQueuesOnOneNode(t *testing.T) {
 		"isolation-level-can-be-raised":           isolationLevelCanBeRaised,
 		"group-begins-a-duration-ago":             groupBeginsADurationAgo,
 		"dead-letters-wait-for-their-topic":       deadLettersWaitForTheirTopic,
+		"copy-waits-for-its-dead-letter-topic":    copyWaitsForItsDeadLetterTopic,
 		"dead-letter-topic-has-to-consent":        deadLetterTopicHasToConsent,
 		"failing-key-is-named-and-stops-no-other": failingKeyIsNamedAndStopsNoOther,
 		"compacted-retry-frees-its-key":           compactedRetryFreesItsKey,
@@ -363,6 +365,23 @@ func deadLettersWaitForTheirTopic(s shop) {
 	if len(got) != 2 || fmt.Sprint(got[0]) != fmt.Sprint(want) || got[1][""] != "" || !strings.Contains(got[1][queue.ReasonHeader],
 		"too large") {
 		s.Errorf("got %v, want %v and one without its value, which says why", got, want)
+	}
+}
+
+// Links, imports and restores copy a group's configs like this, also if they leave its dead-letter topic behind.
+func copyWaitsForItsDeadLetterTopic(s shop) {
+	letters := "dlq." + s.name
+	wanted := map[string]string{"errors.deadletterqueue.topic.name": letters, "errors.deadletterqueue.copy.record.enable": "true"}
+	must(s.T, kafkaclient.CopyGroupConfigs(s.Context(), s.kafka, s.name, wanted, nil, false))
+	s.open(nil)
+	s.publish(numbered(1)...)
+	m := s.member("a")
+	must(s.T, m.acknowledge(s.take(m, 1, "0:1"), all(reject)))
+	s.awaitLag(1)
+	createTopic(s.T, s.cluster, letters, 1, 1, "errors.deadletterqueue.group.enable", "true")
+	s.awaitLag(0)
+	if got := readAll(s.T, connectClient(s.T, s.cluster), letters); len(got) != 1 {
+		s.Errorf("got the dead letters %v, want one", got)
 	}
 }
 

@@ -87,7 +87,15 @@ func CopyGroupConfigs(ctx context.Context, cl kmsg.Requestor, group string, want
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		if err := AlterGroupConfigs(ctx, cl, group, changes[name], nil); err != nil {
+		err := AlterGroupConfigs(ctx, cl, group, changes[name], nil)
+		if name == configs.DeadLetterTopic && errors.Is(err, kerr.InvalidConfig) {
+			// Beside a principal, even an empty one, Troupe accepts a topic that it lacks. The group then keeps its failed jobs.
+			changes[name][configs.DeadLetterPrincipal] = wanted[configs.DeadLetterPrincipal]
+			if AlterGroupConfigs(ctx, cl, group, changes[name], nil) == nil {
+				continue
+			}
+		}
+		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("setting %s: %w", name, err))
 		}
 	}
