@@ -118,9 +118,6 @@ func (s *taggedWorker) take(stop context.Context, n int) (jobs []*heldJob, _ err
 		}
 		return err
 	})
-	for _, j := range jobs {
-		j.suspect = j.DeliveryCount > 1
-	}
 	return jobs, wrapError(s.operation(), err)
 }
 

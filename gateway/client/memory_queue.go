@@ -193,7 +193,11 @@ func (s *memoryWorker) acquire(n int, now time.Time) (jobs []*heldJob, due time.
 			return queue.Fits
 		}
 		q.CheckRetries(check)
-		for _, r := range q.Acquire(queue.Demand{Member: s.name, Max: n - len(jobs), Waiting: g.waiting}, now, check) {
+		taken := q.Acquire(queue.Demand{Member: s.name, Max: n - len(jobs), Accompanied: len(jobs) > 0, Waiting: g.waiting}, now, check)
+		if q.IsLastAttempt(taken) {
+			n = 1
+		}
+		for _, r := range taken {
 			g.turn++
 			q.served = g.turn
 			for _, record := range log[r.First : r.Last+1] {

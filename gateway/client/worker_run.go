@@ -186,6 +186,7 @@ func (w *worker) took(jobs []*heldJob, err error) {
 		j.take, j.taken, j.renewAt = w.takes, now, j.expires.Add(-2*j.lock/3)
 		w.held[j.id()], w.waiting, j.session = j, append(w.waiting, j), w.session
 		w.session.held++
+		j.suspect = j.DeliveryCount > 1 && !w.session.isKafka()
 		if j.suspect {
 			w.suspects, w.suspected = w.suspects+1, now
 		}

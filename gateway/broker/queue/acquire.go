@@ -16,6 +16,8 @@ type Demand struct {
 	WholeBatches bool
 	// Fresh is the part of Max that only first deliveries may fill.
 	Fresh int
+	// Accompanied is set if the member gets records of another partition in the same response, which rules out a last attempt.
+	Accompanied bool
 	// New is set until the member has acknowledged something.
 	New bool
 	// Waiting is the number of requests that wait for this queue, this one included.
@@ -111,11 +113,18 @@ func (q *Queue) company(e *entry, d Demand) int {
 		return math.MaxInt
 	case made < min(half, limit-1), wanted <= 0:
 		return wanted
+	case made >= limit-1 && d.Accompanied:
+		return 0
 	case made >= limit-1:
 		return 1
 	default:
 		return max(1, wanted>>(made-half+1))
 	}
+}
+
+// IsLastAttempt reports whether Acquire has returned a record that is given up if it fails. The response must get no further records.
+func (q *Queue) IsLastAttempt(taken []Range) bool {
+	return len(taken) > 0 && taken[0].Deliveries >= q.settings.DeliveryLimit
 }
 
 func extend(all []Range, e *entry) []Range {

@@ -28,6 +28,8 @@ type call struct {
 	from            []*partition
 	timer           clock.Timer
 	records, bytes  int
+	// lastAttempt is set if it has a record that must come alone.
+	lastAttempt bool
 	// locked has the partitions of its records, whose locks last until expires.
 	locked  []*partition
 	expires time.Time

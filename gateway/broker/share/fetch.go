@@ -30,7 +30,7 @@ func (a *actor) beginFetch(c *call) {
 	}
 	sortByTurn(c.from)
 	for _, p := range c.from {
-		if p.isReadyFor(c) && c.records < c.MaxRecords && c.bytes < max(c.MaxBytes, 1) {
+		if p.isReadyFor(c) && !c.lastAttempt && c.records < c.MaxRecords && c.bytes < max(c.MaxBytes, 1) {
 			a.acquire(p, c, p.waiting+1)
 		}
 	}
@@ -137,13 +137,17 @@ func (a *actor) acquire(p *partition, c *call, waiting int) (more bool) {
 		return false
 	}
 	d := queue.Demand{Member: c.Member, Max: c.MaxRecords - c.records, WholeBatches: c.WholeBatches, Waiting: waiting,
-		Fresh: c.Fresh, New: !c.member.acknowledges}
+		Fresh: c.Fresh, Accompanied: c.records > 0, New: !c.member.acknowledges}
 	err := a.readAhead(p, view, d, c.MaxBytes-c.bytes)
 	out := gatherer{actor: a, partition: p, view: view, call: c}
 	d.Unread = max(0, p.seen-p.queue.Next())
 	before := c.records
 	if ranges := p.queue.Acquire(d, a.now, out.check); ranges != nil {
-		a.advanceTurn(p, c.records-before)
+		used := c.records - before
+		if p.queue.IsLastAttempt(ranges) {
+			c.lastAttempt, used = true, c.MaxRecords // it takes the whole request from the other partitions
+		}
+		a.advanceTurn(p, used)
 		delivery := Delivery{Partition: p.id, Ranges: ranges, Batches: out.batches()}
 		a.o.Quotas.Charge(c.Payer, quota.Consumed, float64(delivery.bytes()))
 		c.response.Deliveries = append(c.response.Deliveries, delivery)

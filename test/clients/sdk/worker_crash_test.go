@@ -66,6 +66,42 @@ func TestAKilledWorkerHoldsFewJobsThatWereDeliveredBefore(t *testing.T) {
 	}
 }
 
+// If the job in the first worker's handler crashed that worker, each other job that it holds would be given up, too.
+func aWorkerHoldsOneLastAttemptAtATime(t *testing.T, w *world) {
+	if w.hasShareSessions() {
+		t.Skip("franz-go fetches ahead by itself")
+	}
+	t.Parallel()
+	const partitions = 4
+	c := w.connect()
+	topic := w.topic(c, partitions)
+	w.must(c.Admin().SetGroupConfigs(w.ctx(), topic,
+		map[string]string{"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "2"}))
+	w.awaitChanges(c)
+	for p := range int32(partitions) {
+		w.fill(c, topic, p, nil, 1)
+	}
+	var held, others journal
+	crash := make(chan struct{})
+	stopFirst := w.work(topic, func(ctx context.Context, job client.Job) error {
+		if job.DeliveryCount == 1 {
+			return client.RetryAfter(0, errHandler)
+		}
+		time.Sleep(200 * time.Millisecond) // for the takes that must not happen
+		held.add("%d", job.Partition)
+		select {
+		case <-crash:
+		case <-t.Context().Done():
+		}
+		return nil
+	}, client.Prefetch(2*partitions))
+	w.awaitLines(&held, 1)
+	stopSecond := w.work(topic, others.note)
+	w.awaitLines(&others, partitions-1)
+	close(crash)
+	w.must(errors.Join(stopFirst(), stopSecond()))
+}
+
 // A worker that may not describe configs can't tell that its queue is missing, and then creates the group, as Kafka's members do.
 func TestATakeOverKafkaCreatesAMissingGroup(t *testing.T) {
 	t.Parallel()

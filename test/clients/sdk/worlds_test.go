@@ -169,6 +169,7 @@ var behaviour = []struct {
 	{"a handler's result decides about its job", aHandlersResultDecidesAboutItsJob},
 	{"a stopped worker finishes its jobs and gives the others back", aStoppedWorkerFinishesItsJobsAndGivesTheOthersBack},
 	{"a slow job occupies only its handler", aSlowJobOccupiesOnlyItsHandler},
+	{"a worker holds one last attempt at a time", aWorkerHoldsOneLastAttemptAtATime},
 	{"workers keep the order of keys", workersKeepTheOrderOfKeys},
 	{"many long reasons are all acknowledged", manyLongReasonsAreAllAcknowledged},
 	{"large jobs arrive whole", largeJobsArriveWhole},
