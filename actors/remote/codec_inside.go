@@ -41,6 +41,11 @@ func insideRequests() []codec {
 				q.Before = before
 				return nil
 			}),
+		newCodec("ReadFetches", 1, toActor(msg.DeletionsName), func(q *msg.ReadFetches) []msg.Fetches { return q.Fetches },
+			func(q *msg.ReadFetches, all []msg.Fetches) error {
+				q.Fetches = all
+				return nil
+			}),
 		newCodec("ReadTimestamps", 1, toActor(msg.TimestampsName), func(q *msg.ReadTimestamps) []int64 { return q.Timestamps },
 			func(q *msg.ReadTimestamps, all []int64) error {
 				q.Timestamps = all

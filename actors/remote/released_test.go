@@ -18,7 +18,7 @@ import (
 var release = flag.String("release", "", "record a request of each type, as release `COMMIT`")
 
 // unreleased are the requests that no release knows yet. Empty it when you record a release.
-var unreleased []string
+var unreleased = []string{"ReadFetches"}
 
 // actorNames has a name of each kind of actor that accepts requests from other nodes.
 var actorNames = []string{

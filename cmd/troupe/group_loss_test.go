@@ -1,13 +1,17 @@
 package main
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/cmd/node"
 	"github.com/troupe/troupe/cmd/troupe/nodetest"
@@ -53,6 +57,55 @@ func TestRecordsThatAGroupHasLostAreShown(t *testing.T) {
 	got := test.eventuallyScrapes(`troupe_group_lost_records{group="stands",topic="logs"} 900`)
 	if strings.Contains(got, `troupe_group_lost_records{group="purge"`) {
 		t.Errorf("got %s, want no loss of the group that DeleteRecords has overtaken", got)
+	}
+}
+
+// Retention deletes records between their fetch and their commit. The group unread shows that the coordinator has examined the gaps.
+func TestRecordsThatWereFetchedInTimeAreNotLost(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	kafka, operator, natsAddress := nodetest.Serve(t, func(o *node.Options) {
+		o.Static["log.retention.check.interval.ms"], o.Static["offsets.topic.num.partitions"] = "200", "1"
+	})
+	test := &txnTest{T: t, ctx: t.Context(), env: map[string]string{"TROUPE_BOOTSTRAP": kafka, "TROUPE_OPERATOR": operator}}
+	topics := []string{"kafka", "nats", "unread"}
+	for _, topic := range topics {
+		test.want("", "topic create "+topic, "created")
+		test.want(strings.Repeat("x\n", 1000), "produce "+topic)
+		test.want("", "group reset --to 100 --execute "+topic+" --topic "+topic, "100")
+	}
+	test.fetchAt(1000, "kafka", "nats", natsAddress)
+	for i, topic := range topics {
+		test.want("", "topic alter "+topic+" --set retention.ms=1 --accept-loss", "altered")
+		test.eventuallyScrapes(fmt.Sprint("troupe_retention_deleted_offsets_total ", 1000*(i+1)))
+	}
+	got := test.eventuallyScrapes(`troupe_group_lost_records{group="unread",topic="unread"} 900`)
+	if lost := regexp.MustCompile(`troupe_group_lost_records{group="(kafka|nats)".*`).FindAllString(got, -1); lost != nil {
+		t.Errorf("got %q, want no loss of the records that were fetched", lost)
+	}
+}
+
+// fetchAt requests an offset of one topic with Kafka's protocol, and of another over NATS.
+func (test *txnTest) fetchAt(offset int64, kafkaTopic, natsTopic, natsAddress string) {
+	test.Helper()
+	cl := test.connect()
+	topics, err := kadm.NewClient(cl).ListTopics(test.ctx, kafkaTopic)
+	if err != nil {
+		test.Fatal(err)
+	}
+	q, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+	p.FetchOffset = offset
+	q.Topics = []kmsg.FetchRequestTopic{{TopicID: topics[kafkaTopic].ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	if _, err := q.RequestWith(test.ctx, cl.SeedBrokers()[0]); err != nil {
+		test.Fatal(err)
+	}
+	conn, err := nats.Connect("nats://"+natsAddress, nats.Timeout(time.Minute))
+	if err != nil {
+		test.Fatal(err)
+	}
+	defer conn.Close()
+	if _, err := conn.Request("troupe.fetch."+natsTopic+".p0", fmt.Appendf(nil, `{"offset":%d}`, offset), time.Minute); err != nil {
+		test.Fatal(err)
 	}
 }
 

@@ -60,6 +60,6 @@ func (c *core) deleteGroup(q *msg.DeleteGroup) error {
 		return err
 	}
 	c.forget(g)
-	delete(c.unstarted.names, g.id)
+	c.noteDeletion(g.id)
 	return nil
 }

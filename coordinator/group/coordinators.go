@@ -160,6 +160,9 @@ func (s *cores) Notify(m msg.Message, serving statelog.Core) (known bool) {
 	case changedQueues:
 		if serves {
 			c.followOwnQueues(m)
+			for _, name := range m {
+				c.resumeQueue(name)
+			}
 		}
 	case accessChanged:
 		if serves {
@@ -183,14 +186,14 @@ type logCore struct {
 
 // TakeEffects implements statelog.Core.
 func (c *logCore) TakeEffects() statelog.Effects {
-	c.publishLosses(c.retention.lost, c.retention.expiring)
+	c.publishLosses(c.retention.lost, c.retention.expiring+c.unstarted.retention.expiring)
 	c.publishBacklogs()
 	return c.core.TakeEffects()
 }
 
 // Stop implements statelog.Core.
 func (c *logCore) Stop(err error) {
-	c.retention.expiring, c.lags.backlogs = 0, backlogs{}
+	c.retention.expiring, c.unstarted.retention.expiring, c.lags.backlogs = 0, 0, backlogs{}
 	c.publishBacklogs()
 	c.publishLosses(c.lost, 0)
 	c.core.Stop(err)

@@ -61,7 +61,8 @@ type core struct {
 func newCore(random randomness) *core {
 	return &core{random: random, image: metadata.Empty(), groups: map[string]*group{}, producers: map[int64]*producer{},
 		retention: retention{horizons: map[msg.TopicPartition]*horizon{}}, memberRecords: memberRecords{},
-		unstarted: unstarted{names: map[string]bool{}, starts: map[msg.TopicPartition]int64{}},
+		unstarted: unstarted{names: map[string]bool{}, marks: map[string]queueMark{},
+			retention: retention{horizons: map[msg.TopicPartition]*horizon{}}},
 		gaps: gaps{jumps: map[groupPartition]gap{}, awaitStarts: map[*msg.ReadLogs][]gap{},
 			awaitCauses: map[*msg.ReadDeletions][]gap{}}}
 }

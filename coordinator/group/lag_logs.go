@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/coordinator/metadata"
 )
 
 // logsReader collects the answers of several nodes to a question about logs.
@@ -108,31 +109,50 @@ func (o Options) readHorizons(q *msg.ReadHorizons, results msg.Target) {
 	}
 }
 
-// readDeletions asks all nodes, and posts a deletionsRead with the highest offsets to results when all have answered.
+// readDeletions asks all nodes for their deletions and fetches, and posts a deletionsRead with the highest offsets to results when all have
+// answered.
 func (o Options) readDeletions(q *msg.ReadDeletions, results msg.Target) {
 	var mu sync.Mutex
-	nodes := o.Image().Nodes()
-	waiting, partial := len(nodes), false
+	var parts []msg.Request
+	image, read := o.Image(), deletionsRead{question: q, fetches: make([]msg.Fetches, len(q.Logs))}
 	q.Before = make([]int64, len(q.Logs))
-	for _, node := range nodes {
-		part := &msg.ReadDeletions{Logs: q.Logs}
-		part.Done = func(err error) {
-			mu.Lock()
-			if err == nil && len(part.Before) == len(q.Before) {
-				for i, before := range part.Before {
-					q.Before[i] = max(q.Before[i], before)
-				}
-			} else {
-				partial = true
+	waiting := 0
+	answered := func(err error, answers int, add func(i int)) {
+		mu.Lock()
+		if err == nil && answers == len(q.Logs) {
+			for i := range answers {
+				add(i)
 			}
-			waiting--
-			complete := waiting == 0
-			mu.Unlock()
-			if complete {
-				_ = results.Post(deletionsRead{q, partial}) // a coordinator that has stopped measures nothing
-			}
+		} else {
+			read.partial = true
 		}
-		if err := o.At(node.ID, msg.DeletionsName).Post(part); err != nil {
+		waiting--
+		complete := waiting == 0
+		mu.Unlock()
+		if complete {
+			_ = results.Post(read) // a coordinator that has stopped measures nothing
+		}
+	}
+	var targets []msg.Target
+	for _, node := range image.Nodes() {
+		deletions, fetches, at := &msg.ReadDeletions{Logs: q.Logs}, &msg.ReadFetches{Logs: q.Logs}, o.At(node.ID, msg.DeletionsName)
+		deletions.Done = func(err error) {
+			answered(err, len(deletions.Before), func(i int) { q.Before[i] = max(q.Before[i], deletions.Before[i]) })
+		}
+		fetches.Done = func(err error) {
+			answered(err, len(fetches.Fetches), func(i int) {
+				all, one := &read.fetches[i], fetches.Fetches[i]
+				all.Highest, all.MissedTo = max(all.Highest, one.Highest), max(all.MissedTo, one.MissedTo)
+			})
+		}
+		parts, targets = append(parts, deletions), append(targets, at)
+		if image.Level() >= metadata.LossWatchLevel {
+			parts, targets = append(parts, fetches), append(targets, at)
+		}
+	}
+	waiting = len(parts)
+	for i, part := range parts {
+		if err := targets[i].Post(part); err != nil {
 			part.Refuse(err)
 		}
 	}

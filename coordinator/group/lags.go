@@ -157,6 +157,7 @@ func (c *core) receiveLogs(q *msg.ReadLogs) {
 			logs, found := topics[t.ID]
 			known = known && found
 			lag += logs.lag(g.kind.positions(g)[t.Name])
+			c.markRecordlessEnds(g, t)
 			c.measureBacklog(g, t, logs)
 			overtaken = append(overtaken, c.standingGaps(g, t, logs.starts)...)
 		}

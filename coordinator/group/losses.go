@@ -22,6 +22,10 @@ import (
 // Then all nodes are asked whether DeleteRecords made the gap, and the result is stored with the offset. A node that does not respond
 // counts as having deleted nothing, since a false alert is better than a hidden loss. The exception is a log that begins exactly at the
 // new commit, which is how an application leaves it that deletes what it has read.
+//
+// If retention is shorter than a group's commit interval, it deletes records that the group has read. So the nodes are also asked what
+// consumers have fetched. A gap is no loss if one has come past it, and none has requested an offset in it too late. Fetches don't name
+// their group, so this excuses only a group that has advanced within slowestCommits.
 
 const (
 	// abandonedAfter is how long a group must have had no members and no commits for a topic until its gaps are not recorded any more.
@@ -29,6 +33,8 @@ const (
 	abandonedAfter = 24 * time.Hour
 	// recentLossSpan is how long after the last loss to retention Backlog.Lost reports it.
 	recentLossSpan = time.Hour
+	// slowestCommits is the longest commit interval of a group that counts as reading.
+	slowestCommits = 15 * time.Minute
 	// jumpPause is the least time between two questions about jumps.
 	jumpPause = 200 * time.Millisecond
 )
@@ -73,6 +79,18 @@ type gap struct {
 	from, to int64
 	// passed is set if the group has committed to already, and purged if the log begins exactly at that commit.
 	passed, purged bool
+	// reading is set if the group may have fetched beyond from.
+	reading bool
+}
+
+// wasFetched reports whether the group seems to have got the gap's records before they were deleted.
+func (g gap) wasFetched(f msg.Fetches) bool {
+	return g.reading && f.Highest >= g.to && f.MissedTo <= g.from
+}
+
+// isReading reports whether a group that has last committed v may be advancing. Some clients repeat their commit while they stand still.
+func (c *core) isReading(g *group, at namedPartition, v offset) bool {
+	return g.commitRates[at].rate(v) != 0 && c.now.Sub(time.UnixMilli(v.committed)) < slowestCommits
 }
 
 // gaps are those that are being examined. Every question is answered, at the latest by a timeout.
@@ -87,6 +105,7 @@ type gaps struct {
 // deletionsRead is the answer of all nodes. It is partial if one has not responded.
 type deletionsRead struct {
 	question *msg.ReadDeletions
+	fetches  []msg.Fetches
 	partial  bool
 }
 
@@ -112,7 +131,8 @@ func (c *core) noteJump(g *group, at namedPartition, v offset) {
 	if earlier, waits := c.gaps.jumps[key]; waits && from != unplaced {
 		from = earlier.from
 	}
-	c.gaps.jumps[key] = gap{key, msg.TopicPartition{Topic: v.topic, Partition: at.partition}, from, v.offset, true, false}
+	c.gaps.jumps[key] = gap{groupPartition: key, log: msg.TopicPartition{Topic: v.topic, Partition: at.partition}, from: from, to: v.offset,
+		passed: true, reading: c.now.Sub(time.UnixMilli(old.committed)) < slowestCommits}
 }
 
 // notePendingJumps is noteJump for the offsets of a transaction that is about to commit.
@@ -180,13 +200,42 @@ func (c *core) standingGaps(g *group, t *metadata.Topic, starts []int64) (found 
 			continue // it may be working through what it has fetched, and its jump tells what it has lost
 		}
 		log := msg.TopicPartition{Topic: t.ID, Partition: n}
-		found = append(found, gap{groupPartition{g.id, at}, log, v.firstUncounted(), starts[n], false, false})
+		found = append(found, gap{groupPartition: groupPartition{g.id, at}, log: log, from: v.firstUncounted(), to: starts[n],
+			reading: c.isReading(g, at, v)})
 	}
 	if len(found) == 0 || isScheduler(g) || c.hasAbandoned(g, t.Name, time.UnixMilli(lastCommit)) {
 		return nil
 	}
 	slices.SortFunc(found, func(a, b gap) int { return cmp.Compare(a.partition, b.partition) })
 	return found
+}
+
+// markRecordlessEnds stores that a group has nothing to lose in the markers and aborted records at the ends of a topic's logs. The next
+// coordinator may find them deleted. A single offset counts as a marker anyway.
+func (c *core) markRecordlessEnds(g *group, t *metadata.Topic) {
+	var ends []gap
+	for n, v := range g.offsets[t.Name] {
+		log := msg.TopicPartition{Topic: t.ID, Partition: n}
+		next := c.lags.backlogs.timestamps[msg.LogOffset{ID: log, Offset: v.offset}]
+		if next != nil && next.millis == msg.NoTimestamp && next.endWhenRead-v.firstUncounted() > 1 && !isScheduler(g) {
+			at := groupPartition{g.id, namedPartition{t.Name, n}}
+			ends = append(ends, gap{groupPartition: at, log: log, from: next.endWhenRead, to: next.endWhenRead})
+		}
+	}
+	slices.SortFunc(ends, func(a, b gap) int { return cmp.Compare(a.partition, b.partition) })
+	for _, end := range ends {
+		c.recordGap(end, 0)
+	}
+}
+
+// lossAfter returns the loss that a commit of the offset next takes over from v. A group that goes back can lose those records anew.
+func (v offset) lossAfter(next int64) *loss {
+	if v.loss == nil || next >= min(v.offset, v.loss.To) {
+		return v.loss
+	}
+	l := *v.loss
+	l.To = max(next, 0)
+	return &l
 }
 
 func (c *core) hasAbandoned(g *group, topic string, lastCommit time.Time) bool {
@@ -216,9 +265,13 @@ func (c *core) examineGaps(found []gap) {
 	}
 }
 
-func (c *core) receiveDeletions(q *msg.ReadDeletions, partial bool) {
+func (c *core) receiveDeletions(read deletionsRead) {
+	q := read.question
 	for i, one := range c.gaps.awaitCauses[q] {
-		if one.purged && partial {
+		if one.purged && read.partial {
+			continue
+		}
+		if one.wasFetched(read.fetches[i]) && !(one.passed && read.partial) { // a gap that the group has not passed is examined again
 			continue
 		}
 		if one.passed { // applications such as Kafka Streams delete what they have committed, and may be faster than the question

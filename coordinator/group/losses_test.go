@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -19,6 +20,9 @@ type lossTest struct {
 	start, end, recordsEnd, deletedTo int64
 	producers, asked                  int
 	nodeIsSilent                      bool
+	fetches                           msg.Fetches
+	// expiringTo is the offset before which records have used most of their retention.
+	expiringTo int64
 }
 
 // groupOfAKind is how a group gets its member, commits, and loses the member.
@@ -125,12 +129,13 @@ func (s *lossTest) respond(m msg.Message) msg.Message {
 			}
 		}
 		return timestampsRead{q}
+	case *msg.ReadHorizons:
+		q.Horizons = slices.Repeat([]msg.Horizon{{ByTime: s.expiringTo, BySize: -1}}, len(q.Logs))
+		return horizonsRead{q}
 	}
 	q := m.(*msg.ReadDeletions)
-	for range q.Logs {
-		q.Before = append(q.Before, s.deletedTo)
-	}
-	return deletionsRead{q, s.nodeIsSilent}
+	q.Before = slices.Repeat([]int64{s.deletedTo}, len(q.Logs))
+	return deletionsRead{q, slices.Repeat([]msg.Fetches{s.fetches}, len(q.Logs)), s.nodeIsSilent}
 }
 
 // settled is long enough for a round to find a gap, and for the next one to report it.
@@ -215,6 +220,27 @@ func TestOnlyRetentionThatOvertakesAGroupInUseIsAlerted(t *testing.T) {
 		"retention follows DeleteRecords":   {func(s *lossTest) { s.standAt(100); s.deletedTo, s.start = 400, 1000 }, 600, 900},
 		"it has just stopped":               {func(s *lossTest) { s.standAt(100); s.reader.leave(s); s.start = 1000 }, 900, 900},
 		"it returns after a long time":      {func(s *lossTest) { s.standAt(100); s.abandon(); s.start = 600; s.commit(700) }, 500, 500},
+		"it misses records that another group has fetched": {func(s *lossTest) {
+			s.standAt(100)
+			s.start, s.fetches = 600, msg.Fetches{Highest: 1000, MissedTo: 101}
+			s.commit(700)
+		}, 500, 500},
+		"it stands still while another group fetches": {func(s *lossTest) {
+			s.standAt(100)
+			s.start, s.fetches.Highest = 1000, 1000
+			s.pass(slowestCommits)
+		}, 900, 900},
+		"it repeats its commit while another group fetches": {func(s *lossTest) {
+			s.standAt(100)
+			s.start, s.fetches.Highest = 1000, 1000
+			s.commit(100)
+		}, 900, 900},
+		"it goes back from the markers at the end": {func(s *lossTest) {
+			s.recordsEnd = 990
+			s.standAt(990)
+			s.standAt(100)
+			s.start = 1000
+		}, 900, 900},
 		"the loss is an hour old": {func(s *lossTest) {
 			s.standAt(100)
 			s.start = 1000
@@ -239,6 +265,20 @@ func TestOnlyRetentionThatOvertakesAGroupInUseIsAlerted(t *testing.T) {
 		"it stands at an unread marker":    {func(s *lossTest) { s.recordsEnd = 999; s.commit(999); s.start = 1000 }, 0, 0},
 		"it stands at aborted records":     {func(s *lossTest) { s.recordsEnd = 990; s.standAt(990); s.start = 1000 }, 0, 0},
 		"it begins before the log start":   {func(s *lossTest) { s.start = 600; s.commit(0) }, 0, 0},
+		"it commits less often than retention deletes": {func(s *lossTest) {
+			s.commit(0)
+			for _, next := range []int64{10, 100, 1000} {
+				s.start, s.fetches.Highest = next-5, next
+				s.pass(2 * time.Minute)
+				s.commit(next)
+			}
+		}, 0, 0},
+		"it stands at markers during a failover": {func(s *lossTest) {
+			s.recordsEnd = 990
+			s.standAt(990)
+			s.takeOver()
+			s.start = 1000
+		}, 0, 0},
 		"it goes back before the log start": {func(s *lossTest) {
 			s.standAt(1000)
 			s.start = 600

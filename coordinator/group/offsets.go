@@ -27,7 +27,7 @@ type offset struct {
 	// on the group's state. Both are in milliseconds.
 	committed int64
 	expires   int64
-	// loss is nil until the start of the log has passed the group. Each commit takes it over from the previous one.
+	// loss is nil unless the group has lost records, or has stood at markers. Each commit takes it over from the previous one.
 	loss *loss
 }
 
@@ -144,7 +144,7 @@ func (c *core) acceptOffset(q *msg.CommitOffsets, o *msg.CommittedOffset) (v off
 		v.partitions = int32(len(t.Partitions))
 	}
 	if g, exists := c.find(q.Group); exists && g.offsets[o.Topic][o.Partition].topic == v.topic {
-		v.loss = g.offsets[o.Topic][o.Partition].loss
+		v.loss = g.offsets[o.Topic][o.Partition].lossAfter(v.offset)
 	}
 	v.position = c.nextPosition()
 	return v, true

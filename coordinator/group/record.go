@@ -27,6 +27,8 @@ const (
 	sharePartKey  = 1001
 	// topologyKey is not in Kafka either (record_streams.go).
 	topologyKey = 1002
+	// queueMarkKey belongs to no group, which need not exist (record_share.go).
+	queueMarkKey = 1003
 )
 
 // keyOf starts a key with its version and the group's id.

@@ -20,6 +20,8 @@ import (
 //	        tag 0  int64 lost, presumed lost; int32 the owner's node or -1, the highest part that was ever written
 //	part    key    int16 1001, string group, string topic, int32 partition, int32 part from 1 on
 //	        value  that of a state, with this part of the ranges. It replaces the parts from its number on
+//	mark    key    int16 1003, string queue (share_unstarted.go)
+//	        value  uuid topic, int64 the sum of its log start offsets, int8 1 if the group was deleted
 
 func shareGroupRecord(group string, epoch int32) record.Record {
 	var w writer
@@ -169,4 +171,38 @@ func readShareState(at namedPartition, part int, r *reader, deleted bool) func(*
 			k.notePart(at, highestPart)
 		}
 	}
+}
+
+func queueMarkRecord(queue string, m queueMark) record.Record {
+	var w writer
+	w.int16(0)
+	w.raw(m.topic[:])
+	w.int64(m.starts)
+	if m.deleted {
+		w.int8(1)
+	} else {
+		w.int8(0)
+	}
+	w.noTags()
+	return record.Record{Key: keyOf(queueMarkKey, queue), Value: w}
+}
+
+func (c *core) replayQueueMark(queue string, value []byte) error {
+	if value == nil {
+		delete(c.unstarted.marks, queue)
+		return nil
+	}
+	r := newReader(value)
+	if version := r.Int16(); version != 0 {
+		return unknownVersion("the mark of a queue", version)
+	}
+	var m queueMark
+	copy(m.topic[:], r.Span(len(m.topic)))
+	m.starts, m.deleted = r.Int64(), r.Int8() != 0
+	r.tags(func(int, []byte) {})
+	if err := r.Complete(); err != nil {
+		return err
+	}
+	c.unstarted.marks[queue] = m
+	return nil
 }

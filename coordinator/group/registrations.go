@@ -95,7 +95,8 @@ func (c *core) Receive(m msg.Message, now time.Time) {
 	case registered:
 		c.receiveRegistration(m)
 	case horizonsRead:
-		c.receiveHorizons(m.question)
+		c.retention.receiveHorizons(m.question, now)
+		c.unstarted.retention.receiveHorizons(m.question, now)
 	case timestampsRead:
 		c.lags.backlogs.receive(m.question, now)
 	case logsRead:
@@ -104,7 +105,7 @@ func (c *core) Receive(m msg.Message, now time.Time) {
 		c.receiveJumpLogs(m.question)
 		c.receiveUnstartedLogs(m.question)
 	case deletionsRead:
-		c.receiveDeletions(m.question, m.partial)
+		c.receiveDeletions(m)
 	}
 }
 

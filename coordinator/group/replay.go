@@ -47,6 +47,8 @@ func (c *core) replay(r record.Record) error {
 		err = c.replayShare(version, id, &k, r.Value)
 	case topologyKey:
 		err = c.replayTopology(id, r.Value)
+	case queueMarkKey:
+		err = c.replayQueueMark(id, r.Value)
 	default: // the topics that a pattern matched, and records from later versions
 	}
 	if err != nil {
@@ -121,6 +123,9 @@ func (c *core) finishLoading(now time.Time) {
 	c.nextExpiry = now.Add(c.settings.expiryInterval)
 	for _, g := range c.sorted() {
 		g.kind.resume(c, g)
+	}
+	for name := range c.unstarted.marks {
+		c.followQueue(name) // also one whose configs are gone, so that its mark is removed
 	}
 	c.removeRestoredMembers()
 	c.startAddedPartitions()

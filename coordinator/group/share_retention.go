@@ -102,7 +102,7 @@ func (c *core) watchRetention(groups []*group, topics map[msg.TopicID]topicLogs)
 			}
 		}
 	}
-	c.askForHorizons(behind)
+	c.askForHorizons(&c.retention, c.lags.began, behind)
 }
 
 // adoptAddedPartitions gives a state to the partitions that were added since a group began to read their topics. Otherwise their lag, and
@@ -126,9 +126,9 @@ func (c *core) adoptAddedPartitions(g *group, k *shared) {
 	}
 }
 
-func (c *core) askForHorizons(logs []msg.TopicPartition) {
+func (c *core) askForHorizons(r *retention, round time.Time, logs []msg.TopicPartition) {
 	q, lookups, limits := &msg.ReadHorizons{}, 0, map[msg.TopicID]msg.TopicConfig{}
-	looked := func(id msg.TopicPartition) time.Time { return cmp.Or(c.retention.horizons[id], &horizon{}).looked }
+	looked := func(id msg.TopicPartition) time.Time { return cmp.Or(r.horizons[id], &horizon{}).looked }
 	slices.SortStableFunc(logs, func(a, b msg.TopicPartition) int { return looked(a).Compare(looked(b)) })
 	for _, id := range logs {
 		config, known := limits[id.Topic]
@@ -136,15 +136,15 @@ func (c *core) askForHorizons(logs []msg.TopicPartition) {
 			config = c.topicConfig(t.Name)
 			limits[id.Topic] = config
 		}
-		h := c.retention.horizons[id]
-		if !config.Delete || h != nil && h.round.Equal(c.lags.began) {
+		h := r.horizons[id]
+		if !config.Delete || h != nil && h.round.Equal(round) {
 			continue
 		}
 		if h == nil || h.keeps != config.RetentionTime {
 			h = &horizon{keeps: config.RetentionTime}
-			c.retention.horizons[id] = h
+			r.horizons[id] = h
 		}
-		h.round = c.lags.began
+		h.round = round
 		l := msg.LogLimits{ID: id, Time: -1, Bytes: -1}
 		if h.keeps >= 0 && lookups < ageLookupsAtOnce && c.now.Sub(h.looked) >= min(h.keeps/ageLookups, ageInterval) {
 			l.Time = max(c.now.UnixMilli()-int64(expiringShare*float64(h.keeps.Milliseconds())), 0)
@@ -170,11 +170,11 @@ func (c *core) topicConfig(name string) msg.TopicConfig {
 	return configs.Topic(layers)
 }
 
-func (c *core) receiveHorizons(q *msg.ReadHorizons) {
+func (r *retention) receiveHorizons(q *msg.ReadHorizons, now time.Time) {
 	for i, got := range q.Horizons[:min(len(q.Horizons), len(q.Logs))] {
-		h := c.retention.horizons[q.Logs[i].ID]
+		h := r.horizons[q.Logs[i].ID]
 		if h != nil && got.ByTime >= 0 {
-			h.ByTime, h.looked = got.ByTime, c.now
+			h.ByTime, h.looked = got.ByTime, now
 		}
 		if h != nil && got.BySize >= 0 {
 			h.BySize = got.BySize

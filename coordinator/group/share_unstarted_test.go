@@ -79,3 +79,68 @@ func TestQueueWhoseTopicIsCreatedAgainHasABacklog(t *testing.T) {
 	s.core.TakeEffects()
 	s.round(1, "t 100 1m40s")
 }
+
+// newQueueTest has the queue in, as CreateQueue leaves it. The test's log is that of the queue's topic.
+func newQueueTest(t *testing.T) *lossTest {
+	s := newLossTest(t, kindsOfGroups["only commits"])
+	s.apply(metadata.SetConfig(msg.GroupResource, "in", configs.ShareOffsetReset, "earliest"))
+	s.apply(metadata.SetConfig(msg.GroupResource, "in", configs.DeadLetterTopic, "dlq.in"))
+	s.start = 100
+	s.core.followQueue("in")
+	s.pass(settled)
+	return s
+}
+
+// lostInFailover returns what the next coordinator counts if 50 jobs are deleted before it takes over.
+func (s *lossTest) lostInFailover() int64 {
+	s.start += 50
+	s.takeOver()
+	s.core.followQueue("in")
+	s.pass(settled)
+	return s.core.retention.lost
+}
+
+func TestJobsOfAQueueWithoutAPositionAreCountedOnceAcrossFailovers(t *testing.T) {
+	s := newQueueTest(t)
+	for range 2 {
+		if got := s.lostInFailover(); got != 50 {
+			t.Errorf("got %d lost jobs, want 50", got)
+		}
+	}
+	s.apply(metadata.SetConfig(msg.GroupResource, "in", configs.ShareOffsetReset, "latest"))
+	s.pass(settled)
+	s.takeOver()
+	if got := s.core.unstarted.marks; len(got) != 0 {
+		t.Errorf("got the marks %v, want none once the queue is gone", got)
+	}
+}
+
+func TestQueueWhoseGroupIsDeletedLosesNoJobsUntilItIsSetUpAgain(t *testing.T) {
+	s := newQueueTest(t)
+	shareTest{s.coreTest}.must(&msg.ResetShares{Group: "in"})
+	shareTest{s.coreTest}.must(&msg.DeleteGroup{Group: "in"})
+	for range 2 {
+		if got := s.lostInFailover(); got != 0 {
+			t.Errorf("got %d lost jobs, want none", got)
+		}
+	}
+	s.core.resumeQueue("in")
+	s.pass(settled)
+	if got := s.lostInFailover(); got != 50 {
+		t.Errorf("got %d lost jobs of the new queue, want 50", got)
+	}
+}
+
+func TestExpiringJobsOfAQueueWithoutAPositionAreCounted(t *testing.T) {
+	s := newQueueTest(t)
+	s.expiringTo = 130
+	s.pass(ageInterval + settled)
+	if got := s.core.unstarted.retention.expiring; got != 30 {
+		t.Errorf("got %d expiring jobs, want 30", got)
+	}
+	shareTest{s.coreTest}.must(&msg.ResetShares{Group: "in", Offsets: []msg.CommittedOffset{{Topic: "in", Offset: s.end}}})
+	s.pass(settled)
+	if got := s.core.unstarted.retention.expiring; got != 0 {
+		t.Errorf("got %d expiring jobs after the queue has skipped them, want none", got)
+	}
+}

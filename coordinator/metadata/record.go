@@ -38,6 +38,10 @@ const ImportEndsLevel = 13
 // WorkerTagLevel is the feature level from which on every node serves workers over Kafka's protocol (model.WorkerTag).
 const WorkerTagLevel = 13
 
+// LossWatchLevel is the feature level from which on every node answers msg.ReadFetches, and coordinators store what they have seen of
+// queues without a position.
+const LossWatchLevel = 13
+
 // LowestLevel is the lowest feature level of a cluster in which this program registers, to have it raised to ServingLevel.
 const LowestLevel = 1
 

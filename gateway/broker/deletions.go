@@ -76,18 +76,26 @@ func (d *deletions) answer(q *msg.ReadDeletions) {
 
 // DeletionReporter returns the actor msg.DeletionsName.
 func (b *Broker) DeletionReporter() actors.Spec {
-	return actors.Spec{Name: msg.DeletionsName, New: func() actors.Actor { return &b.deletions }}
+	return actors.Spec{Name: msg.DeletionsName, New: func() actors.Actor { return deletionReporter{b} }}
 }
 
-func (*deletions) Started(*actors.Context) error { return nil }
-func (*deletions) Idle(*actors.Context)          {}
-func (*deletions) Stopped(*actors.Context)       {}
+type deletionReporter struct{ broker *Broker }
+
+func (deletionReporter) Started(*actors.Context) error { return nil }
+func (deletionReporter) Idle(*actors.Context)          {}
+func (deletionReporter) Stopped(*actors.Context)       {}
 
 // Receive implements actors.Actor.
-func (d *deletions) Receive(c *actors.Context, m msg.Message) {
-	if q, is := m.(*msg.ReadDeletions); is {
-		d.answer(q)
-	} else {
+func (r deletionReporter) Receive(c *actors.Context, m msg.Message) {
+	switch q := m.(type) {
+	case *msg.ReadDeletions:
+		r.broker.deletions.answer(q)
+	case *msg.ReadFetches:
+		for _, id := range q.Logs {
+			q.Fetches = append(q.Fetches, r.broker.reader.Fetches(id))
+		}
+		q.Answer(nil)
+	default:
 		c.Log().Error().Type("message", m).Msg("unexpected message to the deletions actor")
 	}
 }

@@ -310,6 +310,7 @@ func (f *fetch) readPart(image *metadata.Image, topic *metadata.Topic, p *fetchP
 		return kerr.UnsupportedCompressionType
 	}
 	state := view.State()
+	f.server.Broker.Reader().NoteRequest(msg.TopicPartition{Topic: topic.ID, Partition: p.partition}, p.request.offset, state)
 	if err := state.CheckEnd(p.request.offset); err != nil { // before the epochs, by which it would look like a truncation
 		return kerr.TypedErrorForCode(msg.Code(err))
 	}

@@ -15,6 +15,8 @@
 // it fails with ErrNoMemory or returns how much it needs (memory.go), and its caller decides whether to wait. So two nodes that read
 // from each other can't deadlock.
 //
+// requested.go remembers how far consumers have fetched, for the count of the records that groups lose.
+//
 // Kafka's Fetch reads many partitions at once and sends parts of files, so it reads the views itself, with the same checks of
 // msg.State.
 package fetch

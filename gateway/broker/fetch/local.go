@@ -51,6 +51,9 @@ func (r *Reader) readLog(q *Request, m *memory) (result Result, led bool) {
 
 func (r *Reader) readView(view msg.View, q *Request, m *memory) Result {
 	state := view.State()
+	if q.Start.Offset != nil {
+		r.NoteRequest(q.id(), *q.Start.Offset, state)
+	}
 	offset, err := offsetOf(view, q, m.principal)
 	result := Result{Err: err, Status: model.FetchStatus{
 		TopicID: q.TopicID, Offset: offset, Next: offset, LogStart: state.LogStart, HighWatermark: state.HighWatermark,

@@ -52,6 +52,7 @@ type Reader struct {
 	rightsChanges atomic.Uint64
 	closing       chan struct{}
 	indexes       *indexes
+	requested     requested
 
 	mu     sync.Mutex
 	closed bool
@@ -68,6 +69,7 @@ func New(o Options) *Reader {
 	r := &Reader{
 		o: o, waiting: budget.New(2 * maxWaitingOnNode), transit: budget.New(2 * maxTransitBytes), closing: make(chan struct{}),
 		watched: map[watchKey]watched{}, queued: map[msg.TopicPartition][]func(){}, indexes: newIndexes(o.Clock, o.Memory),
+		requested: requested{logs: map[msg.TopicPartition]*requestedOffsets{}},
 	}
 	o.Authority.OnChange(r.rightsChanged)
 	if o.Calls != nil {

@@ -220,7 +220,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook_url: https://github.com/troupe/troupe/blob/main/docs/operate/monitoring.md#lost-records
-          summary: "Retention has deleted {{ $value | humanize }} records of {{ $labels.topic }} before group {{ $labels.group }} committed them"
+          summary: "{{ $value | humanize }} records of {{ $labels.topic }} were deleted before group {{ $labels.group }} committed them"
           description: Its lag no longer includes them. Raise the topic's retention. A consumer that resets to latest also skips the records that are left.
       - alert: TroupeQueueDropsRecords
         expr: increase(troupe_share_dropped_total[15m]) > 0
