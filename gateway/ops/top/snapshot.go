@@ -75,6 +75,8 @@ type Client struct {
 }
 
 // SlowNode has the rate of a node's slow requests, and where the average one has spent its time, in milliseconds.
+// Queue is the wait for memory, validation and earlier writes to the partition, Disk the leader's own write or read, and Replication the
+// wait for followers after that.
 type SlowNode struct {
 	Node        msg.NodeID `json:"node"`
 	Requests    float64    `json:"requests"`
