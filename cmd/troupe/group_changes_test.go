@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/troupe/troupe/test/long"
@@ -73,6 +74,11 @@ func TestResetOfAllTopicsFailsOnlyIfTheGroupHasOffsetsInAHiddenOne(t *testing.T)
 		s.want("admin", "group reset mixed-"+kind+" --topic orders,hidden --to start --execute"+flag, "-exit")
 		s.want("ann", "group reset open-"+kind+" --to end --execute", "orders  0          0     3\n", "-warning", "-exit")
 		s.want("ann", "group reset mixed-"+kind+" --to end --execute", "topics that you may not describe", "with --topic", "exit 1")
+		for group, want := range map[string]string{"open-": `"topic":"orders"`, "mixed-": "topics that you may not describe"} {
+			if got := s.readConsole("ann", "groups/"+group+kind+"/offsets?to=end"); !strings.Contains(got, want) {
+				t.Errorf("the console's plan for %s: got %s, want %q in it", group+kind, got, want)
+			}
+		}
 		s.want("ann", "group reset mixed-"+kind+" --topic orders --to end --execute", "orders  0          0     3\n", "-exit")
 	}
 }

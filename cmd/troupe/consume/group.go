@@ -17,7 +17,7 @@ import (
 // longJoin is how long a member waits for partitions before it says so. It exceeds the default delay of a first rebalance.
 const longJoin = 5 * time.Second
 
-// runInGroup prints records as a member of a group. Records that the reader of the output has taken are committed every second, and at the end.
+// runInGroup prints records as a member of a group. Records that have left the output are committed every second, and at the end.
 func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading, from consumeStart, notes io.Writer) error {
 	if _, err := cli.FindTopic(ctx, cl, r.topic); err != nil {
 		return err

@@ -29,6 +29,7 @@ type EncodedPart struct {
 	Name, Flag, header string
 	schema, message    string
 	Encoder            *schemajson.Encoder // nil: they are stored unchanged
+	checkRules         func() error        // may be nil
 }
 
 func (e *Encoding) AddFlags(c *cobra.Command, r *cli.Remote) {
@@ -83,7 +84,11 @@ func (e *Encoding) Load(ctx context.Context, topic string, warn func(error)) err
 	if err != nil {
 		return err
 	}
-	defer registry.Close()
+	defer registry.Close() // later checks of the rules connect again
+	return e.load(ctx, registry, topic, warn)
+}
+
+func (e *Encoding) load(ctx context.Context, registry *schemaclient.Client, topic string, warn func(error)) error {
 	for _, p := range []*EncodedPart{&e.Key, &e.Value} {
 		if p.schema == "" {
 			continue
@@ -93,7 +98,7 @@ func (e *Encoding) Load(ctx context.Context, topic string, warn func(error)) err
 			p.Encoder, err = schemajson.NewEncoder(ctx, registry, s, p.message)
 		}
 		if err == nil {
-			err = registry.CheckPlainText(ctx, topic+"-"+p.Name, s)
+			p.checkRules, err = watchRules(ctx, registry, topic+"-"+p.Name, s)
 		}
 		if err != nil {
 			return fmt.Errorf("--%sschema %s: %w", p.Flag, p.schema, e.Access.Explain(err))
@@ -140,6 +145,11 @@ func (e *Encoding) Encode(m *client.Message) (err error) {
 func (p *EncodedPart) encode(text []byte) ([]byte, error) {
 	if p.Encoder == nil || text == nil {
 		return text, nil
+	}
+	if p.checkRules != nil {
+		if err := p.checkRules(); err != nil {
+			return nil, err
+		}
 	}
 	data, err := p.Encoder.Encode(text)
 	switch trimmed := string(bytes.TrimSpace(text)); {

@@ -23,8 +23,8 @@ type PartSchema struct {
 type Reencoder struct {
 	Registry *schemaclient.Client
 	encoders schemaclient.Cache[PartSchema, loadedEncoder]
-	// allowed has what has passed CheckPlainText.
-	allowed schemaclient.Cache[subjectSchema, struct{}]
+	// allowed has the results of watchRules.
+	allowed schemaclient.Cache[subjectSchema, func() error]
 	Warn    func(error) // may be nil
 }
 
@@ -64,10 +64,13 @@ func (r *Reencoder) CheckPlainText(ctx context.Context, subject string, s PartSc
 	if err != nil {
 		return err
 	}
-	_, err = r.allowed.Get(ctx, subjectSchema{subject, s.ID}, func() (struct{}, error) {
-		return struct{}{}, r.Registry.CheckPlainText(ctx, subject, e.stored)
+	check, err := r.allowed.Get(ctx, subjectSchema{subject, s.ID}, func() (func() error, error) {
+		return watchRules(ctx, r.Registry, subject, e.stored)
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return check()
 }
 
 // Encode returns a key or value. header is the record's header with its schema id, or nil. The result then lacks what that has.

@@ -44,8 +44,8 @@ func (n nodeLayers) fallsBackToGuess(before, after configs.Layers) bool {
 	})
 }
 
-// mostLenient returns the layers before a change, in which each guess that the change overrides deletes as little as possible.
-func (n nodeLayers) mostLenient(before, after configs.Layers) configs.Layers {
+// relaxGuesses returns the layers before a change, in which each guess that the change overrides deletes as little as possible.
+func (n nodeLayers) relaxGuesses(before, after configs.Layers) configs.Layers {
 	if n.silence == nil {
 		return before
 	}
@@ -148,7 +148,7 @@ func (e *estimate) readNodes(ctx context.Context, members *kafkaclient.Members) 
 func (e *estimate) mayTighten() bool {
 	for id, n := range e.nodes {
 		after := e.change.applied(id, n.Layers)
-		before := n.mostLenient(n.Layers, after)
+		before := n.relaxGuesses(n.Layers, after)
 		if n.fallsBackToGuess(n.Layers, after) || tightened(before, after) != noLimits ||
 			e.change.Topic == "" && tightensDefaults(before, after) {
 			return true
@@ -168,7 +168,7 @@ func (e *estimate) findLimits(p kafkaclient.Partition, replicas []int32, topic k
 		before := n.Layers
 		before.Own = own
 		after := e.change.applied(id, before)
-		l = l.and(tightened(n.mostLenient(before, after), after))
+		l = l.and(tightened(n.relaxGuesses(before, after), after))
 		if n.fallsBackToGuess(before, after) {
 			e.doubts[p] = fmt.Errorf("%w, and may have a default of its own", n.silence)
 		}

@@ -59,13 +59,16 @@ func (s *Stored) CheckReadable() error {
 	return nil
 }
 
+// EncryptionError is the error of CheckPlainText for a rule, as opposed to a failed request.
+type EncryptionError struct{ error }
+
 // CheckPlainText returns an error if s, the latest version of a subject, has an encryption rule. A client without rules must not write
 // to that subject then, whichever version it writes with.
 func (s *Stored) CheckPlainText(subject string) error {
 	for _, r := range slices.Concat(s.RuleSet.Domain, s.RuleSet.Encoding) {
 		if r.encrypts() {
-			return fmt.Errorf("version %d of subject %s, its latest, has the %s rule %q, and the record would be stored as plain text: "+
-				"use a serializer that executes the rule", s.Version, subject, r.Type, r.Name)
+			return EncryptionError{fmt.Errorf("version %d of subject %s, its latest, has the %s rule %q, and the record would be stored "+
+				"as plain text: use a serializer that executes the rule", s.Version, subject, r.Type, r.Name)}
 		}
 	}
 	return nil
