@@ -52,6 +52,8 @@ func TestTeamBacksUpWithOnlyTheACLsOfItsSubjects(t *testing.T) {
 	t.Parallel()
 	s := newScrapeTest(t)
 	s.allowShop("eve", kadm.OpAll)
+	s.must(s.admin.CreateACLs(t.Context(), kadm.NewACLs().Groups("shop.").ResourcePatternType(kadm.ACLPatternPrefixed).
+		Operations(kadm.OpAll).Allow("User:eve")))
 	for _, c := range [][2]string{{"hr.x-key", "string"}, {"shop.orders-value", "string"}, {"hr.x-value", "long"}} {
 		if got := s.status("ops", "POST", "/subjects/"+c[0]+"/versions", `{"schema":"\"`+c[1]+`\""}`); got != http.StatusOK {
 			t.Fatalf("registering %s: got %d, want 200", c[0], got)
@@ -64,7 +66,7 @@ func TestTeamBacksUpWithOnlyTheACLsOfItsSubjects(t *testing.T) {
 	var said strings.Builder
 	eve := client(t, s.node, kgo.SASL(plain.Auth{User: "eve", Pass: "secret"}.AsMechanism()))
 	_, err := backup.Create(t.Context(), "shop.orders", backup.Options{Client: eve, Dir: t.TempDir(), Says: &said})
-	if err == nil || !strings.Contains(err.Error(), "you lack Read") || strings.Contains(err.Error(), "has no") {
+	if err == nil || !strings.Contains(err.Error(), "you lack Read") || strings.Contains(err.Error(), "backup has no") {
 		t.Errorf("got %v, want an error for only the hidden schema", err)
 	}
 	b, err := backup.Create(t.Context(), "shop.orders", backup.Options{Client: eve, Dir: t.TempDir(), Says: &said, AcceptLoss: true})

@@ -260,9 +260,10 @@ func TestFailbackNeedsAConfirmationIfItCannotSeeTheSourcesClients(t *testing.T) 
 	west.awaitFollowing(name, name)
 	west.link("failover", name, "--yes")
 	isCut.Store(true)
-	contains(t, west.linkFails(reversing("failback", name, east)...), "whether the source is still in use is unknown", "nothing was changed")
+	const unknown = "whether the source is still in use is unknown"
+	contains(t, west.linkFails(reversing("failback", name, east)...), unknown, "nothing was changed")
 	east.produce(name, "still open")
-	contains(t, west.link(reversing("failback", name, east, "--accept-loss")...), "whether the source is still in use is unknown")
+	contains(t, west.link(reversing("failback", name, east, "--accept-loss")...), unknown)
 	east.rejectsProducers(name)
 }
 

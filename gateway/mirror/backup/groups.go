@@ -54,12 +54,13 @@ func (b *backingUp) readGroups(ctx context.Context) error {
 	return err
 }
 
-// hidesAllGroups is for an empty list of groups. It reports whether the client may describe neither the cluster nor every group.
+// hidesAllGroups is for an empty list of groups. It reports whether the client may describe neither the cluster nor a group that is named
+// after the topic, as a team may with the ACLs of its prefix.
 func (b *backingUp) hidesAllGroups(ctx context.Context) bool {
 	if limited, _ := kafkaclient.MayHideGroups(ctx, b.Client); !limited { // Kafka before 2.8 does not tell
 		return false
 	}
-	_, err := b.admin.FetchOffsets(ctx, rand.Text())
+	_, err := b.admin.FetchOffsets(ctx, b.backup.Topic+"-"+rand.Text())
 	return errors.Is(err, kerr.GroupAuthorizationFailed)
 }
 
