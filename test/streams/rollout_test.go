@@ -4,6 +4,7 @@ package streams
 
 import (
 	"context"
+	"log"
 	"strings"
 	"testing"
 
@@ -26,7 +27,13 @@ func rollOutAndReset(t *testing.T, c client.Client) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		app, ended := streams.New(c, topology), make(chan error, 1)
-		go func() { ended <- app.Run(ctx) }()
+		go func() {
+			err := app.Run(ctx)
+			if err != nil { // a wait for results would not show it
+				log.Printf("an instance of visitors has ended: %v", err)
+			}
+			ended <- err
+		}()
 		poll.Until(t, "an instance that is ready or has failed", func() bool { return app.Status().Ready || len(ended) > 0 })
 		return app, func() error { cancel(); return <-ended }
 	}

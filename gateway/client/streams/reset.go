@@ -7,7 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/clientinternal"
 )
@@ -123,7 +125,26 @@ func (r *resetter) deleteTopics(ctx context.Context) error {
 			return err
 		}
 	}
+	r.awaitDeletion(ctx)
 	return nil
+}
+
+// awaitDeletion waits for a while until the topics are no longer described. Kafka's brokers learn of a deletion after its response, and an
+// instance that still found the old state would fail, since the offsets are set back.
+func (r *resetter) awaitDeletion(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	for _, name := range r.topics() {
+		for {
+			_, err := clientinternal.DescribeTopic(ctx, r.client, name)
+			if errors.Is(err, client.ErrUnknownTopic) || err != nil && !clientinternal.IsTransient(err) {
+				break
+			}
+			if !clock.Sleep(ctx, clock.System(), firstBackoff) {
+				return
+			}
+		}
+	}
 }
 
 // findSplitKey describes a record from before an input's growth that a replay would give to another task than its key's later records.
