@@ -57,7 +57,8 @@ func featureLoads() (loads []mixedLoad) {
 		{"streams, count on disk", 200_000, trial.fillInput, runFeature("count on disk", "kafka")},
 		{"streams, sessions on disk", 100_000, trial.fillInput, runFeature("sessions on disk", "kafka")},
 	} {
-		loads = append(loads, mixedLoad{name: "feature, " + f.name, nodes: 1, partitions: featurePartitions, program: "features", run: f.run})
+		loads = append(loads, mixedLoad{name: "feature, " + f.name, nodes: 1, partitions: featurePartitions, program: "features",
+			run: f.run})
 	}
 	for _, f := range []featureLoad{
 		{"publish", 100_000, nothing, trial.publishOverNATS},

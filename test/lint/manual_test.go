@@ -99,11 +99,12 @@ func TestLinksOfEarlierReleasesLeadSomewhere(t *testing.T) {
 	}
 }
 
-func TestGuidesLeaveReleasesToTheReleaseNotes(t *testing.T) {
-	release := regexp.MustCompile(`(?i)\s0\.\d+\.0\b[^.]|\s0\.\d+\.0\.\s|feature\s+level\s+\d`)
+func TestPagesLeaveReleasesToTheReleaseNotes(t *testing.T) {
+	const releasesPage = "docs/reference/releases.md"
+	release := regexp.MustCompile(`(?i)\s0\.\d+\.0\b[^.]|\s0\.\d+\.0\.\s|level\s+(\d|1[0-2])\b`)
 	for _, page := range manual.Pages(t) {
-		if found := release.FindString(page.Prose); found != "" && !strings.HasPrefix(page.Path, "docs/reference/") {
-			t.Errorf("%s: got %q, want releases and levels only in docs/reference/releases.md", page.Path, found)
+		if found := release.FindString(page.Prose); found != "" && page.Path != releasesPage && page.Path != maturityPage {
+			t.Errorf("%s: got %q, want releases and levels only in %s", page.Path, found, releasesPage)
 		}
 	}
 }
