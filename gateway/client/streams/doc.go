@@ -56,7 +56,7 @@
 //   - Watermarks order records across instances. In Kafka Streams, the fastest instance makes the records of the others late, and one side
 //     of a join runs ahead on a backlog. A watermark also advances for a record that is dropped before its repartition topic, and stays
 //     behind by the time for which earlier steps hold results back.
-//   - A record that is more than MaxLead ahead of the clock fails. In Kafka Streams, it closes all windows of its partition.
+//   - A record whose event time is too far ahead (MaxLead) fails. In Kafka Streams, it closes all windows of its partition.
 //   - A global table applies its partitions in the order of their timestamps, so that a key's latest record wins after partitions were
 //     added.
 //   - A table from a topic has a changelog of its own, so that it is committed with the offsets.

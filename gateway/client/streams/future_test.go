@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/troupe/troupe/gateway/client"
 	"github.com/troupe/troupe/gateway/client/streams"
 )
 
@@ -68,5 +69,17 @@ func TestMaxLeadSetsHowFarARecordMayBeAhead(t *testing.T) {
 		w.publishAt("lines", "k", "v", time.Now().Add(10*time.Minute).UnixMilli())
 		w.wantFailure(topology, "at most 5m0s ahead of the clock", streams.MaxLead(5*time.Minute))
 		w.wantEvents(w.run(topology, streams.MaxLead(15*time.Minute)), streams.EventProcessed, "lines", 1)
+	})
+}
+
+// The cluster has accepted the records' timestamps, so it is the application's clock that is wrong.
+func TestMachineWithASlowClockSkipsNoRecords(t *testing.T) {
+	inWorld(t, []string{"lines"}, func(w world) {
+		topology := topologyOf("app", func(in textStream) { finalConcat(in.Repartition("r")) })
+		w.must(w.Admin().CreateTopic(w.Context(), "out", client.TopicConfig{Partitions: 4}))
+		w.publishAt("lines", "k", "v", time.Now().Add(3*time.Hour).UnixMilli())
+		app := w.run(topology, streams.SkipFailed())
+		w.wantEvents(app, streams.EventProcessed, "lines", 1)
+		w.wantEvents(app, streams.EventFailed, "r", 0)
 	})
 }

@@ -160,27 +160,33 @@ func (s *session) checkKeys(t *ownedTask, state *state) error {
 	return t.err
 }
 
-// checkGlobalKeys is called for a lookup without a result, and looks at the table's first rows once. Its producers choose the bytes, so a
-// few foreign keys are no reason to stop.
+// checkGlobalKeys is called for a lookup without a result, and looks at the table's first rows once. Its producers choose the bytes, so
+// foreign keys are no reason to stop while any row can be found. Those of a former schema all come first, so it looks on until it has one.
 func (t *task) checkGlobalKeys(spec *storeSpec) error {
-	const sample = 100
+	const page = 100
 	const remedy = "use the Serde and schema of its producers"
 	checked := Event{"keys", spec.name}
 	if t.warned[checked] {
 		return nil
 	}
-	rows, _ := t.globals[spec.index].Scan(tagData, string(tagData[0]+1), sample) // lookups report errors of the store
-	foreign := 0
-	for _, row := range rows {
-		now, err := spec.keys.recode(t.ctx, row.Key[len(tagData):])
-		if errors.Is(err, serde.ErrInvalid) || err == nil && tagData+now != row.Key {
-			foreign++
+	seen, foreign := 0, 0
+	for from := tagData; seen == foreign; {
+		rows, _ := t.globals[spec.index].Scan(from, string(tagData[0]+1), page) // lookups report errors of the store
+		if len(rows) == 0 {
+			break
 		}
+		for _, row := range rows {
+			now, err := spec.keys.recode(t.ctx, row.Key[len(tagData):])
+			if errors.Is(err, serde.ErrInvalid) || err == nil && tagData+now != row.Key {
+				foreign++
+			}
+		}
+		seen, from = seen+len(rows), rows[len(rows)-1].Key+"\x00"
 	}
-	if foreign > 0 && foreign == len(rows) {
+	if foreign > 0 && foreign == seen {
 		return unavailable{fmt.Errorf("the keys of topic %s are encoded otherwise, so lookups would miss its rows: %s", spec.topic, remedy)}
 	}
-	t.warned[checked] = len(rows) > 0
+	t.warned[checked] = seen > 0
 	if foreign > 0 {
 		t.count(EventMisplaced, spec.name, 1)
 		t.lossLog.Warn("lookups miss rows of a global table, as some of its keys are encoded otherwise: "+remedy, "step", spec.name)

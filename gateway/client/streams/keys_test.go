@@ -165,3 +165,17 @@ func TestLookupReportsKeysOfAnotherSchema(t *testing.T) {
 		w.wantLogged("lookups miss rows", 1)
 	})
 }
+
+func TestLookupWorksBehindManyRowsOfAFormerSchema(t *testing.T) {
+	inWorld(t, []string{"lines", "items"}, func(w world) {
+		topology, items := streams.NewTopology("app"), textTopic("items")
+		items.Key = withSchemaID("2")
+		table := streams.Global(topology, "items", items)
+		streams.Lookup(textsOf(topology, "lines"), table, func(k, _ string) string { return k }, joinTexts)
+		for n := range 250 {
+			w.publish("items", fmt.Sprintf("1%d=v", n), fmt.Sprintf("2%d=v", n))
+		}
+		w.publish("lines", "unknown=v")
+		w.wantEvents(w.run(topology), streams.EventProcessed, "lines", 1)
+	})
+}

@@ -19,6 +19,7 @@ type config struct {
 	maxIdle, silence           time.Duration
 	idleTimeout, maxLead       time.Duration
 	processingTimeout          time.Duration
+	trustsTimestamps           bool
 	watermarks                 bool
 	atLeastOnce, skipFailed    bool
 	deadLetters                string
@@ -35,6 +36,7 @@ func configure(opts []Option) config {
 	if c.storage == nil {
 		c.storage = memoryStorage{}
 	}
+	c.trustsTimestamps = c.maxLead <= 0
 	for d, usual := range map[*time.Duration]time.Duration{
 		&c.commitEvery: 100 * time.Millisecond, &c.sessionTimeout: 10 * time.Second, &c.txnTimeout: 10 * time.Second,
 		&c.idleTimeout: 5 * time.Second, &c.maxLead: time.Hour,
@@ -122,9 +124,9 @@ func AtLeastOnce() Option { return func(c *config) { c.atLeastOnce = true } }
 // repartition. In a topology that always has watermarks, it can only raise their idle timeout.
 func MaxIdle(d time.Duration) Option { return func(c *config) { c.maxIdle = d } }
 
-// MaxLead sets how far an event time may be ahead of the machine's clock in a topology with windows or timers; an hour by default, as for a
-// topic's timestamps. A later one would close all windows before it, so its record fails when it reaches state or a repartition topic.
-// A Driver, whose clock begins in 1970, accepts any time.
+// MaxLead sets how far an event time may be ahead of the machine's clock in a topology with windows or timers. A later one would close all
+// windows before it, so its record fails when it reaches state or a repartition topic. By default, it may be an hour ahead of the clock or
+// of its record's timestamp: the cluster has checked that timestamp, and the machine's clock may be slow. A Driver accepts any time.
 func MaxLead(d time.Duration) Option { return func(c *config) { c.maxLead = d } }
 
 // CloseAfterSilence lets the stream time of a task advance with the machine's clock once it has had no records for this long, and no lag.

@@ -50,6 +50,8 @@ type task struct {
 	// streamTime follows the input records that reach a step with state, so one that is filtered out does not count. inputTime is the
 	// time of the current one, or -1.
 	streamTime, inputTime int64
+	// timestamp is that of the last input record.
+	timestamp int64
 	// silentTime is how far passTime has moved stream time. Steps follow it one by one, after those before them have settled.
 	silentTime int64
 	// With watermarks, goal is what stream time is on its way to, and seen is for stamps (watermark.go).
@@ -82,7 +84,7 @@ func (t *task) process(m *client.Message, d decoder) {
 		m = new(*m) // the hook may keep it, and its input reuses the memory
 		t.ctx, after = t.hooks.Receive(t.base, m)
 	}
-	t.current, t.changed = m, true
+	t.current, t.timestamp, t.changed = m, m.Time.UnixMilli(), true
 	d.deliver(t)
 	t.ctx, t.current = t.base, nil
 	if after != nil {
@@ -264,7 +266,11 @@ func (t *task) deadLetter(step string, err error) client.Message {
 // rejectsTime fails the current record if it is so far ahead of the clock that it would make all later ones late, for good. Steps call it
 // before they advance stream time, so a record that is filtered out earlier does not fail.
 func (t *task) rejectsTime(step string) bool {
-	if !t.topology.closesByTime || t.maxLead == 0 || t.inputTime-t.now.UnixMilli() <= t.maxLead.Milliseconds() {
+	present := t.now.UnixMilli()
+	if t.trustsTimestamps {
+		present = max(present, t.timestamp)
+	}
+	if !t.topology.closesByTime || t.maxLead == 0 || t.inputTime-present <= t.maxLead.Milliseconds() {
 		return false
 	}
 	t.fail(step, fmt.Errorf("invalid event time: got %s, want one that is at most %s ahead of the clock, since it would close all windows "+
