@@ -152,7 +152,8 @@ func decodeTaggedJobs(r *kmsg.ShareFetchResponse, worker string) (jobs []*heldJo
 				acquired = append(acquired, protocol.Acquired{First: a.FirstOffset, Last: a.LastOffset, Deliveries: int(a.DeliveryCount)})
 			}
 			run := batchRun{partition: TopicPartition{topics[i], p.Partition}, batches: p.Records}
-			decoded, err := acquiredJobs(run, acquired, lock, worker)
+			_, released := workerTagOf(&p.UnknownTags)
+			decoded, err := acquiredJobs(run, acquired, released, lock, worker)
 			jobs, failure = append(jobs, decoded...), errors.Join(failure, err)
 		}
 	}

@@ -197,11 +197,12 @@ func (s *memoryWorker) acquire(n int, now time.Time) (jobs []*heldJob, due time.
 		if q.IsLastAttempt(taken) {
 			n = 1
 		}
+		released := q.WereReleased(taken)
 		for _, r := range taken {
 			g.turn++
 			q.served = g.turn
 			for _, record := range log[r.First : r.Last+1] {
-				jobs = append(jobs, &heldJob{Job: Job{cloneMessage(record.Message), r.Deliveries}, lock: lock})
+				jobs = append(jobs, &heldJob{Job: Job{cloneMessage(record.Message), r.Deliveries}, released: released, lock: lock})
 			}
 		}
 		s.backend.commit(g, q, now)

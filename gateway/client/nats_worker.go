@@ -109,7 +109,8 @@ func decodePartitionJobs(parts []*nats.Msg, worker string) ([]*heldJob, error) {
 	if err := errors.Join(errRuns, errAcquired, errLock); err != nil {
 		return nil, fmt.Errorf("invalid response: %w", err)
 	}
-	return acquiredJobs(runs[0], acquired, time.Duration(lock)*time.Millisecond, worker)
+	released := parts[0].Header.Get(protocol.ReleasedHeader) != ""
+	return acquiredJobs(runs[0], acquired, released, time.Duration(lock)*time.Millisecond, worker)
 }
 
 func (s *natsWorker) acknowledge(ctx context.Context, acks []jobAck) []error {

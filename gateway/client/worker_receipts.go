@@ -11,7 +11,7 @@ import (
 // Workers without a share session get batches with the ranges that are locked for them, and acknowledge these by receipts.
 
 // acquiredJobs returns the messages of a run that are locked for a worker. The locks of a run that can't be decoded expire.
-func acquiredJobs(run batchRun, acquired []protocol.Acquired, lock time.Duration, worker string) ([]*heldJob, error) {
+func acquiredJobs(run batchRun, acquired []protocol.Acquired, released bool, lock time.Duration, worker string) ([]*heldJob, error) {
 	n := int64(0)
 	for _, r := range acquired {
 		n += r.Last - r.First + 1
@@ -22,7 +22,7 @@ func acquiredJobs(run batchRun, acquired []protocol.Acquired, lock time.Duration
 			acquired = acquired[1:]
 		}
 		if len(acquired) > 0 && acquired[0].First <= m.Offset {
-			all = append(all, heldJob{Job: Job{*m, acquired[0].Deliveries}, lock: lock, worker: worker})
+			all = append(all, heldJob{Job: Job{*m, acquired[0].Deliveries}, released: released, lock: lock, worker: worker})
 		}
 	})
 	if err != nil {

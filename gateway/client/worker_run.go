@@ -56,9 +56,9 @@ type worker struct {
 	held    map[jobID]*heldJob
 	waiting []*heldJob
 	running int
-	// suspects counts those of held, and suspected is when the latest came.
-	suspects  int
-	suspected time.Time
+	// retries and suspects count those of held, and suspected is when the latest suspect came.
+	retries, suspects int
+	suspected         time.Time
 	// idleSince is since when handlers have waited for the end of a round, or zero.
 	idleSince time.Time
 	// duration is the moving average of the handlers' time. measured counts its samples, so that a single quick job decides little.
@@ -140,16 +140,19 @@ func (w *worker) ahead() int {
 // wantedJobs returns how many jobs to take now: none unless there is room for enough.
 func (w *worker) wantedJobs() int {
 	ahead := w.ahead()
-	if w.taking || len(w.waiting) > ahead/2 || w.awaitsSuspects() {
+	if w.taking || len(w.waiting) > ahead/2 || w.awaitsRetries() {
 		return 0
 	}
 	return min(w.concurrency-w.running+ahead-len(w.waiting), jobsPerRequest)
 }
 
-// awaitsSuspects reports whether further jobs have to wait until the suspects are acknowledged. The group delivers a last attempt alone,
-// which is of no use if the worker holds several at its crash. As in a round, slow ones keep the other handlers idle only for a while.
-func (w *worker) awaitsSuspects() bool {
-	return w.suspects > 0 && (w.running == w.concurrency || w.acks.inFlight || w.client.clock.Now().Sub(w.suspected) < roundPatience)
+// awaitsRetries reports whether further jobs have to wait until the retries are acknowledged. The group delivers a last attempt alone,
+// which is of no use if the worker holds several at its crash. Only suspects keep other handlers idle, and as in a round only for a while.
+func (w *worker) awaitsRetries() bool {
+	if w.retries > 0 && w.running == w.concurrency {
+		return true
+	}
+	return w.suspects > 0 && (w.acks.inFlight || w.client.clock.Now().Sub(w.suspected) < roundPatience)
 }
 
 func (w *worker) takeJobs() {
@@ -186,8 +189,11 @@ func (w *worker) took(jobs []*heldJob, err error) {
 		j.take, j.taken, j.renewAt = w.takes, now, j.expires.Add(-2*j.lock/3)
 		w.held[j.id()], w.waiting, j.session = j, append(w.waiting, j), w.session
 		w.session.held++
-		j.suspect = j.DeliveryCount > 1 && !w.session.isKafka()
-		if j.suspect {
+		j.retry = j.DeliveryCount > 1 && !w.session.isKafka()
+		if j.retry {
+			w.retries++
+		}
+		if j.retry && !j.released {
 			w.suspects, w.suspected = w.suspects+1, now
 		}
 	}
@@ -339,7 +345,10 @@ func (w *worker) forget(j *heldJob) {
 	if w.held[j.id()] == j {
 		delete(w.held, j.id())
 		j.session.held--
-		if j.suspect {
+		if j.retry {
+			w.retries--
+		}
+		if j.retry && !j.released {
 			w.suspects--
 		}
 	}

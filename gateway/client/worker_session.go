@@ -41,8 +41,9 @@ type heldJob struct {
 	record *kgo.Record
 	worker string
 
-	// suspect is set for a job that may have crashed an earlier worker, or have lost an attempt beside one that did.
-	suspect bool
+	// retry is set for a job that was delivered before. It is a suspect unless workers have released it each time: it may have crashed
+	// one, or have lost an attempt beside a job that did.
+	retry, released bool
 
 	session *membership
 	// take numbers the take that it came with. The locks of one take end together.

@@ -70,6 +70,9 @@ func (a *takeAnswer) fill(taken *share.Taken) {
 		p := kmsg.NewShareFetchResponseTopicPartition()
 		p.Partition = d.Partition.Partition
 		a.deliver(&p, &d)
+		if d.Released {
+			p.UnknownTags.Set(model.WorkerTag, nil)
+		}
 		a.Topics = append(a.Topics, kmsg.ShareFetchResponseTopic{TopicID: d.Partition.Topic,
 			Partitions: []kmsg.ShareFetchResponseTopicPartition{p}})
 		names = append(names, taken.Topics[d.Partition.Topic])

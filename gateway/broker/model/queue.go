@@ -14,7 +14,8 @@ import (
 //
 //   - In ApiVersions it has no value. The response has it if all nodes know it.
 //   - In ShareFetch it has the names of the topics as JSON, and in the response the name for each of its topics. BatchSize limits a
-//     response that has records which were delivered before. As for a member, the group is created if it is missing.
+//     response that has records which were delivered before. As for a member, the group is created if it is missing. A partition of the
+//     response has it, without a value, if it has retries, and workers have released them after all their earlier deliveries.
 //   - In ShareAcknowledge it has JobAcks as JSON, or no value for a worker that leaves. In the response it has AckResults.
 const WorkerTag = 10_013
 

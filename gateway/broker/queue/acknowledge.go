@@ -137,6 +137,7 @@ func (q *Queue) apply(e *entry, a *Ack, now time.Time) {
 		if a.Delay != nil {
 			delay = *a.Delay
 		}
+		e.released = e.released || e.deliveries == 1
 		q.retry(e, now, delay)
 	case Reject:
 		q.tally.Rejected++
@@ -158,6 +159,7 @@ func (q *Queue) Leave(member string, now time.Time) {
 	for e := range q.all(1 << locked) {
 		if h != nil && e.holder == h.number {
 			q.tally.Released++
+			e.released = false
 			q.retry(e, now, 0)
 		}
 	}

@@ -127,6 +127,22 @@ func (q *Queue) IsLastAttempt(taken []Range) bool {
 	return len(taken) > 0 && taken[0].Deliveries >= q.settings.DeliveryLimit
 }
 
+// WereReleased reports whether Acquire has returned retries, and members have released them after all their earlier deliveries.
+func (q *Queue) WereReleased(taken []Range) (released bool) {
+	for _, r := range taken {
+		if r.Deliveries == 1 {
+			continue
+		}
+		for e := range q.between(r.First, r.Last+1, 1<<locked) {
+			if !e.released {
+				return false
+			}
+		}
+		released = true
+	}
+	return released
+}
+
 func extend(all []Range, e *entry) []Range {
 	if last := len(all) - 1; last >= 0 && all[last].Last == e.offset-1 && all[last].Deliveries == int(e.deliveries) {
 		all[last].Last = e.offset

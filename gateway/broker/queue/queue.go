@@ -55,6 +55,8 @@ type entry struct {
 	batch      uint32
 	deliveries uint8
 	phase      phase
+	// released is set if members have released it after each of its failed deliveries, so it has crashed none. It is not saved.
+	released bool
 	// postponed is by how many offsets a reopened record's place among those of its key is moved back. It is 0 once it has the turn.
 	postponed uint32
 }
@@ -209,7 +211,7 @@ func (q *Queue) tickBlock(b *block, now time.Time) {
 			q.tally.Expired++
 			last := lapsedMark(q.holders.byNumber[e.holder].member)
 			q.retry(e, now, q.backoff(e))
-			e.holder = last
+			e.holder, e.released = last, false
 		}
 	}
 }

@@ -235,6 +235,32 @@ func TestLastHolderMayAcceptLateUntilTheRecordIsDeliveredAgainOrGivenUp(t *testi
 	}
 }
 
+func TestOnlyARecordThatWasAlwaysReleasedHasCrashedNoMember(t *testing.T) {
+	release := func(b *bench) { b.ack("a", 0, 0, Release) }
+	expire := func(b *bench) { b.now = b.now.Add(defaults.Lock); b.Tick(b.now) }
+	leave := func(b *bench) { b.Leave("a", b.now) }
+	for name, c := range map[string]struct {
+		ends []func(*bench)
+		want bool
+	}{
+		"never delivered":  {nil, false},
+		"released twice":   {[]func(*bench){release, release}, true},
+		"expired at first": {[]func(*bench){expire, release}, false},
+		"expired at last":  {[]func(*bench){release, expire}, false},
+		"its member gone":  {[]func(*bench){release, leave}, false},
+		"after a failover": {[]func(*bench){func(b *bench) { release(b); b.restore(defaults, b.Save()) }, release}, false},
+	} {
+		b := newBench(t, defaults, make([]Key, 1))
+		for _, end := range c.ends {
+			b.acquire(Demand{Member: "a", Max: 1})
+			end(b)
+		}
+		if got := b.WereReleased(b.acquire(Demand{Member: "a", Max: 1})); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
 func TestLastAttemptComesAloneAndThenTheRecordIsGivenUp(t *testing.T) {
 	for _, letters := range []bool{false, true} {
 		s := defaults

@@ -148,7 +148,7 @@ func (a *actor) acquire(p *partition, c *call, waiting int) (more bool) {
 			c.lastAttempt, used = true, c.MaxRecords // it takes the whole request from the other partitions
 		}
 		a.advanceTurn(p, used)
-		delivery := Delivery{Partition: p.id, Ranges: ranges, Batches: out.batches()}
+		delivery := Delivery{Partition: p.id, Ranges: ranges, Batches: out.batches(), Released: p.queue.WereReleased(ranges)}
 		a.o.Quotas.Charge(c.Payer, quota.Consumed, float64(delivery.bytes()))
 		c.response.Deliveries = append(c.response.Deliveries, delivery)
 		c.locked, c.expires, c.response.Lock = append(c.locked, p), a.now.Add(a.config.Lock), a.config.Lock

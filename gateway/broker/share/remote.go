@@ -35,6 +35,7 @@ type wireDelivery struct {
 	Ranges    []queue.Range      `json:"ranges,omitempty"`
 	Bytes     int                `json:"bytes,omitempty"`
 	Error     *model.Error       `json:"error,omitempty"`
+	Released  bool               `json:"released,omitempty"`
 }
 
 // failureBytes is how much text of failed acknowledgements a response has, since its head is limited. Further ones keep only their code.
@@ -124,7 +125,7 @@ func encodeResponse(r *Response) (head []byte, batches [][]byte) {
 				continue // workers get only the first, and the head is limited
 			}
 		}
-		out := wireDelivery{Partition: d.Partition, Ranges: d.Ranges, Error: model.ErrorOf(d.Err)}
+		out := wireDelivery{Partition: d.Partition, Ranges: d.Ranges, Error: model.ErrorOf(d.Err), Released: d.Released}
 		for _, b := range d.Batches {
 			out.Bytes, batches = out.Bytes+len(b), append(batches, b)
 		}
@@ -148,7 +149,7 @@ func decodeResponse(q *Request, head, body []byte) (*Response, error) {
 		if d.Bytes < 0 || d.Bytes > len(body) {
 			return nil, invalid
 		}
-		r.Deliveries = append(r.Deliveries, Delivery{d.Partition, d.Ranges, [][]byte{body[:d.Bytes]}, orNil(d.Error)})
+		r.Deliveries = append(r.Deliveries, Delivery{d.Partition, d.Ranges, [][]byte{body[:d.Bytes]}, orNil(d.Error), d.Released})
 		body = body[d.Bytes:]
 	}
 	if q.Memory != nil {

@@ -96,6 +96,8 @@ type Delivery struct {
 	Ranges  []queue.Range
 	Batches [][]byte
 	Err     error
+	// Released is queue.Queue.WereReleased.
+	Released bool
 }
 
 // Bytes returns the size of all batches.

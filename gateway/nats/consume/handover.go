@@ -128,8 +128,11 @@ func (h *handover) sendBatches(d *share.Delivery, place member.Place) {
 		acquired[i] = protocol.Acquired(r).String()
 		run.Count += int(r.Last - r.First + 1)
 	}
-	h.out.send(h.reply, &outgoing{place: place, run: run,
-		more: wire.AppendField(h.lockField(nil), protocol.AcquiredHeader, strings.Join(acquired, ","))})
+	more := wire.AppendField(h.lockField(nil), protocol.AcquiredHeader, strings.Join(acquired, ","))
+	if d.Released {
+		more = wire.AppendField(more, protocol.ReleasedHeader, "true")
+	}
+	h.out.send(h.reply, &outgoing{place: place, run: run, more: more})
 	h.sent[len(h.sent)-1], h.records = run.Next-1, h.records+run.Count
 }
 

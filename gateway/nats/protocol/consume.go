@@ -68,7 +68,8 @@ const (
 func Informational(name string) bool {
 	switch name {
 	case TopicHeader, PartitionHeader, OffsetHeader, NextHeader, CountHeader, LeaderEpochHeader, DeliveryHeader, ContinuesHeader,
-		OmittedHeader, MissingHeader, StatusHeader, ErrorName, LockHeader, ReceiptHeader, DeliveryCountHeader, AcquiredHeader:
+		OmittedHeader, MissingHeader, StatusHeader, ErrorName, LockHeader, ReceiptHeader, DeliveryCountHeader, AcquiredHeader,
+		ReleasedHeader:
 		return true
 	}
 	return false

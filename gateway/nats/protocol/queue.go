@@ -35,6 +35,8 @@ const (
 	// With FormatBatches, AcquiredHeader lists the records that the worker holds, as FIRST-LAST:DELIVERY_COUNT with commas between
 	// them. The batches may have others.
 	AcquiredHeader = "Troupe-Acquired"
+	// ReleasedHeader is "true" beside it if there are retries, and none may have crashed a worker: each earlier delivery was released.
+	ReleasedHeader = "Troupe-Released"
 )
 
 // Acquired is adjacent records with the same delivery count.

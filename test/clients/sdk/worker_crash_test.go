@@ -176,3 +176,31 @@ func TestATakeOfAWorkerThatHasHungUpCostsNoAttempt(t *testing.T) {
 	w.must(stop())
 	same(t, "the deliveries", seen.all(), []string{"a#1"})
 }
+
+// A job that its worker has released did not crash that worker, so its retry keeps no handler idle.
+func releasedJobsAreRetriedOnAllHandlers(t *testing.T, w *world) {
+	if w.hasShareSessions() {
+		t.Skip("franz-go's worker takes its jobs in rounds")
+	}
+	t.Parallel()
+	const jobs = 300 // at one in each second, the wait would fail
+	c := w.connect()
+	topic := w.queue(c, map[string]string{"share.delivery.count.limit": "2"})
+	w.fill(c, topic, 0, nil, jobs)
+	var retried journal
+	finish := make(chan struct{})
+	stop := w.work(topic, func(_ context.Context, job client.Job) error {
+		if job.DeliveryCount == 1 {
+			return client.RetryAfter(0, errHandler)
+		}
+		retried.add("%d", job.Offset)
+		select {
+		case <-finish:
+		case <-t.Context().Done():
+		}
+		return nil
+	}, client.WorkerConcurrency(jobs))
+	w.awaitLines(&retried, jobs)
+	close(finish)
+	w.must(stop())
+}

@@ -170,6 +170,7 @@ var behaviour = []struct {
 	{"a stopped worker finishes its jobs and gives the others back", aStoppedWorkerFinishesItsJobsAndGivesTheOthersBack},
 	{"a slow job occupies only its handler", aSlowJobOccupiesOnlyItsHandler},
 	{"a worker holds one last attempt at a time", aWorkerHoldsOneLastAttemptAtATime},
+	{"released jobs are retried on all handlers", releasedJobsAreRetriedOnAllHandlers},
 	{"workers keep the order of keys", workersKeepTheOrderOfKeys},
 	{"many long reasons are all acknowledged", manyLongReasonsAreAllAcknowledged},
 	{"large jobs arrive whole", largeJobsArriveWhole},
