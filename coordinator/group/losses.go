@@ -25,7 +25,7 @@ import (
 //
 // If retention is shorter than a group's commit interval, it deletes records that the group has read. So the nodes are also asked what
 // consumers have fetched. A gap is no loss if one has come past it, and none has requested an offset in it too late. Fetches don't name
-// their group, so this excuses only a group that has advanced within slowestCommits.
+// their group, so this excuses only a group that has advanced within slowestCommits, and whose members have not all left.
 
 const (
 	// abandonedAfter is how long a group must have had no members and no commits for a topic until its gaps are not recorded any more.
@@ -90,7 +90,13 @@ func (g gap) wasFetched(f msg.Fetches) bool {
 
 // isReading reports whether a group that has last committed v may be advancing. Some clients repeat their commit while they stand still.
 func (c *core) isReading(g *group, at namedPartition, v offset) bool {
-	return g.commitRates[at].rate(v) != 0 && c.now.Sub(time.UnixMilli(v.committed)) < slowestCommits
+	return g.commitRates[at].rate(v) != 0 && c.mayHaveFetched(g, v)
+}
+
+// mayHaveFetched reports whether a group may have records in hand that come after its last commit v. One that has never had members may.
+func (c *core) mayHaveFetched(g *group, v offset) bool {
+	hasStopped := g.kind.empty() && g.kind.protocolTypeName() != ""
+	return !hasStopped && c.now.Sub(time.UnixMilli(v.committed)) < slowestCommits
 }
 
 // gaps are those that are being examined. Every question is answered, at the latest by a timeout.
@@ -132,7 +138,7 @@ func (c *core) noteJump(g *group, at namedPartition, v offset) {
 		from = earlier.from
 	}
 	c.gaps.jumps[key] = gap{groupPartition: key, log: msg.TopicPartition{Topic: v.topic, Partition: at.partition}, from: from, to: v.offset,
-		passed: true, reading: c.now.Sub(time.UnixMilli(old.committed)) < slowestCommits}
+		passed: true, reading: c.mayHaveFetched(g, old)}
 }
 
 // notePendingJumps is noteJump for the offsets of a transaction that is about to commit.

@@ -307,6 +307,24 @@ func TestOnlyRetentionThatOvertakesAGroupInUseIsAlerted(t *testing.T) {
 	}
 }
 
+func TestFetchesOfOthersDoNotExcuseAGroupWhoseMembersHaveLeft(t *testing.T) {
+	for _, kind := range []string{"classic", "consumer", "streams"} {
+		for _, isReset := range []bool{false, true} {
+			s := newLossTest(t, kindsOfGroups[kind])
+			s.commit(50)
+			s.standAt(100)
+			s.reader.leave(s)
+			s.start, s.fetches.Highest = 600, 1000
+			if isReset {
+				s.commit(600)
+			}
+			if metric, _ := s.losses(); metric != 500 {
+				t.Errorf("%s, reset %v: got the metric %d, want 500", kind, isReset, metric)
+			}
+		}
+	}
+}
+
 func TestRebalanceIsNoReturnToAnAbandonedTopic(t *testing.T) {
 	s := newLossTest(t, kindsOfGroups["classic"])
 	s.standAt(100)
