@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/actors/msg"
@@ -125,6 +127,7 @@ func restoreGroups(ctx context.Context, o backup.Options, done adminapi.Restorin
 		switch err := set(ctx, o, done.Topic); {
 		case err == nil:
 			said += fmt.Sprintf("restored group %q in %s\n", g.Group, wording.Counted(len(g.Offsets), "partition"))
+			failed = errors.Join(failed, explainDeadLetters(checkDeadLetterTopic(ctx, o, g), g, done.Point))
 		case errors.Is(err, backup.ErrGroupConfigs):
 			failed = errors.Join(failed, explainDeadLetters(err, g, done.Point))
 		default:
@@ -137,10 +140,23 @@ func restoreGroups(ctx context.Context, o backup.Options, done adminapi.Restorin
 	return said, failed
 }
 
+// checkDeadLetterTopic returns an error if a restored group's dead-letter topic is known to be missing. Its failed jobs then wait.
+func checkDeadLetterTopic(ctx context.Context, o backup.Options, g adminapi.RestoredGroup) error {
+	topic := configs.TopicNamedBy(g.Configs[configs.DeadLetterTopic])
+	if topic == "" {
+		return nil
+	}
+	all, _ := kadm.NewClient(o.Client).ListTopics(ctx, topic) // the doctor finds what is unknown here
+	if !errors.Is(all[topic].Err, kerr.UnknownTopicOrPartition) {
+		return nil
+	}
+	return fmt.Errorf("the failed jobs of group %s wait, since its %s does not exist", g.Group, configs.DeadLetterTopic)
+}
+
 // explainDeadLetters adds how to restore a queue's dead-letter topic, since the node advises creating it, which would block its restore.
 func explainDeadLetters(err error, g adminapi.RestoredGroup, point string) error {
 	topic := g.Configs[configs.DeadLetterTopic]
-	if topic == "" || !strings.Contains(err.Error(), configs.DeadLetterTopic) {
+	if err == nil || topic == "" || !strings.Contains(err.Error(), configs.DeadLetterTopic) {
 		return err
 	}
 	return fmt.Errorf("%w; if topic %s was deleted, don't create it, but restore it with its dead letters:\n  %s\n  %s", err, topic,
