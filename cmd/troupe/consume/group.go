@@ -17,6 +17,9 @@ import (
 // longJoin is how long a member waits for partitions before it says so. It exceeds the default delay of a first rebalance.
 const longJoin = 5 * time.Second
 
+// longRead is how long a member that has printed its last record waits for a reader that has taken nothing, before it says so.
+const longRead = 5 * time.Second
+
 // runInGroup prints records as a member of a group. Records that have left the output are committed every second, and at the end.
 func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading, from consumeStart, notes io.Writer) error {
 	if _, err := cli.FindTopic(ctx, cl, r.topic); err != nil {
@@ -33,6 +36,7 @@ func (q *consuming) runInGroup(ctx context.Context, cl client.Client, r *reading
 		}
 	}
 	assigned := make(chan struct{}, 1)
+	r.out.notes = notes
 	if !cli.IsTerminal(notes) {
 		notes = io.Discard
 	}
@@ -106,6 +110,7 @@ func (q *consuming) commitPrinted(ctx context.Context, g client.Group, out *prom
 	if err := out.Flush(); err != nil {
 		return err
 	}
+	defer out.noteIdleReader(longRead).Stop()
 	_ = out.Await(ctx) // it is repeated below
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.Timeout)
 	defer cancel()

@@ -35,6 +35,20 @@ func TestWaitingMemberNamesItsGroup(t *testing.T) {
 	}
 }
 
+func TestMemberSaysThatItWaitsForAReaderThatTakesNothing(t *testing.T) {
+	said, notes := io.Pipe()
+	out := newPrompt(io.Discard, 1)
+	out.notes, out.pipe = notes, func() (unread int64, closed bool) { return 1, false }
+	if err := out.write(&client.Message{}, func(w *bufio.Writer, _ *client.Message) { w.WriteString("x") }); err != nil {
+		t.Fatal(err)
+	}
+	out.noteIdleReader(0)
+	got, err := bufio.NewReader(said).ReadString('\n')
+	if want := "waiting until the output is read"; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, %v, want it to begin with %q", got, err, want)
+	}
+}
+
 func TestRecordsInABrokenPipeAreNotCommitted(t *testing.T) {
 	t.Parallel()
 	kafka, _, nats := nodetest.Serve(t)

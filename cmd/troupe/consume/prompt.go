@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"math"
 	"slices"
@@ -33,6 +34,8 @@ type prompt struct {
 	pipe func() (unread int64, closed bool)
 	// count is how many records come, or 0 if that is open. A reader that has taken them all need not wait for the end of the output.
 	count int64
+	// notes is for noteIdleReader.
+	notes io.Writer
 	// failed ends with the error of the first write that fails. Nothing is written after that.
 	failed context.Context
 	fail   context.CancelCauseFunc
@@ -143,6 +146,19 @@ func (p *prompt) Await(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// noteIdleReader says why the command does not exit, unless the timer is stopped before, or the reader has taken anything.
+func (p *prompt) noteIdleReader(after time.Duration) *time.Timer {
+	return time.AfterFunc(after, func() {
+		p.ledger.Lock()
+		isIdle := p.written > 0 && p.settle() <= 0
+		p.ledger.Unlock()
+		if isIdle {
+			fmt.Fprintln(p.notes, "waiting until the output is read, since --group commits records only then: a program must read it "+
+				"before it waits for this command")
+		}
+	})
 }
 
 // Limit returns the first offset of a partition that is printed and not taken. After a failure it allows no commit at all, as a closed
