@@ -244,6 +244,31 @@ func testFailbackWithoutTheCheck(t *testing.T, east, west *site) {
 	east.rejectsProducers(name)
 }
 
+// Both groups have members in the standby. Those of the application have moved there after the source was lost.
+func TestFailoverWaitsForTestsButNotForApplicationsThatHaveFled(t *testing.T) {
+	p := startPair(t, 1)
+	east, west := visit(t, p.East), visit(t, p.West)
+	const name, application, tested, barrier = "fled", "fled-application", "fled-tested", "fled-barrier"
+	linkWithGroup(name, east, west, application, tested)
+	test := west.join(tested, name, 3)
+	isRejected := func() error { // a failover does not wait for slow coordinators
+		said, _ := west.try("failover", name, "--dry-run")
+		return equal("whether only the test is rejected in "+said,
+			strings.Contains(said, `group "fled-tested" has members here`) && !strings.Contains(said, application), true)
+	}
+	poll.NoError(t, isRejected)
+	for offset := range 2 { // the first copy may be from a round that is older than the test
+		east.commit(barrier, name, int64(offset+1))
+		poll.NoError(t, func() error { return west.hasCommitted(barrier, name, int64(offset+1)) })
+	}
+
+	p.East.KillAll()
+	west.join(application, name, 3)
+	poll.NoError(t, isRejected)
+	test.Close()
+	contains(t, west.link("failover", name, "--yes"), "open to producers: "+name)
+}
+
 func TestFailbackNeedsAConfirmationIfItCannotSeeTheSourcesClients(t *testing.T) {
 	p := startPair(t, 1)
 	east, west := visit(t, p.East), visit(t, p.West)

@@ -16,7 +16,7 @@
 // A step that would lose or misread records fails first, unless the operator accepts that (losses.go, gaps.go).
 //
 // A cluster link (gateway/mirror/link) runs an Importer in each node, for the partitions that the node leads (link.go). Without its source,
-// a Standby renews the copied offsets, and after a failover sets groups back to those of the source (noted_offsets.go).
+// a Standby renews the copied offsets, and after a failover sets groups back to those of the source (noted_offsets.go, tests.go).
 //
 // Applications can move one at a time (gateway/mirror/waves). What has moved no longer follows the source (ownership.go).
 //

@@ -28,6 +28,8 @@ type Committed struct {
 	metadata, metadataHere string
 	// used is set if the group has had members here, unless the offset is still one that a link has copied.
 	used bool
+	// busy is set if the group has members here.
+	busy bool
 }
 
 // groupOffsets is what the clusters say about the groups' offsets in the copied topics.
@@ -146,10 +148,15 @@ func (i *Importer) compareOffsets(ctx context.Context, found *groupOffsets) (all
 			if c.used = groups[name].ProtocolType != ""; found.isShare[name] {
 				c.used = i.starts.usedHere(&c, i.here(c.Topic))
 			}
+			c.busy = hasMembers(groups[name])
 			all = append(all, c)
 		}
 	}
 	return all, errors.Join(err, i.claimCopies(ctx, all))
+}
+
+func hasMembers(g kadm.ListedGroup) bool {
+	return g.State != "" && g.State != "Empty" && g.State != "Dead"
 }
 
 // offsetsHere returns the offsets that groups have in this cluster. It leaves out those that the error names.

@@ -155,7 +155,7 @@ func (s *Standby) BusyGroups(ctx context.Context, copies map[string]msg.TopicID)
 	}
 	listed, err := kafkaclient.AllGroups(ctx, s.i.Target)
 	for of := range all {
-		if state := listed[of.group].State; state != "" && state != "Empty" && state != "Dead" {
+		if hasMembers(listed[of.group]) {
 			busy = append(busy, of.group)
 		}
 	}

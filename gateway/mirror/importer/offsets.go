@@ -41,6 +41,9 @@ func (i *Importer) takeSnapshot(ctx context.Context) error {
 	i.noteGroups(s.offsets)
 	all, err := i.compareOffsets(ctx, s.offsets)
 	i.warnOfAhead(all)
+	if err == nil && s.offsets.complete {
+		unread = i.noteTests(ctx, all)
+	}
 	equal := slices.DeleteFunc(slices.Clone(all), func(c Committed) bool { return !c.isEqual() })
 	noted, unnoted := i.noteOffsets(ctx, s.offsets, equal, topics)
 	unread = errors.Join(unread, unnoted)

@@ -21,8 +21,8 @@
 // only recovers schemas (schemas.go), and follow rewinds the topics that have more than that (rewind.go). If the
 // producers have stayed in A, a resume closes and rewinds the topics of B instead (undo.go).
 //
-// Before the first step, dry runs of demote and promote look for what the reversal would lose (losses.go). A failover looks only
-// at B. It sets back the groups that a test has advanced there, as soon as their coordinators respond (offsets.go).
+// Before the first step, dry runs of demote and promote look for what the reversal would lose (losses.go). A failover needs only
+// B. It sets back the groups that a test has advanced there, as soon as their coordinators respond (offsets.go).
 //
 // A closed topic may open again, so its producers get a retriable error (gateway/validate/stored.go).
 //

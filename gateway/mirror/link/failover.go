@@ -14,7 +14,7 @@ import (
 	"github.com/troupe/troupe/gateway/mirror/linkapi"
 )
 
-// failover opens copies to producers. It asks the source nothing, and needs no node but those of the metadata log's majority.
+// failover opens copies to producers. It does not depend on the source, and needs no node but those of the metadata log's majority.
 func (c *change) failover(ctx context.Context) error {
 	status := c.m.statusOf(c.image, &c.link)
 	status.Warnings = append(status.Warnings, c.m.gapWarnings(ctx, c.image, &c.link)...)

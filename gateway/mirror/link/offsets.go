@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/actors/clock"
 	"github.com/troupe/troupe/actors/msg"
@@ -102,14 +103,34 @@ func (c *change) runningTests(ctx context.Context, topics []*metadata.Topic) (lo
 		return nil
 	}
 	groups, _ := c.m.setBack(ctx, &c.link, planned)
+	maps.DeleteFunc(r.groups, func(name string, _ linkapi.Consumer) bool {
+		return !slices.ContainsFunc(groups, func(g importer.GroupSetBack) bool { return g.Name == name && !g.Share })
+	})
+	c.dropFledGroups(ctx, r.groups)
 	for _, running := range r.sorted() {
-		if slices.ContainsFunc(groups, func(g importer.GroupSetBack) bool { return g.Name == running.Group && !g.Share }) {
-			losses = append(losses, fmt.Sprintf("group %q has members here, which keep their position and commit it: %s; if they are a "+
-				"test, the application would skip what they read: stop them; if they have crashed or are the application, confirm that",
-				running.Group, someOf(running.Clients)))
-		}
+		losses = append(losses, fmt.Sprintf("group %q has members here, which keep their position and commit it: %s; if they are a "+
+			"test, the application would skip what they read, so stop them; if they have crashed or are the application, add --accept-loss",
+			running.Group, someOf(running.Clients)))
 	}
 	return losses
+}
+
+// dropFledGroups leaves out the groups whose members have come here since the source was lost, as applications do in a disaster. A paused
+// link does not know since when they are here.
+func (c *change) dropFledGroups(ctx context.Context, running map[string]linkapi.Consumer) {
+	if len(running) == 0 || c.link.Paused {
+		return
+	}
+	var tests []string
+	_ = c.m.withStandby(&c.link, func(s *importer.Standby) (err error) { // nothing that fails may hold up a failover
+		tests, err = s.Tests(ctx)
+		return err
+	})
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var inSource readers
+	isLost := inSource.connectAndFind(ctx, func() (*kgo.Client, error) { return c.m.connector(&c.link)(ctx) }) != nil
+	maps.DeleteFunc(running, func(group string, _ linkapi.Consumer) bool { return isLost && !slices.Contains(tests, group) })
 }
 
 // setGroupsBack is the first attempt, which a failover of some topics makes before it responds. The warnings of a dry run have the same
