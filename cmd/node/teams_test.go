@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -44,6 +45,27 @@ func TestListedScraperGetsItsTeamsMetricsBesideABusyTeamAndNothingElse(t *testin
 	for _, c := range [][2]string{{"eve", "/metrics"}, {"prom", "/admin/top"}, {"prom", "/admin/acls/refused"}, {"prom", "/admin/faults"}} {
 		if got := s.status(c[0], "GET", c[1], ""); got != http.StatusForbidden {
 			t.Errorf("%s for %s: got %d, want 403", c[1], c[0], got)
+		}
+	}
+}
+
+// The values have a schema of another registry, or are binary data that only looks so.
+func TestTeamBacksUpRecordsWhoseIDsNoHiddenSubjectCanHave(t *testing.T) {
+	t.Parallel()
+	s := newScrapeTest(t)
+	s.allowShop("eve", kadm.OpAll)
+	s.must(s.admin.CreateACLs(t.Context(), kadm.NewACLs().Groups("shop.").ResourcePatternType(kadm.ACLPatternPrefixed).
+		Operations(kadm.OpAll).Allow("User:eve")))
+	s.lagBehind("shop.orders", 0)
+	s.must(nil, s.cl.ProduceSync(t.Context(), &kgo.Record{Topic: "shop.orders", Value: schemaid.Prefix(2)}).FirstErr())
+	eve := client(t, s.node, kgo.SASL(plain.Auth{User: "eve", Pass: "secret"}.AsMechanism()))
+	for hidden := range 2 {
+		_, err := backup.Create(t.Context(), "shop.orders", backup.Options{Client: eve, Dir: t.TempDir(), Says: io.Discard})
+		if err != nil {
+			t.Errorf("with %d hidden schemas: got %v, want a backup", hidden, err)
+		}
+		if got := s.status("ops", "POST", "/subjects/hr.x-key/versions", `{"schema":"\"string\""}`); got != http.StatusOK {
+			t.Fatalf("registering a schema: got %d, want 200", got)
 		}
 	}
 }

@@ -37,7 +37,8 @@ func (b *backingUp) readGroups(ctx context.Context) error {
 		return fmt.Errorf("listing the groups: %w", err)
 	}
 	if len(listed) == 0 && b.hidesAllGroups(ctx) {
-		b.lacks("the backup has no offsets: to see the topic's groups, you need describe on them")
+		b.lacks("the backup has no offsets, since you see no group: you need describe on the topic's groups or, if it has none, on "+
+			"the groups with the prefix %s", b.backup.Topic)
 	}
 	if err := b.readShareGroups(ctx, listed); err != nil {
 		return err

@@ -105,11 +105,16 @@ func (r *restoring) checkMissingSchemas(here *catalog.Catalog, missing []string)
 				"the records may decode wrongly; nothing was created: back up the topic with Read on its subjects, or confirm that with "+
 				"--accept-loss", schemas.ListIDs(taken))
 		}
-		free := slices.DeleteFunc(named.needed, func(id string) bool { return !slices.Contains(missing, id) })
+		var free []string
+		for _, id := range named.needed {
+			if slices.Contains(missing, id.String()) {
+				free = append(free, id.String())
+			}
+		}
 		if len(free) > 0 && !r.SkipSchemas {
 			return fmt.Errorf("the backup lacks the schemas that its records name by %s, so they would decode wrongly once this cluster "+
 				"gives such an id to another schema; nothing was created: back up the topic with Read on its subjects, or add "+
-				"--skip-schemas if consumers use a registry outside this cluster", schemas.ListIDs(free))
+				"--skip-schemas if the records have no schemas, or consumers use a registry outside this cluster", schemas.ListIDs(free))
 		}
 	}
 	fmt.Fprintf(r.Says, "warning: records seem to name schemas by %s, and the backup lacks these: %s\n", schemas.ListIDs(missing),

@@ -32,7 +32,7 @@ type Schemas struct {
 	// named has all ids of the records. It is not stored.
 	named []schemaid.ID
 	// needed are those of Missing that are no coincidence, since most keys or most values name a schema. They are not stored.
-	needed []string
+	needed []schemaid.ID
 }
 
 // found returns IDs and GUIDs.
@@ -49,7 +49,8 @@ func (s *Schemas) found() (ids []schemaid.ID) {
 
 // readSchemas adds the schemas. It follows the records, as each schema is registered before its first record is written.
 func (b *backingUp) readSchemas(ctx context.Context) (err error) {
-	registry, whole, unread := (&schemas.Registry{Client: b.Client, Clock: clock.System()}).ReadPermitted(ctx)
+	source := &schemas.Registry{Client: b.Client, Clock: clock.System()}
+	registry, whole, unread := source.ReadPermitted(ctx)
 	why := "this cluster's registry has none for them"
 	switch {
 	case ctx.Err() != nil:
@@ -64,7 +65,7 @@ func (b *backingUp) readSchemas(ctx context.Context) (err error) {
 	}
 	const lacking = "records seem to name schemas by %s, and the backup lacks these: %s"
 	switch s := b.backup.Schemas; {
-	case len(s.needed) > 0 && (unread != nil || !whole): // otherwise they are in a registry outside the cluster
+	case (unread != nil || !whole) && slices.ContainsFunc(s.needed, source.MayHide): // otherwise no registry of this cluster has them
 		b.lacks(lacking, schemas.ListIDs(s.Missing), why)
 	case len(s.Missing) > 0:
 		fmt.Fprintf(b.Says, "warning: "+lacking+"\n", schemas.ListIDs(s.Missing), why)
@@ -99,7 +100,7 @@ func (b *Backup) findSchemas(dir string, registry *catalog.Catalog) (*Schemas, e
 		case len(named) == 0:
 			s.Missing = append(s.Missing, id.String())
 			if keys.needs(id) || values.needs(id) {
-				s.needed = append(s.needed, id.String())
+				s.needed = append(s.needed, id)
 			}
 		case id.Number == 0:
 			s.GUIDs = append(s.GUIDs, id.String())

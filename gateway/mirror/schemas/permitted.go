@@ -12,6 +12,7 @@ import (
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/broker/model"
 	"github.com/troupe/troupe/gateway/schema/catalog"
+	"github.com/troupe/troupe/gateway/schema/schemaid"
 )
 
 var errNoPages = msg.Errorf(kerr.UnsupportedVersion, "the broker lists no subjects: only Troupe does")
@@ -42,11 +43,16 @@ func (r *Registry) ReadPermitted(ctx context.Context) (_ *catalog.Catalog, whole
 		if size > maxRegistryBytes {
 			return nil, false, fmt.Errorf("reading the registry: %w", errTooLarge)
 		}
-		all, at = append(all, page.Versions...), page.Next
+		all, at, r.highestID = append(all, page.Versions...), page.Next, page.HighestID
 	}
 	permitted := catalog.Of(all)
 	permitted.DropUnresolved()
 	return permitted, false, nil
+}
+
+// MayHide reports whether a subject that ReadPermitted has left out can have an id.
+func (r *Registry) MayHide(id schemaid.ID) bool {
+	return r.highestID == nil || *r.highestID > 0 && id.Number <= *r.highestID
 }
 
 func (r *Registry) readPage(ctx context.Context, at *catalog.Cursor) (page catalog.Page, _ error) {

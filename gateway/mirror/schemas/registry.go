@@ -49,6 +49,8 @@ type Registry struct {
 	leader int              // any node if there is no topic
 	next   int64
 	size   int
+	// highestID is that of the last page that was read.
+	highestID *int
 }
 
 // IsDenied reports whether an error is for lack of a permission on the topic.

@@ -14,6 +14,8 @@ type Page struct {
 	Versions []*Version `json:"versions"`
 	// Next is nil after the last page.
 	Next *Cursor `json:"next,omitempty"`
+	// HighestID is that of all subjects, hidden ones included. Only the last page has it, and none from an older node.
+	HighestID *int `json:"highest_id,omitempty"`
 	// Error is why there are no versions.
 	Error string `json:"error,omitempty"`
 }
@@ -35,6 +37,10 @@ func (c *Catalog) PageAfter(at Cursor, sees func(subject string) bool) (page Pag
 				return page
 			}
 		}
+	}
+	page.HighestID = new(0)
+	for key := range c.byID {
+		*page.HighestID = max(*page.HighestID, key.id)
 	}
 	return page
 }
