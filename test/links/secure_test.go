@@ -141,6 +141,21 @@ func TestSecuredLinkFollowsACLsAndHidesItsPassword(t *testing.T) {
 }
 
 // checkNeedsAlter runs the commands as a user who may only describe the cluster.
+func TestLinkThatCannotSeeTheSourcesACLsCreatesNoTopicThatAnAllowCovers(t *testing.T) {
+	p := startPair(t, 1, cluster.Users(map[string]string{"admin": adminPassword}), cluster.SuperUsers("admin"))
+	east, west := visitSecurely(t, p.East), visitSecurely(t, p.West)
+	create := func(name string, more ...string) []string {
+		return append([]string{"create", name, "--from", east.kafka, "--skip", "users", "--from-config", east.forLink()}, more...)
+	}
+	west.link(create("dr")...)
+	east.revoke(kadm.NewACLs().Allow("User:link").AllowHosts("*").Clusters().ResourcePatternType(kadm.ACLPatternLiteral).
+		Operations(kadm.OpDescribe))
+	contains(t, west.linkFails(create("other", "--dry-run")...), "Describe on the cluster", "--skip acls")
+	west.link(create("other", "--dry-run", "--skip", "acls")...)
+	east.create(orders, 1)
+	west.awaitProblem("dr", "topic orders: it is copied once its ACLs are known")
+}
+
 func checkNeedsAlter(east, west secureSite) {
 	before := stateOf("dr", west.site)
 	weak := *west.site
@@ -232,8 +247,11 @@ func TestSwitchoverNeedsThePermissionsForAllThatTheLinkCopies(t *testing.T) {
 	east.create(orders, 1)
 	east.setPassword("weak", linkPassword)
 	east.grant(kadm.NewACLs().Allow("User:weak").Topics("*").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
+	describe := kadm.NewACLs().Allow("User:weak").AllowHosts("*").Clusters().Operations(kadm.OpDescribe)
+	east.grant(describe)
 	west.link("create", "dr", "--from", east.kafka, "--from-config", east.properties("SCRAM-SHA-256", "weak", linkPassword))
 	west.awaitFollowing("dr", orders)
+	east.revoke(describe)
 	contains(t, west.linkFails(reversing("switchover", "dr", east.site, "--source-config", east.flags[1], "--reverse-config",
 		west.forLink())...), "hides groups", "ACLs: ", "nothing was changed")
 	east.produce(orders, "a")

@@ -113,11 +113,10 @@ func (i *Importer) copyACLs(ctx context.Context) error { return i.acls().follow(
 
 // aclsFirst returns a function that copies the ACLs once, before the first topic that can be created. An ACL for a prefix, or for all
 // topics, would otherwise open the records until their DENYs arrive. An error is a problem at once, and holds up only the topics
-// whose DENY is missing.
+// whose DENY may be missing.
 func (i *Importer) aclsFirst() func(context.Context, *plan) error {
 	due := i.ACLs
-	var missing []acl
-	var unknown error
+	mayCreate := func(string) error { return nil }
 	return func(ctx context.Context, p *plan) error {
 		if due {
 			if err := i.create(ctx, p, true); err != nil {
@@ -127,29 +126,49 @@ func (i *Importer) aclsFirst() func(context.Context, *plan) error {
 			err := i.copyACLs(ctx)
 			i.urgentProblem(aclKind, err)
 			if err != nil {
-				missing, unknown = i.missingDenials(ctx)
+				mayCreate = i.guardTopics(ctx)
 			}
 		}
-		if n := slices.IndexFunc(missing, func(a acl) bool { return a.matchesTopic(p.name) }); n >= 0 {
-			return fmt.Errorf("it is copied once this cluster has the ACL %s: repair the copying of ACLs, or add --skip acls", missing[n])
-		}
-		return unknown
+		return mayCreate(p.name)
 	}
 }
 
-// missingDenials returns the source's DENYs that this cluster lacks. A user who may not list ACLs would never learn of them, so that is
-// no error.
-func (i *Importer) missingDenials(ctx context.Context) (missing []acl, _ error) {
+// guardTopics returns a function that fails for the topics whose DENYs this cluster may lack. A user who may not list the source's ACLs
+// would never learn of them, so only the topics that an ALLOW here would open have to wait.
+func (i *Importer) guardTopics(ctx context.Context) func(topic string) error {
+	const remedy = "repair the copying of ACLs, or add --skip acls"
 	r, err := i.listACLs(ctx)
-	if err != nil && !errors.Is(err, errACLsOff) && !isDenial(err) {
-		return nil, fmt.Errorf("it is copied once its ACLs are known: %w", err)
+	if isDenial(err) {
+		r.here, _ = describeACLs(ctx, i.Target) // an import's user who may list neither has nothing to compare
 	}
-	for _, key := range sortedKeys(r.source) {
-		if _, here := r.here[key]; !here && r.source[key].denies() {
-			missing = append(missing, r.source[key])
+	return func(topic string) error {
+		opens := func(a acl) bool { return !a.denies() && a.matchesTopic(topic) }
+		isUnknown := err != nil && !errors.Is(err, errACLsOff)
+		if isUnknown && (!isDenial(err) || slices.ContainsFunc(slices.Collect(maps.Values(r.here)), opens)) {
+			return fmt.Errorf("it is copied once its ACLs are known: %w; %s", err, remedy)
 		}
+		var missing []string
+		for key, a := range r.source {
+			if _, here := r.here[key]; !here && a.denies() && a.matchesTopic(topic) {
+				missing = append(missing, key)
+			}
+		}
+		if missing != nil {
+			return fmt.Errorf("it is copied once this cluster has the ACL %s: %s", slices.Min(missing), remedy)
+		}
+		return nil
 	}
-	return missing, nil
+}
+
+// CheckACLsShown returns an error if the source denies the list of its ACLs.
+func (i *Importer) CheckACLsShown(ctx context.Context) error {
+	_, err := describeACLs(ctx, i.sourceClient)
+	err = i.from.explain(err, "Describe on the cluster")
+	if isDenial(err) {
+		return fmt.Errorf("users who are denied in the source could read the copies, since its ACLs are unknown: %w; grant that, or add "+
+			"--skip acls", err)
+	}
+	return nil
 }
 
 func (i *Importer) addACLs(ctx context.Context, acls []acl) (int, error) {

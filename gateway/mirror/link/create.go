@@ -157,6 +157,9 @@ func (c *change) plan(ctx context.Context, selectsAnew bool) ([]importer.Planned
 	planned, notes, err := i.Plan(ctx)
 	if err == nil && selectsAnew && !slices.Contains(link.Settings.Skip, "acls") {
 		err = i.CheckACLMode(ctx)
+		if err == nil && c.Handover == nil { // a reversal has no --skip
+			err = i.CheckACLsShown(ctx)
+		}
 	}
 	if err == nil && c.Handover == nil {
 		notes = append(notes, i.Uncarried(ctx)...)
