@@ -133,3 +133,17 @@ func TestImportFinishesWithFewPermissionsOnItsOwnTopic(t *testing.T) {
 	finish("refunds")
 	contains(t, administer("quota list"), "payments")
 }
+
+func TestImportDoesNotFinishWithAQueueThatWouldDropItsFailedJobs(t *testing.T) {
+	long.Test(t)
+	t.Parallel()
+	source, target := process.Start(t).Bootstrap, process.Start(t).Bootstrap
+	troupe(t, source, "queue create jobs")
+	troupe(t, target, "acl mode record")
+	troupe(t, target, "acl add ANONYMOUS all --topic * --group * --cluster")
+	troupe(t, target, "acl add ANONYMOUS alter-configs --deny --group jobs")
+	troupe(t, target, "acl mode on")
+	finish := []string{"--finish", "--exclude", "jobs.delayed"}
+	contains(t, fails(t, source, target, finish...), "drops its failed jobs", "--accept-loss", "not finished")
+	contains(t, run(t, source, target, append(finish, "--accept-loss")...), "finished")
+}

@@ -50,7 +50,7 @@ func (i *Importer) carriers() []carrier {
 		{name: userKind, kinds: of(kinds.Users), wanted: i.copiesUsers(), follow: i.copyUsers, rules: i.users()},
 		// A dead-letter topic must accept dead letters before a group names it, and cleanup.policy must allow deleting records.
 		{name: groupConfigKind, kinds: of(kinds.GroupConfigs), wanted: i.Offsets, follow: i.copyGroupConfigs, settle: i.settleGroupConfigs,
-			rules: i.groupConfigs(), late: true, optional: true},
+			rules: i.groupConfigs(), late: true, optional: true, remedy: ", or add --accept-loss"},
 		{name: "log start offsets", kinds: of(kinds.LogStarts), wanted: true, follow: i.reportMissing, settle: i.settleLogStarts,
 			late: true},
 	}
@@ -105,7 +105,7 @@ func (i *Importer) settle(ctx context.Context, c *carrier, ends map[string][]int
 		return nil
 	case i.Link != nil:
 		return fmt.Errorf("%s: %w", c.name, err)
-	case c.optional:
+	case c.optional && !i.wouldDropJobs(err):
 		i.Say(err.Error())
 		return nil
 	}

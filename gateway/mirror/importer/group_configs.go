@@ -60,10 +60,15 @@ func isRejection(err error) bool {
 
 func (i *Importer) settleGroupConfigs(ctx context.Context, _ map[string][]int64) error {
 	i.deniedConfigs.Clear()
-	if err := i.copyGroupConfigs(ctx); !isRejection(err) {
+	if err := i.copyGroupConfigs(ctx); !isRejection(err) || i.wouldDropJobs(err) {
 		return err
 	}
 	return nil
+}
+
+// wouldDropJobs reports whether an error keeps an import from finishing. Links and moves have all permissions in this cluster.
+func (i *Importer) wouldDropJobs(err error) bool {
+	return errors.Is(err, kafkaclient.ErrDropsJobs) && i.Link == nil && i.FinalEnds == nil && !i.AcceptLoss
 }
 
 // denialPause is how long the configs of a group are not requested after a denial, each of which the source may log.
@@ -243,7 +248,11 @@ func (i *Importer) alterGroups(all []groupConfig, alter func(string, []groupConf
 	}
 	for _, group := range sortedKeys(byGroup) {
 		if err := alter(group, byGroup[group]); err != nil {
-			failed.add(group, i.to.explain(err, "AlterConfigs on the group, or Write on its dead-letter topic"))
+			explained := i.to.explain(err, "AlterConfigs on the group, or Write on its dead-letter topic")
+			if errors.Is(err, kafkaclient.ErrDropsJobs) && !errors.Is(explained, kafkaclient.ErrDropsJobs) {
+				explained = fmt.Errorf("%w; %w", explained, kafkaclient.ErrDropsJobs)
+			}
+			failed.add(group, explained)
 		} else {
 			changed += len(byGroup[group])
 		}

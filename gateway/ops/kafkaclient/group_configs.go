@@ -76,6 +76,9 @@ func AlterGroupConfigs(ctx context.Context, cl kmsg.Requestor, group string, set
 	return nil
 }
 
+// ErrDropsJobs is part of the error of CopyGroupConfigs if a group has not got its dead-letter topic.
+var ErrDropsJobs = errors.New("without its dead-letter topic, the group drops its failed jobs")
+
 // CopyGroupConfigs gives a group that has the configs here as many of the wanted ones as the cluster accepts. The error names the
 // others. With keepOwn, it changes none that is set.
 func CopyGroupConfigs(ctx context.Context, cl kmsg.Requestor, group string, wanted, here map[string]string, keepOwn bool) (failed error) {
@@ -95,7 +98,9 @@ func CopyGroupConfigs(ctx context.Context, cl kmsg.Requestor, group string, want
 				continue
 			}
 		}
-		if err != nil {
+		if err != nil && name == configs.DeadLetterTopic && changes[name][name] != "" {
+			failed = errors.Join(failed, fmt.Errorf("setting %s: %w; %w", name, err, ErrDropsJobs))
+		} else if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("setting %s: %w", name, err))
 		}
 	}
