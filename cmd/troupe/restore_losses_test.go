@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -170,6 +171,20 @@ func TestForkAndBackupOfAnUnfinishedCopyNeedAConfirmation(t *testing.T) {
 	for _, command := range []string{"topic fork copy forked", "topic backup copy --to " + scratch.Dir(t)} {
 		c.expect(command, "still copies", "--accept-loss", "exit 1")
 		c.expect(command + " --accept-loss")
+	}
+}
+
+func TestForkAndBackupOfAStagingTopicKeepItsPendingRecords(t *testing.T) {
+	t.Parallel()
+	c := startedWith(t, nil)
+	c.expect("queue create jobs")
+	c.expect("topic fork jobs.delayed forked")
+	c.expect("topic restore " + c.backUpTopic("jobs.delayed") + " --as restored")
+	c.expect("topic fork jobs.delayed chosen --set retention.ms=1000")
+	for topic, want := range map[string]string{"forked": "-1", "restored": "-1", "chosen": "1000"} {
+		if got := c.run("topic describe " + topic); !regexp.MustCompile(`retention.ms\W+` + want + `\b`).MatchString(got) {
+			t.Errorf("topic %s: got %s, want retention.ms=%s", topic, got, want)
+		}
 	}
 }
 

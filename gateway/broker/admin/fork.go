@@ -163,6 +163,9 @@ func describeFork(image *metadata.Image, source *metadata.Topic, q *ForkTopic) *
 	if racks, pinned := configs["leader.racks"]; pinned {
 		configs["leader.racks"] = remainingRacks(image, racks)
 	}
+	if image.Overrides(msg.TopicResource, q.Source)[msg.DelayTargetConfig] != "" {
+		maps.Copy(configs, kinds.KeepsPending)
+	}
 	if q.OnlyConfigs {
 		configs = nil
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 )
@@ -130,6 +132,9 @@ func (b *backingUp) readConfigs(ctx context.Context) error {
 		case kind != kinds.Cluster:
 			fmt.Fprintf(b.Says, "the backup is without %s=%q: %s\n", c.Key, *c.Value, kind.In(kinds.Backup).Note)
 		}
+	}
+	if values[msg.DelayTargetConfig] != "" {
+		maps.Copy(b.backup.Inherited, kinds.KeepsPending)
 	}
 	if kinds.IsUnfinishedCopy(values) {
 		b.lacks("%s: back up the original", kinds.DescribeUnfinishedCopy(b.backup.Topic, "backup"))

@@ -77,3 +77,6 @@ func OfConfig(name string) *Kind {
 	}
 	return TopicConfigs
 }
+
+// KeepsPending is the retention that a staging topic has implicitly. A copy needs it as configs, or it would delete pending records.
+var KeepsPending = map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}
