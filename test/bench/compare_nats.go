@@ -18,7 +18,8 @@ const natsUser, natsPassword = "bench", "a-password-for-a-benchmark"
 // natsAuthentication returns the flags of a node whose NATS clients must authenticate.
 func natsAuthentication(dir string) (flags []string, _ error) {
 	users := filepath.Join(dir, "users")
-	return []string{"--nats-auth", "on", "--users", users}, os.WriteFile(users, []byte(natsUser+":"+natsPassword+"\n"), 0o600)
+	flags = []string{"--nats-auth", "on", "--users", users, "--peer-tls", "off"}
+	return flags, os.WriteFile(users, []byte(natsUser+":"+natsPassword+"\n"), 0o600)
 }
 
 func (t trial) connectNATS() (*nats.Conn, error) {
