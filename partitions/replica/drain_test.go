@@ -158,7 +158,8 @@ func TestDrainEndsAlthoughProducersOutrunTheLinks(t *testing.T) {
 		t.Errorf("a record late in the pause: got answered: %t, and %v, want it acknowledged", r.answered, r.Err)
 	}
 	h := g.transfer(1, 2)
-	if g.await(h); h.err != nil {
+	g.await(h)
+	if h.err != nil {
 		t.Errorf("after the pause: got %v, want a transfer", h.err)
 	}
 }
@@ -175,7 +176,8 @@ func TestFailedHoldSlowsOnlyRepeatableRequestsOfADrain(t *testing.T) {
 		if leader.Queued() == 0 {
 			t.Fatalf("%s: got the request proposed at once, want it to wait for room", name)
 		}
-		if release(g); leader.Queued() > 0 || r.Err != nil {
+		release(g)
+		if leader.Queued() > 0 || r.Err != nil {
 			t.Errorf("%s: got %d bytes that wait, and %v, want the request proposed", name, leader.Queued(), r.Err)
 		}
 	}

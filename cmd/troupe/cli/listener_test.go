@@ -49,7 +49,8 @@ func TestOtherProgramAtTheDefaultAddressGetsNoCredentials(t *testing.T) {
 		o.Resolved, o.Timeout = &Access{User: "ann", Password: "secret"}, hangAfter
 		o.Bootstrap, o.KnownCluster, o.Listener.Exact = server.Listener.Addr().String(), "ours", true
 		err := o.findListener(t.Context())
-		if server.Close(); sent.Load() != isNode || (err == nil) != isNode {
+		server.Close()
+		if sent.Load() != isNode || (err == nil) != isNode {
 			t.Errorf("health %q: got credentials sent: %t and error %v, want credentials and success: %t", health, sent.Load(), err, isNode)
 		}
 	}

@@ -93,7 +93,8 @@ func (c *logCopy) rank(m *client.Message) int {
 	if m.Key == nil || client.ByKey(m, len(c.topic.Partitions)) == m.Partition {
 		return 1
 	}
-	if c.session.count(EventMisplaced, c.spec.name, 1); c.session.isFirst(Event{EventMisplaced, c.spec.name}) {
+	c.session.count(EventMisplaced, c.spec.name, 1)
+	if c.session.isFirst(Event{EventMisplaced, c.spec.name}) {
 		c.session.lossLog.Warn("a record of a global table is not in the partition that murmur2 chooses for its key: if the topic has got "+
 			"more partitions, a deleted row may return once compaction has removed its tombstone, so write the table to a new topic; "+
 			"further ones are only counted", "step", c.spec.name, "topic", m.Topic, "partition", m.Partition, "offset", m.Offset)
