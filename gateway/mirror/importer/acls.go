@@ -139,7 +139,12 @@ func (i *Importer) guardTopics(ctx context.Context) func(topic string) error {
 	const remedy = "repair the copying of ACLs, or add --skip acls"
 	r, err := i.listACLs(ctx)
 	if isDenial(err) {
-		r.here, _ = describeACLs(ctx, i.Target) // an import's user who may list neither has nothing to compare
+		var unlisted error
+		r.here, unlisted = describeACLs(ctx, i.Target)
+		// An import's user who may list neither has nothing to compare, and without ACLs no ALLOW opens a topic.
+		if unlisted != nil && !errors.Is(unlisted, kerr.ClusterAuthorizationFailed) && !errors.Is(unlisted, kerr.SecurityDisabled) {
+			err = unlisted
+		}
 	}
 	return func(topic string) error {
 		opens := func(a acl) bool { return !a.denies() && a.matchesTopic(topic) }
