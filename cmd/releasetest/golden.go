@@ -1,7 +1,3 @@
-// Package releasetest makes a change of the public surface visible in a diff. Only tests import it.
-//
-// A golden file has one fact in each line, such as an exported function with its signature. A test finds the facts in the type-checked
-// sources (Load), and compares them with the file (Golden). docs/CONTRIBUTING.md lists the files.
 package releasetest
 
 import (
