@@ -143,4 +143,9 @@
 // If a module selects another version of franz-go than Troupe's, a publisher may learn that a batch was rejected after it has sent a later
 // message. The batch then fails as a whole instead of being split, so that the order holds. If a topic's limits are tightened between an
 // append whose response was lost and its retry, the batch's messages can be stored twice.
+//
+// An invalid message in a transaction aborts the transaction, and with AcksNone its whole batch is lost.
+//
+// A member that stops waits for the results of its handlers for two thirds of WithTimeout, and one in a rebalance for SessionTimeout and
+// two seconds. The partition's next owner handles the messages whose results are not stored by then.
 package client

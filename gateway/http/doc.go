@@ -10,8 +10,9 @@
 // unless the node is configured to. Where Kafka clients have to authenticate, /admin and profiles need credentials in every mode, and
 // connections without any hold nothing of the node's budget (reservation.go) and make room for new ones (listener.go). TLS can be
 // required of all but the probes (plaintext.go). A node whose users and ACLs are stale serves only probes and metrics (stale.go).
-// One that is starting calls no credentials wrong, and denies nothing (starting.go). One without file descriptors for another
-// client closes an idle connection (idle.go), or else serves only probes, metrics and /admin on new connections (overflow.go).
+// One that is starting calls no credentials wrong, and denies nothing, but responds with 503 (starting.go).
+// One without file descriptors for another client closes an idle connection (idle.go), or else serves only probes, metrics and /admin on
+// new connections (overflow.go).
 //
 // No principal takes all connections (shares.go).
 //
@@ -29,6 +30,8 @@
 // configs, for the client to set.
 //
 // GET /admin/storage has the "id" of the object store and "marker_missing". POST /admin/storage/replace replaces an unused store.
+// GET /admin/storage/deletion returns the reason for a suspension in "suspended", and with ?check it first looks for new claims.
+// POST /admin/storage/adopt resumes deletion. With ?reason=TEXT, it does so only if that is still the reason.
 //
 // GET /admin/groups/GROUP/queue returns the states of a queue's jobs, with "expiring", "lost", and the first 100 bytes of each partition's
 // "blocked_key". POST to purge finishes all jobs. POST to redrive sends dead letters back for about a second. To republish them, begin with

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe/troupe/partitions"
 )
 
+// trafficMetrics count bytes after compression, and a transaction marker as a record.
 var trafficMetrics = table[partitions.Traffic]{
 	{newDesc("topic", "in_bytes_total", "Bytes of record batches appended to the partitions of a topic that are led here.", "topic"),
 		counter, func(t *partitions.Traffic) float64 { return float64(t.BytesIn) }},

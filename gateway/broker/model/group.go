@@ -189,7 +189,7 @@ type CreditRequest struct {
 type CommitRequest struct {
 	Member string `json:"member,omitempty"`
 	// Without MemberEpoch, a node that does not know the member accepts Offsets only for the partitions that it has now. If a Managed
-	// member sends it, Offsets are rejected for the partitions that it has lost since that epoch.
+	// member sends it, Offsets are rejected for the partitions that it has lost since that epoch, with STALE_MEMBER_EPOCH.
 	MemberEpoch int32      `json:"member_epoch,omitempty"`
 	After       *int64     `json:"after,omitempty"`
 	Offsets     []Position `json:"offsets,omitempty"`

@@ -12,6 +12,10 @@
 // the rules of gateway/broker/rights themselves. Kafka requests within the process reserve no memory, so handlers do that for them
 // (gateway/http/guard). Records are written as they are decoded, and never held as a whole response.
 //
+// A record's schema is looked up in the registry's default context, in the context that has the topic's subject, or in the one that the
+// parameter context names. The parameters key_format and value_format say how to read keys and values without a schema: as text, json,
+// hex, the 16 bytes of a uuid, or a big-endian short, integer, long, float or double.
+//
 // Reading order: console.go, request.go, assets.go, then a file for each subject, and search, which finds messages; in assets
 // main.js, page.js, api.js (requests and their deadline), refresh.js (the age of data) and ui.js, dialog.js (the rules of all
 // dialogs), then the pages.

@@ -35,4 +35,16 @@
 // wins, depth first.
 //
 // The name of a reference is what $ref says, or the same address relative to the schema's $id, or an unambiguous end of that address.
+//
+// Unlike Confluent's comparison of JSON Schemas, Troupe's rejects a narrower patternProperties, propertyNames, contains or if, a new name
+// in required that properties does not list, and another type under "connect.type": "bytes".
+//
+// The readable rendering of values covers the logical types of Avro, Kafka Connect and Debezium, and those of confluent.type and
+// google.type. In an Avro union that also has string, a date is written with its type, as in {"int": "2026-01-31"}.
+//
+// # Rules and metadata
+//
+// A registration with ruleSet or metadata and without a schema adds a version with the latest schema. New versions get the defaultRuleSet
+// and defaultMetadata of the configuration, unless they have their own of the same name, and get overrideRuleSet and overrideMetadata in
+// any case. With compatibilityGroup, only versions with the same value of that metadata property are compared.
 package registry
