@@ -205,7 +205,7 @@ func (s *session) startWaiting() error {
 
 // resume takes over the committed offsets, if all are stable.
 func (t *ownedTask) resume(offsets map[client.TopicPartition]clientinternal.Offset) bool {
-	t.before = progress{streamTime: -1, offsets: map[client.TopicPartition]clientinternal.Offset{}}
+	t.before = progress{streamTime: -1, passed: -1, offsets: map[client.TopicPartition]clientinternal.Offset{}}
 	for _, in := range t.inputs {
 		o, stable := offsets[in.TopicPartition]
 		if !stable {
@@ -218,6 +218,9 @@ func (t *ownedTask) resume(offsets map[client.TopicPartition]clientinternal.Offs
 		t.before.add(in.TopicPartition, o)
 	}
 	t.streamTime = t.before.streamTime
+	if t.watermarks {
+		t.passed = t.before.passed
+	}
 	return true
 }
 
@@ -233,6 +236,10 @@ func (s *session) openGlobals() error {
 		c, err := s.openCopy(spec, s.topology.name+"/"+spec.topic, ends)
 		if err != nil {
 			return err
+		}
+		c.aliases.spec = spec
+		if err := c.aliases.complete(s.base, c.store); err != nil {
+			return fmt.Errorf("checking the keys of step %s: %w", spec.name, err)
 		}
 		s.globalCopies, s.globals[spec.index] = append(s.globalCopies, c), c.store
 	}
@@ -295,7 +302,11 @@ func (s *session) start(t *ownedTask) error {
 		if t.states[c.spec.index] = state; c.spec.resume != nil {
 			c.spec.resume(state)
 		}
-		s.app.serve(c.spec, t.partition, t.partitions, c.store)
+		served := c.store
+		if aliased := t.aliased[c.spec.name]; aliased != nil {
+			served = aliased
+		}
+		s.app.serve(c.spec, t.partition, t.partitions, served)
 	}
 	for _, in := range t.inputs {
 		s.reader.Assign(in.TopicPartition, in.topicID, in.next)
@@ -308,7 +319,7 @@ func (s *session) start(t *ownedTask) error {
 	if s.watermarks {
 		s.openLanes(t)
 	}
-	t.phase, t.heard, t.committed = running, s.now, s.now
+	t.phase, t.heard, t.kept, t.committed = running, s.now, s.now, s.now
 	s.log.Debug("a task runs", "topics", t.part.topics(), "partition", t.partition)
 	return nil
 }

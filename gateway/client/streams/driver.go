@@ -37,6 +37,7 @@ type Driver struct {
 
 type driverInput struct {
 	task    *task
+	source  *source
 	decoder decoder
 }
 
@@ -63,7 +64,7 @@ func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 		task := newTask(d.env, p, 0, 1)
 		d.tasks, d.marked[task] = append(d.tasks, task), -1
 		for _, s := range p.sources {
-			d.decoders[s.topic] = driverInput{task, s.newDecoder()}
+			d.decoders[s.topic] = driverInput{task, s, s.newDecoder()}
 		}
 		for _, spec := range p.stores {
 			task.states[spec.index], _ = openState(task, spec, &memoryStore{}) // an empty store in memory can't fail
@@ -88,9 +89,9 @@ func (d *Driver) capture(_ context.Context, m client.Message, _ bool) (*client.F
 	return nil, nil
 }
 
-func (d *Driver) global(topic string) Store {
-	if n := slices.IndexFunc(d.env.topology.stores, func(s *storeSpec) bool { return s.topic == topic }); n >= 0 {
-		return d.env.globals[n]
+func (d *Driver) global(topic string) *storeSpec {
+	if n := slices.IndexFunc(d.env.topology.stores, func(s *storeSpec) bool { return s.topic == topic && s.source == nil }); n >= 0 {
+		return d.env.topology.stores[n]
 	}
 	return nil
 }
@@ -128,6 +129,7 @@ func Send[K, V any](d *Driver, topic serde.Topic[K, V], key K, value V, at time.
 func (d *Driver) Advance(by time.Duration) error {
 	d.env.now = d.env.now.Add(by)
 	for _, t := range d.tasks {
+		t.followFiltered(d.env.now)
 		if quiet := d.env.now.Sub(d.heard[t]); t.followsClock() && (d.silent[t] || quiet >= t.silence) {
 			t.passTime(quiet)
 			d.heard[t], d.silent[t] = d.env.now, true
@@ -154,8 +156,9 @@ func (d *Driver) drain() {
 		}
 		m := d.looped[0]
 		d.looped = d.looped[1:]
-		if store := d.global(m.Topic); store != nil {
-			d.err = store.Write(appendRow(nil, &m))
+		if spec := d.global(m.Topic); spec != nil {
+			aliases := aliasIndex{spec: spec}
+			d.err = d.env.globals[spec.index].Write(aliases.appendChange(d.env.base, appendRow(nil, &m), &m))
 		} else {
 			d.process(m.Topic, m, nil)
 		}
@@ -199,7 +202,7 @@ func (d *Driver) process(topic string, m client.Message, s *stamp) {
 			s = new(in.task.stampOfRecord(eventTime, 0, slices.MaxFunc([]time.Time{d.env.now, time.Now()}, time.Time.Compare)))
 		}
 	}
-	if d.env.watermarks && !in.task.reach(*s) {
+	if d.env.watermarks && !in.task.approach(in.source, *s) {
 		d.settle(in.task)
 	}
 	if isMark || d.err != nil {

@@ -42,10 +42,15 @@ func (c *logCopy) advanceGlobal() (progressed bool, _ error) {
 		return cmp.Or(cmp.Compare(a.time, b.time), a.rank-b.rank, cmp.Compare(a.Offset, b.Offset))
 	})
 	entries := make([]Entry, 0, len(rows)+len(checkpoints))
+	var aliases []Entry
 	for _, r := range rows {
-		entries = appendRow(entries, r.Message)
+		entries, aliases = appendRow(entries, r.Message), c.aliases.appendChange(c.session.base, aliases, r.Message)
 	}
-	return true, c.restore(entries, checkpoints...)
+	if c.aliases.err != nil && c.session.isFirst(Event{"aliases", c.spec.name}) {
+		c.session.lossLog.Warn("the keys of a global table can't be decoded, so their encoding is not checked until the next start",
+			"step", c.spec.name, "error", shorten(c.aliases.err.Error()))
+	}
+	return true, c.restore(entries, append(aliases, checkpoints...)...)
 }
 
 // holdArrived takes records for the cursors that hold none. It returns the time up to which all partitions are known. A partition that has

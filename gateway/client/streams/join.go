@@ -68,6 +68,7 @@ func joinTable[K, V, T, O any](s Stream[K, V], table Table[K, T], kind joinKind,
 		if t.dropsNullKey(kind.name, r.noKey && !kind.left) || t.dropsNull(kind.name, isNull(r.value)) {
 			return
 		}
+		t.keep()
 		var value T
 		var found bool
 		if !r.noKey {
@@ -188,6 +189,7 @@ func lookUp[K, V, G, T, O any](s Stream[K, V], table GlobalTable[G, T], key func
 	}
 	out, isNull, step := derive[O](s, "lookup", nil, table.node), nullTest[V](), table.stored.spec.name
 	s.topology.keepNullKeys(out.node, kind)
+	s.topology.noteFilter(s.node)
 	isNullKey := nullTest[G]()
 	s.each(func(t *task, r record[K, V]) {
 		var value T
@@ -219,11 +221,15 @@ func (g GlobalTable[K, V]) get(t *task, key K) (value V, found bool, err error) 
 	if err != nil || encoded == nil {
 		return value, false, serdeError("encoding the key to look up", err)
 	}
-	data, err := t.globals[g.stored.spec.index].Get(tagData + string(encoded))
+	store := t.globals[g.stored.spec.index]
+	data, err := store.Get(tagData + string(encoded))
 	if err != nil {
 		return value, false, unavailable{fmt.Errorf("reading the global table: %w", err)}
 	}
 	if data == nil {
+		if err := checkGlobalMiss(t.ctx, g.stored.spec, store, string(encoded)); err != nil {
+			return value, false, unavailable{err}
+		}
 		return value, false, t.checkGlobalKeys(g.stored.spec)
 	}
 	_, data = splitTimed(data)

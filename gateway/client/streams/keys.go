@@ -72,9 +72,9 @@ func (c *codec[T]) encodeOrNil(ctx context.Context, key T) (data []byte) {
 	return data
 }
 
-// storedKeys yields the application's key of each entry that has one.
-func (s *state) storedKeys() iter.Seq[string] {
-	return func(yield func(string) bool) {
+// storedKeys yields the application's key of each entry that has one, and the entry's.
+func (s *state) storedKeys() iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
 		for entry := range s.scan(tagData, secondIndex.end()) {
 			key, isData := strings.CutPrefix(entry, tagData)
 			switch {
@@ -91,15 +91,15 @@ func (s *state) storedKeys() iter.Seq[string] {
 			case !isData:
 				key = entry[9:]
 			}
-			if !yield(key) {
+			if !yield(key, entry) {
 				return
 			}
 		}
 	}
 }
 
-// keysToCheck is how many stored keys a task looks at when it starts, unless it finds none of them again.
-const keysToCheck = 32
+// keysToCheck is how many stored keys a task looks at when it starts, unless it finds none of them again, or one has an alias.
+const keysToCheck = 1000
 
 const keysRemedy = "use the former Serde and schema for its keys, rename the step to begin without state, or reset the application"
 
@@ -127,35 +127,42 @@ func (t *ownedTask) checkLaterKeys() error {
 	return nil
 }
 
-// checkKeys rejects state in which no key would be found again. The fingerprint is for Serdes such as String, which accept and
-// reproduce the bytes of any other.
+// checkKeys rejects state in which no key would be found again, or of which a key would go to another task. The fingerprint is for Serdes
+// such as String, which accept and reproduce the bytes of any other.
 func (s *session) checkKeys(t *ownedTask, state *state) error {
 	spec, changed := state.spec, t.noteFingerprint(state.spec)
-	found, orphaned := 0, 0
-	for key := range state.storedKeys() {
+	found, invalid, aliases := 0, 0, map[string][]string{}
+	for key, entry := range state.storedKeys() {
 		switch now, err := spec.keys.recode(s.base, key); {
 		case err != nil && !errors.Is(err, serde.ErrInvalid):
 			return fmt.Errorf("checking the keys of step %s: %w; if their type has changed, reset the application", spec.name, err)
-		case err != nil || now != key || changed:
-			orphaned++
-		default:
+		case err != nil || changed:
+			invalid++
+		case now == key:
 			found++
+		case len(t.part.inputs()) < len(t.part.sources) && !t.isMisplaced([]byte(key)) && t.isMisplaced([]byte(now)):
+			return errAlias(spec, now)
+		default:
+			aliases[now] = append(aliases[now], entry)
 		}
 		if t.isMisplaced([]byte(key)) {
 			t.hasMisplaced = t.hasMisplaced || spec.kind != processorKind || !t.before.hasTraits // a Processor may store any key
 			s.app.noteMisplaced(spec.name)
 		}
-		if changed || found > 0 && found+orphaned >= keysToCheck {
+		if changed || found > 0 && found+invalid >= keysToCheck && len(aliases) == 0 {
 			break
 		}
 	}
 	switch {
-	case orphaned > 0 && found == 0:
+	case invalid+len(aliases) > 0 && found == 0:
 		return fmt.Errorf("the keys of step %s in partition %d are encoded otherwise than in its state, so none would be found: %s",
 			spec.name, t.partition, keysRemedy)
-	case orphaned > 0:
-		s.lossLog.Warn("some keys of a step are encoded otherwise than in its state, and are not found: "+keysRemedy, "step", spec.name,
+	case invalid > 0:
+		s.lossLog.Warn("some keys in the state of a step can't be decoded, and are not found: "+keysRemedy, "step", spec.name,
 			"partition", t.partition)
+	}
+	if len(aliases) > 0 {
+		t.aliased[spec.name] = &aliasedStore{state.store, spec, aliases}
 	}
 	return t.err
 }
@@ -189,7 +196,7 @@ func (t *task) checkGlobalKeys(spec *storeSpec) error {
 	t.warned[checked] = seen > 0
 	if foreign > 0 {
 		t.count(EventMisplaced, spec.name, 1)
-		t.lossLog.Warn("lookups miss rows of a global table, as some of its keys are encoded otherwise: "+remedy, "step", spec.name)
+		t.lossLog.Warn("lookups may miss rows of a global table, as some of its keys are encoded otherwise: "+remedy, "step", spec.name)
 	}
 	return nil
 }

@@ -159,10 +159,11 @@ func TestLookupReportsKeysOfAnotherSchema(t *testing.T) {
 		streams.Lookup(textsOf(topology, "lines"), table, func(k, _ string) string { return k }, joinTexts)
 		w.publish("items", "1k=v")
 		w.publish("lines", "k=v", "k=v")
-		w.wantFailure(topology, "lookups would miss its rows", streams.SkipFailed())
+		w.wantFailure(topology, "lookups would miss its row", streams.SkipFailed())
 		w.publish("items", "2other=v")
-		w.run(topology)
-		w.wantLogged("lookups miss rows", 1)
+		w.wantFailure(topology, "write the row again", streams.SkipFailed())
+		w.publish("items", "2k=v")
+		w.wantEvents(w.run(topology), streams.EventUnmatched, "items", 0)
 	})
 }
 

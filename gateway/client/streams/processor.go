@@ -79,6 +79,7 @@ func (c *Context[K, S, W]) encodeKey(key K) (string, error) {
 	if err == nil && encoded == nil {
 		return "", errors.New("a key of the state can't be null")
 	}
+	c.task.checkAlias(c.stored.spec.name, encoded, false)
 	return string(encoded), serdeError("encoding a key of the state", err)
 }
 

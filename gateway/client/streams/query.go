@@ -104,8 +104,13 @@ func (kv *keyValues[K, V]) withStore(ctx context.Context, in Instance, key K, re
 			store := served.stores[(home+n)%max(served.partitions, 1)]
 			if store == nil {
 				complete = false
-			} else if found, err := read(store, string(encoded)); found || err != nil {
+				continue
+			}
+			if found, err := read(store, string(encoded)); found || err != nil {
 				return err
+			}
+			if err := checkMiss(ctx, kv.spec, store, string(encoded)); err != nil {
+				return fmt.Errorf("querying %s: %w", kv.spec.name, err)
 			}
 		}
 		switch {

@@ -17,6 +17,8 @@ type logCopy struct {
 	store   Store
 	topic   clientinternal.TopicDetails
 	cursors []*cursor
+	// aliases is for a global table.
+	aliases aliasIndex
 }
 
 // cursor is how much of a partition a store has. It is written with each change of the store, as the checkpoint.

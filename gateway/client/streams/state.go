@@ -8,9 +8,12 @@ import (
 	"strings"
 )
 
-// The first byte of a key says what the entry is. All but the first two are in the changelog with the same key and value, so this is a
+// The first byte of a key says what the entry is. All but the first four are in the changelog with the same key and value, so this is a
 // stored format. Numbers have eight bytes, big-endian.
 const (
+	// tagAlias precedes the alias of a global table's key, which is its value. tagIndexed is the only key of its kind, and has the
+	// fingerprint of the Serde for which those entries are complete (aliases.go).
+	tagAlias, tagIndexed = "a", "f"
 	// tagCluster is the only key of its kind. Its value is the id of the cluster that the checkpoints refer to.
 	tagCluster = "b"
 	// tagCheckpoint precedes a partition number (restore.go).

@@ -46,7 +46,10 @@ func (kv *keyValues[K, V]) get(t *task, key K) (value V, time int64, found bool)
 	if !ok {
 		return value, 0, false
 	}
-	return kv.load(t, tagData+string(encoded))
+	if value, time, found = kv.load(t, tagData+string(encoded)); !found {
+		t.checkAlias(kv.spec.name, encoded, false)
+	}
+	return value, time, found
 }
 
 // update stores a change of a table, and passes it on. A null value deletes the key.

@@ -56,6 +56,9 @@ type task struct {
 	silentTime int64
 	// With watermarks, goal is what stream time is on its way to, and seen is for stamps (watermark.go).
 	goal, seen int64
+	// passed is the latest plausible time of any input record, and kept when one was last not filtered out (filtered.go).
+	passed int64
+	kept   time.Time
 
 	// ctx is for handlers, and current the message that causes what happens now, if any.
 	ctx     context.Context
@@ -69,11 +72,14 @@ type task struct {
 	changed bool
 	// hasMisplaced is set once it has met a key for which murmur2 chooses another partition.
 	hasMisplaced bool
+	// aliased has the stores in which some keys have an alias, by step (aliases.go).
+	aliased map[string]*aliasedStore
 }
 
 func newTask(e *environment, p *part, partition, partitions int32) *task {
 	return &task{environment: e, part: p, partition: partition, partitions: partitions, states: make([]*state, len(e.topology.stores)),
-		streamTime: -1, inputTime: -1, silentTime: -1, goal: -1, ctx: e.base, unsettled: true}
+		streamTime: -1, inputTime: -1, silentTime: -1, goal: -1, passed: -1, ctx: e.base, unsettled: true,
+		aliased: map[string]*aliasedStore{}}
 }
 
 // process passes a message that is loaded into a decoder through the steps.
@@ -98,7 +104,12 @@ const sweepBudget = 1000
 
 // settle closes windows and fires timers. No record may be processed while the task is unsettled.
 func (t *task) settle() {
-	t.budget, t.unsettled = sweepBudget, false
+	t.budget = sweepBudget
+	t.settleToGoal()
+}
+
+func (t *task) settleToGoal() {
+	t.unsettled = false
 	t.settleSteps()
 	for t.streamTime < t.goal && !t.unsettled && t.err == nil {
 		t.streamTime = min(t.goal, t.nextDue())
@@ -118,13 +129,16 @@ func (t *task) settleSteps() {
 	}
 }
 
-// settleNow settles a step in the middle of a record, whatever the budget. The record is not to blame for failures in that.
+// settleNow settles a step, or all if s is nil, in the middle of a record, whatever the budget. The record is not to blame for failures.
 func (t *task) settleNow(s *state, settle func(*task, *state)) {
 	budget, current := t.budget, t.current
 	t.budget, t.current = math.MaxInt, nil
 	settle(t, s)
 	if t.budget < math.MaxInt && current != nil && t.isOverdue != nil && t.isOverdue() {
-		*t.overrun = overrun{client.TopicPartition{Topic: current.Topic, Partition: current.Partition}, current.Offset, s.spec, s.clocks[0]}
+		*t.overrun = overrun{client.TopicPartition{Topic: current.Topic, Partition: current.Partition}, current.Offset, nil, t.goal}
+		if s != nil {
+			t.overrun.step, t.overrun.time = s.spec, s.clocks[0]
+		}
 	}
 	t.budget, t.current = budget, current
 }
@@ -134,8 +148,9 @@ func (t *task) settleNow(s *state, settle func(*task, *state)) {
 type overrun struct {
 	input  client.TopicPartition
 	offset int64
-	step   *storeSpec
-	time   int64
+	// step is nil if time is the watermark.
+	step *storeSpec
+	time int64
 }
 
 // spend counts an entry that was swept. In the middle of a record, no commit is possible.
@@ -284,6 +299,7 @@ func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) ([]byte, bool)
 	if t.rejectsTime(keys.step) {
 		return nil, false
 	}
+	t.keep()
 	t.streamTime = max(t.streamTime, t.inputTime)
 	if t.dropsNullKey(keys.step, r.noKey) {
 		return nil, false
@@ -291,6 +307,7 @@ func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) ([]byte, bool)
 	key, ok := keys.encode(t, r.key)
 	if ok {
 		t.checkPlace(keys.step, key)
+		t.checkAlias(keys.step, key, true)
 	}
-	return key, ok
+	return key, ok && t.err == nil
 }
