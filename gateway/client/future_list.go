@@ -17,15 +17,10 @@ type futureList struct {
 	futures []*Future
 	// beyond counts the failures beyond maxKeptFailures, or is nil.
 	beyond *failureCount
-	// one spares most calls of a handler an allocation.
-	one [1]*Future
 }
 
 func (l *futureList) add(f *Future) {
-	switch {
-	case l.futures == nil:
-		l.futures = l.one[:0]
-	case len(l.futures) == cap(l.futures):
+	if len(l.futures) == cap(l.futures) {
 		l.prune()
 		l.futures = slices.Grow(l.futures, len(l.futures)) // so that pruning takes a constant time for each message
 	}

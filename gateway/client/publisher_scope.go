@@ -33,7 +33,9 @@ type publishScope struct {
 	failed atomic.Bool
 	// forsaken is set if it, or the last attempt within it, has failed with messages that were not stored.
 	forsaken atomic.Bool
-	// messages is set by its first message, so that handlers which publish nothing take neither a lock nor its memory.
+	// first is its first message. Most handlers publish no other, and then need neither a lock nor a list.
+	first atomic.Pointer[Future]
+	// messages is created by withMessages, and then includes first.
 	messages atomic.Pointer[scopeMessages]
 }
 
@@ -85,24 +87,35 @@ func (s *publishScope) isWithin(outer *publishScope) bool {
 // add adds a message to the scope, and to those around it.
 func (s *publishScope) add(f *Future) {
 	for ; s != nil; s = s.parent {
-		if s.messages.Load() == nil {
-			s.messages.CompareAndSwap(nil, new(scopeMessages))
+		if !s.first.CompareAndSwap(nil, f) {
+			s.withMessages(func(l *futureList) { l.add(f) })
 		}
-		s.withMessages(func(l *futureList) { l.add(f) })
 	}
 }
 
 // withMessages calls use with the scope's messages, if it has ever had any.
 func (s *publishScope) withMessages(use func(*futureList)) {
-	if m := s.messages.Load(); m != nil {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		use(&m.futureList)
+	first := s.first.Load()
+	if first == nil {
+		return
 	}
+	if s.messages.Load() == nil {
+		s.messages.CompareAndSwap(nil, &scopeMessages{futureList: futureList{futures: append(make([]*Future, 0, 4), first)}})
+	}
+	m := s.messages.Load()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	use(&m.futureList)
 }
+
+// sole returns the scope's only message, or nil if it has none. ok is false if the scope has a list instead.
+func (s *publishScope) sole() (f *Future, ok bool) { return s.first.Load(), s.messages.Load() == nil }
 
 // pending reports whether a message is incomplete, or has a failure that nobody has got.
 func (s *publishScope) pending() (pending bool) {
+	if f, ok := s.sole(); ok {
+		return f != nil && f.isPending()
+	}
 	s.withMessages(func(l *futureList) { pending = l.pending() })
 	return pending
 }
@@ -144,7 +157,8 @@ func anyMessage(*Future) bool { return true }
 
 // settle returns the outcome of the scope's handler, which has returned err. It succeeds only if the messages that match are stored.
 func (s *publishScope) settle(err error, matches func(*Future) bool) error {
-	if err == nil && s.messages.Load() != nil {
+	f, ok := s.sole()
+	if needless := ok && (f == nil || !f.settled.Load() && !matches(f)); err == nil && !needless {
 		if err = awaitMessages(s, s.appendIncomplete(nil, matches)); s.failures().messages > 0 {
 			s.forsake() // first, so that a Commit on another goroutine sees either this or the failures
 		}
