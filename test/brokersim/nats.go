@@ -71,6 +71,8 @@ var _ inside.NATS = (*natsServer)(nil)
 type interest struct {
 	conn                *natsConn
 	sid, subject, queue string
+	// chosen is set by ChooseSubscribers.
+	chosen bool
 }
 
 // NATSMessage is a published message.
@@ -100,6 +102,9 @@ func matches(pattern, subject string) bool {
 // takes reports whether a subscription receives a message that was published on from. from is nil if that was on
 // another node.
 func (i *interest) takes(m *NATSMessage, from *natsConn) bool {
+	if from != nil && from.said.Token == bus.ChosenToken && !i.chosen {
+		return false
+	}
 	return matches(i.subject, m.Subject) && (i.conn != from || from.said.Echo) && !(i.conn.internal && matches(bus.TailSubjects, m.Subject))
 }
 
@@ -138,7 +143,7 @@ func (s *natsServer) publish(from *natsConn, m *NATSMessage) {
 	queues := map[string][]*natsServer{} // a server occurs once for each of its members
 	var names []string
 	reached := s.reached()
-	if from.said.Token == bus.LocalToken {
+	if from.said.Token == bus.LocalToken || from.said.Token == bus.ChosenToken {
 		reached = reached[:1]
 	}
 	for _, r := range reached {
@@ -281,21 +286,27 @@ func (s *natsServer) GatherSubscribers(subject string) (a bus.Audience) {
 	return a
 }
 
-// SplitsQueueGroup implements inside.NATS.
-func (s *natsServer) SplitsQueueGroup(subject string) bool {
-	first := map[string]*natsServer{}
-	for _, r := range s.reached() {
-		for _, i := range r.interests {
-			if i.queue == "" || !i.isAbroad() || !matches(i.subject, subject) {
-				continue
-			}
-			if first[i.queue] != nil && first[i.queue] != r {
-				return true
-			}
-			first[i.queue] = r
+// ChooseSubscribers implements inside.NATS.
+func (s *natsServer) ChooseSubscribers(subjects []string, isChosen func(subject, group string) bool) (a bus.Audience) {
+	for _, i := range s.interests {
+		i.chosen = slices.ContainsFunc(subjects, func(to string) bool { return matches(i.subject, to) && isChosen(to, i.queue) })
+		if i.chosen {
+			a.Subscribers++
 		}
 	}
-	return false
+	return a
+}
+
+// QueueMembers implements inside.NATS.
+func (s *natsServer) QueueMembers(subject string) (all []bus.QueueMembers) {
+	for _, r := range s.reached() {
+		for _, i := range r.interests {
+			if i.queue != "" && i.isAbroad() && matches(i.subject, subject) {
+				all = append(all, bus.QueueMembers{Group: i.queue, Node: r.node.id, Count: 1})
+			}
+		}
+	}
+	return all
 }
 
 // Publish implements inside.NATS. It sends a message to all nodes on the bus.

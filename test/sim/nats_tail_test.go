@@ -149,6 +149,106 @@ func TestQueueGroupOnTwoNodesSharesATailWithoutRepeatsForOthers(t *testing.T) {
 	})
 }
 
+// besideSplitGroup runs a scenario with a member of one queue group at the leader's node and at another one, and a connection to that.
+func besideSplitGroup(t *testing.T, scenario func(s *sim.Scenario, near, far *tailOfOrders, node int, conn *nats.Conn)) {
+	runOnce(t, func(s *sim.Scenario) {
+		s.Inside(func(c *brokersim.Cluster) { c.CreateTopic("orders", 1, 3) })
+		time.Sleep(time.Second)
+		var leader int
+		s.Inside(func(c *brokersim.Cluster) {
+			_, all := c.Probe("orders")
+			leader = all[0].Leader
+		})
+		first, second := connectToNode(t, s, leader), connectToNode(t, s, leader%3+1)
+		defer first.Close()
+		defer second.Close()
+		scenario(s, subscribeToOrders(t, first, "workers"), subscribeToOrders(t, second, "workers"), leader%3+1, second)
+	})
+}
+
+func TestBrokenRouteLosesNoRecordsBesideAQueueGroupOnSeveralNodes(t *testing.T) {
+	besideSplitGroup(t, func(s *sim.Scenario, near, far *tailOfOrders, node int, conn *nats.Conn) {
+		alone := subscribeToOrders(t, conn, "")
+		appendOrders(s)
+		if a, b := near.received(), far.received(); len(a) < 3 || len(b) < 3 || !slices.IsSorted(a) || !slices.IsSorted(b) {
+			t.Errorf("got the offsets %v and %v, want about half of them at each member, in order", a, b)
+		}
+		third := connectToNode(t, s, node%3+1)
+		defer third.Close()
+		last := subscribeToOrders(t, third, "workers")
+		s.Inside(func(c *brokersim.Cluster) { c.Pause(node, 20*time.Second) })
+		time.Sleep(15 * time.Second)
+		appendOrders(s)
+		time.Sleep(time.Minute)
+		appendOrders(s)
+		wantFirstOffsets(t, "the subscriber without a group", alone.received(), 30)
+		all := slices.Sorted(slices.Values(slices.Concat(near.received(), far.received(), last.received())))
+		wantFirstOffsets(t, "the group, without the repeats of the node that was cut off", slices.Compact(all), 30)
+	})
+}
+
+func TestQueueGroupGetsTheShareOfAMemberThatLeavesWhileItsNodeIsBehind(t *testing.T) {
+	for _, hasBystander := range []bool{false, true} {
+		besideSplitGroup(t, func(s *sim.Scenario, near, far *tailOfOrders, node int, conn *nats.Conn) {
+			if hasBystander {
+				subscribeToOrders(t, conn, "")
+			}
+			s.Inside(func(c *brokersim.Cluster) { c.Pause(node, 500*time.Millisecond) })
+			if err := far.Unsubscribe(); err != nil {
+				t.Error(err)
+			}
+			appendOrders(s)
+			time.Sleep(time.Second)
+			wantFirstOffsets(t, "the member that stays", slices.Sorted(slices.Values(near.received())), 10)
+		})
+	}
+}
+
+func TestQueueGroupOnTwoNodesGetsEachRecordOnceWhileTheLeaderMoves(t *testing.T) {
+	besideSplitGroup(t, func(s *sim.Scenario, near, far *tailOfOrders, _ int, _ *nats.Conn) {
+		var stored int
+		for i := range 200 {
+			s.Inside(func(c *brokersim.Cluster) {
+				_, all := c.Probe("orders")
+				all[0].Append(record.Record{Value: []byte("order")})
+				if i%50 == 10 {
+					all[0].Transfer()
+				}
+			})
+			time.Sleep(2 * time.Millisecond)
+		}
+		got := slices.Sorted(slices.Values(slices.Concat(near.received(), far.received())))
+		s.Inside(func(c *brokersim.Cluster) {
+			_, all := c.Probe("orders")
+			all[0].Read(0, func(record.Record) { stored++ })
+		})
+		wantFirstOffsets(t, "the group", got, max(stored, 1))
+	})
+}
+
+func TestQueueGroupThatGainsAMemberUnderLoadGetsEachRecordOnce(t *testing.T) {
+	besideSplitGroup(t, func(s *sim.Scenario, _, far *tailOfOrders, node int, conn *nats.Conn) {
+		if err := far.Unsubscribe(); err != nil { // so no group is on several nodes at first
+			t.Error(err)
+		}
+		third := connectToNode(t, s, node%3+1)
+		defer third.Close()
+		alone, first := subscribeToOrders(t, third, ""), subscribeToOrders(t, conn, "growing")
+		appendOrders(s)
+		s.Inside(func(c *brokersim.Cluster) { c.Pause(node%3+1, 500*time.Millisecond) })
+		joined, err := third.QueueSubscribeSync(protocol.TailSubject("orders"), "growing")
+		if err != nil {
+			t.Error(err)
+		}
+		second := &tailOfOrders{Subscription: joined}
+		appendOrders(s)
+		time.Sleep(time.Second)
+		appendOrders(s)
+		wantFirstOffsets(t, "the subscriber without a group", alone.received(), 30)
+		wantFirstOffsets(t, "the group", slices.Sorted(slices.Values(slices.Concat(first.received(), second.received()))), 30)
+	})
+}
+
 func TestOnlyTailCatchesUpAfterAFreezeWithoutAFurtherRecord(t *testing.T) {
 	runOnce(t, func(s *sim.Scenario) {
 		var frozen int

@@ -111,7 +111,9 @@ func BaseOptions(node msg.NodeID) *server.Options {
 func serverOptions(o Options) (*server.Options, error) {
 	options := BaseOptions(o.Node)
 	options.ConnectErrorReports, options.ReconnectErrorReports = reportEvery, reportEvery
-	options.Accounts = []*server.Account{server.NewAccount(busAccount), server.NewAccount(clientsAccount), server.NewAccount(localAccount)}
+	for _, name := range []string{busAccount, clientsAccount, localAccount, chosenAccount} {
+		options.Accounts = append(options.Accounts, server.NewAccount(name))
+	}
 	options.TrustedKeys, options.CustomClientAuthentication = []string{trustedKey}, &authenticator{}
 	if o.Clients != nil {
 		if err := o.Clients.Configure(options); err != nil {
