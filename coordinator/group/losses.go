@@ -25,7 +25,7 @@ import (
 //
 // If retention is shorter than a group's commit interval, it deletes records that the group has read. So the nodes are also asked what
 // consumers have fetched. A gap is no loss if one has come past it, and none has requested an offset in it too late. Fetches don't name
-// their group, so this excuses only a group that has advanced within slowestCommits, and whose members have not all left.
+// their group, so this excuses only a group that has advanced within slowestCommits, is not reset, and whose members have not all left.
 
 const (
 	// abandonedAfter is how long a group must have had no members and no commits for a topic until its gaps are not recorded any more.
@@ -99,6 +99,12 @@ func (c *core) mayHaveFetched(g *group, v offset) bool {
 	return !hasStopped && c.now.Sub(time.UnixMilli(v.committed)) < slowestCommits
 }
 
+// isReset reports whether a tool has replaced a consumer's commit. Without members, both send the same request, but only a consumer knows
+// the leader epoch of a record. Some consumers never commit one, so its absence alone tells nothing.
+func (g *group) isReset(old, next offset) bool {
+	return g.kind.empty() && old.epoch >= 0 && next.epoch < 0
+}
+
 // gaps are those that are being examined. Every question is answered, at the latest by a timeout.
 type gaps struct {
 	// jumps are the commits to ask about, not before nextQuestion.
@@ -138,7 +144,7 @@ func (c *core) noteJump(g *group, at namedPartition, v offset) {
 		from = earlier.from
 	}
 	c.gaps.jumps[key] = gap{groupPartition: key, log: msg.TopicPartition{Topic: v.topic, Partition: at.partition}, from: from, to: v.offset,
-		passed: true, reading: c.mayHaveFetched(g, old)}
+		passed: true, reading: c.mayHaveFetched(g, old) && !g.isReset(old, v)}
 }
 
 // notePendingJumps is noteJump for the offsets of a transaction that is about to commit.

@@ -325,6 +325,33 @@ func TestFetchesOfOthersDoNotExcuseAGroupWhoseMembersHaveLeft(t *testing.T) {
 	}
 }
 
+func TestFetchesOfOthersDoNotExcuseTheResetOfAGroupWithoutMembers(t *testing.T) {
+	for _, c := range []struct {
+		kind, before, after string
+		want                int64
+	}{
+		{"only commits", "leader=3", "", 500},
+		{"only commits", "leader=3", "leader=3", 0},
+		{"only commits", "", "leader=3", 0},
+		{"only commits", "", "", 0},
+		{"consumer", "leader=3", "", 0},
+	} {
+		s := newLossTest(t, kindsOfGroups[c.kind])
+		commit := func(offset int64, epoch string) {
+			s.play(s.reader.commit(s, offset)[0] + " " + epoch)
+			s.pass(settled)
+		}
+		commit(50, c.before)
+		commit(100, c.before)
+		s.start, s.fetches.Highest = 600, 1000
+		s.pass(settled)
+		commit(700, c.after)
+		if metric, _ := s.losses(); metric != c.want {
+			t.Errorf("%s, with %q and then %q: got the metric %d, want %d", c.kind, c.before, c.after, metric, c.want)
+		}
+	}
+}
+
 func TestRebalanceIsNoReturnToAnAbandonedTopic(t *testing.T) {
 	s := newLossTest(t, kindsOfGroups["classic"])
 	s.standAt(100)

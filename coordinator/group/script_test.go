@@ -487,7 +487,8 @@ func (a arguments) offsets() []msg.CommittedOffset {
 		if !ok {
 			continue
 		}
-		o := msg.CommittedOffset{Topic: topic, Partition: int32(number(a.t, rest)), LeaderEpoch: -1, Metadata: a.text("meta", "")}
+		o := msg.CommittedOffset{Topic: topic, Partition: int32(number(a.t, rest)), LeaderEpoch: int32(a.number("leader", -1)),
+			Metadata: a.text("meta", "")}
 		if a.has("of") {
 			o.TopicID = topicNamed(a.text("of", ""))
 		}
