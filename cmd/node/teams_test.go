@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net/http"
@@ -66,6 +67,93 @@ func TestTeamBacksUpRecordsWhoseIDsNoHiddenSubjectCanHave(t *testing.T) {
 		}
 		if got := s.status("ops", "POST", "/subjects/hr.x-key/versions", `{"schema":"\"string\""}`); got != http.StatusOK {
 			t.Fatalf("registering a schema: got %d, want 200", got)
+		}
+	}
+}
+
+// backupTest is a cluster in which eve may read only the topics, groups and subjects that begin with "shop.".
+type backupTest struct {
+	scrapeTest
+	eve *kgo.Client
+}
+
+// newBackupTest registers subjects, each with the body of its request.
+func newBackupTest(t *testing.T, subjects ...[2]string) backupTest {
+	s := newScrapeTest(t)
+	s.allowShop("eve", kadm.OpAll)
+	s.must(s.admin.CreateACLs(t.Context(), kadm.NewACLs().Groups("shop.").ResourcePatternType(kadm.ACLPatternPrefixed).
+		Operations(kadm.OpAll).Allow("User:eve")))
+	b := backupTest{s, client(t, s.node, kgo.SASL(plain.Auth{User: "eve", Pass: "secret"}.AsMechanism()))}
+	for _, c := range subjects {
+		b.register(c[0], c[1])
+	}
+	return b
+}
+
+func (s backupTest) register(subject, body string) {
+	if got := s.status("ops", "POST", "/subjects/"+subject+"/versions", body); got != http.StatusOK {
+		s.Fatalf("registering %s: got %d, want 200", subject, got)
+	}
+}
+
+// backUp creates a topic with some records, and has eve back it up.
+func (s backupTest) backUp(topic string, records ...kgo.Record) (backup.Backup, error) {
+	s.must(s.admin.CreateTopic(s.Context(), 1, 1, nil, topic))
+	for _, r := range records {
+		r.Topic = topic
+		s.must(nil, s.cl.ProduceSync(s.Context(), &r).FirstErr())
+	}
+	return backup.Create(s.Context(), topic, backup.Options{Client: s.eve, Dir: s.TempDir(), Says: io.Discard})
+}
+
+func TestTeamsBackupDoubtsAnIDThatAHiddenContextHasForAnotherSchema(t *testing.T) {
+	t.Parallel()
+	s := newBackupTest(t, [2]string{"shop.own-value", `{"schema":"\"string\""}`}, [2]string{"shop.Flag", `{"schema":"\"boolean\""}`})
+	if got := s.status("ops", "PUT", "/mode/:.hr:?force=true", `{"mode":"IMPORT"}`); got != http.StatusOK {
+		t.Fatalf("setting the mode: got %d, want 200", got)
+	}
+	s.register(":.hr:hr.Salary", `{"schema":"\"long\"","id":1,"version":1}`)
+	s.register(":.hr:hr.Flag", `{"schema":"\"boolean\"","id":2,"version":1}`)
+	for _, c := range []struct {
+		topic string
+		id    int
+		want  string
+	}{{"shop.own", 1, "[]"}, {"shop.salaries", 1, "[1]"}, {"shop.flags", 2, "[]"}} {
+		b, err := s.backUp(c.topic, kgo.Record{Value: schemaid.Prefix(c.id)})
+		s.must(nil, err)
+		if got := fmt.Sprint(b.Schemas.Doubtful); got != c.want {
+			t.Errorf("%s: got the doubtful ids %s, want %s", c.topic, got, c.want)
+		}
+	}
+}
+
+func TestTeamsBackupNeedsTheHiddenSchemaOfFewValuesUnlessTheyMayBeACoincidence(t *testing.T) {
+	t.Parallel()
+	s := newBackupTest(t, [2]string{"hr.Money", `{"schema":"{\"type\":\"fixed\",\"name\":\"Money\",\"size\":3}"}`},
+		[2]string{"shop.referring-value", `{"schema":"[\"null\",\"Money\"]",` +
+			`"references":[{"name":"Money","subject":"hr.Money","version":1}]}`})
+	number := func(n uint64, rest string) kgo.Record {
+		return kgo.Record{Value: append(binary.BigEndian.AppendUint64(nil, n), rest...)}
+	}
+	named := func(id int) kgo.Record { return kgo.Record{Value: append(schemaid.Prefix(id), 2, 'a', 'b', 'c')} }
+	text, small := kgo.Record{Value: []byte(`{"total":7}`)}, number(7, "x")
+	inHeader := kgo.Record{Value: []byte("abc"), Headers: []kgo.RecordHeader{{Key: schemaid.ValueHeader, Value: schemaid.Prefix(1)}}}
+	for _, c := range []struct {
+		topic     string
+		few, most kgo.Record
+		fails     bool
+	}{
+		{"shop.among-text", named(1), text, true},
+		{"shop.in-header", inHeader, small, true},
+		{"shop.referring", named(2), small, true},
+		{"shop.unknown-id", named(3), text, false},
+		{"shop.integers", number(1<<24, ""), number(7, ""), false},
+		{"shop.integers-among-text", number(1<<24, ""), text, false},
+		{"shop.structs", number(1<<24|2<<16|'a'<<8|'b', "c"), small, false}, // the bytes of named(1)
+	} {
+		_, err := s.backUp(c.topic, c.most, c.few, c.most)
+		if (err != nil) != c.fails || c.fails && !strings.Contains(err.Error(), "you lack Read") {
+			t.Errorf("%s: got %v, want an error for the schema: %t", c.topic, err, c.fails)
 		}
 	}
 }

@@ -13,8 +13,9 @@ import (
 
 // Each context of a registry has ids of its own, and a record names only an id. So a backup tells the context by the topic's subjects.
 
-// findSchemasInContexts looks up the schemas that the records name in the topic's context.
-func (b *Backup) findSchemasInContexts(dir string, registry *catalog.Catalog) (*Schemas, error) {
+// findSchemasInContexts looks up the schemas that the records name in the topic's context. hidesAnother tells whether a subject that
+// the registry lacks may have another schema under an id.
+func (b *Backup) findSchemasInContexts(dir string, registry *catalog.Catalog, hidesAnother func(id int) bool) (*Schemas, error) {
 	s, err := b.findSchemas(dir, registry)
 	if err != nil {
 		return nil, err
@@ -32,11 +33,12 @@ func (b *Backup) findSchemasInContexts(dir string, registry *catalog.Catalog) (*
 	}
 	for _, id := range s.IDs {
 		candidates := underTopic(b.Topic, registry, schemaid.ID{Number: id})
-		if len(candidates) == 0 {
+		isOwn := len(candidates) > 0
+		if !isOwn {
 			candidates = byID[id]
 		}
 		stored := registry.ByID(context, id)[0]
-		if slices.ContainsFunc(candidates, func(v *catalog.Version) bool { return v.GUID != stored.GUID }) {
+		if slices.ContainsFunc(candidates, func(v *catalog.Version) bool { return v.GUID != stored.GUID }) || !isOwn && hidesAnother(id) {
 			s.Doubtful = append(s.Doubtful, id)
 		}
 	}
@@ -96,6 +98,6 @@ func (s *Schemas) refersToDefault() bool {
 }
 
 func describeDoubt(ids []int) string {
-	return fmt.Sprintf("contexts of the original registry have different schemas under %s, and the backup may have the wrong ones",
+	return fmt.Sprintf("contexts of the original registry may have different schemas under %s, and the backup may have the wrong ones",
 		schemas.ListIDs(ids))
 }

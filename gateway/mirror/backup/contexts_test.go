@@ -12,6 +12,8 @@ import (
 	"github.com/troupe/troupe/wal/record"
 )
 
+func hidesNothing(int) bool { return false }
+
 func TestBackupHasTheSchemasOfItsTopicsContextOrRecordsTheDoubt(t *testing.T) {
 	registry := catalog.Of([]*catalog.Version{{Subject: "places-value", Version: 1, ID: 1, Schema: "place"},
 		{Subject: ":.hr:staff-value", Version: 1, ID: 1, Schema: "staff"},
@@ -27,7 +29,7 @@ func TestBackupHasTheSchemasOfItsTopicsContextOrRecordsTheDoubt(t *testing.T) {
 		{"renamed", 2, `"" pay []`}} {
 		b, dir := backupOf(t, record.Record{Value: schemaid.Prefix(c.id)})
 		b.Topic = c.topic
-		s, err := b.findSchemasInContexts(dir, registry)
+		s, err := b.findSchemasInContexts(dir, registry, hidesNothing)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +48,7 @@ func TestBackupNoticesAReferenceToTheDefaultContext(t *testing.T) {
 				References: []schema.Reference{{Subject: reference, Version: 1}}}})
 		b, dir := backupOf(t, record.Record{Value: schemaid.Prefix(2)})
 		b.Topic = "pay"
-		s, err := b.findSchemasInContexts(dir, registry)
+		s, err := b.findSchemasInContexts(dir, registry, hidesNothing)
 		if err != nil || s.refersToDefault() != want {
 			t.Errorf("with a reference to %s: got %+v, %v; want that it is noticed: %t", reference, s.Versions, err, want)
 		}

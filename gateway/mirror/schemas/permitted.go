@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,8 +44,9 @@ func (r *Registry) ReadPermitted(ctx context.Context) (_ *catalog.Catalog, whole
 		if size > maxRegistryBytes {
 			return nil, false, fmt.Errorf("reading the registry: %w", errTooLarge)
 		}
-		all, at, r.highestID = append(all, page.Versions...), page.Next, page.HighestID
+		all, at, r.highestID, r.ambiguous = append(all, page.Versions...), page.Next, page.HighestID, page.Ambiguous
 	}
+	r.listed = all
 	permitted := catalog.Of(all)
 	permitted.DropUnresolved()
 	return permitted, false, nil
@@ -53,6 +55,21 @@ func (r *Registry) ReadPermitted(ctx context.Context) (_ *catalog.Catalog, whole
 // MayHide reports whether a subject that ReadPermitted has left out can have an id.
 func (r *Registry) MayHide(id schemaid.ID) bool {
 	return r.highestID == nil || *r.highestID > 0 && id.Number <= *r.highestID
+}
+
+// MayHideAnother reports whether a subject that ReadPermitted has left out can have another schema under an id that it has returned.
+func (r *Registry) MayHideAnother(id int) bool {
+	return r.highestID == nil || slices.Contains(r.ambiguous, id)
+}
+
+// ListedIDs returns the ids that ReadPermitted has seen under a subject in any context, including those of versions that it has left out.
+func (r *Registry) ListedIDs(subject string) (ids []schemaid.ID) {
+	for _, v := range r.listed {
+		if catalog.WithoutContext(v.Subject) == subject {
+			ids = append(ids, schemaid.ID{Number: v.ID})
+		}
+	}
+	return ids
 }
 
 func (r *Registry) readPage(ctx context.Context, at *catalog.Cursor) (page catalog.Page, _ error) {

@@ -49,8 +49,10 @@ type Registry struct {
 	leader int              // any node if there is no topic
 	next   int64
 	size   int
-	// highestID is that of the last page that was read.
+	// listed has the versions of all pages that were read. highestID and ambiguous are those of the last page.
+	listed    []*catalog.Version
 	highestID *int
+	ambiguous []int
 }
 
 // IsDenied reports whether an error is for lack of a permission on the topic.

@@ -1,5 +1,11 @@
 package catalog
 
+import (
+	"slices"
+
+	"github.com/troupe/troupe/gateway/schema/schemaid"
+)
+
 // pageBytes is the size from which a Page takes no more versions.
 const pageBytes = 1 << 20
 
@@ -16,6 +22,8 @@ type Page struct {
 	Next *Cursor `json:"next,omitempty"`
 	// HighestID is that of all subjects, hidden ones included. Only the last page has it, and none from an older node.
 	HighestID *int `json:"highest_id,omitempty"`
+	// Ambiguous are the ids of the reader's subjects for which contexts have different schemas, in any subject. They come with HighestID.
+	Ambiguous []int `json:"ambiguous,omitempty"`
 	// Error is why there are no versions.
 	Error string `json:"error,omitempty"`
 }
@@ -42,7 +50,30 @@ func (c *Catalog) PageAfter(at Cursor, sees func(subject string) bool) (page Pag
 	for key := range c.byID {
 		*page.HighestID = max(*page.HighestID, key.id)
 	}
+	page.Ambiguous = c.ambiguousIDs(sees)
 	return page
+}
+
+func (c *Catalog) ambiguousIDs(sees func(subject string) bool) (ids []int) {
+	first, differs := map[int]schemaid.GUID{}, map[int]bool{}
+	for key, versions := range c.byID {
+		for v := range versions {
+			if guid, known := first[key.id]; !known {
+				first[key.id] = v.GUID
+			} else if guid != v.GUID {
+				differs[key.id] = true
+			}
+		}
+	}
+	for key, versions := range c.byID {
+		for v := range versions {
+			if differs[key.id] && sees(v.Subject) {
+				ids, differs[key.id] = append(ids, key.id), false
+			}
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // DropUnresolved removes the versions that refer, directly or not, to one that the catalog lacks.
