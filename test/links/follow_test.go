@@ -44,6 +44,7 @@ func TestLink(t *testing.T) {
 		"keeps a failback's fork out of the way":     testForkStaysOutOfTheWay,
 		"deletes the offsets that only a test has":   testSwitchoverAfterATest,
 		"sets groups back in a failover":             testFailoverAfterATest,
+		"sets groups back with long metadata":        testFailoverKeepsLongMetadata,
 		"sets groups back in topics new to them":     testFailoverOfTopicsThatOnlyATestHasRead,
 		"sets a queue back when its workers stop":    testFailoverBesideTestWorkers,
 		"fails back after the end of a transaction":  testMarkerIsNoUseOfTheSource,

@@ -123,6 +123,34 @@ func testFailoverAfterATest(t *testing.T, east, west *site) {
 	check(t, west.hasOffsets(name, "0:2:", "1:2:"))
 }
 
+// The metadata of all partitions together is too long for one entry of the ledger.
+func testFailoverKeepsLongMetadata(t *testing.T, east, west *site) {
+	const name, partitions = "annotated", 20
+	east.create(name, partitions)
+	var inSource, ofTest kadm.Offsets
+	for p := range int32(partitions) {
+		inSource.Add(kadm.Offset{Topic: name, Partition: p, LeaderEpoch: -1, Metadata: fmt.Sprintf("%4000d", p)})
+		ofTest.Add(kadm.Offset{Topic: name, Partition: p, At: 1, LeaderEpoch: -1})
+	}
+	check(t, east.admin.CommitAllOffsets(east.ctx(), name, inSource))
+	west.link("create", name, "--from", east.kafka, "--topic", name)
+	hasThoseOfTheSource := func() error {
+		here, err := west.admin.FetchOffsets(west.ctx(), name)
+		same := 0
+		for p, want := range inSource[name] {
+			if got := here[name][p]; got.At == want.At && got.Metadata == want.Metadata {
+				same++
+			}
+		}
+		return errors.Join(err, equal("the partitions with the source's offset and metadata", same, partitions))
+	}
+	poll.NoError(t, hasThoseOfTheSource)
+	west.link("pause", name)
+	check(t, west.admin.CommitAllOffsets(west.ctx(), name, ofTest))
+	west.link("failover", name, "--yes", "--accept-loss")
+	poll.NoError(t, hasThoseOfTheSource)
+}
+
 // resetAsAdvised runs the `troupe group reset` of the only warning that has some words.
 func (s *site) resetAsAdvised(output, words string) {
 	s.t.Helper()
@@ -275,8 +303,8 @@ func TestFailbackNeedsAConfirmationIfItCannotSeeTheSourcesClients(t *testing.T) 
 	const name = "unseen"
 	east.create(name, 1)
 	var isCut atomic.Bool
-	front := startFront(t, east.kafka, func(kmsg.Request) kmsg.Response {
-		if isCut.Load() {
+	front := startFront(t, east.kafka, func(q kmsg.Request) kmsg.Response {
+		if isCut.Load() && q.Key() == kmsg.Metadata.Int16() {
 			return &kmsg.MetadataResponse{} // without nodes
 		}
 		return nil

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/troupe/troupe/actors/msg"
@@ -26,11 +28,15 @@ type note struct {
 	Share    bool             `json:"share,omitempty"`
 	Offsets  map[int32]int64  `json:"offsets"`
 	Metadata map[int32][]byte `json:"metadata,omitempty"`
+	// Apart is set only in the ledger. It has the partitions whose offset and metadata are in a note of their own.
+	Apart []int32 `json:"apart,omitempty"`
 	// Found is what a failover has found here, if it has to wait for the workers of a share group.
 	Found map[int32]mark `json:"found,omitempty"`
 }
 
-// maxNoteBytes keeps a note far below max.message.bytes. A larger one goes without its metadata.
+// maxNoteBytes keeps a note far below max.message.bytes. A larger one is stored without its metadata, under the usual name "TOPIC GROUP",
+// and each partition with metadata gets a note "TOPIC/PARTITION GROUP". These parts are written first and deleted last, and repeat the
+// offset, so an interrupted write leaves no offset with the metadata of another.
 const maxNoteBytes = 64 << 10
 
 type groupTopic struct{ group, topic string }
@@ -52,34 +58,106 @@ func (n *note) encode() string {
 		return ""
 	}
 	value, _ := json.Marshal(n) // numbers and bytes always encode
-	if len(value) > maxNoteBytes {
-		bare := *n
-		bare.Metadata = nil
-		value, _ = json.Marshal(bare)
-	}
 	return string(value)
+}
+
+func (of groupTopic) name() string { return of.topic + " " + of.group }
+
+func (of groupTopic) partName(p int32) string {
+	return of.topic + "/" + strconv.Itoa(int(p)) + " " + of.group
+}
+
+// parseNoteName returns the note that an entry belongs to.
+func parseNoteName(name string) (of groupTopic, isPart bool) {
+	of.topic, of.group, _ = strings.Cut(name, " ")
+	of.topic, _, isPart = strings.Cut(of.topic, "/")
+	return of, isPart
+}
+
+// decodeNote returns nil for an invalid value.
+func decodeNote(value string) *note {
+	n := &note{Offsets: map[int32]int64{}, Metadata: map[int32][]byte{}}
+	if json.Unmarshal([]byte(value), n) != nil || n.Offsets == nil || n.Metadata == nil {
+		return nil
+	}
+	return n
+}
+
+func decodeNotes(entries map[string]string) notes {
+	all := notes{}
+	for name, value := range entries {
+		of, isPart := parseNoteName(name)
+		if isPart {
+			continue
+		}
+		n := decodeNote(value)
+		if n == nil {
+			continue
+		}
+		for _, p := range n.Apart {
+			if part := decodeNote(entries[of.partName(p)]); part != nil {
+				maps.Copy(n.Offsets, part.Offsets)
+				maps.Copy(n.Metadata, part.Metadata)
+			}
+		}
+		all[of], n.Apart = n, nil
+	}
+	return all
+}
+
+// changesTo returns the entries that store some notes, in the order in which they must be written. Parts that are stored already are left
+// out.
+func (all notes) changesTo(stored map[string]string) []map[string]string {
+	parts, heads, unused := map[string]string{}, map[string]string{}, map[string]string{}
+	for of, n := range all {
+		heads[of.name()] = n.encode()
+		if len(heads[of.name()]) <= maxNoteBytes {
+			continue
+		}
+		head := *n
+		head.Metadata, head.Apart = nil, slices.Sorted(maps.Keys(n.Metadata))
+		heads[of.name()] = head.encode()
+		for p, metadata := range n.Metadata {
+			part := note{Copy: n.Copy, Offsets: map[int32]int64{p: n.Offsets[p]}, Metadata: map[int32][]byte{p: metadata}}
+			parts[of.partName(p)] = part.encode()
+		}
+	}
+	for name, value := range stored {
+		of, isPart := parseNoteName(name)
+		if _, changes := all[of]; changes && isPart && parts[name] == "" {
+			unused[name] = ""
+		} else if parts[name] == value {
+			delete(parts, name)
+		}
+	}
+	return []map[string]string{parts, heads, unused}
 }
 
 func (i *Importer) loadNotes(ctx context.Context) (notes, error) {
 	entries, err := i.ledger.below(ctx, rulePrefix(noteKind, i.sourceCluster))
-	all := notes{}
-	for name, value := range entries {
-		topic, group, _ := strings.Cut(name, " ")
-		n := &note{Offsets: map[int32]int64{}, Metadata: map[int32][]byte{}}
-		if json.Unmarshal([]byte(value), n) == nil && n.Offsets != nil && n.Metadata != nil {
-			all[groupTopic{group, topic}] = n
-		}
-	}
-	return all, err
+	return decodeNotes(entries), err
 }
 
 // storeNotes deletes the notes that are nil.
 func (i *Importer) storeNotes(ctx context.Context, changed notes) error {
-	entries := map[string]string{}
-	for of, n := range changed {
-		entries[rulePrefix(noteKind, i.sourceCluster)+of.topic+" "+of.group] = n.encode()
+	if len(changed) == 0 {
+		return nil
 	}
-	return i.ledger.store(ctx, entries)
+	prefix := rulePrefix(noteKind, i.sourceCluster)
+	stored, err := i.ledger.below(ctx, prefix)
+	if err != nil {
+		return err
+	}
+	for _, step := range changed.changesTo(stored) {
+		entries := map[string]string{}
+		for name, value := range step {
+			entries[prefix+name] = value
+		}
+		if err := i.ledger.store(ctx, entries); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // noteOffsets notes some offsets of the source, and returns all notes, or nil if it keeps none. In the topics of surveyed, it forgets the
