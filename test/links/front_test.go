@@ -19,7 +19,7 @@ import (
 // front is another address of a node, which it also advertises.
 type front struct {
 	address, node string
-	// intercept gets SASL's requests and Metadata, and returns nil for those that the node is to get.
+	// intercept gets SASL's requests, Metadata and DescribeACLs, and returns nil for those that the node is to get.
 	intercept   func(kmsg.Request) kmsg.Response
 	connections sync.Map
 }
@@ -69,7 +69,7 @@ func (f *front) serve(client net.Conn) {
 // respond gets a frame: size, key, version, correlation id, client id, no tags, and the request.
 func (f *front) respond(frame []byte) []byte {
 	key := kmsg.Key(binary.BigEndian.Uint16(frame[4:]))
-	if key != kmsg.SASLHandshake && key != kmsg.SASLAuthenticate && key != kmsg.Metadata {
+	if key != kmsg.SASLHandshake && key != kmsg.SASLAuthenticate && key != kmsg.Metadata && key != kmsg.DescribeACLs {
 		return nil
 	}
 	q, header, body := key.Request(), slices.Clone(frame[8:12]), frame[14+binary.BigEndian.Uint16(frame[12:]):]
