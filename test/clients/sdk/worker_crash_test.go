@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"net"
+	"regexp"
 	"runtime"
+	"runtime/debug"
+	"runtime/pprof"
+	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,6 +21,28 @@ import (
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/poll"
 )
+
+// beforeWorkersEnd limits a wait that would otherwise succeed when the context of a worker ends, and it gives its jobs back.
+const beforeWorkersEnd = patience / 2
+
+// workerOfHandler returns the number of the goroutine that runs the worker of the calling handler.
+func workerOfHandler() string {
+	stack := strings.Fields(string(debug.Stack())) // it ends with "created by F in goroutine N", a file and an offset
+	return stack[len(stack)-3]
+}
+
+// awaitIdleWorker waits until a worker waits for an event, and has no request in flight. By then it has all jobs that it wants. No
+// protocol shows that a take was not sent, but the goroutines do, since they are listed at one instant.
+func (w *world) awaitIdleWorker(goroutine string) {
+	w.Helper()
+	waits := regexp.MustCompile(`goroutine ` + goroutine + ` \[select.*\n.*client\.\(\*worker\)\.`)
+	requests := regexp.MustCompile(`created by .*client\.\(\*worker\)\..* in goroutine ` + goroutine + `\n`)
+	poll.Within(w, beforeWorkersEnd, func() error {
+		var all strings.Builder
+		w.must(pprof.Lookup("goroutine").WriteTo(&all, 2))
+		return poll.Want(waits.MatchString(all.String()) && !requests.MatchString(all.String()), "the worker is not idle")
+	})
+}
 
 // A quick worker meets many jobs that were delivered before, and is killed at the first. Each that it holds by then loses an attempt.
 func TestAKilledWorkerHoldsFewJobsThatWereDeliveredBefore(t *testing.T) {
@@ -39,15 +64,15 @@ func TestAKilledWorkerHoldsFewJobsThatWereDeliveredBefore(t *testing.T) {
 			case job.DeliveryCount == 1:
 				return client.RetryAfter(0, errHandler)
 			default:
-				time.Sleep(200 * time.Millisecond) // for the takes that must not happen
-				process.kill()
-				met.add("%d", job.Offset)
+				met.add("%s", workerOfHandler())
 				<-program.Done()
 			}
 			return nil
 		})
 	})
 	w.awaitLines(&met, 1)
+	w.awaitIdleWorker(met.all()[0])
+	process.kill()
 	stop := w.work(topic, func(_ context.Context, job client.Job) error {
 		if job.DeliveryCount > 2 {
 			third.add("%d", job.Offset)
@@ -87,8 +112,7 @@ func aWorkerHoldsOneLastAttemptAtATime(t *testing.T, w *world) {
 		if job.DeliveryCount == 1 {
 			return client.RetryAfter(0, errHandler)
 		}
-		time.Sleep(200 * time.Millisecond) // for the takes that must not happen
-		held.add("%d", job.Partition)
+		held.add("%s", workerOfHandler())
 		select {
 		case <-crash:
 		case <-t.Context().Done():
@@ -96,8 +120,12 @@ func aWorkerHoldsOneLastAttemptAtATime(t *testing.T, w *world) {
 		return nil
 	}, client.Prefetch(2*partitions))
 	w.awaitLines(&held, 1)
+	w.awaitIdleWorker(held.all()[0])
 	stopSecond := w.work(topic, others.note)
-	w.awaitLines(&others, partitions-1)
+	poll.Within(w, beforeWorkersEnd, func() error {
+		got := others.all()
+		return poll.Want(len(got) >= partitions-1, "got the jobs %q at the second worker, want %d", got, partitions-1)
+	})
 	close(crash)
 	w.must(errors.Join(stopFirst(), stopSecond()))
 }
