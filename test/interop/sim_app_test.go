@@ -48,7 +48,9 @@ func TestSimAppFindsBugsAndPassesTheirCorrections(t *testing.T) {
 	for _, c := range buggyConsumers {
 		t.Run(filepath.Base(c.program), func(t *testing.T) {
 			bug, fix := c.flags, c.flags
-			if !*allConsumers {
+			if *allConsumers {
+				t.Parallel() // a whole search takes minutes, and mostly waits
+			} else {
 				if !c.cheap {
 					t.Skip("needs -consumers.all")
 				}
