@@ -44,7 +44,7 @@ func TestSoakTableNamesWhatExists(t *testing.T) {
 			t.Errorf("%s: got no such test, want one", row[0])
 		}
 		for _, m := range setting.FindAllStringSubmatch(row[0], -1) {
-			if name := m[1] + m[2]; name != "run" && !literals[`"`+name+`"`] {
+			if name := m[1] + m[2]; name != "run" && name != "parallel" && !literals[`"`+name+`"`] {
 				t.Errorf("%s: got no test that reads %s, want one", row[0], name)
 			}
 		}
