@@ -108,3 +108,27 @@ func TestAmbiguousPointsAreListedForAChoice(t *testing.T) {
 	successor.expect("storage restore orders --as chosen " + choices[1])
 	successor.expect("consume chosen --until-end", "^new\n")
 }
+
+func TestRestoreWithGroupsCreatesNothingWhileMembersWaitForTheTopic(t *testing.T) {
+	for name, join := range map[string]kgo.Opt{"billing": kgo.ConsumerGroup("billing"), "mailer": kgo.ShareGroup("mailer")} {
+		t.Run(name, func(t *testing.T) {
+			c := newOrders(t)
+			dir := scratch.Dir(t)
+			for _, line := range []string{"produce orders < a\nb\nc", "group reset billing --topic orders --to 2 --execute",
+				"group reset mailer --share --topic orders --to 2 --execute", "cluster backup", "topic backup orders --to " + dir} {
+				c.expect(line)
+			}
+			member := c.connect(join, kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(50*time.Millisecond))
+			c.must(member.PollRecords(t.Context(), 1).Err())
+			c.expect("topic delete orders")
+			member.ForceMetadataRefresh()
+			for _, restore := range []string{"storage restore orders --groups", "topic restore " + dir + " --groups"} {
+				c.expect(restore, "group "+name+" has members that wait for topic orders", "exit 1")
+				c.expect("topic describe orders", "exit 1")
+			}
+			c.must(member.LeaveGroupContext(t.Context()))
+			c.expect("topic restore "+dir+" --groups", "restored orders")
+			c.expect("consume orders --group billing --count 1", "^c\n")
+		})
+	}
+}

@@ -51,7 +51,7 @@ func restoreCommand(s cli.Shell) *cobra.Command {
 		if err := restore.At(q.At).Check(); err != nil {
 			return cli.Misusef("invalid --at: %v, or a duration ago such as 3h", err)
 		}
-		q.Source = args[0]
+		q.Source, name = args[0], cmp.Or(name, args[0])
 		groups := backup.Options{Says: c.ErrOrStderr()}
 		if q.Groups { // first, so that a wrong address leaves no topic without its groups
 			var err error
@@ -59,11 +59,13 @@ func restoreCommand(s cli.Shell) *cobra.Command {
 				return err
 			}
 			defer groups.Client.Close()
+			if err := backup.CheckNobodyWaits(c.Context(), groups.Client, name); err != nil {
+				return err
+			}
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM) // to say what is left undone
 			defer stop()
 			c.SetContext(ctx)
 		}
-		name = cmp.Or(name, q.Source)
 		done, err := restoreTopic(&o, c, name, q)
 		if err != nil && q.Groups && c.Context().Err() != nil {
 			return fmt.Errorf("interrupted: the node may still create topic %s, but without its groups; to get them, repeat this "+

@@ -83,6 +83,9 @@ func (r *restoring) create(ctx context.Context) (err error) {
 	if err := r.checkSchemas(ctx); err != nil {
 		return err
 	}
+	if err := r.checkMembers(ctx); err != nil {
+		return err
+	}
 	configs := plan.configs
 	staging := r.Name + auth.RestoringSuffix
 	stagingConfigs := map[string]string{
