@@ -71,8 +71,6 @@ var _ inside.NATS = (*natsServer)(nil)
 type interest struct {
 	conn                *natsConn
 	sid, subject, queue string
-	// chosen is set by ChooseSubscribers.
-	chosen bool
 }
 
 // NATSMessage is a published message.
@@ -102,9 +100,6 @@ func matches(pattern, subject string) bool {
 // takes reports whether a subscription receives a message that was published on from. from is nil if that was on
 // another node.
 func (i *interest) takes(m *NATSMessage, from *natsConn) bool {
-	if from != nil && from.said.Token == bus.ChosenToken && !i.chosen {
-		return false
-	}
 	return matches(i.subject, m.Subject) && (i.conn != from || from.said.Echo) && !(i.conn.internal && matches(bus.TailSubjects, m.Subject))
 }
 
@@ -143,7 +138,7 @@ func (s *natsServer) publish(from *natsConn, m *NATSMessage) {
 	queues := map[string][]*natsServer{} // a server occurs once for each of its members
 	var names []string
 	reached := s.reached()
-	if from.said.Token == bus.LocalToken || from.said.Token == bus.ChosenToken {
+	if from.said.Token == bus.LocalToken {
 		reached = reached[:1]
 	}
 	for _, r := range reached {
@@ -286,27 +281,21 @@ func (s *natsServer) GatherSubscribers(subject string) (a bus.Audience) {
 	return a
 }
 
-// ChooseSubscribers implements inside.NATS.
-func (s *natsServer) ChooseSubscribers(subjects []string, isChosen func(subject, group string) bool) (a bus.Audience) {
-	for _, i := range s.interests {
-		i.chosen = slices.ContainsFunc(subjects, func(to string) bool { return matches(i.subject, to) && isChosen(to, i.queue) })
-		if i.chosen {
-			a.Subscribers++
-		}
-	}
-	return a
-}
-
-// QueueMembers implements inside.NATS.
-func (s *natsServer) QueueMembers(subject string) (all []bus.QueueMembers) {
+// SplitsQueueGroup implements inside.NATS.
+func (s *natsServer) SplitsQueueGroup(subject string) bool {
+	first := map[string]*natsServer{}
 	for _, r := range s.reached() {
 		for _, i := range r.interests {
-			if i.queue != "" && i.isAbroad() && matches(i.subject, subject) {
-				all = append(all, bus.QueueMembers{Group: i.queue, Node: r.node.id, Count: 1})
+			if i.queue == "" || !i.isAbroad() || !matches(i.subject, subject) {
+				continue
 			}
+			if first[i.queue] != nil && first[i.queue] != r {
+				return true
+			}
+			first[i.queue] = r
 		}
 	}
-	return all
+	return false
 }
 
 // Publish implements inside.NATS. It sends a message to all nodes on the bus.

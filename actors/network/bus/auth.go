@@ -14,7 +14,6 @@ const (
 	busAccount     = "BUS"
 	clientsAccount = "CLIENTS"
 	localAccount   = "LOCAL"
-	chosenAccount  = "CHOSEN"
 )
 
 // GatewayToken is the login token of the gateway's connections, which answer clients. Like the bus's own connection
@@ -61,8 +60,6 @@ func (d *authenticator) Check(c server.ClientAuthentication) bool {
 			gatherWrites(c)
 		case LocalToken:
 			name = localAccount
-		case ChosenToken:
-			name = chosenAccount
 		case busToken:
 			name = busAccount
 		default:

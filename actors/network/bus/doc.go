@@ -16,13 +16,12 @@
 // # How it is built
 //
 // server.go configures the embedded server: no signal handlers, no JetStream, no HTTP monitor, no system account.
-// auth.go authenticates connections and puts each into one of four accounts, which share no subjects:
+// auth.go authenticates connections and puts each into one of three accounts, which share no subjects:
 //
 //   - BUS, for the node's own connection, which is made in memory and not through a socket;
 //   - CLIENTS, for NATS clients that connect by TCP or WebSocket without authentication, and for this node's internal
 //     connections that answer them or relay for the second server (gateway/nats);
-//   - LOCAL, for the connection that sends tails to the subscribers of this node alone (local.go);
-//   - CHOSEN, for the one that sends them to some of these subscribers.
+//   - LOCAL, for the connection that sends tails to the subscribers of this node alone (local.go).
 //
 // The listeners for clients, and what limits clients, are added by gateway/nats/server through Options.Clients. bus.go holds the node's
 // own connection, subscribe.go its subscriptions. gather.go passes the server's small buffers to the gateway's connections together.

@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -21,9 +20,6 @@ import (
 
 // LocalToken is the login token of a connection whose messages reach only the subscribers that GatherSubscribers has found.
 const LocalToken = "local"
-
-// ChosenToken is the login token of a connection whose messages reach only the subscribers that ChooseSubscribers has chosen.
-const ChosenToken = "chosen"
 
 // Audience describes the subscribers of a subject at one node.
 type Audience struct {
@@ -118,55 +114,25 @@ func (b *Bus) GatherSubscribers(subject string) Audience {
 	return audienceOf(wanted)
 }
 
-// ChooseSubscribers makes some of this node's subscribers of these subjects, and no others, get what is published with ChosenToken. group
-// is "" for a subscriber without a queue group. The choice applies to all messages that the server has yet to process.
-func (b *Bus) ChooseSubscribers(subjects []string, isChosen func(subject, group string) bool) Audience {
-	l := &b.borrowing
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, s := range l.inChosen {
-		s.passTo(l.chosen.Remove)
-	}
-	l.inChosen = nil
-	for _, subject := range subjects {
-		for _, s := range localMatches(l.from, subject) {
-			if isChosen(subject, s.group()) {
-				s.passTo(l.chosen.Insert)
-				l.inChosen = append(l.inChosen, s)
-			}
-		}
-	}
-	return audienceOf(l.inChosen)
-}
-
-// QueueMembers are members of a queue group at one node.
-type QueueMembers struct {
-	Group string
-	Node  msg.NodeID
-	Count int
-}
-
-// QueueMembers returns the members of the queue groups that subscribe to a subject of the clients' account, on all nodes and in any
-// order. A group may occur more than once with the same node.
-func (b *Bus) QueueMembers(subject string) (all []QueueMembers) {
+// SplitsQueueGroup reports whether a queue group that subscribes to a subject of the clients' account has members on several nodes.
+func (b *Bus) SplitsQueueGroup(subject string) bool {
 	for _, group := range private.GroupMatches.Of(b.borrowing.from.Match(subject)).Seq2() {
-		for i := range group.Len() {
-			s := subscription{group.Index(i).Interface()}
-			if !s.isRoute() {
-				all = append(all, QueueMembers{s.group(), b.options.Node, 1})
-			} else if node, ok := nodeOfServer(s.remoteServer()); ok {
-				all = append(all, QueueMembers{s.group(), node, max(1, int(atomic.LoadInt32(private.Weight.Of(s.pointer))))})
-			}
+		var members []subscription
+		for _, s := range group.Seq2() {
+			members = append(members, subscription{s.Interface()})
+		}
+		route := slices.IndexFunc(members, subscription.isRoute)
+		if route >= 0 && slices.ContainsFunc(members, func(s subscription) bool { return s.client() != members[route].client() }) {
+			return true
 		}
 	}
-	return all
+	return false
 }
 
-// borrowing has the subscriptions of the accounts CLIENTS, LOCAL and CHOSEN. mu is held while the last two are changed.
+// borrowing has the subscriptions of the accounts CLIENTS and LOCAL. mu is held while the second are changed.
 type borrowing struct {
-	mu               sync.Mutex
-	from, to, chosen *server.Sublist
-	inChosen         []subscription
+	mu       sync.Mutex
+	from, to *server.Sublist
 }
 
 func (l *borrowing) open(s *server.Server, clients *server.Account) error {
@@ -174,11 +140,7 @@ func (l *borrowing) open(s *server.Server, clients *server.Account) error {
 	if err != nil {
 		return err
 	}
-	chosen, err := s.LookupAccount(chosenAccount)
-	if err != nil {
-		return err
-	}
-	l.from, l.to, l.chosen = *private.Sublist.Of(clients), *private.Sublist.Of(local), *private.Sublist.Of(chosen)
+	l.from, l.to = *private.Sublist.Of(clients), *private.Sublist.Of(local)
 	return nil
 }
 
@@ -211,8 +173,6 @@ type subscription struct{ pointer any }
 func (s subscription) client() server.ClientAuthentication {
 	return private.Client.Of(s.pointer).Interface().(server.ClientAuthentication)
 }
-
-func (s subscription) group() string { return string(*private.Queue.Of(s.pointer)) }
 
 func (s subscription) isRoute() bool { return s.client().Kind() == server.ROUTER }
 

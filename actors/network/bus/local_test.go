@@ -1,7 +1,6 @@
 package bus
 
 import (
-	"maps"
 	"slices"
 	"testing"
 
@@ -95,45 +94,22 @@ func TestLocalMessagesCountTowardsTheLimitOfASubscription(t *testing.T) {
 	}
 }
 
-func TestNodeCountsTheMembersOfQueueGroupsOnAllNodes(t *testing.T) {
+func TestOnlyAQueueGroupOnSeveralNodesIsSplit(t *testing.T) {
 	buses := join(t, 2)
 	first, second := connectWith(t, buses[0], RelayToken), connectWith(t, buses[1], RelayToken)
-	subscribeTo(t, first, tailSubject, "")
 	subscribeTo(t, first, tailSubject, "a")
 	subscribeTo(t, first, tailSubject, "a")
 	subscribeTo(t, second, tailSubject, "b")
+	subscribeTo(t, second, tailSubject, "b")
+	subscribeTo(t, second, "troupe.tail.last", "")
+	poll.Until(t, "the subscriptions cross the route", func() bool { return buses[0].HasClientSubscribers("troupe.tail.last") })
+	if buses[0].SplitsQueueGroup(tailSubject) {
+		t.Error("got a split queue group, want none while each has one node")
+	}
 	subscribeTo(t, second, TailSubjects, "a")
-	here, there := buses[0].options.Node, buses[1].options.Node
-	want := map[QueueMembers]int{{Group: "a", Node: here}: 2, {Group: "a", Node: there}: 1, {Group: "b", Node: there}: 1}
-	for _, b := range buses {
-		poll.NoError(t, func() error {
-			got := map[QueueMembers]int{}
-			for _, m := range b.QueueMembers(tailSubject) {
-				got[QueueMembers{Group: m.Group, Node: m.Node}] += m.Count
-			}
-			return poll.Want(maps.Equal(got, want), "at node %d: got the members %v, want %v", b.options.Node, got, want)
-		})
-	}
-}
-
-func TestChosenMessagesReachOnlyTheLatestChoice(t *testing.T) {
-	b := start(t, node(1))
-	conn, chosen := connectWith(t, b, RelayToken), connectWith(t, b, ChosenToken)
-	subscribers := map[string]*nats.Subscription{}
-	for group, subject := range map[string]string{"": tailSubject, "a": tailSubject, "b": TailSubjects} {
-		subscribers[group] = subscribeTo(t, conn, subject, group)
-	}
-	for name := range subscribers {
-		b.ChooseSubscribers([]string{tailSubject}, func(_, group string) bool { return group == name })
-		sendOn(t, chosen, "for "+name)
-	}
-	b.ChooseSubscribers(nil, nil)
-	sendOn(t, chosen, "for nobody")
-	sendOn(t, connectWith(t, b, GatewayToken), "for all")
-	for name, s := range subscribers {
-		wantMessage(t, s, "for "+name)
-		wantMessage(t, s, "for all")
-	}
+	poll.Until(t, "both nodes know of the split", func() bool {
+		return buses[0].SplitsQueueGroup(tailSubject) && buses[1].SplitsQueueGroup(tailSubject)
+	})
 }
 
 func TestNodeKnowsWhichOthersHaveSubscribers(t *testing.T) {

@@ -111,9 +111,7 @@ func BaseOptions(node msg.NodeID) *server.Options {
 func serverOptions(o Options) (*server.Options, error) {
 	options := BaseOptions(o.Node)
 	options.ConnectErrorReports, options.ReconnectErrorReports = reportEvery, reportEvery
-	for _, name := range []string{busAccount, clientsAccount, localAccount, chosenAccount} {
-		options.Accounts = append(options.Accounts, server.NewAccount(name))
-	}
+	options.Accounts = []*server.Account{server.NewAccount(busAccount), server.NewAccount(clientsAccount), server.NewAccount(localAccount)}
 	options.TrustedKeys, options.CustomClientAuthentication = []string{trustedKey}, &authenticator{}
 	if o.Clients != nil {
 		if err := o.Clients.Configure(options); err != nil {

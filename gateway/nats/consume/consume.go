@@ -67,7 +67,6 @@ type Consumers struct {
 	// tails is for the tails that leaders send themselves, and local for those of feeds. They are separate connections, since the server
 	// slows down one whose messages go to subscribers that fall behind.
 	tails, local *wire.Conn
-	chosen       chosenConn
 	led          *led.Subjects
 	dispatcher   actors.Ref
 	encoding     atomic.Pointer[defaultEncoding]
@@ -105,7 +104,6 @@ func Open(o Options) (*Consumers, error) {
 		c.conn.Close()
 		c.tails.Close()
 		c.local.Close()
-		c.chosen.conn.Close()
 		return nil, fmt.Errorf("opening the NATS API for reading: %w", err)
 	}
 	c.led = led.NewSubjects(led.Options{
@@ -134,13 +132,6 @@ func (c *Consumers) connect() (err error) {
 	if c.local, err = wire.Open(o); err != nil {
 		c.conn.Close()
 		c.tails.Close()
-		return err
-	}
-	o.Name, o.Token, c.chosen.bus = fmt.Sprintf("node-%d-shares", c.o.Node), bus.ChosenToken, c.o.Bus
-	if c.chosen.conn, err = wire.Open(o); err != nil {
-		c.conn.Close()
-		c.tails.Close()
-		c.local.Close()
 	}
 	return err
 }

@@ -13,8 +13,7 @@
 //	reader    one actor per partition that this node leads, except for idle ones that nobody reads. It answers
 //	          LeaderFetchSubject, and announces the tail (tail.go, tail_news.go, tail_moves.go). gateway/broker/fetch reads for it
 //	feed      one actor per topic that this node's clients tail. It reads what leaders announce (feed.go), and sends it (feed_send.go).
-//	          tail_gap.go tells the subscribers what was skipped. tail_shares.go divides the records among the nodes of a queue group,
-//	          and feed_groups.go sends a node's share
+//	          tail_gap.go tells the subscribers what was skipped
 //	fetches   fetches.go passes requests on FetchSubject, from clients that don't know the leader, to the right reader
 //	rack      rack.go serves those from a follower in this node's rack instead, with a reader for each partition that is read so
 //	failover  failover.go passes waiting fetches to such a reader when their leader changes

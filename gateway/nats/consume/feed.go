@@ -42,7 +42,6 @@ type feed struct {
 	topic     string
 	ref       actors.Ref
 	positions map[msg.TopicPartition]*position
-	inOrder   []*position // a fixed one, for the simulator
 	leaders   map[msg.NodeID]*leaderReads
 	// ready has the results to send, in the order of their arrival.
 	ready []*feedRead
@@ -51,7 +50,6 @@ type feed struct {
 	paced       bool
 	large       *expand.Large
 	resumeLarge chan struct{}
-	sharing
 }
 
 // leaderReads counts a feed's reads at one leader, and has the partitions that wait for their turn there.
@@ -60,21 +58,12 @@ type leaderReads struct {
 	queued []*position
 }
 
-// feedRead is the result of a read that began at from. next is the offset up to which it was sent.
+// feedRead is the result of a read. next is the offset up to which it was sent.
 type feedRead struct {
 	fetch.Result
-	of         *position
-	at         *leaderReads
-	from, next int64
-}
-
-// seek continues at the partition's first span, and returns false if that does not begin within the result.
-func (r *feedRead) seek() bool {
-	if len(r.of.owed) == 0 {
-		return false
-	}
-	r.next = r.of.owed[0].next
-	return r.from <= r.next && r.next < r.Status.Next
+	of   *position
+	at   *leaderReads
+	next int64
 }
 
 func (*feedRead) Bytes() int { return 0 }
@@ -91,22 +80,17 @@ func (c *Consumers) isTailedHere(topic string) bool {
 	return c.o.Bus.HasLocalSubscribers(protocol.TailSubject(topic)) || c.o.Bus.HasLocalSubscribers(protocol.ASCIITailSubject(topic))
 }
 
-func (c *Consumers) passToFeed(topic string, news tailNews, shares []groupShare) {
-	heard := heardNews{news, shares, c, topic}
-	if !c.postToFeed(heard) {
-		heard.Refuse(nil)
-	}
-}
-
-// postToFeed starts the feed of a topic if this node has subscribers and no feed. It returns false if no feed runs.
-func (c *Consumers) postToFeed(news heardNews) bool {
+// passToFeed starts the feed of a topic if this node has subscribers and no feed.
+func (c *Consumers) passToFeed(topic string, news tailNews) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f := c.feeds[news.topic]
-	if f == nil && !news.Sent && !c.closed && c.isTailedHere(news.topic) {
-		f = c.spawnFeed(news.topic)
+	f := c.feeds[topic]
+	if f == nil && !news.Sent && !c.closed && c.isTailedHere(topic) {
+		f = c.spawnFeed(topic)
 	}
-	return f != nil && f.ref.Post(news) == nil
+	if f != nil {
+		_ = f.ref.Post(news) // an error means that the feed has stopped
+	}
 }
 
 // spawnFeed returns nil if it fails. The caller holds mu.
@@ -143,7 +127,6 @@ func (c *Consumers) stopUnusedFeeds() int {
 func (f *feed) reset() actors.Actor {
 	f.positions, f.leaders = map[msg.TopicPartition]*position{}, map[msg.NodeID]*leaderReads{}
 	f.ready, f.paced, f.large, f.out = nil, false, nil, sender{conn: f.c.local}
-	f.inOrder, f.sharing = nil, sharing{}
 	return f
 }
 
@@ -153,10 +136,8 @@ func (*feed) Started(*actors.Context) error { return nil }
 // Receive implements actors.Actor.
 func (f *feed) Receive(c *actors.Context, m msg.Message) {
 	switch m := m.(type) {
-	case heardNews:
+	case tailNews:
 		f.hear(m)
-	case turnBegun:
-		f.beginTurn()
 	case *feedRead:
 		f.receiveRead(c, m)
 	case readDue:
@@ -167,7 +148,6 @@ func (f *feed) Receive(c *actors.Context, m msg.Message) {
 	case largePaused:
 		if m.large == f.large {
 			f.pace(f.gather())
-			f.endTurn()
 		}
 	case tailDecoded:
 		f.largeSent(c, m)
@@ -178,9 +158,6 @@ func (f *feed) Receive(c *actors.Context, m msg.Message) {
 func (f *feed) Idle(c *actors.Context) {
 	for len(f.ready) > 0 && !f.paced && f.large == nil {
 		f.sendPortion(c, f.ready[0])
-	}
-	if f.large == nil {
-		f.endTurn()
 	}
 }
 
@@ -193,21 +170,19 @@ func (f *feed) Stopped(*actors.Context) {
 	for _, r := range f.ready {
 		r.Release()
 	}
-	f.endTurn()
-	f.abandonShares()
 	f.gather() // lets go of the subscribers that have left
 }
 
-func (f *feed) hear(news heardNews) {
+func (f *feed) hear(news tailNews) {
 	p := f.positions[news.Partition]
-	if news.Sent && (p == nil || !p.begun) {
+	if p == nil && news.Sent {
 		return
 	}
 	if p == nil {
-		p = &position{id: news.Partition, gaps: map[part]*gap{}}
-		f.positions[p.id], f.inOrder = p, append(f.inOrder, p)
+		p = newPosition(news)
+		f.positions[p.id] = p
 	}
-	p.hear(news.tailNews, news.shares)
+	p.hear(news)
 	f.queueRead(p)
 }
 
@@ -231,7 +206,7 @@ func (f *feed) startReads(at *leaderReads) {
 		at.queued = at.queued[1:]
 		if p.busy = len(p.owed) > 0; p.busy {
 			at.active++
-			f.read(&feedRead{of: p, at: at, from: p.owed[0].next, next: p.owed[0].next})
+			f.read(&feedRead{of: p, at: at, next: p.owed[0].next})
 		}
 	}
 }
@@ -280,7 +255,7 @@ func (f *feed) skip(c *actors.Context, r *feedRead, next int64, cause error) {
 			Msg("a tail skips records that can't be read")
 	}
 	r.of.failures = 0
-	r.of.gap().open(r.next)
+	r.of.gap.open(r.next)
 	r.of.advance(next)
 	f.endRead(r)
 }

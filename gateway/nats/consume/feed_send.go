@@ -64,44 +64,26 @@ func (f *feed) sendPortion(c *actors.Context, r *feedRead) {
 		f.endRead(r)
 		return
 	}
-	audience, ready := f.address(r.of)
-	if !ready {
-		return
-	}
+	audience, from := f.gather(), r.next
 	f.out.portion = min(paceBytes, portionCopies/max(1, audience.Subscribers))
-	if f.out.isFull() || f.out.conn.Pending() > maxPending {
+	if f.out.isFull() || f.c.local.Pending() > maxPending {
 		f.pace(audience)
 		return
 	}
-	o := f.c.tailMessage(member.Place{Topic: f.topic, Partition: r.of.id.Partition}, r.of.gap(), f.c.o.Bus.HasLocalSubscribers)
-	o.end, o.only = r.of.owed[0].end, r.of.owed[0].only
-	var err error
-	from, isUnheard := r.next, f.chosenFor != nil && audience.Subscribers == 0
-	if isUnheard {
-		r.next = r.Status.Next
-	} else {
-		err = f.sendRuns(r, o)
-	}
-	isBurst := r.next > from+1
-	f.continueRead(c, r, o, err)
-	if isUnheard {
-		f.confirmParts()
-	} else if f.large == nil && (f.chosenFor != nil || f.out.isFull() || audience.Subscribers >= crowdSize && isBurst) {
-		f.pace(audience)
-	}
-}
-
-// continueRead decides what follows a portion that has ended at r.next.
-func (f *feed) continueRead(c *actors.Context, r *feedRead, o outgoing, err error) {
-	sameSpan := f.advance(r.of, r.next)
+	o := f.c.tailMessage(member.Place{Topic: f.topic, Partition: r.of.id.Partition}, &r.of.gap, f.c.o.Bus.HasLocalSubscribers)
+	o.end = r.of.owed[0].end
+	err := f.sendRuns(r, o)
+	r.of.advance(r.next)
 	switch large := asLarge(err); {
-	case !r.seek():
+	case !r.of.isAt(r.next) || r.next >= r.Status.Next:
 		f.endRead(r)
-	case !sameSpan: // the error recurs if it concerns the next span
 	case large != nil:
 		f.sendLarge(c, r, large, o)
 	case err != nil:
 		f.skip(c, r, r.Status.Next, err)
+	}
+	if f.large == nil && (f.out.isFull() || audience.Subscribers >= crowdSize && r.next > from+1) {
+		f.pace(audience)
 	}
 }
 
@@ -132,7 +114,7 @@ func (f *feed) pace(audience bus.Audience) {
 		close(copied)
 		_ = f.ref.Post(portionSent{}) // an error means that the feed has stopped
 	}
-	f.out.conn.Flush(func() {
+	f.c.local.Flush(func() {
 		if logins := f.c.o.Logins(); logins != nil {
 			logins.FlushTail(f.topic, sent)
 		} else {
@@ -143,36 +125,29 @@ func (f *feed) pace(audience bus.Audience) {
 
 // checkAudience ends the pause after a portion, unless all subscribers are behind.
 func (f *feed) checkAudience(c *actors.Context) {
-	if !f.paced || f.awaitsTurn { // it was meant for the feed before a panic
+	if !f.paced { // it was meant for the feed before a panic
 		return
 	}
-	f.confirmParts()
 	if a := f.gather(); a.Queued > maxAudienceQueued && a.LeastQueued > 0 {
 		c.After(audiencePause, portionSent{})
 		return
 	}
 	f.paced = false
-	if f.large != nil && f.chosenFor != nil {
-		f.awaitTurn()
-	} else if f.large != nil {
+	if f.large != nil {
 		f.resumeLarge <- struct{}{}
 	}
 }
 
 // sendLarge sends the rest of a batch in the background.
 func (f *feed) sendLarge(c *actors.Context, r *feedRead, b record.Batch, o outgoing) {
-	from, resume, out := r.next, make(chan struct{}, 1), &sender{conn: f.out.conn, portion: f.out.portion}
-	if f.chosenFor != nil {
-		out.unpaced = out.portion // so it begins with a pause, and no turn lasts while it waits to be decoded
-		o.gap = r.of.gap()        // advance may have dropped the former one
-	}
+	from, portion, resume := r.next, f.out.portion, make(chan struct{}, 1)
 	f.resumeLarge = resume
 	f.large = f.c.o.Broker.Decoder().Go(tailsClient.Principal, nil, b, func(l *expand.Large) {
-		out.pace = func(*wire.Conn) {
+		out := &sender{conn: f.c.local, portion: portion, pace: func(*wire.Conn) {
 			if f.ref.Post(largePaused{l}) == nil {
 				<-resume
 			}
-		}
+		}}
 		next, err := sendLargeTail(l, out, from, o)
 		_ = f.ref.Post(tailDecoded{l, next, err}) // an error means that the feed has stopped
 	})
@@ -180,7 +155,6 @@ func (f *feed) sendLarge(c *actors.Context, r *feedRead, b record.Batch, o outgo
 		f.retry(c, r)
 		return
 	}
-	f.endTurn()
 	r.Release() // it may hold the memory for which the decoding waits
 }
 
@@ -197,7 +171,7 @@ func (f *feed) largeSent(c *actors.Context, d tailDecoded) {
 	case d.err != nil && !errors.Is(d.err, fetch.ErrNoMemory):
 		f.skip(c, r, d.next, d.err)
 	default:
-		f.advance(r.of, d.next)
+		r.of.advance(d.next)
 		f.endRead(r)
 	}
 	f.pace(f.gather())

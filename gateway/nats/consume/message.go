@@ -27,8 +27,6 @@ type outgoing struct {
 	more   []byte         // further fields of the header
 	// end is the offset from which on no records are sent, or 0.
 	end int64
-	// only leaves out the other records, unless it is empty.
-	only part
 	// asciiCopyTo is a second subject for the records of a tail, or "".
 	asciiCopyTo string
 	// gap is that of a tail, or nil.

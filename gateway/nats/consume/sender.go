@@ -134,9 +134,6 @@ func (s *sender) sendBatch(b record.Batch, reserve record.Reserve, decoded func(
 			return n, from, nil
 		}
 		from = s.record.Offset + 1
-		if !o.only.isEmpty() && !o.only.has(o.place.Partition, s.record.Offset) {
-			continue
-		}
 		o.run = msg.Run{Offset: s.record.Offset, Next: from, Epoch: b.LeaderEpoch()}
 		if o.gap != nil {
 			o.more = o.gap.report()

@@ -68,7 +68,6 @@ func (c *Consumers) Close(ctx context.Context) {
 	c.EndReads(ctx)
 	closeFlushed(ctx, c.conn)
 	c.local.Close()
-	c.chosen.conn.Close()
 }
 
 // closeFlushed closes a connection when the server has its messages, or ctx ends. Clients of other nodes stay connected, and wait for them.

@@ -21,12 +21,15 @@ import (
 // Tails. Subscribers to the TailSubject of a topic receive its records as they are committed. The leaders of its
 // partitions announce them to the feeds of the nodes with subscribers (feed.go), and do nothing while there are none. Every
 // tailCheckInterval, each leader checks for subscribers and remembers its high watermark, so that a new tail begins with the records since
-// the previous check. Below feedsLevel (sendsItself), leaders publish the records, which are lost with a route or with the leader.
+// the previous check. Where feeds won't do (sendsItself), leaders publish the records, which are lost with a route or with the leader.
 // tail_moves.go covers leaders that change on purpose.
 
 const (
 	// tailCheckInterval is the interval at which leaders check for subscribers.
 	tailCheckInterval = 250 * time.Millisecond
+	// feedsHeadStart is how long after its last announcement a leader begins to send records itself. These would overtake the announced
+	// ones, which the feeds have yet to read.
+	feedsHeadStart = 250 * time.Millisecond
 	// tailBytes is how much is read at a time.
 	tailBytes = 256 << 10
 	// maxChecksPerInterval is the maximum number of partitions to check per tailCheckInterval, on average. Without it,
@@ -57,8 +60,9 @@ type tail struct {
 	large *expand.Large
 	// quiet counts the reminderIntervals since records were announced.
 	quiet int
-	// begun means that the feeds were told where the tail is.
-	begun bool
+	// begun means that the feeds were told where the tail is, and announced is when they were last told of records.
+	begun     bool
+	announced time.Time
 	// gap is used only while the leader sendsItself.
 	gap *gap
 }
@@ -210,13 +214,13 @@ func (r *reader) sendTails(c *actors.Context) {
 	if p == nil {
 		return
 	}
-	if !r.c.sendsItself() {
+	if !r.c.sendsItself(r.at.Topic) {
 		r.announceTail(c, view.State())
 		return
 	}
-	if r.c.tails.Pending() > maxPending {
+	if wait := r.tail.announced.Add(feedsHeadStart).Sub(c.Now()); wait > 0 || r.c.tails.Pending() > maxPending {
 		r.tail.more = true
-		r.retryTail(c, time.Millisecond)
+		r.retryTail(c, max(wait, time.Millisecond))
 		return
 	}
 	if r.tail.more = r.sendTail(c, view); r.tail.more && r.tail.large == nil {

@@ -16,9 +16,6 @@ type gap struct {
 // open notes that the record at an offset is skipped. The earliest offset counts.
 func (g *gap) open(offset int64) { g.after.CompareAndSwap(0, offset+1) }
 
-// isOpen reports whether there is something to report. g may be nil.
-func (g *gap) isOpen() bool { return g != nil && g.after.Load() != 0 }
-
 // report returns the header field for the next record, or nil, and closes the gap.
 func (g *gap) report() []byte {
 	if g.after.Load() == 0 {

@@ -30,12 +30,10 @@ type Bus interface {
 	HasLocalSubscribers(subject string) bool
 	NodesWithSubscribers(subject string) []msg.NodeID
 	GatherSubscribers(subject string) bus.Audience
-	ChooseSubscribers(subjects []string, isChosen func(subject, group string) bool) bus.Audience
-	QueueMembers(subject string) []bus.QueueMembers
+	SplitsQueueGroup(subject string) bool
 }
 
-// tailNews says that a partition's tail has got to End. On the bus it is big-endian, and is followed by the number of the
-// receiver's shares in two bytes, these shares, and the topic's name.
+// tailNews says that a partition's tail has got to End. On the bus it is big-endian, and the topic's name follows.
 type tailNews struct {
 	Leader    msg.NodeID
 	Epoch     int32
@@ -44,28 +42,16 @@ type tailNews struct {
 	From, End int64
 	// Sent means that the leader has sent the records to all subscribers itself. Only Partition and End count then.
 	Sent bool
-	// Handovers is positive if the records from From to End are only for the groups of the shares, which that many nodes have passed on.
-	Handovers uint8
 }
 
-// heardNews is the message to a feed.
-type heardNews struct {
-	tailNews
-	shares []groupShare
-	c      *Consumers
-	topic  string
+func (tailNews) Bytes() int { return 0 }
+
+// sendsItself reports whether a leader has to send the records of a topic to the subscribers of all nodes. An earlier release would not
+// read them, and only NATS can share them among the members of a queue group on several nodes.
+func (c *Consumers) sendsItself(topic string) bool {
+	return c.o.Image().Level() < feedsLevel || c.o.Bus.SplitsQueueGroup(protocol.TailSubject(topic)) ||
+		c.o.Bus.SplitsQueueGroup(protocol.ASCIITailSubject(topic))
 }
-
-func (heardNews) Bytes() int { return 0 }
-
-// Refuse passes on the shares for which this node has no feed.
-func (n heardNews) Refuse(error) {
-	n.c.abandon(n.topic, n.Partition, span{next: n.From, end: n.End, shares: n.shares, handovers: n.Handovers})
-}
-
-// sendsItself reports whether leaders have to send their records to the subscribers of all nodes, since an earlier release would not read
-// them.
-func (c *Consumers) sendsItself() bool { return c.o.Image().Level() < feedsLevel }
 
 // announceTail leaves the stable records to the feeds of the nodes.
 func (r *reader) announceTail(c *actors.Context, state *msg.State) {
@@ -73,7 +59,7 @@ func (r *reader) announceTail(c *actors.Context, state *msg.State) {
 	switch {
 	case r.tail.catchUp(state):
 		r.announce(tailNews{Epoch: state.Epoch, From: r.tail.next, End: state.LastStable})
-		r.tail.next, r.tail.quiet = state.LastStable, 0
+		r.tail.next, r.tail.quiet, r.tail.announced = state.LastStable, 0, c.Now()
 		r.scheduleReminder(c)
 	case !r.tail.begun && r.tail.next == state.LastStable:
 		// A feed that was cut off, or whose leader has failed, would otherwise wait for the next record to catch up.
@@ -88,35 +74,19 @@ func (r *reader) announceSent() { r.announce(tailNews{End: r.tail.next, Sent: tr
 // announce tells only the nodes with subscribers, so that a tail costs no more in a larger cluster.
 func (r *reader) announce(news tailNews) {
 	news.Leader, news.Partition = r.c.o.Node, r.id
-	var groups queueGroups
-	if !news.Sent {
-		groups = r.c.queueGroups(r.at.Topic)
-	}
-	r.c.passToFeed(r.at.Topic, news, groups.sharesOf(news.Leader))
-	for _, node := range r.c.otherNodesTailing(r.at.Topic, groups) {
-		r.c.sendNews(node, r.at.Topic, news, groups.sharesOf(node))
-	}
-}
-
-func (c *Consumers) sendNews(to msg.NodeID, topic string, news tailNews, shares []groupShare) {
+	r.c.passToFeed(r.at.Topic, news)
 	data, _ := binary.Append(nil, binary.BigEndian, &news) // all fields have a fixed size
-	data, _ = binary.Append(binary.BigEndian.AppendUint16(data, uint16(len(shares))), binary.BigEndian, shares)
-	if err := c.o.Bus.Publish(NewsSubject(to), append(data, topic...)); err != nil {
-		c.o.Log.Debug().Err(err).Msg("the records of a tail could not be announced to another node")
-	}
-}
-
-// otherNodesTailing includes the nodes of the groups, which have a share even if their members have left since.
-func (c *Consumers) otherNodesTailing(topic string, groups queueGroups) []msg.NodeID {
-	nodes := append(c.o.Bus.NodesWithSubscribers(protocol.TailSubject(topic)),
-		c.o.Bus.NodesWithSubscribers(protocol.ASCIITailSubject(topic))...)
-	for _, members := range groups {
-		for _, m := range members {
-			if m.Node != c.o.Node {
-				nodes = append(nodes, m.Node)
-			}
+	data = append(data, r.at.Topic...)
+	for _, node := range r.c.otherNodesTailing(r.at.Topic) {
+		if err := r.c.o.Bus.Publish(NewsSubject(node), data); err != nil {
+			r.c.o.Log.Debug().Err(err).Msg("the records of a tail could not be announced to another node")
 		}
 	}
+}
+
+func (c *Consumers) otherNodesTailing(topic string) []msg.NodeID {
+	nodes := append(c.o.Bus.NodesWithSubscribers(protocol.TailSubject(topic)),
+		c.o.Bus.NodesWithSubscribers(protocol.ASCIITailSubject(topic))...)
 	slices.Sort(nodes)
 	return slices.Compact(nodes)
 }
@@ -149,12 +119,7 @@ func (r *reader) remind(c *actors.Context) {
 // HearNews takes a message on this node's NewsSubject. It does not block.
 func (c *Consumers) HearNews(data []byte) {
 	var news tailNews
-	n, err := binary.Decode(data, binary.BigEndian, &news)
-	if err != nil || len(data) < n+2 {
-		return
-	}
-	shares, rest := make([]groupShare, binary.BigEndian.Uint16(data[n:])), data[n+2:]
-	if n, err = binary.Decode(rest, binary.BigEndian, shares); err == nil {
-		c.passToFeed(string(rest[n:]), news, shares)
+	if n, err := binary.Decode(data, binary.BigEndian, &news); err == nil {
+		c.passToFeed(string(data[n:]), news)
 	}
 }

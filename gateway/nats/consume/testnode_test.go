@@ -47,8 +47,8 @@ type testNode struct {
 	writeDelay atomic.Int64
 	// unused means that no client has written to the partition lately.
 	unused atomic.Bool
-	// remoteMembers are those of queue groups on the tail of t at other nodes.
-	remoteMembers atomic.Pointer[[]bus.QueueMembers]
+	// splitsQueueGroup means that a queue group has members on several nodes.
+	splitsQueueGroup atomic.Bool
 	// image is the metadata of the API.
 	image atomic.Pointer[metadata.Image]
 }
@@ -99,7 +99,7 @@ func newTestNode(t *testing.T) *testNode {
 	}
 	w.api, err = Open(Options{
 		Node: 1, Dial: dial, Token: bus.GatewayToken, HasSubscribers: b.HasClientSubscribers,
-		Image: w.image.Load, Bus: remoteMembers{b, &w.remoteMembers}, Logins: func() Logins { return nil },
+		Image: w.image.Load, Bus: splitBus{b, &w.splitsQueueGroup}, Logins: func() Logins { return nil },
 		Directory: w.partition,
 		InUse:     w.inUse, System: system, Clock: w.clock,
 		Broker: w.broker, Log: zerolog.Nop(), Expansion: memory, Quotas: w.quotas, Starts: &Starts{},

@@ -9,7 +9,7 @@ import (
 const (
 	// maxClients is the default for Options.Connections. ownConnections are added to it for the node's own.
 	maxClients     = 10_000
-	ownConnections = 10
+	ownConnections = 9
 	// maxSubscriptions is the limit per connection of a client.
 	maxSubscriptions = 50_000
 	// maxSubjectTokens limits the tokens of a subject that is subscribed to. The server allocates several maps for each.

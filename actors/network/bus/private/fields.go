@@ -41,8 +41,6 @@ var (
 	GroupMatches = find(matches, "qsubs", is(reflect.SliceOf(reflect.SliceOf(subscription))))
 
 	Subject = typed[[]byte](subscription, "subject")
-	Queue   = typed[[]byte](subscription, "queue")
-	Weight  = typed[int32](subscription, "qw") // atomic
 	Client  = find(subscription, "client", isClient)
 )
 
