@@ -58,13 +58,7 @@ func (l *life) publishTrips() {
 		if l.version.rekeys {
 			key = fmt.Sprint("rider", l.Rand().IntN(40))
 		}
-		trip := l.producer.next("trips", key, driver)
-		if l.Rand().IntN(8) == 0 {
-			booked := trip
-			booked.Value, booked.Time = []byte(booking), trip.Time.Add(bookingLead)
-			batch = append(batch, booked)
-		}
-		batch = append(batch, trip)
+		batch = append(batch, l.producer.next("trips", key, driver))
 		if l.version.partner == "payments" && l.Rand().IntN(4) > 0 {
 			batch = append(batch, l.producer.next("payments", driver, driver))
 		}
@@ -93,10 +87,8 @@ func (l *life) publish(batch []client.Message) {
 		must(l.t, err)
 		batch[n].Offset = ack.Offset
 	}
-	l.history = append(l.history, slices.DeleteFunc(batch, isBooking)...)
+	l.history = append(l.history, batch...)
 }
-
-func isBooking(m client.Message) bool { return string(m.Value) == booking }
 
 // read returns the committed records that a topic still has.
 func (l *life) read(topic string) (records []client.Message) {
@@ -113,13 +105,13 @@ func (l *life) read(topic string) (records []client.Message) {
 	return records
 }
 
-// readInputs returns what a replay keeps, in the order of times.
+// readInputs returns what a replay gets, in the order of times.
 func (l *life) readInputs() (records []client.Message) {
 	for _, input := range l.version.inputs() {
 		records = append(records, l.read(input)...)
 	}
 	slices.SortFunc(records, func(a, b client.Message) int { return a.Time.Compare(b.Time) })
-	return slices.DeleteFunc(records, isBooking)
+	return records
 }
 
 func (l *life) createTopic(name string, partitions int32, configs map[string]string) {

@@ -22,9 +22,6 @@ const (
 	// rideGrace is longer than a batch of records, which arrive in any order.
 	rideGrace  = 500 * time.Millisecond
 	paidWithin = 100 * time.Millisecond
-	// booking is the value of records among the trips that are bookingLead ahead of them, and that the application filters out.
-	booking     = "booking"
-	bookingLead = 10 * time.Second
 )
 
 func driverOf(_, value string) string { return strings.Fields(value)[0] }
@@ -156,7 +153,7 @@ func (v version) follows(input string) bool {
 
 func (v version) topology() *streams.Topology {
 	t := streams.NewTopology(rides)
-	trips := streams.From(t, text("trips")).Filter(func(_, value string) bool { return value != booking })
+	trips := streams.From(t, text("trips"))
 	byDriver := trips
 	if v.rekeys {
 		byDriver = streams.Rekey(trips, "by-driver", serde.String(), driverOf)

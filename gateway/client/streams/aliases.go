@@ -73,7 +73,8 @@ func checkGlobalMiss(ctx context.Context, spec *storeSpec, store Store, key stri
 		return err
 	}
 	return fmt.Errorf("topic %s has the key %q encoded otherwise, as %q, so lookups would miss its row: use the Serde and schema of its "+
-		"producers, or write the row again with those of the table, or delete it", spec.topic, shorten(key), shorten(string(stored)))
+		"producers, or write the row again with those of the table, or delete it with those of its producers",
+		spec.topic, shorten(key), shorten(string(stored)))
 }
 
 // aliasIndex keeps an entry for each alias in the store of a global table, whose producers may choose other bytes at any time.

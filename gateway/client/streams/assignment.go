@@ -205,7 +205,7 @@ func (s *session) startWaiting() error {
 
 // resume takes over the committed offsets, if all are stable.
 func (t *ownedTask) resume(offsets map[client.TopicPartition]clientinternal.Offset) bool {
-	t.before = progress{streamTime: -1, passed: -1, offsets: map[client.TopicPartition]clientinternal.Offset{}}
+	t.before = progress{streamTime: -1, offsets: map[client.TopicPartition]clientinternal.Offset{}}
 	for _, in := range t.inputs {
 		o, stable := offsets[in.TopicPartition]
 		if !stable {
@@ -218,9 +218,6 @@ func (t *ownedTask) resume(offsets map[client.TopicPartition]clientinternal.Offs
 		t.before.add(in.TopicPartition, o)
 	}
 	t.streamTime = t.before.streamTime
-	if t.watermarks {
-		t.passed = t.before.passed
-	}
 	return true
 }
 
@@ -319,7 +316,7 @@ func (s *session) start(t *ownedTask) error {
 	if s.watermarks {
 		s.openLanes(t)
 	}
-	t.phase, t.heard, t.kept, t.committed = running, s.now, s.now, s.now
+	t.phase, t.heard, t.committed = running, s.now, s.now
 	s.log.Debug("a task runs", "topics", t.part.topics(), "partition", t.partition)
 	return nil
 }

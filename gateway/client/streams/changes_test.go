@@ -102,10 +102,8 @@ func TestRecordBehindAnOpenTransactionIsNotLeftBehind(t *testing.T) {
 	})
 }
 
-func (w world) beginWith(m client.Message) *client.Transaction { return w.beginAs("producer", m) }
-
-func (w world) beginAs(producer string, m client.Message) *client.Transaction {
-	tx, err := client.NewTransactionalPublisher(w.Client, producer, client.TransactionTimeout(time.Hour)).Begin(w.Context())
+func (w world) beginWith(m client.Message) *client.Transaction {
+	tx, err := client.NewTransactionalPublisher(w.Client, "producer", client.TransactionTimeout(time.Hour)).Begin(w.Context())
 	w.must(err)
 	_, err = tx.Publish(w.Context(), m)
 	w.must(err)

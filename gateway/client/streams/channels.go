@@ -16,8 +16,6 @@ type channel struct {
 	bytes int
 	// next is the offset before which the channel has received everything, and watermark and idleAt are the latest of that.
 	next, watermark, idleAt int64
-	// filteredAt and passed are the latest of its marks, too.
-	filteredAt, passed int64
 	// isAwaited is false for the one channel of all unexpected senders. Its records are processed as they come.
 	isAwaited bool
 }
@@ -114,7 +112,7 @@ func (in *input) receive(t *ownedTask, reader clientinternal.PartitionReader, wa
 
 // push copies a record that would keep the memory of skipped ones alive.
 func (c *channel) push(q queued, amongSkipped bool) {
-	c.idleAt, c.filteredAt, c.passed = max(c.idleAt, q.idleAt), max(c.filteredAt, q.filteredAt), max(c.passed, q.passed)
+	c.idleAt = max(c.idleAt, q.idleAt)
 	if q.isMark && q.watermark <= c.watermark {
 		return
 	}

@@ -138,7 +138,7 @@ func (d *topicDecoder[K, V]) deliver(t *task) {
 		t.fail(d.topic.Name, d.err)
 		return
 	}
-	// Without windows and timers, a plausible time has advanced the watermark already, and any other would only hold up its partition.
+	// A plausible time has advanced the watermark already. Any other would hold up its partition, so it counts only for windows and timers.
 	if !t.watermarks || !isInternal && t.topology.closesByTime {
 		t.inputTime = d.first.time
 	}

@@ -57,7 +57,6 @@ func TestDriverHasTheResultsOfRun(t *testing.T) {
 					w.publishAt("lines", key, fmt.Sprint(n), at)
 					w.must(streams.Send(d, textTopic("lines"), key, fmt.Sprint(n), time.UnixMilli(at)))
 				}
-				w.must(d.Advance(idleWait))
 				w.runUntilIdle(topology)
 				show := func(messages []client.Message) (results []string) {
 					for _, m := range messages {

@@ -22,7 +22,7 @@
 // A topology has watermarks if a repartition topic feeds a step that goes by event time (graph.go), or with the option. Repartitioned
 // records then carry their sender's stream time (watermark.go). A task sorts them into a channel for each sender (channels.go), merges
 // those in a fixed order (merge.go), and commits how far it is with each (done.go). Without watermarks, it waits only for records that its
-// own instance has yet to repartition (upstream.go). Records that are filtered out don't advance a watermark (filtered.go).
+// own instance has yet to repartition (upstream.go).
 //
 // A step writes to a buffer (buffer.go). A commit sends the buffer to the step's changelog. Only when it is confirmed does the buffer reach
 // the Store, together with the changelog's offset. So a Store always equals a prefix of its changelog, and every failure is handled alike:
@@ -54,8 +54,8 @@
 //   - WindowKeys writes start and end for all windows, and output is partitioned by all its bytes. Use MapKey for another format.
 //   - Merged streams must be co-partitioned. A step with state would otherwise see a key in two tasks.
 //   - Watermarks order records across instances. In Kafka Streams, the fastest instance makes the records of the others late, and one side
-//     of a join runs ahead on a backlog. A watermark belongs to a task, so it advances for a record that reaches any of its state or
-//     repartition topics. It stays behind by the time for which earlier steps hold results back.
+//     of a join runs ahead on a backlog. A watermark also advances for a record that is dropped before its repartition topic, or results
+//     would wait for a partition whose records are all dropped. It stays behind by the time for which earlier steps hold results back.
 //   - A record whose event time is too far ahead (MaxLead) fails. In Kafka Streams, it closes all windows of its partition.
 //   - A global table applies its partitions in the order of their timestamps, so that a key's latest record wins after partitions were
 //     added.

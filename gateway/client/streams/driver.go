@@ -37,7 +37,6 @@ type Driver struct {
 
 type driverInput struct {
 	task    *task
-	source  *source
 	decoder decoder
 }
 
@@ -64,7 +63,7 @@ func NewDriver(t *Topology, opts ...Option) (*Driver, error) {
 		task := newTask(d.env, p, 0, 1)
 		d.tasks, d.marked[task] = append(d.tasks, task), -1
 		for _, s := range p.sources {
-			d.decoders[s.topic] = driverInput{task, s, s.newDecoder()}
+			d.decoders[s.topic] = driverInput{task, s.newDecoder()}
 		}
 		for _, spec := range p.stores {
 			task.states[spec.index], _ = openState(task, spec, &memoryStore{}) // an empty store in memory can't fail
@@ -129,7 +128,6 @@ func Send[K, V any](d *Driver, topic serde.Topic[K, V], key K, value V, at time.
 func (d *Driver) Advance(by time.Duration) error {
 	d.env.now = d.env.now.Add(by)
 	for _, t := range d.tasks {
-		t.followFiltered(d.env.now)
 		if quiet := d.env.now.Sub(d.heard[t]); t.followsClock() && (d.silent[t] || quiet >= t.silence) {
 			t.passTime(quiet)
 			d.heard[t], d.silent[t] = d.env.now, true
@@ -202,7 +200,7 @@ func (d *Driver) process(topic string, m client.Message, s *stamp) {
 			s = new(in.task.stampOfRecord(eventTime, 0, slices.MaxFunc([]time.Time{d.env.now, time.Now()}, time.Time.Compare)))
 		}
 	}
-	if d.env.watermarks && !in.task.approach(in.source, *s) {
+	if d.env.watermarks && !in.task.reach(*s) {
 		d.settle(in.task)
 	}
 	if isMark || d.err != nil {

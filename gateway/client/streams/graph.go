@@ -8,7 +8,6 @@ import "slices"
 // noteKeyedStep notes a step that goes by keys: a join, or one with the state spec. Its results depend on the order of event times if
 // usesTime is set.
 func (t *Topology) noteKeyedStep(n int, spec *storeSpec, usesTime bool) {
-	t.nodes[n].hasState = spec != nil
 	own := t.sourcesOf(n, func(box node) []int {
 		if box.source != nil {
 			return nil

@@ -42,9 +42,6 @@ type input struct {
 
 	// seen is when the task learned of the records before the offset seenEnd.
 	seen, seenEnd int64
-	// It has processed all that the partition had at the time caughtUp. At the time probed, the partition ended at probedEnd.
-	caughtUp, probed time.Time
-	probedEnd        int64
 	// channels replace queue for a repartition topic with watermarks, and chosen is the one that is next (channels.go).
 	channels  []*channel
 	chosen    *channel
@@ -112,9 +109,6 @@ func (in *input) take(t *ownedTask, reader clientinternal.PartitionReader) []cli
 	if got.Next > in.seenEnd {
 		in.seen, in.seenEnd = t.now.UnixMilli(), got.End
 	}
-	if in.next >= min(in.probedEnd, got.HighWatermark) {
-		in.caughtUp, in.probed, in.probedEnd = in.probed, got.At, got.HighWatermark
-	}
 	in.buffer, in.next, in.end, in.answered, in.highWatermark = got.Messages, got.Next, got.End, got.At, got.HighWatermark
 	return got.Messages
 }
@@ -151,7 +145,7 @@ func (in *input) isExhausted(now time.Time) bool {
 // process leaves the record where it is if the task has to settle first.
 func (in *input) process(t *ownedTask) {
 	if t.watermarks {
-		if next, _ := (lane{in, in.chosen}).first(t); !t.approach(in.source, next) {
+		if next, _ := (lane{in, in.chosen}).first(t); !t.reach(next) {
 			return
 		}
 	}

@@ -68,7 +68,6 @@ func joinTable[K, V, T, O any](s Stream[K, V], table Table[K, T], kind joinKind,
 		if t.dropsNullKey(kind.name, r.noKey && !kind.left) || t.dropsNull(kind.name, isNull(r.value)) {
 			return
 		}
-		t.keep()
 		var value T
 		var found bool
 		if !r.noKey {
@@ -189,7 +188,6 @@ func lookUp[K, V, G, T, O any](s Stream[K, V], table GlobalTable[G, T], key func
 	}
 	out, isNull, step := derive[O](s, "lookup", nil, table.node), nullTest[V](), table.stored.spec.name
 	s.topology.keepNullKeys(out.node, kind)
-	s.topology.noteFilter(s.node)
 	isNullKey := nullTest[G]()
 	s.each(func(t *task, r record[K, V]) {
 		var value T

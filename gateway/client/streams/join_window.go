@@ -137,7 +137,6 @@ func joinReceiver[K, V, W any](own *joinSide[K, V], other *joinSide[K, W], emit 
 		if t.rejectsTime(own.spec.name) {
 			return
 		}
-		t.keep()
 		var none W
 		s := t.states[own.spec.index]
 		now := s.advance(r.time) // also for a record that is dropped

@@ -33,11 +33,7 @@ func (l lane) mayPrecede(t *ownedTask, s stamp, winsTies bool) bool {
 	if c == nil {
 		return !l.in.loaded && !l.in.isIdle(t)
 	}
-	watermark := c.watermark
-	if c.filteredAt > s.seen {
-		watermark = max(watermark, c.passed)
-	}
-	return c.isAwaited && len(c.queue) == 0 && c.idleAt <= s.seen && (watermark < s.watermark || watermark == s.watermark && winsTies)
+	return c.isAwaited && len(c.queue) == 0 && c.idleAt <= s.seen && (c.watermark < s.watermark || c.watermark == s.watermark && winsTies)
 }
 
 func (l lane) String() string {

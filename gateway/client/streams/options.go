@@ -108,8 +108,7 @@ func ProcessingTimeout(d time.Duration) Option { return func(c *config) { c.proc
 
 // Watermarks makes results independent of the number and the speed of instances. Event time is carried through repartition topics, and a
 // record waits until all partitions before its task have passed its time. A partition without records or lag is waited for until
-// idleTimeout, 5 s by default; what it gets afterwards may be late. So is one whose records are all filtered out, which from then on
-// holds the others back only to the times of those records.
+// idleTimeout, 5 s by default; what it gets afterwards may be late.
 //
 // A topology in which a repartition topic feeds a window, a join or a Processor with timers always has watermarks, and needs the option
 // only for another timeout. For other topologies, all instances must set it.

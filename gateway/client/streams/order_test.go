@@ -152,7 +152,7 @@ func TestSilenceFollowsTheBacklogBeforeARepartitioning(t *testing.T) {
 		during, after []string
 	}{
 		"in the window":    {2, nil, []string{concat("a", "b")}},
-		"after the window": {60_000, nil, []string{"a", "b"}},
+		"after the window": {60_000, []string{"a"}, []string{"a", "b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, []string{"lines", "out"}, func(w world) {

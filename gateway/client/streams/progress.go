@@ -16,7 +16,6 @@ import (
 //
 //	streams/1   the format
 //	TIME        the task's stream time
-//	>TIME       the latest time of its filtered records, if that is later (filtered.go)
 //	HASH        a step of the task that has state
 //	/HASH       such a step together with its kind
 //	HASH:HASH   a step, and the fingerprint of its keys (keys.go)
@@ -28,7 +27,6 @@ import (
 //	+LEADS      the last field: the records after the offset that are processed (done.go)
 const (
 	progressFormat = "streams/1"
-	passedPrefix   = ">"
 	kindPrefix     = "/"
 	fedPrefix      = "~"
 	formerPrefix   = "<"
@@ -51,9 +49,9 @@ const (
 
 // progress is what the previous owner of a task has committed.
 type progress struct {
-	streamTime, passed int64
-	fields, route      []string
-	offsets            map[client.TopicPartition]clientinternal.Offset
+	streamTime    int64
+	fields, route []string
+	offsets       map[client.TopicPartition]clientinternal.Offset
 	// hasOffsets is set if any input has an offset, and isKnown if one has such metadata. A tool that sets offsets writes none.
 	hasOffsets, isKnown bool
 	// hasTraits is set if the metadata has that field, and wasReset if a reset has written it.
@@ -145,11 +143,7 @@ func (t *ownedTask) describe(in *input) []string {
 
 // metadata returns all fields but the last.
 func (t *ownedTask) metadata(in *input) string {
-	text := progressFormat + " " + strconv.FormatInt(t.streamTime, 10) + " "
-	if t.passed > t.streamTime {
-		text += passedPrefix + strconv.FormatInt(t.passed, 10) + " "
-	}
-	text += in.description
+	text := progressFormat + " " + strconv.FormatInt(t.streamTime, 10) + " " + in.description
 	if t.hasMisplaced && in.source.isKeyed {
 		text += traitMisplaced
 	}
@@ -170,23 +164,9 @@ func (p *progress) add(input client.TopicPartition, o clientinternal.Offset) {
 	if streamTime, err := strconv.ParseInt(strings.Fields(o.Metadata)[1], 10, 64); err == nil {
 		p.streamTime, p.fields, p.isKnown = max(p.streamTime, streamTime), append(p.fields, fields...), true
 		p.route = append(p.route, routeOf(fields)...)
-		p.passed = max(p.passed, passedIn(fields))
 		traits := traitsOf(o.Metadata)
 		p.hasTraits, p.wasReset = p.hasTraits || traits != "", p.wasReset || strings.Contains(traits, traitReset)
 	}
-}
-
-func passedIn(fields []string) int64 {
-	for _, field := range fields {
-		text, isIt := strings.CutPrefix(field, passedPrefix)
-		if !isIt {
-			continue
-		}
-		if passed, err := strconv.ParseInt(text, 10, 64); err == nil {
-			return passed
-		}
-	}
-	return -1
 }
 
 // lists reports whether the task had a step with state at its last commit.

@@ -77,10 +77,6 @@ func TestSlowResultsOfOneRecordAreCommittedInParts(t *testing.T) {
 				return w.Key
 			})
 		},
-		"windows behind a filter": func(in textStream) textStream {
-			finals := digest(in.Filter(func(_, v string) bool { return v != "right" }), "w", streams.Tumbling(time.Second).Grace(0))
-			return streams.MapKey(finals, func(w streams.Windowed[string], _ string) string { return w.Key })
-		},
 		"timers": func(in textStream) textStream {
 			return streams.Process(in, "p", echo).Filter(func(k, v string) bool { return k != v })
 		},

@@ -104,7 +104,6 @@ func (s Stream[K, V]) WithValues(values serde.Serde[V]) Stream[K, V] {
 // Filter keeps the records for which keep returns true.
 func (s Stream[K, V]) Filter(keep func(K, V) bool) Stream[K, V] {
 	out := derive(s, "filter", s.values)
-	s.topology.noteFilter(s.node)
 	s.each(func(t *task, r record[K, V]) {
 		var kept bool
 		if t.try("filter", func() error { kept = keep(r.key, r.value); return nil }) && kept {
@@ -116,7 +115,6 @@ func (s Stream[K, V]) Filter(keep func(K, V) bool) Stream[K, V] {
 
 // Branch returns a stream for each condition, and one more. A record goes to the first whose condition holds, or else to the last.
 func (s Stream[K, V]) Branch(conditions ...func(K, V) bool) []Stream[K, V] {
-	s.topology.noteFilter(s.node)
 	var branches []Stream[K, V]
 	for n := range len(conditions) + 1 {
 		branches = append(branches, derive(s, fmt.Sprint("branch ", n), s.values))
@@ -172,7 +170,6 @@ func Map[K, V, W any](s Stream[K, V], f func(context.Context, K, V) (W, error)) 
 // FlatMap replaces each record by any number of records with its key and time.
 func FlatMap[K, V, W any](s Stream[K, V], f func(context.Context, K, V) ([]W, error)) Stream[K, W] {
 	out := derive[W](s, "flat map", nil)
-	s.topology.noteFilter(s.node)
 	s.each(func(t *task, r record[K, V]) {
 		var values []W
 		if t.try("flat map", func() (err error) { values, err = f(t.ctx, r.key, r.value); return err }) {

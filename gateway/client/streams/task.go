@@ -56,9 +56,6 @@ type task struct {
 	silentTime int64
 	// With watermarks, goal is what stream time is on its way to, and seen is for stamps (watermark.go).
 	goal, seen int64
-	// passed is the latest plausible time of any input record, and kept when one was last not filtered out (filtered.go).
-	passed int64
-	kept   time.Time
 
 	// ctx is for handlers, and current the message that causes what happens now, if any.
 	ctx     context.Context
@@ -78,8 +75,7 @@ type task struct {
 
 func newTask(e *environment, p *part, partition, partitions int32) *task {
 	return &task{environment: e, part: p, partition: partition, partitions: partitions, states: make([]*state, len(e.topology.stores)),
-		streamTime: -1, inputTime: -1, silentTime: -1, goal: -1, passed: -1, ctx: e.base, unsettled: true,
-		aliased: map[string]*aliasedStore{}}
+		streamTime: -1, inputTime: -1, silentTime: -1, goal: -1, ctx: e.base, unsettled: true, aliased: map[string]*aliasedStore{}}
 }
 
 // process passes a message that is loaded into a decoder through the steps.
@@ -104,12 +100,7 @@ const sweepBudget = 1000
 
 // settle closes windows and fires timers. No record may be processed while the task is unsettled.
 func (t *task) settle() {
-	t.budget = sweepBudget
-	t.settleToGoal()
-}
-
-func (t *task) settleToGoal() {
-	t.unsettled = false
+	t.budget, t.unsettled = sweepBudget, false
 	t.settleSteps()
 	for t.streamTime < t.goal && !t.unsettled && t.err == nil {
 		t.streamTime = min(t.goal, t.nextDue())
@@ -129,16 +120,13 @@ func (t *task) settleSteps() {
 	}
 }
 
-// settleNow settles a step, or all if s is nil, in the middle of a record, whatever the budget. The record is not to blame for failures.
+// settleNow settles a step in the middle of a record, whatever the budget. The record is not to blame for failures in that.
 func (t *task) settleNow(s *state, settle func(*task, *state)) {
 	budget, current := t.budget, t.current
 	t.budget, t.current = math.MaxInt, nil
 	settle(t, s)
 	if t.budget < math.MaxInt && current != nil && t.isOverdue != nil && t.isOverdue() {
-		*t.overrun = overrun{client.TopicPartition{Topic: current.Topic, Partition: current.Partition}, current.Offset, nil, t.goal}
-		if s != nil {
-			t.overrun.step, t.overrun.time = s.spec, s.clocks[0]
-		}
+		*t.overrun = overrun{client.TopicPartition{Topic: current.Topic, Partition: current.Partition}, current.Offset, s.spec, s.clocks[0]}
 	}
 	t.budget, t.current = budget, current
 }
@@ -148,9 +136,8 @@ func (t *task) settleNow(s *state, settle func(*task, *state)) {
 type overrun struct {
 	input  client.TopicPartition
 	offset int64
-	// step is nil if time is the watermark.
-	step *storeSpec
-	time int64
+	step   *storeSpec
+	time   int64
 }
 
 // spend counts an entry that was swept. In the middle of a record, no commit is possible.
@@ -299,7 +286,6 @@ func stateKey[K, V any](t *task, keys *codec[K], r *record[K, V]) ([]byte, bool)
 	if t.rejectsTime(keys.step) {
 		return nil, false
 	}
-	t.keep()
 	t.streamTime = max(t.streamTime, t.inputTime)
 	if t.dropsNullKey(keys.step, r.noKey) {
 		return nil, false

@@ -44,8 +44,6 @@ type source struct {
 	partners []*source
 	// isKeyed is set if a step of its own part goes by its keys, and isLookedUp if it feeds a table with which a stream is joined.
 	isKeyed, isLookedUp bool
-	// isFiltered is set if a step may drop its records before they reach state.
-	isFiltered bool
 }
 
 func (s *source) root() *source {
@@ -102,7 +100,6 @@ type node struct {
 	isLookup bool
 	// keepsNullKeys is set if a later step has results for records without a key.
 	keepsNullKeys bool
-	hasState      bool
 }
 
 var validName = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)

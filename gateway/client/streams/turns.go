@@ -45,7 +45,6 @@ func (s *session) takeTurn(team team, ticks bool) (busy bool, _ error) {
 	complete := team.complete
 	for _, t := range team.tasks {
 		if ticks {
-			t.followFiltered(t.caughtUp())
 			t.followClock()
 		}
 		if ticks || t.unsettled {
@@ -111,11 +110,7 @@ func (s *session) processNext(t *ownedTask) {
 	began, in := s.now, t.next
 	offset := in.nextOffset()
 	if o := s.overrun; o.offset == offset && o.input == in.TopicPartition {
-		if o.step == nil {
-			t.goal = max(t.goal, o.time)
-		} else {
-			t.states[o.step.index].advance(o.time)
-		}
+		t.states[o.step.index].advance(o.time)
 		*o, t.unsettled = overrun{}, true
 		return
 	}

@@ -13,11 +13,10 @@ import (
 // With watermarks, a task's stream time is its watermark. Each record that it repartitions has a stamp with that, and a commit
 // adds a mark, which is a stamp without a record, to all partitions. The next task orders by stamps (merge.go).
 //
-// When marks are sent depends on timing, so they must not affect results. Stream time therefore advances before a record is kept,
+// When marks are sent depends on timing, so they must not affect results. Stream time therefore advances before a record is processed,
 // and stops at each time at which anything is due: a result has the same stamp whether a mark or a record has caused it.
 
-// stampHeader has "SENDER WATERMARK SEEN" in a record, and "SENDER WATERMARK SEEN IDLE [FILTERED PASSED]" in a mark. This is a stored
-// format, of which every release ignores further numbers.
+// stampHeader has "SENDER WATERMARK SEEN" in a record, and "SENDER WATERMARK SEEN IDLE" in a mark. This is a stored format.
 const stampHeader = "__streams.watermark"
 
 // maxSenders bounds the memory that a corrupt stamp can cost. No topic has as many partitions.
@@ -33,9 +32,7 @@ type stamp struct {
 	// seen is when the application first knew of the input record behind this one, and idleAt when the sender was last known to be idle,
 	// both by the clock. Idleness counts only for what was seen earlier, so it does not outlast a stop or a crash.
 	seen, idleAt int64
-	// filteredAt is like idleAt for a sender that keeps no records, and counts only up to the event time passed (filtered.go).
-	filteredAt, passed int64
-	isMark             bool
+	isMark       bool
 }
 
 // noSender stands for instances without watermarks.
@@ -47,10 +44,6 @@ func (s stamp) header() client.Header {
 	value = strconv.AppendInt(append(value, ' '), s.seen, 10)
 	if s.isMark {
 		value = strconv.AppendInt(append(value, ' '), s.idleAt, 10)
-	}
-	if s.filteredAt > 0 {
-		value = strconv.AppendInt(append(value, ' '), s.filteredAt, 10)
-		value = strconv.AppendInt(append(value, ' '), s.passed, 10)
 	}
 	return client.Header{Key: stampHeader, Value: value}
 }
@@ -64,7 +57,7 @@ func stampOf(m *client.Message) stamp {
 	if !found {
 		return none
 	}
-	numbers := make([]int64, 0, 6)
+	numbers := make([]int64, 0, 4)
 	for field := range bytes.FieldsSeq(value) {
 		n, err := strconv.ParseInt(string(field), 10, 64)
 		if err != nil || n > lastTime {
@@ -78,9 +71,6 @@ func stampOf(m *client.Message) stamp {
 	s := stamp{sender: int(numbers[0]), watermark: numbers[1], seen: numbers[2], isMark: len(numbers) > 3}
 	if s.isMark {
 		s.idleAt = numbers[3]
-	}
-	if len(numbers) >= 6 {
-		s.filteredAt, s.passed = numbers[4], numbers[5]
 	}
 	return s
 }
@@ -106,7 +96,6 @@ func (t *task) stamped(headers []client.Header) []client.Header {
 	if !t.watermarks {
 		return headers
 	}
-	t.keep()
 	t.streamTime = max(t.streamTime, t.inputTime)
 	if ahead := time.UnixMilli(t.streamTime).Sub(t.now); ahead > plausibleLead && t.isFirst(Event{Name: "ahead"}) {
 		t.lossLog.Warn("a watermark is ahead of the clock, so the records of its partition wait until the others catch up or are idle: "+
@@ -115,18 +104,14 @@ func (t *task) stamped(headers []client.Header) []client.Header {
 	return append(slices.Clip(headers), t.stamp().header())
 }
 
-// sendMarks tells all later tasks of a new watermark, and repeats that the task is idle or keeps no records.
+// sendMarks tells all later tasks of a new watermark, and repeats that the task is idle.
 func (s *session) sendMarks(t *ownedTask) {
 	if !s.watermarks || t.phase != running || !t.part.repartitions {
 		return
 	}
 	mark := t.stamp()
 	mark.isMark, mark.idleAt = true, max(t.mark.idleAt, t.idleAt())
-	if asOf := t.caughtUp(); t.keepsNothing(asOf, s.idleTimeout) && !t.part.holdsBack() {
-		mark.filteredAt, mark.passed = asOf.UnixMilli(), t.passed
-	}
-	if mark.watermark == t.mark.watermark && mark.passed <= t.mark.passed &&
-		max(mark.idleAt-t.mark.idleAt, mark.filteredAt-t.mark.filteredAt) <= s.idleTimeout.Milliseconds()/2 {
+	if mark.watermark == t.mark.watermark && mark.idleAt-t.mark.idleAt <= s.idleTimeout.Milliseconds()/2 {
 		return
 	}
 	targets, marks := t.part.targets(), 0
@@ -146,9 +131,6 @@ func (s *session) sendMarks(t *ownedTask) {
 
 // idleAt returns a time at which all inputs before the task were idle, and it has passed on their records, or 0.
 func (t *ownedTask) idleAt() int64 {
-	if t.passed > t.streamTime && t.part.holdsBack() {
-		return 0
-	}
 	at := int64(lastTime)
 	for _, in := range t.inputs {
 		switch {
@@ -196,12 +178,12 @@ func (s *state) advance(eventTime int64) int64 {
 	return s.observe(0, eventTime)
 }
 
-// plausibleLead is how far a record may be ahead of both the clock and the watermark, and still be ordered by its time.
+// plausibleLead is how far a record may be ahead of both the clock and the watermark, and still advance that if it is filtered out.
 const plausibleLead = time.Minute
 
 // stampOfRecord returns the stamp of a record of an input. A watermark of -1 waits for nothing.
 func (t *task) stampOfRecord(eventTime, seen int64, clock time.Time) stamp {
-	if eventTime > max(clock.UnixMilli(), t.streamTime, t.passed)+plausibleLead.Milliseconds() {
+	if eventTime > max(clock.UnixMilli(), t.streamTime)+plausibleLead.Milliseconds() {
 		eventTime = -1
 	}
 	return stamp{watermark: eventTime, seen: seen}

@@ -79,15 +79,12 @@ func reprocess(t *testing.T, stage string, instances, disorder int, seed uint64)
 		for n := range 600 {
 			at := 60 + n/4*2 - input.IntN(disorder+1)
 			w.publishAt([]string{"lines", "lines", "other"}[n%3], fmt.Sprint(input.IntN(20)), fmt.Sprint(n), int64(at)*1000)
-			if n%50 == 0 {
-				w.publishAt("lines", fmt.Sprint(input.IntN(20)), noise, int64(at+30)*1000)
-			}
 		}
 		var apps []*streams.App
 		stops := make([]func() error, instances)
 		for n := range 2*instances - 1 {
 			topology, pace := streams.NewTopology("app"), time.Duration(5+faults.IntN(100))*time.Millisecond
-			in := textsOf(topology, "lines").Filter(func(_, v string) bool { time.Sleep(pace); return v != noise })
+			in := textsOf(topology, "lines").Filter(func(_, _ string) bool { time.Sleep(pace); return true })
 			digest(firstStages[stage](topology, in), "last", streams.Tumbling(10*time.Second).Grace(0)).To(windowsOut)
 			if n >= instances {
 				w.must(stops[n%instances]())
@@ -95,7 +92,7 @@ func reprocess(t *testing.T, stage string, instances, disorder int, seed uint64)
 			app, stop := w.start(topology, watermarks)
 			apps, stops[n%instances] = append(apps, app), stop
 		}
-		w.awaitIdle("lines", 412, apps...)
+		w.awaitIdle("lines", 400, apps...)
 		for _, stop := range stops {
 			w.must(stop())
 		}
