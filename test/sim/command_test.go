@@ -217,3 +217,19 @@ func TestHintsForAFindingNeedEvidence(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordBeforeAllReadsIsLostAndDoesNotWait(t *testing.T) {
+	for _, tt := range []struct {
+		reads []int64
+		want  string
+	}{{nil, makesProgress}, {[]int64{0}, makesProgress}, {[]int64{12, 0}, makesProgress}, {[]int64{12}, atLeastOnce}} {
+		x, r := &trial{}, &inputRecord{partition: client.TopicPartition{Topic: "t"}}
+		newCommandStage(t.Context(), Command{Topic: "t"}, x)
+		for _, offset := range tt.reads {
+			x.timeline.sawRead("a", r.partition, offset)
+		}
+		if got := x.explainWaiting([]*inputRecord{r}, nil).guarantee; got != tt.want {
+			t.Errorf("after reads at %v: got a violation of %q, want %q", tt.reads, got, tt.want)
+		}
+	}
+}

@@ -165,7 +165,7 @@ func (x *trial) report(f *finding) {
 func (x *trial) explainWaiting(waiting []*inputRecord, history []processing) *finding {
 	now := x.timeline.now()
 	for _, r := range waiting {
-		if x.isPassedOver(r, history) {
+		if x.isPassedOver(r, history) || x.timeline.isSkipped(r) {
 			return &finding{guarantee: atLeastOnce, record: r, text: "is lost", at: now, ending: "never processed"}
 		}
 	}

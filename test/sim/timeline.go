@@ -28,6 +28,8 @@ type timeline struct {
 	// senders has the instances that have sent each commit, whether or not it was accepted.
 	senders      map[sentCommit][]commitSender
 	offsetFaults []offsetFault
+	// lowestRead has the lowest offset at which any instance has read each partition.
+	lowestRead map[client.TopicPartition]int64
 	// unaware has the instances whose client does not tell them of rebalances.
 	unaware map[string]bool
 	// rejected has the instances whose commits an outage has rejected, and syncing those that have neither committed nor fetched offsets
@@ -65,7 +67,8 @@ func newTimeline(began time.Time, topicName func(msg.TopicID) string) *timeline 
 	return &timeline{
 		began: began, topicName: topicName, groups: map[string]*ownedGroup{}, pending: map[int64][]offsetCommit{},
 		senders: map[sentCommit][]commitSender{}, unaware: map[string]bool{}, rejected: map[string]bool{}, syncing: map[string]bool{},
-		attempts: map[string]commitAttempt{},
+		lowestRead: map[client.TopicPartition]int64{},
+		attempts:   map[string]commitAttempt{},
 	}
 }
 

@@ -273,6 +273,9 @@ func (l *timeline) judgeCommit(c offsetCommit, from, to int64) {
 func (l *timeline) sawRead(instance string, p client.TopicPartition, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if lowest, isRead := l.lowestRead[p]; !isRead || offset < lowest {
+		l.lowestRead[p] = offset
+	}
 	readers := slices.DeleteFunc(slices.Collect(maps.Values(l.groups)), func(g *ownedGroup) bool { return g.shown[p.Topic] == "" })
 	if len(readers) != 1 {
 		return

@@ -81,6 +81,13 @@ func (l *timeline) committedOffset(p client.TopicPartition) (offset int64) {
 
 func (l *timeline) isCommitted(r *inputRecord) bool { return l.committedOffset(r.partition) > r.offset }
 
+// isSkipped reports whether a record's partition was read, but only behind the record.
+func (l *timeline) isSkipped(r *inputRecord) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lowestRead[r.partition] > r.offset
+}
+
 // describePartition says who owns a record's partition now.
 func (l *timeline) describePartition(r *inputRecord) string {
 	l.mu.Lock()
