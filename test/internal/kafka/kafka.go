@@ -7,11 +7,13 @@ package kafka
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // Version is the Kafka release that is downloaded.
@@ -70,6 +72,14 @@ func download(ctx context.Context, name string, pom []byte) (string, error) {
 	if _, err := os.Stat(filepath.Join(jars, "complete")); err == nil {
 		return classPath, nil
 	}
+	lock, err := lockMaven(filepath.Dir(jars))
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if _, err := os.Stat(filepath.Join(jars, "complete")); err == nil { // another test was first
+		return classPath, nil
+	}
 	dir, err := os.MkdirTemp("", "kafka")
 	if err != nil {
 		return "", err
@@ -85,6 +95,21 @@ func download(ctx context.Context, name string, pom []byte) (string, error) {
 		return "", fmt.Errorf("fetch the jars of %s with Maven: %w\n%s", name, err, out)
 	}
 	return classPath, os.WriteFile(filepath.Join(jars, "complete"), nil, 0o600)
+}
+
+// lockMaven waits for the downloads of other tests, since runs of Maven break each other's files. Closing the file releases the lock.
+func lockMaven(dir string) (*os.File, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	f, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
+		return nil, errors.Join(fmt.Errorf("locking %s: %w", dir, err), f.Close())
+	}
+	return f, nil
 }
 
 // Command returns a command that runs one of Kafka's Java programs.
