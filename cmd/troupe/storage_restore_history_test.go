@@ -11,7 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/test/long"
+	"github.com/troupe/troupe/test/poll"
 	"github.com/troupe/troupe/test/ports"
 	"github.com/troupe/troupe/test/scratch"
 )
@@ -110,7 +112,15 @@ func TestAmbiguousPointsAreListedForAChoice(t *testing.T) {
 }
 
 func TestRestoreWithGroupsCreatesNothingWhileMembersWaitForTheTopic(t *testing.T) {
-	for name, join := range map[string]kgo.Opt{"billing": kgo.ConsumerGroup("billing"), "mailer": kgo.ShareGroup("mailer")} {
+	for name, tt := range map[string]struct {
+		group        string
+		join         kgo.Opt
+		unsubscribes bool
+	}{
+		"consumer":                      {"billing", kgo.ConsumerGroup("billing"), false},
+		"consumer that drops the topic": {"billing", kgo.ConsumerGroup("billing"), true},
+		"worker":                        {"mailer", kgo.ShareGroup("mailer"), false},
+	} {
 		t.Run(name, func(t *testing.T) {
 			c := newOrders(t)
 			dir := scratch.Dir(t)
@@ -118,12 +128,18 @@ func TestRestoreWithGroupsCreatesNothingWhileMembersWaitForTheTopic(t *testing.T
 				"group reset mailer --share --topic orders --to 2 --execute", "cluster backup", "topic backup orders --to " + dir} {
 				c.expect(line)
 			}
-			member := c.connect(join, kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(50*time.Millisecond))
+			member := c.connect(tt.join, kgo.HeartbeatInterval(100*time.Millisecond), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(50*time.Millisecond))
 			c.must(member.PollRecords(t.Context(), 1).Err())
 			c.expect("topic delete orders")
-			member.ForceMetadataRefresh()
+			if tt.unsubscribes {
+				member.PurgeTopicsFromConsuming("orders")
+				poll.Until(t, "the member has joined without topics", func() bool {
+					g := anygroup.Find(t.Context(), member, tt.group)
+					return g.State == "Stable" && len(g.Members) == 1 && len(g.Members[0].Topics) == 0
+				})
+			}
 			for _, restore := range []string{"storage restore orders --groups", "topic restore " + dir + " --groups"} {
-				c.expect(restore, "group "+name+" has members that wait for topic orders", "exit 1")
+				c.expect(restore, "group "+tt.group+" has members that seem to wait for topic orders", "exit 1")
 				c.expect("topic describe orders", "exit 1")
 			}
 			c.must(member.LeaveGroupContext(t.Context()))

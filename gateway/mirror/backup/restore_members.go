@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,12 +14,15 @@ import (
 	"github.com/troupe/troupe/gateway/ops/shellword"
 )
 
-// CheckNobodyWaits is for a restore whose groups are not known yet. It fails if a member of any group subscribes to the new topic.
+// CheckNobodyWaits is for a restore whose groups are not known yet. It fails if the members of any group may wait for the new topic.
 func CheckNobodyWaits(ctx context.Context, cl *kgo.Client, topic string) error {
 	if all, err := kadm.NewClient(cl).ListTopics(ctx, topic); err == nil && all.Has(topic) {
 		return nil // the restore fails for that reason
 	}
-	listed, _ := kafkaclient.AllGroups(ctx, cl) // a coordinator that is down must not hold up a recovery
+	listed, _ := kafkaclient.AllGroups(ctx, cl)                       // a coordinator that is down must not hold up a recovery
+	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool { // the members of others, such as Kafka Connect's, read no topics
+		return !slices.Contains([]string{"consumer", anygroup.Share, anygroup.Streams}, g.ProtocolType)
+	})
 	return checkNoMemberWaits(ctx, cl, topic, listed.Groups())
 }
 
@@ -41,10 +45,17 @@ func (r *restoring) checkMembers(ctx context.Context) error {
 func checkNoMemberWaits(ctx context.Context, cl *kgo.Client, topic string, groups []string) error {
 	described := anygroup.Describe(ctx, cl, groups)
 	for _, name := range groups {
-		if slices.ContainsFunc(described[name].Members, func(m anygroup.Member) bool { return slices.Contains(m.Topics, topic) }) {
-			return fmt.Errorf("group %s has members that wait for topic %s, and would read it before its offsets are restored; nothing "+
-				"was created; stop them first: `%s` shows them", name, topic, shellword.Command("troupe group describe", name))
+		if mayWaitFor(topic, described[name].Members) {
+			return fmt.Errorf("group %s has members that seem to wait for topic %s, and would read it before its offsets are restored; "+
+				"nothing was created; stop them first: %s shows them", name, topic, shellword.Command("troupe group describe", name))
 		}
 	}
 	return nil
+}
+
+// mayWaitFor includes a group that reads nothing, since franz-go and clients with a pattern subscribe only to topics that exist.
+func mayWaitFor(topic string, members []anygroup.Member) bool {
+	reads := slices.ContainsFunc(members, func(m anygroup.Member) bool { return len(m.Topics)+len(m.Assigned) > 0 })
+	subscribes := slices.ContainsFunc(members, func(m anygroup.Member) bool { return slices.Contains(m.Topics, topic) })
+	return subscribes || len(members) > 0 && !reads
 }
