@@ -128,7 +128,8 @@ func TestRestoreWithGroupsCreatesNothingWhileMembersWaitForTheTopic(t *testing.T
 				"group reset mailer --share --topic orders --to 2 --execute", "cluster backup", "topic backup orders --to " + dir} {
 				c.expect(line)
 			}
-			member := c.connect(tt.join, kgo.HeartbeatInterval(100*time.Millisecond), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(50*time.Millisecond))
+			member := c.connect(tt.join, kgo.HeartbeatInterval(100*time.Millisecond), kgo.ConsumeTopics("orders"),
+				kgo.FetchMaxWait(50*time.Millisecond))
 			c.must(member.PollRecords(t.Context(), 1).Err())
 			c.expect("topic delete orders")
 			if tt.unsubscribes {

@@ -19,8 +19,9 @@ func CheckNobodyWaits(ctx context.Context, cl *kgo.Client, topic string) error {
 	if all, err := kadm.NewClient(cl).ListTopics(ctx, topic); err == nil && all.Has(topic) {
 		return nil // the restore fails for that reason
 	}
-	listed, _ := kafkaclient.AllGroups(ctx, cl)                       // a coordinator that is down must not hold up a recovery
-	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool { // the members of others, such as Kafka Connect's, read no topics
+	listed, _ := kafkaclient.AllGroups(ctx, cl) // a coordinator that is down must not hold up a recovery
+	// The members of other protocols, such as Kafka Connect's, read no topics.
+	maps.DeleteFunc(listed, func(_ string, g kadm.ListedGroup) bool {
 		return !slices.Contains([]string{"consumer", anygroup.Share, anygroup.Streams}, g.ProtocolType)
 	})
 	return checkNoMemberWaits(ctx, cl, topic, listed.Groups())
