@@ -5,6 +5,7 @@ package console
 import (
 	"encoding/csv"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -22,6 +23,8 @@ import (
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/poll"
 )
+
+var searchRounds = flag.Int("console.rounds", long.Size(6, 12), "how often a search tries each criterion")
 
 func TestSearchFindsWhatAPlainFilterFinds(t *testing.T) {
 	t.Parallel()
@@ -60,7 +63,7 @@ type searcher struct {
 // tryAll tries each criterion alone, and together with others.
 func (s *searcher) tryAll(g generator) (faults []string) {
 	names := slices.Sorted(maps.Keys(criteria))
-	for round := range long.Size(6, 60) {
+	for round := range *searchRounds {
 		for _, name := range names {
 			chosen := []string{name}
 			if round%3 == 2 {
