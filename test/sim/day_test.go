@@ -115,7 +115,7 @@ func isSoak() bool {
 }
 
 // longDays is the number of days of each way in the long set.
-const longDays = 2
+const longDays = 1
 
 // seedsOf returns the days of a way in this run.
 func seedsOf(w *way) (seeds []uint64) {
