@@ -39,7 +39,8 @@ func (t *task) checkAlias(step string, key []byte, isChange bool) {
 		case !isChange || s.spec.kind != tableKind:
 			t.stop(errAlias(s.spec, string(key)))
 		default:
-			if s.put(entry, nil); s.get(tagData+string(key)) == nil {
+			s.put(entry, nil)
+			if s.get(tagData+string(key)) == nil {
 				s.put(tagData+string(key), row)
 			}
 		}
