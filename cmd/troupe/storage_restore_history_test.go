@@ -133,11 +133,7 @@ func TestRestoreWithGroupsCreatesNothingWhileMembersWaitForTheTopic(t *testing.T
 			c.must(member.PollRecords(t.Context(), 1).Err())
 			c.expect("topic delete orders")
 			if tt.unsubscribes {
-				member.PurgeTopicsFromConsuming("orders")
-				poll.Until(t, "the member has joined without topics", func() bool {
-					g := anygroup.Find(t.Context(), member, tt.group)
-					return g.State == "Stable" && len(g.Members) == 1 && len(g.Members[0].Topics) == 0
-				})
+				c.unsubscribe(member, tt.group, "orders")
 			}
 			for _, restore := range []string{"storage restore orders --groups", "topic restore " + dir + " --groups"} {
 				c.expect(restore, "group "+tt.group+" has members that seem to wait for topic orders", "exit 1")
@@ -148,4 +144,27 @@ func TestRestoreWithGroupsCreatesNothingWhileMembersWaitForTheTopic(t *testing.T
 			c.expect("consume orders --group billing --count 1", "^c\n")
 		})
 	}
+}
+
+func TestIdleGroupOfAnotherTopicHoldsUpNoForcedRestore(t *testing.T) {
+	c := newOrders(t)
+	for _, line := range []string{"produce orders < a\nb", "group reset billing --topic orders --to 1 --execute", "cluster backup",
+		"topic delete orders", "produce other < x"} {
+		c.expect(line)
+	}
+	member := c.connect(kgo.ConsumerGroup("idle"), kgo.ConsumeTopics("other"), kgo.HeartbeatInterval(100*time.Millisecond))
+	c.must(member.PollRecords(t.Context(), 1).Err())
+	c.unsubscribe(member, "idle", "other")
+	c.expect("storage restore orders --groups", "group idle has members", "add --force", "exit 1")
+	c.expect("storage restore orders --groups --force", `restored group "billing"`)
+	c.expect("consume orders --group billing --count 1", "^b\n")
+}
+
+// unsubscribe leaves a group's only member without topics, as franz-go does some time after its topic was deleted.
+func (c *pointCluster) unsubscribe(member *kgo.Client, group, topic string) {
+	member.PurgeTopicsFromConsuming(topic)
+	poll.Until(c, "the member has joined without topics", func() bool {
+		g := anygroup.Find(c.Context(), member, group)
+		return g.State == "Stable" && len(g.Members) == 1 && len(g.Members[0].Topics) == 0
+	})
 }

@@ -31,6 +31,7 @@ func restoreCommand(s cli.Shell) *cobra.Command {
 	var o cli.Operator
 	var q adminapi.Restore
 	var name string
+	var force bool
 	c := &cobra.Command{
 		Use:   "restore TOPIC",
 		Short: "Bring a deleted or spoiled topic back from a restore point",
@@ -59,7 +60,7 @@ func restoreCommand(s cli.Shell) *cobra.Command {
 				return err
 			}
 			defer groups.Client.Close()
-			if err := backup.CheckNobodyWaits(c.Context(), groups.Client, name); err != nil {
+			if err := checkMembers(c.Context(), groups, name, force); err != nil {
 				return err
 			}
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM) // to say what is left undone
@@ -90,6 +91,7 @@ func restoreCommand(s cli.Shell) *cobra.Command {
 	}
 	s.OperatorFlags(c, &o)
 	c.Flags().StringVar(&name, "as", "", "the `NAME` of the new topic; by default that of the topic in the point")
+	c.Flags().BoolVar(&force, "force", false, "with --groups, restore although members seem to wait for the topic")
 	addRestoreFlags(c, &q)
 	return c
 }
@@ -105,6 +107,17 @@ func addRestoreFlags(c *cobra.Command, q *adminapi.Restore) {
 	c.MarkFlagsMutuallyExclusive("allow-gaps", "accept-loss")
 	cli.SkipACLsFlag(c, &q.SkipACLs, cli.EscapeDenialsUsage)
 	c.Flags().BoolVar(&q.Groups, "groups", false, "also set the offsets and configs that groups had; they must have no members")
+}
+
+// checkMembers can be overruled, since it can't tell the point's groups from idle ones that never read the topic.
+func checkMembers(ctx context.Context, o backup.Options, topic string, force bool) error {
+	if force {
+		return nil
+	}
+	if err := backup.CheckNobodyWaits(ctx, o.Client, topic); err != nil {
+		return fmt.Errorf("%w; if they don't read this topic, add --force", err)
+	}
+	return nil
 }
 
 // restoreGroups returns a line for each group that has got its offsets, and an error with the commands for the others.
