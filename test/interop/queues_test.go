@@ -11,9 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/internal/franz"
 	"github.com/troupe/troupe/test/long"
 	"github.com/troupe/troupe/test/process"
@@ -36,9 +37,7 @@ func fillQueue(t *testing.T, node *process.Node) {
 		err = cl.ProduceSync(t.Context(), jobs...).FirstErr()
 	}
 	if err == nil {
-		_, err = cl.Request(t.Context(), &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g",
-			Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
-				{Topic: "jobs", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{}}}}})
+		err = overview.SetShareStarts(t.Context(), kadm.NewClient(cl), "g", kadm.Offsets{"jobs": {0: {Topic: "jobs"}}})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe/troupe/actors/configs"
 	"github.com/troupe/troupe/gateway/mirror/kinds"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/poll"
@@ -179,7 +180,7 @@ func replaceGroup(s secureSite, round, n int) any {
 		_, err := s.admin.DeleteGroup(s.ctx(), last)
 		check(s.t, err)
 	} else if round > 0 {
-		deleted, err := s.admin.DeleteOffsets(s.ctx(), last, kadm.TopicsSet{orders: {0: {}}})
+		deleted, err := anygroup.DeleteOffsets(s.ctx(), s.admin, last, kadm.TopicsSet{orders: {0: {}}})
 		check(s.t, errors.Join(err, deleted.Error()))
 	}
 	return seen

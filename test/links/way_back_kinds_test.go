@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe/troupe/gateway/mirror/kinds"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/overview"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/poll"
@@ -96,7 +97,7 @@ var returningKinds = map[*kinds.Kind]returningKind{
 		carried: func(old secureSite) error { return old.hasCommitted("clerks", orders, 2) }},
 	kinds.DeletedOffsets: {
 		change: func(_, here secureSite) {
-			deleted, err := here.admin.DeleteOffsets(here.ctx(), "forgetful", kadm.TopicsSet{orders: {0: {}}})
+			deleted, err := anygroup.DeleteOffsets(here.ctx(), here.admin, "forgetful", kadm.TopicsSet{orders: {0: {}}})
 			check(here.t, errors.Join(err, deleted.Error()))
 		},
 		named: `group "forgetful" lacks offsets in orders here`},

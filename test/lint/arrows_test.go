@@ -85,7 +85,7 @@ var arrows = []struct {
 	{"gateway/mirror/linkapi", []string{"actors/msg"}},
 	{"gateway/mirror", append([]string{"gateway/mirror", "gateway/ops", "gateway/client", "gateway/clientinternal", "gateway/schema"},
 		belowProtocols...)},
-	{"gateway/ops/anygroup", nil},
+	{"gateway/ops/anygroup", []string{"actors/clock"}},
 	{"gateway/ops/propagation", []string{"actors/clock"}},
 	{"gateway/ops/shellword", nil},
 	{"gateway/ops/clusterhealth", []string{"actors/wording", "actors/msg", "actors/configs", "actors/nodehealth", "coordinator/metadata",

@@ -156,7 +156,7 @@ func TestQueueDeletesOnlyTheJobsThatAllItsGroupsHaveFinished(t *testing.T) {
 	s.publish(numbered(10)...)
 	audit := kadm.Offsets{}
 	audit.AddOffset(s.name, 0, 3, -1)
-	poll.NoError(t, func() error { return overview.SetShareStarts(t.Context(), admin, "audit", audit) })
+	must(t, overview.SetShareStarts(t.Context(), admin, "audit", audit))
 	s.reset(6)
 	awaitLogStart(3)
 	poll.NoError(t, func() error {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/troupe/troupe/gateway/broker/queue"
 	"github.com/troupe/troupe/gateway/client"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/test/cluster"
 	"github.com/troupe/troupe/test/internal/franz"
@@ -102,9 +103,12 @@ func (s shop) reset(start ...int64) {
 		q.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: s.name,
 			Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}}}}
 	}
-	resp, err := q.RequestWith(s.Context(), s.kafka)
+	_, err := anygroup.AtCoordinator(s.Context(), kadm.NewClient(s.kafka), s.name, func() (any, error) {
+		resp, err := q.RequestWith(s.Context(), s.kafka)
+		must(s.T, err)
+		return nil, kerr.ErrorForCode(resp.ErrorCode)
+	})
 	must(s.T, err)
-	must(s.T, kerr.ErrorForCode(resp.ErrorCode))
 }
 
 func (s shop) publish(records ...*kgo.Record) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/troupe/troupe/actors/msg"
 	"github.com/troupe/troupe/cmd/troupe/cli"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
@@ -96,15 +97,15 @@ func noteNoOffsets(c *cobra.Command, cl *kgo.Client, group, topic string) error 
 
 func deleteOffsets(ctx context.Context, admin *kadm.Client, group string, share bool, topic string, partitions []int32) error {
 	if share {
-		deleted, err := admin.DeleteShareGroupOffsets(ctx, group, topic)
+		err := anygroup.DeleteShareOffsets(ctx, admin, group, topic)
 		if errors.Is(err, kerr.NonEmptyGroup) {
 			return HasWorkers(group)
 		}
-		return cmp.Or(err, deleted.Error())
+		return err
 	}
 	var all kadm.TopicsSet
 	all.Add(topic, partitions...)
-	deleted, err := admin.DeleteOffsets(ctx, group, all)
+	deleted, err := anygroup.DeleteOffsets(ctx, admin, group, all)
 	if err = cmp.Or(err, deleted.Error()); errors.Is(err, kerr.GroupSubscribedToTopic) || errors.Is(err, kerr.NonEmptyGroup) {
 		if strings.HasPrefix(group, msg.DelayGroupPrefix) {
 			return belongsToScheduler(group)

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 )
 
 func (c *call) deleteOffsets(ctx context.Context, group string) error {
@@ -39,7 +41,7 @@ func (c *call) deleteOffsets(ctx context.Context, group string) error {
 			partitions.Add(name, topics[name].Partitions.Numbers()...)
 		}
 	}
-	results, err := c.admin.DeleteOffsets(ctx, group, partitions)
+	results, err := anygroup.DeleteOffsets(ctx, c.admin, group, partitions)
 	switch {
 	case err != nil:
 		c.printf("\nError: %v\n", brokerError(err, ""))

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/troupe/troupe/gateway/mirror/kinds"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 	"github.com/troupe/troupe/gateway/ops/kafkaclient"
 	"github.com/troupe/troupe/gateway/ops/overview"
 )
@@ -251,10 +252,9 @@ func (i *Importer) deleteOffsetsOf(ctx context.Context, group string, gone kadm.
 	case whole:
 		_, err = i.target.DeleteGroup(ctx, group)
 	case isShare:
-		deleted, failed := i.target.DeleteShareGroupOffsets(ctx, group, gone.Topics()...)
-		err = cmp.Or(failed, deleted.Error())
+		err = anygroup.DeleteShareOffsets(ctx, i.target, group, gone.Topics()...)
 	default:
-		deleted, failed := i.target.DeleteOffsets(ctx, group, gone)
+		deleted, failed := anygroup.DeleteOffsets(ctx, i.target, group, gone)
 		err = cmp.Or(failed, deleted.Error())
 	}
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe/troupe/actors/msg"
+	"github.com/troupe/troupe/gateway/ops/anygroup"
 )
 
 // ShareStates is how far a share group has come.
@@ -140,12 +141,15 @@ func WriteShareStates(ctx context.Context, cl *kgo.Client, group string, starts 
 			q.Topics = append(q.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: starts[0].Topic,
 				Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{p}})
 		}
-		r, err := q.RequestWith(ctx, cl)
+		r, err := anygroup.AtCoordinator(ctx, kadm.NewClient(cl), group, func() (*kmsg.AlterShareGroupOffsetsResponse, error) {
+			r, err := q.RequestWith(ctx, cl)
+			if err == nil && r.ErrorCode != 0 {
+				err = SayWhy(kerr.ErrorForCode(r.ErrorCode), orEmpty(r.ErrorMessage))
+			}
+			return r, err
+		})
 		if err != nil {
 			return err
-		}
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return SayWhy(err, orEmpty(r.ErrorMessage))
 		}
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {

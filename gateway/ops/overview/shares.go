@@ -93,7 +93,9 @@ func Positions(ctx context.Context, admin *kadm.Client, group string) (_ kadm.Of
 // SetShareStarts sets the start offsets of a share group, which it creates if necessary. The error is NON_EMPTY_GROUP if the group has
 // members.
 func SetShareStarts(ctx context.Context, admin *kadm.Client, group string, starts kadm.Offsets) error {
-	altered, err := admin.AlterShareGroupOffsets(ctx, group, starts)
+	altered, err := anygroup.AtCoordinator(ctx, admin, group, func() (kadm.AlterShareGroupOffsetsResponses, error) {
+		return admin.AlterShareGroupOffsets(ctx, group, starts)
+	})
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return errors.New("a group of another type has this name: delete it, or use another name")
 	}
