@@ -25,7 +25,7 @@ func workerOf(c *conn.Call, group, name *string) share.Worker {
 // takeForWorker serves a ShareFetch whose tag has the names of topics.
 func (s *Server) takeForWorker(c *conn.Call, req *kmsg.ShareFetchRequest, tag []byte) {
 	q := share.Take{Worker: workerOf(c, req.GroupID, req.MemberID), MaxRecords: int(req.MaxRecords), Wait: s.shareWait(c, req),
-		Fresh: max(0, int(req.MaxRecords)-max(1, int(req.BatchSize))), AnyGroup: true}
+		Fresh: max(0, int(req.MaxRecords)-max(1, int(req.BatchSize)))}
 	a := &takeAnswer{shareFetchAnswer: shareFetchAnswer{ShareFetchResponse: req.ResponseKind().(*kmsg.ShareFetchResponse)},
 		taken: &share.Taken{}}
 	if err := decodeWorkerTag(tag, &q.Topics); err != nil {

@@ -35,7 +35,7 @@ type partition struct {
 	handover  handover
 	// acksOnly is set if only acknowledgements have asked for it. These create no state.
 	acksOnly bool
-	// workersOnly is set if only workers without Request.AnyGroup have asked for it. These create no group that lacks configs.
+	// workersOnly is set if only workers have asked for it. These create no group that lacks configs.
 	workersOnly bool
 	used        time.Time
 	// startTime is where a group without state begins, if that is by duration. It is fixed, since a search may take several attempts.
@@ -136,9 +136,8 @@ func (a *actor) viewOf(p *partition) msg.View {
 
 // openPartition returns a partition, and begins to load its state if it is new.
 func (a *actor) openPartition(c *call, id msg.TopicPartition, acksOnly bool) (*partition, error) {
-	needsQueue := c.Worker && !c.AnyGroup
 	if p := a.partitions[id]; p != nil && a.viewOf(p) != nil {
-		p.used, p.acksOnly, p.workersOnly = a.now, p.acksOnly && acksOnly, p.workersOnly && needsQueue
+		p.used, p.acksOnly, p.workersOnly = a.now, p.acksOnly && acksOnly, p.workersOnly && c.Worker
 		return p, nil
 	}
 	if a.isClosed() {
@@ -150,7 +149,7 @@ func (a *actor) openPartition(c *call, id msg.TopicPartition, acksOnly bool) (*p
 	}
 	t, _ := a.image.TopicByID(id.Topic)
 	p := &partition{id: id, topic: t.Name, hosted: hosted, epoch: view.State().Epoch, used: a.now, principal: c.Principal,
-		slot: a.open.For(c.Principal), memory: a.queueBytes.For(c.Principal), acksOnly: acksOnly, workersOnly: needsQueue,
+		slot: a.open.For(c.Principal), memory: a.queueBytes.For(c.Principal), acksOnly: acksOnly, workersOnly: c.Worker,
 		handover: handover{yielded: msg.NoNode}}
 	if !p.slot.TryGrow(1) {
 		return nil, errTooMany

@@ -35,8 +35,6 @@ type Request struct {
 	WholeBatches bool                 `json:"-"`
 	// Fresh is the part of MaxRecords that only first deliveries may fill.
 	Fresh int `json:"fresh,omitempty"`
-	// AnyGroup lets a worker create a group that has no configs, as Kafka's members do.
-	AnyGroup bool `json:"anyGroup,omitempty"`
 	// MaxBytes may be exceeded by the first batch.
 	MaxBytes int           `json:"maxBytes,omitempty"`
 	Wait     time.Duration `json:"wait,omitempty"`

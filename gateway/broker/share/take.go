@@ -37,9 +37,8 @@ type Take struct {
 	// MaxRecords is 1 or more. MaxBytes is 1 MiB if it is 0.
 	MaxRecords, MaxBytes int
 	Wait                 time.Duration
-	// Fresh and AnyGroup are those of Request.
-	Fresh    int
-	AnyGroup bool
+	// Fresh is that of Request.
+	Fresh int
 }
 
 // Taken is the result of a Take. It must be released.
@@ -258,7 +257,7 @@ func (t *taking) beginNextUntried(now time.Time) {
 func (t *taking) begin(node msg.NodeID, wait time.Duration) {
 	q := t.q.request()
 	q.ID, q.MaxRecords, q.MaxBytes, q.Wait = t.lastID.Add(1)<<16|uint64(uint16(t.o.Node)), t.q.MaxRecords, cmp.Or(t.q.MaxBytes, 1<<20), wait
-	q.Fresh, q.AnyGroup = t.q.Fresh, t.q.AnyGroup
+	q.Fresh = t.q.Fresh
 	q.Topics = slices.SortedFunc(maps.Keys(t.names), func(a, b msg.TopicID) int { return slices.Compare(a[:], b[:]) })
 	memory, names, sent := t.transit.For(q.Principal), t.names, t.o.Clock.Now()
 	q.Began, q.Payer, q.Memory, t.legs[node], t.rest[node] = t.began.UnixNano(), t.q.Client, &memory, q, time.Time{}

@@ -130,27 +130,6 @@ func aWorkerHoldsOneLastAttemptAtATime(t *testing.T, w *world) {
 	w.must(errors.Join(stopFirst(), stopSecond()))
 }
 
-// A worker that may not describe configs can't tell that its queue is missing, and then creates the group, as Kafka's members do.
-func TestATakeOverKafkaCreatesAMissingGroup(t *testing.T) {
-	t.Parallel()
-	address := oneNode(t).Bootstrap()[0]
-	w := &world{T: t, dial: dialer("kafka://" + address), number: new(atomic.Int64)}
-	topic := w.topic(w.connect(), 1)
-	cl, err := franz.NewClient(kgo.SeedBrokers(address))
-	w.must(err)
-	defer cl.Close()
-	poll.NoError(t, func() error {
-		r, err := takeRequest(topic).RequestWith(w.ctx(), cl.SeedBrokers()[0])
-		if err == nil {
-			err = kerr.ErrorForCode(r.ErrorCode)
-		}
-		if errors.Is(err, kerr.GroupIDNotFound) {
-			t.Fatalf("got %v, want no error", err)
-		}
-		return err
-	})
-}
-
 func TestATakeWithAnInvalidTagIsRejected(t *testing.T) {
 	t.Parallel()
 	cl, err := franz.NewClient(kgo.SeedBrokers(oneNode(t).Bootstrap()[0]))
