@@ -41,7 +41,7 @@ var ErrLockLost = newError(kerr.InvalidRecordState)
 
 // RunWorker handles the messages of topics as a worker of a share group, until ctx ends or the cluster rejects the worker. Workers of all
 // protocols can share a group. Delivery is at least once. Call CreateQueue first: for a group that neither exists nor has configs, the
-// error is ErrUnknownGroup. With Apache Kafka, that check needs the permission DescribeConfigs on the group.
+// error is ErrUnknownGroup. With a share session, as at Apache Kafka, that check needs the permission DescribeConfigs on the group.
 //
 // The worker renews the locks of its jobs, acknowledges them in batches, and retries while the cluster is unavailable. When ctx ends,
 // it waits for the running handlers, acknowledges their jobs, gives the others back, and leaves the group.
