@@ -183,7 +183,7 @@ type part struct {
 // check implements the callback of queue.Acquire.
 func (g *gatherer) check(offset int64) queue.Verdict {
 	if len(g.parts) == 0 || offset > g.parts[len(g.parts)-1].LastOffset() {
-		b, err := g.batchAt(g.partition, g.view, offset)
+		b, err := g.batchToSend(offset)
 		switch g.err = err; {
 		case err != nil:
 			return queue.Stop
@@ -203,6 +203,21 @@ func (g *gatherer) check(offset int64) queue.Verdict {
 	return queue.Fits
 }
 
+// batchToSend is batchAt. A large batch that a response had no room for may have left the cache, so it is read again only once there is
+// room. Otherwise the retries of many groups would allocate faster than the garbage collector frees.
+func (g *gatherer) batchToSend(offset int64) (*batch, error) {
+	p, c := g.partition, g.call
+	if size := p.unsent; size > 0 && c.bytes == 0 && c.Memory != nil {
+		if !c.Memory.GrowAtOnce(size) {
+			g.retrySoon(p)
+			return nil, errLater
+		}
+		p.unsent = 0
+		defer c.Memory.Correct(-size) // for fits to reserve
+	}
+	return g.batchAt(p, g.view, offset)
+}
+
 // fits reserves a batch of the response.
 func (g *gatherer) fits(size int) bool {
 	c := g.call
@@ -210,6 +225,9 @@ func (g *gatherer) fits(size int) bool {
 	case c.bytes > 0 && (c.bytes+size > c.MaxBytes || c.Memory != nil && !c.Memory.TryGrow(size)):
 		return false
 	case c.bytes == 0 && c.Memory != nil && !c.Memory.GrowAtOnce(size):
+		if size > windowBytes {
+			g.partition.unsent = size
+		}
 		g.retrySoon(g.partition)
 		return false
 	}

@@ -59,10 +59,10 @@ func (b *batch) isWhole() bool { return b.Count() == b.LastOffsetDelta()+1 }
 // errLater means that the partition is stirred when there may be memory, its log may be readable, or a transaction has ended.
 var errLater = errors.New("the log can't be read at the moment")
 
-// frameMemory implements msg.FrameMemory.
+// frameMemory implements msg.FrameMemory, for a frame and the copy of it that a window has.
 type frameMemory struct{ budget.Reservation }
 
-func (m *frameMemory) ReserveFrame(bytes int) bool { return m.GrowAtOnce(bytes) }
+func (m *frameMemory) ReserveFrame(bytes int) bool { return m.GrowAtOnce(2 * bytes) }
 
 // windowAt returns the window with an offset of the log.
 func (a *actor) windowAt(p *partition, view msg.View, offset int64) (*window, error) {

@@ -50,6 +50,30 @@ func TestQueueWaitsForUnreadableRecordsAndSkipsDeletedOnes(t *testing.T) {
 	}
 }
 
+func TestLargeBatchIsReadAgainOnlyWhenItsResponseHasRoom(t *testing.T) {
+	tick := clock.NewVirtual(time.Time{}).AfterFunc(tickSpacing, func() {})
+	a, p := &actor{Shares: &Shares{o: Options{Memory: budget.New(1 << 20)}}, timer: tick}, &partition{}
+	b := record.Build([]record.Record{{Value: make([]byte, 2*windowBytes)}}, time.Unix(1, 0))
+	transit := budget.New(windowBytes)
+	other, own := transit.For(p.principal), transit.For(p.principal)
+	other.GrowAtOnce(len(b))
+	try := func(want queue.Verdict, wantsRead bool) {
+		t.Helper()
+		p.cache = cache{} // as when memory is tight
+		log := scriptedLog{read: msg.ReadResult{Chunks: [][]byte{b}, Bytes: len(b)}}
+		g := gatherer{actor: a, partition: p, view: log, call: &call{Request: &Request{Memory: &own}}}
+		if got := g.check(0); got != want || (p.cache.size() > 0) != wantsRead {
+			t.Fatalf("got the verdict %v after reading %d bytes, want %v, and a read: %v", got, p.cache.size(), want, wantsRead)
+		}
+	}
+	try(queue.Stop, true)
+	try(queue.Stop, false)
+	other.Release()
+	if try(queue.Fits, true); own.Held() != len(b) {
+		t.Errorf("got %d bytes reserved, want %d", own.Held(), len(b))
+	}
+}
+
 func TestSlowObjectStoreIsReportedAndKeepsNoFetchWaiting(t *testing.T) {
 	for name, state := range map[string]queue.State{"serving": {}, "restoring": stateWithAnUnfinishedRecord(t)} {
 		q, err := queue.New(queue.Settings{MaxLocks: 10, DeliveryLimit: 3}, state, 5)

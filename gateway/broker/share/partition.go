@@ -86,6 +86,8 @@ type partition struct {
 	tight bool
 	// lacked is the memory that the last attempt to decode a batch did not get, or 0.
 	lacked int
+	// unsent is the size of a large batch for which the last response had no room, or 0.
+	unsent int
 }
 
 func (p *partition) serves() bool { return !p.closed && p.queue != nil && !p.queue.Restoring() }
