@@ -30,7 +30,9 @@ func StartWith(t testing.TB, jars string, properties func(Node) string) string {
 	_, port, _ := net.SplitHostPort(at[0])
 	_, controller, _ := net.SplitHostPort(at[1])
 	node := Node{Port: port, ControllerPort: controller, Dir: dir}
-	node.Properties = properties(node) + "offsets.topic.num.partitions=4\ntransaction.state.log.num.partitions=4\n" +
+	// Without the delay, a fetch fails if the cleaner replaces its segment.
+	node.Properties = "log.segment.delete.delay.ms=60000\n"
+	node.Properties += properties(node) + "offsets.topic.num.partitions=4\ntransaction.state.log.num.partitions=4\n" +
 		// By default, a broker that stalls for 9 s is fenced, and one that needs a minute to register ends.
 		"broker.session.timeout.ms=120000\ninitial.broker.registration.timeout.ms=240000\n"
 	nodes, err := Cluster(t.Context(), jars, node)
