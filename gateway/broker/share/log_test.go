@@ -69,7 +69,8 @@ func TestLargeBatchIsReadAgainOnlyWhenItsResponseHasRoom(t *testing.T) {
 	try(queue.Stop, true)
 	try(queue.Stop, false)
 	other.Release()
-	if try(queue.Fits, true); own.Held() != len(b) {
+	try(queue.Fits, true)
+	if own.Held() != len(b) {
 		t.Errorf("got %d bytes reserved, want %d", own.Held(), len(b))
 	}
 }
