@@ -24,7 +24,8 @@ func AtCoordinator[T any](ctx context.Context, admin *kadm.Client, group string,
 	waiting, cancel := context.WithTimeout(ctx, coordinatorWait)
 	defer cancel()
 	for errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorLoadInProgress) {
-		_, _ = admin.DescribeGroups(waiting, group) // for this request, franz-go does look for the coordinator
+		// This makes franz-go look for the coordinator. Its error may only say that the group is new, so the next attempt decides.
+		_, _ = admin.DescribeGroups(waiting, group)
 		if !clock.Sleep(waiting, clock.System(), coordinatorBackoff) {
 			break
 		}
