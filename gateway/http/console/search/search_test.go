@@ -219,9 +219,11 @@ func TestTimeThatWasReachedIsNeverBeyondARecordThatRemains(t *testing.T) {
 		if want := map[bool]int64{true: f.times[9] - 1, false: f.times[9] + 1}[newest]; err != nil || r.At != want && r.At != f.times[9] {
 			t.Errorf("newest first %v: got the time %d and %v, want %d or that of the last record", newest, r.At, err, want)
 		}
+		logs = newTopic(3, 2, 1000) // a lane may still read the first one
 		for _, batch := range logs[0].batches {
 			batch[0].Timestamp += 2 * clockSkew
 		}
+		o.Fetch = logs.fetch
 		if r, err := NewLimits(nil).Run(t.Context(), o, f); err != nil || r.At != 0 {
 			t.Errorf("newest first %v, out of order: got the time %d and %v, want none", newest, r.At, err)
 		}
