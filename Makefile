@@ -14,7 +14,7 @@ SIM_TAGS = $(E2E_TAGS),invariants,synctests
 SET = $(GO) run ./test/sets
 
 .PHONY: help demo build release test test-long soak sim race lint lint-js lint-py vulns fuzz interop bench loss faults copies guards grow \
-	upgrade figures compare chart screenshot clean simulated
+	upgrade figures compare chart screenshot clean simulated real
 
 help: ## this list
 	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 11
@@ -32,12 +32,15 @@ test: ## the tests of `go test ./...`: unit tests, real clusters, the SDK and th
 	@$(GO_TEST) $$($(SET) default)
 
 test-long: ## what `make test` leaves out, and `make race`; tests that lack Java, Python, Node, Chromium, kcat or root are skipped
-	@TROUPE_LONG=1 $(GO_TEST) $(E2E_TAGS) $$($(SET) long)
-	@$(MAKE) --no-print-directory --keep-going --jobs=2 --output-sync=target simulated race
+	@$(MAKE) --no-print-directory --keep-going --jobs=2 simulated real
 
-# One package at a time leaves the other processors to the race detector.
+# The simulator takes the processor time that real clusters leave while they wait. One package at a time is enough for that.
 simulated:
-	TROUPE_LONG=1 $(GO_TEST) $(SIM_TAGS) -p 1 $$($(SET) simulated)
+	@TROUPE_LONG=1 $(GO_TEST) $(SIM_TAGS) -p 1 $$($(SET) simulated)
+
+real:
+	@TROUPE_LONG=1 $(GO_TEST) $(E2E_TAGS) $$($(SET) long)
+	@$(MAKE) --no-print-directory race
 
 # The tests get the timer slack of `troupe serve`, for the reason in cmd/troupe/serve/timer_slack_linux.go. Without the threshold, the detector
 # maps new shadow memory for each allocation above 64 KiB, and pays a page fault for each page of it.

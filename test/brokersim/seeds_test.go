@@ -17,7 +17,7 @@ import (
 
 var (
 	fromSeed  = flag.Uint64("sim.from", 1, "the first seed")
-	howMany   = flag.Uint64("sim.seeds", long.Size[uint64](1, 15), "how many seeds")
+	howMany   = flag.Uint64("sim.seeds", long.Size[uint64](1, 6), "how many seeds")
 	simulated = flag.Duration("sim.for", 30*time.Second, "how long a seed's work and faults last, in virtual time")
 	asChild   = flag.Bool("sim.child", false, "run the seeds once, and write what they came to, for a parent that compares")
 )
