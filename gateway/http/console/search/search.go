@@ -158,7 +158,7 @@ type progress struct {
 	earlier, latest LeftOut
 }
 
-// Run searches until the limit is reached, everything is searched, or ctx ends.
+// Run searches until the limit is reached, everything is searched, or ctx ends. A call of o.Fetch may still be under way when it returns.
 func (l *Limits) Run(ctx context.Context, o *Options, to Sink) (*Result, error) {
 	end, ok := l.begin(o.Client)
 	if !ok {
@@ -169,7 +169,8 @@ func (l *Limits) Run(ctx context.Context, o *Options, to Sink) (*Result, error) 
 	defer kept.Release()
 	searching, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s := &search{Options: o, limits: l, reading: semaphore.NewWeighted(maxLanes), chunks: make(chan *chunk),
+	own := *o // the lanes outlive this call
+	s := &search{Options: &own, limits: l, reading: semaphore.NewWeighted(maxLanes), chunks: make(chan *chunk),
 		lanes: make([]progress, len(o.Partitions)), room: reserveRoom(&kept, len(o.Partitions))}
 	s.done.TopicID = o.TopicID
 	result := &Result{Failed: map[int32]error{}}
