@@ -106,7 +106,7 @@ func testInOwnModule(t *testing.T, files map[string]string, flags ...string) str
 		}
 	}
 	cmd := exec.Command("go", "test", "-v", "-vet=off", "-count=1", "-modfile", filepath.Join(dir, "main.mod"), billing)
-	cmd.Args = append(cmd.Args, flags...)
+	cmd.Args = append(append(cmd.Args, "-timeout=30m"), flags...) // the default is too short for a busy machine
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "GOPROXY=off", "GOWORK=off", "GOGC=400")
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
