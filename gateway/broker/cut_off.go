@@ -78,6 +78,20 @@ func (b *Broker) AllPartitions(yield func(string, int32) bool) {
 	}
 }
 
+// PartitionsOf is AllPartitions for those of these topics that exist.
+func (b *Broker) PartitionsOf(topics []string) iter.Seq2[string, int32] {
+	return func(yield func(string, int32) bool) {
+		for _, name := range topics {
+			t, exists := b.o.Image().Topic(name)
+			for p := 0; exists && p < len(t.Partitions); p++ {
+				if !yield(name, int32(p)) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // ReachesCoordinator is ReachesLeader for the coordinator of a group.
 func (b *Broker) ReachesCoordinator(group string) bool {
 	t, known := b.o.Image().Topic(msg.OffsetsTopic)

@@ -18,6 +18,9 @@ import (
 // ShareFetch and ShareAcknowledge carry the requests of a worker instead, as NATS and HTTP do. It has no share session, and may use any
 // node. But like a member, it releases its records if the connection closes on which it takes them.
 
+// errStrandedWorker makes an idle worker choose a node again. Otherwise a partition whose only replica is here would keep it from the rest.
+var errStrandedWorker error = msg.Errorf(kerr.BrokerNotAvailable, "the node is cut off from most of the topics' leaders: ask another node")
+
 func workerOf(c *conn.Call, group, name *string) share.Worker {
 	return share.Worker{Client: c.Client(), Group: orEmpty(group), Name: orEmpty(name)}
 }
@@ -34,6 +37,10 @@ func (s *Server) takeForWorker(c *conn.Call, req *kmsg.ShareFetchRequest, tag []
 	}
 	stateOf(c.Connection()).worker.Store(&q.Worker)
 	c.Interrupt(s.Broker.Shares().Take(q, func(taken *share.Taken, err error) {
+		if err == nil && len(taken.Deliveries) == 0 && s.Broker.IsInMinority(s.Broker.PartitionsOf(q.Topics)) {
+			taken.Release()
+			err = errStrandedWorker
+		}
 		if err != nil {
 			untieWorker(c, model.ErrorOf(err))
 			a.fail(c, err)
